@@ -1,6 +1,7 @@
 /** Compares random commands with Redis, for each way of storing and replicating keys. */
 import test from 'ava';
 import { TestCluster } from '../integration/processes.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { compareRandom } from './random/compare.js';
@@ -49,7 +50,7 @@ for (const [name, sequences, start] of SETUPS) {
   });
 }
 
-test.serial('random commands match Redis through three processes', async (t) => {
+longTest('random commands match Redis through three processes', async (t) => {
   const cluster = await TestCluster.start({ args: ['--login-delay-max-ms', '0'] });
   t.teardown(() => cluster.close());
   await t.notThrowsAsync(compareRandom(cluster.nodes, byMode(12, 300)));

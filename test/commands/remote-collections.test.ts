@@ -6,6 +6,7 @@ import test from 'ava';
 import { Redis } from 'ioredis';
 import { FETCH_BYTES } from '../../cluster/compat/limits.js';
 import { type CommandArgs, KEY_TYPES, randomCommand } from '../../scripts/verify/chaos/differential-commands.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { recordReads } from '../simulation/element-reads.js';
 import { Prng } from '../simulation/prng.js';
@@ -95,7 +96,7 @@ test.serial('fields deleted by a transaction do not reappear when the hash becom
   t.deepEqual([await local.hlen('{t}hash'), await local.hget('{t}hash', '7')], [100, null]);
 });
 
-test.serial('RENAME moves a collection that exceeds the message size limit over an existing key', async (t) => {
+longTest('RENAME moves a collection that exceeds the message size limit over an existing key', async (t) => {
   t.timeout(TIMEOUT_MS);
   const value = 'x'.repeat(FETCH_BYTES / 3);
   const count = Math.ceil((16 * 2 ** 20) / value.length) + 1;

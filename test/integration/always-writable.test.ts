@@ -31,7 +31,7 @@ for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
   });
 }
 
-test.serial('with W = 2, SET succeeds while two of five nodes are up and fails with only one', async (t) => {
+longTest('with W = 2, SET succeeds while two of five nodes are up and fails with only one', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 5 });
   t.teardown(() => cluster.close());
   const client = new Redis(cluster.node(4).port);
@@ -47,7 +47,7 @@ test.serial('with W = 2, SET succeeds while two of five nodes are up and fails w
   await t.throwsAsync(client.get('k'), { message: /^CLUSTERDOWN 1 of 2/ });
 });
 
-test.serial('an INCR that a replica does not acknowledge fails with INDOUBT and is applied at most once', async (t) => {
+longTest('an INCR that a replica does not acknowledge fails with INDOUBT and is applied at most once', async (t) => {
   const cluster = await TestCluster.start({ args: [...DEFAULT_PEER_TIMEOUT, '--w', '3', '--sloppy', 'no'] });
   t.teardown(() => cluster.close());
   const client = new Redis(cluster.node(0).port);

@@ -6,6 +6,7 @@ import { listenError } from '../../scripts/harness/processes/ports.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { basePort, launchLine, launchLocalCluster } from './launch.js';
 import { portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryDir } from './processes.js';
 
@@ -80,7 +81,7 @@ test.serial('SIGHUP loads the ACL file only if it has changed and is valid', asy
   await t.throwsAsync(sendCommand(node.port, 'AUTH', 'shop', 'old'), { message: /WRONGPASS/ });
 });
 
-test.serial('SHUTDOWN stops a node cleanly', async (t) => {
+longTest('SHUTDOWN stops a node cleanly', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const node = cluster.node(0);
@@ -140,7 +141,7 @@ test.serial('a port in use is named on standard error, with exit code 1', async 
   t.regex(output + errorOutput, /in use/i);
 });
 
-test.serial('a peer port in use is reported in one line, with exit code 1', async (t) => {
+longTest('a peer port in use is reported in one line, with exit code 1', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const [free] = await portPairs(1);
@@ -205,7 +206,7 @@ test.serial('the local cluster names a port that is in use', async (t) => {
   t.regex(printed(), new RegExp(`Port ${port} .* in use`));
 });
 
-test.serial(
+longTest(
   'the local cluster reports a dead node, keeps serving, and mentions a manually restarted node on exit',
   async (t) => {
     const base = await basePort();

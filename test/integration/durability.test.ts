@@ -2,6 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { STOP_MS, TestCluster } from './processes.js';
 
@@ -16,7 +17,7 @@ test.serial('with durability log, acknowledged writes survive SIGKILL of all thr
   await assertNoLoss(t, cluster, (node) => node.kill());
 });
 
-test.serial('with durability buffer, acknowledged writes survive a graceful shutdown of all three nodes', async (t) => {
+longTest('with durability buffer, acknowledged writes survive a graceful shutdown of all three nodes', async (t) => {
   const cluster = await TestCluster.start({ args: ['--durability', 'buffer'] });
   t.teardown(() => cluster.close());
   await assertNoLoss(t, cluster, terminate);

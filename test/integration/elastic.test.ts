@@ -40,7 +40,7 @@ test.serial('a fourth node joins under load with no errors or lost writes, and g
   t.is(await infoField(joiner.port, 'membership', 'partitions_held'), `${3 * QUARTER}`);
 });
 
-test.serial('a node leaves under load, exits with code 0, and no write is lost', async (t) => {
+longTest('a node leaves under load, exits with code 0, and no write is lost', async (t) => {
   const cluster = await start(t, 4);
   const load = loadThrough(t, cluster, 3);
   await load.waitForRounds(ROUNDS);
@@ -52,7 +52,7 @@ test.serial('a node leaves under load, exits with code 0, and no write is lost',
   t.deepEqual((await tokensOf(cluster.node(0).port)).sort(), [THIRD, THIRD, THIRD + 1]);
 });
 
-test.serial('a new node replaces a dead one', async (t) => {
+longTest('a new node replaces a dead one', async (t) => {
   const cluster = await start(t, 4);
   const dead = cluster.node(2);
   const id = String(await sendCommand(dead.port, 'CLUSTER', 'MYID'));

@@ -4,6 +4,7 @@
 import test from 'ava';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { type LogLine, logLines } from './log-lines.js';
 import { DEFAULT_PEER_TIMEOUT, TestCluster } from './processes.js';
 import { redisCli } from './redis-cli.js';
@@ -122,7 +123,7 @@ test.serial('a stalled node shows up in all cluster status commands', async (t) 
   });
 });
 
-test.serial('a longer peer-timeout-ms delays failure detection, and can differ between nodes', async (t) => {
+longTest('a longer peer-timeout-ms delays failure detection, and can differ between nodes', async (t) => {
   await cluster.restart(0, ['--peer-timeout-ms', '3000']);
   await waitForPeerState(2, 1, UP);
   cluster.node(1).signal('SIGSTOP');

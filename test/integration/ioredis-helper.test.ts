@@ -7,6 +7,7 @@ import { infoField } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { bufferSiblings, type Siblings, siblings } from '../../server/client/ioredis.js';
 import { RedisProcess } from '../commands/redis-process.js';
+import { longTest } from '../long-test.js';
 import { READY_MS, TestCluster } from './processes.js';
 
 /** Bull 4 depends on ioredis 5. */
@@ -193,7 +194,7 @@ test.serial('an update of a strict key starts again after a conflict, and may mo
   t.deepEqual(await redis.getBuffer(key), Buffer.of(10));
 });
 
-test.serial('an update of a strict key fails after 100 conflicts', async (t) => {
+longTest('an update of a strict key fails after 100 conflicts', async (t) => {
   const { random } = Math;
   t.teardown(() => void Object.assign(Math, { random }));
   // No backoff.

@@ -65,7 +65,7 @@ longTest(
   },
 );
 
-test.serial('SCAN and KEYS on a stale replica neither resurrect deleted keys nor miss new ones', async (t) => {
+longTest('SCAN and KEYS on a stale replica neither resurrect deleted keys nor miss new ones', async (t) => {
   t.timeout(TEST_MS);
   const cluster = await startCluster(t, [...LONG_TIMEOUT, ...READ_REPAIR_ONLY]);
   const [writer] = cluster.nodes.map(({ port }) => client(t, port));
@@ -119,7 +119,7 @@ test.serial(
   },
 );
 
-test.serial('scanStream, and redis-cli --scan and --bigkeys, see all keys', async (t) => {
+longTest('scanStream, and redis-cli --scan and --bigkeys, see all keys', async (t) => {
   t.timeout(TEST_MS);
   const cluster = await startCluster(t, LONG_TIMEOUT);
   const redis = client(t, cluster.node(1).port);

@@ -4,6 +4,7 @@ import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { LONG_TIMEOUTS, portPairs, READY_MS, TestCluster, temporaryDir } from './processes.js';
 
 const HEALTHY = '200 ok: the process is running\n';
@@ -22,7 +23,7 @@ function waitForState(port: number, expected: string): Promise<void> {
   });
 }
 
-test.serial('a running node is healthy, and ready unless it starts, lacks a quorum or drains', async (t) => {
+longTest('a running node is healthy, and ready unless it starts, lacks a quorum or drains', async (t) => {
   const dir = temporaryDir();
   const probes = await freePorts(3);
   const ports = (await portPairs(3)).map((pair, index) => ({ ...pair, consolePort: probes[index] }));

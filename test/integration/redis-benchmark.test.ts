@@ -1,5 +1,5 @@
 import test from 'ava';
-import { byMode } from '../run-mode.js';
+import { byMode, sampledVariants } from '../run-mode.js';
 import { runProgram, TestCluster } from './processes.js';
 
 const TESTS = ['PING_INLINE', 'PING_MBULK', 'SET', 'GET', 'MSET (10 keys)'];
@@ -17,7 +17,7 @@ test.before(async () => {
 });
 test.after.always(() => cluster?.close());
 
-for (const { name, requests, args } of RUNS) {
+for (const { name, requests, args } of sampledVariants(RUNS, 4)) {
   test.serial(`redis-benchmark ${name} finishes all its tests without an error`, async (t) => {
     const common = ['-p', cluster.node(0).port, '-t', 'ping,set,get,mset', '-n', requests, '-q'];
     const { code, output, errorOutput } = await runProgram('redis-benchmark', [...common, ...args]);

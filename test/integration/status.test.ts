@@ -38,7 +38,7 @@ test.serial('cartwheel status reports all nodes and the key count, as text and a
   });
 });
 
-test.serial('DYNAMO STATUS reports the same problems as cartwheel status, plus the view of each node', async (t) => {
+longTest('DYNAMO STATUS reports the same problems as cartwheel status, plus the view of each node', async (t) => {
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const [port = 0] = cluster.ports;
@@ -88,7 +88,7 @@ longTest(
   },
 );
 
-test.serial('status --watch shows a node failure and exits with code 0 on Ctrl-C', async (t) => {
+longTest('status --watch shows a node failure and exits with code 0 on Ctrl-C', async (t) => {
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const [port = 0] = cluster.ports;

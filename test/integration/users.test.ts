@@ -9,6 +9,7 @@ import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { RawConnection } from '../commands/raw-connection.js';
 import { RedisProcess } from '../commands/redis-process.js';
 import { requestOf, wordsOf } from '../commands/request.js';
+import { longTest } from '../long-test.js';
 import { READY_MS, runProgram, TestCluster } from './processes.js';
 
 const STATUS = [...nodeFlags(), NODE_PROGRAM, 'status'];
@@ -82,7 +83,7 @@ test.serial('redis-cli logs in with --user and --pass, with -a, and by REDISCLI_
   t.regex((await runProgram('redis-cli', [...words, 'GET', 'cart:9'])).output, /NOAUTH/);
 });
 
-test.serial('cartwheel status authenticates with all nodes', async (t) => {
+longTest('cartwheel status authenticates with all nodes', async (t) => {
   const { port } = cluster.node(0);
   const words = [...STATUS, '--port', port, '--json'];
   await waitUntil('all nodes answer', READY_MS, async () => {

@@ -4,6 +4,8 @@ import { ReplicaSync } from '../../cluster/collections/replica-sync.js';
 import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { CLAIM } from '../../cluster/quorum/eligibility/limits.js';
 import { VERSION_BATCHES, VERSION_MAX } from '../../cluster/wire/versions.js';
+import { longTest } from '../long-test.js';
+import { sampledVariants } from '../run-mode.js';
 import { runCommand } from './command.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
@@ -230,7 +232,7 @@ const FAULTS: Record<string, (scenario: Scenario, claimant: Machine) => void> = 
   },
 };
 
-for (const [name, fault] of Object.entries(FAULTS)) {
+for (const [name, fault] of sampledVariants(Object.entries(FAULTS), 3)) {
   test.serial(`a claim ends without loss when its node ${name}`, async (t) => {
     const { scenario, leadersAt: selectionAt, leadersOf } = await begin(t);
     const clients = new Pipelines(scenario, ['q:'], 50);
@@ -245,7 +247,7 @@ for (const [name, fault] of Object.entries(FAULTS)) {
   });
 }
 
-test.serial('a node that joins learns the claims', async (t) => {
+longTest('a node that joins learns the claims', async (t) => {
   const { scenario, leadersAt: selectionAt, leadersOf } = await begin(t, 3, { isElastic: true });
   const claimant = scenario.node(1);
   selectionAt(claimant).setClaims(['q:']);

@@ -96,7 +96,7 @@ for (const victim of ['the node that copies it', 'the leader of the new key', 'a
   }
 }
 
-test.serial('COPY of a hash with a few very large fields reaches all replicas', async (t) => {
+longTest('COPY of a hash with a few very large fields reaches all replicas', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin(undefined, 3);
   const [[from, copying], [to], [taken]] = [scenario.key(), scenario.key(), scenario.key()];
@@ -125,7 +125,7 @@ for (const victim of sampledVariants(
   ['nobody', 'the node that copies it', 'the leader of the key', 'another replica'] as const,
   2,
 )) {
-  test.serial(
+  longTest(
     `COPY REPLACE of a large collection leaves either the old or the new contents when ${victim} dies`,
     async (t) => {
       t.timeout(TEST_TIMEOUT_MS);

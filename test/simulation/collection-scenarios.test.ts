@@ -7,6 +7,7 @@ import { CHANGED_MAX } from '../../cluster/storage/counts/changed-rows.js';
 import { BUFFER } from '../../cluster/storage/replica/replica.js';
 import { encodeObject } from '../../cluster/versioning/codec.js';
 import { newestDot } from '../../cluster/versioning/encoded.js';
+import { longTest } from '../long-test.js';
 import { recordReads } from './element-reads.js';
 import { Scenario } from './scenario.js';
 import { STRICT_ROW } from './small-cluster.js';
@@ -468,7 +469,7 @@ test.serial('a large hash responds without delay while its fields expire one by 
   return undefined;
 });
 
-test.serial('a hash is reloaded in batches when very many of its fields expire at once', async (t) => {
+longTest('a hash is reloaded in batches when very many of its fields expire at once', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin();
   const [key, leader] = scenario.key();

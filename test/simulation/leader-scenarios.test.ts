@@ -3,6 +3,7 @@
  * keys.
  */
 import test from 'ava';
+import { longTest } from '../long-test.js';
 import { sampledVariants } from '../run-mode.js';
 import type { Machine, Tampering } from './machine.js';
 import { type PendingRequest, put, REFUSED, Scenario } from './scenario.js';
@@ -236,7 +237,7 @@ const DISCONNECTIONS: Readonly<Record<string, (scenario: Scenario, machine: Mach
 };
 
 for (const [how, disconnect] of Object.entries(DISCONNECTIONS)) {
-  test.serial(`the return of a node that ${how} does not restart scripts on healthy leaders`, async (t) => {
+  longTest(`the return of a node that ${how} does not restart scripts on healthy leaders`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const scenario = await Scenario.begin([LOGGED]);
     const [disconnected, ...leaders] = scenario.machines;
@@ -300,7 +301,7 @@ test.serial('an increment counts once even if its forwarded request is delayed',
   }
 });
 
-test.serial('forwarded updates of all kinds wait for a slow script and take effect once', async (t) => {
+longTest('forwarded updates of all kinds wait for a slow script and take effect once', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin([LOGGED]);
   // The updates arrive either before or after the leader notices that the script is slow.

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { longTest } from '../long-test.js';
 import { byMode, sampledVariants } from '../run-mode.js';
 import { ALL_EVENTS, type ClusterEvent, NO_CRASH_EVENTS } from './leader-events.js';
 import { simulateLeaders } from './leaders.js';
@@ -37,7 +38,7 @@ const REGRESSIONS = {
 const REGRESSION_OPTIONS = { eventKinds: ALL_EVENTS.filter((kind) => kind !== 'restart'), transfer: false };
 
 for (const [what, options] of Object.entries(REGRESSIONS)) {
-  test.serial(`no write is lost when ${what}`, async (t) => {
+  longTest(`no write is lost when ${what}`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     t.deepEqual((await simulateLeaders({ ...options, ...REGRESSION_OPTIONS })).violations, []);
   });

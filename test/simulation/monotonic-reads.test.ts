@@ -2,6 +2,7 @@ import test from 'ava';
 import type { World } from '../../cluster/ports/world.js';
 import { decodeStamp, encodeStamp, STAMP_BYTES } from '../../cluster/wire/forward-stamp.js';
 import type { Peer, QueryHandler } from '../../cluster/wire/peer.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import type { Machine, Tampering } from './machine.js';
 import { simulateMonotonicReads } from './monotonic-reads.js';
@@ -64,7 +65,7 @@ test.serial('no read goes back in time while several nodes stall briefly at once
   }
 });
 
-test.serial('forwarding a write to a second coordinator while the first may still respond is detected', async (t) => {
+longTest('forwarding a write to a second coordinator while the first may still respond is detected', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   for (let seed = MUTATION_SEED; seed < MUTATION_SEED + SEEDS_MAX; seed++) {
     const { violations } = await simulateMonotonicReads({ seed, durationMs: DURATION_MS, tampering: HEDGED_FORWARDS });

@@ -2,6 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Grants } from '../../cluster/compat/grants.js';
 import { Assumptions } from '../../cluster/executor/assumptions.js';
 import { LockTable } from '../../cluster/executor/lock-table.js';
+import { longTest } from '../long-test.js';
 import { byMode, sampledVariants } from '../run-mode.js';
 import { stubMethod } from './stub-method.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
@@ -55,12 +56,12 @@ async function detectsMutation<K extends PropertyKey, T extends Record<K, unknow
   t.fail('no seed detected the mutation');
 }
 
-test.serial('locks without mutual exclusion are detected', async (t) => {
+longTest('locks without mutual exclusion are detected', async (t) => {
   stubMethod(t, LockTable.prototype, 'unlock', () => undefined);
   await detectsMutation(t, LockTable.prototype, 'tryLock', () => true, { load: 'merged', faults: ['pauses'] }, LOST);
 });
 
-test.serial('a leader that unlocks keys before the commit is detected', async (t) => {
+longTest('a leader that unlocks keys before the commit is detected', async (t) => {
   const { lock } = Grants.prototype;
   const tooEarly: Grants['lock'] = async function (this: Grants, kind, owner, id, wanted) {
     const granted = await lock.call(this, kind, owner, id, wanted);
@@ -70,7 +71,7 @@ test.serial('a leader that unlocks keys before the commit is detected', async (t
   await detectsMutation(t, Grants.prototype, 'lock', tooEarly, { load: 'appended', faults: ['pauses'] }, LOST);
 });
 
-test.serial('a batch that does not check its assumptions is detected', async (t) => {
+longTest('a batch that does not check its assumptions is detected', async (t) => {
   const unchecked: Assumptions['confirm'] = function (this: Assumptions, { address }) {
     return this.assume(address);
   };
@@ -78,7 +79,7 @@ test.serial('a batch that does not check its assumptions is detected', async (t)
   await detectsMutation(t, Assumptions.prototype, 'confirm', unchecked, variant, LOST);
 });
 
-test.serial('leaders that keep only their own rows of a commit are detected', async (t) => {
+longTest('leaders that keep only their own rows of a commit are detected', async (t) => {
   const { commit } = Grants.prototype;
   const onlyOwn: Grants['commit'] = function (this: Grants, owner, id, rows, own, done, durability) {
     commit.call(this, owner, id, durability === undefined ? rows.slice(0, own) : rows, own, done, durability);

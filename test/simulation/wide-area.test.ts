@@ -1,4 +1,5 @@
 import test from 'ava';
+import { longTest } from '../long-test.js';
 import { PEER_PORT } from './machine.js';
 import type { Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
@@ -39,7 +40,7 @@ test.serial('sites have their own rings, actors and data, and a long round trip 
   t.true(remoteMs > 50 && remoteMs <= 201, `${remoteMs} ms`);
 });
 
-test.serial('a cut of two days separates only its two sites, and both keep serving', async (t) => {
+longTest('a cut of two days separates only its two sites, and both keep serving', async (t) => {
   const area = new WideArea(2);
   const [a, b, c] = [await area.add('a'), await area.add('b'), await area.add('c')];
   const connects = async (from: Scenario, to: Scenario) => Number.isFinite(await connectMs(area, from, to));

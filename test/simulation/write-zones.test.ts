@@ -1,6 +1,7 @@
 import test from 'ava';
 import type { Failure } from '../../cluster/failure.js';
 import { failureText } from '../../server/commands/errors.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { runCommand } from './command.js';
 import type { Machine } from './machine.js';
@@ -140,7 +141,7 @@ for (const [zones, strict] of [
   [2, false],
   [3, true],
 ] as const) {
-  test.serial(
+  longTest(
     `with ${zones} zones, ${strict ? 'strict' : 'ordinary'} writes go on while several nodes join and leave at once`,
     async (t) => {
       const scenario = await Scenario.begin([{ ...ZONED, strict }], 3, { zones, isElastic: true, jitterUs: 5_000 });

@@ -7,6 +7,7 @@ import { openBrowser } from '../../../scripts/harness/processes/browser.js';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import type { StatusReport } from '../../../server/monitoring/cluster/status-report.js';
+import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { openTab, startConsoleCluster, waitForCard, waitForVerdict, writeSiblings } from './console-fixtures.js';
 
@@ -37,7 +38,7 @@ function isWiderThanScreen(page: Page): Promise<unknown> {
   return page.evaluate('document.documentElement.scrollWidth > innerWidth');
 }
 
-test.serial('the console shows a node going down, its restart, and a fourth node joining', async (t) => {
+longTest('the console shows a node going down, its restart, and a fourth node joining', async (t) => {
   const { cluster, consolePorts, address, client } = await startConsoleCluster(t, 3);
   const page = await openTab(t, browser);
   await page.goto(address);
@@ -180,7 +181,7 @@ test.serial('every view renders HTML in client data as text, and fits a phone sc
   }
 });
 
-test.serial('keys and elements are paginated', async (t) => {
+longTest('keys and elements are paginated', async (t) => {
   const { address, client } = await startConsoleCluster(t, 1);
   await client.select(3);
   const keys = Array.from({ length: 130 }, (_, at) => `a*:${at}`);
@@ -204,7 +205,7 @@ test.serial('keys and elements are paginated', async (t) => {
   await waitForCard(page, 'jobs', 'element0a*:0');
 });
 
-test.serial('the console enforces ACLs, and a user without permissions sees no data', async (t) => {
+longTest('the console enforces ACLs, and a user without permissions sees no data', async (t) => {
   const { cluster, address, client } = await startConsoleCluster(t, 1);
   await writeSiblings(client, 'secret:plan', ['dominate', 'retreat']);
   await writeSiblings(client, 'cart:1', ['one', 'two']);
@@ -266,7 +267,7 @@ test.serial('the console rejects cross-site requests and unlisted host names tha
   t.regex(String(await client.client('LIST')), /name=console/);
 });
 
-test.serial('a hundred nodes in three zones fit a phone screen, with down nodes listed first', async (t) => {
+longTest('a hundred nodes in three zones fit a phone screen, with down nodes listed first', async (t) => {
   const { address, client } = await startConsoleCluster(t, 1);
   const one = JSON.parse(String(await client.call('DYNAMO', 'STATUS'))) as StatusReport;
   const down = ['n50', 'n60', 'n70', 'n80', 'n90'];

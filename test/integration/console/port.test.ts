@@ -10,6 +10,7 @@ import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import type { ElementPage, KeyDetails, LoginInfo } from '../../../server/console/api-types.js';
 import { SESSIONS_MAX, SOCKETS_MAX } from '../../../server/console/limits.js';
+import { longTest } from '../../long-test.js';
 import { clientTlsOptions, TestAuthority, tlsArgs } from '../certificates.js';
 import { launchLine } from '../launch.js';
 import { READY_MS, STOP_MS, temporaryDir } from '../processes.js';
@@ -118,7 +119,7 @@ test.serial('bad requests get an error message and leave the session valid', asy
   t.like(JSON.parse((await api('key', { db: 0, key: 'k' })).text), { siblings: [{ bytes: 'v' }] });
 });
 
-test.serial('large values are truncated, each element is on exactly one page, and a merge keeps the TTL', async (t) => {
+longTest('large values are truncated, each element is on exactly one page, and a merge keeps the TTL', async (t) => {
   const { address, client } = await startConsoleCluster(t, 1, '--value-max-len', '4mb');
   const api = await logIn(address);
   const viewOf = async (key: string) => JSON.parse((await api('key', { db: 0, key })).text) as KeyDetails;
@@ -170,7 +171,7 @@ test.serial('excess sessions and idle connections block neither new logins nor s
   t.is((await cluster.node(0).stop(STOP_MS, () => undefined))?.code, 0);
 });
 
-test.serial(
+longTest(
   'the console requires client certificates over TLS, and accepts plain HTTP only if the plaintext client port is open',
   async (t) => {
     const authority = await TestAuthority.make();

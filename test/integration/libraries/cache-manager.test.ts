@@ -4,6 +4,7 @@ import test, { type ExecutionContext } from 'ava';
 import { type Cache, createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { runWithNodeKill } from './run-with-node-kill.js';
@@ -47,7 +48,7 @@ test.serial('cache-manager: wrap computes a value once, and again after expiry o
   t.is(await first.wrap('sum', compute), 3);
 });
 
-test.serial('cache-manager: the cache keeps working while a node is killed and restarted', async (t) => {
+longTest('cache-manager: the cache keeps working while a node is killed and restarted', async (t) => {
   const cache = open(t, 0, 'kept');
   await runWithNodeKill(cluster, VICTIM, async (index) => {
     t.is(await cache.wrap(`key:${index}`, () => index), index);

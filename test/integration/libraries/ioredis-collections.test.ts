@@ -5,6 +5,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { assertReplies } from './assert-replies.js';
@@ -155,7 +156,7 @@ test.serial('ioredis: lists', async (t) => {
   ]);
 });
 
-test.serial('ioredis: scan streams return every element of a large collection, through any node', async (t) => {
+longTest('ioredis: scan streams return every element of a large collection, through any node', async (t) => {
   const names = Array.from({ length: MANY }, (_, index) => `name ${index}`);
   const writer = open(t, 0);
   await writer.hset('many fields', Object.fromEntries(names.map((name) => [name, 'v'])));

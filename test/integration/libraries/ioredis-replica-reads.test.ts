@@ -4,6 +4,8 @@
  */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster } from 'ioredis';
+import { longTest } from '../../long-test.js';
+import { sampledVariants } from '../../run-mode.js';
 import { cluster } from '../shared-cluster.js';
 import { runWithNodeKill } from './run-with-node-kill.js';
 
@@ -20,7 +22,7 @@ function open(t: ExecutionContext, scaleReads: 'master' | 'slave' | 'all'): Clus
   return client;
 }
 
-for (const scaleReads of ['slave', 'all'] as const) {
+for (const scaleReads of sampledVariants(['slave', 'all'] as const, 2)) {
   test.serial(`ioredis: reads with scaleReads '${scaleReads}' see earlier writes`, async (t) => {
     const client = open(t, scaleReads);
     for (let index = 0; index < MANY; index++) {
@@ -35,7 +37,7 @@ for (const scaleReads of ['slave', 'all'] as const) {
     }
   });
 
-  test.serial(
+  longTest(
     `ioredis: reads with scaleReads '${scaleReads}' keep working while a node is killed and restarted`,
     async (t) => {
       const client = open(t, scaleReads);

@@ -4,6 +4,7 @@
  */
 import test, { type ExecutionContext } from 'ava';
 import { createClient } from 'redis';
+import { longTest } from '../../long-test.js';
 import { cluster } from '../shared-cluster.js';
 import { assertReplies } from './assert-replies.js';
 import { ROUNDS, retryInDoubt, runWithNodeKill } from './run-with-node-kill.js';
@@ -147,7 +148,7 @@ for (const protocol of [2, 3] as const) {
   });
 }
 
-test.serial(
+longTest(
   'node-redis: a shop workload on hashes, sets, sorted sets and lists keeps working while another node is killed',
   async (t) => {
     const redis = await open(t, 0);

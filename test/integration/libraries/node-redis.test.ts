@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import test from 'ava';
 import { RESP_TYPES, WatchError } from 'redis';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { connectClient, connectCluster, retryOnDisconnect } from './node-redis-clients.js';
@@ -121,7 +122,7 @@ test.serial('node-redis: concurrent WATCH transactions on one key through all no
   t.deepEqual(await clients[0]?.mGet(['watched:sum', 'watched:count']), [sum, sum]);
 });
 
-test.serial('node-redis: a plain client keeps working while another node is killed and restarted', async (t) => {
+longTest('node-redis: a plain client keeps working while another node is killed and restarted', async (t) => {
   const client = await openClient(t, 0);
   await runWithNodeKill(cluster, VICTIM, async (index) => {
     await client.set(`kept:${index}`, `${index}`, { expiration: { type: 'PX', value: 1_000_000 } });
@@ -151,7 +152,7 @@ test.serial('node-redis: increments add up while a node is killed, except those 
   );
 });
 
-test.serial('node-redis: a cluster client keeps working while a node is killed and restarted', async (t) => {
+longTest('node-redis: a cluster client keeps working while a node is killed and restarted', async (t) => {
   // Ignore the error events for the broken connection.
   const client = await connectCluster(cluster.ports, () => undefined);
   t.teardown(() => client.destroy());

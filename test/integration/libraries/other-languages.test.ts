@@ -1,6 +1,7 @@
 /** Python and Ruby libraries from Debian's packages, which `npm test` installs. Each program checks its results and exits non-zero if one is wrong. */
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
+import { byMode } from '../../run-mode.js';
 import { runProgram } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 
@@ -15,7 +16,7 @@ const LIBRARIES = [
   { language: RUBY, program: 'sidekiq.rb' },
 ];
 
-for (const { language, program } of LIBRARIES) {
+for (const { language, program } of byMode(LIBRARIES.slice(0, 2), LIBRARIES)) {
   test.serial(`${program} runs through two nodes`, async (t) => {
     const path = fileURLToPath(new URL(`../../../../test/integration/libraries/${program}`, import.meta.url));
     const { code, errorOutput } = await runProgram(language, [path, ...cluster.ports.slice(0, 2)]);

@@ -2,6 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { RateLimiterRedis, RateLimiterRedisNonAtomic, RateLimiterRes } from 'rate-limiter-flexible';
+import { longTest } from '../../long-test.js';
 import { cluster } from '../shared-cluster.js';
 import { connectClient } from './node-redis-clients.js';
 import { runWithNodeKill } from './run-with-node-kill.js';
@@ -90,7 +91,7 @@ test.serial(
   },
 );
 
-test.serial('rate-limiter-flexible: points are limited while a node is killed and comes back', async (t) => {
+longTest('rate-limiter-flexible: points are limited while a node is killed and comes back', async (t) => {
   const own = forIoredis(openIoredis(t, 0), 'kept', RateLimiterRedisNonAtomic);
   await runWithNodeKill(cluster, VICTIM, async (index) => {
     t.is((await own.consume(`user:${index}`, POINTS)).remainingPoints, 0);

@@ -6,6 +6,7 @@ import { Cluster, Redis } from 'ioredis';
 import type { Server } from 'socket.io';
 import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { joinRoom, type Listener, startSocketServer } from './socket-server.js';
@@ -140,7 +141,7 @@ test.serial(
   },
 );
 
-test.serial(
+longTest(
   'Socket.IO streams: events emitted while the node of a server is down reach its clients after the node restarts',
   async (t) => {
     t.teardown(untilAdaptersStopReading);

@@ -3,6 +3,7 @@ import { createAdapter, createShardedAdapter } from '@socket.io/redis-adapter';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { joinRoom, startSocketServer } from './socket-server.js';
@@ -48,7 +49,7 @@ for (const isSharded of [false, true]) {
   );
 }
 
-test.serial('Socket.IO: clients receive each other’s events again after a node was killed and is back', async (t) => {
+longTest('Socket.IO: clients receive each other’s events again after a node was killed and is back', async (t) => {
   const [first, second] = await Promise.all([serve(t, VICTIM, false), serve(t, 1, false)]);
   const { heard } = await joinRoom(t, first.port, 'room');
   /** Emits until the client receives an event. As in Redis, messages published without a subscriber are lost. */

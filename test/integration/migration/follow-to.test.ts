@@ -8,6 +8,7 @@ import type { Redis } from 'ioredis';
 import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { RedisProcess } from '../../commands/redis-process.js';
+import { longTest } from '../../long-test.js';
 import { TestAuthority } from '../certificates.js';
 import { TestCluster } from '../processes.js';
 import { connect, eventually, FollowTo, InProcessCopy, library } from './follow-to-run.js';
@@ -164,7 +165,7 @@ test.serial('a target that another client flushes is filled again', async (t) =>
   t.is(await theirs.get('key'), '1');
 });
 
-test.serial('evictions, SWAPDB and FLUSHDB on the source are applied to the target', async (t) => {
+longTest('evictions, SWAPDB and FLUSHDB on the source are applied to the target', async (t) => {
   const { redis, ours, theirs } = await setUp(t);
   const copy = new InProcessCopy(t, port, redis.port);
   await Promise.all(Array.from({ length: 200 }, (_, at) => ours.set(`key:${at}`, Buffer.alloc(60_000, at))));
@@ -184,7 +185,7 @@ test.serial('evictions, SWAPDB and FLUSHDB on the source are applied to the targ
   t.notRegex(await theirs.info('keyspace'), /db2/);
 });
 
-test.serial(
+longTest(
   'a stalled source is not reported as in sync, and keys whose TTL was extended meanwhile are restored',
   async (t) => {
     const { redis, ours, theirs } = await setUp(t);
@@ -257,7 +258,7 @@ test.serial('a write that was delayed on a lost connection does not overwrite a 
   t.is(await theirs.get('key'), 'new value');
 });
 
-test.serial('the target may need its own CA, a client certificate, and a password with @ : / # %', async (t) => {
+longTest('the target may need its own CA, a client certificate, and a password with @ : / # %', async (t) => {
   const password = 'p@ss:w/o#r%d';
   const authority = await TestAuthority.make();
   t.teardown(() => authority.close());
@@ -284,7 +285,7 @@ test.serial('the target may need its own CA, a client certificate, and a passwor
   t.is(await theirs.get('key'), '1');
 });
 
-test.serial('follow --to continues when the target Redis Cluster master dies and its replica takes over', async (t) => {
+longTest('follow --to continues when the target Redis Cluster master dies and its replica takes over', async (t) => {
   const ours = connect(t, port);
   await ours.flushall();
   const busPorts = await freePorts(2);

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { longTest } from '../../long-test.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { TestCluster } from '../processes.js';
 import { followToScenario, replicaScenario } from './outbound-scenario.js';
@@ -13,7 +14,7 @@ test.before(async () => {
 test.after.always(() => cluster.close());
 
 for (let seed = SEED; seed < SEED + byMode(1, 5); seed++) {
-  test.serial(`follow --to is exact after stalls, cuts and restarts (seed ${seed})`, (t) =>
+  longTest(`follow --to is exact after stalls, cuts and restarts (seed ${seed})`, (t) =>
     followToScenario(t, { seed, port: cluster.node(0).port, rounds: ROUNDS }),
   );
   test.serial(`a Redis replica is exact after stalls, cuts and restarts (seed ${seed})`, (t) =>

@@ -2,6 +2,7 @@
 import test from 'ava';
 import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { RedisProcess } from '../../commands/redis-process.js';
+import { longTest } from '../../long-test.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { LiveServer } from '../../unit/server/commands/live-server.js';
 import { RandomWriter } from './random-writer.js';
@@ -36,11 +37,11 @@ test.serial('each kind of difference from a Redis is listed with its reason', as
   await assertFindsEach(t, redis.port, port, REDIS_7_CASES);
 });
 
-test.serial('differences in field TTLs, idempotency state and arrays are listed', async (t) => {
+longTest('differences in field TTLs, idempotency state and arrays are listed', async (t) => {
   await assertFindsEach(t, other.port, port, REDIS_8_CASES);
 });
 
-test.serial(`an exact copy of random data has no differences, and verify writes nothing (seed ${SEED})`, async (t) => {
+longTest(`an exact copy of random data has no differences, and verify writes nothing (seed ${SEED})`, async (t) => {
   await new RandomWriter(redis.port, { seed: SEED, shortTtlMs: false }).write(byMode(1000, 20_000));
   await copyKeys(redis.port, port, [0, 1, 5]);
   await send(redis.port, 'CONFIG RESETSTAT');
@@ -57,7 +58,7 @@ test.serial(`an exact copy of random data has no differences, and verify writes 
   );
 });
 
-test.serial('equal values with different encodings are not differences', async (t) => {
+longTest('equal values with different encodings are not differences', async (t) => {
   const same = [
     'PFADD dense a b c',
     'PFADD counted a',
@@ -83,7 +84,7 @@ test.serial('all databases and binary key names are compared', async (t) => {
   ]);
 });
 
-test.serial('extra keys are found on every node and on every page of a scan', async (t) => {
+longTest('extra keys are found on every node and on every page of a scan', async (t) => {
   const pairs = (prefix: string): string[] => Array.from({ length: 2500 }, (_, at) => [`${prefix}${at}`, 'v']).flat();
   await send(redis.port, ['MSET', ...pairs('theirs')]);
   await send(port, ['MSET', ...pairs('ours')]);

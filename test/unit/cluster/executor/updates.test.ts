@@ -6,6 +6,7 @@ import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
 import type { Update } from '../../../../cluster/updates/update.js';
 import { decodeObject } from '../../../../cluster/versioning/codec.js';
 import { AS_LEADER } from '../../../../cluster/wire/limits.js';
+import { longTest } from '../../../long-test.js';
 import { addressAt } from '../../address-at.js';
 import { valuesOf } from '../../fake-peer.js';
 import { actorNamed, counterAt, objectWith, partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../../scripted-node.js';
@@ -185,7 +186,7 @@ test('an update that cannot reload its key unlocks it and is forwarded to the ne
   t.like(client.last(), { applied: true, failure: undefined });
 });
 
-test('20,000 updates of one key by one client apply in order', async (t) => {
+longTest('20,000 updates of one key by one client apply in order', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 1, keyspace: ALONE });
   const client = scripted.openClient();
   for (let i = 0; i < 20_000; i++) client.modify('k', setIf('always', `v${i}`), `${i}`);

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { Partners } from '../../../../cluster/membership/gossip.js';
+import { longTest } from '../../../long-test.js';
 import { Prng } from '../../../simulation/prng.js';
 import type { GossipNode } from './gossip-net.js';
 import { GossipNet } from './gossip-net.js';
@@ -7,7 +8,7 @@ import { memberAt } from './membership-fixtures.js';
 
 const ROUND_MS = 1000;
 
-test('100 nodes converge within 15 rounds of a change, and then send little traffic', async (t) => {
+longTest('100 nodes converge within 15 rounds of a change, and then send little traffic', async (t) => {
   const net = new GossipNet();
   const members = Array.from({ length: 100 }, (_, k) => memberAt(k + 1, { zone: `zone ${k % 3}` }));
   for (const member of members) await net.add(member).start({ founders: members });

@@ -1,6 +1,7 @@
 import test from 'ava';
 import { scaled } from '../../../../scripts/experiments/service-times.js';
 import { type SimulatedLoad, simulateLoad } from '../../../../scripts/experiments/simulated-load.js';
+import { longTest } from '../../../long-test.js';
 
 const LOAD: SimulatedLoad = {
   seed: 1,
@@ -20,13 +21,16 @@ const CROWDED: SimulatedLoad = { ...LOAD, areSameLeaders: true };
 /** The baseline that all tests compare against. */
 const crowded = await simulateLoad(CROWDED);
 
-test('simulated throughput is highest when each transaction has one leader and load is spread over leaders', async (t) => {
-  const focused = await simulateLoad(LOAD);
-  const scattered = await simulateLoad({ ...LOAD, leaders: 4 });
-  t.is(focused.failed + scattered.failed + crowded.failed, 0);
-  t.true(focused.rate > 1.2 * scattered.rate, `${focused.rate} and ${scattered.rate} a second`);
-  t.true(focused.rate > 1.2 * crowded.rate, `${focused.rate} and ${crowded.rate} a second`);
-});
+longTest(
+  'simulated throughput is highest when each transaction has one leader and load is spread over leaders',
+  async (t) => {
+    const focused = await simulateLoad(LOAD);
+    const scattered = await simulateLoad({ ...LOAD, leaders: 4 });
+    t.is(focused.failed + scattered.failed + crowded.failed, 0);
+    t.true(focused.rate > 1.2 * scattered.rate, `${focused.rate} and ${scattered.rate} a second`);
+    t.true(focused.rate > 1.2 * crowded.rate, `${focused.rate} and ${crowded.rate} a second`);
+  },
+);
 
 test('simulated nodes are single-threaded: doubling all costs halves throughput', async (t) => {
   const slow = await simulateLoad({ ...CROWDED, times: scaled(LOAD.times, 2) });
@@ -34,13 +38,13 @@ test('simulated nodes are single-threaded: doubling all costs halves throughput'
   t.true(Math.abs(crowded.rate / slow.rate - 2) < 0.3, `${crowded.rate} and ${slow.rate} a second`);
 });
 
-test('timings from a very slow machine lower throughput without failing transactions', async (t) => {
+longTest('timings from a very slow machine lower throughput without failing transactions', async (t) => {
   const slow = await simulateLoad({ ...CROWDED, clients: 100, times: scaled(LOAD.times, 300) });
   t.is(slow.failed, 0);
   t.true(Math.abs(crowded.rate / slow.rate / 300 - 1) < 0.3, `${crowded.rate} and ${slow.rate} a second`);
 });
 
-test('a high cost per leader lowers throughput without failing transactions', async (t) => {
+longTest('a high cost per leader lowers throughput without failing transactions', async (t) => {
   const times = { ...LOAD.times, origin: { ...LOAD.times.origin, leader: 200_000 } };
   const slow = await simulateLoad({ ...CROWDED, leaders: 4, times });
   t.is(slow.failed, 0);

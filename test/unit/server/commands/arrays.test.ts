@@ -12,6 +12,7 @@ import { restored } from '../../../../server/datatypes/rdb/value-payload.js';
 import { RDB_VERSION } from '../../../../server/datatypes/rdb/versioned-payload.js';
 import { KeyExport } from '../../../../server/migration/import-export/export-keys.js';
 import { KeyImport } from '../../../../server/migration/import-export/import-keys.js';
+import { longTest } from '../../../long-test.js';
 import { bulk, LiveServer } from './live-server.js';
 
 const LARGE_COUNT = 100_000;
@@ -53,7 +54,7 @@ async function exportKeys(client: NodeClient, version: number): Promise<readonly
   return [keys, Buffer.concat(pieces), losses];
 }
 
-test.serial(
+longTest(
   `a sparse array of ${LARGE_COUNT} elements stays ordered, and an update writes only a few bytes`,
   async (t) => {
     const store = new MemoryStore(new NodeTimers());
@@ -100,29 +101,26 @@ test.serial('an array too large to load still serves commands with explicit inde
   t.is(await client.ask('ARNEXT k'), ':2\r\n');
 });
 
-test.serial(
-  'a large array round-trips through a Redis 8 RDB file, and a 7.0 export reports it as omitted',
-  async (t) => {
-    const client = await clientOf(t, await startServer(t));
-    await fill(client, 'long', 2 * BATCH_SIZE);
-    await client.call('ARSEEK', 'long', '77');
-    await client.call('SET', 'text', 'x');
-    const payload = await client.call('DUMP', 'long');
-    const [older, , losses] = await exportKeys(client, RDB_VERSION.redis70);
-    t.deepEqual([older.written, older.arrays, losses], [1, 1, ['long array']]);
-    const [, file] = await exportKeys(client, RDB_VERSION.redis88);
-    await client.call('FLUSHALL');
-    const [keys, parser] = [new KeyImport(client, false), new FileParser()];
-    for (const entry of [...parser.push(file), ...parser.flush()]) await keys.take(entry);
-    await keys.end();
-    t.is(keys.counts.written, 2);
-    t.is(await client.call('COPY', 'long', 'copy'), 1);
-    t.is(String(await client.call('RESTORE', 'restored', '0', payload as Buffer)), 'OK');
-    for (const key of ['long', 'copy', 'restored']) t.deepEqual(await client.call('DUMP', key), payload, key);
-    t.is(await client.call('ARNEXT', 'long'), 77);
-    t.is(await client.call('TTL', 'long'), -1);
-  },
-);
+longTest('a large array round-trips through a Redis 8 RDB file, and a 7.0 export reports it as omitted', async (t) => {
+  const client = await clientOf(t, await startServer(t));
+  await fill(client, 'long', 2 * BATCH_SIZE);
+  await client.call('ARSEEK', 'long', '77');
+  await client.call('SET', 'text', 'x');
+  const payload = await client.call('DUMP', 'long');
+  const [older, , losses] = await exportKeys(client, RDB_VERSION.redis70);
+  t.deepEqual([older.written, older.arrays, losses], [1, 1, ['long array']]);
+  const [, file] = await exportKeys(client, RDB_VERSION.redis88);
+  await client.call('FLUSHALL');
+  const [keys, parser] = [new KeyImport(client, false), new FileParser()];
+  for (const entry of [...parser.push(file), ...parser.flush()]) await keys.take(entry);
+  await keys.end();
+  t.is(keys.counts.written, 2);
+  t.is(await client.call('COPY', 'long', 'copy'), 1);
+  t.is(String(await client.call('RESTORE', 'restored', '0', payload as Buffer)), 'OK');
+  for (const key of ['long', 'copy', 'restored']) t.deepEqual(await client.call('DUMP', key), payload, key);
+  t.is(await client.call('ARNEXT', 'long'), 77);
+  t.is(await client.call('TTL', 'long'), -1);
+});
 
 test('an array payload is rejected if it is empty or has a duplicate or out-of-range index', (t) => {
   const element = [0, 1, 97];

@@ -6,6 +6,7 @@ import { PackedMap } from '../../../../../cluster/collections/packed/packed-map.
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../../cluster/versioning/collection.js';
 import { addToSums } from '../../../../../cluster/versioning/sums.js';
+import { longTest } from '../../../../long-test.js';
 import { byMode } from '../../../../run-mode.js';
 
 const keyOfValue = (value: Buffer): number => value[0] ?? -1;
@@ -83,7 +84,7 @@ for (const [order, keyOfName] of [
   });
 }
 
-test('a member of a large sorted set uses less memory than in Redis, even after many rewrites', (t) => {
+longTest('a member of a large sorted set uses less memory than in Redis, even after many rewrites', (t) => {
   const packed = new PackedElements(
     (name) => Math.imul(Number(name.slice(7)), 2_654_435_761),
     (value) => value.readDoubleLE(0),

@@ -18,7 +18,7 @@ function members(from: number, count: number): string {
   return Array.from({ length: count }, (_, at) => `m${from + at}`).join(' ');
 }
 
-test.serial('the leftover rows of a deleted collection do not cause evictions', async (t) => {
+longTest('the leftover rows of a deleted collection do not cause evictions', async (t) => {
   const live = await LiveServer.start({ maxmemory: 16 * MIB, maxmemoryPolicy: 'allkeys-lru', n: 1, r: 1, w: 1 });
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -41,7 +41,7 @@ for (const [name, nodes, add] of [
   ['stream', 1, () => `XADD log * f ${LONG}`],
   ['list', 3, () => `RPUSH log ${LONG}`],
 ] as const) {
-  test.serial(
+  longTest(
     `a ${name} that outgrows a ${nodes}-node cache is evicted and recreated without rejecting writes`,
     async (t) => {
       const cluster = await LiveServer.startCluster(nodes, nodes === 1 ? { ...CACHE, ...SINGLE_NODE } : CACHE);
@@ -58,7 +58,7 @@ for (const [name, nodes, add] of [
   );
 }
 
-test.serial('a large set is evicted as a unit, although its header is one entry among many', async (t) => {
+longTest('a large set is evicted as a unit, although its header is one entry among many', async (t) => {
   const live = await LiveServer.start({ ...CACHE, ...SINGLE_NODE });
   t.teardown(() => live.stop());
   const client = await live.connect();

@@ -4,10 +4,11 @@ import { FIGURE_8 } from '../../../../../scripts/experiments/ring-study/paper.js
 import { readPlan } from '../../../../../scripts/experiments/ring-study/plan.js';
 import { partitionsWithin, study, studyTable } from '../../../../../scripts/experiments/ring-study/study.js';
 import { renderSvg } from '../../../../../scripts/harness/chart.js';
+import { longTest } from '../../../../long-test.js';
 
 const result = study(1, 3);
 
-test('the same seed produces the same results, table and chart', (t) => {
+longTest('the same seed produces the same results, table and chart', (t) => {
   const again = study(1, 3);
   t.deepEqual(again, result);
   t.is(studyTable(again), studyTable(result));

@@ -1,6 +1,7 @@
 /** Tests restores that are interrupted, or whose target cluster already has keys, rejects keys or loses them. */
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
+import { longTest } from '../../../../long-test.js';
 import { addSiblings, cartwheel, FAR_MS, type Fixture, STALLED, siblingsOf, startFixture } from './fixture.js';
 
 /** Over 128 KiB together, so that the list is restored in three steps. */
@@ -74,7 +75,7 @@ test.serial('--replace leaves exactly the siblings of the backup, however often 
   t.deepEqual([await siblingsOf(fixture, 'one'), await siblingsOf(fixture, 'three')], [['alone'], ['c', 'b', 'a']]);
 });
 
-test.serial(
+longTest(
   'a key that has expired in the file is reported if the cluster has it, and --replace deletes it',
   async (t) => {
     const fixture = await startFixture(t, { reconcile: 'siblings' });

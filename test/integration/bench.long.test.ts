@@ -14,7 +14,6 @@ import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { RedisServer } from '../../scripts/harness/processes/redis-server.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
-import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { LONG_TIMEOUTS, READY_MS, TestCluster } from './processes.js';
 
@@ -90,7 +89,7 @@ test('building an unknown git revision fails with an error that names it', async
   t.regex(error?.message ?? '', /'no-such-revision'/);
 });
 
-longTest('the strict benchmark compares strict keys with non-strict keys and with Redis using WAIT', async (t) => {
+test.serial('the strict benchmark compares strict keys with non-strict keys and with Redis using WAIT', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
   const stores = await strictStores(dir, LONG_TIMEOUTS);
   t.teardown(() => {

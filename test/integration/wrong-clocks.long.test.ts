@@ -5,7 +5,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster } from './processes.js';
 
@@ -41,7 +40,7 @@ async function untilClockStatus(port: number, verdict: string): Promise<void> {
   });
 }
 
-longTest('writes stay ordered when all clocks are set back ten minutes, one node at a time', async (t) => {
+test.serial('writes stay ordered when all clocks are set back ten minutes, one node at a time', async (t) => {
   const cluster = await startCluster(t);
   const { ports } = cluster;
   await assertWritesVisible(t, ports, 'before');

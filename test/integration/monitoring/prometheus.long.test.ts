@@ -6,7 +6,6 @@ import test from 'ava';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { infoFields, sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
-import { longTest } from '../../long-test.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { dashboardQuery, monitoringFile, Prometheus } from './prometheus.js';
 
@@ -80,7 +79,7 @@ test.serial('every dashboard query is valid and returns data', async (t) => {
   );
 });
 
-longTest('a rolling restart of real nodes fires no alert', async (t) => {
+test.serial('a rolling restart of real nodes fires no alert', async (t) => {
   for (const [index, consolePort] of consolePorts.entries()) {
     const up = `up{instance="127.0.0.1:${consolePort}"}`;
     await cluster.node(index).stop(READY_MS, () => undefined);

@@ -1,7 +1,6 @@
 import test from 'ava';
 import type { Failure } from '../../cluster/failure.js';
 import type { Written } from '../../cluster/versioning/encoded.js';
-import { longTest } from '../long-test.js';
 import { Prng } from './prng.js';
 import { DB } from './row-name.js';
 import { SmallCluster } from './small-cluster.js';
@@ -91,7 +90,7 @@ test.serial('a replica that randomly stalls for 200 ms does not affect the read 
   t.true(frozen.hedgedReads > baseline.hedgedReads);
 });
 
-longTest('the read p99 stays bounded on busy nodes that stall occasionally', async (t) => {
+test.serial('the read p99 stays bounded on busy nodes that stall occasionally', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const busy: Workload = { ...CALM, entryNodes: 1, freezeOneIn: 100, jitterUs: 10_000 };
   const [baseline, frozen] = [await measure(busy, false), await measure(busy, true)];
@@ -101,7 +100,7 @@ longTest('the read p99 stays bounded on busy nodes that stall occasionally', asy
   t.true(longestUs <= FROZEN_US / 2, `one read took ${longestUs} µs`);
 });
 
-longTest('a stalled node does not affect the write p99, even as coordinator', async (t) => {
+test.serial('a stalled node does not affect the write p99, even as coordinator', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const writes: Workload = { ...CALM, nodes: 5, act: 'write', freezeOneIn: 200 };
   const [baseline, frozen] = [await measure(writes, false), await measure(writes, true)];

@@ -4,7 +4,6 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, TestCluster } from './processes.js';
 
@@ -57,7 +56,7 @@ test.serial('string updates behave the same through replica and non-replica node
   );
 });
 
-longTest('each acknowledged APPEND is applied exactly once, through any node and while one node dies', async (t) => {
+test.serial('each acknowledged APPEND is applied exactly once, through any node and while one node dies', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: NODES });
   t.teardown(() => cluster.close());
   const survivors = cluster.ports.slice(1);

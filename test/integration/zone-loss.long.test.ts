@@ -5,7 +5,6 @@ import { Redis } from 'ioredis';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { infoField } from '../../scripts/harness/processes/send-command.js';
 import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { DEFAULT_PEER_TIMEOUT, dirOf, READY_MS, TestCluster, waitUntilCaughtUp } from './processes.js';
 
 const MANY = Array.from({ length: 600 }, (_, index) => `${index}`);
@@ -104,13 +103,13 @@ test.serial(
   },
 );
 
-longTest('with write-zones 2, no acknowledged write is lost with one of two zones', async (t) => {
+test.serial('with write-zones 2, no acknowledged write is lost with one of two zones', async (t) => {
   const { lost, survivor } = await lostWithZone(t, ['a', 'a', 'b', 'b'], 2);
   t.deepEqual(lost, []);
   await t.throwsAsync(survivor.set('later', 'x'), { message: /^NOREPLICAS/ });
   t.regex(await survivor.cluster('INFO'), /cluster_state:fail/);
 });
 
-longTest('without write-zones, the same failure loses acknowledged writes', async (t) => {
+test.serial('without write-zones, the same failure loses acknowledged writes', async (t) => {
   t.not((await lostWithZone(t, ['a', 'a', 'b', 'c'], 1)).lost.length, 0);
 });

@@ -4,7 +4,6 @@ import { Redis } from 'ioredis';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import type { BigKeysReport, HistoryReport, Report } from '../../server/monitoring/cluster/report-fields.js';
-import { longTest } from '../long-test.js';
 import { TestCluster } from './processes.js';
 
 const TIMEOUT_MS = 180_000;
@@ -94,7 +93,7 @@ test.serial('DYNAMO HISTORY aggregates all nodes and records their lifecycle eve
   t.deepEqual(eventsOf(end, fourthId).sort(), ['joined', 'left', 'started']);
 });
 
-longTest(
+test.serial(
   'DYNAMO BIGKEYS lists each key once with data larger than memory, with a node down, and after restarts',
   async (t) => {
     const cluster = await TestCluster.start({ args: ['--maxmemory', '8mb'] });

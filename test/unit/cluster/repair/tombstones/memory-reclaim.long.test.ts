@@ -1,6 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
-import { longTest } from '../../../../long-test.js';
 import { LiveServer, type RawClient } from '../../../server/commands/live-server.js';
 
 const ELEMENTS = 12_000;
@@ -20,7 +19,7 @@ async function fillHash(client: RawClient): Promise<void> {
   }
 }
 
-longTest('each replica frees a deleted hash, also if a small one has replaced it', async (t) => {
+test.serial('each replica frees a deleted hash, also if a small one has replaced it', async (t) => {
   const { cluster, client } = await started(t);
   await fillHash(client);
   t.is(await client.ask('UNLINK hash'), ':1\r\n');

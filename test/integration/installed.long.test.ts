@@ -9,7 +9,6 @@ import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 import { versionText } from '../../server/protocol/product-version.js';
-import { longTest } from '../long-test.js';
 import { byMode, IS_LONG_RUN } from '../run-mode.js';
 import { ExampleProject, type Setup } from './example-project.js';
 import { launchLine } from './launch.js';
@@ -160,7 +159,7 @@ test.serial("the manual's cart example compiles with strict and runs, as an ES m
   for (const setup of setups) await runExample(t, project, setup);
 });
 
-longTest('the cart example runs when installed from a git URL, with ioredis 5 and TypeScript 5', async (t) => {
+test.serial('the cart example runs when installed from a git URL, with ioredis 5 and TypeScript 5', async (t) => {
   const repository = join(dir, 'repository');
   copySources(repository);
   const git = ['git', '-C', repository, '-c', 'user.name=Test', '-c', 'user.email=test@localhost'];

@@ -3,7 +3,6 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { connectedPeers, infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { DEFAULT_PEER_TIMEOUT, READY_MS, TestCluster } from './processes.js';
 
 const KEYS = 60;
@@ -74,7 +73,7 @@ test.serial('reads do not wait for a stalled replica that is still considered re
   t.true(hedged > 0);
 });
 
-longTest('forwarded reads do not wait for a stalled node, even if it is the coordinator', async (t) => {
+test.serial('forwarded reads do not wait for a stalled node, even if it is the coordinator', async (t) => {
   const cluster = await start(t, 5);
   await whileFrozen(t, cluster, read);
 });
