@@ -80,7 +80,7 @@ for (const major of byMode([Number.parseInt(process.versions.node, 10)], [20, 22
   test.serial(`on Node.js ${major}, the installed package keeps its data across a restart`, async (t) => {
     const prefix = join(dir, `${major}`);
     t.teardown(() => removeDir(prefix));
-    // The short run uses the current Node.js instead of installing one.
+    // The short form uses the current Node.js instead of installing one.
     if (IS_LONG_RUN)
       await run(t, process.env.PATH ?? '', 'npm', 'install', '--prefix', prefix, `${NODE_PACKAGE}@${major}`);
     const programs = join(prefix, 'node_modules', '.bin');

@@ -1,4 +1,4 @@
-/** Tests the claims of `server/docs/siblings.md`. `installed.test.ts` runs its example. */
+/** Tests the claims of `server/docs/siblings.md`. `installed.long.test.ts` runs its example. */
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import test from 'ava';
