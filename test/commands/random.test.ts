@@ -12,7 +12,7 @@ const ROW_PER_ELEMENT = { smallElementsMax: 0 };
 /** A strict transaction cannot contain commands on a whole database. */
 const ON_NAMED_KEYS =
   /^(?:string|bitmap|list|set|hash|sorted-set|geo|stream|array|hyperloglog|del|copy|rename.*|p?expire.*)$/;
-const CLUSTER_SEQUENCES = byMode(4, 60);
+const CLUSTER_SEQUENCES = byMode(2, 60);
 
 const single = async (smallElementsMax: number) => [
   await LiveServer.start(OPTIONS, undefined, undefined, { smallElementsMax }),
@@ -20,8 +20,8 @@ const single = async (smallElementsMax: number) => [
 
 const SETUPS: readonly [name: string, sequences: number, start: () => Promise<readonly LiveServer[]>][] = [
   ['one node', byMode(60, 1000), async () => [await LiveServer.start(OPTIONS)]],
-  ['one node whose collections outgrow a single row', byMode(12, 200), () => single(2)],
-  ['one node with a row per element', byMode(6, 100), () => single(0)],
+  ['one node whose collections outgrow a single row', byMode(6, 200), () => single(2)],
+  ['one node with a row per element', byMode(3, 100), () => single(0)],
   [
     'three nodes with a row per element',
     CLUSTER_SEQUENCES,

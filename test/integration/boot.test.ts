@@ -48,7 +48,7 @@ function policyOf(task: string): string | undefined {
   return stat.slice(stat.lastIndexOf(')')).split(' ')[39];
 }
 
-test.serial('a node without TLS ignores SIGHUP and logs that it did', async (t) => {
+longTest('a node without TLS ignores SIGHUP and logs that it did', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const node = cluster.node(0);
@@ -129,7 +129,7 @@ test.serial('a bad value in a configuration file is named with its bounds, with 
   t.regex(errorOutput, /'17'.*1 to 16|1 to 16.*'17'/s);
 });
 
-test.serial('a port in use is named on standard error, with exit code 1', async (t) => {
+longTest('a port in use is named on standard error, with exit code 1', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const [other] = await portPairs(1);
@@ -159,7 +159,7 @@ test.serial('startup errors strip terminal escape sequences', async (t) => {
   t.regex(errorOutput, /^cartwheel: bad value 'red' for option 'port'/);
 });
 
-test.serial('a node refuses to start on a data directory that is in use', async (t) => {
+longTest('a node refuses to start on a data directory that is in use', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const [free] = await portPairs(1);
@@ -196,7 +196,7 @@ test.serial(
   },
 );
 
-test.serial('the local cluster names a port that is in use', async (t) => {
+longTest('the local cluster names a port that is in use', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const { port } = cluster.node(0);

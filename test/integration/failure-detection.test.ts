@@ -74,7 +74,7 @@ test.serial('peers report a killed node as failing, and as healthy after it rest
   );
 });
 
-test.serial('a stalled node shows up in all cluster status commands', async (t) => {
+longTest('a stalled node shows up in all cluster status commands', async (t) => {
   const { port } = cluster.node(0);
   t.is(await sendCommand(port, 'SET', 'cart:42', 'milk'), 'OK');
   cluster.node(1).signal('SIGSTOP');

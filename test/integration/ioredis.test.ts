@@ -2,7 +2,7 @@
 
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
-import { byMode } from '../run-mode.js';
+import { byMode, sampledVariants } from '../run-mode.js';
 import { cluster } from './shared-cluster.js';
 
 const KEYS = byMode(600, 10_000);
@@ -25,7 +25,7 @@ const KINDS: readonly Kind[] = [
   },
 ];
 
-for (const { name, connect } of KINDS) {
+for (const { name, connect } of sampledVariants(KINDS, 2)) {
   test.serial(`${name} sets and gets ${KEYS} keys while a node is killed and comes back`, async (t) => {
     const client = connect(cluster.ports);
     t.teardown(() => client.disconnect());

@@ -3,6 +3,7 @@ import test from 'ava';
 import { Redis } from 'ioredis';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { logLines } from './log-lines.js';
 import { portPairs, READY_MS } from './processes.js';
 import { startReleased as start, threeNodes } from './released-cluster.js';
@@ -36,7 +37,7 @@ test.serial('a cluster of disk format 7 serves all its data through every node',
   }
 });
 
-test.serial('a cluster of disk format 7 serves all its collections through every node', async (t) => {
+longTest('a cluster of disk format 7 serves all its collections through every node', async (t) => {
   const nodes = await start(t, WITH_COLLECTIONS, SIBLINGS);
   for (const { port } of nodes) {
     const is = async (expected: unknown, ...command: readonly string[]): Promise<void> =>
@@ -97,7 +98,7 @@ test.serial('a cluster of disk format 7 serves all its collections through every
   }
 });
 
-test.serial(
+longTest(
   'an obsolete protocol-version-max is raised to the lowest supported version, and this is logged',
   async (t) => {
     const [node] = await start(t, FIRST, [...SIBLINGS, '--protocol-version-max', '1']);

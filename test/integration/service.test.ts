@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
+import { longTest } from '../long-test.js';
 import { runProgram, TestCluster, temporaryDir } from './processes.js';
 
 const DEPLOY_DIR = fileURLToPath(new URL('../../../scripts/deploy/', import.meta.url));
@@ -51,7 +52,7 @@ test('the service can read a private key that root put in its state directory', 
   }
 });
 
-test('the container health check reports whether a node responds, even with a password set', async (t) => {
+longTest('the container health check reports whether a node responds, even with a password set', async (t) => {
   const [, check = ''] =
     /^HEALTHCHECK .* CMD (.*)$/m.exec(readFileSync(join(DEPLOY_DIR, 'Containerfile'), 'utf8')) ?? [];
   const healthAt = async (port: number) =>

@@ -4,6 +4,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { BasicClientSideCache, createClient } from 'redis';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { cluster } from './shared-cluster.js';
 
@@ -27,7 +28,7 @@ async function connectCaching(t: ExecutionContext, port: number) {
   return { client, cache };
 }
 
-test('the node-redis cache is invalidated by writes through other nodes, even when one is killed', async (t) => {
+longTest('the node-redis cache is invalidated by writes through other nodes, even when one is killed', async (t) => {
   const readers = await Promise.all([0, 1].map((index) => connectCaching(t, cluster.node(index).port)));
   const write = async (writer: Redis, from: number): Promise<void> => {
     for (let round = from; round < from + ROUNDS; round++) {

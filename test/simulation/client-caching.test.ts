@@ -14,7 +14,7 @@ import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const FIRST_SEED = 300;
 const SEEDS = byMode(1, 3);
-const STEPS = 12_000;
+const STEPS = byMode(4_000, 12_000);
 const STEP_US = 1_000;
 const KEYS = 20;
 const FAULT_ONE_IN = 400;

@@ -56,7 +56,7 @@ function rowsAt({ node }: Machine, key: string, names: readonly string[]): numbe
 
 for (const victim of ['the node that copies it', 'the leader of the new key', 'another replica'] as const) {
   for (const rows of byMode([MEMBERS.length / 2], [1, MEMBERS.length / 2, MEMBERS.length])) {
-    test.serial(`COPY is atomic when ${victim} dies after ${rows} rows and before the header`, async (t) => {
+    longTest(`COPY is atomic when ${victim} dies after ${rows} rows and before the header`, async (t) => {
       t.timeout(TEST_TIMEOUT_MS);
       const scenario = await Scenario.begin(undefined, 3);
       const [from, copying] = scenario.key();
@@ -211,29 +211,26 @@ test.serial('COPY is complete when run on a node that is not a replica of the de
 
 const LONG = Array.from({ length: BULK_COLLECTION_MIN + 2_000 }, (_, at) => `member${at}`);
 
-test.serial(
-  'bulk writes of a large COPY do not stay in memory, and are synced to disk before the header',
-  async (t) => {
-    t.timeout(TEST_TIMEOUT_MS);
-    const scenario = await Scenario.begin(undefined, 3);
-    const [[from, copying], [to]] = [scenario.key(), scenario.key()];
-    await scenario.run(copying, 'sadd', from, ...LONG);
-    await scenario.advance(DETECTION_MS);
-    const copied = copy(scenario, copying, from, to);
-    await scenario.until('the header', () => scenario.machines.some((machine) => scenario.holds(machine, to)));
-    const synced = scenario.machines.map(({ disk }) =>
-      [...viewOf(disk, 'synced').keys()].filter((row) => row.includes(to)),
-    );
-    t.true(synced.filter(({ length }) => length >= LONG.length).length >= 2);
-    await scenario.until('the copy', () => copied.answer !== undefined);
-    t.is(copied.answer, 'done');
-    await scenario.advance(DETECTION_MS);
-    for (const machine of scenario.machines) {
-      t.true(rowsAt(machine, to, LONG) <= BULK_COLLECTION_MIN + GROWTH_ROWS_PER_STEP, machine.host);
-      t.is(await scenario.run(machine, 'scard', to), `:${LONG.length}`, machine.host);
-    }
-  },
-);
+longTest('bulk writes of a large COPY do not stay in memory, and are synced to disk before the header', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin(undefined, 3);
+  const [[from, copying], [to]] = [scenario.key(), scenario.key()];
+  await scenario.run(copying, 'sadd', from, ...LONG);
+  await scenario.advance(DETECTION_MS);
+  const copied = copy(scenario, copying, from, to);
+  await scenario.until('the header', () => scenario.machines.some((machine) => scenario.holds(machine, to)));
+  const synced = scenario.machines.map(({ disk }) =>
+    [...viewOf(disk, 'synced').keys()].filter((row) => row.includes(to)),
+  );
+  t.true(synced.filter(({ length }) => length >= LONG.length).length >= 2);
+  await scenario.until('the copy', () => copied.answer !== undefined);
+  t.is(copied.answer, 'done');
+  await scenario.advance(DETECTION_MS);
+  for (const machine of scenario.machines) {
+    t.true(rowsAt(machine, to, LONG) <= BULK_COLLECTION_MIN + GROWTH_ROWS_PER_STEP, machine.host);
+    t.is(await scenario.run(machine, 'scard', to), `:${LONG.length}`, machine.host);
+  }
+});
 
 longTest('a replica that has missed the bulk writes of a copy, or of its deletion, converges', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);

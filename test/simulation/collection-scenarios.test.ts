@@ -137,7 +137,7 @@ test.serial('commands queue in order while a new leader loads a large set from d
   );
 });
 
-test.serial(
+longTest(
   'forwarded commands wait while a set with thousands of members is converted to the large encoding',
   async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
@@ -155,7 +155,7 @@ test.serial(
   },
 );
 
-test.serial('a returning leader writes to a large set before it has caught up', async (t) => {
+longTest('a returning leader writes to a large set before it has caught up', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin();
   const [key, leader, second] = scenario.key();

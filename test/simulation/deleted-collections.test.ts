@@ -22,7 +22,7 @@ for (const [size, count] of [
   ['small', 1],
   ['large', 700],
 ] as const) {
-  test.serial(`a deleted ${size} set that ten node incarnations wrote to has no members resurrected`, async (t) => {
+  longTest(`a deleted ${size} set that ten node incarnations wrote to has no members resurrected`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const scenario = await Scenario.begin();
     const [key, leader, second, late] = scenario.key();

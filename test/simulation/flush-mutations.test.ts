@@ -22,7 +22,7 @@ test.serial('flushes keep their guarantees while nodes are down or partitioned',
   }
 });
 
-test.serial('detects nodes that do not exchange database state when they connect', async (t) => {
+longTest('detects nodes that do not exchange database state when they connect', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const tampering: MutationOptions['tampering'] = {
     node(_machine, { databases }) {
@@ -69,7 +69,7 @@ longTest('detects a replica that accepts flushed data from its peers', async (t)
   }
 });
 
-test.serial('detects a flush watermark that is below earlier acknowledged writes', async (t) => {
+longTest('detects a flush watermark that is below earlier acknowledged writes', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const tampering: MutationOptions['tampering'] = {
     node(_machine, { replica }) {

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { longTest } from '../long-test.js';
 import { byMode, SEED } from '../run-mode.js';
 import { simulateGrowth } from './growth.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
@@ -29,7 +30,7 @@ test.serial('collections that grow during a network partition keep every acknowl
   }
 });
 
-test.serial('a side with one replica and a fallback accepts additions to large collections', async (t) => {
+longTest('a side with one replica and a fallback accepts additions to large collections', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   for (const seed of SEEDS) {
     const { rejections } = await simulateGrowth({ seed, rowElementsMax: ALREADY_LARGE });

@@ -114,7 +114,7 @@ for (const [how, inject] of Object.entries(LEADER_FAULTS)) {
 
 for (const wakesAlone of [false, true]) {
   const how = wakesAlone ? 'and resumes while isolated' : 'in the middle of a local update';
-  test.serial(`a leader that stalls ${how} does not overwrite newer writes`, async (t) => {
+  longTest(`a leader that stalls ${how} does not overwrite newer writes`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const scenario = await Scenario.begin([LOGGED]);
     for (const afterMs of INSTANTS_MS) t.deepEqual(await raceWithStalledLeader(scenario, afterMs, wakesAlone), []);
@@ -192,7 +192,7 @@ const MEANWHILE: Readonly<Record<string, (scenario: Scenario, leader: Machine) =
 };
 
 for (const [what, inject] of sampledVariants(Object.entries(MEANWHILE), 2)) {
-  test.serial(`a slow script stays isolated while ${what}`, async (t) => {
+  longTest(`a slow script stays isolated while ${what}`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const scenario = await Scenario.begin([LOGGED], 5, { isElastic: true });
     for (let at = 0; at < 2; at++) {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import { REFUSED_MS_MAX, RETRY_MS } from '../../cluster/executor/limits.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
+import { longTest } from '../long-test.js';
 import { DB } from './row-name.js';
 import { add, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
@@ -65,7 +66,7 @@ for (const [name, args, reply, length] of [
   });
 }
 
-test.serial('retries end if the leader neither recovers nor is replaced', async (t) => {
+longTest('retries end if the leader neither recovers nor is replaced', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const { scenario, key, origin, blind, transact } = await open();
   blind(3 * REFUSED_MS_MAX);

@@ -44,7 +44,7 @@ for (const [what, options] of Object.entries(REGRESSIONS)) {
   });
 }
 
-test.serial(
+longTest(
   'no write is lost when a joining node takes over keys from a leader that it cannot reach directly',
   async (t) => {
     t.timeout(TEST_TIMEOUT_MS);

@@ -3,6 +3,7 @@
  * the rest reach both.
  */
 import test from 'ava';
+import { longTest } from '../long-test.js';
 import type { Machine } from './machine.js';
 import { add, type PendingRequest, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
@@ -105,7 +106,7 @@ test.serial('other nodes take over the keys of a leader that dies right after re
   }
 });
 
-test.serial('updates through other nodes keep succeeding while an isolated leader returns', async (t) => {
+longTest('updates through other nodes keep succeeding while an isolated leader returns', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin([LOGGED]);
   for (let round = 0; round < ROUNDS; round++) {

@@ -8,6 +8,7 @@ import { Address } from '../../cluster/ring/address.js';
 import { STORAGE_KIND } from '../../cluster/storage/disk/layout.js';
 import { Elements } from '../../cluster/storage/replica/elements.js';
 import { BULK_COLLECTION_MIN } from '../../cluster/storage/replica/limits.js';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { runCommand } from './command.js';
 import { recordReads } from './element-reads.js';
@@ -134,7 +135,7 @@ test.serial('each next leader in line preloads a sorted set and keeps it up to d
   t.true(atThird() >= board.scores.size / 2, 'the third primary is now the next leader');
 });
 
-test.serial('bulk-written members do not fill the cache of the next leader, which has them preloaded', async (t) => {
+longTest('bulk-written members do not fill the cache of the next leader, which has them preloaded', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const board = await Leaderboard.begin();
   const { scenario, key, leader, second, scores } = board;
@@ -376,7 +377,7 @@ test.serial(
   },
 );
 
-test.serial('a joining node loads sorted sets before it starts to lead them', async (t) => {
+longTest('a joining node loads sorted sets before it starts to lead them', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin([STRICT_ROW], 3, { smallElementsMax: 8, isElastic: true });
   const boards: Leaderboard[] = [];

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { longTest } from '../long-test.js';
 import { byMode, sampledVariants } from '../run-mode.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
@@ -38,7 +39,7 @@ const MAINTENANCE: Readonly<Record<string, (scenario: Scenario) => Promise<void>
 };
 
 for (const [what, happens] of sampledVariants(Object.entries(MAINTENANCE), 3)) {
-  test.serial(`no strict request is refused while ${what}`, async (t) => {
+  longTest(`no strict request is refused while ${what}`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const scenario = await strictScenario({ nodes: 4, isElastic: true, jitterUs: 1_000 });
     const clients = new StrictClients(scenario.small);

@@ -2,6 +2,7 @@
 import test from 'ava';
 import type { Keys } from '../../cluster/executor/keys.js';
 import { STABLE_MS } from '../../cluster/wire/limits.js';
+import { longTest } from '../long-test.js';
 import { runCommand } from './command.js';
 import { add, put, Scenario } from './scenario.js';
 import { ROW, STRICT_ROW } from './small-cluster.js';
@@ -128,7 +129,7 @@ test.serial('leaders that query different nodes for a transaction outcome all re
   for (const key of [x, y, z]) t.deepEqual(await scenario.read(first, key), ['new']);
 });
 
-test.serial('a key is unlocked soon after the only replica of another key in its transaction dies', async (t) => {
+longTest('a key is unlocked soon after the only replica of another key in its transaction dies', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin([STRICT_ROW, { ...STRICT_ROW, prefix: 'one:', n: 1, r: 1, w: 1 }]);
   const [x, leaderOfX] = scenario.key();

@@ -131,7 +131,7 @@ test.serial('merging two siblings in the console preserves a concurrently writte
   t.deepEqual(await siblingsOf(client, 'blank'), ['']);
 });
 
-test.serial('every view renders HTML in client data as text, and fits a phone screen', async (t) => {
+longTest('every view renders HTML in client data as text, and fits a phone screen', async (t) => {
   const { address, client } = await startConsoleCluster(
     t,
     1,
@@ -242,7 +242,7 @@ longTest('the console enforces ACLs, and a user without permissions sees no data
   await page.getByText('Your session has ended').waitFor();
 });
 
-test.serial('the console rejects cross-site requests and unlisted host names that resolve to the node', async (t) => {
+longTest('the console rejects cross-site requests and unlisted host names that resolve to the node', async (t) => {
   const { consolePorts, address, client } = await startConsoleCluster(t, 1);
   const [port] = await freePorts(1);
   const site = createServer((_request, response) => response.end('another site')).listen(port, '127.0.0.1');

@@ -154,7 +154,7 @@ longTest('large values are truncated, each element is on exactly one page, and a
   t.true((await client.ttl('session')) > 0);
 });
 
-test.serial('excess sessions and idle connections block neither new logins nor shutdown', async (t) => {
+longTest('excess sessions and idle connections block neither new logins nor shutdown', async (t) => {
   const { cluster, consolePorts, address, client } = await startConsoleCluster(t, 1);
   const first = await logIn(address);
   for (let count = 0; count < SESSIONS_MAX; count++) await logIn(address);

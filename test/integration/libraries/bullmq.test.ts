@@ -6,6 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import { FlowProducer, type Processor, Queue, QueueEvents, Worker, type WorkerOptions } from 'bullmq';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { ROUNDS, retryInDoubt, runWithNodeKill } from './run-with-node-kill.js';
@@ -170,7 +171,7 @@ test.serial('BullMQ: another worker takes over the job of a killed worker', asyn
   t.deepEqual(await job.waitUntilFinished(events), { of: 'an orphan' });
 });
 
-test.serial('BullMQ: every job completes when a node without workers is killed', async (t) => {
+longTest('BullMQ: every job completes when a node without workers is killed', async (t) => {
   // A job is rerun if its worker cannot report completion.
   const settings = { lockDuration: SHORT_LOCK_MS, maxStalledCount: 10, concurrency: 10 };
   const done = new EventEmitter();

@@ -1,9 +1,12 @@
 /** Creates standalone and cluster node-redis clients the way an app would. */
 import { createClient, createCluster } from 'redis';
 
+/** Creating a client blocks the process, so on a busy machine several in a row can exceed the default of 5 s. */
+const CONNECT_MS = 120_000;
+
 /** Connects to the node on `port`. Connection errors go to `onError`. */
 export async function connectClient(port: number, onError: (error: Error) => void) {
-  const client = createClient({ socket: { host: '127.0.0.1', port } });
+  const client = createClient({ socket: { host: '127.0.0.1', port, connectTimeout: CONNECT_MS } });
   client.on('error', onError);
   return client.connect();
 }

@@ -132,7 +132,7 @@ longTest('node-redis: a plain client keeps working while another node is killed 
   });
 });
 
-test.serial('node-redis: increments add up while a node is killed, except those in doubt', async (t) => {
+longTest('node-redis: increments add up while a node is killed, except those in doubt', async (t) => {
   const client = await openClient(t, 0);
   let unknown = 0;
   let added = 0;

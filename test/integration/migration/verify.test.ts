@@ -93,7 +93,7 @@ longTest('extra keys are found on every node and on every page of a scan', async
   t.regex(output, /^result: 5,000 different, 0 unverified$/m);
 });
 
-test.serial('function libraries are compared, and --allow-extra accepts what only one side has', async (t) => {
+longTest('function libraries are compared, and --allow-extra accepts what only one side has', async (t) => {
   await send(redis.port, library('same', 1), library('changed', 1), library('theirs', 1), 'MSET theirs v shared v');
   await send(port, library('same', 1), library('changed', 2), library('ours', 1), 'MSET ours v shared w');
   const listed = async (...flags: string[]): Promise<string[]> =>
@@ -116,7 +116,7 @@ test.serial('--ttl-tolerance-ms accepts close expiry times, but not a missing on
   );
 });
 
-test.serial('siblings are compared with another Cartwheel, and listed against a Redis', async (t) => {
+longTest('siblings are compared with another Cartwheel, and listed against a Redis', async (t) => {
   const writeSiblings = async (at: number, key: string, ...values: string[]): Promise<void> => {
     const [[token]] = (await send(at, `GET ${key} CONTEXT`)) as [[Buffer]];
     for (const value of values) await send(at, ['SET', key, value, 'CONTEXT', token]);

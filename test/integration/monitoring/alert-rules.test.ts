@@ -6,6 +6,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
+import { longTest } from '../../long-test.js';
+import { sampledVariants } from '../../run-mode.js';
 import { runProgram, temporaryDir } from '../processes.js';
 import { monitoringFile } from './prometheus.js';
 
@@ -208,14 +210,14 @@ async function assertAlerts(
   t.is(code, 0, output + errorOutput);
 }
 
-for (const [what, scenario, alerts] of SCENARIOS) {
+for (const [what, scenario, alerts] of sampledVariants(SCENARIOS, 5)) {
   test.serial(`${what}: ${Object.keys(alerts).join(', ')}`, (t) => {
     const durationS = what.includes('two days') ? 2 * DAY_S : Math.max(...Object.values(alerts)) + 5 * MINUTE_S;
     return assertAlerts(t, { scenario, alerts, durationS });
   });
 }
 
-test.serial('a rolling restart with nine minutes of downtime per node fires no alert', (t) => {
+longTest('a rolling restart with nine minutes of downtime per node fires no alert', (t) => {
   const scenario: Scenario = (s) => {
     const restarting = Math.floor(s / (10 * MINUTE_S));
     if (restarting >= NODES.length) return { metrics: { [FAILURES]: 5 } };
@@ -241,7 +243,7 @@ test.serial('a link that works for all nodes but one fires no alert', (t) => {
   return assertAlerts(t, { scenario, durationS: 3 * HOUR_S, alerts: {} });
 });
 
-test.serial('other Prometheus jobs, including redis_exporter, fire no alert', (t) => {
+longTest('other Prometheus jobs, including redis_exporter, fire no alert', (t) => {
   const metrics = { redis_memory_used_rss_bytes: 99, redis_rejected_connections_total: 1 };
   const scenario: Scenario = (s) =>
     s < HOUR_S / 2 ? { metrics: { ...metrics, redis_acl_access_denied_auth_total: s } } : { down: NODES };

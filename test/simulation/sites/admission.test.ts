@@ -62,6 +62,7 @@ testHistories({
   },
 
   'a restored copy of a linked site is refused, and cannot flush': {
+    isLong: true,
     async run() {
       const [area, a, b] = await linkedSites([SINGLE, SINGLE]);
       await send(a, 'set key kept');
@@ -92,6 +93,7 @@ testHistories({
   },
 
   'a site is removed once too many tombstones wait for it': {
+    isLong: true,
     async run() {
       const [area, a, b, c] = await linkedSites([{ ...SINGLE, link: { retainBytesMax: 1_000 } }, SINGLE, SINGLE]);
       c.node(1).crash('power');
@@ -144,6 +146,7 @@ testHistories({
   },
 
   'after a flush that a cut has interrupted, only later fields remain': {
+    isLong: true,
     async run() {
       const [area, a, b] = await linkedSites([SINGLE, SINGLE]);
       await send(a, 'hset hash old 1');
@@ -167,6 +170,7 @@ testHistories({
   },
 
   'two sites stay linked when they and an isolated site remove each other': {
+    isLong: true,
     async run() {
       const [area, a, b, c] = await linkedSites([SINGLE, SINGLE, SINGLE]);
       area.cut(a, c, FOREVER_MS);
@@ -189,6 +193,7 @@ testHistories({
   },
 
   'a site with a backlog is drained before its removal, and can be linked again': {
+    isLong: true,
     async run() {
       const [area, a, b] = await linkedSites([SINGLE, { ...SINGLE, link: { logBytesMax: 1_000 } }]);
       area.cut(a, b, FOREVER_MS);

@@ -67,6 +67,7 @@ testHistories({
   },
 
   'a strict home is removed, replaced, and refused when it returns': {
+    isLong: true,
     async run() {
       const [area, a, b, c] = await linkedSites([{ ...STRICT, ...SINGLE }, STRICT, { ...STRICT, ...SINGLE }]);
       await expectAt([a], 'incrby count 1', '1');
@@ -115,6 +116,7 @@ testHistories({
   },
 
   'a home outlasts the removal of the last link, and applies to the next one': {
+    isLong: true,
     async run() {
       const [, a, b] = await linkedSites([SINGLE, SINGLE]);
       assert.equal(await moveHome(a, 'jobs', 'a'), undefined);
@@ -133,6 +135,7 @@ testHistories({
   },
 
   'each job is popped once while the home of its queue moves under load': {
+    isLong: true,
     async run() {
       const [, a, b] = await linkedSites([{}, {}]);
       const jobs = Array.from({ length: 600 }, (_, at) => `job${at}`);

@@ -61,6 +61,7 @@ async function partialList(isLate: (address: Address) => boolean, line: string, 
 
 testHistories({
   'a deletion gets around a cut of days, and is reaped only a grace period after it': {
+    isLong: true,
     async run() {
       const [area, a, b, c] = await linkedSites([SINGLE, {}, SINGLE]);
       await send(c, 'set key value');
@@ -85,6 +86,7 @@ testHistories({
   },
 
   'both increments count if only one site has dropped a tombstone': {
+    isLong: true,
     async run() {
       const [area, a, b] = await linkedSites([SINGLE, SINGLE]);
       for (const line of ['set count 100', 'del count']) await send(a, line);
@@ -111,6 +113,7 @@ testHistories({
   },
 
   'sums stay exact when both sites pass 64 actors during a cut': {
+    isLong: true,
     async run() {
       const [area, a, b] = await linkedSites([
         { ...SINGLE, ...LOGGED },
@@ -133,6 +136,7 @@ testHistories({
   },
 
   'a deleted value stays deleted although many actors wrote its key during a cut': {
+    isLong: true,
     async run() {
       const [area, a, b] = await linkedSites([{ ...SINGLE, ...LOGGED }, SINGLE]);
       a.node(1).options = { ...a.node(1).options, clockEntriesMax: 10 };
@@ -195,6 +199,7 @@ testHistories({
   },
 
   'the remains of deleted, expired and emptied collections are swept': {
+    isLong: true,
     async run() {
       const [, a, b] = await linkedSites([LARGE_SITE, LARGE_SITE]);
       for (const key of ['deleted', 'expired', 'emptied']) await send(a, `sadd ${key} p q r`);

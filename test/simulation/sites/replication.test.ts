@@ -57,6 +57,7 @@ testHistories({
   },
 
   'a site with another ring and N is seeded, and an idle exchange moves no row': {
+    isLong: true,
     async run() {
       const [area, a] = await linkedSites([
         { partitionCount: byMode(16, 256), keyspaces: [ROW, { ...ROW, prefix: 'key1', n: 2 }] },
@@ -108,6 +109,7 @@ testHistories({
   },
 
   'nothing is lost when the log overflows and the whole site restarts': {
+    isLong: true,
     async run() {
       const [area, a, b] = await linkedSites([{ ...LOGGED, link: { logBytesMax: 2_000 } }, {}]);
       for (const restarts of [false, true]) {
@@ -145,6 +147,7 @@ testHistories({
   },
 
   'the lag of a link that is down is still known after a restart': {
+    isLong: true,
     async run() {
       const [area, a, b] = await linkedSites([SINGLE, SINGLE]);
       area.cut(a, b, FOREVER_MS);
@@ -184,6 +187,7 @@ testHistories({
   },
 
   'one reachable pair of nodes carries the whole link': {
+    isLong: true,
     async run() {
       const [area, a, b] = await linkedSites([{}, {}]);
       area.cut(a, b, FOREVER_MS);
@@ -200,6 +204,7 @@ testHistories({
   },
 
   'a backlog survives a node joining and another leaving': {
+    isLong: true,
     async run() {
       const [area, a, b] = await linkedSites([{ isElastic: true }, SINGLE]);
       const release = holdBack(() => true);

@@ -3,6 +3,7 @@ import type { ExecutionContext } from 'ava';
 import test from 'ava';
 import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
+import { longTest } from '../../../long-test.js';
 import { bulk, LiveServer, type RawClient } from './live-server.js';
 
 const COUNT = 12_000;
@@ -54,7 +55,7 @@ function numberIn(reply: string): number {
 }
 
 for (const type of ['hash', 'set', 'zset', 'list'] as const) {
-  test(`OBJECT and MEMORY USAGE read only a few elements of a large ${type}`, async (t) => {
+  longTest(`OBJECT and MEMORY USAGE read only a few elements of a large ${type}`, async (t) => {
     const { client, seen } = await restarted(t, type);
     t.is(await client.ask('OBJECT ENCODING long'), bulk(ENCODINGS[type]));
     t.is(await client.ask('OBJECT REFCOUNT long'), ':1\r\n');
@@ -118,7 +119,7 @@ test('WATCH detects every change to a large collection, on replica and non-repli
   }
 });
 
-test('concurrent WATCH-based increments in a large hash lose no updates', async (t) => {
+longTest('concurrent WATCH-based increments in a large hash lose no updates', async (t) => {
   const cluster = await LiveServer.startCluster(3, {}, { smallElementsMax: 8 });
   t.teardown(() => Promise.all(cluster.map((live) => live.stop())).then(() => undefined));
   const clients = await Promise.all([...cluster, ...cluster, ...cluster].map((live) => live.connect()));

@@ -5,6 +5,7 @@ import { CommandTable } from '../../../../server/protocol/catalog/command-table.
 import { repliesSynchronously } from '../../../../server/protocol/catalog/described-command.js';
 import { requestOf } from '../../../commands/request.js';
 import { oddCommand } from '../../../fuzz/hostile-requests.js';
+import { longTest } from '../../../long-test.js';
 import { Prng } from '../../../simulation/prng.js';
 import { bulk, LiveServer, type RawClient } from './live-server.js';
 
@@ -62,7 +63,7 @@ function countScriptRuns(t: ExecutionContext): { count: number } {
   return starts;
 }
 
-test.serial('a script with many calls runs once and does not block other clients', async (t) => {
+longTest('a script with many calls runs once and does not block other clients', async (t) => {
   const live = await serverOf(t);
   const [client, other] = [await live.connect(), await live.connect()];
   await client.ask('CONFIG SET lua-time-limit 0');

@@ -8,6 +8,7 @@ import { ScriptEngine } from '../../../../server/scripting/script-engine.js';
 import { noRun, type ScriptHost } from '../../../../server/scripting/script-host.js';
 import { treeOf } from '../../../commands/reply-tree.js';
 import { CRASHED, extremeCall, HEALTH_CHECK, LIST_FUNCTIONS, NUMBERS } from '../../../fuzz/lua-calls.js';
+import { longTest } from '../../../long-test.js';
 import { byMode, SEED } from '../../../run-mode.js';
 import { Prng } from '../../../simulation/prng.js';
 
@@ -28,7 +29,7 @@ function run(engine: ScriptEngine, code: string): string {
   return out.takeAll().toString('latin1');
 }
 
-test('every library function survives extreme arguments, and other scripts still run', (t) => {
+longTest('every library function survives extreme arguments, and other scripts still run', (t) => {
   const engine = new ScriptEngine();
   const names = [...treeOf(run(engine, LIST_FUNCTIONS))].sort();
   t.true(names.length > 100 && names.includes('unpack') && names.includes('struct.pack'));

@@ -3,6 +3,7 @@ import { encodeReapRequest, ROUND_DROP } from '../../../../../cluster/repair/tom
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js';
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
+import { longTest } from '../../../../long-test.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { AGE_MS, objectOf, partitionOfKey, ReapingCluster } from './reaping-cluster.js';
@@ -260,7 +261,7 @@ test('a reaper scan is throttled and ends when the node stops', async (t) => {
   t.is(cluster.node(0).opened.countDead(), 20);
 });
 
-test('reaper scans repeat until stopped, even after a store failure', async (t) => {
+longTest('reaper scans repeat until stopped, even after a store failure', async (t) => {
   const cluster = await ReapingCluster.open();
   const { timers, log } = cluster.world;
   const reaper = cluster.reapers();

@@ -7,6 +7,7 @@ import { withChecksums } from '../../../../../cluster/storage/disk/checksummed-s
 import { kindRange, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
 import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { openRocksStore } from '../../../../../cluster/storage/disk/rocks-store.js';
+import { longTest } from '../../../../long-test.js';
 import { ManualTimers } from './manual-world.js';
 import { snapshotDir } from './snapshot-dir.js';
 import { assertStoreContract, read, write } from './store-contract.js';
@@ -187,7 +188,7 @@ test('value file recovery keeps the rows before a corrupt row header and logs an
   await second.store.close();
 });
 
-test('the number of open value files is bounded', async (t) => {
+longTest('the number of open value files is bounded', async (t) => {
   const dir = tempStoreDir(t);
   const openFiles = (): number =>
     readdirSync('/proc/self/fd').filter((fd) => {

@@ -1,5 +1,6 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import test from 'ava';
+import { longTest } from '../../../../long-test.js';
 import { heapBytes } from '../../../heap-bytes.js';
 import { bulks, LiveServer } from '../../commands/live-server.js';
 
@@ -26,7 +27,7 @@ test('tracked keys do not prevent garbage collection of a disconnected client', 
   t.is(connection.deref(), undefined);
 });
 
-test('a NOLOOP client is notified when a key that it wrote expires', async (t) => {
+longTest('a NOLOOP client is notified when a key that it wrote expires', async (t) => {
   for (const mode of ['NOLOOP', 'BCAST NOLOOP']) {
     const live = await LiveServer.start();
     t.teardown(() => live.stop());

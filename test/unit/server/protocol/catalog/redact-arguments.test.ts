@@ -2,6 +2,7 @@ import test from 'ava';
 import { commandRows } from '../../../../../server/commands/table.js';
 import { CommandTable } from '../../../../../server/protocol/catalog/command-table.js';
 import { redactArguments } from '../../../../../server/protocol/catalog/described-command.js';
+import { longTest } from '../../../../long-test.js';
 
 const commands = new CommandTable(commandRows);
 
@@ -34,7 +35,7 @@ test('arguments without secrets are not redacted', (t) => {
   }
 });
 
-test('a request with very many secrets is redacted in a single pass', (t) => {
+longTest('a request with very many secrets is redacted in a single pass', (t) => {
   const words = redacted('hello', `HELLO 3 ${'AUTH me secret '.repeat(300_000).trimEnd()}`).split(' ');
   t.is(words.length, 900_002);
   t.deepEqual(new Set(words), new Set(['HELLO', '3', 'AUTH', '(redacted)']));

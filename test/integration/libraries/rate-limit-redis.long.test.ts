@@ -7,7 +7,6 @@ import { rateLimit } from 'express-rate-limit';
 import { Redis } from 'ioredis';
 import { RedisStore, type SendCommandFn } from 'rate-limit-redis';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
-import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { connectClient } from './node-redis-clients.js';
@@ -100,7 +99,7 @@ test.serial('rate-limit-redis: a user is admitted again after the window ends', 
   t.pass();
 });
 
-longTest('rate-limit-redis: requests are limited while a node is killed and comes back', async (t) => {
+test.serial('rate-limit-redis: requests are limited while a node is killed and comes back', async (t) => {
   const visit = await serve(t, 'kept:', byIoredis(t, 0));
   await runWithNodeKill(cluster, VICTIM, async (index) => {
     const statuses: number[] = [];

@@ -6,7 +6,6 @@ import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { DEFAULT_PEER_TIMEOUT, READY_MS, runProgram, TestCluster } from './processes.js';
 
@@ -18,7 +17,7 @@ const LATER = Array.from({ length: 100 }, (_, index) => `later:${index}`);
 /** With R = 1, a read returns the node's local replica. */
 const LOCAL_READS = ['--n', '3', '--r', '1', '--w', '2'];
 
-longTest(
+test.serial(
   'a node that is killed during FLUSHALL, and one that stalled, show no flushed key once they are back',
   async (t) => {
     const cluster = await TestCluster.start({ nodeCount: 4, args: [...DEFAULT_PEER_TIMEOUT, ...LOCAL_READS] });

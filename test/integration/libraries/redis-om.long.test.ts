@@ -2,7 +2,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { Client, type Entity, EntityId, type Repository, Schema } from 'redis-om';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
-import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { runWithNodeKill } from './run-with-node-kill.js';
@@ -93,7 +92,7 @@ test.serial('redis-om: a concurrent reader never sees a partly saved entity', as
   await reading;
 });
 
-longTest('redis-om: entities survive a node being killed and restarted', async (t) => {
+test.serial('redis-om: entities survive a node being killed and restarted', async (t) => {
   const [first, second] = [await open(t, 0), await open(t, 1)];
   await runWithNodeKill(cluster, VICTIM, async (index) => {
     const saved = await first.save({ ...FULL, seconds: index });

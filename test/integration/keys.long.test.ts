@@ -3,7 +3,6 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { TestCluster } from './processes.js';
 import { redisCliText } from './redis-cli.js';
@@ -19,7 +18,7 @@ const STABLE_KEYS = Array.from({ length: byMode(300, 2_000) }, (_, index) => `st
 const CHURN_KEYS = 300;
 const BATCH_SIZE = 100;
 
-longTest(
+test.serial(
   'SCAN across alternating nodes returns every stable key while one node joins and another leaves',
   async (t) => {
     t.timeout(TEST_MS);
@@ -65,7 +64,7 @@ longTest(
   },
 );
 
-longTest('SCAN and KEYS on a stale replica neither resurrect deleted keys nor miss new ones', async (t) => {
+test.serial('SCAN and KEYS on a stale replica neither resurrect deleted keys nor miss new ones', async (t) => {
   t.timeout(TEST_MS);
   const cluster = await startCluster(t, [...LONG_TIMEOUT, ...READ_REPAIR_ONLY]);
   const [writer] = cluster.nodes.map(({ port }) => client(t, port));
@@ -119,7 +118,7 @@ test.serial(
   },
 );
 
-longTest('scanStream, and redis-cli --scan and --bigkeys, see all keys', async (t) => {
+test.serial('scanStream, and redis-cli --scan and --bigkeys, see all keys', async (t) => {
   t.timeout(TEST_MS);
   const cluster = await startCluster(t, LONG_TIMEOUT);
   const redis = client(t, cluster.node(1).port);

@@ -4,7 +4,6 @@
  */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster } from 'ioredis';
-import { longTest } from '../../long-test.js';
 import { sampledVariants } from '../../run-mode.js';
 import { cluster } from '../shared-cluster.js';
 import { runWithNodeKill } from './run-with-node-kill.js';
@@ -37,7 +36,7 @@ for (const scaleReads of sampledVariants(['slave', 'all'] as const, 2)) {
     }
   });
 
-  longTest(
+  test.serial(
     `ioredis: reads with scaleReads '${scaleReads}' keep working while a node is killed and restarted`,
     async (t) => {
       const client = open(t, scaleReads);

@@ -5,7 +5,6 @@ import test from 'ava';
 import type { Redis } from 'ioredis';
 import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
-import { longTest } from '../../long-test.js';
 import { READY_MS, TestCluster, temporaryDir } from '../processes.js';
 import {
   assertVerified,
@@ -32,7 +31,7 @@ test.before(async () => {
 
 test.after.always(() => cluster.close());
 
-longTest(
+test.serial(
   'commands that arrive after their keys expired on the target give the same result as on the source',
   async (t) => {
     const ours = await connectEmptied(t, port);
@@ -65,7 +64,7 @@ longTest(
   },
 );
 
-longTest(
+test.serial(
   'follow writes one value per key in sibling keyspaces, and replays writes that mix strict and ordinary keys',
   async (t) => {
     const ours = await connectEmptied(t, port);
@@ -91,7 +90,7 @@ longTest(
   },
 );
 
-longTest(
+test.serial(
   "a merge keeps the cluster's own keys and libraries through a flush, a restart and a second copy",
   async (t) => {
     const ours = await connectEmptied(t, port);
@@ -123,7 +122,7 @@ longTest(
   },
 );
 
-longTest('refused keys are still reported after a restart, until the source overwrites them', async (t) => {
+test.serial('refused keys are still reported after a restart, until the source overwrites them', async (t) => {
   const ours = await connectEmptied(t, port);
   const { client: theirs, url } = await startSource(t);
   await theirs.mset('snapshot', TOO_LONG, 'shrinks', TOO_LONG);
@@ -169,7 +168,7 @@ test.serial('SIGTERM says that the cluster stays read-only', async (t) => {
   t.regex(run.output, /stays read-only.*REPLICAOF NO ONE/);
 });
 
-longTest('a database that the cluster lacks ends the copy with an error', async (t) => {
+test.serial('a database that the cluster lacks ends the copy with an error', async (t) => {
   await connectEmptied(t, port);
   const { client: theirs, url } = await startSource(t, ['--databases', '100']);
   await theirs.set('key', 'value');
@@ -197,7 +196,7 @@ async function librariesOf(client: Redis): Promise<string[]> {
   return ((await client.call('FUNCTION', 'LIST')) as string[][]).map(([, name]) => name).sort();
 }
 
-longTest('a cache evicts nothing while it follows, and returns to its limit afterwards', async (t) => {
+test.serial('a cache evicts nothing while it follows, and returns to its limit afterwards', async (t) => {
   const cache = await TestCluster.start({
     nodeCount: 1,
     args: ['--maxmemory', '8mb', '--maxmemory-policy', 'allkeys-lru'],

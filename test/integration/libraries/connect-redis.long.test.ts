@@ -3,7 +3,6 @@ import test, { type ExecutionContext } from 'ava';
 import { RedisStore } from 'connect-redis';
 import session from 'express-session';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
-import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { connectClient, connectCluster } from './node-redis-clients.js';
@@ -99,7 +98,7 @@ test.serial('connect-redis: sessions work with a cluster client', async (t) => {
   t.deepEqual(await store.ids(), []);
 });
 
-longTest('connect-redis: sessions survive a node being killed and restarted', async (t) => {
+test.serial('connect-redis: sessions survive a node being killed and restarted', async (t) => {
   const app = await openApp(t, await openStore(t, 0, 'kept:'));
   await runWithNodeKill(cluster, VICTIM, async (index) => {
     const visitor = new Visitor();

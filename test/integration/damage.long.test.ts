@@ -11,7 +11,6 @@ import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-st
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { sampledVariants } from '../run-mode.js';
 import { LONG_TIMEOUTS, portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryDir } from './processes.js';
 
@@ -85,7 +84,7 @@ for (const { where, below, name, valueBytes } of sampledVariants(
   ],
   2,
 )) {
-  longTest(`after bit flips in the ${where} of one node, every node still returns the correct values`, async (t) => {
+  test.serial(`after bit flips in the ${where} of one node, every node still returns the correct values`, async (t) => {
     const cluster = await TestCluster.start({
       args: ['--enable-debug-command', 'local', '--exchange-period-ms', '500'],
     });
@@ -132,7 +131,7 @@ for (const { what, valueBlocks } of sampledVariants(
   ],
   2,
 )) {
-  longTest(
+  test.serial(
     `a node whose ${what} cannot grow logs the error, keeps serving reads, and recovers without data loss`,
     async (t) => {
       const dir = temporaryDir();

@@ -1,7 +1,6 @@
 import test from 'ava';
 import { scaled } from '../../../../scripts/experiments/service-times.js';
 import { type SimulatedLoad, simulateLoad } from '../../../../scripts/experiments/simulated-load.js';
-import { longTest } from '../../../long-test.js';
 
 const LOAD: SimulatedLoad = {
   seed: 1,
@@ -21,7 +20,7 @@ const CROWDED: SimulatedLoad = { ...LOAD, areSameLeaders: true };
 /** The baseline that all tests compare against. */
 const crowded = await simulateLoad(CROWDED);
 
-longTest(
+test.serial(
   'simulated throughput is highest when each transaction has one leader and load is spread over leaders',
   async (t) => {
     const focused = await simulateLoad(LOAD);
@@ -38,13 +37,13 @@ test('simulated nodes are single-threaded: doubling all costs halves throughput'
   t.true(Math.abs(crowded.rate / slow.rate - 2) < 0.3, `${crowded.rate} and ${slow.rate} a second`);
 });
 
-longTest('timings from a very slow machine lower throughput without failing transactions', async (t) => {
+test.serial('timings from a very slow machine lower throughput without failing transactions', async (t) => {
   const slow = await simulateLoad({ ...CROWDED, clients: 100, times: scaled(LOAD.times, 300) });
   t.is(slow.failed, 0);
   t.true(Math.abs(crowded.rate / slow.rate / 300 - 1) < 0.3, `${crowded.rate} and ${slow.rate} a second`);
 });
 
-longTest('a high cost per leader lowers throughput without failing transactions', async (t) => {
+test.serial('a high cost per leader lowers throughput without failing transactions', async (t) => {
   const times = { ...LOAD.times, origin: { ...LOAD.times.origin, leader: 200_000 } };
   const slow = await simulateLoad({ ...CROWDED, leaders: 4, times });
   t.is(slow.failed, 0);

@@ -8,7 +8,6 @@ import type { Redis } from 'ioredis';
 import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { RedisProcess } from '../../commands/redis-process.js';
-import { longTest } from '../../long-test.js';
 import { TestAuthority } from '../certificates.js';
 import { TestCluster } from '../processes.js';
 import { connect, eventually, FollowTo, InProcessCopy, library } from './follow-to-run.js';
@@ -165,7 +164,7 @@ test.serial('a target that another client flushes is filled again', async (t) =>
   t.is(await theirs.get('key'), '1');
 });
 
-longTest('evictions, SWAPDB and FLUSHDB on the source are applied to the target', async (t) => {
+test.serial('evictions, SWAPDB and FLUSHDB on the source are applied to the target', async (t) => {
   const { redis, ours, theirs } = await setUp(t);
   const copy = new InProcessCopy(t, port, redis.port);
   await Promise.all(Array.from({ length: 200 }, (_, at) => ours.set(`key:${at}`, Buffer.alloc(60_000, at))));
@@ -185,7 +184,7 @@ longTest('evictions, SWAPDB and FLUSHDB on the source are applied to the target'
   t.notRegex(await theirs.info('keyspace'), /db2/);
 });
 
-longTest(
+test.serial(
   'a stalled source is not reported as in sync, and keys whose TTL was extended meanwhile are restored',
   async (t) => {
     const { redis, ours, theirs } = await setUp(t);
@@ -258,7 +257,7 @@ test.serial('a write that was delayed on a lost connection does not overwrite a 
   t.is(await theirs.get('key'), 'new value');
 });
 
-longTest('the target may need its own CA, a client certificate, and a password with @ : / # %', async (t) => {
+test.serial('the target may need its own CA, a client certificate, and a password with @ : / # %', async (t) => {
   const password = 'p@ss:w/o#r%d';
   const authority = await TestAuthority.make();
   t.teardown(() => authority.close());
@@ -285,7 +284,7 @@ longTest('the target may need its own CA, a client certificate, and a password w
   t.is(await theirs.get('key'), '1');
 });
 
-longTest('follow --to continues when the target Redis Cluster master dies and its replica takes over', async (t) => {
+test.serial('follow --to continues when the target Redis Cluster master dies and its replica takes over', async (t) => {
   const ours = connect(t, port);
   await ours.flushall();
   const busPorts = await freePorts(2);

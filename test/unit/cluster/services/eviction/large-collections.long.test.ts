@@ -1,6 +1,5 @@
 import test from 'ava';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
-import { longTest } from '../../../../long-test.js';
 import { byMode } from '../../../../run-mode.js';
 import { LiveServer } from '../../../server/commands/live-server.js';
 
@@ -18,7 +17,7 @@ function members(from: number, count: number): string {
   return Array.from({ length: count }, (_, at) => `m${from + at}`).join(' ');
 }
 
-longTest('the leftover rows of a deleted collection do not cause evictions', async (t) => {
+test.serial('the leftover rows of a deleted collection do not cause evictions', async (t) => {
   const live = await LiveServer.start({ maxmemory: 16 * MIB, maxmemoryPolicy: 'allkeys-lru', n: 1, r: 1, w: 1 });
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -41,7 +40,7 @@ for (const [name, nodes, add] of [
   ['stream', 1, () => `XADD log * f ${LONG}`],
   ['list', 3, () => `RPUSH log ${LONG}`],
 ] as const) {
-  longTest(
+  test.serial(
     `a ${name} that outgrows a ${nodes}-node cache is evicted and recreated without rejecting writes`,
     async (t) => {
       const cluster = await LiveServer.startCluster(nodes, nodes === 1 ? { ...CACHE, ...SINGLE_NODE } : CACHE);
@@ -58,7 +57,7 @@ for (const [name, nodes, add] of [
   );
 }
 
-longTest('a large set is evicted as a unit, although its header is one entry among many', async (t) => {
+test.serial('a large set is evicted as a unit, although its header is one entry among many', async (t) => {
   const live = await LiveServer.start({ ...CACHE, ...SINGLE_NODE });
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -72,7 +71,7 @@ longTest('a large set is evicted as a unit, although its header is one entry amo
   t.is(live.server.node.evictor.evicted, 1);
 });
 
-longTest('a cache that creates and deletes large sets keeps its other keys and frees the sets', async (t) => {
+test.serial('a cache that creates and deletes large sets keeps its other keys and frees the sets', async (t) => {
   const live = await LiveServer.start({ ...CACHE, ...SINGLE_NODE });
   t.teardown(() => live.stop());
   const client = await live.connect();

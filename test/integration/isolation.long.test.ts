@@ -6,7 +6,6 @@ import { joiningNode } from '../../scripts/harness/processes/local-nodes.js';
 import { NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { type LogLine, logLines } from './log-lines.js';
 import { portPairs, READY_MS, TestCluster } from './processes.js';
 
@@ -53,7 +52,7 @@ test.serial(
   },
 );
 
-longTest('separately founded clusters with the same secret do not merge, and both log the refusal', async (t) => {
+test.serial('separately founded clusters with the same secret do not merge, and both log the refusal', async (t) => {
   const cluster = await start(t);
   const others = await start(t, ['--cluster-secret-file', join(cluster.dir, 'cluster-secret')]);
   const [first, second] = [cluster.node(0), others.node(0)];
@@ -73,7 +72,7 @@ longTest('separately founded clusters with the same secret do not merge, and bot
   t.regex(String(refusals[1]?.[0]?.from), /^127\.0\.0\.1:\d+$/);
 });
 
-longTest('a joining node logs why its seed is unreachable, and joins once the seed is up', async (t) => {
+test.serial('a joining node logs why its seed is unreachable, and joins once the seed is up', async (t) => {
   const cluster = await start(t);
   const first = cluster.node(0);
   await first.kill();
@@ -95,30 +94,33 @@ longTest('a joining node logs why its seed is unreachable, and joins once the se
   await joiner.ready(2, READY_MS);
 });
 
-longTest('a cluster member started without its secret refuses to run standalone and exits with code 1', async (t) => {
-  const cluster = await start(t);
-  const first = cluster.node(0);
-  t.is(await sendCommand(first.port, 'SET', 'k', 'v'), 'OK');
-  await first.kill();
-  const { port, logPath } = first.start;
-  const dir = join(cluster.dir, `${port}`);
-  const alone = new NodeProcess({ port, args: ['--dir', dir], environment: {}, logPath });
-  t.teardown(() => alone.kill());
-  t.deepEqual(await within(alone.launch(), ENDED_MS), { code: 1, signal: null });
-  t.regex(alone.logTail(), /belongs to a cluster that 2 nodes have been part of.*'cluster-secret-file'/);
-  const secret = join(cluster.dir, 'cluster-secret');
-  const named = ['--dir', dir, '--peer-port', `${peerPortOf(first)}`, '--cluster-secret-file', secret];
-  const again = new NodeProcess({ port, args: named, environment: {}, logPath });
-  t.teardown(() => again.kill());
-  void again.launch();
-  await again.ready(1, READY_MS);
-  t.is(
-    await infoField(port, 'membership', 'members'),
-    '2',
-    'with the secret, the node resumes from its stored membership',
-  );
-  t.is(await sendCommand(port, 'GET', 'k'), 'v');
-});
+test.serial(
+  'a cluster member started without its secret refuses to run standalone and exits with code 1',
+  async (t) => {
+    const cluster = await start(t);
+    const first = cluster.node(0);
+    t.is(await sendCommand(first.port, 'SET', 'k', 'v'), 'OK');
+    await first.kill();
+    const { port, logPath } = first.start;
+    const dir = join(cluster.dir, `${port}`);
+    const alone = new NodeProcess({ port, args: ['--dir', dir], environment: {}, logPath });
+    t.teardown(() => alone.kill());
+    t.deepEqual(await within(alone.launch(), ENDED_MS), { code: 1, signal: null });
+    t.regex(alone.logTail(), /belongs to a cluster that 2 nodes have been part of.*'cluster-secret-file'/);
+    const secret = join(cluster.dir, 'cluster-secret');
+    const named = ['--dir', dir, '--peer-port', `${peerPortOf(first)}`, '--cluster-secret-file', secret];
+    const again = new NodeProcess({ port, args: named, environment: {}, logPath });
+    t.teardown(() => again.kill());
+    void again.launch();
+    await again.ready(1, READY_MS);
+    t.is(
+      await infoField(port, 'membership', 'members'),
+      '2',
+      'with the secret, the node resumes from its stored membership',
+    );
+    t.is(await sendCommand(port, 'GET', 'k'), 'v');
+  },
+);
 
 async function start(t: ExecutionContext, args: readonly string[] = []): Promise<TestCluster> {
   const cluster = await TestCluster.start({ nodeCount: 2, args });

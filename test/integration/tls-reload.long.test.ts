@@ -6,7 +6,6 @@ import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { clientTlsOptions, replaceFiles, TestAuthority, tlsArgs } from './certificates.js';
 import { logLines } from './log-lines.js';
 import { runProgram, TestCluster, temporaryDir } from './processes.js';
@@ -84,7 +83,7 @@ test.serial(
   },
 );
 
-longTest('TLS configuration errors at startup name the option and file, with exit code 1', async (t) => {
+test.serial('TLS configuration errors at startup name the option and file, with exit code 1', async (t) => {
   const authority = await TestAuthority.make();
   t.teardown(() => authority.close());
   const node = await authority.issue('node');

@@ -5,7 +5,6 @@ import { Redis } from 'ioredis';
 import { localNodes } from '../../scripts/harness/processes/local-nodes.js';
 import { connectedPeers, infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { TestAuthority } from './certificates.js';
 import { portPairs, TestCluster } from './processes.js';
 
@@ -69,7 +68,7 @@ test.serial(
   },
 );
 
-longTest('CONFIG SET switches a running cluster to TLS and back under load', async (t) => {
+test.serial('CONFIG SET switches a running cluster to TLS and back under load', async (t) => {
   const authority = await TestAuthority.make();
   t.teardown(() => authority.close());
   const cluster = await TestCluster.start({ args: await peerFiles(authority, 'node') });

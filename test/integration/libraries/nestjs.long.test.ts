@@ -4,7 +4,6 @@ import test, { type ExecutionContext } from 'ava';
 import { firstValueFrom, timeout, toArray } from 'rxjs';
 import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
-import { longTest } from '../../long-test.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { Stock, startStock } from './nestjs-service.js';
@@ -78,7 +77,7 @@ test.serial('NestJS: an event reaches the services at all nodes', async (t) => {
   ]);
 });
 
-longTest('NestJS: a service responds again after its node is killed and restarted', async (t) => {
+test.serial('NestJS: a service responds again after its node is killed and restarted', async (t) => {
   await serve(t, VICTIM);
   const client = connect(t, 1);
   /** Requests published while the service is disconnected are lost, so retry. */
