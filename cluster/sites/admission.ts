@@ -1,5 +1,4 @@
 /** Links a new site. One node of the lowest-numbered site decides, after it has surveyed every node of every site. */
-
 import type { ValueOf } from '../bytes/codecs.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { MerkleForest } from '../repair/anti-entropy/merkle-forest.js';
@@ -44,6 +43,8 @@ export class Admission {
     rpc.on(calls.join, (request) => this.#exclusively(() => this.#admit(request)));
     mesh.on(calls.survey, () => this.survey());
     mesh.handlers.on(calls.join, (request) => {
+      // Checked first, because a node of an older release would only fail to answer.
+      this.#surveyNode();
       if (registry.lowestSite !== registry.state.id) return mesh.call(registry.lowestSite, calls.join, request);
       return rpc.call(
         membership

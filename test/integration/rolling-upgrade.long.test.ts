@@ -142,7 +142,7 @@ test.serial('1.0.0 can return until the upgrade is finalized, and only then can 
   await cluster.upgrade(0, linkArgs[0]);
   await increment(2);
   await t.throwsAsync(addLink(old, other.linkPort), { message: /upgrade/ });
-  await t.throwsAsync(addLink(other, linkPorts[0]), { message: /upgrade|does not answer/ });
+  await t.throwsAsync(addLink(other, linkPorts[0]), { message: /upgrade/ });
   await stop(cluster.node(0));
   void old.launch();
   await old.ready(1, READY_MS);
