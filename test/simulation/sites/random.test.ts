@@ -27,7 +27,7 @@ const FORMS = [
 ];
 
 for (const [at, { name, percent, ...form }] of FORMS.entries()) {
-  if (form.converts && !IS_BULK && !IS_LONG_RUN) continue;
+  if (at > 0 && !IS_BULK && !IS_LONG_RUN) continue;
   test.serial(
     `sites: random writes survive crashes and cuts, with collections that ${name} (seed ${SEED})`,
     async (t) => {
