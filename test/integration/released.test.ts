@@ -109,7 +109,7 @@ longTest(
   },
 );
 
-test('a node of disk format 7 reads data from compressed RocksDB tables', async (t) => {
+longTest('a node of disk format 7 reads data from compressed RocksDB tables', async (t) => {
   const [ports] = await portPairs(1);
   t.truthy(ports);
   if (ports === undefined) return;

@@ -5,6 +5,7 @@ import { Mutex } from 'redis-semaphore';
 import Redlock from 'redlock';
 import { infoFields } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
+import { longTest } from '../long-test.js';
 import { READY_MS, TestCluster } from './processes.js';
 
 const LONG_MS = 600_000;
@@ -118,7 +119,7 @@ const LOCKS: Readonly<Record<string, UnderLock>> = {
 };
 
 for (const [name, underLock] of Object.entries(LOCKS)) {
-  test.serial(`${name} provides mutual exclusion on strict keys`, async (t) => {
+  longTest(`${name} provides mutual exclusion on strict keys`, async (t) => {
     t.timeout(LONG_MS);
     const sum = `mutex:sum of ${name}`;
     const add = async (client: Redis, at: number): Promise<void> => {

@@ -233,7 +233,7 @@ const FAULTS: Record<string, (scenario: Scenario, claimant: Machine) => void> = 
 };
 
 for (const [name, fault] of sampledVariants(Object.entries(FAULTS), 3)) {
-  test.serial(`a claim ends without loss when its node ${name}`, async (t) => {
+  longTest(`a claim ends without loss when its node ${name}`, async (t) => {
     const { scenario, leadersAt: selectionAt, leadersOf } = await begin(t);
     const clients = new Pipelines(scenario, ['q:'], 50);
     selectionAt(scenario.node(1)).setClaims(['q:']);

@@ -195,7 +195,7 @@ longTest('rows that an unfinished COPY left next to a large collection are delet
     t.deepEqual(await membersAt(scenario, machine, to), OLD.toSorted(), machine.host);
 });
 
-test.serial('COPY is complete when run on a node that is not a replica of the destination', async (t) => {
+longTest('COPY is complete when run on a node that is not a replica of the destination', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin(undefined, 5);
   const [from, copying] = scenario.key();
@@ -293,7 +293,7 @@ test.serial('a transaction that reports progress keeps its locks for minutes', a
   t.is(pending.answer, 'done');
 });
 
-test.serial('a copied collection that was never read is visible to a leader that has just restarted', async (t) => {
+longTest('a copied collection that was never read is visible to a leader that has just restarted', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin(undefined, 3);
   const [[from, copying], [to, leader]] = [scenario.key(), scenario.key()];

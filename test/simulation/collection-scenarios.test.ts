@@ -40,7 +40,7 @@ test.serial('a node that reconnects late does not resurrect members of a deleted
   }
 });
 
-test.serial('a set that replaces a deleted large set reads none of the old rows', async (t) => {
+longTest('a set that replaces a deleted large set reads none of the old rows', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin();
   const [key, leader] = scenario.key();
@@ -310,33 +310,30 @@ test.serial('the count of a large collection is correct after a replica missed o
   t.is(await scenario.run(second, 'sismember', key, 'one'), ':1');
 });
 
-test.serial(
-  'a leader that was partitioned for a minute does not return elements that were already popped',
-  async (t) => {
-    t.timeout(TEST_TIMEOUT_MS);
-    const scenario = await Scenario.begin();
-    for (const elements of [MANY.slice(0, 50), MANY]) {
-      const [key, leader, second, third] = scenario.key();
-      await scenario.run(leader, 'rpush', key, ...elements);
-      const taken = [await scenario.run(leader, 'lpop', key)];
-      await scenario.advance(SECOND_MS);
-      scenario.cutOff(leader);
-      await scenario.advance(DETECTION_MS);
-      for (let i = 0; i < 10; i++) taken.push(await scenario.run(i % 2 === 0 ? second : third, 'lpop', key));
-      await scenario.advance(60 * SECOND_MS);
-      scenario.heal();
-      for (let i = 0; i < 10; i++) {
-        const requests = [leader, second, third].map((machine) => scenario.command(machine, 'lpop', key));
-        await scenario.until('all', () => requests.every(({ answer }) => answer !== undefined));
-        taken.push(...requests.map(({ answer = '' }) => answer));
-      }
-      // Requests may fail right after the node reconnects.
-      const given = taken.filter((answer) => answer.startsWith('old'));
-      t.true(given.length > 30);
-      t.is(new Set(given).size, given.length);
+longTest('a leader that was partitioned for a minute does not return elements that were already popped', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin();
+  for (const elements of [MANY.slice(0, 50), MANY]) {
+    const [key, leader, second, third] = scenario.key();
+    await scenario.run(leader, 'rpush', key, ...elements);
+    const taken = [await scenario.run(leader, 'lpop', key)];
+    await scenario.advance(SECOND_MS);
+    scenario.cutOff(leader);
+    await scenario.advance(DETECTION_MS);
+    for (let i = 0; i < 10; i++) taken.push(await scenario.run(i % 2 === 0 ? second : third, 'lpop', key));
+    await scenario.advance(60 * SECOND_MS);
+    scenario.heal();
+    for (let i = 0; i < 10; i++) {
+      const requests = [leader, second, third].map((machine) => scenario.command(machine, 'lpop', key));
+      await scenario.until('all', () => requests.every(({ answer }) => answer !== undefined));
+      taken.push(...requests.map(({ answer = '' }) => answer));
     }
-  },
-);
+    // Requests may fail right after the node reconnects.
+    const given = taken.filter((answer) => answer.startsWith('old'));
+    t.true(given.length > 30);
+    t.is(new Set(given).size, given.length);
+  }
+});
 
 test.serial(
   'additions on both sides of a network partition survive when the set became large on one side',

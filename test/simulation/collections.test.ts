@@ -16,7 +16,7 @@ const SCENARIOS: Readonly<Record<string, readonly InjectorKind[]>> = {
   'elements added on both sides of a network partition all survive': ['splits'],
 };
 
-for (const [title, faults] of sampledVariants(Object.entries(SCENARIOS), 2)) {
+for (const [title, faults] of sampledVariants(Object.entries(SCENARIOS), 4)) {
   test.serial(title, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {

@@ -1,5 +1,5 @@
 /**
- * Mutation tests for rebalancing (see `mutations.test.ts`). Each injected bug that loses data of a moving partition
+ * Mutation tests for rebalancing (see `mutations.long.test.ts`). Each injected bug that loses data of a moving partition
  * must be detected within a few seeds.
  */
 import test from 'ava';
@@ -64,7 +64,7 @@ function afterChanges(
 }
 
 for (const [name, moves] of Object.entries({ MOVES, LOSSES })) {
-  test.serial(`the rebalancing seeds pass without a mutation: ${name}`, async (t) => {
+  longTest(`the rebalancing seeds pass without a mutation: ${name}`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     for (let seed = FIRST_SEED; seed < FIRST_SEED + byMode(1, 3); seed++) {
       const { violations } = await simulate({ seed, durationMs: 5_000, ...moves });
@@ -148,13 +148,13 @@ test.serial('no write is lost when a node is the fallback for a key that was mov
   t.deepEqual(lost, []);
 });
 
-test.serial('detects lost writes when an actor id is reused for a key that was moved away', async (t) => {
+longTest('detects lost writes when an actor id is reused for a key that was moved away', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const { again, lost } = await putAsFallback(ONE_ACTOR);
   t.is(lost.length, again);
 });
 
-test.serial(
+longTest(
   'reusing an actor id is harmless for a partition that moves back, since its rows arrive before any write',
   async (t) => {
     t.timeout(TEST_TIMEOUT_MS);

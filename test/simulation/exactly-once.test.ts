@@ -1,4 +1,5 @@
 import test from 'ava';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { MUTATIONS } from './commit-mutations.js';
 import { simulateOnce } from './exactly-once.js';
@@ -30,7 +31,7 @@ const EXPECTED_VIOLATIONS = [
 ] as const;
 
 for (const [rule, expected] of EXPECTED_VIOLATIONS.slice(0, byMode(1, EXPECTED_VIOLATIONS.length))) {
-  test.serial(`some seed fails without ${rule}`, async (t) => {
+  longTest(`some seed fails without ${rule}`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     MUTATIONS[rule](t);
     for (let seed = 1; seed <= MUTATION_SEEDS_MAX; seed++) {

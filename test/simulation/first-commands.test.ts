@@ -6,6 +6,7 @@ import type { MemoryStore } from '../../cluster/storage/disk/memory-store.js';
 import { BUFFER } from '../../cluster/storage/replica/replica.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import { encodeObject } from '../../cluster/versioning/codec.js';
+import { longTest } from '../long-test.js';
 import { recordReads } from './element-reads.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
@@ -74,7 +75,7 @@ async function killAll(scenario: Scenario): Promise<void> {
   for (const machine of scenario.machines) machine.crash('process');
 }
 
-test.serial('after a clean shutdown, commands on a large collection run without recounting it', async (t) => {
+longTest('after a clean shutdown, commands on a large collection run without recounting it', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const { scenario, disks, key, leader } = await begin();
   const list = scenario.keyLedBy(leader, 'key');

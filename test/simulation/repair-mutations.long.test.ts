@@ -1,5 +1,5 @@
 /**
- * Mutation tests for repair and reaping (see `mutations.test.ts`). They patch class prototypes, so they run serially in
+ * Mutation tests for repair and reaping (see `mutations.long.test.ts`). They patch class prototypes, so they run serially in
  * their own process.
  */
 import test, { type ExecutionContext } from 'ava';

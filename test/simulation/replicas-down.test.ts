@@ -1,5 +1,6 @@
 /** Scripted scenarios: how nodes respond for a key while the replicas that hold it are down. */
 import test from 'ava';
+import { longTest } from '../long-test.js';
 import type { Machine } from './machine.js';
 import { REFUSED, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
@@ -123,7 +124,7 @@ test.serial(
   },
 );
 
-test.serial(
+longTest(
   'nodes that start a minute apart never return wrong values, and serve all keys once only one is missing',
   async (t) => {
     t.timeout(TEST_TIMEOUT_MS);

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { replayCommand } from './replay.js';
 import { type SimulationOptions, simulate } from './simulation.js';
@@ -29,7 +30,7 @@ for (let part = 0; part < 4; part++) {
   });
 }
 
-test.serial(`a cluster upholds its guarantees for ${LONG_RUN_MS / 1000} simulated seconds`, async (t) => {
+longTest(`a cluster upholds its guarantees for ${LONG_RUN_MS / 1000} simulated seconds`, async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   t.is(await violationsOf({ seed: 1, durationMs: LONG_RUN_MS, pace: 1, nodes: 3, durability: 'log' }), undefined);
 });

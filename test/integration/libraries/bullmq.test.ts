@@ -153,7 +153,7 @@ test.serial(
   },
 );
 
-test.serial('BullMQ: another worker takes over the job of a killed worker', async (t) => {
+longTest('BullMQ: another worker takes over the job of a killed worker', async (t) => {
   const queue = openQueue(t, 'orphans', 0);
   const events = await openEvents(t, 'orphans', 0);
   const job = await queue.add('orphan', { of: 'an orphan' });

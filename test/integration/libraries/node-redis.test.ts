@@ -46,7 +46,7 @@ test.serial('node-redis: binary values round-trip', async (t) => {
   t.deepEqual(await client.get('plain:bytes'), value);
 });
 
-test.serial('node-redis: a scan through any node returns every key', async (t) => {
+longTest('node-redis: a scan through any node returns every key', async (t) => {
   const writer = await openClient(t, 0);
   const keys = Array.from({ length: ITERATED }, (_, index) => `iterated:${index}`);
   await Promise.all(keys.map((key) => writer.set(key, 'v')));
@@ -71,7 +71,7 @@ test.serial('node-redis: databases are isolated from each other', async (t) => {
   t.is(await client.get('database'), 'zero');
 });
 
-test.serial('node-redis: concurrent commands are pipelined and answered in order', async (t) => {
+longTest('node-redis: concurrent commands are pipelined and answered in order', async (t) => {
   const client = await openClient(t, 0);
   const replies = await Promise.all(
     Array.from({ length: 1000 }, (_, index) => [client.set('plain:many', `${index}`), client.get('plain:many')]).flat(),

@@ -33,7 +33,7 @@ test.beforeEach(async () => {
 
 test.after.always(() => Promise.all([redis, other, ...nodes].map((server) => server.stop())));
 
-test.serial('each kind of difference from a Redis is listed with its reason', async (t) => {
+longTest('each kind of difference from a Redis is listed with its reason', async (t) => {
   await assertFindsEach(t, redis.port, port, REDIS_7_CASES);
 });
 

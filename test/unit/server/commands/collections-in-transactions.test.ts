@@ -87,7 +87,10 @@ test.after.always(() => Promise.all(cluster.map((server) => server.stop())));
 const cases = Object.entries(KINDS).flatMap(([name, kind]) =>
   Object.entries(SIZES).map(([size, elements]) => ({ name, kind, size, elements })),
 );
-for (const { name, kind, size, elements } of cases) {
+for (const { name, kind, size, elements } of byMode(
+  cases.filter((each) => each.size !== 'large'),
+  cases,
+)) {
   test.serial(`transactions modify a ${size} ${name} exactly as plain commands do`, async (t) => {
     const { fill, show } = kind;
     const operations = size === 'large' ? kind.operations : [...kind.operations, ...kind.operations, ...ANY_KIND];

@@ -4,6 +4,7 @@ import { StoreError } from '../../../../../cluster/ports/store.js';
 import { RETIRE_PERIOD_MS } from '../../../../../cluster/repair/rebalance/limits.js';
 import { PENDING_PER_PART } from '../../../../../cluster/storage/replica/limits.js';
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
+import { longTest } from '../../../../long-test.js';
 import { addressAt } from '../../../address-at.js';
 import type { ClusterOptions } from './rebalance-cluster.js';
 import { RebalanceCluster } from './rebalance-cluster.js';
@@ -172,7 +173,7 @@ test.serial('keyspaces of N = 1 and N = 3 move side by side, each to its own nod
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial('if a source disconnects, the next one resumes from the cursor', async (t) => {
+longTest('if a source disconnects, the next one resumes from the cursor', async (t) => {
   const cluster = await filled(4_000, { partitionCount: 2 });
   const joined = await cluster.join('n3');
   let broken = '';
@@ -337,7 +338,7 @@ test.serial('a write to the former owner of a released partition is handed off t
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial('a write to the former owner during cleanup of a large partition is not lost', async (t) => {
+longTest('a write to the former owner during cleanup of a large partition is not lost', async (t) => {
   const cluster = await filled(6_000, {
     partitionCount: 2,
     // A pause before each step.

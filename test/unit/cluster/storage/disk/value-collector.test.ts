@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { type Store, StoreError } from '../../../../../cluster/ports/store.js';
 import { kindRange, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
 import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
+import { longTest } from '../../../../long-test.js';
 import { byMode } from '../../../../run-mode.js';
 import { ManualTimers } from './manual-world.js';
 import { write } from './store-contract.js';
@@ -76,7 +77,7 @@ test('a partly filled value file is reclaimed once large writes stop', async (t)
   await reopened.store.close();
 });
 
-test('writes during the collection of one file trigger the collection of more files', async (t) => {
+longTest('writes during the collection of one file trigger the collection of more files', async (t) => {
   const fixture = await openValues(tempStoreDir(t), 2_000_000);
   const { dir, store, timers } = fixture;
   const writeFiles = async (): Promise<void> => {

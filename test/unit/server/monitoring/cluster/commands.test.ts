@@ -8,6 +8,7 @@ import type {
   QueuesReport,
   SlowLogReport,
 } from '../../../../../server/monitoring/cluster/report-fields.js';
+import { longTest } from '../../../../long-test.js';
 import { LiveServer } from '../../commands/live-server.js';
 
 const DEADLINE_MS = 120_000;
@@ -45,7 +46,7 @@ function waitForRows(client: Redis, words: string, rows: readonly string[]): Pro
 
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, at) => String(at));
 
-test.serial('BIGKEYS reports the top keys by size and element count, and tracks changes', async (t) => {
+longTest('BIGKEYS reports the top keys by size and element count, and tracks changes', async (t) => {
   // Only one replica reports each key. W = 3 ensures that it has every acknowledged write.
   const { connect } = await start(t, { w: 3 });
   const client = connect(0);
@@ -85,7 +86,7 @@ test.serial('BIGKEYS reports the top keys by size and element count, and tracks 
   t.is((await report<BigKeysReport>(client, 'BIGKEYS')).keys.at(-1)?.key, 'short');
 });
 
-test.serial('QUEUES reports queue lengths and blocked clients across all nodes', async (t) => {
+longTest('QUEUES reports queue lengths and blocked clients across all nodes', async (t) => {
   const { connect } = await start(t);
   const client = connect(0);
   await client.rpush('jobs', ...numbers(2000));

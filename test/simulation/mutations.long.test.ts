@@ -9,7 +9,6 @@ import { STORAGE_KIND } from '../../cluster/storage/disk/layout.js';
 import { STORED } from '../../cluster/storage/replica/replica.js';
 import { decodeObject, encodeObject } from '../../cluster/versioning/codec.js';
 import type { VersionedObject } from '../../cluster/versioning/object.js';
-import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { findViolation, type MutationOptions } from './find-violation.js';
 import type { Machine, Tampering } from './machine.js';
@@ -35,7 +34,7 @@ const QUIET_KEYS_AND_KILLS: MutationOptions = {
 };
 
 function detects(title: string, broken: MutationOptions, expected: RegExp): void {
-  longTest(title, async (t) => {
+  test.serial(title, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     t.truthy(await findViolation(t, broken, expected));
   });

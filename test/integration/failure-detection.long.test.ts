@@ -4,7 +4,6 @@
 import test from 'ava';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { longTest } from '../long-test.js';
 import { type LogLine, logLines } from './log-lines.js';
 import { DEFAULT_PEER_TIMEOUT, TestCluster } from './processes.js';
 import { redisCli } from './redis-cli.js';
@@ -74,7 +73,7 @@ test.serial('peers report a killed node as failing, and as healthy after it rest
   );
 });
 
-longTest('a stalled node shows up in all cluster status commands', async (t) => {
+test.serial('a stalled node shows up in all cluster status commands', async (t) => {
   const { port } = cluster.node(0);
   t.is(await sendCommand(port, 'SET', 'cart:42', 'milk'), 'OK');
   cluster.node(1).signal('SIGSTOP');
@@ -123,7 +122,7 @@ longTest('a stalled node shows up in all cluster status commands', async (t) => 
   });
 });
 
-longTest('a longer peer-timeout-ms delays failure detection, and can differ between nodes', async (t) => {
+test.serial('a longer peer-timeout-ms delays failure detection, and can differ between nodes', async (t) => {
   await cluster.restart(0, ['--peer-timeout-ms', '3000']);
   await waitForPeerState(2, 1, UP);
   cluster.node(1).signal('SIGSTOP');

@@ -1,7 +1,6 @@
 /** Tests common ioredis features: auto-pipelining, key prefixes, explicit pipelines and scan streams. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
-import { longTest } from '../../long-test.js';
 import { cluster } from '../shared-cluster.js';
 import { runWithNodeKill } from './run-with-node-kill.js';
 
@@ -56,7 +55,7 @@ for (const { name, connect } of AUTOMATIC) {
     },
   );
 
-  longTest(`ioredis: auto-pipelining to ${name} keeps working while a node is killed and restarted`, async (t) => {
+  test.serial(`ioredis: auto-pipelining to ${name} keeps working while a node is killed and restarted`, async (t) => {
     const client = connect(t);
     const round = async (index: number): Promise<void> => {
       const key = `auto:${index}`;
