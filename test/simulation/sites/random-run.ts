@@ -12,6 +12,7 @@ const PIPELINES_PER_KEY = 15;
 /** The share of writes that go to any earlier key, whose tombstones may have been reaped. */
 const REVISIT_CHANCE = 0.03;
 const RECONNECT_MS = 2_000;
+const FINISH_US = 600_000_000;
 const KEYS_CHECKED_AT_ONCE = 100;
 
 export interface RunOptions {
@@ -78,14 +79,15 @@ export async function runRandomWrites(options: RunOptions): Promise<RunResult> {
   for (const site of sites) await site.small.recover(SHORT_TTL_MS * 1_000);
   await caughtUp(...sites);
   const reapedUnderLoad = faults.reaped;
-  onProgress('reaping');
+  onProgress('waiting for the grace period');
   // The first day starts the grace period of the last tombstones, and the second ends it.
   for (let day = 0; day < 2; day++) {
     await area.skip(DAY_MS + HOUR_MS);
     await sites[0].advance(RECONNECT_MS);
     await caughtUp(...sites);
   }
-  await sites[0].waitFor(faults.reap());
+  onProgress('reaping');
+  await finish(sites[0], faults.reap());
   const violations = [...clients.errors];
   for (const site of sites) {
     onProgress(`checking ${models.length} keys at ${site.node(1).host}`);
@@ -111,6 +113,17 @@ async function violationsAt(
       }
     }
   });
-  await site.waitFor(Promise.all(workers));
+  await finish(site, Promise.all(workers));
   return found;
+}
+
+/** Like `Scenario.waitFor`, for work that grows with the data and can take minutes of simulated time. */
+async function finish(site: Scenario, work: Promise<unknown>): Promise<void> {
+  const { scheduler } = site.small;
+  let isOver = false;
+  void Promise.allSettled([work]).then(() => {
+    isOver = true;
+  });
+  await scheduler.run(scheduler.nowUs + FINISH_US, () => isOver);
+  await site.waitFor(work);
 }
