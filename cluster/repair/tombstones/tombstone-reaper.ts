@@ -13,7 +13,7 @@ import type { SiteView } from '../../quorum/site-view.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ScannedRow } from '../../storage/replica/partition-scan.js';
 import type { Replica } from '../../storage/replica/replica.js';
-import { highestCounter, versionFingerprint } from '../../versioning/encoded.js';
+import { versionFingerprint } from '../../versioning/encoded.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import { partOfGrace, SCAN_PERIOD_MAX_MS, SCAN_PERIOD_MIN_MS, SCANS_PER_GRACE } from './limits.js';
 import { type Candidate, splitIntoRequests } from './reap-request.js';
@@ -116,10 +116,12 @@ export class TombstoneReaper extends BackgroundLoop {
       if (liveness === 'live' || !isReapable(record, nowMs, hybridClock, this.#ageMs)) continue;
       const { n } = keyspaces.ofRow(address);
       if (site.isShared(address)) {
+        // The expiry time counts too, because a write that only sets a TTL keeps the date of its value.
+        const diedBefore = (time: number): boolean => isReapable(record, nowMs, hybridClock, hybridClock.ageMs(time));
         // The node holds about N times as many rows as it scans.
-        if (highestCounter(record) >= site.horizon)
+        if (!diedBefore(site.horizon))
           this.#retainedBytes += routes.placement(partition, n).n * (address.key.length + record.length);
-        if (highestCounter(record) >= site.reapableBefore) continue;
+        if (!diedBefore(site.reapableBefore)) continue;
       }
       dead.push({ address, fingerprint: versionFingerprint(record), n });
     }

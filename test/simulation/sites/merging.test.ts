@@ -85,6 +85,25 @@ testHistories({
     },
   },
 
+  'an old key that got its TTL during a cut is reaped only a grace period after the cut': {
+    async run() {
+      const [area, a, b] = await linkedSites([SINGLE, SINGLE]);
+      await send(a, 'sadd key x');
+      await passDays(area, a, 4);
+      area.cut(a, b, FOREVER_MS);
+      a.change(a.node(1), 'key', { kind: 'expire', condition: 0, expiryMs: Math.floor(a.nowMs) + 500 });
+      await a.advance(1_000);
+      await passDays(area, a, 2);
+      a.heal();
+      await converge(a, b);
+      await reap(a);
+      assert.deepEqual(await hasRow([a, b]), [true, true]);
+      await passDays(area, a, 3);
+      await reap(a);
+      assert.deepEqual(await hasRow([a, b]), [false, false]);
+    },
+  },
+
   'both increments count if only one site has dropped a tombstone': {
     isLong: true,
     async run() {
