@@ -31,7 +31,8 @@ test('a malformed call gets an error response and never reaches its handler', as
   await fc.assert(
     fc.asyncProperty(fc.nat(), async (length) => {
       await t.throwsAsync(
-        merge(1, (bytes) => bytes.subarray(0, length % bytes.length)),
+        // The call's code alone is a valid call without rows.
+        merge(1, (bytes) => bytes.subarray(0, length % bytes.length === 1 ? 0 : length % bytes.length)),
         { instanceOf: LinkError },
       );
     }),
