@@ -33,7 +33,7 @@ export class Reference {
     this.#results = existsSync(path) ? JSON.parse(brotliDecompressSync(readFileSync(path)).toString()) : {};
   }
 
-  /** `name` identifies the recording. It is the test file's name without `.test.ts`. */
+  /** `name` identifies the recording. It is the test file's name up to the first dot. */
   static async open(name: string, options: readonly string[] = [], model: ModelName = 'redis'): Promise<Reference> {
     const { variable, version } = SERVERS[model];
     const program = process.env[variable];

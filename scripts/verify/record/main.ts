@@ -40,7 +40,7 @@ async function recordSavedFiles(): Promise<void> {
 }
 
 function recordTests(only: string | undefined): void {
-  const nameOf = (file: string): string => basename(file, '.test.js');
+  const nameOf = (file: string): string => basename(file).split('.')[0];
   const files = readdirSync(TESTS, { recursive: true, encoding: 'utf8' })
     .map((file) => join(TESTS, file))
     .filter((file) => file.endsWith('.test.js') && (only === undefined || nameOf(file) === only))

@@ -83,7 +83,7 @@ longTest('a script with many calls runs once and does not block other clients', 
   }
 });
 
-test.serial('all slow scripts finish, even if there are more than can be suspended at once', async (t) => {
+longTest('all slow scripts finish, even if there are more than can be suspended at once', async (t) => {
   const live = await serverOf(t);
   const clients = await Promise.all(Array.from({ length: 6 }, () => live.connect()));
   await clients[0]?.ask('CONFIG SET lua-time-limit 0');
@@ -116,7 +116,7 @@ test.serial("a restarted slow script begins in its client's database", async (t)
   t.is(await client.ask('GET k'), bulk('v'));
 });
 
-test.serial("a slow script replies in its client's protocol, like a fast one", async (t) => {
+longTest("a slow script replies in its client's protocol, like a fast one", async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   await client.ask('HSET h a 1');
@@ -232,7 +232,7 @@ test.serial('EVALSHA runs a script that was loaded on another node', async (t) =
   t.is(await first?.ask(`EVALSHA ${sha} 1 k`), '-NOSCRIPT No matching script. Please use EVAL.\r\n');
 });
 
-test('every command allowed in scripts replies synchronously, even with many keys', async (t) => {
+longTest('every command allowed in scripts replies synchronously, even with many keys', async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   const commands = new CommandTable(commandRows);

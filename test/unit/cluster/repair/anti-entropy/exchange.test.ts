@@ -7,6 +7,7 @@ import { dataKey } from '../../../../../cluster/storage/disk/layout.js';
 import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import { encodeObject } from '../../../../../cluster/versioning/codec.js';
+import { longTest } from '../../../../long-test.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { foreignObject } from '../../storage/replica/opened-replica.js';
 import { LoopNode, type LoopPeer, Traffic } from './loop-cluster.js';
@@ -110,7 +111,7 @@ test('an exchange pulls exactly the missed keys', async (t) => {
 });
 
 // `npm run exchange` measures this for 1,000 missed keys out of a million.
-test('one key in a thousand that was missed costs under 1,000 bytes beyond its object', async (t) => {
+longTest('one key in a thousand that was missed costs under 1,000 bytes beyond its object', async (t) => {
   const cluster = await ExchangeCluster.open();
   const missed = 5;
   const writes: Promise<void>[] = [];

@@ -2,6 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { KeyFilter } from '../../../../../cluster/storage/cache/key-filter.js';
 import { KeyHash } from '../../../../../cluster/storage/cache/key-hash.js';
+import { longTest } from '../../../../long-test.js';
 
 const MB = 1024 ** 2;
 const hash = new KeyHash('secret');
@@ -24,7 +25,7 @@ test('the key filter keeps a low false positive rate as it grows', (t) => {
   t.true(falsePositives < 2000, `${falsePositives}`);
 });
 
-test('duplicate keys use no extra filter capacity', (t) => {
+longTest('duplicate keys use no extra filter capacity', (t) => {
   const filter = new KeyFilter(() => MB);
   for (let i = 0; i < 3_000_000; i++) filter.add(hash.of(`key ${i % 50_000}`));
   t.false(filter.mayHave(hash.of('another')));

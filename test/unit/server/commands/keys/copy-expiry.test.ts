@@ -1,5 +1,6 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
+import { longTest } from '../../../../long-test.js';
 import { LiveServer } from '../live-server.js';
 
 const LATER_MS = 4_000_000_000_000;
@@ -36,7 +37,7 @@ test('a collection that has grown out of one row reports its expiry', async (t) 
   t.is(await client.pexpiretime('renamed'), LATER_MS);
 });
 
-test('a transaction renames a collection of over 16 MiB', async (t) => {
+longTest('a transaction renames a collection of over 16 MiB', async (t) => {
   const node = await LiveServer.start();
   const client = new Redis(node.port, '127.0.0.1');
   t.teardown(async () => {

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { longTest } from '../../../../long-test.js';
 import { bulks, LiveServer } from '../live-server.js';
 
 test('KEYS is rejected if its reply would be too large, but SCAN still works', async (t) => {
@@ -15,7 +16,7 @@ test('KEYS is rejected if its reply would be too large, but SCAN still works', a
   t.is(await client.ask(`KEYS ${keys[7]}`), bulks(keys[7] ?? ''));
 });
 
-test('a large KEYS reply is complete and followed by later replies', async (t) => {
+longTest('a large KEYS reply is complete and followed by later replies', async (t) => {
   const live = await LiveServer.start({ partitions: 8 });
   t.teardown(() => live.stop());
   const client = await live.connect();

@@ -8,6 +8,7 @@ import {
 } from '../../../../../server/migration/to-redis/copy-session.js';
 import { CopyState } from '../../../../../server/migration/to-redis/copy-state.js';
 import { BACKLOG_KEYS_MAX } from '../../../../../server/migration/to-redis/limits.js';
+import { longTest } from '../../../../long-test.js';
 
 const DEADLINE_MS = 120_000;
 
@@ -116,7 +117,7 @@ test('finish finds keys in a database whose size is reported as 0', async (t) =>
   t.deepEqual([...fixture.redis], ['uncounted']);
 });
 
-test('a backlog that is too long is replaced by a full pass', async (t) => {
+longTest('a backlog that is too long is replaced by a full pass', async (t) => {
   const fixture = new Fixture(t);
   fixture.cluster.add('deleted');
   await fixture.session.finish();

@@ -6,6 +6,7 @@ import {
   WRITE_BYTES_MAX,
 } from '../../../../../server/net/connection/limits.js';
 import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
+import { longTest } from '../../../../long-test.js';
 import { Loopback, type RequestHandler, until } from './loopback.js';
 
 /** Returns a handler that echoes `now <text>` immediately and parks `later <text>` in `waiting`. */
@@ -255,7 +256,7 @@ test('a client that is still sending an oversized request receives earlier repli
   await loopback.stop();
 });
 
-test('a million pipelined commands are answered in order', async (t) => {
+longTest('a million pipelined commands are answered in order', async (t) => {
   const count = 1_000_000;
   let peak = 0;
   let answered = 0;
