@@ -90,8 +90,8 @@ export interface Keys {
   readonly isStuck: boolean;
   /** Transactions only: whether an undeclared key was used, even one that is not `missing` because it was locked at once. */
   readonly usesUndeclared?: boolean;
-  /** Ends this run early, so that it is rerun once the `missing` keys are locked. Only valid if keys are missing. */
-  abortRun(): void;
+  /** Ends this run early. It is rerun once the `missing` keys are locked. If there are none, it rolls back with `failure`. */
+  abortRun(failure?: Failure): void;
   /**
    * Long-running work must call this. Returns true if no other job waits for it. Otherwise the caller should stop
    * immediately: it is rolled back and rerun in a batch of its own.

@@ -106,8 +106,8 @@ export class Tx implements Keys {
     this.onEnd?.();
   }
 
-  abortRun(): void {
-    this.isStuck = true;
+  abortRun(failure?: Failure): void {
+    this.#fail(failure);
   }
 
   requireOwnBatch(): boolean {

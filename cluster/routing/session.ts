@@ -6,7 +6,6 @@
  * supersedes the previous one, and frames to a peer arrive in order. A forwarded operation or read-modify-write blocks
  * the session's later operations on its key until it ends (`client-order.ts`).
  */
-
 import type { CommandRequest } from '../collections/key-command.js';
 import type { QueuePosition } from '../executor/executor.js';
 import type { Job, JobClient } from '../executor/job.js';
@@ -85,7 +84,7 @@ export class Session implements Keys, JobClient {
   }
 
   abortRun(): void {
-    throw new Error('only a transaction that is missing keys can abort');
+    throw new Error('only a transaction can abort');
   }
 
   requireOwnBatch(): true {

@@ -17,7 +17,7 @@ import type { Command, CommandTable } from '../protocol/catalog/command-table.js
 import type { Call, Handler } from './command.js';
 import { wrongArity } from './command-error.js';
 import { failureText } from './errors.js';
-import { homeError } from './home-check.js';
+import { homeRefusal } from './home-check.js';
 import type { Server } from './server.js';
 import { tryAsTransaction } from './strict-transaction.js';
 
@@ -128,9 +128,9 @@ export class Dispatcher implements RequestHandler {
       this.#reject(connection, slot, READ_ONLY, command);
       return;
     }
-    const elsewhere = homeError(this.#server, command.row, args);
+    const elsewhere = homeRefusal(this.#server, command.row, args);
     if (elsewhere !== undefined) {
-      this.#reject(connection, slot, elsewhere, command);
+      this.#reject(connection, slot, failureText(elsewhere), command);
       return;
     }
     const { pause } = this.#server;

@@ -12,7 +12,8 @@ import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { InterruptPoint, ScriptHost, Stop } from '../../scripting/script-host.js';
 import type { TimeBudget } from '../../scripting/time-budget.js';
 import type { Handler } from '../command.js';
-import { homeError } from '../home-check.js';
+import { failureText } from '../errors.js';
+import { homeRefusal } from '../home-check.js';
 import type { Server } from '../server.js';
 import type { ScriptRecord } from './script-record.js';
 
@@ -85,6 +86,13 @@ export class ScriptCalls implements ScriptHost {
     const traits = TRAITS.get(command) ?? this.#traits(command, args);
     const refusal = this.#refusal(command, traits, args);
     if (refusal !== undefined) return this.#reject(command, refusal);
+    const elsewhere = homeRefusal(this.server, command.row, args);
+    if (elsewhere !== undefined) {
+      if (this.keys.missing === undefined) return this.#reject(command, failureText(elsewhere));
+      // Roll back, or a script that moves a job into a queue of another site would lose it.
+      this.keys.abortRun(elsewhere);
+      return 'again';
+    }
     this.#hasWritten ||= traits.writes;
     const connection = this.connection;
     const slot = SLOTS.get(this.server) ?? this.#newSlot();
@@ -185,7 +193,7 @@ export class ScriptCalls implements ScriptHost {
     const denial = this.connection.login.isUnrestricted
       ? undefined
       : this.server.access.denial(this.connection, command, args, 'lua');
-    if (denial === undefined) return homeError(this.server, command.row, args);
+    if (denial === undefined) return undefined;
     return `ERR ACL failure in script: ${denialReason(this.connection.login.user, command, denial)}`;
   }
 }

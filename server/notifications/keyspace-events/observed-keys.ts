@@ -78,8 +78,8 @@ export class ObservedKeys implements Keys {
     return this.#keys.prefetcher;
   }
 
-  abortRun(): void {
-    this.#keys.abortRun();
+  abortRun(failure?: Failure): void {
+    this.#keys.abortRun(failure);
   }
 
   requireOwnBatch(): boolean {
