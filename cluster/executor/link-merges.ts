@@ -29,7 +29,7 @@ export class LinkMerges {
     const byPartition = new Map<Partition, FinalRow[]>();
     for (const row of rows) addTo(byPartition, row.address.partition, row);
     const isReady = ({ address }: FinalRow): boolean =>
-      this.table.isFree(address.owner.name) && this.quorum.replica.peek(address) !== undefined;
+      (this.table.isEmpty || this.table.isFree(address.owner.name)) && this.quorum.replica.peek(address) !== undefined;
     const ready: FinalRow[] = [];
     const writes: Written[] = [];
     for (const [partition, part] of byPartition) {

@@ -20,6 +20,7 @@ import {
   UTF8,
   where,
 } from '../bytes/codecs.js';
+import { textOf } from '../bytes/short-bytes.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { type Candidate, ROUND_DROP, ROUND_HELD } from '../repair/tombstones/reap-request.js';
@@ -31,7 +32,7 @@ import {
   IMMEDIATELY,
 } from '../replicated-config/databases/database-message.js';
 import type { DatabaseState } from '../replicated-config/databases/database-state.js';
-import { Address, isElement, nameAt, ownerKey } from '../ring/address.js';
+import { Address, DB_COUNT, nameAt, ownerKey } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { partitionOf, SLOT_COUNT, type Slot, slotOf } from '../ring/slots.js';
 import { highestCounter } from '../versioning/encoded.js';
@@ -150,11 +151,14 @@ function addressByKey(partitionCount: number): Codec<Address> {
   return {
     write: (to, { db, key }) => to.u8(db).text(key),
     read(from) {
-      const row = { db: from.u8(), key: from.text() };
-      const error =
-        isElement(row) && nameAt(row.key) > row.key.length ? 'truncated element key' : keyError(row.db, row.key.length);
+      const db = from.u8();
+      const bytes = from.bytes();
+      const key = textOf(bytes);
+      const isPlain = db < DB_COUNT;
+      const error = !isPlain && nameAt(key) > key.length ? 'truncated element key' : keyError(db, key.length);
       if (error !== undefined) throw new MalformedFields(error);
-      return new Address(partitionOf(slotOf(Buffer.from(ownerKey(row), 'latin1')), partitionCount), row.db, row.key);
+      const slot = slotOf(isPlain ? bytes : Buffer.from(ownerKey({ db, key }), 'latin1'));
+      return new Address(partitionOf(slot, partitionCount), db, key);
     },
   };
 }
@@ -168,6 +172,14 @@ export type SiteCalls = ReturnType<typeof siteCalls>;
 /** A node that receives a call over a link answers for its site, often by repeating the call at other nodes. */
 export function siteCalls(partitionCount: number) {
   const address = addressByKey(partitionCount);
+  // Written out, because `fieldsOf` is slow for this many values.
+  const row: Codec<FinalRow> = {
+    write(to, each) {
+      address.write(to, each.address);
+      VERSIONED.write(to, each.object);
+    },
+    read: (from) => ({ address: address.read(from), object: VERSIONED.read(from) }),
+  };
   const versions = listOf(fieldsOf<Candidate>({ address, fingerprint: U32 }));
   return {
     /** An empty response means that the caller's site was removed. */
@@ -185,7 +197,7 @@ export function siteCalls(partitionCount: number) {
       fieldsOf({ greeting: TEXT, libraries: TEXT, wallMs: U64 }),
     ),
     /** Responds with the refused rows. */
-    merge: call(5, restOf(fieldsOf<FinalRow>({ address, object: VERSIONED })), listOf(address)),
+    merge: call(5, restOf(row), listOf(address)),
     /** `merge`, for rows that a `RowBatch` has encoded. */
     mergeEncoded: call(5, REMAINDER, listOf(address)),
     /** Responds with the root or the leaves of the Merkle tree of a slot range. */

@@ -7,8 +7,11 @@ import type { SiteId } from '../versioning/site-groups.js';
 import type { Greeting } from './calls.js';
 import { LinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';
+import type { SiteState } from './site-state.js';
 
 export class Greetings {
+  readonly #digests = new Map<SiteId, { readonly state: SiteState; readonly stamp: number; readonly digest: string }>();
+
   constructor(
     private readonly node: Pick<SiteNode, 'hybridClock' | 'registry'>,
     private readonly databases: Pick<Databases, 'adopt' | 'current' | 'stamp'>,
@@ -33,6 +36,15 @@ export class Greetings {
 
   /** Equal at both ends of a link if greeting each other would change nothing. */
   digestFor(site: SiteId): string {
+    const [{ state }, { stamp }] = [this.node.registry, this.databases];
+    const cached = this.#digests.get(site);
+    if (cached?.state === state && cached.stamp === stamp) return cached.digest;
+    const digest = this.#digest(site);
+    this.#digests.set(site, { state, stamp, digest });
+    return digest;
+  }
+
+  #digest(site: SiteId): string {
     const { registry } = this.node;
     const entries = Array.from(registry.state.table, ([id, { version, isRemoved }]) => `${id} ${version} ${isRemoved}`);
     for (const [prefix, home] of registry.state.homes)

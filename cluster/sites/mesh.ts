@@ -170,7 +170,7 @@ export class Mesh {
   }
 
   #maintain(): void {
-    const { options, registry, world } = this.node;
+    const { registry } = this.node;
     for (const connection of this.#connections) {
       const { site } = connection;
       if (site !== undefined && !registry.links.has(site)) connection.close('the link was removed');
@@ -179,6 +179,12 @@ export class Mesh {
       this.#connections.delete(connection);
       if (site !== undefined) this.#fail(site, 'down', connection.error.message);
     }
+    this.connectAll();
+  }
+
+  /** Dials the sites to which this node has no connection. */
+  connectAll(): void {
+    const { options, registry, world } = this.node;
     const hasSecret = options.secrets.length > 0;
     for (const [site, { addresses }] of registry.links) {
       if (this.isConnected(site) || this.#dialling.has(site)) continue;

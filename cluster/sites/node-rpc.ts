@@ -29,7 +29,7 @@ export class NodeRpc extends CallHandlers<NodeId> {
 
   /** `to` may be this node. Rejects with `LinkError`. */
   call<Q, R>(to: NodeId | undefined, call: Call<Q, R>, request: Q): Promise<R> {
-    return invoke((bytes) => (to === this.self ? this.handle(bytes, to) : this.#send(to, bytes)), call, request);
+    return to === this.self ? this.run(call, request, to) : invoke((bytes) => this.#send(to, bytes), call, request);
   }
 
   readonly answer: QueryResponder = (from, body, respond) => {

@@ -25,6 +25,8 @@ export class Reports {
   readonly #inFlight = new Set<NodeId>();
   #round = 0;
   #view = '';
+  /** The text of which `#view` is the digest. */
+  #states = '';
 
   constructor(
     private readonly node: SiteNode,
@@ -120,13 +122,15 @@ export class Reports {
     const reports = [...this.#reports.values()];
     this.silentNodes = ids.filter((id) => !this.#reports.has(id));
     const suspects = new Set([...this.silentNodes, ...reports.flatMap((report) => report.suspects)]);
-    const states = ids.map((id) => `${id} ${this.#reports.get(id)?.process} ${suspects.has(id)}`);
-    const view = createHash('sha256').update(`${states}`).digest('base64');
+    const states = ids.map((id) => `${id} ${this.#reports.get(id)?.process} ${suspects.has(id)}`).join();
     this.log.suspects = suspects;
     this.log.barrier = Math.min(...reports.map(({ stamp }) => stamp));
-    if (view !== this.#view) this.log.replay();
-    this.#view = view;
-    return view;
+    if (states !== this.#states) {
+      this.log.replay();
+      this.#states = states;
+      this.#view = createHash('sha256').update(states).digest('base64');
+    }
+    return this.#view;
   }
 
   #updateProgress({ progress, site }: Sender): void {

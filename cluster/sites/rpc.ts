@@ -6,6 +6,7 @@
  *   response  0 u8 | fields      or      1 u8 | error message
  * ```
  */
+
 import { MalformedFields } from '../bytes/byte-fields.js';
 import { type Codec, decode, encode, prefixed } from '../bytes/codecs.js';
 import { StoreError } from '../ports/store.js';
@@ -22,6 +23,11 @@ export interface Call<Request, Response> {
 }
 
 type Handler<Request, Response, From> = (request: Request, from: From) => Response | Promise<Response>;
+
+interface Route<From> {
+  readonly call: Call<unknown, unknown>;
+  readonly handler: Handler<unknown, unknown, From>;
+}
 
 const [OK, FAILED] = [0, 1];
 
@@ -44,20 +50,32 @@ export async function invoke<Q, R>(send: (bytes: Buffer) => Promise<Buffer>, cal
 }
 
 export class CallHandlers<From> {
-  readonly #byCode = new Map<number, (body: Buffer, from: From) => Promise<Buffer>>();
+  readonly #byCode = new Map<number, Route<From>>();
 
-  on<Q, R>({ code, request, response }: Call<Q, R>, handler: Handler<Q, R, From>): void {
-    this.#byCode.set(code, async (body, from) =>
-      encode(prefixed(OK, response), await handler(decode(request, body), from)),
-    );
+  on<Q, R>(call: Call<Q, R>, handler: Handler<Q, R, From>): void {
+    this.#byCode.set(call.code, { call, handler } as Route<From>);
+  }
+
+  /** Runs a call without encoding it. Rejects with `LinkError`. */
+  protected async run<Q, R>({ code }: Call<Q, R>, request: Q, from: From): Promise<R> {
+    try {
+      return (await this.#routeOf(code).handler(request, from)) as R;
+    } catch (error) {
+      throw asLinkError(error);
+    }
+  }
+
+  #routeOf(code: number): Route<From> {
+    const route = this.#byCode.get(code);
+    if (route === undefined) throw new LinkError(`unknown call ${code}`);
+    return route;
   }
 
   /** The handler may keep slices of `bytes`. An expected failure becomes an error response. */
   async handle(bytes: Buffer, from: From): Promise<Buffer> {
     try {
-      const handler = this.#byCode.get(bytes[0]);
-      if (handler === undefined) throw new LinkError(`unknown call ${bytes[0]}`);
-      return await handler(bytes.subarray(1), from);
+      const { call, handler } = this.#routeOf(bytes[0]);
+      return encode(prefixed(OK, call.response), await handler(decode(call.request, bytes.subarray(1)), from));
     } catch (error) {
       return Buffer.concat([Buffer.of(FAILED), Buffer.from(asLinkError(error).message)]);
     }

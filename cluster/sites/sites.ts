@@ -144,6 +144,7 @@ export class Sites implements BackgroundTask {
     const { membership, pause, registry } = this.#node;
     const joined = await this.#admission.join(address, merges).catch(asLinkError);
     if (joined instanceof LinkError) return joined.message;
+    this.#mesh.connectAll();
     // The operator's next command must not find the new link down.
     await this.#waitUntil(() => [...registry.links.keys()].every((site) => this.#mesh.reaches(site)), SILENCE_MS);
     await pause.sleep(EXCHANGE_RETRY_MS + reportPeriodMs(membership.nodes().length));
