@@ -1,5 +1,4 @@
 /** The calls of the link protocol. Codes are never reused. Rows carry no partition, because the rings of sites differ. */
-
 import { MalformedFields } from '../bytes/byte-fields.js';
 import {
   BYTES,
@@ -143,6 +142,7 @@ const REPORT = fieldsOf<NodeReport>({
     fieldsOf<LinkReport>({ sent: U64, received: U64, spread: U64, done: U64, isConnected: FLAG, verifiedAt: U64 }),
   ),
 });
+export const MERGE_CODE = 5;
 const REMAINDER: Codec<Buffer> = { write: (to, bytes) => to.raw(bytes), read: (from) => from.upTo(0) };
 const SLOT = where(U16 as Codec<Slot>, (slot) => slot < SLOT_COUNT, 'invalid slot');
 const VERSIONED = where(OBJECT, (object) => highestCounter(object) <= COUNTER_MAX, 'impossible timestamp');
@@ -197,9 +197,9 @@ export function siteCalls(partitionCount: number) {
       fieldsOf({ greeting: TEXT, libraries: TEXT, wallMs: U64 }),
     ),
     /** Responds with the refused rows. */
-    merge: call(5, restOf(row), listOf(address)),
+    merge: call(MERGE_CODE, restOf(row), listOf(address)),
     /** `merge`, for rows that a `RowBatch` has encoded. */
-    mergeEncoded: call(5, REMAINDER, listOf(address)),
+    mergeEncoded: { ...call(MERGE_CODE, REMAINDER, listOf(address)), bytesOf: (bytes: Buffer) => bytes },
     /** Responds with the root or the leaves of the Merkle tree of a slot range. */
     tree: call(6, fieldsOf({ first: SLOT, last: SLOT, withLeaves: FLAG }), BYTES),
     /** Responds with the rows whose versions differ. */

@@ -29,6 +29,8 @@ const NEEDS_TLS = 'TLS: the other end requires it; set the tls-link- options';
 /** Transports start the reason for a TLS failure this way. A reset can also be a load balancer that has no backend. */
 const TLS_REFUSAL = /^TLS: (?!.*ECONNRESET)/;
 const TLS_ALERT = 21;
+/** Above this size, a second write costs less than a copy. */
+const COPIED_BYTES_MAX = 32 * 1024;
 const EMPTY = Buffer.alloc(0);
 
 export interface LinkEndpoint {
@@ -190,9 +192,13 @@ export class SiteConnection implements LinkEvents, FrameHandler {
 
   #write(kind: number, id: number, body: Buffer): void {
     if (this.error !== undefined) return;
-    const frame = new FieldWriter(FRAME_HEADER_BYTES + body.length).u32(0).u8(kind).u32(id).raw(body);
-    frame.patchLength(4);
-    this.#link.write(frame.finish());
+    const header = new FieldWriter(FRAME_HEADER_BYTES)
+      .u32(FRAME_HEADER_BYTES - 4 + body.length)
+      .u8(kind)
+      .u32(id)
+      .finish();
+    for (const part of body.length > COPIED_BYTES_MAX ? [header, body] : [Buffer.concat([header, body])])
+      this.#link.write(part);
   }
 
   get #nowUs(): number {

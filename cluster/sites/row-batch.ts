@@ -5,6 +5,7 @@ import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../quorum/limits.js';
 import type { KeyCursor } from '../ring/address.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { objectLength } from '../versioning/encoded.js';
+import { MERGE_CODE } from './calls.js';
 
 const USUAL_ROW_BYTES = 192;
 
@@ -17,7 +18,7 @@ export class RowBatch {
     public since: number,
     expectedRows: number,
   ) {
-    this.#writer = new FieldWriter(expectedRows * USUAL_ROW_BYTES);
+    this.#writer = new FieldWriter(expectedRows * USUAL_ROW_BYTES).u8(MERGE_CODE);
   }
 
   get byteLength(): number {
@@ -26,6 +27,11 @@ export class RowBatch {
 
   get bytes(): Buffer {
     return this.#writer.finish();
+  }
+
+  /** The request without its code. */
+  get rows(): Buffer {
+    return this.bytes.subarray(1);
   }
 
   /** Returns false if the row does not fit. The first row always does. */
@@ -40,7 +46,7 @@ export class RowBatch {
   /** Returns false if the other batch does not fit. */
   append(other: RowBatch): boolean {
     if (this.count + other.count > GROUP_ROWS_MAX || this.byteLength + other.byteLength > GROUP_BYTES_MAX) return false;
-    this.#writer.raw(other.bytes);
+    this.#writer.raw(other.rows);
     this.count += other.count;
     this.since = Math.min(this.since, other.since);
     return true;

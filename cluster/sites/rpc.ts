@@ -20,6 +20,8 @@ export interface Call<Request, Response> {
   readonly code: number;
   readonly request: Codec<Request>;
   readonly response: Codec<Response>;
+  /** Replaces the encoding of the code and the request, to avoid a copy. */
+  bytesOf?(request: Request): Buffer;
 }
 
 type Handler<Request, Response, From> = (request: Request, from: From) => Response | Promise<Response>;
@@ -40,7 +42,7 @@ export function asLinkError(error: unknown): LinkError {
 
 /** Calls `send` synchronously, so calls keep their order. Rejects with `LinkError`. */
 export async function invoke<Q, R>(send: (bytes: Buffer) => Promise<Buffer>, call: Call<Q, R>, request: Q): Promise<R> {
-  const bytes = await send(encode(prefixed(call.code, call.request), request));
+  const bytes = await send(call.bytesOf?.(request) ?? encode(prefixed(call.code, call.request), request));
   if (bytes[0] === FAILED) throw new LinkError(bytes.toString('utf8', 1));
   try {
     return decode(prefixed(OK, call.response), bytes);

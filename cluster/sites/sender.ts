@@ -199,6 +199,6 @@ export class Sender {
     const error = await this.send(batch).catch(asLinkError);
     this.#inFlight.delete(batch);
     if (error === undefined) return;
-    for (const { address } of decode(this.node.calls.merge.request, batch.bytes)) this.add(address, batch.since);
+    for (const { address } of decode(this.node.calls.merge.request, batch.rows)) this.add(address, batch.since);
   }
 }

@@ -8,13 +8,19 @@ import { chunksByBytes } from '../bytes/chunks.js';
 import { readU32 } from '../bytes/words.js';
 import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../quorum/limits.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { HASH_BYTES, keyHash, leafOf } from '../repair/anti-entropy/merkle-tree.js';
+import { HASH_BYTES, keyHash, LEAF_COUNT, leafOf } from '../repair/anti-entropy/merkle-tree.js';
 import { type Partition, partitionOf, slotsOf } from '../ring/slots.js';
 import { newestKind, versionFingerprint } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
 import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import { heldPartitions } from './change-log.js';
-import { EXCHANGE_PERIOD_MS, EXCHANGE_RETRY_MS, EXCHANGED_PARTITIONS_MAX, WINDOW_BYTES } from './limits.js';
+import {
+  EXCHANGE_PERIOD_MS,
+  EXCHANGE_RETRY_MS,
+  EXCHANGED_PARTITIONS_MAX,
+  PROGRESS_POLL_MS,
+  WINDOW_BYTES,
+} from './limits.js';
 import type { Mesh } from './mesh.js';
 import { RowBatch } from './row-batch.js';
 import { asLinkError, LinkError } from './rpc.js';
@@ -25,6 +31,8 @@ import type { SiteTrees } from './site-trees.js';
 /** Rows that count as one unit of the throttle. They are scanned and sent in bulk. */
 const ROWS_PER_UNIT = 8;
 const EMPTY_HASH = Buffer.alloc(HASH_BYTES);
+
+const EMPTY_LEAVES = Buffer.alloc(LEAF_COUNT * HASH_BYTES);
 
 type Deliver = (rows: readonly FinalRow[]) => Promise<void> | void;
 
@@ -49,7 +57,10 @@ export class SiteExchange {
     const { sender } = this;
     const due = new Set<Partition>();
     let startedUs = world.clock.monotonicUs();
-    while ((await pause.sleep(EXCHANGE_RETRY_MS)) && !sender.isStopped) {
+    let pauseMs = PROGRESS_POLL_MS;
+    while ((await pause.sleep(pauseMs)) && !sender.isStopped) {
+      // Poll often at first, so that seeding starts as soon as a new link is up.
+      pauseMs = Math.min(EXCHANGE_RETRY_MS, pauseMs + PROGRESS_POLL_MS);
       if (world.clock.monotonicUs() - startedUs >= EXCHANGE_PERIOD_MS * 1000) {
         startedUs = world.clock.monotonicUs();
         for (const partition of heldPartitions(this.node)) due.add(partition);
@@ -118,9 +129,21 @@ export class SiteExchange {
   }
 
   async #compare(partition: Partition, work: BackgroundWork, deliver: Deliver): Promise<void> {
-    const [ourRoot, theirRoot] = await this.#hashes(partition, false);
-    if (ourRoot.equals(theirRoot) || ourRoot.equals(EMPTY_HASH)) return;
-    const [ours, theirs] = await this.#hashes(partition, true);
+    const range = this.#rangeOf(partition);
+    const [root, leaves] = [
+      { ...range, withLeaves: false },
+      { ...range, withLeaves: true },
+    ];
+    const ourRoot = await this.trees.hashes(root);
+    if (ourRoot.equals(EMPTY_HASH)) return;
+    const remote = (request: typeof root): Promise<Buffer> =>
+      this.mesh.call(this.sender.site, this.node.calls.tree, request);
+    const theirRoot = await remote(root);
+    if (ourRoot.equals(theirRoot)) return;
+    const [ours, theirs] = await Promise.all([
+      this.trees.hashes(leaves),
+      theirRoot.equals(EMPTY_HASH) ? EMPTY_LEAVES : remote(leaves),
+    ]);
     const missing: FinalRow[] = [];
     const unsure: FinalRow[] = [];
     let bytes = 0;
@@ -145,16 +168,12 @@ export class SiteExchange {
     await flush();
   }
 
-  /** Returns both sites' hashes of the smallest slot range that contains the partition and is whole at both. */
-  #hashes(partition: Partition, withLeaves: boolean): Promise<[Buffer, Buffer]> {
-    const { calls, registry, routes } = this.node;
+  /** Returns the smallest slot range that contains the partition and is whole at both. */
+  #rangeOf(partition: Partition): ReturnType<typeof slotsOf> {
+    const { registry, routes } = this.node;
     const { site } = this.sender;
     const count = Math.min(routes.partitionCount, registry.state.table.get(site)?.partitionCount ?? 1);
-    const request = {
-      ...slotsOf(partitionOf(slotsOf(partition, routes.partitionCount).first, count), count),
-      withLeaves,
-    };
-    return Promise.all([this.trees.hashes(request), this.mesh.call(site, calls.tree, request)]);
+    return slotsOf(partitionOf(slotsOf(partition, routes.partitionCount).first, count), count);
   }
 
   /** Returns the rows of which the other site has no version or a different one. */
