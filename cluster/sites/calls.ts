@@ -87,6 +87,8 @@ export interface LinkReport extends LinkProgress {
   /** The reporting node has sent its share of the writes before this time. */
   readonly done: number;
   readonly isConnected: boolean;
+  /** The node is repairing dirty partitions of which it is the first primary. */
+  readonly isRepairing: boolean;
   readonly verifiedAt: number;
 }
 
@@ -139,7 +141,15 @@ const REPORT = fieldsOf<NodeReport>({
   retainBytesMax: U64,
   links: mapOf(
     SITE_ID,
-    fieldsOf<LinkReport>({ sent: U64, received: U64, spread: U64, done: U64, isConnected: FLAG, verifiedAt: U64 }),
+    fieldsOf<LinkReport>({
+      sent: U64,
+      received: U64,
+      spread: U64,
+      done: U64,
+      isConnected: FLAG,
+      isRepairing: FLAG,
+      verifiedAt: U64,
+    }),
   ),
 });
 export const MERGE_CODE = 5;

@@ -93,10 +93,9 @@ export class ChangeLog {
   }
 }
 
-/** The partitions of which this node has a replica, starting with those for which it is the first primary. */
+/** The partitions of which this node has a replica. */
 export function heldPartitions({ keyspaces, routes }: Pick<SiteNode, 'keyspaces' | 'routes'>): Partition[] {
-  const held = new Set(keyspaces.ns.flatMap((n) => routes.own(n)));
-  return [...held].sort((a, b) => Number(routes.isFirst(b)) - Number(routes.isFirst(a)));
+  return [...new Set(keyspaces.ns.flatMap((n) => routes.own(n)))];
 }
 
 function* addressesIn({ bytes }: Segment): Generator<Address, void> {

@@ -36,7 +36,7 @@ export const HORIZON_MARGIN_US = 5_000_000;
 
 export const EXCHANGE_PERIOD_MS = 600_000;
 export const EXCHANGE_RETRY_MS = 500;
-export const EXCHANGED_PARTITIONS_MAX = 16;
+export const EXCHANGED_PARTITIONS_MAX = 32;
 /** Token periods between exceeding `link-retain-bytes` and the removal of a site. */
 export const RETENTION_WARNINGS = 5;
 export const PROGRESS_POLL_MS = 10;

@@ -101,8 +101,12 @@ export class Reports {
         done: Math.min(this.log.barrier, sender.doneUpTo()),
         isConnected: this.isConnected(site),
         verifiedAt: sender.verifiedAt,
+        isRepairing: sender.isRepairing,
       });
       this.#updateProgress(sender);
+      sender.isSiteRepairing = [...this.#reports.values()].some(
+        (report) => report !== own && report.links.get(site)?.isRepairing,
+      );
     }
     for (const { id } of peers.values()) {
       if (this.#inFlight.has(id)) continue;

@@ -40,6 +40,9 @@ export class Sender {
   markedUpTo = 0;
   /** The start of the last exchange that has covered all of this node's partitions, or 0. */
   verifiedAt = 0;
+  /** `LinkReport.isRepairing` of this node, and of any other node of the site. */
+  isRepairing = false;
+  isSiteRepairing = false;
   /** How far the other site's wall clock is ahead, at least. */
   skewMs: number | undefined;
   readonly #backlogs = new Map<Partition, Backlog>();

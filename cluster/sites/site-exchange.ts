@@ -66,7 +66,7 @@ export class SiteExchange {
         for (const partition of heldPartitions(this.node)) due.add(partition);
       }
       if (sender.dirty.size + due.size === 0 && sender.verifiedAt > 0) continue;
-      await this.#forEach([...sender.dirty.keys()], (partition) => this.#repair(partition));
+      await this.#repairAll();
       await this.#forEach([...due], async (partition) => {
         if (sender.dirty.size > 0) return;
         const at = hybridClock.nowUs();
@@ -86,6 +86,20 @@ export class SiteExchange {
     return this.#compare(partition, 'exchange', (rows) => {
       for (const { address } of rows) sender.add(address, sender.progress.sent);
     });
+  }
+
+  /** First primaries go first. The other replicas then find few differences, and do not send the same rows again. */
+  async #repairAll(): Promise<void> {
+    const { node, sender } = this;
+    const repair = (areFirst: boolean): Promise<void> =>
+      this.#forEach(
+        [...sender.dirty.keys()].filter((each) => node.routes.isFirst(each) === areFirst),
+        (each) => this.#repair(each),
+      );
+    sender.isRepairing = true;
+    await repair(true);
+    sender.isRepairing = false;
+    if (!sender.isSiteRepairing) await repair(false);
   }
 
   async #repair(partition: Partition): Promise<void> {
