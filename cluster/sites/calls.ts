@@ -216,6 +216,7 @@ export function siteCalls(partitionCount: number) {
     offer: call(7, versions, listOf(address)),
     /** Responds with the candidates that were not confirmed. */
     reap: call(8, fieldsOf({ round: enumOf<number>([ROUND_HELD, ROUND_DROP]), candidates: versions }), listOf(address)),
+    /** Responds with the hybrid time, for which the caller will then wait. */
     now: call(9, NO_FIELDS, U64),
     /** Applies the homes, and responds once all earlier writes have ended. */
     quiesce: call(13, HOME_TABLE, NO_FIELDS),

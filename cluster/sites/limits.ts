@@ -27,6 +27,9 @@ export const MERGE_RETRY_MS = 200;
 export function reportPeriodMs(nodeCount: number): number {
   return Math.max(100, 20 * nodeCount);
 }
+/** Unless a client or operator has asked for progress within `HURRIED_PERIODS`, nodes skip some periods to save CPU time. */
+export const PERIODS_PER_REPORT = 3;
+export const HURRIED_PERIODS = 30;
 /** A report, or a missed write, counts for this many report periods. */
 export const REPORT_LIFETIME = 20;
 /** Allowance for the difference between hybrid clocks within a site. */

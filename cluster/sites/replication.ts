@@ -50,8 +50,7 @@ export class Replication {
   async run(reports: Reports): Promise<void> {
     const { membership, pause, site } = this.node;
     while (await pause.sleep(site.isLinked ? reportPeriodMs(membership.nodes().length) : EXCHANGE_RETRY_MS)) {
-      if (!site.isLinked) continue;
-      reports.runRound();
+      if (!site.isLinked || !reports.tick()) continue;
       this.log.trim(this.#lowest('sent'));
       this.#updateView();
       for (const sender of this.log.senders.values()) {

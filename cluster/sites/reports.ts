@@ -9,7 +9,7 @@ import type { Strict } from '../strict/strict.js';
 import type { SiteId } from '../versioning/site-groups.js';
 import type { LinkReport, NodeReport } from './calls.js';
 import type { ChangeLog } from './change-log.js';
-import { REPORT_LIFETIME } from './limits.js';
+import { HURRIED_PERIODS, PERIODS_PER_REPORT, REPORT_LIFETIME } from './limits.js';
 import { asLinkError } from './rpc.js';
 import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
@@ -24,6 +24,7 @@ export class Reports {
   readonly #missed = new Map<NodeId, number>();
   readonly #inFlight = new Set<NodeId>();
   #round = 0;
+  #hurriedUntil = 0;
   #view = '';
   /** The text of which `#view` is the digest. */
   #states = '';
@@ -69,11 +70,22 @@ export class Reports {
     return worst;
   }
 
-  /** Call once per report period. */
-  runRound(): void {
+  /** Reports in every period for a while, because someone waits for the progress. */
+  hurry(): void {
+    this.#hurriedUntil = this.#round + HURRIED_PERIODS;
+  }
+
+  /** Call once per report period. Returns whether the node has reported. */
+  tick(): boolean {
+    const isDue = ++this.#round <= this.#hurriedUntil || this.#round % PERIODS_PER_REPORT === 0;
+    if (isDue) this.#report();
+    return isDue;
+  }
+
+  #report(): void {
     const { calls, hybridClock, membership, peers, rpc, world } = this.node;
     const { retained } = this.node.site;
-    const oldest = ++this.#round - REPORT_LIFETIME;
+    const oldest = this.#round - REPORT_LIFETIME;
     for (const [id, { round }] of this.#reports) if (round < oldest) this.#reports.delete(id);
     for (const [id, round] of this.#missed) if (round < oldest) this.#missed.delete(id);
     const nowUs = world.clock.monotonicUs();
@@ -132,6 +144,7 @@ export class Reports {
     if (states !== this.#states) {
       this.log.replay();
       this.#states = states;
+      this.hurry();
       this.#view = createHash('sha256').update(states).digest('base64');
     }
     return this.#view;

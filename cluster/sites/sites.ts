@@ -98,7 +98,10 @@ export class Sites implements BackgroundTask {
     this.#homes = new Homes(node, mesh, deps, (site) => this.drain(site));
     this.reaping = new SiteReaping(node, mesh, deps.reaping);
     new Receiver(node, mesh, deps.merges, this.#log.senders);
-    rpc.on(calls.now, () => hybridClock.highWatermark);
+    rpc.on(calls.now, () => {
+      this.#reports.hurry();
+      return hybridClock.highWatermark;
+    });
     mesh.on(calls.now, () => this.#siteTime());
     queries.on(QUERY_KIND.siteState, registry.answer);
     queries.on(QUERY_KIND.siteCall, rpc.answer);
