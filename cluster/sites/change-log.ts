@@ -6,6 +6,7 @@
 import { FieldReader, FieldWriter } from '../bytes/byte-fields.js';
 import { type Placement, roleAt } from '../placement/placement.js';
 import { placementOf } from '../quorum/key-placement.js';
+import { keyHash } from '../repair/anti-entropy/merkle-tree.js';
 import { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
@@ -35,7 +36,7 @@ export class ChangeLog {
 
   constructor(private readonly node: SiteNode) {}
 
-  readonly written: KeyWritten = (row, isSameVersion) => {
+  readonly written: KeyWritten = (row, isSameVersion, record) => {
     const { replica, site } = this.node;
     if (isSameVersion || replica.isMergingFromLink) return;
     const { address } = row;
@@ -43,7 +44,9 @@ export class ChangeLog {
     const placement = placementOf(this.node, address);
     // A receiver compares the whole partition once it holds it.
     if (roleAt(placement, placement.ownPosition) === 'receiver') return;
-    if (this.#sends(placement)) for (const sender of this.senders.values()) sender.written(address, this.barrier);
+    if (this.#sends(placement))
+      for (const sender of this.senders.values())
+        sender.written(address, row.keyHash || keyHash(address), record, this.barrier);
     else this.#open.u16(address.partition).u8(address.db).text(address.key);
   };
 

@@ -12,7 +12,7 @@ export const CALL_TIMEOUT_MS = 30_000;
 export const LONG_POLL_MS = 200;
 
 /** How long changes are collected before they are sent. */
-export const SEND_DELAY_MS = 40;
+export const SEND_DELAY_MS = 50;
 /** Maximum unacknowledged rows and bytes per node and link. */
 export const WINDOW_ROWS = 16_384;
 export const WINDOW_BYTES = 16 * 2 ** 20;

@@ -9,6 +9,11 @@ import { MERGE_CODE } from './calls.js';
 
 const USUAL_ROW_BYTES = 192;
 
+export function writeRow(to: FieldWriter, { db, key }: KeyCursor, record: ObjectBytes): void {
+  const length = objectLength(record);
+  to.u8(db).text(key).u32(length).raw(record, length);
+}
+
 export class RowBatch {
   count = 0;
   readonly #writer: FieldWriter;
@@ -35,19 +40,22 @@ export class RowBatch {
   }
 
   /** Returns false if the row does not fit. The first row always does. */
-  add({ db, key }: KeyCursor, record: ObjectBytes): boolean {
-    const length = objectLength(record);
-    if (this.count > 0 && this.byteLength + key.length + length > GROUP_BYTES_MAX) return false;
-    this.#writer.u8(db).text(key).u32(length).raw(record, length);
+  add(row: KeyCursor, record: ObjectBytes): boolean {
+    if (this.count > 0 && this.byteLength + row.key.length + record.length > GROUP_BYTES_MAX) return false;
+    writeRow(this.#writer, row, record);
     this.count++;
     return true;
+  }
+
+  addEncoded(rows: Buffer, count: number): void {
+    this.#writer.raw(rows);
+    this.count += count;
   }
 
   /** Returns false if the other batch does not fit. */
   append(other: RowBatch): boolean {
     if (this.count + other.count > GROUP_ROWS_MAX || this.byteLength + other.byteLength > GROUP_BYTES_MAX) return false;
-    this.#writer.raw(other.rows);
-    this.count += other.count;
+    this.addEncoded(other.rows, other.count);
     this.since = Math.min(this.since, other.since);
     return true;
   }

@@ -9,9 +9,11 @@ import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 import type { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { whenKnown } from '../storage/replica/when-known.js';
+import type { ObjectBytes } from '../versioning/codec.js';
 import type { SiteId } from '../versioning/site-groups.js';
 import { LOG_ENTRY_BYTES, SEND_DELAY_MS, WINDOW_BYTES, WINDOW_ROWS } from './limits.js';
 import type { Mesh } from './mesh.js';
+import { RecentRows } from './recent-rows.js';
 import { RowBatch } from './row-batch.js';
 import { asLinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';
@@ -47,9 +49,8 @@ export class Sender {
   skewMs: number | undefined;
   readonly #backlogs = new Map<Partition, Backlog>();
   readonly #inFlight = new Set<RowBatch>();
-  /** The rows written since the last flush. While the link keeps up, they never enter a backlog. */
-  #recent: Address[] = [];
-  #recentSince = Number.POSITIVE_INFINITY;
+  /** While the link keeps up, rows never enter a backlog. */
+  readonly #recent = new RecentRows();
   #isLoading = false;
   #isScheduled = false;
 
@@ -65,16 +66,17 @@ export class Sender {
 
   /** This node has sent its share of the writes before the returned hybrid time. */
   doneUpTo(): number {
-    let done = Math.min(this.markedUpTo, this.#recentSince);
+    let done = Math.min(this.markedUpTo, this.#recent.since);
     for (const work of [this.#backlogs.values(), this.#inFlight, this.dirty.values()]) {
       for (const { since } of work) done = Math.min(done, since);
     }
     return done;
   }
 
-  written(address: Address, since: number): void {
-    if (since < this.#recentSince) this.#recentSince = since;
-    if (this.#recent.push(address) === 1) this.schedule();
+  /** `record` is valid only during the call. */
+  written(address: Address, hash: number, record: ObjectBytes, since: number): void {
+    if (this.#backlogs.size === 0 && this.#recent.add(address, hash, record, since)) this.schedule();
+    else this.add(address, since);
   }
 
   /** Adds a row to the backlog of its partition. */
@@ -99,7 +101,7 @@ export class Sender {
   }
 
   schedule(): void {
-    if (this.#isScheduled || this.#backlogs.size + this.#recent.length === 0) return;
+    if (this.#isScheduled || (this.#backlogs.size === 0 && this.#recent.isEmpty)) return;
     this.#isScheduled = true;
     this.node.world.timers.after(SEND_DELAY_MS, () => {
       this.#isScheduled = false;
@@ -119,25 +121,12 @@ export class Sender {
   #flush(): void {
     if (this.isStopped) return;
     const isUp = this.mesh.reaches(this.site);
-    const [recent, since] = [this.#recent, this.#recentSince];
-    [this.#recent, this.#recentSince] = [[], Number.POSITIVE_INFINITY];
-    if (isUp && this.#backlogs.size === 0 && this.#sendAtOnce(recent, since)) return;
-    for (const address of recent) this.add(address, since);
-    if (isUp) this.#sendBacklogs();
-  }
-
-  /** Returns false, and sends nothing, unless all rows are in memory and fit one batch. */
-  #sendAtOnce(addresses: readonly Address[], since: number): boolean {
-    if (addresses.length > WINDOW_ROWS || this.#isWindowFull()) return false;
-    const batch = new RowBatch(since, addresses.length);
-    const names = new Set<string>();
-    for (const address of addresses) {
-      if (names.size === names.add(address.name).size) continue;
-      const record = this.node.replica.peek(address);
-      if (record === undefined || (record !== null && !batch.add(address, record))) return false;
+    if (!this.#recent.isEmpty) {
+      // A backlog may hold the rest of a commit.
+      if (isUp && this.#backlogs.size === 0 && !this.#isWindowFull()) void this.#transmit(this.#recent.take());
+      else this.#postpone(this.#recent.take());
     }
-    if (batch.count > 0) void this.#transmit(batch);
-    return true;
+    if (isUp && this.#backlogs.size > 0) this.#sendBacklogs();
   }
 
   #sendBacklogs(): void {
@@ -201,7 +190,10 @@ export class Sender {
     this.#inFlight.add(batch);
     const error = await this.send(batch).catch(asLinkError);
     this.#inFlight.delete(batch);
-    if (error === undefined) return;
+    if (error !== undefined) this.#postpone(batch);
+  }
+
+  #postpone(batch: RowBatch): void {
     for (const { address } of decode(this.node.calls.merge.request, batch.rows)) this.add(address, batch.since);
   }
 }

@@ -63,7 +63,7 @@ export type WrittenRow = KeyCursor & { readonly fingerprint: number };
  * during the call.
  */
 export type KeyWritten = (
-  row: WrittenRow & RowCursor & { readonly address: Address },
+  row: WrittenRow & RowCursor & { readonly address: Address; readonly keyHash: number },
   isSameVersion: boolean,
   record: Buffer,
 ) => void;
