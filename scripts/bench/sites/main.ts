@@ -17,6 +17,8 @@ import type { Verdict } from './verdicts.js';
 import { measureVisibility } from './visibility.js';
 
 const PIPELINE_DEPTH = 16;
+/** The CPU measurement loads two sites at once, so each gets only this share of the rate. */
+const CPU_RATE_SHARE = 2 / 3;
 
 function measurementsOf(testbed: Testbed): Record<MeasurementName, () => Promise<Verdict>> {
   const { options } = testbed;
@@ -25,8 +27,9 @@ function measurementsOf(testbed: Testbed): Record<MeasurementName, () => Promise
     [PIPELINE_DEPTH, options.pipelinedRate],
   ]);
   const loaded = async (depth: number, measure: (on: Testbed, load: Load) => Promise<Verdict>): Promise<Verdict> => {
-    const rate = rates.get(depth) ?? (await calibrate(testbed, depth));
-    rates.set(depth, rate);
+    const fullRate = rates.get(depth) ?? (await calibrate(testbed, depth));
+    rates.set(depth, fullRate);
+    const rate = Math.round(measure === measureCpu ? fullRate * CPU_RATE_SHARE : fullRate);
     const { outcome, text } = await measure(testbed, { rate, depth, keys: options.keys });
     return { outcome, text: `at ${rate} SETs/s, ${text}` };
   };
