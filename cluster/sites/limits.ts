@@ -13,7 +13,7 @@ export const LONG_POLL_MS = 200;
 
 /** How long changes are collected before they are sent. */
 export const SEND_DELAY_MS = 50;
-/** Maximum unacknowledged rows and bytes per node and link. */
+/** Maximum unacknowledged rows and bytes per node and link, for the log and for the exchange each. */
 export const WINDOW_ROWS = 16_384;
 export const WINDOW_BYTES = 16 * 2 ** 20;
 /** Estimated memory of a change log entry, without its key. */
@@ -40,6 +40,7 @@ export const HORIZON_MARGIN_US = 5_000_000;
 export const EXCHANGE_PERIOD_MS = 600_000;
 export const EXCHANGE_RETRY_MS = 500;
 export const EXCHANGED_PARTITIONS_MAX = 32;
+export const EXCHANGE_SCANS_MAX = 2;
 /** Token periods between exceeding `link-retain-bytes` and the removal of a site. */
 export const RETENTION_WARNINGS = 5;
 export const PROGRESS_POLL_MS = 10;

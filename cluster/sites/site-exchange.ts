@@ -3,13 +3,13 @@
  * site does the same. Dirty partitions are compared at once, and all others periodically.
  */
 
+import { Semaphore } from '../background/semaphore.js';
 import type { BackgroundWork, Throttle } from '../background/throttle.js';
-import { chunksByBytes } from '../bytes/chunks.js';
 import { readU32 } from '../bytes/words.js';
-import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../quorum/limits.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { HASH_BYTES, keyHash, LEAF_COUNT, leafOf } from '../repair/anti-entropy/merkle-tree.js';
+import { HASH_BYTES, keyHash, leafOf } from '../repair/anti-entropy/merkle-tree.js';
 import { type Partition, partitionOf, slotsOf } from '../ring/slots.js';
+import type { ScannedRow, TakeRows } from '../storage/replica/partition-scan.js';
 import { newestKind, versionFingerprint } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
 import { RateLimitedLog } from '../wire/rate-limited-log.js';
@@ -17,12 +17,13 @@ import { heldPartitions } from './change-log.js';
 import {
   EXCHANGE_PERIOD_MS,
   EXCHANGE_RETRY_MS,
+  EXCHANGE_SCANS_MAX,
   EXCHANGED_PARTITIONS_MAX,
   PROGRESS_POLL_MS,
-  WINDOW_BYTES,
 } from './limits.js';
 import type { Mesh } from './mesh.js';
 import { RowBatch } from './row-batch.js';
+import { type Deliver, newWindow, RowPipeline } from './row-pipeline.js';
 import { asLinkError, LinkError } from './rpc.js';
 import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
@@ -32,12 +33,11 @@ import type { SiteTrees } from './site-trees.js';
 const ROWS_PER_UNIT = 8;
 const EMPTY_HASH = Buffer.alloc(HASH_BYTES);
 
-const EMPTY_LEAVES = Buffer.alloc(LEAF_COUNT * HASH_BYTES);
-
-type Deliver = (rows: readonly FinalRow[]) => Promise<void> | void;
-
 export class SiteExchange {
   readonly #log: RateLimitedLog;
+  readonly #window = newWindow();
+  /** Interleaving all scans would keep many pages in memory, which makes garbage collection expensive. */
+  readonly #scans = new Semaphore(EXCHANGE_SCANS_MAX);
   /** The hybrid time at which the last complete comparison of each partition began. */
   readonly #comparedAt = new Map<Partition, number>();
 
@@ -83,7 +83,7 @@ export class SiteExchange {
   /** Differences go through the log, because sending them directly could split a commit that is still in it. */
   verify(partition: Partition): Promise<void> {
     const { sender } = this;
-    return this.#compare(partition, 'exchange', (rows) => {
+    return this.#compare(partition, 'exchange', async (rows) => {
       for (const { address } of rows) sender.add(address, sender.progress.sent);
     });
   }
@@ -112,20 +112,23 @@ export class SiteExchange {
       headers.push(...rows.filter(isHeader));
       return this.#send(rows.filter((row) => !isHeader(row)));
     });
-    await this.#send(headers);
+    const pipeline = new RowPipeline(this.#window);
+    await pipeline.push(headers, (rows) => this.#send(rows));
+    await pipeline.drain();
     if (dirty.get(partition) !== mark) return;
     dirty.delete(partition);
     this.#comparedAt.set(partition, at);
   }
 
-  async #send(rows: readonly FinalRow[]): Promise<void> {
+  #send(rows: readonly FinalRow[]): Promise<unknown> {
     const { sender } = this;
+    const sent: Promise<void>[] = [];
     for (let at = 0; at < rows.length; ) {
-      const end = Math.min(rows.length, at + GROUP_ROWS_MAX);
-      const batch = new RowBatch(sender.progress.sent, end - at);
-      while (at < end && batch.add(rows[at].address, rows[at].object)) at++;
-      await sender.send(batch);
+      const batch = new RowBatch(sender.progress.sent, rows.length - at);
+      while (at < rows.length && batch.add(rows[at].address, rows[at].object)) at++;
+      sent.push(sender.send(batch));
     }
+    return Promise.all(sent);
   }
 
   async #forEach(partitions: Partition[], work: (partition: Partition) => Promise<void>): Promise<void> {
@@ -154,32 +157,42 @@ export class SiteExchange {
       this.mesh.call(this.sender.site, this.node.calls.tree, request);
     const theirRoot = await remote(root);
     if (ourRoot.equals(theirRoot)) return;
-    const [ours, theirs] = await Promise.all([
-      this.trees.hashes(leaves),
-      theirRoot.equals(EMPTY_HASH) ? EMPTY_LEAVES : remote(leaves),
-    ]);
-    const missing: FinalRow[] = [];
-    const unsure: FinalRow[] = [];
-    let bytes = 0;
-    const flush = async (): Promise<void> => {
-      bytes = 0;
-      await deliver([...missing.splice(0), ...(await this.#offer(unsure.splice(0)))]);
-    };
-    await this.node.replica.scans.scanPartition(partition, async (scanned) => {
+    const trees = theirRoot.equals(EMPTY_HASH)
+      ? undefined
+      : await Promise.all([this.trees.hashes(leaves), remote(leaves)]);
+    const pipeline = new RowPipeline(this.#window);
+    const takeRows: TakeRows = async (scanned) => {
       if (!(await this.throttle.admit(work, Math.ceil(scanned.length / ROWS_PER_UNIT))) || this.sender.isStopped)
         throw new LinkError('the link has stopped');
-      for (const { address, record: object } of scanned) {
-        const at = leafOf(keyHash(address)) * HASH_BYTES;
-        if (isSameHash(theirs, at, ours, at) || !this.node.site.isShared(address)) continue;
-        (isSameHash(theirs, at, EMPTY_HASH, 0) ? missing : unsure).push({ address, object });
-        bytes += address.key.length + object.length;
-        // Each delivery takes a round trip, so it carries the rows of several pages.
-        if (missing.length + unsure.length === GROUP_ROWS_MAX || bytes >= WINDOW_BYTES / EXCHANGED_PARTITIONS_MAX)
-          await flush();
-      }
+      const { missing, unsure } = this.#differing(scanned, trees);
+      await pipeline.push(missing, deliver);
+      await pipeline.push(unsure, (rows) => this.#offer(rows).then(deliver));
       return true;
-    });
-    await flush();
+    };
+    await this.#scans
+      .run(1, () => this.node.replica.scans.scanPartition(partition, takeRows))
+      .finally(() => pipeline.drain());
+  }
+
+  /** `trees` are the leaves of both sites, or undefined if the other site has no rows in the range. */
+  #differing(
+    scanned: readonly ScannedRow[],
+    trees: [Buffer, Buffer] | undefined,
+  ): Record<'missing' | 'unsure', FinalRow[]> {
+    const missing: FinalRow[] = [];
+    const unsure: FinalRow[] = [];
+    for (const { address, record: object } of scanned) {
+      if (!this.node.site.isShared(address)) continue;
+      if (trees === undefined) {
+        missing.push({ address, object });
+        continue;
+      }
+      const [ours, theirs] = trees;
+      const at = leafOf(keyHash(address)) * HASH_BYTES;
+      if (!isSameHash(theirs, at, ours, at))
+        (isSameHash(theirs, at, EMPTY_HASH, 0) ? missing : unsure).push({ address, object });
+    }
+    return { missing, unsure };
   }
 
   /** Returns the smallest slot range that contains the partition and is whole at both. */
@@ -192,11 +205,9 @@ export class SiteExchange {
 
   /** Returns the rows of which the other site has no version or a different one. */
   async #offer(rows: readonly FinalRow[]): Promise<FinalRow[]> {
-    const wanted = new Set<string>();
-    for (const chunk of chunksByBytes(rows, ({ address }) => address.key.length, GROUP_BYTES_MAX)) {
-      const versions = chunk.map(({ address, object }) => ({ address, fingerprint: versionFingerprint(object) }));
-      for (const { name } of await this.mesh.call(this.sender.site, this.node.calls.offer, versions)) wanted.add(name);
-    }
+    const versions = rows.map(({ address, object }) => ({ address, fingerprint: versionFingerprint(object) }));
+    const differing = await this.mesh.call(this.sender.site, this.node.calls.offer, versions);
+    const wanted = new Set(differing.map(({ name }) => name));
     return rows.filter(({ address }) => wanted.has(address.name));
   }
 }

@@ -180,11 +180,11 @@ export function decodeClock(bytes: Buffer): VersionVector | undefined {
  * first. Ordering is checked because it makes the encoding canonical. The clock must cover every sibling, or merge
  * results would depend on merge order.
  */
-export function objectError(bytes: Buffer): string | undefined {
-  if (bytes.length < OBJECT_HEADER_BYTES) return 'shorter than an object header';
+export function objectError(bytes: Buffer, length = bytes.length): string | undefined {
+  if (length < OBJECT_HEADER_BYTES) return 'shorter than an object header';
   if (bytes[0] !== FORMAT) return `unknown object format ${bytes[0]}`;
   const clockEnd = OBJECT_HEADER_BYTES + bytes[1] * CLOCK_ENTRY_BYTES;
-  if (bytes.length < clockEnd) return 'clock is truncated';
+  if (length < clockEnd) return 'clock is truncated';
   for (let at = OBJECT_HEADER_BYTES; at < clockEnd; at += CLOCK_ENTRY_BYTES) {
     if (readU32(bytes, at + ACTOR_BYTES + 4) > SAFE_HIGH_WORD_MAX) return 'counter is too large';
     const next = at + CLOCK_ENTRY_BYTES;
@@ -194,7 +194,7 @@ export function objectError(bytes: Buffer): string | undefined {
   let previous: Sibling['dot'] | undefined;
   const siblings = readU16(bytes, 2);
   for (let i = 0; i < siblings; i++) {
-    if (bytes.length < at + SIBLING_HEADER_BYTES) return 'sibling is truncated';
+    if (length < at + SIBLING_HEADER_BYTES) return 'sibling is truncated';
     if (!clockHasSeen(bytes, clockEnd, at)) return 'sibling is not in the clock';
     const flags = bytes[at + FLAGS_OFFSET];
     if (readU32(bytes, at + EXPIRY_OFFSET + 4) > SAFE_HIGH_WORD_MAX) return 'expiry is too large';
@@ -205,11 +205,11 @@ export function objectError(bytes: Buffer): string | undefined {
     }
     const valueAt = at + SIBLING_HEADER_BYTES;
     at = valueAt + siblingValueBytes(bytes, at);
-    if (bytes.length < at) return 'value is truncated';
+    if (length < at) return 'value is truncated';
     const error = flags > FLAG_TOMBSTONE ? valueError(flags, partOf(bytes, valueAt, at)) : undefined;
     if (error !== undefined) return error;
   }
-  return at === bytes.length ? undefined : 'trailing bytes after the object';
+  return at === length ? undefined : 'trailing bytes after the object';
 }
 
 function actorsAscend(bytes: Buffer, at: number, next: number): boolean {

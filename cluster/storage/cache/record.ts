@@ -82,5 +82,5 @@ export function isLiveRecord(record: Buffer): boolean {
 /** Returns why a stored record is invalid, or undefined if it is valid. */
 export function recordError(record: Buffer): string | undefined {
   if (record.length < RECORD_TRAILER_BYTES) return 'shorter than the record trailer';
-  return objectError(record.subarray(0, record.length - RECORD_TRAILER_BYTES));
+  return objectError(record, record.length - RECORD_TRAILER_BYTES);
 }

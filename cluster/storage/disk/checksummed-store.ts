@@ -123,7 +123,7 @@ export function hasChecksum(key: Buffer, stored: Buffer): boolean {
 function verify(key: Buffer, stored: Buffer): Buffer | undefined {
   const length = stored.length - CRC_BYTES;
   if (length < 0) return undefined;
-  const value = stored.subarray(0, length);
+  const value = partOf(stored, 0, length);
   return crcOf(key, value) === stored.readUInt32LE(length) ? value : undefined;
 }
 

@@ -27,6 +27,7 @@
  *   +------+-------------+---------------+------+---------
  * ```
  */
+import { textOf } from '../../bytes/short-bytes.js';
 import { Address, DB_COUNT, NO_ADDRESS } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Partition } from '../../ring/slots.js';
@@ -223,7 +224,7 @@ export function readHintKey(bytes: Buffer): HintKey | undefined {
 /** Decodes the address that starts at offset `at` of a storage key. */
 function addressAt(bytes: Buffer, at: number): Address {
   const partition = bytes.readUInt16BE(at) as Partition;
-  return new Address(partition, bytes.readUInt8(at + 2), bytes.toString('latin1', at + 3));
+  return new Address(partition, bytes.readUInt8(at + 2), textOf(bytes, at + 3));
 }
 
 function writeHeader(bytes: Buffer, kind: StorageKind, partition: number, db: number): void {

@@ -155,6 +155,7 @@ export class ValueStore implements Store {
 
   /** Replaces references in rows by the values. */
   async #load(rows: StoreRow[]): Promise<StoreRow[]> {
+    if (rows.every(({ key, value }) => referenceIn(key, value) === undefined)) return rows;
     const locations = rows.flatMap(({ key, value }, index) => {
       const location = referenceIn(key, value);
       return location === undefined ? [] : { index, key, location };

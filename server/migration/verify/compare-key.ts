@@ -1,4 +1,6 @@
 /** Compares one key: existence, type, value and expiry. */
+
+import type { Semaphore } from '../../../cluster/background/semaphore.js';
 import { compareArrays, compareHashes, compareLists, compareSets, compareSortedSets } from './compare-collections.js';
 import { compareStreams } from './compare-streams.js';
 import { compareStrings } from './compare-strings.js';
@@ -6,7 +8,6 @@ import { type Difference, EXTRA, MISSING, mismatch } from './difference.js';
 import { expiryMismatch, GONE, isSameExpiry, readExpiry } from './expiry.js';
 import { both, type KeyPair, keyChanged, UnreadableKey } from './key-reader.js';
 import { PAGE_BYTES } from './limits.js';
-import type { Semaphore } from './semaphore.js';
 
 export interface CompareRules {
   readonly ttlToleranceMs: number;

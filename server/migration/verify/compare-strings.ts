@@ -1,11 +1,11 @@
 /** Compares strings, including HyperLogLogs and siblings. */
 import { createHash } from 'node:crypto';
+import type { Semaphore } from '../../../cluster/background/semaphore.js';
 import { DENSE_BYTES, unpackDense } from '../../datatypes/hyperloglog/registers.js';
 import { unpackSparse } from '../../datatypes/hyperloglog/sparse-runs.js';
 import { type Difference, excerpt, longValueText, mismatch } from './difference.js';
 import { both, type KeyPair, type KeyReader, keyChanged } from './key-reader.js';
 import { PAGE_BYTES } from './limits.js';
-import type { Semaphore } from './semaphore.js';
 
 const HLL_MAGIC = 'HYLL';
 const HLL_ENCODING_AT = 4;

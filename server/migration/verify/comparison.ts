@@ -1,5 +1,6 @@
 /** Scans both sides database by database, and reports what differs after a recheck. */
 import { setTimeout } from 'node:timers/promises';
+import { Semaphore } from '../../../cluster/background/semaphore.js';
 import { compareFunctions } from './compare-functions.js';
 import { type CompareRules, compareKey } from './compare-key.js';
 import type { Dataset } from './dataset.js';
@@ -8,7 +9,6 @@ import { KeyReader, UnreadableKey } from './key-reader.js';
 import { KEYS_IN_FLIGHT_MAX, RECHECK_BYTES_MAX, RECHECK_OVERHEAD_BYTES, VALUE_BYTES_IN_FLIGHT_MAX } from './limits.js';
 import { type Finding, type Observation, recheck } from './recheck.js';
 import type { Report } from './report.js';
-import { Semaphore } from './semaphore.js';
 
 export interface ComparisonRules extends CompareRules {
   readonly recheckDelayMs: number;

@@ -1,12 +1,11 @@
-import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
+import { Semaphore } from '../../../../cluster/background/semaphore.js';
 import { readVerifyOptions } from '../../../../server/cli/verify-options.js';
 import { compareKey } from '../../../../server/migration/verify/compare-key.js';
 import { MISSING } from '../../../../server/migration/verify/difference.js';
 import { type KeyReader, keyChanged, UnreadableKey } from '../../../../server/migration/verify/key-reader.js';
 import { type Observation, recheck } from '../../../../server/migration/verify/recheck.js';
 import { Report } from '../../../../server/migration/verify/report.js';
-import { Semaphore } from '../../../../server/migration/verify/semaphore.js';
 
 function recheckWith(first: NonNullable<Observation>, ...later: Observation[]) {
   return recheck(first, async () => (later.length > 1 ? later.shift() : later[0]));
@@ -31,21 +30,6 @@ test('a value of a module never counts as equal', async (t) => {
     compareKey([reader('ReJSON-RL'), reader(type)], { ttlToleranceMs: 0, ignoresSiblings: false }, new Semaphore(1));
   t.regex(String((await compare('none'))?.reason), /^missing .* ReJSON-RL cannot be compared/);
   await t.throwsAsync(compare('ReJSON-RL'), { instanceOf: UnreadableKey, message: /cannot be compared/ });
-});
-
-test('the semaphore is FIFO, and admits a weight above its capacity only when idle', async (t) => {
-  const semaphore = new Semaphore(10);
-  const admitted: number[] = [];
-  for (const weight of [4, 6, 50, 1]) void semaphore.acquire(weight).then(() => admitted.push(weight));
-  for (const [released, expected] of [
-    [4, [4, 6]],
-    [6, [4, 6, 50]],
-    [50, [4, 6, 50, 1]],
-  ] as const) {
-    semaphore.release(released);
-    await setImmediate();
-    t.deepEqual(admitted, [...expected]);
-  }
 });
 
 test('an incomplete comparison never reports "no differences", and leaves no progress line on a terminal', (t) => {
