@@ -157,14 +157,19 @@ export class WriteQueue {
 
   /**
    * Writes the current records of the entries `ids` atomically, in one journal row. Atomicity holds across retries and
-   * later overwrites. Without a waiter, the write may be deferred to the next flush.
+   * later overwrites. Without a waiter, the write may be deferred to the next flush. With `maySplit`, entries can bypass the journal instead.
    */
-  writeTogether(ids: readonly number[], durability: Durability, waiter: WriteWaiter | undefined): void {
+  writeTogether(
+    ids: readonly number[],
+    durability: Durability,
+    waiter: WriteWaiter | undefined,
+    maySplit = false,
+  ): void {
     const batch = this.#batchFor(ids);
     const entry = this.#walker;
     for (const id of ids) {
       this.#cache.table.moveTo(id, entry);
-      this.#journal.claim(entry);
+      if (!maySplit) this.#journal.claim(entry);
       if (entry.queuedIn !== batch.number) this.#add(entry, batch);
     }
     batch.isAtomic = true;

@@ -190,7 +190,9 @@ export class RecordWriter {
       else changed.push(entry.id);
     }
     if (changed.length === 0) return STORED;
-    this.#queue.writeTogether(changed, durability, isBuffered ? undefined : waiter);
+    // A link can deliver rows faster than they are checkpointed, and journaled rows cannot leave the cache.
+    const maySplit = rows.isFromLink === true && this.#journal.fillsMemory();
+    this.#queue.writeTogether(changed, durability, isBuffered ? undefined : waiter, maySplit);
     return isBuffered ? STORED : PENDING;
   }
 

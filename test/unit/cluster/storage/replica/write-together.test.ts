@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../../../../cluster/storage/replica/replica.js';
-import { whenKnown } from '../../../../../cluster/storage/replica/when-known.js';
+import { mergeTogether, whenKnown } from '../../../../../cluster/storage/replica/when-known.js';
 import { decodeObject } from '../../../../../cluster/versioning/codec.js';
 import { type Dot, hasSeen } from '../../../../../cluster/versioning/object.js';
 import { byMode } from '../../../../run-mode.js';
@@ -238,4 +238,19 @@ test('rows that can not be loaded are not written', async (t) => {
   whenKnown(opened.replica, addresses, (failure) => received.push(failure?.code ?? 'known'));
   await opened.world.timers.advance(5);
   t.deepEqual(received, ['StoreFailed']);
+});
+
+test('rows that a link delivers faster than they are checkpointed do not overfill the cache', async (t) => {
+  const memoryBytesMax = 4_000_000;
+  const opened = await OpenedReplica.openWarm(new ManualWorld(), { memoryBytesMax });
+  const { replica, world } = opened;
+  const object = foreignObject('ff00000000000002', 1, 'v'.repeat(100));
+  for (let round = 0; round < 12; round++) {
+    const keys = Array.from({ length: 2_500 }, (_, at) => `${round}:${at}`);
+    const addresses = keys.map((key) => addressAt(partitionOfKey(key), 0, key));
+    const rows = { addresses, objects: addresses.map(() => object), isAtomic: false, isFromLink: true };
+    t.is(await world.timers.until(new Promise((stored) => mergeTogether(replica, rows, LOG, { stored }))), undefined);
+  }
+  t.is(opened.count(), 30_000);
+  t.true(replica.stats().bytes < 1.25 * memoryBytesMax);
 });
