@@ -61,7 +61,9 @@ export class Admission {
   join(address: PeerAddress, merges: boolean): Promise<SiteSummary[]> {
     const { calls, hybridClock, registry } = this.node;
     return this.#exclusively(async () => {
-      if (registry.links.size > 0) throw new LinkError('this site already has links: add the link at the new site');
+      const linked = Array.from(registry.links.values(), ({ name }) => name).join(', ');
+      if (linked !== '')
+        throw new LinkError(`this site already has links, to ${linked}: add another link at the new site`);
       const survey = await this.survey();
       const connection = await this.mesh.dial(address);
       const { greeting, sites } = await invoke(connection.send, calls.join, { survey, merges }).finally(() =>
@@ -117,7 +119,7 @@ export class Admission {
     if (joiner.hasSharedRows && strictPrefixes(this.node.keyspaces).length > 0)
       return `${joiner.name} has strict keyspaces, which cannot be merged, so it must be empty to join`;
     if (joiner.hasSharedRows && site.hasSharedRows && !merges)
-      return `both ${joiner.name} and ${site.name} have data, and no merge was requested`;
+      return `both ${joiner.name} and ${site.name} have data: start with an empty site, or use --merge`;
     return undefined;
   }
 
@@ -150,6 +152,11 @@ export class Admission {
 
   async #admit(request: JoinRequest): Promise<{ greeting: Greeting; sites: SiteSummary[] }> {
     const { calls, registry } = this.node;
+    const { name } = request.survey;
+    if ([...registry.links.values()].some((site) => site.name === name))
+      throw new LinkError(
+        `a site is already named ${name}: to replace it, first run link remove ${name} --lost at a linked site`,
+      );
     if (registry.links.size + 1 >= SITES_MAX) throw new LinkError(`at most ${SITES_MAX} sites can be linked`);
     const others = Array.from(registry.links.keys(), (site) => this.mesh.call(site, calls.survey, null));
     const surveys = await Promise.all([this.survey(), ...others]);

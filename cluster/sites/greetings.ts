@@ -56,7 +56,8 @@ export class Greetings {
 
   refusal({ from, to, token, settings }: Greeting): string | undefined {
     const { registry } = this.node;
-    if (to !== registry.state.id || !registry.links.has(from)) return 'the sites are not linked with each other';
+    if (to !== registry.state.id || !registry.links.has(from))
+      return 'the sites are not linked with each other: remove a site that has lost its data with --lost';
     const own = registry.tokenFor(from);
     if (token.current !== own.current && token.current !== own.previous && token.previous !== own.current)
       return 'the link tokens differ: one of the sites is a copy, or was restored from a backup';

@@ -61,7 +61,7 @@ export class Homes {
     if (isStrict)
       await (site === registry.state.id ? this.syncReplicas() : this.mesh.call(site, calls.syncReplicas, null));
     await registry.update({ homes: new Map([[prefix, { term, site, isActive: true }]]) });
-    if (waits) await this.#greetAll();
+    if (waits) await this.mesh.greetAll();
     if (registry.state.homes.get(prefix)?.site !== site)
       throw new LinkError('a concurrent move has chosen another site');
   }
@@ -96,18 +96,14 @@ export class Homes {
   async #tryOut(isStrict: boolean): Promise<void> {
     try {
       // All sites must know of a removal, so that they pass on the removed site's rows and accept no more.
-      await this.#greetAll();
+      await this.mesh.greetAll();
       await this.quiesceAll(new Map());
     } catch (error) {
       const advice = isStrict
         ? 'strict keys move only if every site answers or was removed'
-        : 'only a forced move is possible now';
+        : 'nothing has changed; repeat the move once all sites are live, or force it';
       throw new LinkError(`${asLinkError(error).message}: ${advice}`);
     }
-  }
-
-  #greetAll(): Promise<unknown> {
-    return Promise.all(Array.from(this.node.registry.links.keys(), (site) => this.mesh.greet(site)));
   }
 
   async #quiesceSite(homes: HomeTable): Promise<null> {
@@ -151,5 +147,5 @@ export function homeRules(state: SiteState, keyspaces: Keyspaces): HomeRule[] {
 function homeText(state: SiteState, { site, isActive }: Home): string {
   if (site === NO_SITE) return 'is leaving its home site';
   const isLinked = site === state.id || linksOf(state).has(site);
-  return `is ${isActive ? 'written at' : 'moving to'} site ${state.table.get(site)?.name}${isLinked ? '' : ', which is no longer linked'}`;
+  return `is ${isActive ? 'written at' : 'moving to'} site ${state.table.get(site)?.name}${isLinked ? '' : ', which is no longer linked: assign the home again'}`;
 }

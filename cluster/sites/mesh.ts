@@ -97,6 +97,17 @@ export class Mesh {
     throw new LinkError('this site was removed');
   }
 
+  /** Rejects with a `LinkError` that names a site that has failed. */
+  async greetAll(): Promise<void> {
+    const greetings = Array.from(this.node.registry.links, ([site, { name }]) =>
+      this.greet(site).catch((error: unknown) => {
+        const { message } = asLinkError(error);
+        throw new LinkError(message.startsWith(`site ${name} `) ? message : `site ${name}: ${message}`);
+      }),
+    );
+    await Promise.all(greetings);
+  }
+
   /** Connects to a site that is not linked yet. Fails unless its advertised address works, which the link would use. */
   async dial(address: PeerAddress): Promise<SiteConnection> {
     const connection = await this.#open(address);

@@ -160,9 +160,13 @@ export class Sites implements BackgroundTask {
     const { removedBy, table } = registry.state;
     // A site that has removed this one stays in the status until it is removed in turn.
     const site = [...registry.links.keys(), ...removedBy].find((id) => table.get(id)?.name === name);
-    if (site === undefined) return `no site named ${name} is linked`;
+    if (site === undefined)
+      return name === this.#node.options.name
+        ? `${name} is this site: remove it at another one`
+        : `no site named ${name} is linked`;
     const undrained = isLost || !registry.links.has(site) ? undefined : await errorTextOf(this.drain(site));
-    return undrained ?? errorTextOf(registry.remove(site));
+    if (undrained !== undefined) return `${undrained}: try again later, or give up its unsent writes with --lost`;
+    return errorTextOf(registry.remove(site));
   }
 
   /** Makes the named site the only one that writes keys with this prefix, or clears its home. Resolves to the reason for a failure. */
@@ -192,8 +196,7 @@ export class Sites implements BackgroundTask {
 
   /** Runs a flush or swap at all sites. It is refused while one is unreachable, whose unsent writes it would destroy. */
   async atAllSites(change: () => Promise<Failure | undefined>): Promise<Failure | undefined> {
-    const greetAll = (): Promise<string | undefined> =>
-      errorTextOf(Promise.all(Array.from(this.#node.registry.links.keys(), (site) => this.#mesh.greet(site))));
+    const greetAll = (): Promise<string | undefined> => errorTextOf(this.#mesh.greetAll());
     const unreachable = await greetAll();
     if (unreachable !== undefined) return { code: 'Unavailable', reason: unreachable };
     const failure = await change();

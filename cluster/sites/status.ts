@@ -62,6 +62,9 @@ export function linkStatus(
 export function siteOverview({ membership, options, registry, site }: SiteNode, reports: Reports): SiteOverview {
   const { state } = registry;
   const nameOf = (id: SiteId): string => state.table.get(id)?.name ?? '';
+  // A new site may have the name of a removed one, but does not inherit its homes.
+  const homeName = (id: SiteId): string =>
+    nameOf(id) + (id !== state.id && state.table.get(id)?.isRemoved ? ' (removed)' : '');
   const silent = membership.nodes().filter(({ id }) => site.isLinked && reports.silentNodes.includes(id));
   return {
     name: nameOf(state.id) || options.name,
@@ -69,7 +72,11 @@ export function siteOverview({ membership, options, registry, site }: SiteNode, 
     logBytesMax: options.logBytesMax,
     ...reports.retention(),
     silentNodes: silent.map(({ host, port }) => `${host}:${port}`),
-    homes: currentHomes(state).map(([prefix, home]) => ({ prefix, site: nameOf(home.site), isMoving: !home.isActive })),
+    homes: currentHomes(state).map(([prefix, home]) => ({
+      prefix,
+      site: homeName(home.site),
+      isMoving: !home.isActive,
+    })),
     removedBy: state.removedBy.filter((id) => !state.table.get(id)?.isRemoved).map(nameOf),
   };
 }

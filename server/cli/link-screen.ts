@@ -51,7 +51,7 @@ function warnings({ homes, links, name, removedBy, retainBytesMax, retainedBytes
   const texts = [
     ...removedBy.map((site) => `${site} has removed this site, and no longer gets its writes`),
     ...silentNodes.map((node) => `node ${node} is silent; the lag does not count writes that only it has`),
-    ...unwritable.map(({ prefix }) => `no site writes ${prefixText(prefix)} until link home completes for it`),
+    ...unwritable.map(({ prefix }) => `${prefixText(prefix)} is read-only here until link home completes for it`),
   ];
   for (const { name: site, skewMs = 0 } of links) {
     if (Math.abs(skewMs) >= SKEW_WARNING_MS)

@@ -76,6 +76,8 @@ function status(call: Call): void {
 /** Without a site, clears the home. */
 function moveHome(call: Call, [prefix, site]: readonly string[], isForced: boolean): void {
   if (prefix.length > PREFIX_BYTES_MAX) fail(`ERR a prefix is limited to ${PREFIX_BYTES_MAX} bytes`);
+  // A pattern would match no key, and leave the intended ones without a home.
+  if (site !== undefined && prefix.includes('*')) fail('ERR a home takes a prefix such as lock:, not a pattern with *');
   void sitesOf(call)
     .moveHome(prefix, site, isForced)
     .then((error) => finishChange(call, error));

@@ -153,3 +153,26 @@ test.serial('a backup of a site that is still being filled exits with 1', async 
   const { code, errorOutput } = await cartwheel(nyc, 'backup', join(nyc.dir, 'backup.rdb'));
   t.regex(`${code} ${errorOutput}`, /^1 .*may not have received all keys of site fra/);
 });
+
+test.serial(
+  'a site that has lost its disk is told how to return, and that its homes need to be assigned',
+  async (t) => {
+    const [fra, lost, nyc] = await Promise.all(['fra', 'nyc', 'nyc'].map((name) => startSite(t, name)));
+    const link = (site: typeof fra, text: string) => sendCommand(site.port, 'DYNAMO', 'LINK', ...text.split(' '));
+    await addLink(lost, fra.linkPort);
+    await link(fra, 'HOME jobs: nyc');
+    lost.node.signal('SIGSTOP');
+    await t.throwsAsync(link(fra, 'HOME jobs: fra'), { message: /site nyc.*nothing has changed/ });
+    await lost.node.kill();
+    await t.throwsAsync(addLink(nyc, fra.linkPort), { message: /link remove nyc --lost/ });
+    await t.throwsAsync(link(fra, 'REMOVE fra'), { message: /fra is this site/ });
+    await t.throwsAsync(link(fra, 'REMOVE nyc'), { message: /--lost/ });
+    await link(fra, 'REMOVE nyc LOST');
+    await addLink(nyc, fra.linkPort);
+    await untilLink(nyc, /^live/);
+    const { code, output } = await cartwheel(nyc, 'link', 'status');
+    t.regex(`${code} ${output}`, /^2 .*nyc \(removed\).*jobs: is read-only here/s);
+    await link(nyc, 'HOME jobs: nyc');
+    t.is(await sendCommand(nyc.port, 'LPUSH', 'jobs:mail', 'x'), 1);
+  },
+);

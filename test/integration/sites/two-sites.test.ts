@@ -96,6 +96,7 @@ async function checkRefusals(t: ExecutionContext, fra: Site, nyc: Site): Promise
   await refuses('DYNAMO LINK ADD 127.0.0.1', /host:port/);
   await refuses('DYNAMO LINK HOME jobs:', /wrong number/);
   await refuses('DYNAMO LINK HOME jobs: sin', /no site named sin/);
+  await refuses('DYNAMO LINK HOME lock:* fra', /not a pattern/);
   await refuses('DYNAMO LINK REMOVE fra FORCE', /syntax/);
   await refuses('DYNAMO WAITSITES 1 -1', /negative/);
   await client.acl('SETUSER', 'app', 'on', '>secret', '+@all', '-@admin');

@@ -51,8 +51,8 @@ test('each warning of link status makes the site unhealthy', (t) => {
     [{ links: [{ ...LIVE, skewMs: -5000 }] }, /clock of nyc differs by 5s/],
     [{ silentNodes: ['127.0.0.1:7003'] }, /7003 is silent/],
     [{ removedBy: ['sin'] }, /sin has removed this site/],
-    [{ homes: [{ prefix: '', site: 'nyc', isMoving: true }] }, /no site writes ""/],
-    [{ homes: [{ prefix: 'a:', site: 'sin', isMoving: false }] }, /no site writes a:/],
+    [{ homes: [{ prefix: '', site: 'nyc', isMoving: true }] }, /"" is read-only here/],
+    [{ homes: [{ prefix: 'a:', site: 'sin', isMoving: false }] }, /a: is read-only here/],
     [{ retainedBytes: 30e9 }, /link-retain-bytes/],
   ];
   t.true(isHealthy(HEALTHY));
