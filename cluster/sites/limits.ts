@@ -19,6 +19,9 @@ export const WINDOW_BYTES = 16 * 2 ** 20;
 /** Estimated memory of a change log entry, without its key. */
 export const LOG_ENTRY_BYTES = 128;
 export const STANDBY_BYTES_MAX = 16 * 2 ** 20;
+/** The rows from links that a node merges at once. A batch that waits for a lock or a retry stops counting after `MERGING_HOLD_MS`. */
+export const MERGING_BYTES_MAX = 256 * 1024;
+export const MERGING_HOLD_MS = 1_000;
 /** The receiving site retries rows for about five seconds before it refuses them. */
 export const MERGE_TRIES_MAX = 25;
 export const MERGE_RETRY_MS = 200;

@@ -1,6 +1,9 @@
 /** Passes the rows and offers that arrive over a link to the leaders of their keys. */
 
+import { withTimeout } from '../background/deadline.js';
+import { Semaphore } from '../background/semaphore.js';
 import { addTo } from '../bytes/add-to.js';
+import { decode } from '../bytes/codecs.js';
 import type { LinkMerges } from '../executor/link-merges.js';
 import { leaderOf } from '../quorum/key-placement.js';
 import type { FinalRow } from '../quorum/write-all.js';
@@ -9,13 +12,15 @@ import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { versionFingerprint } from '../versioning/encoded.js';
 import type { SiteId } from '../versioning/site-groups.js';
-import { MERGE_RETRY_MS, MERGE_TRIES_MAX } from './limits.js';
+import { CALL_TIMEOUT_MS, MERGE_RETRY_MS, MERGE_TRIES_MAX, MERGING_BYTES_MAX, MERGING_HOLD_MS } from './limits.js';
 import type { Mesh } from './mesh.js';
 import { asLinkError, type Call, LinkError } from './rpc.js';
 import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
 
 export class Receiver {
+  readonly #merging = new Semaphore(MERGING_BYTES_MAX);
+
   constructor(
     private readonly node: SiteNode,
     mesh: Mesh,
@@ -23,13 +28,29 @@ export class Receiver {
     private readonly senders: ReadonlyMap<SiteId, Sender>,
   ) {
     const { calls, rpc } = node;
-    mesh.on(calls.merge, (rows, from) => this.merge(rows, from));
+    mesh.on(calls.mergeEncoded, (bytes, from) => this.#admit(bytes, from));
     mesh.on(calls.offer, (versions) => this.#atLeaders(calls.offer, versions));
     rpc.on(calls.merge, async (rows) => ((await merges.merge(rows)) === undefined ? [] : addressesOf(rows)));
     rpc.on(calls.offer, async (versions) => {
       const held = await Promise.all(versions.map((version) => this.#holds(version)));
       return addressesOf(versions.filter((_, at) => !held[at]));
     });
+  }
+
+  /** Batches wait here in order. A link's whole window could delay the requests between nodes until they time out. */
+  async #admit(bytes: Buffer, from: SiteId): Promise<readonly Address[]> {
+    const { calls, world } = this.node;
+    const untilUs = world.clock.monotonicUs() + CALL_TIMEOUT_MS * 1000;
+    await this.#merging.acquire(bytes.length);
+    try {
+      // The sender has given up, and stale rows could resurrect deleted keys.
+      if (world.clock.monotonicUs() > untilUs) throw new LinkError('the site is overloaded');
+      const merged = this.merge(decode(calls.merge.request, bytes), from);
+      await withTimeout(world.timers, MERGING_HOLD_MS, merged.catch(asLinkError));
+      return merged;
+    } finally {
+      this.#merging.release(bytes.length);
+    }
   }
 
   /** Resolves to the refused rows. */

@@ -14,7 +14,7 @@
  * keys' leader.
  */
 
-import { writeKey } from '../bytes/short-bytes.js';
+import { partOf, textOf, writeKey } from '../bytes/short-bytes.js';
 import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
@@ -115,10 +115,10 @@ export class RowGroupFields implements RowGroup {
       const objectAt = keyAt + keyBytes;
       const next = objectAt + readU32(bytes, at + 7);
       if (next > end) return 'a row is truncated';
-      const object = bytes.subarray(objectAt, next);
+      const object = partOf(bytes, objectAt, next);
       const invalid = objectError(object);
       if (invalid !== undefined) return invalid;
-      this.addresses.push(new Address(partition as Partition, db, bytes.toString('latin1', keyAt, objectAt)));
+      this.addresses.push(new Address(partition as Partition, db, textOf(bytes, keyAt, objectAt)));
       this.objects.push(object);
       at = next;
     }

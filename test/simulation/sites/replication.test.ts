@@ -1,8 +1,10 @@
 /** Histories of the change log, the exchange and the reported lag. */
+
 import assert from 'node:assert/strict';
+import { Semaphore } from '../../../cluster/background/semaphore.js';
 import { SiteView } from '../../../cluster/quorum/site-view.js';
 import { ChangeLog } from '../../../cluster/sites/change-log.js';
-import { EXCHANGE_PERIOD_MS } from '../../../cluster/sites/limits.js';
+import { EXCHANGE_PERIOD_MS, MERGING_BYTES_MAX } from '../../../cluster/sites/limits.js';
 import { Receiver } from '../../../cluster/sites/receiver.js';
 import { Reports } from '../../../cluster/sites/reports.js';
 import { Sender } from '../../../cluster/sites/sender.js';
@@ -221,6 +223,33 @@ testHistories({
       a.heal();
       await converge(a, b);
       assert.equal((await rowsAt(b)).size, 100);
+    },
+  },
+
+  'a backlog waits on the link instead of flooding the receiving site': {
+    async run() {
+      const [area, a, b] = await linkedSites([SINGLE, {}]);
+      area.cut(a, b, 10_000);
+      for (let at = 0; at < 200; at++) await send(a, `set k${at} ${'v'.repeat(10_000)}`);
+      await a.advance(2_000);
+      await restartAll(a);
+      const original = Receiver.prototype.merge;
+      let [bytes, peak] = [0, 0];
+      Receiver.prototype.merge = function (rows, from) {
+        const added = rows.reduce((sum, { object }) => sum + object.length, 0);
+        bytes += added;
+        peak = Math.max(peak, bytes);
+        return original.call(this, rows, from).finally(() => {
+          bytes -= added;
+        });
+      };
+      await converge(a, b).finally(() => {
+        Receiver.prototype.merge = original;
+      });
+      assert(peak > 0 && peak <= 3 * MERGING_BYTES_MAX, `${peak} bytes`);
+    },
+    mutations: {
+      'all batches are merged at once': (t) => stubMethod(t, Semaphore.prototype, 'acquire', async () => undefined),
     },
   },
 
