@@ -17,8 +17,8 @@ import type { Verdict } from './verdicts.js';
 import { measureVisibility } from './visibility.js';
 
 const PIPELINE_DEPTH = 16;
-/** The CPU measurement loads two sites at once, so each gets only this share of the rate. */
-const CPU_RATE_SHARE = 2 / 3;
+/** The full rate nearly saturates a node's main thread, which leaves no time for a second loaded site or for a catch-up. */
+const HALF_LOAD = 0.5;
 
 function measurementsOf(testbed: Testbed): Record<MeasurementName, () => Promise<Verdict>> {
   const { options } = testbed;
@@ -29,7 +29,7 @@ function measurementsOf(testbed: Testbed): Record<MeasurementName, () => Promise
   const loaded = async (depth: number, measure: (on: Testbed, load: Load) => Promise<Verdict>): Promise<Verdict> => {
     const fullRate = rates.get(depth) ?? (await calibrate(testbed, depth));
     rates.set(depth, fullRate);
-    const rate = Math.round(measure === measureCpu ? fullRate * CPU_RATE_SHARE : fullRate);
+    const rate = Math.round(measure === measureVisibility ? fullRate : fullRate * HALF_LOAD);
     const { outcome, text } = await measure(testbed, { rate, depth, keys: options.keys });
     return { outcome, text: `at ${rate} SETs/s, ${text}` };
   };

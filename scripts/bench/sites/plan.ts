@@ -26,7 +26,7 @@ export const USAGE = `Usage: npm run bench:sites -- [OPTIONS]
   --rounds N          rounds of the CPU and visibility measurements (6)
   --seconds N         length of a round; the warm-up takes two (4)
   --cut-seconds N     how long the link is cut before the catch-up (60)
-  --rate N            SETs per second (calibrated to leave half a core idle)
+  --rate N            SETs per second (calibrated to leave half a core idle); cpu and catch-up use half
   --pipelined-rate N  the same for cpu-pipelined
   --node-flag=FLAG    a Node.js flag for all nodes, such as --cpu-prof; may be repeated
   --unbundled         run the unbundled server, whose profiles have readable names
