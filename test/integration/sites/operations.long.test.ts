@@ -155,7 +155,7 @@ test.serial('a backup of a site that is still being filled exits with 1', async 
 });
 
 test.serial(
-  'a site that has lost its disk is told how to return, and that its homes need to be assigned',
+  'link errors explain how to replace a lost site, and the status warns about its unassigned homes',
   async (t) => {
     const [fra, lost, nyc] = await Promise.all(['fra', 'nyc', 'nyc'].map((name) => startSite(t, name)));
     const link = (site: typeof fra, text: string) => sendCommand(site.port, 'DYNAMO', 'LINK', ...text.split(' '));
