@@ -195,7 +195,7 @@ export class SiteExchange {
     return { missing, unsure };
   }
 
-  /** Returns the smallest slot range that contains the partition and is whole at both. */
+  /** Returns the smallest slot range that contains the partition and consists of whole partitions at both sites. */
   #rangeOf(partition: Partition): ReturnType<typeof slotsOf> {
     const { registry, routes } = this.node;
     const { site } = this.sender;
