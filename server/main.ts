@@ -15,6 +15,9 @@ setFlagsFromString('--no-concurrent-array-buffer-sweeping');
 // Allocate all objects in the young generation. Pretenured objects that die keep others alive until the next full GC,
 // which tripled GC time in some runs with a busy queue.
 setFlagsFromString('--no-allocation-site-pretenuring');
+// Let the heap double between full collections. V8 otherwise often allows less growth than the size of the young
+// generation, and then starts marking again almost as soon as it has finished.
+setFlagsFromString('--heap-growing-percent=100');
 // Make V8 optimise functions earlier than by default. A script call passes through hundreds of small functions, which
 // would otherwise stay slow for thousands of requests. The threshold is in executed bytecode on Node 20, and in calls
 // on later versions.
