@@ -50,6 +50,9 @@ class Generation {
    * later generation.
    */
   readonly entries: number[][];
+  /** The number of ids in `entries`, and how many of them the checkpoint has reached. */
+  size = 0;
+  visited = 0;
   /** Sequence numbers of this generation's journal rows, ascending. */
   readonly rows: number[];
   bytes: number;
@@ -60,6 +63,11 @@ class Generation {
     this.rows = [...rows];
     this.bytes = bytes;
     this.entries = Array.from({ length: LISTS_PER_PARTITION * partitionCount }, () => []);
+  }
+
+  add(entry: Entry): void {
+    this.entries[listOf(entry)].push(entry.id);
+    this.size++;
   }
 
   isEmpty(): boolean {
@@ -150,7 +158,7 @@ export class Journal {
     if (recovered?.number !== FIRST_GENERATION) throw new Error('the recovered rows are already checkpointed');
     entry.generation = FIRST_GENERATION;
     this.memoryBytes += entry.bytes;
-    recovered.entries[listOf(entry)]?.push(entry.id);
+    recovered.add(entry);
   }
 
   /**
@@ -277,10 +285,11 @@ export class Journal {
   isAhead(nowUs: number): boolean {
     this.#checkpointSinceUs ??= nowUs;
     const open = this.#open();
-    const done = this.#list / (LISTS_PER_PARTITION * this.#partitionCount);
-    if (this.#generations.length > GENERATIONS_MAX || done === 1) return false;
+    const [{ size, visited }] = this.#generations;
+    const done = visited - this.#pending.length;
+    if (this.#generations.length > GENERATIONS_MAX || done === size) return false;
     const due = Math.max(open.bytes / GENERATION_BYTES, (nowUs - this.#checkpointSinceUs) / GENERATION_AGE_US);
-    return done > due;
+    return done > due * size;
   }
 
   /** Closes the open generation if it is old. Without new writes, nothing else would close it. */
@@ -350,7 +359,7 @@ export class Journal {
   #enlist(entry: Entry, generation: Generation): void {
     if (entry.generation === CHECKPOINTED) this.memoryBytes += entry.bytes;
     entry.generation = generation.number;
-    generation.entries[listOf(entry)].push(entry.id);
+    generation.add(entry);
   }
 
   /**
@@ -417,6 +426,7 @@ export class Journal {
     if (entries === undefined) return false;
     const chunk = entries.slice(this.#listOffset, this.#listOffset + SORT_BATCH_SIZE);
     this.#listOffset += chunk.length;
+    oldest.visited += chunk.length;
     if (this.#listOffset === entries.length) {
       this.#list++;
       this.#listOffset = 0;

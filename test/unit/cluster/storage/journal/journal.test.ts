@@ -109,6 +109,20 @@ test('a checkpoint is spread over time, but completes immediately on flush', asy
   }
 });
 
+test('a checkpoint is also spread over time if all its keys are in one partition', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  const KEYS = 2_000;
+  await Promise.all(Array.from({ length: KEYS }, (_, i) => opened.put(`{tag}${i}`, 'v', LOG)));
+  await opened.world.timers.advance(60_000);
+  for (const share of [1 / 3, 2 / 3, 1]) {
+    await opened.world.timers.advance(10_000);
+    const rows = rowsOfKind(opened.store.disk, STORAGE_KIND.data);
+    t.true(Math.abs(rows / KEYS - share) < 0.15, `${rows} rows after ${share} of the time`);
+  }
+  await opened.world.timers.advance(5_000);
+  t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.journal), 0);
+});
+
 test('a clean shutdown leaves an empty journal', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   for (const durability of [BUFFER, LOG, FSYNC] as const) await opened.put(`k${durability}`, 'v', durability);
