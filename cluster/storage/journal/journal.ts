@@ -31,7 +31,6 @@ import {
   GENERATIONS_MAX,
   JOURNAL_BYTES_MAX,
   JOURNALED_RECORD_MAX,
-  RELEASED_PER_STEP,
   SORT_BATCH_SIZE,
   TRIM_ROWS,
 } from './limits.js';
@@ -95,6 +94,8 @@ export interface CheckpointStep {
 export class Journal {
   /** Memory used by cache entries whose records are in the journal. */
   memoryBytes = 0;
+  /** How often an entry has entered the journal since startup. */
+  added = 0;
 
   readonly #partitionCount: number;
   readonly #memoryBytesMax: () => number;
@@ -226,19 +227,19 @@ export class Journal {
   }
 
   /**
-   * Unpins a limited number of entries from a trimmed generation. It may have hundreds of thousands, nearly all in one
+   * Unpins about `count` entries from a trimmed generation. It may have hundreds of thousands, nearly all in one
    * partition. The rest still count as journaled, which is harmless.
    */
-  release(): void {
+  release(count: number): void {
     const [ended] = this.#ended;
     const entry = this.#walker;
-    for (let released = 0; ended !== undefined && released < RELEASED_PER_STEP; ) {
+    for (let released = 0; ended !== undefined && released < count; ) {
       const last = ended.entries.at(-1);
       if (last === undefined) {
         this.#ended.shift();
         return;
       }
-      const ids = last.splice(-RELEASED_PER_STEP);
+      const ids = last.splice(-count);
       if (last.length === 0) ended.entries.pop();
       released += ids.length;
       for (let index = 0; index < ids.length; index++) {
@@ -357,7 +358,10 @@ export class Journal {
   }
 
   #enlist(entry: Entry, generation: Generation): void {
-    if (entry.generation === CHECKPOINTED) this.memoryBytes += entry.bytes;
+    if (entry.generation === CHECKPOINTED) {
+      this.memoryBytes += entry.bytes;
+      this.added++;
+    }
     entry.generation = generation.number;
     generation.add(entry);
   }

@@ -50,6 +50,9 @@ export const CHECKPOINT_PAUSE_MS = 2;
 /** Pause while the checkpoint is ahead of schedule. Keys overwritten meanwhile drop out of this checkpoint. */
 export const CHECKPOINT_AHEAD_PAUSE_MS = 20;
 export const URGENT_ROWS_MAX = 1024;
+/** While the journal is full, a step removes this many rows for each one added since the last step, up to a maximum. */
+export const CATCH_UP_FACTOR = 2;
+export const CATCH_UP_ROWS_MAX = 16_384;
 /** Entries sorted together during a checkpoint. The store writes sorted rows faster. */
 export const SORT_BATCH_SIZE = 4096;
 /** Journal rows deleted per step. Large, because each step may trigger a sync. */

@@ -42,10 +42,12 @@ import {
   GATHER_PAUSE_MS,
   GATHERED_BYTES_MAX,
   RELEASE_PAUSE_MS,
+  RELEASED_PER_STEP,
   RETRY_MAX_MS,
   RETRY_MIN_MS,
   URGENT_ROWS_MAX,
 } from './limits.js';
+import { StepSize } from './step-size.js';
 
 export class WriteQueue {
   dirtyBytes = 0;
@@ -73,6 +75,8 @@ export class WriteQueue {
   #inFlight: Batch | undefined;
   #startedUs = 0;
 
+  readonly #checkpointSize: StepSize;
+  readonly #releaseSize: StepSize;
   #checkpointTimer: Timer | undefined;
   #releaseTimer: Timer | undefined;
   /** Callbacks waiting for the journal to be fully checkpointed. */
@@ -94,6 +98,8 @@ export class WriteQueue {
   ) {
     this.#cache = cache;
     this.#journal = journal;
+    this.#checkpointSize = new StepSize(journal);
+    this.#releaseSize = new StepSize(journal);
     this.#world = world;
     this.#store = store;
     this.#latency = world.latencies.recorder('store write');
@@ -388,10 +394,8 @@ export class WriteQueue {
     if (this.#checkpointTimer !== undefined || this.#retryTimer !== undefined || !this.#journal.isCheckpointing())
       return;
     const writes: StoreWrite[] = [];
-    this.#writeStep(
-      writes,
-      this.#journal.addCheckpointStep(writes, this.#isUrgent() ? URGENT_ROWS_MAX : CHECKPOINT_ROWS_MAX),
-    );
+    const rows = this.#checkpointSize.rows(this.#isUrgent() ? URGENT_ROWS_MAX : CHECKPOINT_ROWS_MAX);
+    this.#writeStep(writes, this.#journal.addCheckpointStep(writes, rows));
   }
 
   /**
@@ -406,6 +410,7 @@ export class WriteQueue {
 
   #writeStep(writes: readonly StoreWrite[], step: CheckpointStep | undefined): void {
     if (step === undefined) return;
+    this.#checkpointSize.reset();
     this.#store.write(writes, false, (error) => {
       if (error !== undefined) this.#failed(error);
       else if (this.#retryTimer === undefined) this.#recovered();
@@ -482,9 +487,10 @@ export class WriteQueue {
 
   #releaseSoon(): void {
     if (this.#stopped || this.#releaseTimer !== undefined) return;
+    this.#releaseSize.reset();
     this.#releaseTimer = this.#world.timers.after(RELEASE_PAUSE_MS, () => {
       this.#releaseTimer = undefined;
-      this.#journal.release();
+      this.#journal.release(this.#releaseSize.rows(RELEASED_PER_STEP));
       if (this.#journal.hasEnded) this.#releaseSoon();
     });
   }
@@ -520,7 +526,11 @@ export class WriteQueue {
     if (this.#retryTimer !== undefined) return;
     const nowUs = this.#world.clock.monotonicUs();
     this.#journal.rotateIfDue(nowUs);
-    if (this.#journal.isFull()) this.#journal.forceCheckpoint(nowUs);
+    // Closing a generation during a checkpoint would create them faster than they can be trimmed.
+    if (!this.#journal.isCheckpointing()) {
+      this.#checkpointSize.reset();
+      if (this.#journal.isFull()) this.#journal.forceCheckpoint(nowUs);
+    }
     this.#flushList.advance();
     this.#isFlushDue = this.#queue.length > 0;
     if (this.#flushList.hasDue || this.#isFlushDue || this.#journal.isCheckpointing()) this.#schedule();

@@ -74,7 +74,7 @@ import { EndOfTick } from './end-of-tick.js';
 import { FilterRebuilder } from './filter-rebuilder.js';
 import { FlushedRows } from './flushed-rows.js';
 import { KeyLoader } from './key-loader.js';
-import { DIRTY_SHARE_MAX, PINNED_SHARE_MAX, SOON_MS } from './limits.js';
+import { DIRTY_SHARE_MAX, JOURNAL_EXCESS_BYTES_MAX, PINNED_SHARE_MAX, SOON_MS } from './limits.js';
 import { type KeyAdded, type KeyWritten, RecordWriter } from './record-writer.js';
 import { ReplicaScans } from './replica-scans.js';
 import { WarmUp } from './warm-up.js';
@@ -605,7 +605,9 @@ export class Replica {
    */
   get isBacklogged(): boolean {
     if (this.#size.bytes >= this.space.bytesMax) return true;
-    return this.#queue.dirtyBytes >= this.memoryBytesMax * PINNED_SHARE_MAX && !this.#queue.isFailing;
+    if (this.#queue.isFailing) return false;
+    if (this.#journal.memoryBytes >= this.memoryBytesMax + JOURNAL_EXCESS_BYTES_MAX) return true;
+    return this.#queue.dirtyBytes >= this.memoryBytesMax * PINNED_SHARE_MAX;
   }
 
   /** HOT PATH. Whether writes that need more disk space are rejected. */

@@ -254,7 +254,7 @@ test('a checkpoint of a large partition sorts and releases a bounded number of k
   const releasedPerTick: number[] = [];
   while (journal.hasEnded) {
     released = 0;
-    journal.release();
+    journal.release(RELEASED_PER_STEP);
     releasedPerTick.push(released);
   }
   t.is(Math.max(...releasedPerTick), RELEASED_PER_STEP);

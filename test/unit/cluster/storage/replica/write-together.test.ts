@@ -1,5 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
+import { JOURNAL_EXCESS_BYTES_MAX } from '../../../../../cluster/storage/replica/limits.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../../../../cluster/storage/replica/replica.js';
 import { mergeTogether, whenKnown } from '../../../../../cluster/storage/replica/when-known.js';
 import { decodeObject } from '../../../../../cluster/versioning/codec.js';
@@ -253,4 +254,33 @@ test('rows that a link delivers faster than they are checkpointed do not overfil
   }
   t.is(opened.count(), 30_000);
   t.true(replica.stats().bytes < 1.25 * memoryBytesMax);
+});
+
+function writeAtomically({ replica, world }: OpenedReplica, prefix: string, count: number, valueBytes: number) {
+  const object = foreignObject('ff00000000000002', 1, 'v'.repeat(valueBytes));
+  const addresses = Array.from({ length: count }, (_, at) => addressAt(partitionOfKey(prefix + at), 0, prefix + at));
+  const rows = { addresses, objects: addresses.map(() => object), isAtomic: true };
+  return world.timers.until(new Promise((stored) => mergeTogether(replica, rows, LOG, { stored })));
+}
+
+test('checkpoints keep up with a stream of large atomic writes, and a crash loses none of them', async (t) => {
+  const memoryBytesMax = 6_000_000;
+  const opened = await OpenedReplica.openWarm(new ManualWorld(), { memoryBytesMax, latencyMs: () => 50 });
+  let peak = 0;
+  for (let round = 0; round < 40; round++) {
+    t.is(await writeAtomically(opened, `${round}:`, 2_000, 100), undefined);
+    peak = Math.max(peak, opened.replica.stats().bytes);
+  }
+  t.true(peak < 1.5 * memoryBytesMax, `${peak} bytes`);
+  const next = await OpenedReplica.openWarm(opened.world, { memoryBytesMax, disk: opened.store.crash('process') });
+  t.is(next.count(), 80_000);
+});
+
+test('clients wait while journaled records far exceed the memory limit', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  await writeAtomically(opened, 'k', 36, JOURNAL_EXCESS_BYTES_MAX / 32);
+  t.is(opened.replica.stats().dirtyEntries, 0);
+  t.true(opened.replica.isBacklogged);
+  await opened.world.timers.advance(1_000);
+  t.false(opened.replica.isBacklogged);
 });
