@@ -70,8 +70,13 @@ async function exportFile(options: FileOptions, client: NodeClient, warn: (text:
     warn(`a flush or swap during this run would go unnoticed: ${watch.refusal}`);
   }
   const unseeded = await unseededFrom(client);
+  let ofOtherHomes = 0;
   const { keys, change } = await writeNewFile(file, async (write, overwriteStart) => {
     const keys = new KeyExport(client, write, version, onLoss, fitsVersion ? overwriteStart : undefined);
+    keys.onOtherHome = (db, name, reason) => {
+      ofOtherHomes++;
+      report.add(db, name, `this strict key is left out: ${reason}`);
+    };
     await keys.run((done) => progress.show(done, `${countText(keys.written)} keys`));
     return { keys, change: await watch.change() };
   }).finally(() => progress.end());
@@ -79,6 +84,7 @@ async function exportFile(options: FileOptions, client: NodeClient, warn: (text:
   report.end();
   const print = (label: string, count: number) => process.stdout.write(`${label}: ${countText(count)}\n`);
   for (const [loss, count] of losses) print(LOSS_TEXTS[loss][1], count);
+  if (ofOtherHomes > 0) print('strict keys left out (save them at their home site)', ofOtherHomes);
   if (keys.forRedis88 > 0) print('arrays and streams for which Redis must be 8.8 or later', keys.forRedis88);
   if (fitsVersion) process.stdout.write(`the file loads in Redis ${oldestRedis(keys.neededVersion)} or later\n`);
   print('keys written', keys.written);

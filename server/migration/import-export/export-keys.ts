@@ -24,6 +24,7 @@ const BATCH_BYTES = 8 * 1024 * 1024;
 /** Bytes that are checksummed and written at a time. */
 const PIECE_BYTES = 128 * 1024;
 const NO_SUCH_DATABASE = /out of range/;
+const OTHER_HOME = /^READONLY /;
 const UNKNOWN_COMMAND = /^ERR unknown command/;
 
 /** A connection to the node that serves the keys. */
@@ -52,6 +53,8 @@ export class KeyExport {
   neededVersion: number = RDB_VERSION.redis70;
   /** The databases that have keys, whether written or omitted. */
   readonly databases = new Set<number>();
+  /** If set, strict keys that only another site can read are reported here and omitted. Otherwise the export fails. */
+  onOtherHome: ((db: number, name: Buffer, reason: string) => void) | undefined;
   readonly #client: CommandClient;
   readonly #write: (bytes: Buffer) => Promise<void>;
   readonly #version: number;
@@ -139,6 +142,10 @@ export class KeyExport {
     // Retry once: a large collection appears to be missing if another type replaces it during the read.
     const snapshot = (await this.#read(name)) ?? (await this.#read(name));
     if (snapshot === undefined) return [];
+    if (snapshot instanceof Error && this.onOtherHome !== undefined && OTHER_HOME.test(snapshot.message)) {
+      this.onOtherHome(db, name, snapshot.message.replace(OTHER_HOME, ''));
+      return [];
+    }
     if (snapshot instanceof Error) throw new Error(`${snapshot.message} (key ${shownName(name)} in database ${db})`);
     this.databases.add(db);
     for (const loss of snapshot.losses) this.#onLoss(db, name, loss);

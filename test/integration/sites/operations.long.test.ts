@@ -111,6 +111,25 @@ test.serial('a restore reaches all sites and reports keys with another home, and
   t.deepEqual([await b.llen('list'), await b.llen('jobs:mail')], [2, 1]);
 });
 
+test.serial('strict keys with different homes are saved by one backup at each home', async (t) => {
+  const strict = ['--keyspace', 'fra: strict=yes', '--keyspace', 'nyc: strict=yes'];
+  const [fra, nyc, spare] = await Promise.all(['fra', 'nyc', 'spare'].map((name) => startSite(t, name, strict)));
+  const keys = ['plain', 'fra:1', 'nyc:1'];
+  for (const key of keys) await sendCommand(fra.port, 'SET', key, key);
+  await addLink(nyc, fra.linkPort);
+  await Promise.all([untilLink(fra, /^live/), untilLink(nyc, /^live/)]);
+  t.is((await cartwheel(fra, 'link', 'home', 'nyc:', 'nyc')).code, 0);
+  for (const [other, site] of Object.entries({ nyc: fra, fra: nyc })) {
+    const file = join(site.dir, 'backup.rdb');
+    const { code, output, errorOutput } = await cartwheel(site, 'backup', file);
+    t.is(code, 1);
+    t.regex(errorOutput, new RegExp(`"${other}:1": this strict key is left out: .* site ${other}`));
+    t.regex(output, /^strict keys left out .*: 1\n.*keys written: 2\n$/s);
+    t.like(await cartwheel(spare, 'restore', file), { code: 0, errorOutput: '' });
+  }
+  for (const key of keys) t.is(await sendCommand(spare.port, 'GET', key), key);
+});
+
 test.serial('npm start links two sites, and they are still linked at the next start', async (t) => {
   const offsets = [PEER_PORT_OFFSET, LINK_PORT_OFFSET].flatMap((offset) => [offset, offset + SITE_PORT_STEP]);
   const port = await freePortRange(2, SITE_PORT_STEP, ...offsets);
