@@ -2,10 +2,11 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { encodeCommand } from '../../../server/protocol/resp/encode-command.js';
 import { NODE_PROGRAM, nodeFlags } from '../../harness/processes/node-start.js';
 import { freePorts } from '../../harness/processes/ports.js';
 import { RedisServer } from '../../harness/processes/redis-server.js';
-import { sendCommand } from '../../harness/processes/send-command.js';
+import { expectReply, openClient, sendCommand } from '../../harness/processes/send-command.js';
 import { fillKeys } from '../background/fill.js';
 import { waitForIdle } from '../growth/wait-for-idle.js';
 import { VALUE } from './set-load.js';
@@ -22,6 +23,8 @@ export function measureSeeding(testbed: Testbed): Promise<Verdict> {
     const importSeconds = await secondsOf(() => promisify(execFile)(process.execPath, args));
     progress(`imported in ${importSeconds.toFixed(1)} s`);
     await waitForKeys(writer, keys);
+    // Otherwise the import's last rows would be checkpointed half a minute later, during the seeding.
+    await Promise.all(writer.ports.map(checkpoint));
     await waitForIdle(writer.nodes);
     const seedSeconds = await secondsOf(async () => {
       await reader.linkTo(writer, SEEDING_MS);
@@ -45,6 +48,16 @@ async function writeDump(dir: string, keys: number): Promise<string> {
   } finally {
     process.off('exit', kill);
     kill();
+  }
+}
+
+/** This can take longer than `sendCommand` waits. */
+async function checkpoint(port: number): Promise<void> {
+  const client = await openClient(port);
+  try {
+    expectReply(await client.callRaw(encodeCommand(['SAVE'])), 'OK');
+  } finally {
+    client.close();
   }
 }
 
