@@ -63,7 +63,14 @@ export class SocketLink implements Link {
 
   close(reason: string): void {
     this.reason ??= reason;
-    this.socket.destroy();
+    const { socket } = this;
+    if (!('encrypted' in socket) || socket.writableLength === 0) {
+      socket.destroy();
+      return;
+    }
+    // Node holds a TLS write until the previous one completes, a tick later. It may carry the reason for closing.
+    socket.removeAllListeners('data').end();
+    setImmediate(() => socket.destroy());
   }
 }
 
