@@ -4,10 +4,10 @@
  */
 
 import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
-import { type Decimal, decimalText, parseDecimal, unitsAt } from '../versioning/decimal.js';
+import { type Decimal, decimalText, isInt64, parseDecimal, unitsAt } from '../versioning/decimal.js';
 import { applyIncrement } from './increment.js';
 import { type Operation, type OperationUpdate, operate } from './operation.js';
-import { type UpdateOutcome, unchanged } from './update-kind.js';
+import { refused, type UpdateOutcome, unchanged } from './update-kind.js';
 
 // Indexes are sent on the wire, so only append.
 const EXPIRIES = ['kept', 'given', 'given if none'] as const;
@@ -81,6 +81,7 @@ export const BOUNDED_INCREMENT: Operation = {
     const clamped = isLess(wanted, min) ? min : isLess(max, wanted) ? max : wanted;
     if (clamped !== wanted && !saturates) return unchanged(Buffer.from(`${decimalText(oldValue)} 0`));
     const added = sum(clamped, { units: -oldValue.units, scale: oldValue.scale });
+    if (!isFloat && !isInt64(added.units / 10n ** BigInt(SCALE))) return refused('applied increment would overflow');
     const keeps = expiry === 'kept' || (expiry === 'given if none' && (live[0]?.expiryMs ?? 0) !== 0);
     const outcome = applyIncrement(current, { by: added, isFloat }, env, keeps ? undefined : expiryMs);
     if (outcome.refusal !== undefined) return outcome;

@@ -47,9 +47,21 @@ const CASES = {
   'the order of argument checks': [
     'SET k v',
     'XIDMPRECORD k p i x',
+    'XIDMPRECORD k "" i 1',
+    'XIDMPRECORD k p "" 1',
+    'XIDMPRECORD k2 p "" 1',
     'INCREX k BYINT x y',
     'INCREX k LBOUND x ENX',
     'BLPOP k 1e400',
+  ],
+  'a saturated increment must fit 64 bits': [
+    'SET k 9223372036854775807',
+    'INCREX k UBOUND -2 SATURATE EX 100',
+    'TTL k',
+    'INCREX k UBOUND -1 SATURATE',
+    'SET k -9223372036854775808',
+    'INCREX k LBOUND 0 SATURATE',
+    'INCREX k LBOUND -1 SATURATE',
   ],
   'Lua functions of Redis 8': [
     'return type(os.clock())',

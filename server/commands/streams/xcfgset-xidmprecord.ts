@@ -36,11 +36,18 @@ function configure(stream: Stream, { args, out }: KeyCall): string | undefined {
   return undefined;
 }
 
-function record(stream: Stream, { args, out, nowMs }: KeyCall): string | undefined {
-  const id = parseId(args[4]);
-  if (id === undefined) return INVALID_ID;
+function checkRecord(args: readonly Buffer[]): string | undefined {
+  if (parseId(args[4]) === undefined) return INVALID_ID;
   if (args[2].length === 0) return 'ERR producer ID must be non-empty';
   if (args[3].length === 0) return 'ERR idempotent ID must be non-empty';
+  return undefined;
+}
+
+function record(stream: Stream, { args, out, nowMs }: KeyCall): string | undefined {
+  const id = parseId(args[4]);
+  // A node of an older release forwards the command without all checks.
+  const error = checkRecord(args);
+  if (id === undefined || error !== undefined) return error;
   if (stream.size === 0) return NO_SUCH_KEY;
   if (stream.entry(id) === undefined) return 'ERR No such message in stream';
   const insertion = { producer: args[2].toString('latin1'), name: args[3].toString('latin1') };
@@ -61,7 +68,7 @@ export const idempotencyCommands: readonly CommandRow[] = [
   onKey(STREAM, {
     name: 'xidmprecord',
     summary: 'Record the idempotency id of an existing entry',
-    check: (args) => (parseId(args[4]) === undefined ? INVALID_ID : undefined),
+    check: checkRecord,
     run: record,
   }),
 ];
