@@ -13,19 +13,22 @@ import type { Call, Handler } from './command.js';
 import { replyIfFailed } from './errors.js';
 
 const MULTI_REQUEST_WRITES: readonly string[] = ['mset', 'del', 'unlink', 'sort'];
+/** These are flagged as writes, but only read unless they have a destination key. */
+const OPTIONAL_WRITES: readonly string[] = ['georadius', 'georadiusbymember'];
 
 /** Runs the command as a transaction if strict keys require it. Returns false if the caller should run it normally. */
 export function tryAsTransaction(command: Command<Handler>, call: Call): boolean {
   const wanted =
-    isMultiRequest(command) && call.connection.usesClusterSession ? strictKeysOf(command, call) : undefined;
+    isMultiRequest(command, call) && call.connection.usesClusterSession ? strictKeysOf(command, call) : undefined;
   if (wanted !== undefined) runAsTransaction(command, retainCall(call), wanted);
   return wanted !== undefined;
 }
 
-function isMultiRequest({ row }: Command): boolean {
+function isMultiRequest({ row }: Command, { args }: Call): boolean {
   const { flags, name } = row;
   if (name === 'get' || flags.includes('blocking') || flags.includes('stale') || !repliesSynchronously(row))
     return false;
+  if (OPTIONAL_WRITES.includes(name)) return keyPositions(row, args)?.length === 1;
   return flags.includes('readonly') || MULTI_REQUEST_WRITES.includes(name);
 }
 
