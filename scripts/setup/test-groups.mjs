@@ -21,10 +21,10 @@ const NEEDS_OWN_PROCESS = [
   /\/(heap-bytes|power-loss|direct-writes)\.js'/,
 ];
 
-/** Writes the group files, and returns their paths and those of all ungrouped test files. */
-export function testEntryPoints(isLong) {
+/** Writes the group files, and returns their paths and those of the other test files of `suite`. */
+export function testEntryPoints(suite) {
   const files = readdirSync(TESTS, { recursive: true })
-    .filter((file) => file.endsWith('.test.js') && (isLong || !file.endsWith('.long.test.js')))
+    .filter((file) => file.endsWith('.test.js') && (suite === 'long' || suite === suiteOf(file)))
     .sort();
   const ungrouped = [];
   const groups = new Map();
@@ -38,6 +38,10 @@ export function testEntryPoints(isLong) {
   }
   const grouped = [...groups].flatMap(([group, members]) => writeGroup(group, members));
   return [...ungrouped, ...grouped].map((file) => relative(ROOT, join(TESTS, file)));
+}
+
+function suiteOf(file) {
+  return /\.(system|long)\.test\.js$/.exec(file)?.[1] ?? 'portable';
 }
 
 function groupOf(file) {

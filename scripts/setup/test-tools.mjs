@@ -1,7 +1,7 @@
 /** Installs the programs and libraries that tests and benchmarks need but npm does not provide. A tool that cannot be installed is an error. */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 import { ROOT, runHere, SetupError } from './setup.mjs';
 
 const onPath =
@@ -110,9 +110,15 @@ function succeeds(program, ...args) {
 }
 
 function isOnPath(program) {
-  return (process.env.PATH ?? '').split(delimiter).some((dir) => {
+  return findProgram(program) !== undefined;
+}
+
+/** Returns the absolute path of a program on `PATH`, or undefined. */
+export function findProgram(program) {
+  const candidates = (process.env.PATH ?? '').split(delimiter).map((dir) => resolve(dir, program));
+  return candidates.find((path) => {
     try {
-      accessSync(join(dir, program), constants.X_OK);
+      accessSync(path, constants.X_OK);
       return true;
     } catch {
       return false;

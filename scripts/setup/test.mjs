@@ -1,5 +1,6 @@
 /**
- * `npm test` and `npm run test:long`: installs and builds what is missing, runs the checks, then the tests. Arguments go to ava.
+ * `npm test`, `npm run test:system` and `npm run test:long`: installs and builds what is missing, runs the checks, then the tests.
+ * Arguments go to ava, and leave out the checks.
  * The last line is always `N passed, N failed`; a check that fails counts as one failure.
  */
 import { spawn } from 'node:child_process';
@@ -7,6 +8,7 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { CHECKS_AFTER_BUILD, runChecks } from './checks.mjs';
+import { portableEnvironment } from './portable-environment.mjs';
 import { build, ensureInstalled, ROOT, SetupError } from './setup.mjs';
 import { testEntryPoints } from './test-groups.mjs';
 import { ensureDeployTools, ensureRedis8, ensureTestTools } from './test-tools.mjs';
@@ -27,26 +29,30 @@ const SEED_END = 2 ** 30;
  */
 const RUNS_ALONE = /exactly-once\.long\.test\.js$/;
 
-const isLong = process.argv.includes('--long');
-const avaArgs = process.argv.slice(2).filter((arg) => arg !== '--long');
+/** Each suite's `prepare` installs what its tests need, and returns the environment variables to set for them. */
+const SUITES = {
+  portable: { checks: CHECKS_AFTER_BUILD, prepare: portableEnvironment },
+  system: { checks: [], prepare: prepareSystemRun },
+  long: { checks: CHECKS_AFTER_BUILD, prepare: prepareLongRun },
+};
+
+const suite = ['long', 'system'].find((name) => process.argv.includes(`--${name}`)) ?? 'portable';
+const isLong = suite === 'long';
+const avaArgs = process.argv.slice(2).filter((arg) => arg !== `--${suite}`);
 
 let passed = 0;
 let failed = 0;
 try {
   ensureInstalled();
-  ensureTestTools();
-  if (isLong) {
-    process.env.TEST_MODE = 'long';
-    process.env.TEST_SEED ??= `${randomInt(SEED_END)}`;
-    process.env.REDIS_8_SERVER = ensureRedis8();
-    Object.assign(process.env, ensureDeployTools());
-  }
+  const { checks, prepare } = SUITES[suite];
+  const environment = prepare();
   // Node parses these certificates at every start. Only long tests need them, to reach the npm registry.
   if (!isLong && avaArgs.length === 0) delete process.env.NODE_EXTRA_CA_CERTS;
   const failedChecks = compiles() ? [] : ['types'];
-  failedChecks.push(...(await runChecks(CHECKS_AFTER_BUILD)));
+  if (checks.length > 0 && avaArgs.length === 0) failedChecks.push(...(await runChecks(checks)));
+  Object.assign(process.env, environment);
   showSeed();
-  const files = avaArgs.length > 0 ? [] : testEntryPoints(isLong);
+  const files = avaArgs.length > 0 ? [] : testEntryPoints(suite);
   const tests = await runTests([...avaArgs, ...files.filter((file) => !RUNS_ALONE.test(file))]);
   for (const file of files.filter((each) => RUNS_ALONE.test(each))) {
     const alone = await runTests([file]);
@@ -65,6 +71,21 @@ try {
 }
 console.log(`${passed} passed, ${failed} failed`);
 process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
+
+function prepareSystemRun() {
+  ensureTestTools();
+  return {};
+}
+
+function prepareLongRun() {
+  return {
+    ...prepareSystemRun(),
+    ...ensureDeployTools(),
+    REDIS_8_SERVER: ensureRedis8(),
+    TEST_MODE: 'long',
+    TEST_SEED: process.env.TEST_SEED ?? `${randomInt(SEED_END)}`,
+  };
+}
 
 /** Builds, which also checks the types. The compiler emits code despite errors, and that code is tested anyway. */
 function compiles() {

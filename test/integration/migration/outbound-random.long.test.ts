@@ -1,4 +1,4 @@
-/** As `outbound-random.test.ts`, with the data that only Redis 8.8 can hold. */
+/** As `outbound-random.system.test.ts`, with the data that only Redis 8.8 can hold. */
 import test from 'ava';
 import { byMode, SEED } from '../../run-mode.js';
 import { TestCluster } from '../processes.js';
