@@ -46,6 +46,7 @@ import { ExpirySweep } from './repair/tombstones/expiry-sweep.js';
 import type { PartitionValidator } from './repair/tombstones/partition-validator.js';
 import type { TombstoneReaper } from './repair/tombstones/tombstone-reaper.js';
 import { RepairServices } from './repair-services.js';
+import { ClusterKeys, deriveKeys } from './replicated-config/cluster-keys.js';
 import { Databases } from './replicated-config/databases/databases.js';
 import { FlushSweep } from './replicated-config/databases/flush-sweep.js';
 import { LocalConfig } from './replicated-config/local-config.js';
@@ -173,6 +174,7 @@ export class ClusterNode {
   readonly #identity: Identity;
   readonly #replicaFsync: ReplicaFsync;
   readonly #throttle: AdaptiveThrottle;
+  readonly #keys: ClusterKeys;
   readonly #windows: KeyWindows;
   readonly #expiredKeys: ExpiryNotifier;
   readonly #tasks: readonly BackgroundTask[];
@@ -228,7 +230,16 @@ export class ClusterNode {
     this.portRegistry = new PortRegistry(membership.self, options.clientPorts);
     this.#store = store;
     this.#world = world;
-    this.tokens = new ContextTokens(options.secret);
+    const [secret] = options.secrets();
+    this.#keys = new ClusterKeys(
+      { world, store, peers: this.peers },
+      stored.keys ?? deriveKeys(secret, hybridClock.nowUs()),
+      (id) => wire.peerSecrets.provedBy(id),
+      ({ scan }) => this.#windows.reorder(hashOfCluster(scan)),
+    );
+    // A standalone node's keys must not replace those of a cluster that it joins later.
+    if (stored.keys === undefined && options.listen !== undefined) this.#keys.save();
+    this.tokens = new ContextTokens(() => this.#keys.current.token);
     this.counters = new Counters();
     this.clock = world.clock;
     this.hybridClock = hybridClock;
@@ -236,7 +247,7 @@ export class ClusterNode {
       partitionCount,
       memoryBytesMax: options.memoryBytesMax,
       flushPeriodMs: options.flushPeriodMs,
-      secret: options.secret,
+      secret,
       expiryClock: world.clock.confirmed,
       isGated: (partition: Partition) => heldBack?.isHeld(partition) === true,
     };
@@ -475,7 +486,7 @@ export class ClusterNode {
           ]
         : []),
     ];
-    this.#windows = new KeyWindows(world, replica, hashOfCluster(options.secret));
+    this.#windows = new KeyWindows(world, replica, hashOfCluster(this.#keys.current.scan));
     const scanResponder = new ScanResponder(world, replica, keyspaces, partitionCount, this.#windows);
     this.walk = new KeyspaceWalk(quorum, scanResponder, core.openSession());
     const { queries } = this;
@@ -497,6 +508,7 @@ export class ClusterNode {
         if (!reachable) return;
         sendStamp(peer, world.clock, forwarding);
         gossip?.onLinkUp();
+        this.#keys.syncWith(peer);
         void this.keyspaceAgreement.compare(peer);
         void this.portRegistry.fetchPorts(peer);
         void this.libraries.syncFrom(peer);
@@ -506,6 +518,7 @@ export class ClusterNode {
       });
     });
     queries.on(QUERY_KIND.databases, databases.answer);
+    queries.on(QUERY_KIND.clusterKeys, this.#keys.answer);
     queries.on(QUERY_KIND.clock, clockRounds.respond);
     this.blockedClients = new BlockedClients(quorum, this.peers, membership.self.id, () => upgrade.isFinalized);
     queries.on(QUERY_KIND.waiting, this.blockedClients.answer);
@@ -658,7 +671,7 @@ export class ClusterNode {
     this.pubSub.stop();
     this.tracking.stop();
     this.peers.stop();
-    const texts = [this.libraries, this.users, this.configuredUsers, this.following];
+    const texts = [this.libraries, this.users, this.configuredUsers, this.following, this.#keys];
     await Promise.all([this.replica, ...texts, ...this.#tasks].map((part) => part.stop()));
     const saveLoaded = await this.#core.large.preloader.stop();
     await this.replica.close();

@@ -10,6 +10,7 @@ import type { SiteOptions } from './sites/site-node.js';
 import type { EvictionPolicy } from './storage/cache/eviction-policy.js';
 import type { ActorId } from './versioning/actor.js';
 import { frameBytesMax, SILENT_MAX_MS } from './wire/limits.js';
+import { PeerSecrets } from './wire/peer-secrets.js';
 import type { WireOptions } from './wire/wire-options.js';
 
 /** Options for opening a node. */
@@ -17,8 +18,8 @@ export interface NodeOptions {
   /** A fixed member list, or the configuration of a cluster that nodes can join and leave. */
   readonly membership: Membership | MembershipPlan;
   readonly clusterName: string;
-  /** Shared by all nodes: signs context tokens, and peers must prove that they know it. */
-  readonly secret: string;
+  /** Returns the current cluster secrets, at least one. A peer must prove that it knows one of them. */
+  readonly secrets: () => readonly string[];
   /** The address on which to listen for peers. Undefined for a standalone node. */
   readonly listen: PeerAddress | undefined;
   /** This node's client ports. Defaults to the port in its membership entry, without TLS. */
@@ -77,7 +78,8 @@ export function wireOf(
 ): WireOptions {
   return {
     clusterName: options.clusterName,
-    secret: options.secret,
+    secrets: options.secrets,
+    peerSecrets: new PeerSecrets(),
     partitionCount,
     nodeId,
     actor,

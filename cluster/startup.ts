@@ -13,6 +13,7 @@ import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
 import { MerkleForest } from './repair/anti-entropy/merkle-forest.js';
 import { resetIncomingTransfers } from './repair/rebalance/transfer-rows.js';
+import { type DerivedKeys, loadClusterKeys } from './replicated-config/cluster-keys.js';
 import { loadConfigState } from './replicated-config/config-row.js';
 import type { ConfigState } from './replicated-config/config-state.js';
 import type { StoredDatabases } from './replicated-config/databases/database-message.js';
@@ -44,6 +45,7 @@ export interface StartupState {
     readonly databases: StoredDatabases;
     readonly strict: StrictRows;
     readonly sites: SiteState;
+    readonly keys: DerivedKeys | undefined;
   } & Readonly<Record<'libraries' | 'users' | 'configuredUsers' | 'following' | 'strictRules', ConfigState>>;
   readonly upgrade: Upgrade;
   /** Used instead of the store if possibly stale rows may have to be quarantined. */
@@ -77,13 +79,15 @@ export async function loadStartupState(machine: World, store: Store, options: No
   const forest = new MerkleForest(partitionCount, keyspaces);
   await removeSavedTrees(store);
   if (mayQuarantine) await resetIncomingTransfers(store, world.log);
-  const [strict, strictRules] = await Promise.all([
+  const [strict, strictRules, keys] = await Promise.all([
     loadStrictRows(store, world.log),
     loadConfigState(store, 'strict keyspaces'),
+    loadClusterKeys(store),
   ]);
   const stored = {
     strict,
     strictRules,
+    keys,
     sites: options.site === undefined ? UNLINKED : await loadSiteState(store),
     databases: await loadDatabases(store, world.log),
     libraries: await loadConfigState(store, 'libraries'),

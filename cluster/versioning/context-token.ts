@@ -5,7 +5,6 @@ import type { VersionVector } from './object.js';
 
 const TOKEN_FORMAT = 1;
 const MAC_BYTES = 16;
-const KEY_DERIVATION = 'cartwheel context token v1';
 
 /**
  * Context tokens: the context that Dynamo's get returns and its put takes (§4). A token wraps a version vector and is
@@ -19,12 +18,8 @@ const KEY_DERIVATION = 'cartwheel context token v1';
  * forged context would make replicas drop siblings that no client has seen.
  */
 export class ContextTokens {
-  readonly #signingKey: Buffer;
-
-  /** `secret` is the cluster secret shared by all nodes. */
-  constructor(secret: string) {
-    this.#signingKey = createHmac('sha256', secret).update(KEY_DERIVATION).digest();
-  }
+  /** `signingKey` returns the key that all nodes share. */
+  constructor(private readonly signingKey: () => Buffer) {}
 
   /** Returns a signed token for `clock`, the version vector of the key at `address`. */
   issue(address: Address, clock: VersionVector): string {
@@ -47,7 +42,7 @@ export class ContextTokens {
   }
 
   #mac({ db, key }: Address, payload: Buffer): Buffer {
-    const hmac = createHmac('sha256', this.#signingKey);
+    const hmac = createHmac('sha256', this.signingKey());
     hmac.update(Buffer.of(db)).update(payload).update(key, 'latin1');
     return hmac.digest().subarray(0, MAC_BYTES);
   }

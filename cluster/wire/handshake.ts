@@ -20,6 +20,7 @@ import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import type { NodeId } from '../ring/ring.js';
 import { ACTOR_BYTES, type ActorId, readActor } from '../versioning/actor.js';
 import { CHALLENGE, type ClosingReason, HELLO, messageName, PROOF, READY } from './messages.js';
+import type { PeerSecrets } from './peer-secrets.js';
 import { unsupportedVersion, VERSION_MIN } from './versions.js';
 
 export const NONCE_BYTES = 32;
@@ -27,8 +28,11 @@ const GREETING_BYTES = 96;
 
 // The trailing line feed detects streams corrupted by newline conversion.
 const MAGIC = Buffer.from('CTWHEEL\n', 'latin1');
-/** Feature bits, which receivers currently ignore. Bit 0 is obsolete but always set. */
+/** Feature bits. Receivers ignore those that they do not know. Bit 0 is obsolete but always set. */
 const FEATURES = 1;
+/** Set by a dialler with several secrets. If the listener echoes it, PROOF has one MAC for each. */
+const SEVERAL_PROOFS = 2;
+const FEATURES_AT = 12;
 /**
  * A HELLO advertises a minimum version no higher than this. A listener on an unsupported release then sends its
  * greeting instead of closing the link, so the dialler learns its version and can report the mismatch. The dialler
@@ -37,6 +41,8 @@ const FEATURES = 1;
 const HELLO_VERSION_MIN = 5;
 const MAC_LABEL = 'cartwheel peer handshake\n';
 const MAC_BYTES = 32;
+/** Each of a secret file's two lines, and its whole text. */
+const PROOFS_MAX = 3;
 const CLUSTER_ID_BYTES = 16;
 const NODE_ID_BYTES = 20;
 const CLUSTER_ID_AT = 20;
@@ -50,7 +56,9 @@ const ROLE_LISTENER = 2;
 /** One side's identity, and the settings that the other side must match. */
 export interface Party {
   readonly clusterName: string;
-  readonly secret: string;
+  /** The two sides must have one secret in common. */
+  readonly secrets: readonly string[];
+  readonly peerSecrets: PeerSecrets;
   readonly partitionCount: number;
   readonly nodeId: NodeId;
   readonly actor: ActorId;
@@ -106,6 +114,7 @@ export class DiallingHandshake {
     private readonly expected: NodeId | undefined,
   ) {
     this.greeting = encodeGreeting({ ...party, versionMin: Math.min(party.versionMin, HELLO_VERSION_MIN) }, nonce);
+    if (party.secrets.length > 1) this.greeting[FEATURES_AT] |= SEVERAL_PROOFS;
   }
 
   /** The body of the HELLO. */
@@ -124,9 +133,15 @@ export class DiallingHandshake {
       }
       this.other = other;
       this.awaited = READY;
-      return { step: 'send', kind: PROOF, body: mac(this.party, ROLE_DIALLER, this.greeting, other.bytes) };
+      const { secrets, peerSecrets } = this.party;
+      const offered =
+        other.bytes[FEATURES_AT] & SEVERAL_PROOFS ? secrets : [peerSecrets.attempt(other.identity.nodeId, secrets)];
+      const proofs = offered.map((secret) => mac(secret, ROLE_DIALLER, this.greeting, other.bytes));
+      return { step: 'send', kind: PROOF, body: Buffer.concat(proofs) };
     }
-    if (!sameMac(mac(this.party, ROLE_LISTENER, this.greeting, this.other.bytes), body)) return wrongSecret();
+    const secret = provedSecret(this.party, ROLE_LISTENER, this.greeting, this.other.bytes, body);
+    if (secret === undefined) return wrongSecret();
+    this.party.peerSecrets.confirm(this.other.identity.nodeId, secret);
     return {
       step: 'ready',
       identity: this.other.identity,
@@ -159,10 +174,12 @@ export class ListeningHandshake {
       if ('step' in other) return other;
       this.other = other;
       this.awaited = PROOF;
+      this.greeting[FEATURES_AT] |= other.bytes[FEATURES_AT] & SEVERAL_PROOFS;
       return { step: 'send', kind: CHALLENGE, body: this.greeting };
     }
-    if (!sameMac(mac(this.party, ROLE_DIALLER, this.other.bytes, this.greeting), body)) return wrongSecret();
-    const response = mac(this.party, ROLE_LISTENER, this.other.bytes, this.greeting);
+    const secret = provedSecret(this.party, ROLE_DIALLER, this.other.bytes, this.greeting, body);
+    if (secret === undefined) return wrongSecret();
+    const response = mac(secret, ROLE_LISTENER, this.other.bytes, this.greeting);
     return {
       step: 'ready',
       identity: this.other.identity,
@@ -184,7 +201,7 @@ function encodeGreeting(party: Party, nonce: Buffer): Buffer {
   MAGIC.copy(bytes, 0);
   bytes.writeUInt16LE(party.versionMin, 8);
   bytes.writeUInt16LE(party.versionMax, 10);
-  bytes.writeUInt32LE(FEATURES, 12);
+  bytes.writeUInt32LE(FEATURES, FEATURES_AT);
   bytes.writeUInt32LE(party.partitionCount, 16);
   clusterId(party.clusterName).copy(bytes, CLUSTER_ID_AT);
   bytes.write(party.nodeId, NODE_ID_AT, NODE_ID_BYTES, 'hex');
@@ -237,8 +254,8 @@ function clusterIdOf(name: string): Buffer {
 }
 
 /** The MAC covers the role and both greetings, including ids, versions and nonces. */
-function mac(party: Party, role: number, dialler: Buffer, listener: Buffer): Buffer {
-  const hmac = createHmac('sha256', party.secret)
+function mac(secret: string, role: number, dialler: Buffer, listener: Buffer): Buffer {
+  const hmac = createHmac('sha256', secret)
     .update(MAC_LABEL)
     .update(Buffer.from([role]));
   for (const greeting of [dialler, listener]) {
@@ -249,8 +266,15 @@ function mac(party: Party, role: number, dialler: Buffer, listener: Buffer): Buf
   return hmac.digest();
 }
 
-function sameMac(expected: Buffer, body: Buffer): boolean {
-  return body.length === MAC_BYTES && timingSafeEqual(expected, body);
+/** Returns the first of the party's secrets for which `body` has a MAC. */
+function provedSecret(party: Party, role: number, dialler: Buffer, listener: Buffer, body: Buffer): string | undefined {
+  const length = body.length / MAC_BYTES;
+  if (!Number.isInteger(length) || length > PROOFS_MAX) return undefined;
+  const proofs = Array.from({ length }, (_, at) => body.subarray(at * MAC_BYTES, (at + 1) * MAC_BYTES));
+  return party.secrets.find((secret) => {
+    const expected = mac(secret, role, dialler, listener);
+    return proofs.some((proof) => timingSafeEqual(expected, proof));
+  });
 }
 
 function outOfOrder(kind: number, awaited: number): HandshakeStep {

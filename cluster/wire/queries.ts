@@ -43,6 +43,7 @@ export const QUERY_KIND = {
   relayedUpdate: 40,
   siteState: 41,
   siteCall: 42,
+  clusterKeys: 43,
 } as const;
 
 /**

@@ -2,6 +2,7 @@ import type { NodeId } from '../ring/ring.js';
 import type { ActorId } from '../versioning/actor.js';
 import type { Party } from './handshake.js';
 import { SILENT_MAX_MS } from './limits.js';
+import type { PeerSecrets } from './peer-secrets.js';
 import { VERSION_MAX } from './versions.js';
 
 const PEER_TIMEOUT_BYTES = 2;
@@ -9,7 +10,9 @@ const PEER_TIMEOUT_BYTES = 2;
 /** The options for both ends of the peer protocol. */
 export interface WireOptions {
   readonly clusterName: string;
-  readonly secret: string;
+  /** Returns the current cluster secrets. Called for each handshake. */
+  readonly secrets: () => readonly string[];
+  readonly peerSecrets: PeerSecrets;
   readonly partitionCount: number;
   readonly nodeId: NodeId;
   /** Returns this node's current actor. Called for each handshake. */
@@ -35,12 +38,13 @@ export interface WireOptions {
 
 /** How this node introduces itself in a new handshake. */
 export function partyOf(options: WireOptions): Party {
-  const { clusterName, secret, partitionCount, nodeId } = options;
+  const { clusterName, peerSecrets, partitionCount, nodeId } = options;
   const actor = options.actor();
   const versionMin = options.versionMin();
   return {
     clusterName,
-    secret,
+    secrets: options.secrets(),
+    peerSecrets,
     partitionCount,
     nodeId,
     actor,

@@ -25,7 +25,7 @@ export interface Config extends OptionValues {
   readonly isAddressKnown: boolean;
 }
 
-const CLUSTER_SECRET_LENGTH_MIN = 16;
+export const SECRET_LENGTH_MIN = 16;
 const PORT_MAX = 65535;
 /** Maps each wildcard `bind` value to the address to listen on. */
 export const WILDCARDS: ReadonlyMap<string, string> = new Map([
@@ -166,9 +166,9 @@ function checkPeerTimeout({ peerTimeoutMs, requestTimeoutMs }: OptionValues): vo
 export function checkSecret(config: Config): void {
   if (isStandalone(config)) return;
   const length = config.clusterSecret.length;
-  if (length >= CLUSTER_SECRET_LENGTH_MIN) return;
+  if (length >= SECRET_LENGTH_MIN) return;
   throw new ConfigError(
-    `option 'cluster-secret' (or 'cluster-secret-file') needs at least ${CLUSTER_SECRET_LENGTH_MIN} characters when peers or seeds are given; it has ${length}`,
+    `option 'cluster-secret' (or 'cluster-secret-file') needs at least ${SECRET_LENGTH_MIN} characters when peers or seeds are given; it has ${length}`,
   );
 }
 

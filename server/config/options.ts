@@ -162,9 +162,15 @@ export const OPTION_ROWS = [
     secret: true,
     defaultDoc: 'none',
   }),
-  row('cluster-secret-file', text(4096), '', 'File containing the cluster secret, instead of `cluster-secret`.', {
-    defaultDoc: 'none',
-  }),
+  row(
+    'cluster-secret-file',
+    text(4096),
+    '',
+    'File containing the cluster secret, instead of `cluster-secret`. A second line may hold another, for rotation. Reloaded when it changes.',
+    {
+      defaultDoc: 'none',
+    },
+  ),
   row(
     'partitions',
     powerOfTwo(1, 16384),

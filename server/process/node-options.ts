@@ -9,11 +9,13 @@ import {
   StaticMembership,
 } from '../../cluster/membership/static-membership.js';
 import type { NodeOptions } from '../../cluster/options.js';
+import type { Log } from '../../cluster/ports/log.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import { cacheBytes, memoryAllowed } from '../config/cache-bytes.js';
 import { type Config, isStandalone } from '../config/config.js';
 import { ConfigError } from '../config/config-lines.js';
 import { evictionPolicy } from '../net/admission/eviction.js';
+import { clusterSecrets, type Secrets } from './secret-file.js';
 
 const SECRET_BYTES = 32;
 const MEMORY_SHARE_FOR_OPEN = 0.5;
@@ -23,7 +25,7 @@ const MEMORY_SHARE_FOR_OPEN = 0.5;
  * generates a random one, so its context tokens are valid only until it stops. Throws `ConfigError` if the peers can't
  * form a cluster.
  */
-export function nodeOptionsOf(config: Config): NodeOptions {
+export function nodeOptionsOf(config: Config, log: Log): NodeOptions {
   const self = { host: config.announceHost, port: config.clientPort, peerPort: config.peerPort, zone: config.zone };
   const peers = config.peers.map(peerOf);
   const error = peerListError(self, peers);
@@ -40,15 +42,20 @@ export function nodeOptionsOf(config: Config): NodeOptions {
   }
   return {
     membership,
-    secret: config.clusterSecret === '' ? randomBytes(SECRET_BYTES).toString('hex') : config.clusterSecret,
+    secrets: config.clusterSecret === '' ? randomSecret() : clusterSecrets(config, log),
     listen: isStandalone(config) ? undefined : { host: config.peerBind, port: config.peerPort },
     clientPorts: { plain: config.port, tls: config.tlsPort },
     ...settingsOfNode(config),
   };
 }
 
+function randomSecret(): Secrets {
+  const secrets = [randomBytes(SECRET_BYTES).toString('hex')];
+  return () => secrets;
+}
+
 /** The options that do not depend on the cluster. */
-export function settingsOfNode(config: Config): Omit<NodeOptions, 'membership' | 'secret' | 'listen' | 'clientPorts'> {
+export function settingsOfNode(config: Config): Omit<NodeOptions, 'membership' | 'secrets' | 'listen' | 'clientPorts'> {
   return {
     clusterName: config.clusterName,
     keyspaces: config.keyspaces,

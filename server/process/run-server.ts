@@ -44,6 +44,7 @@ import { reloadFiles } from './reload-files.js';
 import { siteOptionsOf } from './site-options.js';
 
 const CLIENT_GRACE_MS = 2_000;
+const SECRET_CHECK_MS = 1_000;
 const STARTING: Unready = { state: 'starting', reason: 'this node is loading its data or waiting for its seeds' };
 const STOPPING: Unready = { state: 'draining', reason: 'this node is shutting down' };
 
@@ -74,7 +75,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const site = await siteOptionsOf(settings, new SiteTransport({ clock: nodeClock, log }, security), log);
   const diskStore = await opening.store;
   await checkEvictionAtStart(config, diskStore);
-  const options = { ...nodeOptionsOf(config), site, commands: commandSetOf(keyFunctions) };
+  const options = { ...nodeOptionsOf(config, log), site, commands: commandSetOf(keyFunctions) };
   const isDebugEnabled = config.enableDebugCommand !== 'no';
   let opened: ClusterNode | undefined;
   const faults = isDebugEnabled ? new FaultInjection(timers, () => opened?.membership.nodes() ?? []) : undefined;
@@ -133,6 +134,8 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
   const follower = new FollowerProcess(server, (socket) => access.trust(listener.adopt(socket).login));
   const reclaimer = startMemoryReclaimer(timers, () => node.takeHeldBytes());
+  // Handshakes are rare, and an operator needs the result of a reload in the log before the next step.
+  const secretCheck = timers.every(SECRET_CHECK_MS, () => void options.secrets());
   let stopping: Promise<void> | undefined;
   const stop = async (drainMs: number): Promise<void> => {
     log.info({}, 'stopping');
@@ -141,6 +144,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     if (drainMs > 0) await pause(drainMs);
     follower.stop();
     reclaimer.stop();
+    secretCheck.stop();
     webConsole?.stopServing();
     await listener.close(CLIENT_GRACE_MS);
     await sentinel?.close();

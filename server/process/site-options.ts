@@ -8,7 +8,7 @@ import { type Config, WILDCARDS } from '../config/config.js';
 import { parseLinkAddress } from '../config/link-options.js';
 import type { Settings } from '../config/settings.js';
 import { compileExactGlob } from '../protocol/catalog/glob.js';
-import { LinkSecrets } from './link-secrets.js';
+import { linkSecrets } from './secret-file.js';
 
 const RETAINED_DISK_SHARE = 0.1;
 
@@ -18,7 +18,7 @@ const RETAINED_DISK_SHARE = 0.1;
  */
 export async function siteOptionsOf(settings: Settings, transport: Transport, log: Log): Promise<SiteOptions> {
   const { databases, dir, linkBind, linkLogBytes, linkPort, linkSecretFile, peerBind, siteName } = settings.config;
-  const secrets = linkSecretFile === '' ? undefined : new LinkSecrets(resolve(dir, linkSecretFile), log);
+  const secrets = linkSecretFile === '' ? undefined : linkSecrets(resolve(dir, linkSecretFile), log);
   const defaultRetainBytes = await diskShare(dir);
   let channels = settings.config.linkChannels.map(compileExactGlob);
   settings.onChange(({ linkChannels }) => {
@@ -34,7 +34,7 @@ export async function siteOptionsOf(settings: Settings, transport: Transport, lo
       return advertisedAddress(settings.config);
     },
     get secrets() {
-      return secrets?.current() ?? [];
+      return secrets?.() ?? [];
     },
     get retainBytesMax() {
       return settings.config.linkRetainBytes || defaultRetainBytes;

@@ -250,7 +250,7 @@ export class Cluster {
     return {
       membership,
       clusterName: 'simulated',
-      secret: 'simulated secret',
+      secrets: () => ['simulated secret'],
       listen: { host, port: PEER_PORT },
       keyspaces,
       valueBytesMax: 2 ** 20,

@@ -13,7 +13,6 @@
  * A cursor fits exactly in a double, because JavaScript clients convert cursors to numbers.
  */
 import assert from 'node:assert/strict';
-import { createHash } from 'node:crypto';
 import { sipHash39 } from '../../bytes/sip-hash.js';
 import { type Partition, SLOT_COUNT } from '../../ring/slots.js';
 
@@ -30,16 +29,11 @@ export const FIRST_POSITION: ScanPosition = { partition: 0 as Partition, after: 
 export const HASH_MAX = 2 ** 39 - 1;
 
 const HASHES = HASH_MAX + 1;
-const SIP_KEY_BYTES = 16;
 
 assert(SLOT_COUNT * HASHES - 1 <= Number.MAX_SAFE_INTEGER);
 
-/**
- * Returns the hash function that all nodes use to order keys. It is keyed with the cluster secret, so clients cannot
- * craft collisions.
- */
-export function hashOfCluster(secret: string): HashOf {
-  const key = createHash('sha256').update('cartwheel scan\0').update(secret).digest().subarray(0, SIP_KEY_BYTES);
+/** Returns the hash function that all nodes use to order keys. Clients do not know `key`, so they cannot craft collisions. */
+export function hashOfCluster(key: Buffer): HashOf {
   return (text) => sipHash39(key, text) || 1;
 }
 

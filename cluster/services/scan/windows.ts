@@ -42,7 +42,7 @@ export class KeyWindows {
   readonly #timers: World['timers'];
   readonly #log: Log;
   readonly #replica: Replica;
-  readonly #hashOf: HashOf;
+  #hashOf: HashOf;
   readonly #buckets = new Map<number, Bucket>();
   /** Pending builds, by database and position. Only one reads the store at a time. */
   readonly #pending = new Map<string, Promise<KeyWindow | undefined>>();
@@ -84,6 +84,12 @@ export class KeyWindows {
     return built.finally(() => this.#pending.delete(name));
   }
 
+  /** Switches to another order, and drops the windows of the old one. */
+  reorder(hashOf: HashOf): void {
+    this.#hashOf = hashOf;
+    for (const cached of this.#all()) this.#drop(cached);
+  }
+
   /** Drops all windows and stops building new ones. */
   stop(): void {
     this.#stopped = true;
@@ -97,13 +103,14 @@ export class KeyWindows {
     const number = bucketOf(partition, db);
     const bucket = this.#bucket(number);
     bucket.builders.push(builder);
+    const hashOf = this.#hashOf;
     try {
       await this.#replica.scans.scanDatabase(partition, db, (rows) => {
-        for (const { address, record } of rows)
-          if (isLiveRecord(record)) builder.add(this.#hashOf(address.key), address.key);
+        for (const { address, record } of rows) if (isLiveRecord(record)) builder.add(hashOf(address.key), address.key);
         return !this.#stopped;
       });
       if (this.#stopped) return undefined;
+      if (hashOf !== this.#hashOf) return await this.#build(db, { partition, after });
       const window = builder.finish();
       this.#keep(bucket, number, window);
       return window;

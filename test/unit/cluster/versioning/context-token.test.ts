@@ -1,10 +1,11 @@
 import test from 'ava';
 import fc from 'fast-check';
+import { deriveKeys } from '../../../../cluster/replicated-config/cluster-keys.js';
 import { ContextTokens } from '../../../../cluster/versioning/context-token.js';
 import { addressAt } from '../../address-at.js';
 import { anyClock, inOrder } from './objects.js';
 
-const tokens = new ContextTokens('a secret');
+const tokens = new ContextTokens(() => deriveKeys('a secret', 0).token);
 const anyKey = fc.uint8Array({ maxLength: 20 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
 const anyDb = fc.integer({ min: 0, max: 15 });
 
@@ -13,7 +14,10 @@ test('a context token decodes to its version vector on any node with the secret'
     fc.property(anyDb, anyKey, anyClock, (db, key, clock) => {
       const token = Buffer.from(tokens.issue(addressAt(0, db, key), clock));
       t.deepEqual(inOrder(tokens.open(addressAt(0, db, key), token)), inOrder(clock));
-      t.deepEqual(inOrder(new ContextTokens('a secret').open(addressAt(0, db, key), token)), inOrder(clock));
+      t.deepEqual(
+        inOrder(new ContextTokens(() => deriveKeys('a secret', 0).token).open(addressAt(0, db, key), token)),
+        inOrder(clock),
+      );
     }),
   );
 });
@@ -24,7 +28,10 @@ test('a context token is invalid for any other key, database or secret', (t) => 
       const token = Buffer.from(tokens.issue(addressAt(0, db, key), clock));
       if (otherKey !== key) t.is(tokens.open(addressAt(0, db, otherKey), token), undefined);
       t.is(tokens.open(addressAt(0, (db + 1) % 16, key), token), undefined);
-      t.is(new ContextTokens('another secret').open(addressAt(0, db, key), token), undefined);
+      t.is(
+        new ContextTokens(() => deriveKeys('another secret', 0).token).open(addressAt(0, db, key), token),
+        undefined,
+      );
     }),
   );
   t.pass();

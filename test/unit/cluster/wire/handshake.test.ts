@@ -1,3 +1,4 @@
+import { createHmac } from 'node:crypto';
 import test from 'ava';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { FRAME_HEADER_BYTES } from '../../../../cluster/wire/frames.js';
@@ -8,6 +9,7 @@ import {
   type Party,
 } from '../../../../cluster/wire/handshake.js';
 import { CHALLENGE, HELLO, PROOF, READY } from '../../../../cluster/wire/messages.js';
+import { PeerSecrets } from '../../../../cluster/wire/peer-secrets.js';
 import { GOLDEN } from './golden.js';
 import { DIALLER, DIALLER_NONCE, LISTENER, LISTENER_NONCE } from './parties.js';
 
@@ -69,7 +71,7 @@ test('either side rejects an incompatible node with the reason', (t) => {
 });
 
 test('a wrong secret is refused by both sides', (t) => {
-  const [d, l] = [dialler({ secret: 'wrong' }), listener()];
+  const [d, l] = [dialler({ secrets: ['wrong'] }), listener()];
   const proof = sent(d.receive(CHALLENGE, sent(l.receive(HELLO, d.hello()))));
   t.like(l.receive(PROOF, proof), { step: 'refuse', reason: 'secret', notifyPeer: true });
   t.like(d.receive(READY, body(GOLDEN.ready)), { step: 'refuse', reason: 'secret', notifyPeer: true });
@@ -122,4 +124,36 @@ test('a client that does not speak the peer protocol gets no reply', (t) => {
   t.like(listener().receive(HELLO, Buffer.from('GET / HTTP/1.1\r\n'.repeat(9))), { step: 'refuse', notifyPeer: false });
   t.like(listener().receive(PROOF, body(GOLDEN.proof)), { step: 'refuse', notifyPeer: false });
   t.like(dialler().receive(READY, body(GOLDEN.ready)), { step: 'refuse', reason: 'malformed', notifyPeer: true });
+});
+
+test('two nodes connect exactly if they have a secret in common', (t) => {
+  const lists = ['a', 'b', 'ab', 'ba', 'bc', 'cd', 'cda'].map((letters) => [...letters]);
+  for (const [ours, theirs] of lists.flatMap((one) => lists.map((other) => [one, other]))) {
+    const [d, l] = [dialler({ secrets: ours }), listener({ secrets: theirs })];
+    const step = l.receive(PROOF, sent(d.receive(CHALLENGE, sent(l.receive(HELLO, d.hello())))));
+    if (ours.some((secret) => theirs.includes(secret))) t.is(d.receive(READY, sent(step)).step, 'ready');
+    else t.like(step, { step: 'refuse', reason: 'secret' });
+  }
+});
+
+test('a listener with two secrets answers a released dialler with the released bytes', (t) => {
+  const l = listener({ secrets: ['another', ...LISTENER.secrets] });
+  t.deepEqual(sent(l.receive(HELLO, body(GOLDEN.hello))), body(GOLDEN.challenge));
+  t.deepEqual(sent(l.receive(PROOF, body(GOLDEN.proof))), body(GOLDEN.ready));
+});
+
+test('a dialler offers a released listener one secret per dial, and keeps the one that works', (t) => {
+  const party = { secrets: ['a', 'b', 'c'], peerSecrets: new PeerSecrets() };
+  const challenge = body(GOLDEN.challenge);
+  const withLength = (greeting: Buffer): Buffer => Buffer.concat([Buffer.of(greeting.length, 0, 0, 0), greeting]);
+  const connects = (): boolean => {
+    const d = dialler(party);
+    const mac = (role: number): Buffer =>
+      createHmac('sha256', 'b')
+        .update('cartwheel peer handshake\n')
+        .update(Buffer.concat([Buffer.of(role), withLength(d.hello()), withLength(challenge)]))
+        .digest();
+    return sent(d.receive(CHALLENGE, challenge)).equals(mac(1)) && d.receive(READY, mac(2)).step === 'ready';
+  };
+  t.deepEqual([connects(), connects(), connects()], [false, true, true]);
 });

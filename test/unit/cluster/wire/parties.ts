@@ -4,11 +4,13 @@ import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { Party } from '../../../../cluster/wire/handshake.js';
 import { frameBytesMax, SILENT_MAX_MS } from '../../../../cluster/wire/limits.js';
+import { PeerSecrets } from '../../../../cluster/wire/peer-secrets.js';
 import type { WireOptions } from '../../../../cluster/wire/wire-options.js';
 
 export const DIALLER: Party = {
   clusterName: 'cartwheel',
-  secret: 'open sesame',
+  secrets: ['open sesame'],
+  peerSecrets: new PeerSecrets(),
   partitionCount: 256,
   nodeId: 'aa'.repeat(20) as NodeId,
   actor: `${'a1'.repeat(6)}0001` as ActorId,
@@ -25,10 +27,11 @@ export const LISTENER_NONCE = Buffer.from(Array.from({ length: 32 }, (_, i) => 3
 
 /** The options of a node that presents itself as `party`. */
 export function optionsOf(party: Party): WireOptions {
-  const { clusterName, secret, partitionCount, nodeId, actor } = party;
+  const { clusterName, secrets, partitionCount, nodeId, actor } = party;
   return {
     clusterName,
-    secret,
+    secrets: () => secrets,
+    peerSecrets: new PeerSecrets(),
     partitionCount,
     nodeId,
     actor: () => actor,

@@ -282,7 +282,7 @@ test('stopping a peer fails pending requests and notifies the other side', async
 
 test('incompatible nodes never connect, and both log the reason', async (t) => {
   const rows: [Partial<Party>, RegExp][] = [
-    [{ secret: 'wrong' }, /different cluster secrets/],
+    [{ secrets: ['wrong'] }, /different cluster secrets/],
     [{ clusterName: 'other' }, /different cluster names/],
     [{ partitionCount: 128 }, /128 partitions/],
   ];

@@ -58,7 +58,7 @@ test('a failed connection to a seed returns the reason', async (t) => {
   emptyWorld.settle();
   t.is(await refused, 'ECONNREFUSED: nobody listens');
   t.regex(String(await new Seed().dialled({ clusterName: 'other' })), /different cluster names/);
-  t.regex(String(await new Seed().dialled({ secret: 'another secret' })), /different cluster secrets/);
+  t.regex(String(await new Seed().dialled({ secrets: ['another secret'] })), /different cluster secrets/);
   t.regex(String(await new Seed().dialled({ nodeId: LISTENER.nodeId })), /both sides are node b/);
   const silent = new Seed();
   silent.world.network.mute = 'listening';

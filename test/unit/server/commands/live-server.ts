@@ -113,7 +113,7 @@ export class LiveServer {
       ...settingsOfNode(config),
       commands: commandSetOf(keyFunctions),
       ...overrides,
-      secret: 'a secret of this test',
+      secrets: () => ['a secret of this test'],
       listen: given.peerPort === undefined ? undefined : { host: '127.0.0.1', port: config.peerPort },
       background: { targetMs: 0, rateMin: config.backgroundRateMin, rateMax: config.backgroundRateMax },
     });

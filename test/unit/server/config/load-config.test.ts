@@ -5,6 +5,7 @@ import { ConfigError } from '../../../../server/config/config-lines.js';
 import { loadConfig, subcommandOf } from '../../../../server/config/load-config.js';
 import { ignoredOptionsMessage } from '../../../../server/config/redis-options.js';
 import { nodeOptionsOf } from '../../../../server/process/node-options.js';
+import { RecordingLog } from '../../cluster/storage/disk/manual-world.js';
 import { fakeFiles } from './fake-files.js';
 
 const SECRET = 'sixteen letters!';
@@ -468,5 +469,7 @@ test('a keyspace inherits write-zones up to its W, and cannot ask for more', (t)
   );
   t.regex(messageOf(t, { argv: ['--write-zones', '3'] }), /write-zones = 3 .* must not be more than w = 2/);
   t.regex(messageOf(t, { argv: ['--keyspace', 'a: w=1 write-zones=2'] }), /must not be more than w = 1/);
-  t.throws(() => nodeOptionsOf(load({ argv: ['--write-zones', '2'] })), { message: /has a 'zone'/ });
+  t.throws(() => nodeOptionsOf(load({ argv: ['--write-zones', '2'] }), new RecordingLog()), {
+    message: /has a 'zone'/,
+  });
 });

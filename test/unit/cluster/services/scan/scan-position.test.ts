@@ -1,5 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
+import { deriveKeys } from '../../../../../cluster/replicated-config/cluster-keys.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import {
   cursorOf,
@@ -40,8 +41,11 @@ test('a cursor past the last partition ends the scan', (t) => {
 });
 
 test('the scan hash of a key depends on the secret and is always positive', (t) => {
-  const [one, other] = [hashOfCluster('a secret of sixteen'), hashOfCluster('another of sixteen')];
-  t.is(one('key'), hashOfCluster('a secret of sixteen')('key'));
+  const [one, other] = [
+    hashOfCluster(deriveKeys('a secret of sixteen', 0).scan),
+    hashOfCluster(deriveKeys('another of sixteen', 0).scan),
+  ];
+  t.is(one('key'), hashOfCluster(deriveKeys('a secret of sixteen', 0).scan)('key'));
   t.not(one('key'), other('key'));
   fc.assert(
     fc.property(fc.string(), (key) => {

@@ -2,6 +2,7 @@
 
 import { type KeyspaceRow, Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import type { QuorumDependencies } from '../../../../../cluster/quorum/dependencies.js';
+import { deriveKeys } from '../../../../../cluster/replicated-config/cluster-keys.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { KeyspaceWalk } from '../../../../../cluster/services/scan/keyspace-walk.js';
 import type { ScanPage } from '../../../../../cluster/services/scan/page.js';
@@ -13,7 +14,7 @@ import type { FakePeer } from '../../../fake-peer.js';
 import { ScriptedNode, type ScriptedOptions } from '../../../scripted-node.js';
 import { PARTITIONS } from '../../storage/replica/opened-replica.js';
 
-const hashOf = hashOfCluster('a secret of some length');
+const hashOf = hashOfCluster(deriveKeys('a secret of some length', 0).scan);
 const WALK_MS = 60_000;
 
 export const FIRST_PARTITION = 0 as Partition;
