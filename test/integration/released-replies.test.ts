@@ -1,4 +1,4 @@
-/** The data directories of adab4175 and 1.0.0 (disk formats 8 and 9) open without loss. `released/README.md` describes them. */
+/** The data directories of adab4175 and 1.0.0 (disk formats 8 to 10) open without loss. `released/README.md` describes them. */
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { Redis } from 'ioredis';
@@ -8,41 +8,50 @@ import { archivePath, startReleased, threeNodes } from './released-cluster.js';
 const FORMATS = [
   { format: 8, basePort: 8600, replyCount: 25 },
   { format: 9, basePort: 8620, replyCount: 21 },
+  { format: 10, basePort: 8600, replyCount: 25 },
 ];
 const KEYSPACES = ['--keyspace', 'cart: reconcile=siblings', '--keyspace', 'bank: strict=yes'];
 
 type Command = readonly [name: string, ...args: (string | number)[]];
 
 for (const { format, basePort, replyCount } of FORMATS) {
-  test(`a cluster of disk format ${format} serves its data, function library and user through every node`, async (t) => {
-    const fixture = { archive: `format-${format}.tgz`, secret: 'release-fixture-secret', nodes: threeNodes(basePort) };
-    const recorded = recordedReplies(fixture.archive);
-    t.is(recorded.length, replyCount);
-    for (const { port } of await startReleased(t, fixture, KEYSPACES)) {
-      const client = new Redis(port, '127.0.0.1', { protocol: 2 });
-      t.teardown(() => client.disconnect());
-      for (const [command, expected] of recorded) {
-        t.deepEqual(await replyTo(client, command), expected, `${command.join(' ')} through port ${port}`);
+  // Serial, because two archives have the same ports.
+  test.serial(
+    `a cluster of disk format ${format} serves its data, function library and user through every node`,
+    async (t) => {
+      const fixture = {
+        archive: `format-${format}.tgz`,
+        secret: 'release-fixture-secret',
+        nodes: threeNodes(basePort),
+      };
+      const recorded = recordedReplies(fixture.archive);
+      t.is(recorded.length, replyCount);
+      for (const { port } of await startReleased(t, fixture, KEYSPACES)) {
+        const client = new Redis(port, '127.0.0.1', { protocol: 2 });
+        t.teardown(() => client.disconnect());
+        for (const [command, expected] of recorded) {
+          t.deepEqual(await replyTo(client, command), expected, `${command.join(' ')} through port ${port}`);
+        }
+
+        const functions = [['name', 'twice', 'description', null, 'flags', []]];
+        const library = ['library_name', 'fixture', 'engine', 'LUA', 'functions', functions];
+        t.deepEqual(await client.call('FUNCTION', 'LIST'), [library]);
+
+        t.deepEqual(await client.call('ACL', 'USERS'), ['default', 'reader']);
+        await t.throwsAsync(client.auth('reader', 'wrong'), { message: /^WRONGPASS/ });
+        t.is(await client.auth('reader', 'reader-password'), 'OK');
+        t.is(await client.get('str:1'), 'value-1');
+        await t.throwsAsync(client.get('count'), { message: /^NOPERM/ });
+        await t.throwsAsync(client.set('str:1', 'changed'), { message: /^NOPERM/ });
       }
-
-      const functions = [['name', 'twice', 'description', null, 'flags', []]];
-      const library = ['library_name', 'fixture', 'engine', 'LUA', 'functions', functions];
-      t.deepEqual(await client.call('FUNCTION', 'LIST'), [library]);
-
-      t.deepEqual(await client.call('ACL', 'USERS'), ['default', 'reader']);
-      await t.throwsAsync(client.auth('reader', 'wrong'), { message: /^WRONGPASS/ });
-      t.is(await client.auth('reader', 'reader-password'), 'OK');
-      t.is(await client.get('str:1'), 'value-1');
-      await t.throwsAsync(client.get('count'), { message: /^NOPERM/ });
-      await t.throwsAsync(client.set('str:1', 'changed'), { message: /^NOPERM/ });
-    }
-  });
+    },
+  );
 }
 
 function recordedReplies(archive: string): readonly (readonly [Command, unknown])[] {
   const text = execFileSync('tar', ['xzOf', archivePath(archive), 'replies.json'], { encoding: 'utf8' });
   // Release adab4175 did not list a user's default payload flag.
-  return JSON.parse(text.replace(/"flags",\s*\[\s*"on"/, '$&,"sanitize-payload"'));
+  return JSON.parse(text.replace(/"flags",\s*\[\s*"on"(?=\s*\])/, '$&,"sanitize-payload"'));
 }
 
 /** The reply in the form of `replies.json`, which records a cart as its sorted siblings. */
