@@ -1,10 +1,14 @@
-/** A test certificate authority, created with openssl in a temporary directory. */
-import { copyFileSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { runProgram, temporaryDir } from './processes.js';
+/** A test certificate authority, with its files in a temporary directory. */
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { generate } from 'selfsigned';
+import { temporaryDir } from './processes.js';
 
-const CURVE = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'];
-const NAMES = 'subjectAltName=IP:127.0.0.1,DNS:localhost';
+const DAY_MS = 86_400_000;
+const AUTHORITY_DAYS = 30;
+/** The tags of `GeneralName` in RFC 5280. */
+const DNS_NAME = 2;
+const IP_ADDRESS = 7;
 
 export interface CertificateOptions {
   /** Validity period, 365 by default. A negative value creates an expired certificate. */
@@ -31,42 +35,43 @@ export class TestAuthority {
 
   static async make(): Promise<TestAuthority> {
     const authority = new TestAuthority(temporaryDir());
-    const { dir, ca } = authority;
-    const key = join(dir, 'ca.key');
-    await openssl(
-      'req',
-      '-x509',
-      ...CURVE,
-      '-noenc',
-      '-days',
-      '30',
-      '-subj',
-      '/CN=test-ca',
-      '-keyout',
-      key,
-      '-out',
-      ca,
-    );
+    await authority.#write('ca', AUTHORITY_DAYS, {
+      extensions: [{ name: 'basicConstraints', cA: true, critical: true }],
+    });
     return authority;
   }
 
-  async issue(name: string, { days = 365, passphrase }: CertificateOptions = {}): Promise<CertificateFiles> {
-    const at = (end: string): string => join(this.dir, `${name}.${end}`);
-    const encryption = passphrase === undefined ? ['-noenc'] : ['-passout', `pass:${passphrase}`];
-    const request = ['-subj', `/CN=${name}`, '-addext', NAMES, '-keyout', at('key'), '-out', at('csr')];
-    await openssl('req', ...CURVE, ...encryption, ...request);
-    const signing = [
-      '-CA',
-      this.ca,
-      '-CAkey',
-      join(this.dir, 'ca.key'),
-      '-days',
-      `${days}`,
-      '-copy_extensions',
-      'copy',
-    ];
-    await openssl('x509', '-req', '-in', at('csr'), ...signing, '-out', at('crt'));
-    return { cert: at('crt'), key: at('key') };
+  /** Issues a certificate for 127.0.0.1 and localhost. */
+  issue(name: string, { days = 365, passphrase }: CertificateOptions = {}): Promise<CertificateFiles> {
+    return this.#write(name, days, {
+      ca: { cert: readFileSync(this.ca, 'utf8'), key: readFileSync(join(this.dir, 'ca.key'), 'utf8') },
+      extensions: [
+        {
+          name: 'subjectAltName',
+          altNames: [
+            { type: IP_ADDRESS, ip: '127.0.0.1' },
+            { type: DNS_NAME, value: 'localhost' },
+          ],
+        },
+      ],
+      ...(passphrase === undefined ? {} : { passphrase }),
+    });
+  }
+
+  async #write(name: string, days: number, options: Parameters<typeof generate>[1]): Promise<CertificateFiles> {
+    // The certificates have no key identifiers, so only its name tells one authority from another.
+    const commonName = options?.ca === undefined ? basename(this.dir) : name;
+    const pems = await generate([{ name: 'commonName', value: commonName }], {
+      keyType: 'ec',
+      algorithm: 'sha256',
+      notBeforeDate: new Date(Date.now() + (Math.min(days, 0) - 1) * DAY_MS),
+      notAfterDate: new Date(Date.now() + days * DAY_MS),
+      ...options,
+    });
+    const files = { cert: join(this.dir, `${name}.crt`), key: join(this.dir, `${name}.key`) };
+    writeFileSync(files.cert, `${pems.cert}\n`);
+    writeFileSync(files.key, pems.private, { mode: 0o600 });
+    return files;
   }
 
   close(): void {
@@ -90,9 +95,4 @@ export function replaceFiles(from: CertificateFiles, to: CertificateFiles): void
 export function tlsArgs(port: number, authority: TestAuthority, { cert, key }: CertificateFiles): string[] {
   const files = ['--tls-cert-file', cert, '--tls-key-file', key, '--tls-ca-cert-file', authority.ca];
   return ['--tls-port', `${port}`, ...files];
-}
-
-async function openssl(...args: readonly string[]): Promise<void> {
-  const { code, errorOutput } = await runProgram('openssl', args);
-  if (code !== 0) throw new Error(`openssl ${args.join(' ')} ended with ${code}: ${errorOutput}`);
 }
