@@ -20,7 +20,11 @@ export default {
   // `npm test` writes the groups, and names the files to run: see scripts/setup/test-groups.mjs.
   files: ['dist/test/**/*.{test,group}.js'],
   // xxh3.js has a top-level await. Unless it is loaded first, grouped test files that import it declare their tests too late.
-  require: ['./dist/test/seed-properties.js', './dist/cluster/versioning/xxh3.js'],
+  require: [
+    ...(process.env.TEST_MODE === 'portable' ? ['./dist/test/hide-linux.js'] : []),
+    './dist/test/seed-properties.js',
+    './dist/cluster/versioning/xxh3.js',
+  ],
   workerThreads: false,
   nodeArguments: V8_FLAGS,
   // Integration tests mostly wait, so more files than cores are needed to keep the cores busy.

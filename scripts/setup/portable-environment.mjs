@@ -18,5 +18,5 @@ export function portableEnvironment() {
     const path = findProgram(name);
     if (path !== undefined) symlinkSync(path, join(dir, name));
   }
-  return { PATH: dir };
+  return { PATH: dir, TEST_MODE: 'portable' };
 }

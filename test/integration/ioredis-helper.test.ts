@@ -6,7 +6,6 @@ import * as ioredis6 from 'ioredis';
 import { infoField } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { bufferSiblings, type Siblings, siblings } from '../../server/client/ioredis.js';
-import { RedisProcess } from '../commands/redis-process.js';
 import { longTest } from '../long-test.js';
 import { READY_MS, TestCluster } from './processes.js';
 
@@ -225,12 +224,4 @@ test.serial('bad input is rejected and nothing is written', async (t) => {
     await t.throwsAsync(redis.call('GET', 'kept', ...words), { message: /wrong number of arguments/ });
   }
   t.deepEqual([await valuesOf('kept'), await redis.hget('hash', 'field')], [['old'], 'old']);
-});
-
-test.serial('on a Redis server, the helper says that it needs Cartwheel', async (t) => {
-  const server = await RedisProcess.start([]);
-  t.teardown(() => server.stop());
-  const client = new ioredis6.Redis(server.port, host);
-  t.teardown(() => client.disconnect());
-  await t.throwsAsync(siblings(client).update('key', union, adding('a')), { message: /needs a Cartwheel server/ });
 });

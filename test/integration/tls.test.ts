@@ -40,23 +40,15 @@ test.after.always(async (t) => {
   t.context.authority?.close();
 });
 
-/** Returns the redis-cli arguments for connecting with the client certificate. */
-function cliArgs({ authority, client }: Context, port: number): (string | number)[] {
-  return ['-p', port, '--tls', '--cacert', authority.ca, '--cert', client.cert, '--key', client.key];
-}
-
-test('redis-cli reads through one node what it wrote through another, over TLS and without', async (t) => {
-  const [first = 0, second = 0] = t.context.tlsPorts;
-  t.is((await runProgram('redis-cli', [...cliArgs(t.context, first), 'SET', 'cli', 'milk'])).output, 'OK\n');
-  t.is((await runProgram('redis-cli', [...cliArgs(t.context, second), 'GET', 'cli'])).output, 'milk\n');
-  t.is(await sendCommand(t.context.cluster.ports[2] ?? 0, 'GET', 'cli'), 'milk');
-});
-
 test('CLUSTER commands report TLS ports to TLS clients and plaintext ports to others', async (t) => {
   const { cluster, tlsPorts } = t.context;
   const [port = 0] = tlsPorts;
-  const overTls = async (...words: string[]) =>
-    (await runProgram('redis-cli', [...cliArgs(t.context, port), ...words])).output;
+  const tls = clientTlsOptions(t.context.authority, t.context.client);
+  const redis = new Redis({ port, host: '127.0.0.1', tls, protocol: 2 });
+  t.teardown(() => redis.disconnect());
+  // One line for each value of the reply.
+  const overTls = async (name: string, ...args: string[]): Promise<string> =>
+    [await redis.call(name, args)].flat(Number.POSITIVE_INFINITY).join('\n');
   await waitUntil('all TLS ports have been announced', LOGGED_MS, async () => {
     const members = await overTls('INFO', 'members');
     return tlsPorts.every((known) => members.includes(`tls_port=${known}`)) || members;

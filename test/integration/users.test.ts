@@ -1,13 +1,11 @@
 /** Tests ACL users and passwords on a cluster with stock clients. */
 import { readFileSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
 import test from 'ava';
 import { Cluster, Redis } from 'ioredis';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { RawConnection } from '../commands/raw-connection.js';
-import { RedisProcess } from '../commands/redis-process.js';
 import { requestOf, wordsOf } from '../commands/request.js';
 import { longTest } from '../long-test.js';
 import { READY_MS, runProgram, TestCluster } from './processes.js';
@@ -61,26 +59,6 @@ test.serial('ioredis gets WRONGPASS for a wrong password', async (t) => {
   t.teardown(() => client.disconnect());
   const error = await new Promise<Error>((resolve) => client.once('error', resolve));
   t.regex(error.message, /WRONGPASS/);
-});
-
-test.serial('redis-cli logs in with --user and --pass, with -a, and by REDISCLI_AUTH', async (t) => {
-  const { port } = cluster.node(2);
-  const words = ['-p', port, '--no-auth-warning'];
-  const asAlice = await runProgram('redis-cli', [...words, '--user', 'alice', '--pass', 'wonderland', 'ACL', 'WHOAMI']);
-  t.regex(asAlice.output, /NOPERM User alice has no permissions to run the 'acl\|whoami' command/);
-  const cart = await runProgram('redis-cli', [
-    ...words,
-    '--user',
-    'alice',
-    '--pass',
-    'wonderland',
-    'SET',
-    'cart:9',
-    'x',
-  ]);
-  t.is(cart.output.trim(), 'OK');
-  t.is((await runProgram('redis-cli', [...words, '-a', 'sesame', 'ACL', 'WHOAMI'])).output.trim(), 'default');
-  t.regex((await runProgram('redis-cli', [...words, 'GET', 'cart:9'])).output, /NOAUTH/);
 });
 
 longTest('cartwheel status authenticates with all nodes', async (t) => {
@@ -141,27 +119,3 @@ test.serial(
     }
   },
 );
-
-test.serial('protected mode rejects a non-loopback client with the same error as Redis', async (t) => {
-  const outside = Object.values(networkInterfaces())
-    .flatMap((addresses) => addresses ?? [])
-    .find(({ family, internal }) => family === 'IPv4' && !internal)?.address;
-  // If the machine has only a loopback address, no rejection can be provoked.
-  const host = outside ?? '127.0.0.1';
-  const redis = await RedisProcess.start(['--bind', '*']);
-  t.teardown(() => redis.stop());
-  const open = await TestCluster.start({ nodeCount: 1, args: ['--bind', '*', '--announce-host', '127.0.0.1'] });
-  t.teardown(() => open.close());
-  const greeting = async (port: number): Promise<string> => {
-    const client = await RawConnection.open(port, host);
-    const { bytes } =
-      outside === undefined ? await client.exchange(Buffer.alloc(0)) : await client.exchangeLast(Buffer.alloc(0));
-    client.close();
-    return bytes;
-  };
-  t.is(await greeting(open.node(0).port), await greeting(redis.port));
-  await sendCommand(open.node(0).port, 'CONFIG', 'SET', 'protected-mode', 'no');
-  const client = await RawConnection.open(open.node(0).port, host);
-  t.is((await client.exchange(requestOf(wordsOf('PING')))).bytes, '+PONG\r\n');
-  client.close();
-});

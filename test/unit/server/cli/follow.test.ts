@@ -1,17 +1,12 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { runBackup } from '../../../../server/cli/export.js';
 import { runFollow } from '../../../../server/cli/follow.js';
 import { messageOf, RemoteServerError } from '../../../../server/client/connection-options.js';
 import { SourceNodes } from '../../../../server/migration/from-redis/source-nodes.js';
 import { sourceTlsFiles } from '../../../../server/migration/from-redis/source-tls.js';
-import { TIMEOUTS } from '../../../../server/migration/to-redis/limits.js';
-import { Source } from '../../../../server/migration/to-redis/source.js';
-import { RedisProcess } from '../../../commands/redis-process.js';
 import { LiveServer } from '../commands/live-server.js';
+import { captureStderr } from './capture-stderr.js';
 
 const WRONG_PASSWORD = '-WRONGPASS invalid username-password pair or user is disabled.\r\n';
 
@@ -56,21 +51,6 @@ test.serial('follow suggests --replace if the cluster is not empty', async (t) =
   t.regex(stderr[0], /this cluster has keys: --replace deletes them/);
 });
 
-test.serial('each CLI command reports when --port is not a Cartwheel node', async (t) => {
-  const redis = await RedisProcess.start([]);
-  t.teardown(() => redis.stop());
-  const stderr = captureStderr(t);
-  const [url, port] = [`redis://127.0.0.1:${redis.port}`, `${redis.port}`];
-  t.is(await runFollow([url, '-p', port]), 1);
-  t.is(await runBackup([join(tmpdir(), `never-written-${port}.rdb`), '-p', port]), 1);
-  t.deepEqual(
-    stderr.map((text) => text.includes(`${port} is not a Cartwheel node`)),
-    [true, true],
-  );
-  const address = { host: '127.0.0.1', port: redis.port, credentials: undefined, tls: undefined };
-  await t.throwsAsync(Source.open(address, TIMEOUTS), { message: /is not a Cartwheel node/ });
-});
-
 test.serial('using TLS on a plaintext port prints a hint, even if the port never responds', async (t) => {
   const stderr = captureStderr(t);
   t.is(await runFollow([`rediss://127.0.0.1:${await startFakeSource(t, undefined)}`]), 1);
@@ -94,17 +74,6 @@ test('errors suggest CLI options only for a server that was specified by options
   t.is(messageOf(new RemoteServerError(unreachable)), unreachable.message);
   t.regex(messageOf(new Error('NOAUTH')), /REDISCLI_AUTH/);
 });
-
-/** Captures stderr for the rest of the test. */
-function captureStderr(t: ExecutionContext): string[] {
-  const stderr: string[] = [];
-  const { write } = process.stderr;
-  process.stderr.write = (text) => stderr.push(String(text)) > 0;
-  t.teardown(() => {
-    process.stderr.write = write;
-  });
-  return stderr;
-}
 
 /**
  * Starts a server that rejects `PSYNC` and sends `reply` to all other commands, and returns its port. If `reply` is

@@ -17,14 +17,6 @@ function linesOf(path: string): Record<string, unknown>[] {
     .map((line) => JSON.parse(line) as Record<string, unknown>);
 }
 
-test('log write failures do not throw', (t) => {
-  // Every write to /dev/full fails with ENOSPC.
-  const log = openProcessLog({ dir: '', logfile: '/dev/full', loglevel: 'notice', clientPort: 1 });
-  t.notThrows(() => {
-    for (let i = 0; i < 2_000; i++) log.info({ i }, 'a line '.repeat(100));
-  });
-});
-
 test('the log file is reopened after rotation, without a signal', (t) => {
   const { dir, log } = openTempLog(t);
   const path = join(dir, 'log/node.log');

@@ -6,13 +6,6 @@ import { spaceOf } from '../../../../../cluster/storage/disk/node-free-space.js'
 /** As on some network and virtual disks: the preferred I/O size (`bsize`) is 1 MiB, larger than the block size. */
 const STATS = { bsize: 2 ** 20, blocks: 1000, bavail: 100 };
 
-test('free space uses the block size, not the preferred I/O size', async (t) => {
-  const block = Number(execFileSync('stat', ['-f', '-c', '%S', tmpdir()], { encoding: 'utf8' }));
-  t.true(block > 0 && block < STATS.bsize);
-  const space = spaceOf(tmpdir(), () => Promise.resolve(STATS));
-  t.deepEqual(await space(), { freeBytes: 100 * block, allBytes: 1000 * block });
-});
-
 test('free space uses frsize if Node.js reports it', async (t) => {
   const space = spaceOf(tmpdir(), () => Promise.resolve({ ...STATS, frsize: 512 }));
   t.deepEqual(await space(), { freeBytes: 100 * 512, allBytes: 1000 * 512 });

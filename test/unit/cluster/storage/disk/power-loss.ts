@@ -1,5 +1,6 @@
 /** Simulates power loss on real directories: each file keeps its synced bytes and a random prefix of the rest. */
-import fs, { readdirSync, readlinkSync, rmSync, statSync, truncateSync } from 'node:fs';
+import assert from 'node:assert';
+import fs, { readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
@@ -12,9 +13,12 @@ export class SyncedFiles {
   readonly #bytes = new Map<string, number>();
   /** Paths whose directory entries have been synced. */
   readonly #names = new Set<string>();
+  /** The path that each file descriptor was last opened with. */
+  readonly #paths = new Map<number, string>();
 
   static async watch(): Promise<SyncedFiles> {
     const files = new SyncedFiles();
+    files.#watchOpens();
     const { fdatasync } = fs;
     fs.fdatasync = ((handle: number, done: fs.NoParamCallback) => {
       const markSynced = files.#beginSync(handle);
@@ -75,8 +79,24 @@ export class SyncedFiles {
     }
   }
 
+  #watchOpens(): void {
+    const [openWithCallback, openWithPromise] = [fs.open, fs.promises.open];
+    fs.open = ((path: string, flags: string, done: (error: Error | null, handle: number) => void) => {
+      openWithCallback(path, flags, (error, handle) => {
+        if (error === null) this.#paths.set(handle, path);
+        done(error, handle);
+      });
+    }) as typeof fs.open;
+    fs.promises.open = async (path, ...options) => {
+      const file = await openWithPromise(path, ...options);
+      this.#paths.set(file.fd, String(path));
+      return file;
+    };
+  }
+
   #beginSync(handle: number): () => void {
-    const path = readlinkSync(`/proc/self/fd/${handle}`);
+    const path = this.#paths.get(handle);
+    assert(path !== undefined, 'a synced file was opened by a function that is not watched');
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) {
       const names = readdirSync(path);
       return () => {

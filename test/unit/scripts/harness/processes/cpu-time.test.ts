@@ -1,5 +1,5 @@
 import test from 'ava';
-import { cpuTimeUs, parseStat } from '../../../../../scripts/harness/processes/cpu-time.js';
+import { parseStat } from '../../../../../scripts/harness/processes/cpu-time.js';
 
 test('parseStat reads CPU time when the process name contains parentheses and spaces', (t) => {
   const text = '77 (a) b (c) R 1 2 3 4 -1 4194304 99 0 0 0 150 25 0 0 20 0 1 0 4548548';
@@ -8,15 +8,4 @@ test('parseStat reads CPU time when the process name contains parentheses and sp
 
 test('parseStat returns undefined for a truncated line', (t) => {
   t.is(parseStat('77 (a) R 1'), undefined);
-});
-
-test('CPU times of several processes are summed if the OS reports them', (t) => {
-  const one = cpuTimeUs([process.pid]);
-  const twice = cpuTimeUs([process.pid, process.pid]);
-  t.is(twice === undefined, one === undefined);
-  t.true((twice ?? 0) >= 2 * (one ?? 0));
-});
-
-test('total CPU time is undefined if a process does not exist', (t) => {
-  t.is(cpuTimeUs([process.pid, 0]), undefined);
 });

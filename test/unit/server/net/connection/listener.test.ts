@@ -7,19 +7,7 @@ import { formatClientInfo } from '../../../../../server/net/connection/client-in
 import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
 import { ListenError } from '../../../../../server/net/listen-error.js';
 import { Loopback, TestClient, until } from './loopback.js';
-
-function pong(slot: ReplySlot): void {
-  slot.out.simple('PONG');
-  slot.complete();
-}
-
-async function ping(host: string, port: number): Promise<string> {
-  const socket = net.connect({ host, port });
-  socket.end('PING\r\n');
-  const chunks: Buffer[] = [];
-  for await (const chunk of socket) chunks.push(chunk);
-  return Buffer.concat(chunks).toString();
-}
+import { ping, pong } from './ping-pong.js';
 
 test('the listener serves a Unix socket and replaces a stale socket file', async (t) => {
   const loopback = await Loopback.start((slot) => {
@@ -66,14 +54,6 @@ test('an unavailable bind address is an error, unless it is marked optional', as
   await t.throwsAsync(listen(['-192.0.2.1']), { message: 'cannot listen: none of the bind addresses exists' });
   const port = await listen(['-192.0.2.1', '127.0.0.1']);
   t.is(await ping('127.0.0.1', port), '+PONG\r\n');
-  await loopback.stop();
-});
-
-test('several addresses share one port', async (t) => {
-  const loopback = await Loopback.start(pong);
-  const port = await loopback.listener.listen({ bind: ['127.0.0.2', '127.0.0.3'], port: 0, backlog: 10 });
-  t.is(await ping('127.0.0.2', port), '+PONG\r\n');
-  t.is(await ping('127.0.0.3', port), '+PONG\r\n');
   await loopback.stop();
 });
 
