@@ -33,9 +33,10 @@ export class TestAuthority {
     this.ca = join(dir, 'ca.crt');
   }
 
-  static async make(): Promise<TestAuthority> {
+  /** Creates an authority with a name of its own, or with that of `namesake`. */
+  static async make(namesake?: TestAuthority): Promise<TestAuthority> {
     const authority = new TestAuthority(temporaryDir());
-    await authority.#write('ca', AUTHORITY_DAYS, {
+    await authority.#write('ca', basename((namesake ?? authority).dir), AUTHORITY_DAYS, {
       extensions: [{ name: 'basicConstraints', cA: true, critical: true }],
     });
     return authority;
@@ -43,7 +44,7 @@ export class TestAuthority {
 
   /** Issues a certificate for 127.0.0.1 and localhost. */
   issue(name: string, { days = 365, passphrase }: CertificateOptions = {}): Promise<CertificateFiles> {
-    return this.#write(name, days, {
+    return this.#write(name, name, days, {
       ca: { cert: readFileSync(this.ca, 'utf8'), key: readFileSync(join(this.dir, 'ca.key'), 'utf8') },
       extensions: [
         {
@@ -58,9 +59,12 @@ export class TestAuthority {
     });
   }
 
-  async #write(name: string, days: number, options: Parameters<typeof generate>[1]): Promise<CertificateFiles> {
-    // The certificates have no key identifiers, so only its name tells one authority from another.
-    const commonName = options?.ca === undefined ? basename(this.dir) : name;
+  async #write(
+    name: string,
+    commonName: string,
+    days: number,
+    options: Parameters<typeof generate>[1],
+  ): Promise<CertificateFiles> {
     const pems = await generate([{ name: 'commonName', value: commonName }], {
       keyType: 'ec',
       algorithm: 'sha256',

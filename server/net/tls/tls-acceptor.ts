@@ -58,6 +58,8 @@ export class TlsAcceptor {
    * connection, so errors are matched by order.
    */
   readonly #closed: { readonly address: string; readonly isReported: boolean }[] = [];
+  /** Reasons that wait for their entry in `#closed`. The error for a wrong signature precedes the `close` event. */
+  readonly #reasons: string[] = [];
   #server: Server | undefined;
   #handler: AcceptorHandler | undefined;
 
@@ -170,8 +172,8 @@ export class TlsAcceptor {
     const reason = describeHandshakeError(error, socket);
     const key = keyOf(socket);
     if (key === undefined) {
-      const closed = this.#closed.shift();
-      if (closed !== undefined && !closed.isReported) this.#report(closed.address, reason);
+      this.#reasons.push(reason);
+      this.#reportClosed();
       return;
     }
     const handshake = this.#handshakes.get(key);
@@ -188,6 +190,14 @@ export class TlsAcceptor {
     if (!isReported) this.#remove(key, handshake);
     if (hasStarted && !hasOutcome) this.#closed.push({ address, isReported });
     else if (!isReported) this.#report(address, 'it closed the connection without sending anything');
+    this.#reportClosed();
+  }
+
+  #reportClosed(): void {
+    if (this.#closed.length === 0 || this.#reasons.length === 0) return;
+    const [{ address, isReported }] = this.#closed.splice(0, 1);
+    const [reason] = this.#reasons.splice(0, 1);
+    if (!isReported) this.#report(address, reason);
   }
 
   #onTimeout(key: string): void {

@@ -129,10 +129,14 @@ test('each rejected connection is reported with its own reason', async (t) => {
     ...clientTlsOptions(untrustedCa, await untrustedCa.issue('stranger')),
     ca: clientTlsOptions(authority).ca,
   };
+  const namesakeCa = await TestAuthority.make(authority);
+  t.teardown(() => namesakeCa.close());
+  const wrongSignature = { ...clientTlsOptions(namesakeCa, await namesakeCa.issue('stranger')), ca: untrusted.ca };
   const fixture = await Fixture.open(authority, files);
   t.teardown(() => fixture.close());
   for (const [options, reason] of [
     [untrusted, /from an untrusted CA/],
+    [wrongSignature, /CERT_SIGNATURE_FAILURE/],
     [{ ca: untrusted.ca }, /it presented no certificate/],
     [untrusted, /from an untrusted CA/],
   ] as const) {
