@@ -1,4 +1,4 @@
-/** Python and Ruby libraries from Debian's packages, which `npm test` installs. Each program checks its results and exits non-zero if one is wrong. */
+/** Python and Ruby libraries from Debian's packages, which `npm run test:system` installs. Each program checks its results and exits non-zero if one is wrong. */
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { byMode } from '../../run-mode.js';
