@@ -81,6 +81,8 @@ export class Counters {
   transfer_partitions_received = 0;
   transfer_partitions_retired = 0;
   transfer_pulls_broken_off = 0;
+  /** Partitions (counted once per N) that this node took over after all their copies were lost. */
+  transfer_partitions_lost = 0;
   /** Rows received and sent during rebalancing, and rows dropped because their new owners have them. */
   transfer_keys_received = 0;
   transfer_bytes_received = 0;

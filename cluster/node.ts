@@ -66,6 +66,7 @@ import type { ProgramDecoder } from './routing/serve-programs.js';
 import type { Session } from './routing/session.js';
 import { Backfill } from './services/backfill.js';
 import { BlockedClients } from './services/blocking/blocked-clients.js';
+import { Copies } from './services/copies.js';
 import { Evictor } from './services/eviction/evictor.js';
 import { inspectReplicas, type ReplicaState } from './services/inspect-replicas.js';
 import { ClusterPubSub } from './services/pubsub/cluster-pubsub.js';
@@ -158,6 +159,8 @@ export class ClusterNode {
   /** Replication to other sites. Undefined unless `NodeOptions.site` is set. */
   readonly sites: Sites | undefined;
   readonly readiness: Readiness;
+  /** Which nodes have a complete copy of each partition. */
+  readonly copies: Copies;
   /** The partitions that this node reports as its own when a client queries every node. */
   readonly leadership: Leadership;
   /** Handlers for queries from other nodes. */
@@ -387,15 +390,6 @@ export class ClusterNode {
     const core = new Core(quorum, coreOptions, makeStrict);
     this.#core = core;
     this.strict = core.strict;
-    const strictness = () => this.strict.defaultStrictness;
-    this.readiness = new Readiness({
-      keyspaces,
-      routes,
-      leaders: this.#leaders,
-      membership,
-      peers: this.peers,
-      strictness,
-    });
     this.gaps = new Backfill(core.routing, this.#throttle, world.latencies.recorder('coordinator copy'));
     const { replica } = this;
     const sync = sharedSync(store, () => world.clock.nowMs());
@@ -409,6 +403,7 @@ export class ClusterNode {
       site,
       sync,
       votesOn: this.strict.votesOn,
+      awaitsVote: (group) => this.strict.voterState(group) === 'pending',
       isReadyFor: (partition) => core.large.preloader.isReadyFor(partition),
     });
     const { orphanSweep, rounds } = repair;
@@ -451,6 +446,17 @@ export class ClusterNode {
         stored.sites,
       );
     rounds.otherSites = this.sites?.reaping;
+    const hasGossiped = (): boolean => gossip?.hasGossiped ?? true;
+    const view = { keyspaces, routes, leaders: this.#leaders, membership };
+    this.copies = new Copies({ ...view, replica, hints: this.hints, strict: this.strict });
+    this.readiness = new Readiness({
+      ...view,
+      peers: this.peers,
+      hasReachedPeers: startup.hasReachedPeers,
+      hasGossiped,
+      refill: () => this.rebalancer?.refill(),
+      strictness: () => this.strict.defaultStrictness,
+    });
     this.#tasks = [
       ...(this.sites === undefined ? [] : [this.sites]),
       clockRounds,
@@ -473,6 +479,7 @@ export class ClusterNode {
         others: this.peers,
         memberCount: () => membership.members().length,
         writersMin: Math.min(...keyspaces.rows().flatMap(({ w }) => (w > 1 ? w : []))),
+        gossip: async ({ id }) => hasGossiped() || (await gossip?.compareWith(id)) === undefined,
         compare: (peer) => this.antiEntropy.compareAll(peer),
       }),
       new DiskHeartbeat(world.timers, identity, options.tombstoneGraceMs),

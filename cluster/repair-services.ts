@@ -30,6 +30,7 @@ interface RepairDependencies {
   readonly site: SiteView;
   readonly sync: ReturnType<typeof sharedSync>;
   readonly votesOn: (group: ReplicationGroup) => boolean;
+  readonly awaitsVote: (group: ReplicationGroup) => boolean;
   readonly isReadyFor: (partition: Partition) => boolean;
 }
 
@@ -47,7 +48,7 @@ export class RepairServices {
     { forest, heldBack, hybridClock, identity, membership, world }: StartupState,
     options: NodeOptions,
     private readonly handoff: HandoffNode,
-    { hints, isReadyFor, site, sync, votesOn }: RepairDependencies,
+    { awaitsVote, hints, isReadyFor, site, sync, votesOn }: RepairDependencies,
   ) {
     const { counters, keyspaces, peers, replica, routes, store, throttle } = handoff;
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
@@ -93,7 +94,7 @@ export class RepairServices {
     );
     const { retireAfterMs } = options;
     this.rebalancer = isElastic(membership)
-      ? new Rebalancer({ ...handoff, world, forest, membership, votesOn, isReadyFor }, hints, {
+      ? new Rebalancer({ ...handoff, world, forest, membership, votesOn, awaitsVote, isReadyFor }, hints, {
           retireAfterMs,
           graceMs: tombstoneGraceMs,
           beforeTakeover: (partition) => reapTimes.record(partition),

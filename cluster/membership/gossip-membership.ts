@@ -36,6 +36,8 @@ const DUPLICATE_NODE =
   'another process runs as this node on a copy of its data directory, and the cluster uses that process: stopping, and keeping the directory';
 
 export class GossipMembership implements ElasticMembership {
+  /** Whether this process has completed an exchange, which would have revealed that its data directory was lost. */
+  hasGossiped = false;
   readonly #rounds: GossipRounds;
   readonly #partners: Partners;
   /** Configured addresses of seeds and founders, at which other nodes may be found. */
@@ -320,8 +322,10 @@ export class GossipMembership implements ElasticMembership {
     return this.#exchange({ id, address }, (body) => this.#links.send(id, body));
   }
 
-  #exchange(other: GossipPeer, send: SendGossip): Promise<string | undefined> {
+  async #exchange(other: GossipPeer, send: SendGossip): Promise<string | undefined> {
     this.#lastUs = this.own.world.clock.monotonicUs();
-    return exchange(this.own, other, send);
+    const error = await exchange(this.own, other, send);
+    this.hasGossiped ||= error === undefined;
+    return error;
   }
 }

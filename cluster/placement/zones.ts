@@ -18,10 +18,13 @@ function countZones(targets: readonly Target[]): number {
  * The number of zones that can acknowledge a write. A fallback counts only for a primary of its own zone. Receivers and
  * retiring holders count too, because all primaries of a moving partition can be in one zone.
  */
-export function writableZones({ targets, n, written }: Placement, { sloppy }: Pick<KeyspaceRow, 'sloppy'>): number {
+export function writableZones(
+  { targets, n, written }: Placement,
+  { sloppy }: Pick<KeyspaceRow, 'sloppy'>,
+  isUp: (target: Target) => boolean = isReachable,
+): number {
   const isCovered = (target: Target, position: number): boolean =>
-    isReachable(target) ||
-    (sloppy && position < n && targets.some((other) => other.zone === target.zone && isReachable(other)));
+    isUp(target) || (sloppy && position < n && targets.some((other) => other.zone === target.zone && isUp(other)));
   return countZones(targets.slice(0, written).filter(isCovered));
 }
 

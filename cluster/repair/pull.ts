@@ -10,7 +10,13 @@
  * ```
  */
 
-import { PULL_BYTES_MAX, PULL_ROWS_MAX, PULL_SCANNED_MAX } from '../background/limits.js';
+import {
+  BULK_ROWS_PER_UNIT,
+  PULL_BYTES_MAX,
+  PULL_ROWS_MAX,
+  PULL_SCANNED_MAX,
+  REFILL_BYTES_PER_UNIT,
+} from '../background/limits.js';
 import { FieldWriter, readFields } from '../bytes/byte-fields.js';
 import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
 import { StoreError } from '../ports/store.js';
@@ -109,6 +115,12 @@ export async function pullPartition(
     after = page.next;
     if (after === undefined) return true;
   }
+}
+
+/** The throttle's charge for rows that restore a missing copy. It is low because the data is at risk until they arrive. */
+export function refillUnits(rows: readonly PulledRow[]): number {
+  const bytes = rows.reduce((sum, { object }) => sum + object.length, 0);
+  return Math.min(rows.length, Math.ceil(Math.max(rows.length / BULK_ROWS_PER_UNIT, bytes / REFILL_BYTES_PER_UNIT)));
 }
 
 async function readPage(

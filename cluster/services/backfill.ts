@@ -3,6 +3,7 @@
  * no quorum read per key: anything written since is newer and wins.
  */
 
+import { BULK_ROWS_PER_UNIT } from '../background/limits.js';
 import type { Throttle } from '../background/throttle.js';
 import type { Failure } from '../failure.js';
 import type { LatencyRecorder } from '../ports/latency.js';
@@ -31,8 +32,6 @@ export type BackfillDone = (failure: Failure | undefined, kept: number) => void;
 const STOPPED: Failure = { code: 'StoreFailed', reason: 'the node is stopping' };
 const FLUSHED: Failure = { code: 'Refused', reason: 'the database was flushed since the token was given' };
 
-/** Rows that count as one unit of the background throttle. */
-const ROWS_PER_UNIT = 8;
 const ROWS_PER_STEP = 100;
 
 export class Backfill {
@@ -55,7 +54,7 @@ export class Backfill {
     };
     for (let from = 0; from < rows.length; from += ROWS_PER_STEP) {
       const batch = rows.slice(from, from + ROWS_PER_STEP);
-      void this.#throttle.admit('copies', Math.ceil(batch.length / ROWS_PER_UNIT)).then((isAdmitted) => {
+      void this.#throttle.admit('copies', Math.ceil(batch.length / BULK_ROWS_PER_UNIT)).then((isAdmitted) => {
         if (isAdmitted) backfill(this.#node, batch, counter, ended);
         else ended(STOPPED, 0);
       });

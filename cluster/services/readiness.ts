@@ -1,6 +1,6 @@
 /**
- * Decides whether clients should be sent to this node. Only the default keyspace counts: otherwise a keyspace with one
- * replica would make all nodes unready whenever one is down.
+ * Decides whether clients should be sent to this node. Only the default keyspace's quorums count: otherwise a keyspace
+ * with one replica would make all nodes unready whenever one is down.
  */
 
 import { isElastic, type MemberState, type Membership } from '../membership/membership.js';
@@ -13,17 +13,22 @@ import type { ReadDependencies } from '../quorum/dependencies.js';
 import type { LeaderSelection } from '../quorum/eligibility/leader-selection.js';
 import { missingWriters } from '../quorum/key-placement.js';
 import { writeQuorumCounts } from '../quorum/outcome.js';
+import type { RefillProgress } from '../repair/rebalance/refill.js';
 import type { Partition } from '../ring/slots.js';
 
 export interface Unready {
-  readonly state: 'starting' | 'draining' | 'no quorum';
+  readonly state: 'starting' | 'refilling' | 'draining' | 'no quorum';
   readonly reason: string;
 }
 
 interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'routes'> {
-  readonly leaders: Pick<LeaderSelection, 'isCaughtUp' | 'isKnownToLag' | 'readersNeeded'>;
+  readonly leaders: Pick<LeaderSelection, 'isCaughtUp' | 'isKnownToLag' | 'isLinkExpected' | 'readersNeeded'>;
   readonly membership: Membership;
   readonly peers: Pick<PeerSet, 'values'>;
+  /** Whether a peer responded during startup, before any link was connected. */
+  readonly hasReachedPeers: boolean;
+  readonly hasGossiped: () => boolean;
+  readonly refill: () => RefillProgress | undefined;
   /** Whether the default keyspace is strict. */
   readonly strictness: () => 'no' | 'pending' | 'yes';
 }
@@ -34,20 +39,25 @@ const BY_MEMBER_STATE: Readonly<Partial<Record<MemberState, Unready>>> = {
   gone: { state: 'draining', reason: 'this node has left the cluster' },
   forgotten: { state: 'draining', reason: 'this node was removed from the cluster' },
 };
+const STOPPING: Unready = { state: 'draining', reason: 'this node is shutting down' };
 const CATCHING_UP: Unready = { state: 'starting', reason: 'this node is catching up on missed writes' };
 const BECOMING_STRICT: Unready = { state: 'starting', reason: 'the default keyspace is not strict yet' };
 
 export class Readiness {
+  /** Set when the process begins to shut down. */
+  isStopping = false;
   #hasBeenReady = false;
 
   constructor(private readonly deps: ReadinessDependencies) {}
 
-  /** Returns undefined if this node can read and write every key of the default keyspace. */
+  /** Returns undefined if this node has its data, and can read and write every key of the default keyspace. */
   check(): Unready | undefined {
-    const { membership } = this.deps;
+    if (this.isStopping) return STOPPING;
+    const { membership, refill } = this.deps;
     const unready =
       (isElastic(membership) ? BY_MEMBER_STATE[membership.state()] : undefined) ??
       this.#checkQuorums() ??
+      refilling(refill()) ??
       (this.#awaitsCatchUp() ? CATCHING_UP : undefined);
     this.#hasBeenReady ||= unready === undefined;
     return unready;
@@ -58,10 +68,13 @@ export class Readiness {
    * that, or if all others have restarted too.
    */
   #awaitsCatchUp(): boolean {
-    const { keyspaces, leaders, peers } = this.deps;
-    if (this.#hasBeenReady || leaders.isCaughtUp) return false;
+    const { hasGossiped, hasReachedPeers, keyspaces, leaders, peers } = this.deps;
+    if (this.#hasBeenReady) return false;
     const others = [...peers.values()];
-    const up = others.filter((peer) => peer.reachable());
+    const up = others.filter((peer) => peer.reachable() || leaders.isLinkExpected(peer.id));
+    // Only gossip tells a node that its data directory is not the one that the cluster knows.
+    if ((hasReachedPeers || up.length > 0) && !hasGossiped()) return true;
+    if (leaders.isCaughtUp) return false;
     const canCatchUp = keyspaces.rows().every(({ w }) => w === 1 || others.length - up.length < w);
     return canCatchUp && up.some(({ id }) => !leaders.isKnownToLag(id));
   }
@@ -93,6 +106,13 @@ export class Readiness {
     const readers = countReachable(targets, 0, sloppy ? targets.length : n);
     return readers < needed ? `${readers} of ${needed} required replicas can be reached for reads` : undefined;
   }
+}
+
+function refilling(progress: RefillProgress | undefined): Unready | undefined {
+  if (progress === undefined) return undefined;
+  const { received, total } = progress;
+  const next = received < total ? '' : ' and is becoming a voter for strict keys';
+  return { state: 'refilling', reason: `this node has received ${received} of ${total} partitions${next}` };
 }
 
 function missingMajority({ targets, n, receivers }: Placement, { writeZones }: KeyspaceRow): string | undefined {

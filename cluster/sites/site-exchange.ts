@@ -3,6 +3,7 @@
  * site does the same. Dirty partitions are compared at once, and all others periodically.
  */
 
+import { BULK_ROWS_PER_UNIT } from '../background/limits.js';
 import { Semaphore } from '../background/semaphore.js';
 import type { BackgroundWork, Throttle } from '../background/throttle.js';
 import { readU32 } from '../bytes/words.js';
@@ -29,8 +30,6 @@ import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
 import type { SiteTrees } from './site-trees.js';
 
-/** Rows that count as one unit of the throttle. They are scanned and sent in bulk. */
-const ROWS_PER_UNIT = 8;
 const EMPTY_HASH = Buffer.alloc(HASH_BYTES);
 
 export class SiteExchange {
@@ -162,7 +161,7 @@ export class SiteExchange {
       : await Promise.all([this.trees.hashes(leaves), remote(leaves)]);
     const pipeline = new RowPipeline(this.#window);
     const takeRows: TakeRows = async (scanned) => {
-      if (!(await this.throttle.admit(work, Math.ceil(scanned.length / ROWS_PER_UNIT))) || this.sender.isStopped)
+      if (!(await this.throttle.admit(work, Math.ceil(scanned.length / BULK_ROWS_PER_UNIT))) || this.sender.isStopped)
         throw new LinkError('the link has stopped');
       const { missing, unsure } = this.#differing(scanned, trees);
       await pipeline.push(missing, deliver);

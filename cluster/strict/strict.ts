@@ -27,6 +27,7 @@ import { nOfKey } from './rules.js';
 import { groupOf, hasPrimaryMajority, noMajority, type StrictNode } from './strict-node.js';
 import { Transition, type TransitionParts } from './transition.js';
 import { VoterCatchUp } from './voter-catch-up.js';
+import { type VoterState, voterStateOf } from './voter-state.js';
 import { Voting } from './voting.js';
 
 export interface StrictParts extends Omit<TransitionParts, 'bootstrap' | 'onComplete'> {
@@ -182,6 +183,14 @@ export class Strict implements StrictKeys, BackgroundTask {
     const voters = this.#voting.configOf(strictGroup(partition, n))?.voters ?? [];
     return this.#transition.bootstrappedAt(n) > 0 && idsOf(voters).includes(this.#node.self);
   };
+
+  /** Returns undefined if the group has no strict keys. */
+  voterState({ partition, n }: ReplicationGroup): VoterState | undefined {
+    if (this.#transition.bootstrappedAt(n) === 0) return undefined;
+    const { dirIds, self } = this.#node;
+    const config = this.#voting.configOf(strictGroup(partition, n));
+    return voterStateOf(config, { id: self, dirId: dirIds.own.dirId }, (id) => dirIds.of(id));
+  }
 
   /** Runs a database flush or swap, which must reach a majority of every group's voters. */
   atVoters(change: () => Promise<Failure | undefined>): Promise<Failure | undefined> {

@@ -284,6 +284,11 @@ export class LeaderSelection implements LeaderView {
     return this.#eligibility.of(id).epoch > 0 && !this.#eligibility.isCaughtUp(id);
   }
 
+  /** Whether the peer is running as far as the cluster knows, so that a link to it is about to connect. */
+  isLinkExpected(id: NodeId): boolean {
+    return this.#eligibility.isEligible(id) && this.via(id) === undefined;
+  }
+
   readersNeeded(primaries: readonly Target[], w: number): number {
     const { evicts, memberCount } = this.deps;
     if (evicts() || primaries.some((target) => this.isNodeCaughtUp(target))) return 0;

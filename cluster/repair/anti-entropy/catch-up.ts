@@ -21,6 +21,8 @@ interface CatchUpDependencies {
   readonly memberCount: () => number;
   /** The lowest W above 1 among the keyspaces. */
   readonly writersMin: number;
+  /** Resolves to whether this node has compared its membership and ownership with a peer's. */
+  readonly gossip: (peer: Peer) => Promise<boolean>;
   /** Compares all rows that this node and another one share, and repairs what differs. Resolves to whether they are the same now. */
   readonly compare: (peer: Peer) => Promise<boolean>;
 }
@@ -80,6 +82,8 @@ export class CatchUp implements BackgroundTask {
   }
 
   async #syncWith(peer: Peer): Promise<boolean> {
+    // A founder on an empty disk presumes that it holds its partitions, and would fetch them key by key.
+    if (!(await this.deps.gossip(peer))) return false;
     const hintCount = await queryPeer(peer, QUERY_KIND.leaders, HINT_COUNT_QUERY);
     if (typeof hintCount === 'string' || hintCount.length !== 4 || hintCount.readUInt32LE(0) > 0) return false;
     return this.deps.compare(peer);

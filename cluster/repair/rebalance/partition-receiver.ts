@@ -16,7 +16,7 @@ import type { Partition } from '../../ring/slots.js';
 import { LOG } from '../../storage/replica/replica.js';
 import { highestCounter } from '../../versioning/encoded.js';
 import type { Peer } from '../../wire/peer.js';
-import { type PulledRow, pullPage } from '../pull.js';
+import { type PulledRow, pullPage, refillUnits } from '../pull.js';
 import {
   BUSY_PERIOD_MS,
   IDLE_PERIOD_MS,
@@ -29,7 +29,8 @@ import {
 } from './limits.js';
 import type { ProgressTracker } from './progress.js';
 import { everyGroup, minW, type RebalanceNode } from './rebalance-node.js';
-import { isComplete, mustReceive, type ReplicationGroup, rolesOf, sourcesOf } from './roles.js';
+import type { Refill } from './refill.js';
+import { isComplete, lacksCopy, mustReceive, type ReplicationGroup, rolesOf, sourcesOf } from './roles.js';
 import { groupIdOf, type TransferRow, type TransferRows } from './transfer-rows.js';
 import { Verifier } from './verifier.js';
 
@@ -62,6 +63,7 @@ export class PartitionReceiver extends BackgroundLoop {
   constructor(
     private readonly node: RebalanceNode,
     private readonly rows: TransferRows,
+    private readonly refill: Refill,
     private readonly progress: ProgressTracker,
     private readonly retireAfterMs: number,
     private readonly beforeTakeover: (partition: Partition) => Promise<void>,
@@ -109,6 +111,7 @@ export class PartitionReceiver extends BackgroundLoop {
       this.#changed = false;
       await this.#replan();
     }
+    await this.refill.save();
     if (this.#due.size === 0) return;
     while (this.#workers.size < PULLS_MAX && this.#next() !== undefined) this.#startWorker();
     await this.#verify();
@@ -195,7 +198,7 @@ export class PartitionReceiver extends BackgroundLoop {
     while (row.state === 'receiving') {
       const page = await pullPage(source, group.partition, row.cursor, group.n);
       if (this.pause.isStopped) return false;
-      if (page === undefined || !(await this.#mergeAll(page.rows))) {
+      if (page === undefined || !(await this.#mergeAll(page.rows, lacksCopy(membership, group)))) {
         this.node.counters.transfer_pulls_broken_off++;
         return false;
       }
@@ -224,6 +227,7 @@ export class PartitionReceiver extends BackgroundLoop {
     if (world.clock.monotonicUs() - membership.unchangedSinceUs() < this.retireAfterMs * 1000) return false;
     const { partition, n } = row;
     world.log.warn({ partition, n }, 'no node holds the partition any more: taking it over with the data that remains');
+    this.node.counters.transfer_partitions_lost++;
     await this.rows.put({ ...row, state: 'received', cursor: undefined });
     return true;
   }
@@ -238,11 +242,12 @@ export class PartitionReceiver extends BackgroundLoop {
     return { ...row, state, keys: row.keys + keys, bytes: row.bytes + bytes, source: only, cursor };
   }
 
-  async #mergeAll(rows: readonly PulledRow[]): Promise<boolean> {
+  async #mergeAll(rows: readonly PulledRow[], isCopyMissing: boolean): Promise<boolean> {
     const { throttle } = this.node;
     for (let from = 0; from < rows.length; from += MERGE_ROWS) {
       const batch = rows.slice(from, from + MERGE_ROWS);
-      if (!(await throttle.admit('transfer', batch.length)) || this.pause.isStopped) return false;
+      const units = isCopyMissing ? refillUnits(batch) : batch.length;
+      if (!(await throttle.admit('transfer', units)) || this.pause.isStopped) return false;
       const merged = await Promise.all(batch.map((row) => this.#merge(row)));
       if (!merged.every((isStored) => isStored)) return false;
     }
@@ -319,6 +324,7 @@ export class PartitionReceiver extends BackgroundLoop {
   async #declare(complete: readonly ReplicationGroup[]): Promise<void> {
     if (complete.length === 0) return;
     const { membership, counters } = this.node;
+    await this.refill.save();
     await membership.declare(complete.map(({ partition, n }) => ({ partition, n, holds: true })));
     counters.transfer_partitions_received += complete.length;
     for (const group of complete) {

@@ -13,6 +13,8 @@ export interface RebalanceNode extends HandoffNode, Omit<ExchangeNode, 'peers'> 
   readonly membership: RebalanceMembership;
   /** Whether this node is still a voter for the group's strict keys. Defaults to false. */
   readonly votesOn?: (group: ReplicationGroup) => boolean;
+  /** Whether this node is about to become such a voter. Defaults to false. */
+  readonly awaitsVote?: (group: ReplicationGroup) => boolean;
   /** False while this node preloads the large collections of a received partition. Defaults to true. */
   readonly isReadyFor?: (partition: ReplicationGroup['partition']) => boolean;
 }

@@ -9,6 +9,7 @@ import { PartitionReceiver } from './partition-receiver.js';
 import { PartitionRetirer } from './partition-retirer.js';
 import { ProgressTracker, type TransferProgress } from './progress.js';
 import { everyGroup, type RebalanceNode } from './rebalance-node.js';
+import { Refill, type RefillProgress } from './refill.js';
 import { rolesOf, sourcesOf } from './roles.js';
 import { groupIdOf, TransferRows } from './transfer-rows.js';
 
@@ -34,6 +35,7 @@ export interface RebalanceStats {
 export class Rebalancer implements BackgroundTask {
   readonly #node: RebalanceNode;
   readonly #rows: TransferRows;
+  readonly #refill: Refill;
   readonly #incoming = new ProgressTracker('incoming');
   readonly #outgoing = new ProgressTracker('outgoing');
   readonly #receiver: PartitionReceiver;
@@ -42,13 +44,21 @@ export class Rebalancer implements BackgroundTask {
   constructor(node: RebalanceNode, hints: HintedHandoff, { retireAfterMs, graceMs, beforeTakeover }: RebalanceOptions) {
     this.#node = node;
     this.#rows = new TransferRows(node.store);
-    this.#receiver = new PartitionReceiver(node, this.#rows, this.#incoming, retireAfterMs, beforeTakeover);
+    this.#refill = new Refill(node);
+    this.#receiver = new PartitionReceiver(
+      node,
+      this.#rows,
+      this.#refill,
+      this.#incoming,
+      retireAfterMs,
+      beforeTakeover,
+    );
     this.#retirer = new PartitionRetirer(node, this.#rows, hints, retireAfterMs, graceMs);
   }
 
   /** Loads the progress of earlier runs. Must be awaited before `start`. Rejects with `StoreError`. */
-  prepare(): Promise<void> {
-    return this.#rows.load(this.#node.world.log);
+  async prepare(): Promise<void> {
+    await Promise.all([this.#rows.load(this.#node.world.log), this.#refill.load()]);
   }
 
   start(): void {
@@ -78,6 +88,11 @@ export class Rebalancer implements BackgroundTask {
     const left = this.#leftByReceiver();
     for (const [id, { groups }] of awaited) left.set(id, new Set([...(left.get(id) ?? []), ...groups]));
     return [...this.#incoming.report(this.#receiver.leftBySource(), now), ...this.#outgoing.report(left, now, awaited)];
+  }
+
+  /** Returns undefined unless this node is refilling an empty data directory. */
+  refill(): RefillProgress | undefined {
+    return this.#refill.progress();
   }
 
   stats(): RebalanceStats {

@@ -55,6 +55,12 @@ export function mustReceive(membership: Membership, group: ReplicationGroup): bo
   return wantedOf(membership, group).includes(id) && !membership.holds(id, group.partition, group.n);
 }
 
+/** Whether fewer nodes hold the group than the ring assigns it to. */
+export function lacksCopy(membership: Membership, group: ReplicationGroup): boolean {
+  const holders = membership.nodes().filter(({ id }) => membership.holds(id, group.partition, group.n));
+  return holders.length < wantedOf(membership, group).length;
+}
+
 /**
  * Returns the nodes that must take over the group before this node may release it. Returns undefined if this node does
  * not hold the group, or must keep it.

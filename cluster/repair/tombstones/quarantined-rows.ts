@@ -13,7 +13,7 @@ import { readRow } from '../../storage/replica/partition-scan.js';
 import { LOG, type Replica } from '../../storage/replica/replica.js';
 import { withoutTrailer } from '../../versioning/encoded.js';
 import type { Peer } from '../../wire/peer.js';
-import { pullPartition } from '../pull.js';
+import { pullPartition, refillUnits } from '../pull.js';
 import { QUARANTINE_BATCH_SIZE, QUARANTINED_PER_UNIT } from './limits.js';
 
 export interface QuarantineDependencies {
@@ -37,7 +37,7 @@ export class QuarantinedRows {
   fetch(source: Peer, partition: Partition, n: number): Promise<boolean> {
     const { throttle, keyspaces } = this.deps;
     return pullPartition(source, partition, async (rows) => {
-      if (!(await throttle.admit('transfer', rows.length)) || this.isStopped()) return false;
+      if (!(await throttle.admit('transfer', refillUnits(rows))) || this.isStopped()) return false;
       const wanted = rows.filter(({ address }) => keyspaces.ofRow(address).n === n);
       const merged = await Promise.all(
         wanted.map(({ address, object }) => mergeRow(this.deps.replica, address, object, LOG)),

@@ -8,7 +8,7 @@ import { longTest } from '../../../../long-test.js';
 import { addressAt } from '../../../address-at.js';
 import type { ClusterOptions } from './rebalance-cluster.js';
 import { RebalanceCluster } from './rebalance-cluster.js';
-import { RETIRE_AFTER_MS } from './rebalance-machine.js';
+import { type OpenThrottle, RETIRE_AFTER_MS, type RebalanceMachine } from './rebalance-machine.js';
 
 async function filled(keys: number, options: ClusterOptions = {}): Promise<RebalanceCluster> {
   const cluster = await RebalanceCluster.open(options);
@@ -418,4 +418,19 @@ test.serial('a store failure delays a transfer', async (t) => {
   joined.store.failWrites = undefined;
   await cluster.settle();
   t.deepEqual(await cluster.misplaced(), []);
+});
+
+test.serial('the throttle charges a join for each row, and a missing copy for every eighth', async (t) => {
+  const rowsPerUnit = ({ counters, throttle }: RebalanceMachine): number =>
+    Math.round(counters.transfer_keys_received / ((throttle as OpenThrottle).admitted.get('transfer') ?? 0));
+  const cluster = await filled(1000);
+  const joined = await cluster.join('n3');
+  await cluster.settle();
+  t.is(rowsPerUnit(joined), 1);
+  cluster.crash('n3');
+  await cluster.start('n4');
+  cluster.truth.ownership.delete(joined.id);
+  cluster.truth.change([...cluster.truth.members.filter(({ id }) => id !== joined.id), cluster.memberOf('n4')], []);
+  await cluster.settle();
+  t.is(rowsPerUnit(cluster.node('n4')), 8);
 });

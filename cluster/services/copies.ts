@@ -1,0 +1,74 @@
+/**
+ * The definition of a complete copy, on which the health signals rest. A node has a complete copy of a replication group
+ * if it holds the group, can be reached, and has caught up on the writes that it missed. Only the node itself knows the
+ * last two conditions: it has validated the partition, and it is a voter for any strict keys.
+ */
+import type { Membership } from '../membership/membership.js';
+import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
+import type { Routes } from '../placement/routes.js';
+import { isReachable, type Target } from '../placement/target.js';
+import type { LeaderSelection } from '../quorum/eligibility/leader-selection.js';
+import type { HintedHandoff } from '../repair/handoff/hinted-handoff.js';
+import type { ReplicationGroup } from '../repair/rebalance/roles.js';
+import type { NodeId } from '../ring/ring.js';
+import type { Partition } from '../ring/slots.js';
+import type { Replica } from '../storage/replica/replica.js';
+import type { Strict } from '../strict/strict.js';
+
+interface CopiesDependencies {
+  readonly membership: Membership;
+  readonly keyspaces: Pick<Keyspaces, 'ns'>;
+  readonly routes: Routes;
+  readonly leaders: Pick<LeaderSelection, 'isNodeCaughtUp' | 'via'>;
+  readonly hints: Pick<HintedHandoff, 'hintCountFor'>;
+  readonly replica: Pick<Replica, 'serves'>;
+  readonly strict: Pick<Strict, 'voterState'>;
+}
+
+/** A partition is listed if it qualifies in any keyspace. */
+export interface MissingCopies {
+  /** Partitions with fewer complete copies than N, or than the number of members if that is lower. */
+  readonly short: readonly Partition[];
+  /** Those of them that have no complete copy. */
+  readonly withoutCopy: readonly Partition[];
+}
+
+export class Copies {
+  constructor(private readonly deps: CopiesDependencies) {}
+
+  /** The nodes that have a complete copy of the group, as far as this node knows. */
+  completeAt(group: ReplicationGroup): NodeId[] {
+    const { targets, written } = this.deps.routes.placement(group.partition, group.n);
+    return targets.slice(0, written).flatMap((target) => (this.#isComplete(target, group) ? target.id : []));
+  }
+
+  /** The partitions of which this node has a complete copy, for keyspaces with N = `n`. */
+  own(n: number): Partition[] {
+    const self = { id: this.deps.membership.self.id, peer: undefined };
+    return this.deps.routes.own(n).filter((partition) => this.#isComplete(self, { partition, n }));
+  }
+
+  missing(): MissingCopies {
+    const { keyspaces, membership, routes } = this.deps;
+    const memberCount = membership.members().length;
+    const short = new Set<Partition>();
+    const withoutCopy = new Set<Partition>();
+    for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
+      for (const n of keyspaces.ns) {
+        const count = this.completeAt({ partition, n }).length;
+        if (count < Math.min(n, memberCount)) short.add(partition);
+        if (count === 0) withoutCopy.add(partition);
+      }
+    }
+    return { short: [...short], withoutCopy: [...withoutCopy] };
+  }
+
+  #isComplete(target: Target, group: ReplicationGroup): boolean {
+    const { hints, membership, leaders, replica, strict } = this.deps;
+    if (!membership.holds(target.id, group.partition, group.n) || !leaders.isNodeCaughtUp(target)) return false;
+    if (hints.hintCountFor(target.id)) return false;
+    if (target.peer !== undefined) return isReachable(target) || leaders.via(target.id) !== undefined;
+    const voterState = strict.voterState(group);
+    return replica.serves(group.partition) && (voterState === undefined || voterState === 'voter');
+  }
+}
