@@ -113,8 +113,9 @@ function countOf(count: number, what: string): string {
   return `${countText(count)} ${what}${count === 1 ? '' : 's'}`;
 }
 
-function stateText({ state, held, toReceive, toHandOver }: NodeStatus): string {
+function stateText({ state, readiness, held, toReceive, toHandOver }: NodeStatus): string {
   if (state === 'leaving') return `leaving, ${held} left`;
+  if (readiness === 'refilling') return `refilling, ${toReceive} left`;
   if (toReceive > 0) return `receiving ${toReceive}`;
   return toHandOver > 0 ? `${state}, ${toHandOver} to release` : state;
 }

@@ -3,6 +3,7 @@
 import { messageOf } from '../client/connection-options.js';
 import { gatherStatus } from '../monitoring/status/gather.js';
 import type { ClusterStatus } from '../monitoring/status/status-fields.js';
+import { queryStopObstacle } from '../monitoring/status/stop-obstacle.js';
 import { printError } from '../process/print-error.js';
 import { Painter } from './painter.js';
 import { readStatusOptions, STATUS_USAGE, type StatusOptions } from './status-options.js';
@@ -10,8 +11,9 @@ import { screenLines } from './status-screen.js';
 
 const PERIOD_MS = 1000;
 const EXIT_UNHEALTHY = 2;
+const EXIT_NO_SPARE = 3;
 
-/** Returns the exit code: 0 if the cluster is healthy, 1 if no status could be obtained, or `EXIT_UNHEALTHY`. */
+/** Returns the exit code, as `STATUS_USAGE` describes it. */
 export async function runStatus(argv: readonly string[]): Promise<number> {
   const options = readStatusOptions(argv, process.env);
   if (typeof options === 'string') {
@@ -21,19 +23,30 @@ export async function runStatus(argv: readonly string[]): Promise<number> {
   }
   // Ignore a pipe that the reader closes early, as `| head` does.
   process.stdout.on('error', () => undefined);
-  return options.watch ? watch(options) : once(options);
-}
-
-async function once({ host, port, json, credentials, tls }: StatusOptions): Promise<number> {
+  if (options.watch) return watch(options);
   try {
-    const status = await gatherStatus(host, port, credentials, tls);
-    process.stdout.write(`${json ? JSON.stringify(status, undefined, 2) : screenLines(status).join('\n')}\n`);
-    return status.faults.length === 0 ? 0 : EXIT_UNHEALTHY;
+    return await (options.canStop ? printCanStop(options) : printStatus(options));
   } catch (error) {
-    if (json) process.stdout.write(`${errorObject(error)}\n`);
+    if (options.json) process.stdout.write(`${errorObject(error)}\n`);
     printError('cartwheel status', messageOf(error));
     return 1;
   }
+}
+
+async function printStatus({ host, port, json, credentials, tls }: StatusOptions): Promise<number> {
+  const status = await gatherStatus(host, port, credentials, tls);
+  process.stdout.write(`${json ? JSON.stringify(status, undefined, 2) : screenLines(status).join('\n')}\n`);
+  return status.faults.length === 0 ? 0 : EXIT_UNHEALTHY;
+}
+
+async function printCanStop(options: StatusOptions): Promise<number> {
+  const obstacle = await queryStopObstacle(options);
+  const asked = `${options.host}:${options.port}`;
+  const fields = { version: 1, asked, canStop: obstacle === undefined, reason: obstacle?.reason ?? null };
+  const text = obstacle === undefined ? `${asked} can stop` : `${asked} cannot stop: ${obstacle.reason}`;
+  process.stdout.write(`${options.json ? JSON.stringify(fields, undefined, 2) : text}\n`);
+  if (obstacle === undefined) return 0;
+  return obstacle.code === 'NOSPARE' ? EXIT_NO_SPARE : EXIT_UNHEALTHY;
 }
 
 /** Refreshes the status until Ctrl-C or until stdout is closed. Keeps running while a node is unreachable. */

@@ -8,6 +8,7 @@ import { nodeRandom } from '../../cluster/ports/node-random.js';
 import type { Unready } from '../../cluster/services/readiness.js';
 import { AccessControl } from '../acl/access-control.js';
 import { Dispatcher } from '../commands/dispatch.js';
+import { registerCopiesHandler } from '../commands/dynamo/dynamo-can-stop.js';
 import { registerStatusHandler } from '../commands/dynamo/dynamo-status.js';
 import { FollowerProcess } from '../commands/replication/follower-process.js';
 import { receiveScripts } from '../commands/scripting/received-scripts.js';
@@ -46,7 +47,6 @@ import { siteOptionsOf } from './site-options.js';
 const CLIENT_GRACE_MS = 2_000;
 const SECRET_CHECK_MS = 1_000;
 const STARTING: Unready = { state: 'starting', reason: 'this node is loading its data or waiting for its seeds' };
-const STOPPING: Unready = { state: 'draining', reason: 'this node is shutting down' };
 
 export interface RunningServer {
   /** Port for clients. */
@@ -117,6 +117,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     shutDown,
   });
   registerStatusHandler(server);
+  registerCopiesHandler(server);
   const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
   receiveScripts(server, listener);
   // Sync the ACL users first, so that a user deleted while this node was down cannot log in.
@@ -139,7 +140,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   let stopping: Promise<void> | undefined;
   const stop = async (drainMs: number): Promise<void> => {
     log.info({}, 'stopping');
-    checkReadiness = () => STOPPING;
+    node.readiness.isStopping = true;
     sentinel?.readinessChanged();
     if (drainMs > 0) await pause(drainMs);
     follower.stop();

@@ -208,10 +208,7 @@ export class TestCluster {
   }
 }
 
-/**
- * Waits until no node has pending hints or is catching up, which the manual requires between the steps of a rolling
- * restart.
- */
+/** Waits until no node has pending hints, is catching up or is refilling. */
 export function waitUntilCaughtUp(ports: readonly number[]): Promise<void> {
   return waitUntil('all nodes have caught up', CATCH_UP_MS, async () => {
     for (const port of ports) {

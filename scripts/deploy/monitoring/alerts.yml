@@ -28,6 +28,16 @@ groups:
           summary: "{{ $value }} nodes of {{ $labels.job }} are down"
           description: Some keys have at most one replica left. Restart the nodes.
 
+      # The second operand catches a loss that precedes the node's first scrape.
+      - alert: CartwheelPartitionsLost
+        expr: |
+          increase(cartwheel_partitions_lost_total[1h]) > 0
+          or (cartwheel_partitions_lost_total > 0 and redis_uptime_in_seconds < 3600)
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has taken over partitions whose copies were all lost"
+          description: Keys are missing. The node's log names the partitions. Restore a backup.
+
       # A single burst affects the rate for one minute, so only failures that last over a minute trigger this.
       - alert: CartwheelQuorumFailures
         expr: sum by (job, operation) (rate(cartwheel_quorum_failures_total[1m])) > 0
@@ -76,6 +86,17 @@ groups:
         annotations:
           summary: "No node of {{ $labels.job }} reaches {{ $labels.peer }}"
           description: Restart the node. After a day of downtime, it must validate its partitions against other replicas.
+
+      # Suppressed while a node is down, which CartwheelNodeDown reports.
+      - alert: CartwheelUnderReplicated
+        expr: |
+          max by (job) (cartwheel_partitions_under_replicated) > 0
+          unless on (job) max by (job, peer) (cartwheel_peer_reachable) == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have fewer than N complete copies"
+          description: A node is refilling or catching up, and cartwheel status shows the progress. Before you stop a node, run cartwheel status --can-stop.
 
       - alert: CartwheelLinksDown
         expr: |

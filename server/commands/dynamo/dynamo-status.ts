@@ -1,5 +1,4 @@
 /** `DYNAMO STATUS`: the report of `cartwheel status`, collected over peer links. */
-import { countReachable } from '../../../cluster/placement/target.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { readInfo } from '../../client/info-text.js';
 import type { NodeView, RingReport, StatusReport } from '../../monitoring/cluster/status-report.js';
@@ -80,11 +79,10 @@ function ringOf({ node }: Server, nodes: readonly NodeStatus[]): RingReport {
   const { owners } = node.membership.ring();
   const { n } = node.keyspaces.of('');
   const moving: number[] = [];
-  const short: number[] = [];
+  const { short } = node.copies.missing();
   for (let partition = 0; partition < owners.length; partition++) {
     const placement = node.routes.placement(partition as Partition, n);
     if (placement.receivers > 0) moving.push(partition);
-    if (countReachable(placement.targets, 0, placement.n) < placement.n) short.push(partition);
   }
   return { owners: owners.map((owner) => indexOf.get(owner) ?? -1), moving, short };
 }

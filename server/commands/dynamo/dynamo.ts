@@ -14,6 +14,7 @@ import { fail, wrongArity } from '../command-error.js';
 import { OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
+import { canStop } from './dynamo-can-stop.js';
 import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';
 import { insightSubcommands } from './dynamo-insight.js';
@@ -167,6 +168,18 @@ const KEY: Pick<CommandRow, 'keys' | 'arguments'> = {
 };
 
 const subcommands: readonly CommandRow[] = [
+  {
+    ...COMMON,
+    ...ADMIN,
+    name: 'canstop',
+    since: '1.1.0',
+    arity: 2,
+    flags: ['admin', 'noscript', 'skip_slowlog', 'no_multi', 'stale'],
+    complexity: 'O(N) where N is the number of nodes, all of which are asked',
+    summary: 'Returns OK if stopping this node leaves every partition a quorum of complete copies',
+    tips: ['nondeterministic_output'],
+    run: canStop,
+  },
   {
     ...COMMON,
     name: 'databases',

@@ -21,7 +21,7 @@ function healingFields({ node }: Server): InfoField[] {
     ['hints_pending', node.hints.count],
     ['hints_pending_bytes', node.hints.bytes],
     ['hints_loaded', node.hints.loaded ? 1 : 0],
-    ['catching_up', node.isCatchingUp ? 1 : 0],
+    ['catching_up', node.isCatchingUp || node.rebalancer?.refill() !== undefined ? 1 : 0],
     ['tombstones_pending', reaping.tombstonesPending],
     ['expired_pending', reaping.expiredPending],
     ['partitions_unsettled', node.validator.pendingCount],

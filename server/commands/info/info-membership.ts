@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Ring } from '../../../cluster/ring/ring.js';
 import { elasticOf } from '../cluster/membership-changes.js';
 import type { Server } from '../server.js';
+import { healthFields } from './info-health.js';
 import { quorumFields } from './info-quorum.js';
 import type { InfoField, InfoSection } from './info-section.js';
 import { type OwnershipCounts, ownershipCounts } from './ownership-counts.js';
@@ -89,4 +90,5 @@ export const memberSections: readonly InfoSection[] = [
   // Not shown by default, because these sections iterate over all partitions of all nodes.
   { name: 'members', isDefault: false, fields: memberFields },
   { name: 'quorum', isDefault: false, fields: quorumFields },
+  { name: 'health', isDefault: false, fields: healthFields },
 ];

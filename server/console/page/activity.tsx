@@ -24,13 +24,14 @@ export function Activity({ status }: { status: StatusReport }) {
           </div>
         </>
       )),
-    ...nodes.flatMap(({ id, reachable, catchesUp, unsettled, awaits, state, held }) => {
+    ...nodes.flatMap(({ id, reachable, readiness, catchesUp, unsettled, awaits, state, held }) => {
       const hints = Object.values(views).flatMap((view) => view.hints.filter(({ node }) => node === id));
       const hintCount = hints.reduce((sum, { count }) => sum + count, 0);
       const awaited = awaits.map((other) => nameOf(other, nodes)).join(', ');
       return [
         hintCount > 0 && `${reachable ? 'is getting' : 'has missed'} ${countOf(hintCount, 'write')}, kept as hints`,
-        catchesUp && 'is catching up through anti-entropy',
+        catchesUp &&
+          (readiness === 'refilling' ? 'is refilling its empty disk' : 'is catching up through anti-entropy'),
         unsettled && `does not serve ${countOf(unsettled, 'partition')} yet${awaited && `: it waits for ${awaited}`}`,
         state === 'leaving' && `is leaving and still holds ${countOf(held, 'partition')}`,
       ].flatMap((what) =>

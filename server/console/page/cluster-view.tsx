@@ -47,6 +47,7 @@ function stateOf(node: NodeStatus): readonly [kind: string, text: string] {
   if (node.troubles[0] !== undefined) return ['poor', node.troubles[0]];
   if (node.clock !== null && node.clock !== 'right') return ['poor', `clock ${node.clock}`];
   if (node.state === 'leaving') return ['busy', 'leaving'];
+  if (node.readiness === 'refilling') return ['poor', `refilling, ${node.toReceive} left`];
   if (node.toReceive > 0) return ['busy', `receiving ${node.toReceive}`];
   return node.catchesUp ? ['busy', 'catching up'] : ['good', 'up'];
 }

@@ -18,7 +18,7 @@ export interface RingReport {
   readonly owners: readonly number[];
   /** Partitions that have not yet moved to their target nodes. */
   readonly moving: readonly number[];
-  /** Partitions with an unreachable primary. */
+  /** Partitions with fewer than N complete copies, in any keyspace. */
   readonly short: readonly number[];
 }
 

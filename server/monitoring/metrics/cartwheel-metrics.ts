@@ -24,6 +24,8 @@ const MEMBERS: readonly MetricRow[] = [
     help: 'Identity, zone, version and membership state of the node.',
     facts: { node_id: 'node_id', zone: 'zone', version: 'cartwheel_version', state: 'membership_state' },
   },
+  metric('ready', 'readiness', '1 if /readyz reports this node as ready.', isWord('ready')),
+  metric('refilling', 'readiness', '1 while this node refills an empty data directory.', isWord('refilling')),
   metric('nodes', 'nodes', 'Members of the cluster.'),
   metric('nodes_reachable', 'nodes_reachable', 'Members reachable from this node, including itself.'),
   metric('nodes_leaving', 'members_leaving', 'Nodes that are handing off their data to leave the cluster.'),
@@ -117,6 +119,13 @@ const REPAIR: readonly MetricRow[] = [
 
 const REBALANCE: readonly MetricRow[] = [
   metric('partitions', 'partitions', 'Partitions of the ring.'),
+  metric('partitions_under_replicated', 'partitions_under_replicated', 'Partitions with fewer than N complete copies.'),
+  metric('partitions_without_copy', 'partitions_without_copy', 'Partitions with no complete copy.'),
+  metric(
+    'partitions_lost_total',
+    'transfer_partitions_lost',
+    'Partitions taken over after all their copies were lost.',
+  ),
   metric('partitions_held', 'partitions_held', 'Partitions replicated on this node.'),
   metric('partitions_to_receive', 'partitions_to_receive', 'Partitions that this node has yet to receive.'),
   metric('partitions_to_hand_over', 'partitions_to_hand_over', 'Partitions that this node has yet to hand over.'),

@@ -27,6 +27,8 @@ export function nodesIn({ info }: NodeResponse): NodeStatus[] {
         reachable: pairs.get('reachable') === '1',
         downSince: null,
         answered: false,
+        readiness: null,
+        readinessReason: null,
         share: partitions === 0 ? 0 : count('tokens') / partitions,
         held: count('held'),
         toReceive: count('to_receive'),
@@ -60,6 +62,7 @@ export function statusOf(
     .sort((a, b) => (a.host === b.host ? a.port - b.port : a.host < b.host ? -1 : 1));
   const histories = new Set([...responses.values()].map((response) => response.info.get('history_digest')));
   const site = siteIn(info);
+  const views = nodes.flatMap(({ id, reachable }) => (reachable ? (responses.get(id)?.info ?? []) : []));
   const status = {
     version: 1 as const,
     asked,
@@ -68,6 +71,8 @@ export function statusOf(
     at: at.toISOString(),
     state: info.get('cluster_state') ?? 'ok',
     partitions: numberOf(info.get('partitions')) ?? 0,
+    partitionsUnderReplicated: highest('partitions_under_replicated', views),
+    partitionsWithoutCopy: highest('partitions_without_copy', views),
     keys: nodes.reduce((sum, { keys }) => sum + (keys ?? 0), 0),
     events: numberOf(info.get('history_events')) ?? 0,
     agreed: histories.size <= 1,
@@ -79,6 +84,12 @@ export function statusOf(
     ...(site && { site }),
   };
   return { ...status, faults: faultsOf(status) };
+}
+
+/** The worst report counts, because a node learns before its peers that its own copies are incomplete. */
+function highest(field: string, views: readonly InfoFields[]): number | null {
+  const counts = views.flatMap((info) => numberOf(info.get(field)) ?? []);
+  return counts.length === 0 ? null : Math.max(...counts);
 }
 
 /** The latest time counts, because a node that was down itself may remember an earlier outage. */
@@ -126,6 +137,8 @@ function withResponse(node: NodeStatus, response: NodeResponse | undefined): Nod
   return {
     ...node,
     answered: true,
+    readiness: info.get('readiness') ?? null,
+    readinessReason: info.get('readiness_reason') || null,
     keys: [...info].reduce((sum, [name, value]) => (/^db\d+$/.test(name) ? sum + keysIn(value) : sum), 0),
     hints: numberOf(info.get('hints_pending')) ?? null,
     getP999Us: p999Of(info.get('latency_usec_coordinator_get_last_minute')),

@@ -1,6 +1,6 @@
 /**
- * The problems that need an operator's attention, shown in the first line of `cartwheel status`. Transitions that
- * complete on their own are not faults.
+ * The problems that need an operator's attention, shown in the first line of `cartwheel status`. A transition
+ * that keeps N complete copies of every partition, such as a join, is not a fault.
  */
 import type { ClusterStatus, NodeStatus, SiteStatus } from './status-fields.js';
 
@@ -8,6 +8,10 @@ export const DISK_FULL = 'its disk is nearly full';
 export const EXPIRED = 'its TLS certificate has expired';
 export const NO_MAJORITY = 'it leads strict keys that have no majority';
 export const STRICT_TRANSITION = 'it waits for a change of the strict keyspaces';
+
+const RESTORE_NODES = 'Start the nodes that are down, or repair the network between them.';
+const AWAIT_NODE = 'Wait until it is ready before you stop another node.';
+const AWAIT_COPIES = 'The nodes are restoring the copies. Before you stop one, run `cartwheel status --can-stop`.';
 
 const REMEDIES: Readonly<Record<string, string>> = {
   [DISK_FULL]: 'The node rejects writes that need more space. Free disk space, delete keys, or add a node.',
@@ -30,26 +34,16 @@ export function remediesOf(status: BaseStatus): string[] {
   return findingsOf(status).map(([, remedy]) => remedy);
 }
 
-function findingsOf({
-  asked,
-  askedState,
-  state,
-  nodes,
-  differingKeyspaces,
-  differingUsers,
-  site,
-}: BaseStatus): Finding[] {
+function findingsOf(status: BaseStatus): Finding[] {
+  const { asked, askedState, state, nodes, differingKeyspaces, differingUsers, site } = status;
   const findings: Finding[] = [];
   if (state !== 'ok') {
-    findings.push([
-      'too few nodes to write',
-      'Start the nodes that are down, or repair the network between them. With write-zones, they must span that many zones.',
-    ]);
+    findings.push(['too few nodes to write', `${RESTORE_NODES} With write-zones, they must span that many zones.`]);
   }
   if (askedState === 'gone' || askedState === 'forgotten') {
     findings.push([`${asked} is ${askedState}`, 'This node is no longer a member. Stop it, and query another node.']);
   }
-  findings.push(...nodes.flatMap(findingsOfNode));
+  findings.push(...nodes.flatMap(findingsOfNode), ...findingsOfReadiness(status), ...findingsOfCopies(status));
   for (const { name } of differingKeyspaces) {
     const remedy = 'Give all nodes the same keyspace options, and restart those that you have changed.';
     findings.push([`keyspace ${name} is not the same on all nodes`, remedy]);
@@ -59,6 +53,31 @@ function findingsOf({
     findings.push([`user ${name} is not the same on all nodes`, remedy]);
   }
   return site === undefined ? findings : [...findings, ...findingsOfSite(site)];
+}
+
+/** A node that leaves is unready by design, and `state` already reports a missing write quorum. */
+function findingsOfReadiness({ nodes, state: clusterState }: BaseStatus): Finding[] {
+  return nodes.flatMap(({ host, port, state, reachable, readiness, readinessReason }): Finding[] => {
+    if (!reachable || readiness === null || readiness === 'ready' || state === 'leaving') return [];
+    if (readiness !== 'no quorum') return [[`${host}:${port} is ${readiness} (${readinessReason})`, AWAIT_NODE]];
+    return clusterState === 'ok' ? [[`${host}:${port} has no quorum (${readinessReason})`, RESTORE_NODES]] : [];
+  });
+}
+
+function findingsOfCopies({
+  nodes,
+  partitions,
+  partitionsUnderReplicated,
+  partitionsWithoutCopy,
+}: BaseStatus): Finding[] {
+  const isAnyDown = nodes.some(({ reachable }) => !reachable);
+  if (partitionsWithoutCopy) {
+    const fault = `${partitionsWithoutCopy} of ${partitions} partitions have no complete copy`;
+    return [[fault, isAnyDown ? RESTORE_NODES : AWAIT_COPIES]];
+  }
+  // A node that is down has a fault of its own, which implies this one.
+  if (!partitionsUnderReplicated || isAnyDown) return [];
+  return [[`${partitionsUnderReplicated} of ${partitions} partitions have fewer than N complete copies`, AWAIT_COPIES]];
 }
 
 export function isRetentionHigh({ retainedBytes, retainBytesMax }: SiteStatus): boolean {

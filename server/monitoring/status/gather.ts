@@ -5,16 +5,34 @@ import { nodesIn, statusOf } from './cluster-status.js';
 import { type NodeResponse, parseResponse, statusCommands, VIEW_SECTIONS } from './node-response.js';
 import type { ClusterStatus } from './status-fields.js';
 
-/**
- * Fetches the member list from one node, then queries each member, with the same credentials and TLS settings. Rejects
- * if the first node does not respond. Other unresponsive nodes are flagged in the status.
- */
+export interface Gathered {
+  /** The response of the first node, which includes its view of the cluster. */
+  readonly view: NodeResponse;
+  /** All responses, by node id. */
+  readonly responses: ReadonlyMap<string, NodeResponse>;
+}
+
+/** Rejects if the given node does not respond. Other unresponsive nodes are flagged in the status. */
 export async function gatherStatus(
   host: string,
   port: number,
   credentials?: Credentials,
   tls?: ConnectionOptions,
 ): Promise<ClusterStatus> {
+  const { view, responses } = await gatherResponses(host, port, credentials, tls);
+  return statusOf(`${host}:${port}`, view, responses, new Date());
+}
+
+/**
+ * Fetches the member list from one node, then queries each member, with the same credentials and TLS settings. Rejects
+ * if the first node does not respond.
+ */
+export async function gatherResponses(
+  host: string,
+  port: number,
+  credentials?: Credentials,
+  tls?: ConnectionOptions,
+): Promise<Gathered> {
   const address = `${host}:${port}`;
   const view = parseResponse(await queryNode(host, port, statusCommands(...VIEW_SECTIONS), credentials, tls));
   if (typeof view === 'string') throw new Error(`${address}: ${view}`);
@@ -28,7 +46,7 @@ export async function gatherStatus(
       if (response !== undefined) responses.set(node.id, response);
     }),
   );
-  return statusOf(address, view, responses, new Date());
+  return { view, responses };
 }
 
 /** Returns undefined if the address is unreachable or does not respond as a Cartwheel node. */

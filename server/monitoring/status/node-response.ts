@@ -10,7 +10,17 @@ export interface NodeResponse {
 }
 
 /** The `INFO` sections requested from every node. */
-export const SECTIONS = ['server', 'membership', 'dynamo', 'healing', 'latency', 'keyspace', 'persistence', 'tls'];
+export const SECTIONS = [
+  'server',
+  'membership',
+  'dynamo',
+  'healing',
+  'latency',
+  'keyspace',
+  'persistence',
+  'tls',
+  'health',
+];
 
 /** The further sections requested from the node whose view of the cluster is reported. */
 export const VIEW_SECTIONS = ['members', 'quorum', 'sites'];

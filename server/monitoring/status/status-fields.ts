@@ -13,6 +13,9 @@ export interface ClusterStatus {
   /** `fail` if the queried node cannot reach a write quorum for some slot. */
   readonly state: string;
   readonly partitions: number;
+  /** Partitions with fewer than N complete copies, and with none. Null if all responding nodes are older than 1.1.0. */
+  readonly partitionsUnderReplicated: number | null;
+  readonly partitionsWithoutCopy: number | null;
   /** Total over the responding nodes. Each key is counted once. */
   readonly keys: number;
   /** Number of events in the membership log. */
@@ -51,6 +54,10 @@ export interface NodeStatus {
   readonly downSince: string | null;
   /** Whether the node responded to the status request. If not, its self-reported fields are null. */
   readonly answered: boolean;
+  /** What `/readyz` says: `ready`, `starting`, `refilling`, `draining` or `no quorum`. Null before 1.1.0. */
+  readonly readiness: string | null;
+  /** Why the node is not ready, with the progress of a refill. */
+  readonly readinessReason: string | null;
   /** Fraction of the ring that the node owns, 0 to 1. */
   readonly share: number;
   /** Numbers of partitions that the node replicates, has yet to receive, and has yet to hand over. */
@@ -61,7 +68,7 @@ export interface NodeStatus {
   readonly keys: number | null;
   /** Pending hints stored for other nodes. */
   readonly hints: number | null;
-  /** Whether the node is catching up after downtime, and may still lack writes. */
+  /** Whether the node is catching up after downtime or refilling, and may still lack writes. */
   readonly catchesUp: boolean | null;
   /**
    * p99.9 latency in µs of the operations it coordinated in the last minute. Null if there were none or they were not

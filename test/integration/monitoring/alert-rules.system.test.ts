@@ -45,6 +45,7 @@ const HEALTHY: Readonly<Record<string, number>> = {
   cartwheel_hints_pending: 0,
   cartwheel_hints_dropped_total: 0,
   cartwheel_partitions_unsettled: 0,
+  cartwheel_partitions_lost_total: 0,
   cartwheel_clock_right: 1,
   cartwheel_nodes_with_other_keyspaces: 0,
   cartwheel_loop_delay_seconds: 0.09,
@@ -96,6 +97,8 @@ const SCENARIOS: readonly (readonly [string, Scenario, Readonly<Record<string, n
     reporting('cartwheel_partitions_unsettled', 1),
     { PartitionsUnsettled: DAY_S },
   ],
+  ['a node refills', reporting('cartwheel_partitions_under_replicated', 9), { UnderReplicated: 10 * MINUTE_S }],
+  ['all copies of a partition are lost', reporting('cartwheel_partitions_lost_total', 1), { PartitionsLost: 0 }],
   ['a clock is wrong', reporting('cartwheel_clock_right', 0), { ClockWrong: 5 * MINUTE_S }],
   ['keyspaces differ', reporting('cartwheel_nodes_with_other_keyspaces', 2), { KeyspacesDiffer: HOUR_S }],
   ['memory runs low', reporting('redis_memory_used_rss_bytes', 86), { MemoryHigh: 10 * MINUTE_S }],
@@ -144,6 +147,7 @@ function samplesOf(
     const reached = cutOff.includes(node) ? [] : peers.filter((peer) => ![...down, ...cutOff].includes(peer));
     for (const peer of peers) set('cartwheel_peer_reachable', Number(reached.includes(peer)), `,peer="node${peer}"`);
     set('cartwheel_nodes_reachable', reached.length + 1);
+    set('cartwheel_partitions_under_replicated', reached.length < peers.length ? 256 : 0);
     set('cartwheel_slots_without_quorum', reached.length === 0 ? 16_384 : 0);
     for (const [name, value] of Object.entries({ ...HEALTHY, ...(node === 0 && metrics) })) {
       set(name, value, name === 'cartwheel_hints_dropped_total' ? ',reason="full"' : '');

@@ -18,6 +18,7 @@ import { freePorts } from '../../../../scripts/harness/processes/ports.js';
 import { pause } from '../../../../scripts/harness/processes/wait.js';
 import { AccessControl } from '../../../../server/acl/access-control.js';
 import { Dispatcher } from '../../../../server/commands/dispatch.js';
+import { registerCopiesHandler } from '../../../../server/commands/dynamo/dynamo-can-stop.js';
 import { registerStatusHandler } from '../../../../server/commands/dynamo/dynamo-status.js';
 import { receiveScripts } from '../../../../server/commands/scripting/received-scripts.js';
 import { Server } from '../../../../server/commands/server.js';
@@ -144,6 +145,7 @@ export class LiveServer {
       },
     });
     registerStatusHandler(server);
+    registerCopiesHandler(server);
     const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
     receiveScripts(server, listener);
     const port = await listener.listen({ bind: ['127.0.0.1'], port: config.port, backlog: 16 });

@@ -108,6 +108,7 @@ test('the options of status have defaults and bounds', (t) => {
     port: 6379,
     watch: false,
     json: false,
+    canStop: false,
     credentials: undefined,
     tls: undefined,
   });
@@ -116,6 +117,7 @@ test('the options of status have defaults and bounds', (t) => {
     port: 7001,
     watch: true,
     json: true,
+    canStop: false,
     credentials: undefined,
     tls: undefined,
   });
@@ -126,6 +128,7 @@ test('the options of status have defaults and bounds', (t) => {
   t.deepEqual(passwordOf(['--pass', 'x']), { user: 'default', password: 'x' });
   t.deepEqual(passwordOf(['--user', 'u'], { REDISCLI_AUTH: 'y' }), { user: 'u', password: 'y' });
   t.is(passwordOf(['--user', 'u']), '--user: expected a password, by --pass or REDISCLI_AUTH');
+  t.is(readStatusOptions(['--can-stop', '--watch'], {}), '--can-stop cannot be combined with --watch');
   t.is(readStatusOptions(['--help'], {}), '');
   t.is(readStatusOptions(['--port', '0'], {}), '--port: expected 1 to 65535');
   t.regex(String(readStatusOptions(['--nosuch'], {})), /nosuch/);

@@ -1,0 +1,14 @@
+/** `INFO health`: what `/readyz` says, and the partitions that lack copies. Status, console and alerts read it. */
+import type { Server } from '../server.js';
+import type { InfoField } from './info-section.js';
+
+export function healthFields({ node }: Server): InfoField[] {
+  const unready = node.readiness.check();
+  const { short, withoutCopy } = node.copies.missing();
+  return [
+    ['readiness', unready?.state ?? 'ready'],
+    ['readiness_reason', unready?.reason ?? ''],
+    ['partitions_under_replicated', short.length],
+    ['partitions_without_copy', withoutCopy.length],
+  ];
+}

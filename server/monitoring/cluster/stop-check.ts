@@ -1,0 +1,88 @@
+/**
+ * Decides whether this node can stop: every partition must keep a quorum of complete copies on other nodes. Each peer is
+ * asked for its copies, because this node may not have noticed yet that the peer has died or lost its disk.
+ */
+import type { ClusterNode } from '../../../cluster/node.js';
+import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
+import { writableZones } from '../../../cluster/placement/zones.js';
+import type { NodeId } from '../../../cluster/ring/ring.js';
+import type { Partition } from '../../../cluster/ring/slots.js';
+import type { StopObstacle } from '../status/stop-obstacle.js';
+import { majorityOf } from '../status/write-margin.js';
+import type { GatherResult } from './scatter-gather.js';
+
+export interface CopyReport {
+  /** By N, the partitions of which the node has a complete copy. */
+  readonly complete: Readonly<Record<number, readonly Partition[]>>;
+  /** The nodes that have yet to receive hints from it. */
+  readonly hinted: readonly NodeId[];
+  readonly isStopping: boolean;
+}
+
+export function copyReportOf({ copies, hints, keyspaces, readiness }: ClusterNode): CopyReport {
+  return {
+    complete: Object.fromEntries(keyspaces.ns.map((n) => [n, copies.own(n)])),
+    hinted: hints.byTarget().flatMap(({ target, count }) => (count > 0 ? target : [])),
+    isStopping: readiness.isStopping,
+  };
+}
+
+/** Returns undefined if this node can stop. An obstacle that will pass takes precedence over a permanent one. */
+export function stopObstacleOf(node: ClusterNode, reports: GatherResult<CopyReport>): StopObstacle | undefined {
+  const remaining = remainingNodes(node.membership.self.id, reports);
+  const obstacles = node.keyspaces.rows().flatMap((row) => obstacleIn(row, node, remaining, reports.responses) ?? []);
+  return obstacles.find(({ code }) => code === 'UNSAFE') ?? obstacles[0];
+}
+
+/** The other nodes that have responded, will keep running, and await no hints. */
+function remainingNodes(self: NodeId, { responses, unsupported }: GatherResult<CopyReport>): Set<NodeId> {
+  const remaining = new Set([...responses.keys(), ...unsupported]);
+  remaining.delete(self);
+  for (const [id, { hinted, isStopping }] of responses) {
+    if (isStopping) remaining.delete(id);
+    for (const target of hinted) remaining.delete(target);
+  }
+  return remaining;
+}
+
+function obstacleIn(
+  row: KeyspaceRow,
+  node: ClusterNode,
+  remaining: ReadonlySet<NodeId>,
+  reports: ReadonlyMap<NodeId, CopyReport>,
+): StopObstacle | undefined {
+  const { copies, membership, routes } = node;
+  const { n, writeZones = 0 } = row;
+  const quorum = quorumOf(row, node);
+  // A node of an earlier release, or without this N, cannot report its copies, so this node's view of it stands.
+  const reported = new Map([...reports].map(([id, { complete }]) => [id, complete[n] && new Set(complete[n])]));
+  const awaited = new Set<NodeId>();
+  let failing = 0;
+  for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
+    const placement = routes.placement(partition, n);
+    const left = copies
+      .completeAt({ partition, n })
+      .filter((id) => remaining.has(id) && reported.get(id)?.has(partition) !== false);
+    const spansZones = writeZones === 0 || writableZones(placement, row, ({ id }) => remaining.has(id)) >= writeZones;
+    if (left.length >= quorum && spansZones) continue;
+    failing++;
+    for (const [position, { id }] of placement.targets.entries()) {
+      const isMissed = position < placement.written ? !left.includes(id) : !spansZones && !remaining.has(id);
+      if (isMissed && id !== membership.self.id) awaited.add(id);
+    }
+  }
+  if (failing === 0) return undefined;
+  const keyspace = row.prefix === '' ? 'the default keyspace' : `keyspace ${JSON.stringify(row.prefix)}`;
+  const zones = writeZones === 0 ? '' : `, in ${writeZones} zones`;
+  const effect = `${failing} of ${routes.partitionCount} partitions of ${keyspace} would lack a quorum of complete copies (${quorum}${zones})`;
+  if (awaited.size === 0) return { code: 'NOSPARE', reason: `${effect}, because it has no copy to spare` };
+  const addresses = membership.nodes().flatMap(({ id, host, port }) => (awaited.has(id) ? `${host}:${port}` : []));
+  return { code: 'UNSAFE', reason: `${effect}; wait for ${addresses.join(', ')}` };
+}
+
+/** The number of copies with which a keyspace can both read and write. */
+function quorumOf(row: KeyspaceRow, { membership, strict }: ClusterNode): number {
+  const n = Math.min(row.n, membership.members().length);
+  const isStrict = row.strict === true || strict.stats().keyspaces.some(({ prefix }) => prefix === row.prefix);
+  return isStrict ? majorityOf(n) : Math.min(n, Math.max(row.r, row.w));
+}
