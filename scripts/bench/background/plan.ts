@@ -30,7 +30,7 @@ export const SETTINGS: readonly Setting[] = [
 
 /**
  * With `hints`, the restarted node receives every key by hinted handoff. With `exchange`, it starts empty and is
- * repaired by anti-entropy.
+ * refilled.
  */
 const WORKS = ['hints', 'exchange'] as const;
 export type Work = (typeof WORKS)[number];
@@ -46,7 +46,7 @@ export interface Options {
 
 export const USAGE = `Usage: npm run background -- [--quick] [--work hints|exchange] [--keys N] [--seconds S] [--rate R]
   --quick      fewer keys and shorter runs, about 30 seconds in total
-  --work W     hints: hinted handoff of every key (default); exchange: anti-entropy repair of an empty node
+  --work W     hints: hinted handoff of every key (default); exchange: refill of an empty node
   --keys N     keys to repair (200000)
   --seconds S  maximum measurement time per setting (60)
   --rate R     client requests per second (half the cluster's capacity)`;

@@ -17,7 +17,7 @@ const EXCHANGE_ARGS = ['--exchange-period-ms', '1000'];
 /** Fraction of another node's object count that counts as repaired. Below 1 because clients keep writing. */
 const EQUAL_SHARE = 0.999;
 
-const WORK_FIELDS = ['background_keys_hints', 'background_keys_exchange'];
+const WORK_FIELDS = ['background_keys_hints', 'background_keys_exchange', 'transfer_keys_received'];
 
 /** A three-node cluster whose last node is stopped, restarted and repaired. */
 export class RepairCluster {
