@@ -53,8 +53,8 @@ export async function bootstrapFromSeeds(
 }
 
 /**
- * Returns another founder's view if the cluster's nodes have moved, so that ids no longer follow from the configured
- * addresses. Returns undefined if no founder responds or the cluster matches the configuration.
+ * Returns another founder's view if this node has been removed from the cluster, or if nodes have moved, so that ids no
+ * longer follow from the configured addresses. Returns undefined if no founder responds or the configuration is valid.
  */
 export async function bootstrapFromFounders(
   world: World,
@@ -110,7 +110,7 @@ class JoiningNode implements GossipParty {
 
   /**
    * Called if the peer is in the configured cluster. The configuration remains valid unless the log gives this node's
-   * address a different id.
+   * address a different id, or has ever removed this node.
    */
   merge(delta: GossipDelta): void {
     const { history } = this.start;
@@ -118,7 +118,7 @@ class JoiningNode implements GossipParty {
     const { self } = this.plan;
     if (newEvents.length === 0 && this.start.at(self)?.id === self.id) return;
     const learned = this.#learned([...history.events, ...newEvents], delta);
-    if (learned.id !== self.id) this.known = learned;
+    if (learned.id !== self.id || learned.view.lastRemovalOf(self.id) !== undefined) this.known = learned;
   }
 
   offerHistory(): string {

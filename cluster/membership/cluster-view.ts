@@ -76,6 +76,21 @@ export class ClusterView {
     return this.#folded.nodes.get(id)?.state ?? 'joining';
   }
 
+  /** Whether the node has left, or was forgotten or replaced, and has not joined again. */
+  isRemoved(id: NodeId): boolean {
+    const state = this.stateOf(id);
+    return state === 'gone' || state === 'forgotten';
+  }
+
+  /** The latest event that removed the node, even if it has joined again since. */
+  lastRemovalOf(id: NodeId): MembershipEvent | undefined {
+    return this.history.events.findLast(({ content }) =>
+      content?.kind === 'replace'
+        ? content.replaced === id
+        : (content?.kind === 'forget' || content?.kind === 'gone') && content.node === id,
+    );
+  }
+
   /** Computing a placement calls this for every node, so it uses a cached list of holders per partition. */
   holds(id: NodeId, partition: Partition, n: number): boolean {
     if (this.#holdersRevision !== this.ownerships.revision) {

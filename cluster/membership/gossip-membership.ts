@@ -283,7 +283,8 @@ export class GossipMembership implements ElasticMembership {
     const isFirst = this.#roundCount === 1;
     const everyRounds = isPeerDown ? DEGRADED_SEED_ROUNDS : SEED_ROUNDS;
     if (!isFirst && this.#roundCount % everyRounds !== 0) return;
-    const open = this.#seeds.filter((hint) => this.#isUnidentified(hint));
+    const removed = this.#strandedSeeds();
+    const open = this.#seeds.filter((hint) => removed.includes(hint) || this.#isUnidentified(hint));
     const one = open[this.own.world.random.below(Math.max(1, open.length))];
     const chosen = isFirst || isPeerDown || one === undefined ? open : [one];
     await Promise.all(
@@ -293,6 +294,22 @@ export class GossipMembership implements ElasticMembership {
           this.own.world.log.debug({ hint: `${hint.host}:${hint.port}`, reason }, 'no new node found at seed address');
       }),
     );
+  }
+
+  /**
+   * The addresses of removed nodes, if no seed is reachable. Founders that return there on empty directories know only
+   * each other, and would otherwise remain a separate cluster.
+   */
+  #strandedSeeds(): readonly PeerAddress[] {
+    const { view } = this.own;
+    const stranded: PeerAddress[] = [];
+    for (const seed of this.#seeds) {
+      const id = view.at({ host: seed.host, peerPort: seed.port })?.id;
+      if (id === undefined) continue;
+      if (view.isRemoved(id)) stranded.push(seed);
+      else if (this.#links.isReachable(id)) return [];
+    }
+    return stranded;
   }
 
   #isUnidentified({ host, port }: PeerAddress): boolean {

@@ -22,6 +22,7 @@ const LEFT =
   'this node has already left its cluster and only forwards requests; to rejoin, start it with seeds and an empty data directory';
 const LAST_STAYS = 'the other members left first: this node stays as the last member, with all of the data';
 const TOO_LATE = 'another node has already replaced the same dead node: this one joins as an additional member';
+const REJOINS = 'the cluster removed this node before its data directory was created: joining again';
 const FULL = 'the membership log is full: nodes may disagree about the members';
 
 export type MembershipWorld = Pick<World, 'clock' | 'timers' | 'random' | 'log'>;
@@ -34,6 +35,8 @@ export interface InitialMembership {
   readonly isJoining: boolean;
   /** The replication factor N of each configured keyspace. */
   readonly classes: readonly number[];
+  /** When the node started on its empty data directory, if known. */
+  readonly createdMs: number | undefined;
 }
 
 export class LocalMembership implements GossipParty {
@@ -42,6 +45,7 @@ export class LocalMembership implements GossipParty {
   readonly #rows: MembershipRows;
   readonly #configured: Member;
   readonly #classes: readonly number[];
+  readonly #createdMs: number | undefined;
   readonly #hybridClock: HybridClock;
   readonly #incarnation: string;
   readonly #callbacks: (() => void)[] = [];
@@ -64,6 +68,7 @@ export class LocalMembership implements GossipParty {
     this.#rows = rows;
     this.#configured = self;
     this.#classes = [...new Set(start.classes)];
+    this.#createdMs = start.createdMs;
     this.#view = view;
     this.#isJoining = start.isJoining;
     this.#incarnation = world.random.bytes(INCARNATION_BYTES).toString('hex');
@@ -131,12 +136,17 @@ export class LocalMembership implements GossipParty {
     );
     if (events.length === 0 && ownerships.length === 0) return;
     for (const { dot } of events) this.#hybridClock.observe(dot.counter);
+    const rejoins = !this.#isJoining && this.#wasRemovedBeforeCreation();
+    if (rejoins) {
+      this.#isJoining = true;
+      this.audit.logChange('disk lost', this.#configured.id, from.address, REJOINS);
+    }
     for (const event of events) this.#report(event, from.address);
     // If the last members leave concurrently, log replay keeps one of them as a member.
     if ((before === 'leaving' || before === 'gone') && this.state() === 'member') {
       this.audit.logChange('leave undone', this.#configured.id, from.address, LAST_STAYS);
     }
-    this.#persist({ events, ownerships }, false);
+    this.#persist({ events, ownerships, ...(rejoins && { isJoining: true }) }, false);
     this.#changed();
   }
 
@@ -253,6 +263,16 @@ export class LocalMembership implements GossipParty {
     return makeEvent({ counter: this.#hybridClock.next(), incarnation: this.#incarnation }, this.self.id, content);
   }
 
+  /** Such a removal was meant for an earlier directory. This one has no data from before it, so the node may join. */
+  #wasRemovedBeforeCreation(): boolean {
+    const { id } = this.#configured;
+    const createdMs = this.#createdMs;
+    // A creation time in the future comes from a wrong clock.
+    if (createdMs === undefined || createdMs > this.world.clock.nowMs() || !this.#view.isRemoved(id)) return false;
+    const removal = this.#view.lastRemovalOf(id);
+    return removal !== undefined && removal.dot.counter < createdMs * 1000;
+  }
+
   #isOffered(): boolean {
     return this.#offeredUs !== undefined && this.world.clock.monotonicUs() - this.#offeredUs < ADOPTION_HOLD_MS * 1000;
   }
@@ -331,7 +351,7 @@ export class LocalMembership implements GossipParty {
     const late = content?.kind === 'replace' ? this.#lateReplacement(content.replaced) : undefined;
     if (late !== undefined) this.audit.logChange('replace', late, from, TOO_LATE);
     const { id } = this.#configured;
-    if (content?.kind === 'gone' && content.node === id && from !== THIS_NODE)
+    if (content?.kind === 'gone' && content.node === id && from !== THIS_NODE && this.state() === 'gone')
       this.audit.logChange('gone', id, from, LEFT);
     const removedId =
       content?.kind === 'forget' ? content.node : content?.kind === 'replace' ? content.replaced : undefined;

@@ -3,7 +3,7 @@
  *
  * ```
  *   key               value
- *   format            u16        layout version of these rows
+ *   format            u16, u64   layout version of these rows; optionally, when the directory was empty, in ms
  *   folder            6 bytes    random data directory id; if peers know a different one, the node's disk was lost
  *   node              20 bytes   id of the node that owns the directory
  *   entering          u8 1       exists from adopting a log until this node's own `join` is in it
@@ -13,6 +13,7 @@
  */
 
 import { pagesOf } from '../background/store-pages.js';
+import { readU64, writeU64 } from '../bytes/words.js';
 import type { Log } from '../ports/log.js';
 import { type Store, StoreError, type StoreWrite } from '../ports/store.js';
 import type { NodeId } from '../ring/ring.js';
@@ -22,6 +23,8 @@ import { DOT_BYTES, ID_BYTES, type MembershipEvent, readEvent, writeDot } from '
 import { DIR_ID_BYTES, encodeOwnership, type Ownership, readOwnership } from './ownership.js';
 
 const FORMAT = 1;
+const FORMAT_BYTES = 2;
+const DATED_FORMAT_BYTES = FORMAT_BYTES + 8;
 const SCAN_ROWS = 1_000;
 const EVENT_PREFIX = 'e';
 const OWNERSHIP_PREFIX = 'h';
@@ -35,6 +38,8 @@ const KEY = {
 /** The membership state loaded from disk. */
 export interface StoredMembership {
   readonly dirId: string | undefined;
+  /** When the node started on the empty directory, if known. */
+  readonly createdMs: number | undefined;
   /** The id of the node that wrote the state. Undefined if its first start was interrupted. */
   readonly node: NodeId | undefined;
   readonly isJoining: boolean;
@@ -45,6 +50,8 @@ export interface StoredMembership {
 /** Rows that are written together or not at all. */
 export interface MembershipWrite {
   readonly dirId?: string;
+  /** Written only together with `dirId`. */
+  readonly createdMs?: number | undefined;
   readonly node?: NodeId;
   readonly isJoining?: boolean;
   readonly events?: readonly MembershipEvent[];
@@ -66,13 +73,14 @@ export class MembershipRows {
     const events: MembershipEvent[] = [];
     const ownerships: Ownership[] = [];
     let dirId: string | undefined;
+    let createdMs: number | undefined;
     let node: NodeId | undefined;
     let isJoining = false;
     const { from, to } = kindRange(STORAGE_KIND.membership);
     for await (const row of rowsOf(this.store, from, to)) {
       const name = storedKey(row.key);
       if (row.value.length === 0) log.warn({ row: printable(name) }, 'a membership row is damaged');
-      else if (name === 'format') checkFormat(row.value);
+      else if (name === 'format') createdMs = readFormat(row.value);
       else if (name === 'folder') dirId = row.value.toString('hex');
       else if (name === 'node' && row.value.length === ID_BYTES) node = row.value.toString('hex') as NodeId;
       else if (name === 'entering') isJoining = true;
@@ -83,14 +91,22 @@ export class MembershipRows {
         if (error !== undefined) log.warn({ row: printable(name), reason: error }, 'a membership row is damaged');
       }
     }
-    return { dirId: dirId?.length === 2 * DIR_ID_BYTES ? dirId : undefined, node, isJoining, events, ownerships };
+    return {
+      dirId: dirId?.length === 2 * DIR_ID_BYTES ? dirId : undefined,
+      createdMs,
+      node,
+      isJoining,
+      events,
+      ownerships,
+    };
   }
 
   /** With `sync` the rows survive a loss of power. Rejects with `StoreError`. */
-  write({ dirId, node, isJoining, events, ownerships, removed }: MembershipWrite, sync: boolean): Promise<void> {
+  write(rows: MembershipWrite, sync: boolean): Promise<void> {
+    const { dirId, createdMs, node, isJoining, events, ownerships, removed } = rows;
     const writes: StoreWrite[] = [];
     if (dirId !== undefined) {
-      writes.push({ key: KEY.format, value: Buffer.of(FORMAT, 0) });
+      writes.push({ key: KEY.format, value: encodeFormat(createdMs) });
       writes.push({ key: KEY.dirId, value: Buffer.from(dirId, 'hex') });
     }
     if (node !== undefined) writes.push({ key: KEY.node, value: Buffer.from(node, 'hex') });
@@ -120,13 +136,22 @@ async function* rowsOf(store: Store, from: Buffer, to: Buffer): AsyncGenerator<{
   for await (const rows of pagesOf(store, { from, to }, SCAN_ROWS)) yield* rows;
 }
 
-function checkFormat(value: Buffer): void {
+function encodeFormat(createdMs: number | undefined): Buffer {
+  const value = Buffer.alloc(createdMs === undefined ? FORMAT_BYTES : DATED_FORMAT_BYTES);
+  value.writeUInt16LE(FORMAT);
+  if (createdMs !== undefined) writeU64(value, FORMAT_BYTES, createdMs);
+  return value;
+}
+
+/** Returns the creation time, if the row has one. Throws `StoreError` for a later layout. */
+function readFormat(value: Buffer): number | undefined {
   const format = value.readUInt16LE(0);
   if (format > FORMAT) {
     throw new StoreError(
       `the membership in the data directory has format ${format}; this version reads up to ${FORMAT}: start the newer version`,
     );
   }
+  return value.length < DATED_FORMAT_BYTES ? undefined : readU64(value, FORMAT_BYTES);
 }
 
 /** Appends a decoded item to the list, or returns the error if decoding failed. */

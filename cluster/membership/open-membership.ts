@@ -14,9 +14,9 @@ import { GossipMembership } from './gossip-membership.js';
 import type { Contact } from './links.js';
 import { processAt } from './local-id.js';
 import { LocalMembership } from './local-membership.js';
-import { isSameAddress, type Member } from './membership.js';
+import { isSameAddress, type Member, type MemberState } from './membership.js';
 import { foundersIdOf } from './membership-log.js';
-import { MembershipRows, type StoredMembership } from './membership-rows.js';
+import { MembershipRows, type MembershipWrite, type StoredMembership } from './membership-rows.js';
 import { DIR_ID_BYTES, emptyBitmaps, type Ownership } from './ownership.js';
 import type { MembershipPlan } from './plan.js';
 
@@ -47,10 +47,11 @@ export async function openMembership(
 ): Promise<GossipMembership> {
   const rows = new MembershipRows(store, plan.partitionCount);
   const stored = await rows.load(world.log);
-  const { view, isJoining, id } = await loadInitialState(world, rows, stored, plan, deps);
-  const state = view.stateOf(id);
-  if (!isJoining && (state === 'gone' || state === 'forgotten')) {
-    const reason = state === 'gone' ? 'has left its cluster' : 'was forgotten, or replaced, by its cluster';
+  const isEmpty = stored.events.length === 0 && !(await rows.holdsKeys());
+  const createdMs = isEmpty ? world.clock.nowMs() : stored.createdMs;
+  const { view, isJoining, id } = await loadInitialState(world, rows, { ...stored, createdMs }, plan, deps);
+  if (!isJoining && view.isRemoved(id)) {
+    const reason = view.stateOf(id) === 'gone' ? 'has left its cluster' : 'was forgotten, or replaced, by its cluster';
     throw new StoreError(
       `the node of this data directory ${reason}; to join again, start it with seeds and an empty directory`,
     );
@@ -59,7 +60,7 @@ export async function openMembership(
   const { classes, contact } = deps;
   await rejectDuplicate(world, contact, view.find(id), self);
   if (stored.node !== id) await rows.write({ node: id }, true);
-  const own = new LocalMembership(world, rows, { self, view, isJoining, classes });
+  const own = new LocalMembership(world, rows, { self, view, isJoining, classes, createdMs });
   return new GossipMembership(own, { ...plan, self }, contact);
 }
 
@@ -92,10 +93,11 @@ export async function checkStandalone(log: Log, store: Store, partitionCount: nu
   );
 }
 
-/** Whether the store's node has finished leaving, and so has handed over all its data. Rejects with `StoreError`. */
-export async function hasLeft(log: Log, store: Store, partitionCount: number): Promise<boolean> {
+/** The state of the store's node, or undefined if the store knows no cluster. Rejects with `StoreError`. */
+export async function storedState(log: Log, store: Store, partitionCount: number): Promise<MemberState | undefined> {
   const { node, events, isJoining } = await new MembershipRows(store, partitionCount).load(log);
-  return node !== undefined && !isJoining && new ClusterView(partitionCount, events).stateOf(node) === 'gone';
+  if (node === undefined) return undefined;
+  return isJoining ? 'joining' : new ClusterView(partitionCount, events).stateOf(node);
 }
 
 async function loadInitialState(
@@ -106,6 +108,7 @@ async function loadInitialState(
   deps: MembershipDependencies,
 ): Promise<InitialState> {
   const dirId = stored.dirId ?? world.random.bytes(DIR_ID_BYTES).toString('hex');
+  const directory = { dirId, createdMs: stored.createdMs };
   if (stored.events.length === 0 && plan.seeds.length > 0) {
     if (await rows.holdsKeys()) {
       throw new StoreError(
@@ -113,11 +116,11 @@ async function loadInitialState(
           '(to grow a single node into a cluster, start the other nodes with this one as their seed)',
       );
     }
-    return join(world, rows, dirId, plan, deps, await bootstrapFromSeeds(world, plan, deps.contact));
+    return join(world, rows, directory, plan, deps, await bootstrapFromSeeds(world, plan, deps.contact));
   }
   if (stored.events.length === 0 && !(await rows.holdsKeys())) {
     const learned = await bootstrapFromFounders(world, plan, deps.contact);
-    if (learned !== undefined) return join(world, rows, dirId, plan, deps, learned);
+    if (learned !== undefined) return join(world, rows, directory, plan, deps, learned);
   }
   const events = initialEvents(world, stored, plan);
   const id = events === stored.events ? (stored.node ?? plan.self.id) : plan.self.id;
@@ -127,7 +130,7 @@ async function loadInitialState(
   const presumed: Ownership = { node: id, kind: 'presumed', dirId };
   const isNew = view.ownerships.get(id) === undefined;
   if (isNew) view.ownerships.merge(presumed);
-  await rows.write({ removed: stored.events, dirId, events, ownerships: isNew ? [presumed] : [] }, true);
+  await rows.write({ removed: stored.events, ...directory, events, ownerships: isNew ? [presumed] : [] }, true);
   return { view, id, isJoining: false };
 }
 
@@ -152,7 +155,7 @@ function initialEvents(world: World, stored: StoredMembership, plan: MembershipP
 async function join(
   world: World,
   rows: MembershipRows,
-  dirId: string,
+  directory: Pick<MembershipWrite, 'dirId' | 'createdMs'>,
   plan: MembershipPlan,
   deps: MembershipDependencies,
   { view, id }: BootstrapResult,
@@ -172,6 +175,6 @@ async function join(
     );
   }
   const { events } = view.history;
-  await rows.write({ dirId, node: id, isJoining, events, ownerships: [...view.ownerships.all()] }, true);
+  await rows.write({ ...directory, node: id, isJoining, events, ownerships: [...view.ownerships.all()] }, true);
   return { view, id, isJoining };
 }

@@ -4,7 +4,7 @@ import type { Environment } from '../../client/connection-options.js';
 export interface Pod {
   readonly statefulSet: string;
   readonly ordinal: number;
-  /** The addresses of the first pods, which found the cluster and never leave it. */
+  /** The addresses of the first pods, which found the cluster and are never scaled away. */
   readonly founders: readonly string[];
   readonly isFounder: boolean;
 }

@@ -217,18 +217,22 @@ test('a node restored from an old backup at its former address is found there', 
   await net.stop();
 });
 
-test('a departed founder restarted on an empty directory logs that it has left and cannot meet nodes', async (t) => {
+test('a departed founder restarted on an old copy of its directory logs that it has left and cannot meet nodes', async (t) => {
   const net = new GossipNet();
   const founders = [memberAt(1), memberAt(2)];
   for (const member of founders) await net.add(member).start({ founders });
   const [first, second] = net.nodes;
   if (first === undefined || second === undefined) return t.fail();
+  second.crash();
+  const copy = copyOf(second);
+  await second.start({ founders });
   t.is(await net.timers.until(second.open.leave()), undefined);
   await net.agree();
   await net.timers.until(second.open.gone());
   await net.agree();
   t.false(second.audits().includes('gone') && second.log.lines.some(({ message }) => message.includes('before')));
-  second.loseDisk();
+  second.crash();
+  second.disk = copy;
   await second.start({ founders });
   await net.timers.advance(3000);
   await net.agree();
