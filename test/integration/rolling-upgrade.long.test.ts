@@ -10,6 +10,7 @@ import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { waitForConvergence } from '../../scripts/verify/chaos/convergence.js';
+import { queryStopObstacle } from '../../server/monitoring/status/stop-obstacle.js';
 import { SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
 import { logLines } from './log-lines.js';
@@ -29,6 +30,7 @@ import {
 
 const ADAB4175 = { name: 'adab4175', commit: 'adab41750786b35eef004fbda695a292804f3375', protocol: 11 };
 const VERSION_1 = { name: '1.0.0', commit: '3aa24c2e59ef2fdd057defe1e920bf1fefcf4eed', protocol: 13 };
+const WITH_SITES = { name: 'b428d464', commit: 'b428d4648cfb9e84fdd73289f87ada85498c36db', protocol: 14 };
 type Release = typeof VERSION_1;
 const NODE_COUNT = 3;
 /** The minimum of acknowledged requests per operation and node, while all nodes are up and while one is down. */
@@ -60,6 +62,7 @@ for (const [release, shutdown] of [
   [ADAB4175, 'stopped'],
   [ADAB4175, 'killed'],
   [VERSION_1, 'killed'],
+  [WITH_SITES, 'stopped'],
 ] as const) {
   test.serial(
     `a rolling upgrade from ${release.name} loses and repeats no write when the old nodes are ${shutdown}`,
@@ -89,7 +92,12 @@ for (const [release, shutdown] of [
       await assertBuilds(t, cluster, release, 0);
       await serve(ports, REQUESTS_ALL_UP);
       for (const [index, port] of ports.entries()) {
-        await waitUntilCaughtUp(ports);
+        const address = { host: '127.0.0.1', port, credentials: undefined, tls: undefined };
+        await waitUntil(
+          'the node can stop',
+          CATCH_UP_MS,
+          async () => (await queryStopObstacle(address))?.reason ?? true,
+        );
         const old = cluster.node(index);
         if (shutdown === 'killed') await old.kill();
         else t.is((await old.stop(STOP_MS, () => undefined))?.code, 0, old.logTail());

@@ -58,7 +58,9 @@ for (let seed = SEED; seed < SEED + byMode(10, 200); seed++) {
   const signal = seed % 2 === 0 ? 'the last node is ready' : 'its node can stop';
   test.serial(`no key is lost if each disk is replaced as soon as ${signal}: seed ${seed}`, async (t) => {
     const random = new Prng(seed);
-    const scenario = await begin(KEYSPACES[seed % KEYSPACES.length], 3 + random.below(3), { random, jitterUs: 3_000 });
+    const keyspaces = KEYSPACES[seed % KEYSPACES.length];
+    const nodes = Math.max(...keyspaces.map(({ n }) => n)) + random.below(3);
+    const scenario = await begin(keyspaces, nodes, { random, jitterUs: 3_000 });
     const keys: string[] = [];
     const write = async (through: Machine) => {
       for (let count = 0; count < 16; count++) {
