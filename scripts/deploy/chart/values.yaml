@@ -12,7 +12,8 @@ image:
 imagePullSecrets: []
 
 # A Secret with the keys `password` and `cluster-secret`, and for the ServiceMonitor also `metrics-user` and
-# `metrics-password`. If empty, the chart generates one.
+# `metrics-password`. If empty, the chart generates one. With the keys `hook-user` and `hook-password`, the preStop hook
+# logs in as that user. All keys are files in /var/run/secrets/cartwheel.
 existingSecret: ""
 
 # The volume of each node. Kubernetes does not let an upgrade change these values.
@@ -45,6 +46,24 @@ serviceMonitor:
   interval: 15s
   labels: {}
 
+# Links to other clusters: see server/docs/sites.md.
+sites:
+  enabled: false
+  # The name of this site.
+  name: ""
+  # A Secret with the key `link-secret`, which is the same at all sites.
+  secret: ""
+  # A Secret with the keys `tls.crt`, `tls.key` and `ca.crt`.
+  tlsSecret: ""
+  # Instead of tlsSecret, on an encrypted network.
+  plaintext: false
+  port: 7400
+  # The host:port that other sites dial, such as that of the Service. Defaults to each pod's DNS name.
+  address: ""
+  # For the Service of the link port.
+  serviceType: ClusterIP
+  serviceAnnotations: {}
+
 # Nodes know each other by name and port, so choose these values before the first installation.
 clusterDomain: cluster.local
 ports:
@@ -55,11 +74,13 @@ ports:
 
 # How long a stopping node keeps serving, so that the Service can stop sending it clients.
 shutdownDrainMs: 5000
-# How long a node may take to hand over its data when scaling down. A restart does not wait this long.
-terminationGracePeriodSeconds: 3600
+# How long a deleted pod may wait for the other pods to recover, or take to hand over its data when scaling down.
+# Set it above the time that refilling a volume takes. In a healthy cluster, a restart does not wait.
+terminationGracePeriodSeconds: 21600
 # The pause between the pods of a rolling update.
 minReadySeconds: 30
 
+# The memory limit, or else the request, determines the default of options.maxmemory.
 resources:
   requests:
     cpu: 500m

@@ -12,6 +12,9 @@ const ATTEMPTS_MAX = 3;
 const RETRY_MS = 1_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 
+/** The API does not accept the service account, as after an uninstall. */
+export class AccessDenied extends Error {}
+
 /** Returns the object at `path`, or undefined if there is none. Rejects if several attempts fail. */
 export async function readObject(environment: Environment, path: string): Promise<unknown> {
   const accountDir = requiredVariable(environment, 'POD_SERVICE_ACCOUNT_DIR');
@@ -27,7 +30,9 @@ export async function readObject(environment: Environment, path: string): Promis
     try {
       return await request(options);
     } catch (error) {
-      if (attempt === ATTEMPTS_MAX) throw new Error(`can't read ${path} from the Kubernetes API: ${messageOf(error)}`);
+      const ErrorType = error instanceof AccessDenied ? AccessDenied : Error;
+      if (attempt === ATTEMPTS_MAX)
+        throw new ErrorType(`can't read ${path} from the Kubernetes API: ${messageOf(error)}`);
     }
     await pause(RETRY_MS);
   }
@@ -48,5 +53,6 @@ async function request(options: RequestOptions): Promise<unknown> {
   if (response.statusCode === 200) return json(response);
   response.destroy();
   if (response.statusCode === 404) return undefined;
-  throw new Error(`${response.statusCode} ${response.statusMessage}`);
+  const ErrorType = response.statusCode === 401 || response.statusCode === 403 ? AccessDenied : Error;
+  throw new ErrorType(`${response.statusCode} ${response.statusMessage}`);
 }

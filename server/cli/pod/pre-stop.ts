@@ -1,54 +1,57 @@
 /** `cartwheel pod pre-stop`: Kubernetes runs this hook before every SIGTERM, whatever the reason for the stop. */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Environment } from '../../client/connection-options.js';
-import { NodeClient, openSocket } from '../../client/node-client.js';
-import { fieldOf, readObject } from './kubernetes-api.js';
-import { readPod, requiredVariable } from './pod.js';
+import { type Environment, messageOf } from '../../client/connection-options.js';
+import { AccessDenied } from './kubernetes-api.js';
+import { Leave } from './leave.js';
+import { readReadiness, sendDynamo } from './local-node.js';
+import { readPod } from './pod.js';
+import { readPods, readStatefulSet } from './stateful-set.js';
+import { StopGate, type Workload } from './stop-gate.js';
 
 const POLL_MS = 2_000;
+/** Deletion times are whole seconds. After this long, no further pod can get ahead of this one in the queue. */
+const TIMESTAMP_STEP_MS = 1_000;
 
 /**
- * If the pod is being scaled away, makes its node leave and waits for it to exit. The pod's grace period limits the
- * wait. Rejects, without starting a leave, if the API fails or the node refuses the login.
+ * If the pod is being scaled away, makes its node leave and waits for it to exit. Otherwise, waits until the cluster
+ * can do without the node, and tells `report` why. Rejects if the node must stop without that; Kubernetes then records
+ * an event.
  */
-export async function preStop(environment: Environment): Promise<void> {
-  let isLeaving = false;
-  const keepWaiting = (error: unknown): true => {
-    if (!isLeaving) throw error;
-    return true;
-  };
-  // Keep asking, because a leave cannot finish once the other pods are stopped too.
-  while (await isScaledAway(environment).catch(keepWaiting)) {
-    const outcome = await requestLeave(environment);
-    if (outcome === 'unreachable' && isLeaving) return;
-    isLeaving ||= outcome === 'accepted';
-    await pause(POLL_MS);
+export async function preStop(environment: Environment, report: (line: string) => void): Promise<void> {
+  const { ordinal } = readPod(environment);
+  const gate = new StopGate(ordinal, Date.now());
+  const leave = new Leave(environment);
+  let reported: string | undefined;
+  await pause(TIMESTAMP_STEP_MS);
+  // Keep asking the API, because neither wait can end once the other pods are stopped too.
+  for (; ; await pause(POLL_MS)) {
+    const plan = await readPlan(environment, ordinal);
+    if (plan === 'stop all') return;
+    if (plan instanceof AccessDenied) throw plan;
+    if (plan === 'leave' || (leave.hasBegun && plan instanceof Error)) {
+      if (await leave.isOver()) return;
+      continue;
+    }
+    const [readiness, canStop] = await Promise.all([readReadiness(environment), sendDynamo(environment, 'CANSTOP')]);
+    const workload = plan instanceof Error ? undefined : plan;
+    const decision = gate.decide({ nowMs: Date.now(), workload, readiness, canStop });
+    if (decision.action === 'abort') throw new Error(`the node stops, although ${decision.reason}`);
+    if (decision.action === 'stop') {
+      if (plan instanceof Error) throw plan;
+      return;
+    }
+    if (decision.reason !== reported) report(`waiting: ${decision.reason}`);
+    reported = decision.reason;
   }
 }
 
-/** With fewer replicas than founders, the cluster is being stopped rather than shrunk. */
-async function isScaledAway(environment: Environment): Promise<boolean> {
-  const { statefulSet, ordinal, founders, isFounder } = readPod(environment);
-  if (isFounder) return false;
-  const namespace = requiredVariable(environment, 'POD_NAMESPACE');
-  const object = await readObject(environment, `/apis/apps/v1/namespaces/${namespace}/statefulsets/${statefulSet}`);
-  if (typeof fieldOf(object, 'metadata', 'deletionTimestamp') === 'string') return false;
-  const replicas = fieldOf(object, 'spec', 'replicas');
-  return typeof replicas === 'number' && replicas >= founders.length && ordinal >= replicas;
-}
-
-/** Safe to repeat. A node is unreachable while it starts, and refuses until it has joined. */
-async function requestLeave(environment: Environment): Promise<'accepted' | 'refused' | 'unreachable'> {
-  const host = requiredVariable(environment, 'POD_IP');
-  const port = Number(requiredVariable(environment, 'CARTWHEEL_PORT'));
-  const password = requiredVariable(environment, 'CARTWHEEL_REQUIREPASS');
-  const client = new NodeClient(openSocket(host, port), `${host}:${port}`);
-  const [, reply] = await Promise.all([client.call('AUTH', password), client.call('DYNAMO', 'LEAVE')]).catch(() => []);
-  client.close();
-  if (reply === undefined) return 'unreachable';
-  if (!(reply instanceof Error)) return 'accepted';
-  if (/^(?:NOAUTH|NOPERM)/.test(reply.message)) {
-    throw new Error("the node stays a member: the Secret's password does not let the default user run DYNAMO LEAVE");
+/** Returns the workload if the pod is to be restarted, or the error if the API fails. */
+async function readPlan(environment: Environment, ordinal: number): Promise<'stop all' | 'leave' | Workload | Error> {
+  try {
+    const set = await readStatefulSet(environment);
+    if (set === undefined) return 'stop all';
+    return ordinal >= set.replicas ? 'leave' : { ...set, pods: await readPods(environment) };
+  } catch (error) {
+    return error instanceof Error ? error : new Error(messageOf(error));
   }
-  return 'refused';
 }

@@ -7,7 +7,11 @@ import { temporaryDir } from '../processes.js';
 import { CHART, DEPLOY_DIR, manifestOf, renderChart, runTool } from './render.js';
 
 test('the chart passes helm lint, with and without its optional parts', async (t) => {
-  for (const more of ['', ',zones.enabled=true,sentinel.enabled=true,serviceMonitor.enabled=true']) {
+  for (const more of [
+    '',
+    ',zones.enabled=true,sentinel.enabled=true,serviceMonitor.enabled=true',
+    ',options.aclfile=a,serviceMonitor.enabled=true,sites.enabled=true,sites.name=a,sites.secret=a,sites.tlsSecret=a',
+  ]) {
     t.regex(
       await runTool('HELM', ['lint', '--strict', CHART, '--set', `image.repository=x${more}`]),
       /0 chart\(s\) failed/,
@@ -40,10 +44,11 @@ test('pods find each other before they are ready, and all selectors match', asyn
   t.is(monitor.metadata.labels.release, 'monitoring');
 });
 
-test('pods may read only their StatefulSet, and with zones the Kubernetes nodes', async (t) => {
+test('pods may read only their StatefulSet and pods, and with zones the Kubernetes nodes', async (t) => {
   const plain = await renderChart({});
   t.deepEqual(manifestOf(plain, 'Role').rules, [
     { apiGroups: ['apps'], resources: ['statefulsets'], resourceNames: ['cartwheel'], verbs: ['get'] },
+    { apiGroups: [''], resources: ['pods'], verbs: ['list'] },
   ]);
   t.false(plain.some(({ kind }) => kind.startsWith('Cluster')));
   t.deepEqual(manifestOf(await renderChart({ zones: { enabled: true } }), 'ClusterRole', 'cartwheel:shop').rules, [
@@ -88,6 +93,32 @@ test("options survive YAML's booleans and numbers", async (t) => {
   ]);
 });
 
+test('the cache follows the memory limit, or else the request', async (t) => {
+  const sourceWith = async (resources: object | null): Promise<string | undefined> => {
+    const [{ env }] = manifestOf(await renderChart({ resources }), 'StatefulSet').spec.template.spec.containers;
+    return env.find(({ name }) => name === 'POD_MEMORY_BYTES')?.valueFrom?.resourceFieldRef?.resource;
+  };
+  t.is(await sourceWith({ limits: { memory: '8Gi' } }), 'limits.memory');
+  t.is(await sourceWith({ limits: { cpu: 2 } }), 'requests.memory');
+  t.is(await sourceWith(null), 'requests.memory');
+});
+
+test('the values of chart 1.0.0 still work, and the fields that an upgrade cannot change are as they were', async (t) => {
+  const { spec } = manifestOf(await renderChart({ sites: null, options: { 'site-name': 'fra' } }), 'StatefulSet');
+  const mutable = ['replicas', 'template', 'minReadySeconds'];
+  t.deepEqual(Object.fromEntries(Object.entries(spec).filter(([field]) => !mutable.includes(field))), {
+    serviceName: 'cartwheel-nodes',
+    podManagementPolicy: 'Parallel',
+    selector: { matchLabels: { 'app.kubernetes.io/name': 'cartwheel', 'app.kubernetes.io/instance': 'cartwheel' } },
+    volumeClaimTemplates: [
+      {
+        metadata: { name: 'data' },
+        spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '10Gi' } } },
+      },
+    ],
+  });
+});
+
 test('the chart rejects bad values by name', async (t) => {
   await t.throwsAsync(runTool('HELM', ['template', CHART]), { message: /set image.repository/ });
   await t.throwsAsync(renderChart({ replicas: 2 }), { message: /replicas/ });
@@ -96,4 +127,10 @@ test('the chart rejects bad values by name', async (t) => {
   await t.throwsAsync(renderChart({ zones: { writeZones: 2 } }), { message: /needs zones.enabled/ });
   await t.throwsAsync(renderChart({ zones: { enabled: true, writeZones: 3 } }), { message: /more than options.w/ });
   await t.throwsAsync(renderChart({ ports: { console: 6379 } }), { message: /must differ/ });
+  const sites = { enabled: true, name: 'fra', secret: 'link', plaintext: true };
+  await t.throwsAsync(renderChart({ sites: { ...sites, name: '' } }), { message: /needs sites.name/ });
+  await t.throwsAsync(renderChart({ sites: { ...sites, secret: '' } }), { message: /needs sites.secret/ });
+  await t.throwsAsync(renderChart({ sites: { ...sites, plaintext: false } }), { message: /either sites.tlsSecret/ });
+  await t.throwsAsync(renderChart({ sites: { ...sites, port: 6379 } }), { message: /sites.port must differ/ });
+  await t.throwsAsync(renderChart({ sites, options: { 'site-name': 'a' } }), { message: /set by the chart/ });
 });

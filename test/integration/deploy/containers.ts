@@ -50,7 +50,8 @@ export class Container {
   }
 
   connect(port = Number(this.variables.CARTWHEEL_PORT)): Promise<NodeClient> {
-    const credentials = { user: 'default', password: this.variables.CARTWHEEL_REQUIREPASS ?? '' };
+    const { TEST_USER: user = 'default', CARTWHEEL_REQUIREPASS: password = '' } = this.variables;
+    const credentials = { user, password };
     return NodeClient.open({ host: this.ip, port, credentials, tls: undefined });
   }
 
@@ -104,11 +105,16 @@ export class ContainerHost {
     renameSync(`${this.#dnsFile}.new`, this.#dnsFile);
   }
 
+  /** Returns the directory of a volume. */
+  volume(name: string): string {
+    const dir = join(this.#dir, name);
+    mkdirSync(dir, { recursive: true });
+    return dir;
+  }
+
   /** Overrides `bind` and `dir`, because the processes share a network and a file system. */
   run(volume: string, ip: string, args: readonly string[], variables: Variables): Container {
-    const dir = join(this.#dir, volume);
-    mkdirSync(dir, { recursive: true });
-    const isolation = { CARTWHEEL_BIND: ip, CARTWHEEL_DIR: dir, FAKE_DNS_FILE: this.#dnsFile };
+    const isolation = { CARTWHEEL_BIND: ip, CARTWHEEL_DIR: this.volume(volume), FAKE_DNS_FILE: this.#dnsFile };
     const container = new Container(ip, args, { ...LONG_TIMEOUTS_ENV, ...variables, ...isolation });
     this.#started.push(container);
     return container;

@@ -1,64 +1,25 @@
 /** Runs real nodes from the rendered Helm chart. */
-import test, { type ExecutionContext } from 'ava';
-import { freePorts } from '../../../scripts/harness/processes/ports.js';
-import { pause } from '../../../scripts/harness/processes/wait.js';
-import { type Container, ContainerHost } from './containers.js';
-import { mockApi } from './mock-api.js';
-import { manifestOf, renderChart } from './render.js';
-import { StatefulSet } from './stateful-set.js';
+import test from 'ava';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { READY_MS } from '../processes.js';
+import { FOUNDERS, install, recreate, scaleUp } from './controller.js';
+import { Load, lostKeys } from './load.js';
+import { manifestOf } from './render.js';
+import type { StatefulSet } from './stateful-set.js';
 
-const FOUNDERS = [0, 1, 2];
 const ADDED = [3, 4];
 const LEAVES = /"what":"leave"/;
 const ZONES = { enabled: true, writeZones: 2 };
 
-async function install(t: ExecutionContext, values: object): Promise<StatefulSet> {
-  const [redis, peer, web, sentinel] = await freePorts(4);
-  const manifests = await renderChart({
-    ports: { redis, peer, console: web, sentinel },
-    shutdownDrainMs: 200,
-    options: { partitions: 32, 'transfer-settle-ms': 2000, keyspace: ['strict: strict=yes'] },
-    ...values,
-  });
-  const set = new StatefulSet(new ContainerHost(t), await mockApi(t), manifests);
-  scaleUp(set, FOUNDERS);
-  return set;
-}
-
-function scaleUp(set: StatefulSet, ordinals: readonly number[]): void {
-  set.setReplicas(Math.max(...ordinals) + 1);
-  for (const ordinal of ordinals) set.start(ordinal);
-}
-
-/** Keeps writing new keys through all pods, including those that are starting or leaving. */
-class Load {
-  readonly acknowledged: string[] = [];
-  readonly #writers: Promise<void>[];
-  #isStopped = false;
-
-  constructor(t: ExecutionContext, set: StatefulSet) {
-    this.#writers = ['a', 'b', 'c', 'strict'].map((prefix) => this.#write(set, prefix));
-    t.teardown(() => this.stop());
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#writers);
-  }
-
-  async #write(set: StatefulSet, prefix: string): Promise<void> {
-    for (let count = 0; !this.#isStopped; count++) {
-      const key = `${prefix}:${count}`;
-      const reply = await set.pods[count % set.pods.length]?.call('SET', key, key).catch(() => undefined);
-      if (reply === 'OK') this.acknowledged.push(key);
-      await pause(20);
-    }
-  }
-}
-
-async function lostKeys(pod: Container, keys: readonly string[]): Promise<string[]> {
-  const values = (await pod.call('MGET', ...keys)).split(',');
-  return keys.filter((key, index) => values[index] !== key);
+async function loseAndForget(set: StatefulSet, ordinal: number, survivor: number): Promise<void> {
+  const id = await set.pod(ordinal).call('CLUSTER', 'MYID');
+  await set.loseVolume(ordinal);
+  await waitUntil('the node is forgotten', READY_MS, () =>
+    set
+      .pod(survivor)
+      .call('CLUSTER', 'FORGET', id)
+      .then(() => true),
+  );
 }
 
 test.serial('the chart forms a cluster although names resolve late, with zones, Sentinel and metrics', async (t) => {
@@ -73,6 +34,7 @@ test.serial('the chart forms a cluster although names resolve late, with zones, 
   const pod = set.pod(0);
   t.deepEqual((await pod.status()).nodes.map(({ zone }) => zone).sort(), ['zone-0', 'zone-1', 'zone-2']);
   t.is(await pod.call('CONFIG', 'GET', 'write-zones'), 'write-zones,2');
+  t.is(await pod.call('CONFIG', 'GET', 'maxmemory'), `maxmemory,${362 * 1024 ** 2}`);
   t.is(await pod.call('SET', 'key', 'value'), 'OK');
   t.is(await set.pod(1).call('GET', 'key'), 'value');
 
@@ -159,3 +121,34 @@ test.serial(
     await check('a leave that was cut short');
   },
 );
+
+test.serial('founders return after they were forgotten or have left, and never form a second cluster', async (t) => {
+  const set = await install(t, {});
+  await set.ready();
+  const keys = Array.from({ length: 200 }, (_, index) => `${index % 4 === 0 ? 'strict' : 'key'}:${index}`);
+  for (const key of keys) await set.pod(0).call('SET', key, key);
+  const check = async (step: string): Promise<void> => {
+    await set.ready();
+    t.deepEqual(await lostKeys(set.pod(0), keys), [], step);
+  };
+
+  await loseAndForget(set, 0, 1);
+  set.unpublish();
+  set.start(0);
+  await set.pod(0).logs(/ready to accept connections/);
+  await check('pod 0 reached no other at its start');
+  t.regex(set.pod(0).output, /joining again/);
+  await recreate(set, 0);
+  await check('a restart');
+  await set.loseVolume(0);
+  set.start(0);
+  await check('a second lost volume');
+
+  scaleUp(set, ADDED);
+  await set.ready();
+  for (const ordinal of FOUNDERS) await set.pod(ordinal).call('DYNAMO', 'LEAVE');
+  for (const ordinal of FOUNDERS) t.is(await set.pod(ordinal).main.exitCode, 0);
+  for (const ordinal of FOUNDERS) set.start(ordinal, set.pod(ordinal).ip);
+  await check('all founders have left');
+  for (const ordinal of FOUNDERS) t.regex(set.pod(ordinal).output, /received the membership log/);
+});

@@ -18,7 +18,7 @@ test('a pod leaves only when it is scaled away, and can return on its old volume
   const host = new ContainerHost(t);
   const api = await mockApi(t);
   api.objects.set(MACHINE, IN_EAST);
-  const [port, peerPort] = await freePorts(2);
+  const [port, peerPort, consolePort] = await freePorts(3);
   const addresses = { 'db-0': host.newAddress(), 'db-1': host.newAddress() };
   host.publish(addresses);
   const start = (name: keyof typeof addresses): Container =>
@@ -32,6 +32,7 @@ test('a pod leaves only when it is scaled away, and can return on its old volume
       CARTWHEEL_ANNOUNCE_HOST: name,
       CARTWHEEL_PORT: `${port}`,
       CARTWHEEL_PEER_PORT: `${peerPort}`,
+      CARTWHEEL_CONSOLE_PORT: `${consolePort}`,
       CARTWHEEL_REQUIREPASS: 'sesame',
       CARTWHEEL_CLUSTER_SECRET: 'a-secret-of-this-test',
     });
@@ -55,19 +56,20 @@ test('a pod leaves only when it is scaled away, and can return on its old volume
   };
   for (const [reason, response] of Object.entries(otherStops)) {
     api.objects.set(STATEFUL_SET, response);
-    await preStop(added.variables);
+    await preStop(added.variables, t.log);
     t.is((await added.status()).askedState, 'member', reason);
   }
   api.objects.set(STATEFUL_SET, 403);
-  await preStop(founder.variables);
-  await t.throwsAsync(preStop(added.variables), { message: /Kubernetes API: 403 Forbidden/ });
+  await t.throwsAsync(preStop(added.variables, t.log), { message: /Kubernetes API: 403 Forbidden/ });
   api.objects.set(STATEFUL_SET, { spec: { replicas: 1 } });
-  await t.throwsAsync(preStop({ ...added.variables, CARTWHEEL_REQUIREPASS: 'wrong' }), { message: /stays a member/ });
+  await t.throwsAsync(preStop({ ...added.variables, CARTWHEEL_REQUIREPASS: 'wrong' }, t.log), {
+    message: /stays a member/,
+  });
   t.is((await added.status()).askedState, 'member');
 
   // The hook waits for a node that is still starting, and outlasts an API failure once the leave has begun.
   await added.kill();
-  const hook = preStop(added.variables);
+  const hook = preStop(added.variables, t.log);
   const restarted = start('db-1');
   await restarted.logs(/"what":"leave"/);
   api.objects.set(STATEFUL_SET, 500);

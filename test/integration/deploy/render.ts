@@ -21,8 +21,14 @@ export interface SecretKey {
 export interface ContainerSpec extends Record<ProbeName, { httpGet: { path: string; port: string } }> {
   image: string;
   args: string[];
-  env: { name: string; value?: string; valueFrom?: { fieldRef?: { fieldPath: string }; secretKeyRef?: SecretKey } }[];
+  env: {
+    name: string;
+    value?: string;
+    valueFrom?: { fieldRef?: { fieldPath: string }; secretKeyRef?: SecretKey; resourceFieldRef?: { resource: string } };
+  }[];
   ports: { name: string; containerPort: number }[];
+  resources: Record<string, { memory?: string }>;
+  volumeMounts: { name: string; mountPath: string }[];
   lifecycle: { preStop: { exec: { command: string[] } } };
 }
 
@@ -31,8 +37,16 @@ interface Kinds {
   StatefulSet: {
     spec: {
       serviceName: string;
+      minReadySeconds: number;
       podManagementPolicy: string;
-      template: { metadata: { labels: Variables }; spec: { containers: [ContainerSpec] } };
+      template: {
+        metadata: { labels: Variables };
+        spec: {
+          containers: [ContainerSpec];
+          terminationGracePeriodSeconds: number;
+          volumes: { name: string; secret?: { secretName: string } }[];
+        };
+      };
     };
   };
   Service: { spec: { selector: Variables } };

@@ -29,16 +29,30 @@ labels: {{- include "cartwheel.labels" . | nindent 2 }}
 {{ include "cartwheel.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
-{{/* Always the first three pods, because nodes with different founders form different clusters. */}}
-{{- define "cartwheel.founders" -}}
-{{- range until 3 -}}
-{{ if . }} {{ end }}{{ include "cartwheel.name" $ }}-{{ . }}.{{ include "cartwheel.podDomain" $ }}:{{ $.Values.ports.redis }}@{{ $.Values.ports.peer }}
+{{/* Takes a list of the root context and ordinals. */}}
+{{- define "cartwheel.addresses" -}}
+{{- $root := first . -}}
+{{- range $index, $ordinal := rest . -}}
+{{ if $index }} {{ end }}{{ include "cartwheel.name" $root }}-{{ $ordinal }}.{{ include "cartwheel.podDomain" $root }}:{{ $root.Values.ports.redis }}@{{ $root.Values.ports.peer }}
 {{- end -}}
+{{- end -}}
+
+{{/* Not empty if the nodes have an ACL file, which excludes the `user` option. */}}
+{{- define "cartwheel.hasAclFile" -}}
+{{- if .Values.options.aclfile }}yes{{ end -}}
+{{- range .Values.extraEnv }}{{ if eq .name "CARTWHEEL_ACLFILE" }}yes{{ end }}{{ end -}}
+{{- end -}}
+
+{{- define "cartwheel.metricsRules" -}}
++info +cluster|info +latency|histogram +latency|latest +slowlog|len +slowlog|get
 {{- end -}}
 
 {{/* `options` as arguments. YAML reads yes and no as booleans, and without toJson, large numbers get an exponent. */}}
 {{- define "cartwheel.options" -}}
 {{- $managed := list "port" "peer-port" "console-port" "bind" "peer-bind" "announce-host" "dir" "peers" "seeds" "replace" "zone" "write-zones" "requirepass" "cluster-secret" "cluster-secret-file" "sentinel-port" "sentinel-name" "shutdown-drain-ms" -}}
+{{- if (.Values.sites).enabled -}}
+  {{- $managed = concat $managed (list "site-name" "link-port" "link-bind" "link-address" "link-secret-file" "tls-link" "tls-link-cert-file" "tls-link-key-file" "tls-link-ca-cert-file") -}}
+{{- end -}}
 {{- range $name, $given := .Values.options -}}
   {{- /* YAML also reads the key n as a boolean. */ -}}
   {{- $name = ternary "n" $name (eq $name "false") -}}

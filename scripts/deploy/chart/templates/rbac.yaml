@@ -3,12 +3,13 @@ apiVersion: v1
 kind: ServiceAccount
 metadata: {{- include "cartwheel.metadata" . | nindent 2 }}
 ---
-# A stopping pod reads the number of replicas, to tell a scale-down from a restart.
+# A stopping pod reads the number of replicas, to tell a scale-down from a restart, and waits for the other pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: {{- include "cartwheel.metadata" . | nindent 2 }}
 rules:
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

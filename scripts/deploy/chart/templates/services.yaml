@@ -27,3 +27,19 @@ spec:
     - {name: {{ $name }}, port: {{ $port }}, targetPort: {{ $name }}}
     {{- end }}
     {{- end }}
+{{- if (.Values.sites).enabled }}
+---
+# Separate from the clients' Service, so that a load balancer exposes only the link port.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "cartwheel.name" . }}-link
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "cartwheel.labels" . | nindent 4 }}
+  annotations: {{- toYaml .Values.sites.serviceAnnotations | nindent 4 }}
+spec:
+  type: {{ .Values.sites.serviceType }}
+  selector: {{- include "cartwheel.selector" . | nindent 4 }}
+  ports:
+    - {name: link, port: {{ .Values.sites.port }}, targetPort: link}
+{{- end }}

@@ -7,6 +7,16 @@
 {{- if ne (len (values .Values.ports | toStrings | uniq)) (len .Values.ports) }}
 {{- fail "the ports must differ from each other" }}
 {{- end }}
+{{- /* `helm upgrade --reuse-values` from chart 1.0.0 has no `sites`. */}}
+{{- $sites := .Values.sites | default dict }}
+{{- if $sites.enabled }}
+{{- if has (toString $sites.port) (values .Values.ports | toStrings) }}
+{{- fail "sites.port must differ from the other ports" }}
+{{- end }}
+{{- if eq (empty $sites.tlsSecret) (not $sites.plaintext) }}
+{{- fail "set either sites.tlsSecret or sites.plaintext" }}
+{{- end }}
+{{- end }}
 {{- $secret := include "cartwheel.secret" . | quote }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -15,6 +25,7 @@ spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "cartwheel.name" . }}-nodes
   # No pod is ready without a quorum, so pods must not wait for each other.
+  # With this policy, a rollout ignores unready pods that it has yet to update. The preStop hook waits for them.
   podManagementPolicy: Parallel
   minReadySeconds: {{ int .Values.minReadySeconds }}
   selector:
@@ -61,8 +72,17 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            # Always the first three pods, because nodes with different founders form different clusters.
             - name: POD_FOUNDERS
-              value: {{ include "cartwheel.founders" . | quote }}
+              value: {{ include "cartwheel.addresses" (list . 0 1 2) | quote }}
+            # A founder on an empty volume joins through these pods, if any of them is running.
+            - name: POD_SEEDS
+              value: {{ include "cartwheel.addresses" (list . 3 4 5 6) | quote }}
+            - name: POD_SECRET_DIR
+              value: /var/run/secrets/cartwheel
+            # Without a limit, Kubernetes would report the whole machine as `limits.memory`.
+            - name: POD_MEMORY_BYTES
+              valueFrom: {resourceFieldRef: {resource: {{ if ((.Values.resources).limits).memory }}limits{{ else }}requests{{ end }}.memory, divisor: "1"}}
             - name: POD_SERVICE_ACCOUNT_DIR
               value: /var/run/secrets/kubernetes.io/serviceaccount
             - name: CARTWHEEL_ANNOUNCE_HOST
@@ -103,13 +123,36 @@ spec:
               valueFrom: {secretKeyRef: {name: {{ $secret }}, key: password}}
             {{- end }}
             {{- end }}
-            {{- if .Values.serviceMonitor.enabled }}
+            {{- if $sites.enabled }}
+            - name: CARTWHEEL_SITE_NAME
+              value: {{ required "sites.enabled needs sites.name" $sites.name | quote }}
+            - name: CARTWHEEL_LINK_PORT
+              value: {{ required "sites.enabled needs sites.port" $sites.port | quote }}
+            - name: CARTWHEEL_LINK_SECRET_FILE
+              value: /var/run/secrets/cartwheel-link/link-secret
+            {{- with $sites.address }}
+            - name: CARTWHEEL_LINK_ADDRESS
+              value: {{ quote . }}
+            {{- end }}
+            {{- if $sites.plaintext }}
+            - name: CARTWHEEL_TLS_LINK
+              value: "no"
+            {{- else }}
+            - name: CARTWHEEL_TLS_LINK_CERT_FILE
+              value: /var/run/secrets/cartwheel-link-tls/tls.crt
+            - name: CARTWHEEL_TLS_LINK_KEY_FILE
+              value: /var/run/secrets/cartwheel-link-tls/tls.key
+            - name: CARTWHEEL_TLS_LINK_CA_CERT_FILE
+              value: /var/run/secrets/cartwheel-link-tls/ca.crt
+            {{- end }}
+            {{- end }}
+            {{- if and .Values.serviceMonitor.enabled (not (include "cartwheel.hasAclFile" .)) }}
             - name: METRICS_USER
               valueFrom: {secretKeyRef: {name: {{ $secret }}, key: metrics-user}}
             - name: METRICS_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ $secret }}, key: metrics-password}}
             - name: CARTWHEEL_USER
-              value: $(METRICS_USER) on >$(METRICS_PASSWORD) +info +cluster|info +latency|histogram +latency|latest +slowlog|len +slowlog|get
+              value: $(METRICS_USER) on >$(METRICS_PASSWORD) {{ include "cartwheel.metricsRules" . }}
             {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
@@ -119,6 +162,9 @@ spec:
             {{- if or (ne $name "sentinel") $.Values.sentinel.enabled }}
             - {name: {{ $name }}, containerPort: {{ $port }}}
             {{- end }}
+            {{- end }}
+            {{- if $sites.enabled }}
+            - {name: link, containerPort: {{ $sites.port }}}
             {{- end }}
           # Only readiness depends on other nodes, because a restart does not bring back a quorum.
           startupProbe:
@@ -150,11 +196,26 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
+            # Unlike variables, these files follow changes of their Secrets.
+            - {name: cartwheel-secret, mountPath: /var/run/secrets/cartwheel, readOnly: true}
+            {{- if $sites.enabled }}
+            - {name: cartwheel-link, mountPath: /var/run/secrets/cartwheel-link, readOnly: true}
+            {{- if $sites.tlsSecret }}
+            - {name: cartwheel-link-tls, mountPath: /var/run/secrets/cartwheel-link-tls, readOnly: true}
+            {{- end }}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        - {name: cartwheel-secret, secret: {secretName: {{ $secret }}}}
+        {{- if $sites.enabled }}
+        - {name: cartwheel-link, secret: {secretName: {{ required "sites.enabled needs sites.secret" $sites.secret | quote }}}}
+        {{- with $sites.tlsSecret }}
+        - {name: cartwheel-link-tls, secret: {secretName: {{ quote . }}}}
+        {{- end }}
+        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
