@@ -118,6 +118,7 @@ export class SiteConnection implements LinkEvents, FrameHandler {
 
   opened(): void {
     this.#isOpen = true;
+    this.#receivedUs += this.#link.lookupUs ?? 0;
     this.#write(FRAME.hello, 0, this.#hello);
   }
 
@@ -187,7 +188,8 @@ export class SiteConnection implements LinkEvents, FrameHandler {
   }
 
   #closeIfSilent(): void {
-    if (this.#nowUs - this.#receivedUs > SILENCE_MS * 1000) this.close(`no response for ${SILENCE_MS} ms`);
+    const lookupUs = this.#isOpen ? 0 : (this.#link.lookupUs ?? 0);
+    if (this.#nowUs - this.#receivedUs - lookupUs > SILENCE_MS * 1000) this.close(`no response for ${SILENCE_MS} ms`);
   }
 
   #write(kind: number, id: number, body: Buffer): void {

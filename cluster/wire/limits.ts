@@ -6,8 +6,14 @@ import { DB_COUNT } from '../ring/address.js';
 export const HANDSHAKE_FRAME_BYTES_MAX = 1024;
 /** Maximum accepted links with an unfinished handshake. Beyond this, one of them is closed. */
 export const UNAUTHENTICATED_LINKS_MAX = 64;
-/** From dialling or accepting to the end of the handshake. */
+/** From dialling or accepting to the end of the handshake, not counting the name lookup. */
 export const HANDSHAKE_TIME_LIMIT_MS = 1_500;
+/** How long a dial waits for a name lookup. A dead name server usually delays each query by five seconds. */
+export const LOOKUP_TIMEOUT_MS = 15_000;
+/** How long it waits if the name has been resolved before, and the last answer can be used instead. */
+export const LOOKUP_FALLBACK_MS = 50;
+/** Maximum host names whose last answer is kept. */
+export const KNOWN_HOSTS_MAX = 4096;
 /** Longest text of a CLOSING frame. */
 export const CLOSING_TEXT_BYTES_MAX = 400;
 

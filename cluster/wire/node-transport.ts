@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../ports/transport.js';
 import { DirectWriter } from './direct-writes.js';
+import { TimedLookup } from './node-lookup.js';
 import { connectShared, readingShared } from './shared-reads.js';
 
 const BACKLOG = 128;
@@ -20,9 +21,14 @@ export class SocketLink implements Link {
   constructor(
     private readonly socket: net.Socket,
     readonly remoteAddress: string,
+    private readonly lookup?: TimedLookup,
     private readonly formatError = errorText,
   ) {
     this.direct = new DirectWriter(socket);
+  }
+
+  get lookupUs(): number {
+    return this.lookup?.elapsedUs ?? 0;
   }
 
   /** Reports the end of the socket to `events`, once. */
@@ -80,8 +86,9 @@ function errorText(error: NodeJS.ErrnoException): string {
 
 /** Starts a connection without TLS. */
 export function dialPlain({ host, port }: PeerAddress, events: LinkEvents): SocketLink {
-  const socket = connectShared({ host, port, noDelay: true }, (bytes) => events.received(bytes));
-  const link = new SocketLink(socket, `${host}:${port}`);
+  const lookup = new TimedLookup();
+  const socket = connectShared({ host, port, lookup: lookup.run, noDelay: true }, (bytes) => events.received(bytes));
+  const link = new SocketLink(socket, `${host}:${port}`, lookup);
   link.watch(events);
   socket.once('connect', () => events.opened());
   return link;

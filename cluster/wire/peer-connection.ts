@@ -97,6 +97,11 @@ export class PeerConnection implements LinkEvents, FrameHandler {
     return this.state === 'ready';
   }
 
+  /** Returns the time since dialling, without the name lookup. */
+  ageUs(nowUs: number): number {
+    return nowUs - this.startedUs - (this.link.lookupUs ?? 0);
+  }
+
   opened(): void {
     if (this.state !== 'dialling') return;
     this.state = 'shaking';
@@ -141,7 +146,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   check(nowUs: number, waitingSinceUs: number): void {
     if (this.state === 'closed') return;
     if (this.state !== 'ready') {
-      if (nowUs - this.startedUs >= HANDSHAKE_TIME_LIMIT_MS * 1000) {
+      if (this.ageUs(nowUs) >= HANDSHAKE_TIME_LIMIT_MS * 1000) {
         this.close('late', `no handshake within ${HANDSHAKE_TIME_LIMIT_MS} ms`);
       }
       return;

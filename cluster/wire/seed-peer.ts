@@ -36,7 +36,7 @@ export class SeedPeer implements ConnectionOwner {
 
   /**
    * Resolves to the connected seed or an error message, and never rejects. Refusals are logged to `limitedLog`. If
-   * `lifetimeMs` is given, the link is closed unconditionally after that time.
+   * `lifetimeMs` is given, the link is closed after that time, not counting the name lookup.
    */
   static dial(
     world: World,
@@ -48,7 +48,7 @@ export class SeedPeer implements ConnectionOwner {
     return new Promise((resolve) => {
       const seed = new SeedPeer(world, options, address, limitedLog);
       seed.#onDialled = (error) => resolve(error ?? seed);
-      if (lifetimeMs !== undefined) seed.#closeTimer = world.timers.after(lifetimeMs, () => seed.close());
+      if (lifetimeMs !== undefined) seed.#closeAtAge(lifetimeMs);
     });
   }
 
@@ -127,6 +127,13 @@ export class SeedPeer implements ConnectionOwner {
     for (let callback = this.#table.takeOldest(); callback !== undefined; callback = this.#table.takeOldest()) {
       callback('unreachable');
     }
+  }
+
+  #closeAtAge(lifetimeMs: number): void {
+    const { clock, timers } = this.#world;
+    const leftMs = Math.round(lifetimeMs - this.#connection.ageUs(clock.monotonicUs()) / 1000);
+    if (leftMs <= 0) this.close();
+    else this.#closeTimer = timers.after(leftMs, () => this.#closeAtAge(lifetimeMs));
   }
 
   #tick(): void {

@@ -17,7 +17,7 @@ const NO_TIME = Buffer.alloc(9);
 
 /**
  * Queries up to `STARTUP_PEERS_MAX` nodes once each, and feeds their wall clocks into `wall`. Resolves to their hybrid
- * clock times within `STARTUP_TIMEOUT_MS`.
+ * clock times within `STARTUP_TIMEOUT_MS` of resolving their names.
  */
 export async function fetchPeerTimes(
   world: World,

@@ -36,6 +36,10 @@ export class GatedLink implements Link, LinkEvents {
     this.#outages = outages;
   }
 
+  get lookupUs(): number {
+    return this.#inner?.lookupUs ?? 0;
+  }
+
   /** Sets the event listener. Must be called before anything can arrive. */
   watch(events: LinkEvents): void {
     this.#events = events;

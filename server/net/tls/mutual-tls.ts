@@ -2,6 +2,7 @@
 import { connect, type SecureContextOptions } from 'node:tls';
 import { audit } from '../../../cluster/ports/log.js';
 import type { Link, LinkEvents, PeerAddress } from '../../../cluster/ports/transport.js';
+import { TimedLookup } from '../../../cluster/wire/node-lookup.js';
 import { SocketLink } from '../../../cluster/wire/node-transport.js';
 import { LINK_REFUSED, type RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
 import { describeDialError } from './handshake-error.js';
@@ -13,12 +14,13 @@ export function dialSecure(
   { host, port }: PeerAddress,
   events: LinkEvents,
 ): Link {
+  const lookup = new TimedLookup();
   // The other end proves its identity with the shared secret, not by its host name.
-  const socket = connect({ ...credentials, host, port, checkServerIdentity: () => undefined });
+  const socket = connect({ ...credentials, host, port, lookup: lookup.run, checkServerIdentity: () => undefined });
   socket.setNoDelay(true);
   // In TLS 1.3, the dialler's handshake ends before the listener has checked its certificate.
   let awaitsAcceptance = false;
-  const link = new SocketLink(socket, `${host}:${port}`, (error) =>
+  const link = new SocketLink(socket, `${host}:${port}`, lookup, (error) =>
     awaitsAcceptance && error.syscall !== undefined ? NOT_ACCEPTED : describeDialError(error),
   );
   const { endText } = link;

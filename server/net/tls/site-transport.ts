@@ -2,6 +2,7 @@
 import { connect, type Socket } from 'node:net';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../../../cluster/ports/transport.js';
 import type { World } from '../../../cluster/ports/world.js';
+import { TimedLookup } from '../../../cluster/wire/node-lookup.js';
 import { acceptSocket, listenOn, SocketLink } from '../../../cluster/wire/node-transport.js';
 import { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
 import { isLoopback } from '../../acl/protected-mode.js';
@@ -29,8 +30,9 @@ export class SiteTransport implements Transport {
     const { linkDial } = this.#security;
     if (linkDial !== undefined) return dialSecure(linkDial, address, events);
     const { host, port } = address;
-    const socket = connect({ host, port, noDelay: true });
-    const link = new SocketLink(socket, `${host}:${port}`);
+    const lookup = new TimedLookup();
+    const socket = connect({ host, port, lookup: lookup.run, noDelay: true });
+    const link = new SocketLink(socket, `${host}:${port}`, lookup);
     link.watch(events);
     socket.on('data', (chunk: Buffer) => events.received(chunk));
     // Only the connected socket shows where a host name leads.
