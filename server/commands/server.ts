@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import type { ClientPorts } from '../../cluster/membership/client-ports.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Clock } from '../../cluster/ports/clock.js';
 import type { Log } from '../../cluster/ports/log.js';
@@ -75,6 +76,8 @@ export class Server {
   readonly times: CommandTimings;
   /** The current or most recent `HOTKEYS` tracking session. */
   hotKeys: HotKeys | undefined = undefined;
+  /** The master that this node's Sentinel port names, if that is another node. */
+  sentinelMaster: { readonly host: string; readonly ports: ClientPorts } | undefined = undefined;
   /** Number of keys that the last dump for `redis-cli --rdb` could not represent exactly. */
   lastDumpInexactKeys = 0;
   readonly monitors: Monitors;

@@ -13,8 +13,7 @@ export function eventsBetween(before: View, after: View): SentinelEvent[] {
       events.push([instance.isReady ? '-sdown' : '+sdown', describe(before, instance)]);
   }
   const [from, to] = [addressOf(before.master), addressOf(after.master)];
-  // Publish a switch only when the new master is ready.
-  const isSwitch = after.master.isReady && (from !== to || !before.master.isReady);
+  const isSwitch = from !== to;
   if (isSwitch) events.push(['+switch-master', `${after.name} ${from} ${to}`]);
   for (const replica of replicasOf(after))
     if (isSwitch || !earlier.has(replica.id)) events.push(['+slave', describe(after, replica)]);

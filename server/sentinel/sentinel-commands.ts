@@ -89,16 +89,14 @@ function sentinelsReply(client: SentinelClient, view: View): Reply {
   );
 }
 
-function checkQuorum(_client: SentinelClient, { instances, master }: View): Reply {
+function checkQuorum(_client: SentinelClient, { instances }: View): Reply {
   const usable = `${instances.filter(({ isReachable }) => isReachable).length} usable Sentinels.`;
-  if (!master.isReady) fail(`NOQUORUM ${usable} No node is ready`);
   return simple(`OK ${usable} Quorum and failover authorization can be reached`);
 }
 
-/** Without a ready node the reply is null, which makes clients try their next Sentinel. */
 function masterAddress(client: SentinelClient, [wanted]: readonly string[]): Reply {
   const { name, master } = client.view();
-  return wanted === name && master.isReady ? [master.host, `${master.port}`] : NULL_ARRAY;
+  return wanted === name ? [master.host, `${master.port}`] : NULL_ARRAY;
 }
 
 /** A subcommand whose argument is the master's name. */
@@ -113,7 +111,7 @@ function byName(reply: (client: SentinelClient, view: View) => Reply): Command {
 function info(client: SentinelClient, args: readonly string[]): Reply {
   const { clock, config, runId, startedMs } = client.server;
   const { name, master, instances } = client.view();
-  const status = `status=${master.isReady ? 'ok' : 'sdown'},address=${master.host}:${master.port}`;
+  const status = `status=ok,address=${master.host}:${master.port}`;
   const sections: Record<string, Fields> = {
     Server: {
       redis_version: config.announceVersion,

@@ -10,7 +10,10 @@ import { ISOLATED_MS } from './limits.js';
 import { type Choice, MasterChoice } from './master-choice.js';
 import { SentinelConnection } from './sentinel-connection.js';
 
-/** Listens on `sentinel-port`, and tells clients when the master changes. */
+/**
+ * Listens on `sentinel-port`, and tells clients when the master changes. Without a master it closes all connections:
+ * node-redis, Predis and Lettuce ask their next Sentinel after a connection error, but not after a reply without a master.
+ */
 export class SentinelServer {
   readonly #choice: MasterChoice;
   readonly #ports: OpenPorts;
@@ -40,7 +43,7 @@ export class SentinelServer {
     const accept = acceptLikeClientPorts(server, server.security.sentinel, 'Sentinel', (socket) => this.#admit(socket));
     await this.#ports.listen({ bind, port, backlog }, (socket) => {
       const { maxclients, tcpKeepalive } = server.config;
-      if (this.#sockets.size >= maxclients) return void socket.destroy();
+      if (this.#sockets.size >= maxclients || !this.#choice.current.master.isReady) return void socket.destroy();
       this.#sockets.add(socket);
       socket.once('close', () => this.#sockets.delete(socket));
       socket.setKeepAlive(tcpKeepalive > 0, tcpKeepalive * 1000);
@@ -50,7 +53,7 @@ export class SentinelServer {
 
   /** Announces a change of readiness without waiting for the next periodic check. */
   readinessChanged(): void {
-    this.#choice.check();
+    this.#choice.update();
   }
 
   async close(): Promise<void> {
@@ -69,11 +72,14 @@ export class SentinelServer {
 
   #onChange(before: Choice): void {
     const { log, node, timers } = this.server;
-    const { id, host, isReady } = this.#choice.current.master;
-    for (const connection of this.#connections) connection.publishChangesSince(before);
+    const { master } = this.#choice.current;
+    const { id, host, isReady } = master;
+    this.server.sentinelMaster = isReady && id !== node.membership.self.id ? master : undefined;
+    if (isReady) for (const connection of this.#connections) connection.publishChangesSince(before);
+    else for (const socket of this.#sockets) socket.destroy();
     if (id !== before.master.id || isReady !== before.master.isReady) {
       if (isReady) log.info({ node: id, host }, 'the Sentinel port names a new master');
-      else log.warn({}, 'the Sentinel port names no master, because no node is ready');
+      else log.warn({}, 'the Sentinel port closes its connections, because no reachable node is ready');
     }
     const isSelfReady = ({ candidates }: Choice): boolean =>
       candidates.some((candidate) => candidate.id === node.membership.self.id && candidate.isReady);

@@ -14,7 +14,6 @@ export interface Instance {
 export interface View {
   readonly name: string;
   readonly self: NodeId;
-  /** Unready only if all nodes are. */
   readonly master: Instance;
   /** All nodes, including the master. */
   readonly instances: readonly Instance[];

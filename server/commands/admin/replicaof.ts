@@ -8,6 +8,7 @@ import { linkState, offsetOf } from '../../migration/from-redis/link-state.js';
 import { refusalText } from '../../migration/from-redis/refused-keys.js';
 import type { ArgumentRow } from '../../protocol/catalog/described-command.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
+import { portFor } from '../cluster/cluster-map.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { replyAfterBroadcast } from '../errors.js';
@@ -104,10 +105,17 @@ async function countKeys({ node, config }: Server): Promise<number> {
   return sum;
 }
 
+/** Sentinel client specification, step 3: clients verify that a node has the role under which Sentinel lists it. */
+function sentinelRole({ server: { sentinelMaster: master }, connection }: Call): Reply {
+  if (master === undefined) return ['master', 0, []];
+  return ['slave', master.host, portFor(master, connection.isSecure), 'connected', 0];
+}
+
 /** `ROLE`. While the cluster replicates from another server, it replies like a Redis replica. */
-function role({ server, slot }: Call) {
+function role(call: Call) {
+  const { server, slot } = call;
   const { source, note } = server.following;
-  if (source === undefined) return respond(slot, ['master', 0, []]);
+  if (source === undefined) return respond(slot, sentinelRole(call));
   const state = { connecting: 'connect', copying: 'sync', following: 'connected' }[
     linkState(note, server.clock.nowMs())
   ];
@@ -194,7 +202,11 @@ const OPTIONS: readonly ArgumentRow[] = [
 ];
 
 export const replicaofCommands: readonly CommandRow[] = [
-  { name: 'role', summary: 'Returns whether the cluster replicates from another server, and its progress', run: role },
+  {
+    name: 'role',
+    summary: 'Returns the progress of replication from another server, or else the role that Sentinel gives this node',
+    run: role,
+  },
   { name: 'replicaof', arity: -3, summary: SUMMARY, extraArguments: OPTIONS, run: replicaof },
   { name: 'slaveof', arity: -3, summary: SUMMARY, extraArguments: OPTIONS, run: replicaof },
 ];
