@@ -104,3 +104,26 @@ test('a seed query reports a timeout, a refusal or a lost link', async (t) => {
   seed.world.settle();
   t.is(await cut, 'unreachable');
 });
+
+test('the name lookup counts against neither the handshake timeout nor the lifetime', (t) => {
+  const lookupMs = 5000;
+  for (const lifetimeMs of [undefined, 500]) {
+    const world = new FakeWorld();
+    const node = world.node();
+    const startUs = node.clock.monotonicUs();
+    const elapsedUs = (): number => node.clock.monotonicUs() - startUs;
+    let closedMs = 0;
+    const link = {
+      get lookupUs(): number {
+        return Math.min(elapsedUs(), lookupMs * 1000);
+      },
+      close: () => {
+        closedMs = elapsedUs() / 1000;
+      },
+    };
+    Object.assign(world.network, { dial: () => link });
+    void SeedPeer.dial(node, optionsOf(DIALLER), ADDRESS, undefined, lifetimeMs);
+    world.advance(2 * lookupMs);
+    t.is(closedMs, lookupMs + (lifetimeMs ?? HANDSHAKE_TIME_LIMIT_MS));
+  }
+});
