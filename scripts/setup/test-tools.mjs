@@ -27,6 +27,8 @@ const TEST_PACKAGES = {
   'python3-redis': pythonImports('redis.cluster'),
   'python3-celery': pythonImports('celery'),
   'python3-rq': pythonImports('rq'),
+  'php-cli': onPath('php'),
+  'php-predis': () => succeeds('/usr/bin/php', '-r', 'require "Predis/autoload.php";'),
   'ruby-sidekiq': () => succeeds('/usr/bin/ruby', '-e', 'require "sidekiq"'),
 };
 

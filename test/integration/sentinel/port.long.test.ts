@@ -7,7 +7,7 @@ import { sendCommand } from '../../../scripts/harness/processes/send-command.js'
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { FAILURES_FREE } from '../../../server/acl/limits.js';
 import { clientTlsOptions, TestAuthority, tlsArgs } from '../certificates.js';
-import { READY_MS, TestCluster } from '../processes.js';
+import { READY_MS, TestCluster, waitUntilCaughtUp } from '../processes.js';
 import { startWithSentinels } from './sentinel-cluster.js';
 
 const ignore = () => undefined;
@@ -30,8 +30,7 @@ test.serial('the nodes name another master when it is cut off or drains, and do 
   const second = await agreedMaster(first);
   await waitUntil('the client moves', READY_MS, () => client.stream.remotePort === cluster.ports[second] || 'not yet');
   t.is(await client.get('key'), 'value');
-  t.is(await sendCommand(ports[first], 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster'), null);
-  await t.throwsAsync(sendCommand(ports[first], 'SENTINEL', 'CKQUORUM', 'mymaster'), { message: /^NOQUORUM/ });
+  await t.throwsAsync(sendCommand(ports[first], 'PING'));
   await cluster.dropTraffic([cluster.node(first)], 0);
   t.is(await agreedMaster(), second);
 
@@ -66,6 +65,11 @@ test.serial('the Sentinel port has its own name and password, follows TLS, and r
     ['SENTINEL MASTER', /-ERR wrong number of arguments for 'sentinel\|master'/],
     ['SENTINEL constructor', /-ERR unknown subcommand/],
     ['SENTINEL FAILOVER shop', /-ERR Cartwheel chooses/],
+    ['SENTINEL MASTERS', /last-ping-reply \$1 0 .* config-epoch \$1 0 /],
+    ['SENTINEL REPLICAS shop\r\nSENTINEL SENTINELS shop', /\*0 \*0/],
+    ['SENTINEL CKQUORUM shop', /\+OK 1 usable/],
+    ['SENTINEL MYID', /\$40 [0-9a-f]{40}/],
+    ['CLIENT SETNAME app\r\nCLIENT GETNAME', /\$3 app/],
     ['ROLE', /\*2 \$8 sentinel \*1 \$4 shop/],
     ['INFO sentinel', /master0:name=shop,status=ok,address=127.0.0.1:\d+,slaves=0,sentinels=1/],
     ['HELLO 3\r\nPSUBSCRIBE *', /%6 .* mode \$8 sentinel .*>3 \$10 psubscribe/],
@@ -92,4 +96,27 @@ test.serial('the Sentinel port has its own name and password, follows TLS, and r
   t.regex(await talk('ROLE', 'HELLO 3', 'SUBSCRIBE a'), /^(-NOAUTH [^-]*){3}\+OK $/);
   const guesses = Array.from({ length: FAILURES_FREE + 1 }, () => 'AUTH wrong');
   t.regex(await talk(...guesses, 'AUTH secret', 'PING'), /^(-WRONGPASS [^.]*\. )+\+OK \+PONG \+OK $/);
+});
+
+test.serial('Sentinels announce a new node, and each side of a network partition names its own master', async (t) => {
+  const args = ['--enable-debug-command', 'yes', '--partitions', '16'];
+  const { cluster, ports, agreedMaster } = await startWithSentinels(t, { args });
+  const first = await agreedMaster();
+  const subscriber = new Redis(ports[first]).on('error', ignore);
+  t.teardown(() => subscriber.disconnect());
+  const added: string[] = [];
+  await subscriber.on('message', (_channel, message) => added.push(message)).subscribe('+sentinel');
+  ports.push(...(await freePorts(1)));
+  const joiner = await cluster.join(['--sentinel-port', `${ports[3]}`]);
+  t.is(await agreedMaster(), first);
+  await subscriber.ping();
+  t.regex(added.join(), new RegExp(`^sentinel \\w+ 127.0.0.1 ${ports[3]} @ mymaster`));
+
+  await waitUntilCaughtUp(cluster.ports);
+  const side = [cluster.node(first), joiner];
+  await cluster.dropTraffic(side, READY_MS);
+  await agreedMaster(first, 3);
+  t.is(await agreedMaster(...[0, 1, 2].filter((index) => index !== first)), first);
+  await cluster.dropTraffic(side, 0);
+  await agreedMaster();
 });

@@ -13,9 +13,9 @@ export async function startWithSentinels(t: ExecutionContext, options: ClusterOp
   });
   t.teardown(() => cluster.close());
 
-  /** Waits until all nodes but the excluded one are ready and name one of themselves. Returns its index. */
-  async function agreedMaster(excluded?: number): Promise<number> {
-    const asked = ports.filter((_, index) => index !== excluded);
+  /** Waits until all nodes but the excluded ones are ready and name one of themselves. Returns its index. */
+  async function agreedMaster(...excluded: number[]): Promise<number> {
+    const asked = ports.filter((_, index) => !excluded.includes(index));
     let named: number[] = [];
     await waitUntil('the nodes name one master', READY_MS, async () => {
       const ask = (subcommand: string) =>
@@ -23,7 +23,7 @@ export async function startWithSentinels(t: ExecutionContext, options: ClusterOp
       const replicas = await ask('REPLICAS');
       if (replicas.some((reply) => reply.split('flags,slave,').length !== asked.length)) return `${replicas}`;
       named = (await ask('GET-MASTER-ADDR-BY-NAME')).map((reply) => cluster.ports.indexOf(Number(reply.split(',')[1])));
-      return (new Set(named).size === 1 && named[0] >= 0 && named[0] !== excluded) || `they name ${named}`;
+      return (new Set(named).size === 1 && named[0] >= 0 && !excluded.includes(named[0])) || `they name ${named}`;
     });
     return named[0];
   }
