@@ -8,6 +8,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
+import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../../scripts/harness/processes/wait.js';
 import { byMode } from '../../run-mode.js';
 import { READY_MS, type TestCluster } from '../processes.js';
@@ -97,6 +98,8 @@ for (const [fault, [begin, end]] of Object.entries(FAULTS)) {
   test.serial(`Sentinel clients go on when the master ${fault}, and when it returns`, async (t) => {
     const args = ['--enable-debug-command', 'yes'];
     const { cluster, ports, agreedMaster } = await startWithSentinels(t, { hasDefaultTimeouts: true, args });
+    const rules = ['on', '>secret', '~*', '+get', '+incr', '+role'];
+    await sendCommand(cluster.ports[await agreedMaster()], 'ACL', 'SETUSER', 'app', ...rules);
     const steps = await connectClients(t, [...new Set([ports[await agreedMaster()], ...ports])]);
     await runSteps(steps);
     const rounds = byMode(1, 3);

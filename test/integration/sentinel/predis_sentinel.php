@@ -3,7 +3,8 @@
 require 'Predis/autoload.php';
 
 $sentinels = array_map(fn ($port) => "tcp://127.0.0.1:$port", array_slice($argv, 1));
-$options = ['replication' => 'sentinel', 'service' => 'mymaster', 'parameters' => ['read_write_timeout' => 5]];
+$parameters = ['read_write_timeout' => 5, 'username' => 'app', 'password' => 'secret'];
+$options = ['replication' => 'sentinel', 'service' => 'mymaster', 'parameters' => $parameters];
 while (fgets(STDIN) !== false) {
     try {
         // As in a web request, the client is new. Its first read goes to a replica.
