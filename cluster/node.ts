@@ -166,7 +166,7 @@ export class ClusterNode {
   /** Handlers for queries from other nodes. */
   readonly queries = new Queries();
   readonly #world: World;
-  readonly #hasReachedPeers: boolean;
+  readonly #reachedPeerCount: number;
   readonly #upgrade: Upgrade;
   readonly #store: Store;
   readonly #heldBack: GatedStore | undefined;
@@ -206,7 +206,7 @@ export class ClusterNode {
   private constructor(startup: StartupState, store: Store, options: NodeOptions) {
     const { world, hybridClock, membership, identity, keyspaces, forest, recovered, stored, upgrade, heldBack } =
       startup;
-    this.#hasReachedPeers = startup.hasReachedPeers;
+    this.#reachedPeerCount = startup.reachedPeerCount;
     const { partitionCount } = membership.ring();
     const wire = {
       ...wireOf(
@@ -271,10 +271,10 @@ export class ClusterNode {
     );
     this.databases = databases;
     this.scripts = new ScriptRegistry(this.peers);
-    const shared = { world, store, peers: this.peers, hybridClock, self: membership.self.id, log: world.log };
+    const shared = { world, store, peers: this.peers, hybridClock, self: membership.self.id };
     this.libraries = new ReplicatedConfig(LIBRARIES, shared, stored.libraries);
     this.users = new ReplicatedConfig(USERS, shared, stored.users);
-    this.configuredUsers = new LocalConfig(shared, stored.configuredUsers);
+    this.configuredUsers = new LocalConfig({ ...shared, membership, replicated: this.users }, stored.configuredUsers);
     this.following = new ReplicatedConfig(FOLLOWING, shared, stored.following);
     // Registered before all other link listeners, so that the database state is the first message on each link.
     this.peers.onAdded((peer) => {
@@ -452,7 +452,7 @@ export class ClusterNode {
     this.readiness = new Readiness({
       ...view,
       peers: this.peers,
-      hasReachedPeers: startup.hasReachedPeers,
+      hasReachedPeers: startup.reachedPeerCount > 0,
       hasGossiped,
       refill: () => this.rebalancer?.refill(),
       strictness: () => this.strict.defaultStrictness,
@@ -519,7 +519,7 @@ export class ClusterNode {
         void this.keyspaceAgreement.compare(peer);
         void this.portRegistry.fetchPorts(peer);
         void this.libraries.syncFrom(peer);
-        void this.users.syncFrom(peer);
+        void this.configuredUsers.syncFrom(peer);
         void this.following.syncFrom(peer);
         void strictRules.syncFrom(peer);
       });
@@ -534,6 +534,7 @@ export class ClusterNode {
     queries.on(QUERY_KIND.scripts, this.scripts.answer);
     queries.on(QUERY_KIND.libraries, this.libraries.answer);
     queries.on(QUERY_KIND.users, this.users.answer);
+    queries.on(QUERY_KIND.configuredUsers, this.configuredUsers.answer);
     queries.on(QUERY_KIND.following, this.following.answer);
     queries.on(QUERY_KIND.strictRules, strictRules.answer);
     queries.on(QUERY_KIND.strict, this.strict.answer);
@@ -550,12 +551,11 @@ export class ClusterNode {
   }
 
   /**
-   * Resolves once a peer has sent the changes to ACL users and homes made while this node was down. Does not wait if no peer was reachable
+   * Resolves once the peers have sent the changes to ACL users and homes made while this node was down. Does not wait if no peer was reachable
    * at startup.
    */
   async whenUsersSynced(): Promise<void> {
-    if (!this.#hasReachedPeers) return;
-    await this.users.whenSynced(STARTUP_TIMEOUT_MS);
+    await this.configuredUsers.catchUp(this.#reachedPeerCount);
     if (this.sites !== undefined) await withTimeout(this.#world.timers, STARTUP_TIMEOUT_MS, this.sites.syncWithPeers());
   }
 

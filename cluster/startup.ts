@@ -18,6 +18,7 @@ import { loadConfigState } from './replicated-config/config-row.js';
 import type { ConfigState } from './replicated-config/config-state.js';
 import type { StoredDatabases } from './replicated-config/databases/database-message.js';
 import { loadDatabases } from './replicated-config/databases/database-row.js';
+import type { NodeId } from './ring/ring.js';
 import { loadSiteState } from './sites/registry.js';
 import { type SiteState, UNLINKED } from './sites/site-state.js';
 import { loadCounters, startAfter } from './storage/disk/counter-watermark.js';
@@ -34,8 +35,8 @@ import { HybridClock } from './versioning/hybrid-clock.js';
 export interface StartupState {
   readonly world: World & { readonly clock: WallClock };
   readonly hybridClock: HybridClock;
-  /** Whether any peer reported its time during startup. */
-  readonly hasReachedPeers: boolean;
+  /** How many peers have answered during startup. */
+  readonly reachedPeerCount: number;
   readonly membership: Membership;
   readonly identity: Identity;
   readonly keyspaces: Keyspaces;
@@ -55,11 +56,12 @@ export interface StartupState {
 /** A joining node waits here for the membership log. Rejects with `StoreError`. */
 export async function loadStartupState(machine: World, store: Store, options: NodeOptions): Promise<StartupState> {
   const upgrade = await Upgrade.open(store, machine.log, options.protocolVersionMax);
-  const membership = await membershipOf(machine, store, options, upgrade);
+  const contacted = new Set<NodeId>();
+  const membership = await membershipOf(machine, store, options, upgrade, contacted);
   const { partitionCount } = membership.ring();
   const clock = new WallClock(machine.clock);
   const world = { ...machine, clock };
-  const { hybridClock, hasReachedPeers } = await hybridClockOf(machine, clock, store, membership, options, upgrade);
+  const { hybridClock, reachedPeerCount } = await hybridClockOf(machine, clock, store, membership, options, upgrade);
   // A single node cannot have missed any deletions, however long it was down.
   const downtimeMaxMs = membership.members().length > 1 ? options.tombstoneGraceMs : Number.POSITIVE_INFINITY;
   const counted = { ...world, clock: hybridClock };
@@ -99,7 +101,7 @@ export async function loadStartupState(machine: World, store: Store, options: No
   return {
     world,
     hybridClock,
-    hasReachedPeers,
+    reachedPeerCount: Math.max(reachedPeerCount, contacted.size),
     membership,
     identity,
     keyspaces,
@@ -119,7 +121,7 @@ async function hybridClockOf(
   membership: Membership,
   options: NodeOptions,
   upgrade: Upgrade,
-): Promise<{ readonly hybridClock: HybridClock; readonly hasReachedPeers: boolean }> {
+): Promise<{ readonly hybridClock: HybridClock; readonly reachedPeerCount: number }> {
   const { self } = membership;
   const others = membership.nodes().filter(({ id }) => id !== self.id);
   if (others.length > 0) wall.expectPeers();
@@ -137,11 +139,17 @@ async function hybridClockOf(
   const start = startAfter(watermark, wall.nowMs());
   const clock = new HybridClock(world.clock, first === undefined ? start : { ...start, atUs: first.us });
   for (const { us, leaps } of peerTimes) clock.follow(us, leaps);
-  return { hybridClock: clock, hasReachedPeers: peerTimes.length > 0 };
+  return { hybridClock: clock, reachedPeerCount: peerTimes.length };
 }
 
-/** Loads the cluster membership at startup. */
-async function membershipOf(world: World, store: Store, options: NodeOptions, upgrade: Upgrade): Promise<Membership> {
+/** Loads the cluster membership at startup. Adds the nodes that answer meanwhile to `contacted`. */
+async function membershipOf(
+  world: World,
+  store: Store,
+  options: NodeOptions,
+  upgrade: Upgrade,
+  contacted: Set<NodeId>,
+): Promise<Membership> {
   const { membership } = options;
   if (!('founders' in membership)) {
     if (membership.members().length === 1) await checkStandalone(world.log, store, membership.ring().partitionCount);
@@ -156,8 +164,13 @@ async function membershipOf(world: World, store: Store, options: NodeOptions, up
     () => actor,
     () => upgrade.versionMin,
   );
+  const contact = contactBy(world, wire);
   return openMembership(world, store, membership, {
     classes: options.keyspaces.map(({ n }) => n),
-    contact: contactBy(world, wire),
+    contact: async (...target) => {
+      const node = await contact(...target);
+      if (typeof node !== 'string') contacted.add(node.id);
+      return node;
+    },
   });
 }

@@ -9,3 +9,6 @@ export const DELETIONS_MAX = 10_000;
 
 /** Retry interval for a failed write of the state. */
 export const RETRY_MS = 1_000;
+
+/** How long a starting node waits for the users of peers that it has just reached. */
+export const FIRST_SYNC_TIMEOUT_MS = 5_000;

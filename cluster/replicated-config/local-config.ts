@@ -1,28 +1,47 @@
 /**
- * Entries from this node's configuration file, which compete with the replicated ones: the newer wins. A local entry is
- * dated by the startup at which it changed, so a plain restart undoes nothing but an edited file takes effect.
+ * The users in this node's configuration, which compete with the replicated ones: the newer wins. An edit applies on this
+ * node, and is replicated once a majority of the members has made it (README.md).
  */
-import type { Log } from '../ports/log.js';
-import type { Store } from '../ports/store.js';
+import { withTimeout } from '../background/deadline.js';
+import type { Membership } from '../membership/membership.js';
 import type { NodeId } from '../ring/ring.js';
 import { DurableRow } from '../storage/disk/durable-row.js';
-import type { HybridClock } from '../versioning/hybrid-clock.js';
+import type { Peer } from '../wire/peer.js';
+import { queryPeer } from '../wire/peer-calls.js';
+import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
+import {
+  agreedEdits,
+  backdate,
+  type ConfigEntries,
+  effectiveEntries,
+  effectiveStamp,
+  localEdits,
+  reread,
+  rewrite,
+} from './config-edits.js';
+import { decodePart, encodePart } from './config-message.js';
 import { configRow } from './config-row.js';
-import type { ConfigState, EntryVersion } from './config-state.js';
+import type { ConfigState } from './config-state.js';
+import { FIRST_SYNC_TIMEOUT_MS } from './limits.js';
+import type { ReplicatedConfig, ReplicatedConfigDependencies } from './replicated-config.js';
 
-export type ConfigEntries = ReadonlyMap<string, Buffer>;
-
-export interface LocalConfigDependencies {
-  readonly store: Store;
-  readonly hybridClock: Pick<HybridClock, 'next'>;
-  readonly self: NodeId;
-  readonly log: Log;
+export interface LocalConfigDependencies extends ReplicatedConfigDependencies {
+  readonly membership: Pick<Membership, 'members'>;
+  readonly replicated: ReplicatedConfig;
 }
 
 export class LocalConfig {
   readonly #deps: LocalConfigDependencies;
   readonly #row: DurableRow<ConfigState>;
   #state: ConfigState;
+  /** The state before `read`, until the edits have been dated. */
+  #beforeEdits: ConfigState | undefined;
+  /** The hybrid time of `read`. Undefined if this node does not share its users. */
+  #readAt: number | undefined;
+  #onUpdate: () => void = () => undefined;
+  readonly #synced = new Set<NodeId>();
+  #onSynced: () => void = () => undefined;
+  #isStopped = false;
 
   /** `stored` is the state loaded from this node's store. */
   constructor(deps: LocalConfigDependencies, stored: ConfigState) {
@@ -39,71 +58,111 @@ export class LocalConfig {
   /** Applies the configuration read at startup. An entry that `isSame` as at the last startup keeps its date. */
   read(texts: ConfigEntries, isSame?: (a: Buffer, b: Buffer) => boolean): void {
     const { hybridClock, self } = this.#deps;
-    const state = reread(this.#state, texts, hybridClock.next(), self, isSame);
-    if (state !== this.#state) this.#save(state);
+    this.#readAt = hybridClock.next();
+    const state = reread(this.#state, texts, this.#readAt, self, isSame);
+    if (state === this.#state) return;
+    if (this.#deps.membership.members().some(({ id }) => id !== self)) this.#beforeEdits = this.#state;
+    this.#save(state);
   }
 
-  /** Applies a configuration that was saved or reloaded at runtime. It overrides all earlier changes. */
+  /** Records that the configuration was saved or reloaded at runtime, and now has the entries in effect. */
   written(texts: ConfigEntries): void {
-    const { hybridClock, self: node } = this.#deps;
-    const stamp = hybridClock.next();
-    const versions = new Map([...texts].map(([name, text]) => [name, { stamp, node, text }]));
-    this.#save({ flushedUpTo: 0, versions });
+    this.#beforeEdits = undefined;
+    this.#save(rewrite(this.#state, texts, this.#deps.replicated.state, this.#deps.self));
   }
 
   /** Returns the entries in effect on this node. */
-  effective(shared: ConfigState): ConfigEntries {
-    return effectiveEntries(this.#state, shared);
+  effective(): ConfigEntries {
+    return effectiveEntries(this.#state, this.#deps.replicated.state);
   }
 
+  /** Whether the entry in effect is older than this process. */
+  predatesStart(name: string): boolean {
+    return effectiveStamp(this.#state, this.#deps.replicated.state, name) < (this.#readAt ?? 0);
+  }
+
+  /** Sets the listener that is called when other nodes may have changed the entries in effect. */
+  onUpdate(listener: () => void): void {
+    this.#onUpdate = listener;
+    this.#deps.replicated.onUpdate(listener);
+  }
+
+  /** Fetches the replicated entries. Call on each new link. Never rejects. */
+  async syncFrom(peer: Peer): Promise<void> {
+    await this.#deps.replicated.syncFrom(peer);
+    if (!peer.reachable()) return;
+    this.#synced.add(peer.id);
+    this.#onSynced();
+  }
+
+  /**
+   * Call once, before serving clients. Waits for all `peerCount` peers that are known to be up, because the first one to
+   * answer may have an empty disk too.
+   */
+  async catchUp(peerCount: number): Promise<void> {
+    const { log, timers } = this.#deps.world;
+    const synced = new Promise<void>((resolve) => {
+      this.#onSynced = () => {
+        if (this.#synced.size >= peerCount) resolve();
+      };
+      this.#onSynced();
+    });
+    if ((await withTimeout(timers, FIRST_SYNC_TIMEOUT_MS, synced)) === 'timeout')
+      log.warn({ expected: peerCount, answered: this.#synced.size }, 'not all peers have sent their users in time');
+    this.#onSynced = () => void this.#reconcile();
+    await withTimeout(timers, FIRST_SYNC_TIMEOUT_MS, this.#reconcile());
+  }
+
+  /** Answers `QUERY_KIND.configuredUsers`. The request is empty. */
+  readonly answer: QueryResponder = (_from, _body, respond) =>
+    respond(this.#readAt === undefined ? Buffer.alloc(0) : encodePart(this.#beforeEdits ?? this.#state));
+
   stop(): Promise<void> {
+    this.#isStopped = true;
     return this.#row.idle();
+  }
+
+  get #majority(): number {
+    return Math.floor(this.#deps.membership.members().length / 2) + 1;
+  }
+
+  /** Each step has its own survey, so that of several nodes that start together, the last sees the edits of all. */
+  async #reconcile(): Promise<void> {
+    const { replicated, self } = this.#deps;
+    if (this.#readAt === undefined) return;
+    const witnesses = this.#beforeEdits && (await this.#survey());
+    if (witnesses !== undefined && this.#beforeEdits !== undefined) {
+      this.#save(backdate(this.#beforeEdits, this.#state, witnesses, self));
+      this.#beforeEdits = undefined;
+      this.#onUpdate();
+    }
+    if (this.#beforeEdits !== undefined || localEdits(this.#state, replicated.state).length === 0) return;
+    const others = await this.#survey();
+    if (others !== undefined)
+      await replicated.adopt(agreedEdits(this.#state, others, replicated.state, this.#majority));
+  }
+
+  /** Resolves to the configurations of other members, or to undefined unless they form a majority with this node. */
+  async #survey(): Promise<ConfigState[] | undefined> {
+    const { membership, peers } = this.#deps;
+    const needed = Math.max(1, this.#majority - 1);
+    const reachable = membership
+      .members()
+      .flatMap(({ id }) => peers.get(id) ?? [])
+      .filter((peer) => peer.reachable());
+    if (reachable.length < needed) return undefined;
+    const responses = await Promise.all(
+      reachable.map((peer) => queryPeer(peer, QUERY_KIND.configuredUsers, Buffer.alloc(0))),
+    );
+    const states = responses.flatMap((response) => (typeof response === 'string' ? [] : (decodePart(response) ?? [])));
+    return states.length < needed || this.#isStopped ? undefined : states;
   }
 
   #save(state: ConfigState): void {
     this.#state = state;
     void this.#row.save().then((error) => {
       if (error === undefined) return;
-      this.#deps.log.error({ reason: error.message }, 'the configured users could not be stored');
+      this.#deps.world.log.error({ reason: error.message }, 'the configured users could not be stored');
     });
   }
-}
-
-/**
- * Stamps the entries that differ from `stored` with `nowStamp`, or returns `stored` itself if none do. The first
- * configuration in a data directory gets stamp 0, so any replicated change overrides it.
- */
-export function reread(
-  stored: ConfigState,
-  texts: ConfigEntries,
-  nowStamp: number,
-  node: NodeId,
-  isSame?: (a: Buffer, b: Buffer) => boolean,
-): ConfigState {
-  const before = stored.versions;
-  const versions = new Map<string, EntryVersion>();
-  let isNew = before.size === 0;
-  for (const name of new Set([...before.keys(), ...texts.keys()])) {
-    const [old, text] = [before.get(name), texts.get(name)];
-    const isEqual = old?.text === undefined || text === undefined ? old?.text === text : old.text.equals(text);
-    const isUnchanged = isEqual || (old?.text !== undefined && text !== undefined && isSame?.(old.text, text) === true);
-    isNew ||= !isEqual;
-    const stamp = before.size === 0 ? 0 : isUnchanged ? (old?.stamp ?? 0) : nowStamp;
-    versions.set(name, { stamp, node, text });
-  }
-  return isNew ? { flushedUpTo: 0, versions } : stored;
-}
-
-/** Returns the newer version of each entry, omitting deleted ones. */
-export function effectiveEntries(configured: ConfigState, shared: ConfigState): ConfigEntries {
-  const texts = new Map<string, Buffer>();
-  for (const name of new Set([...configured.versions.keys(), ...shared.versions.keys()])) {
-    const own = configured.versions.get(name);
-    const replicated = shared.versions.get(name);
-    const replicatedAt = replicated?.stamp ?? shared.flushedUpTo;
-    const isOwn = own !== undefined && (replicatedAt === 0 || own.stamp > replicatedAt);
-    const text = isOwn ? own.text : replicated?.text;
-    if (text !== undefined) texts.set(name, text);
-  }
-  return texts;
 }

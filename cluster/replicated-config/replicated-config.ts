@@ -54,9 +54,6 @@ export class ReplicatedConfig {
   readonly #deps: ReplicatedConfigDependencies;
   readonly #state: ReplicatedState<ConfigState>;
   #onUpdate: () => void = () => undefined;
-  /** Whether a sync with any peer has completed. */
-  #hasSynced = false;
-  #onFirst: () => void = () => undefined;
 
   /** `loaded` is the state read from this node's store. */
   constructor(kind: ConfigKind, deps: ReplicatedConfigDependencies, loaded: ConfigState) {
@@ -83,18 +80,6 @@ export class ReplicatedConfig {
     this.#onUpdate = listener;
   }
 
-  /** Resolves after the first sync with a peer, or after `withinMs` at the latest. */
-  whenSynced(withinMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      if (this.#hasSynced) return resolve();
-      const timer = this.#deps.world.timers.after(withinMs, resolve);
-      this.#onFirst = () => {
-        timer.stop();
-        resolve();
-      };
-    });
-  }
-
   /**
    * Applies the changes atomically; with `flushes`, also deletes all other entries. Takes effect locally at once, and
    * resolves when all reachable nodes have it on disk. Other nodes catch up when they reconnect.
@@ -117,7 +102,7 @@ export class ReplicatedConfig {
     return this.#broadcast(part);
   }
 
-  /** Merges entries from another site, and passes them on as `change` does. */
+  /** Merges entries that already have their dates, and passes them on as `change` does. */
   async adopt(part: ConfigState): Promise<Failure | undefined> {
     return this.#state.merge(part, this.#deps.self) ? this.#broadcast(part) : undefined;
   }
@@ -132,11 +117,7 @@ export class ReplicatedConfig {
       const answer = await this.#query(peer, { kind: 'list others', summary: this.state }, decodePart);
       const part = typeof answer === 'string' ? undefined : answer;
       // Repeat until nothing is new, because the changes may not fit in one response.
-      if (part === undefined || !this.#state.merge(part, peer.id)) {
-        this.#hasSynced ||= typeof answer !== 'string';
-        if (this.#hasSynced) this.#onFirst();
-        return;
-      }
+      if (part === undefined || !this.#state.merge(part, peer.id)) return;
       void this.#state.save();
     }
   }

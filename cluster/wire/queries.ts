@@ -44,6 +44,7 @@ export const QUERY_KIND = {
   siteState: 41,
   siteCall: 42,
   clusterKeys: 43,
+  configuredUsers: 44,
 } as const;
 
 /**

@@ -82,7 +82,12 @@ export class AccessControl {
   enableReplication(replicated: ReplicatedUsers): void {
     this.#replicated = replicated;
     replicated.configuredUsers.read(this.users.serializeAll(), (a, b) => this.users.areEquivalent(a, b));
-    replicated.users.onUpdate(() => this.#applyReplicated());
+    replicated.configuredUsers.onUpdate(() => {
+      // A node that started without its peers may have let clients in with a password that was already retired.
+      const missed = this.#applyReplicated().filter((name) => replicated.configuredUsers.predatesStart(name));
+      for (const client of this.#deps.clients)
+        if (missed.includes(client.login.user.name)) client.close('its user had an outdated definition');
+    });
     this.#applyReplicated();
   }
 
@@ -271,11 +276,10 @@ export class AccessControl {
     );
   }
 
-  /** Applies the replicated user definitions to this node. */
-  #applyReplicated(): void {
-    if (this.#replicated === undefined) return;
-    const { users, configuredUsers } = this.#replicated;
-    const { removed, changed } = this.users.replaceAll(configuredUsers.effective(users.state));
+  /** Applies the replicated user definitions to this node. Returns the names of the changed users. */
+  #applyReplicated(): readonly string[] {
+    if (this.#replicated === undefined) return [];
+    const { removed, changed } = this.users.replaceAll(this.#replicated.configuredUsers.effective());
     const names = [...changed, ...[...removed].map(({ name }) => name)];
     if (names.length > 0) {
       const fields = { ...audit(undefined, 'another node', 'users changed'), users: names.join(', ') };
@@ -283,6 +287,7 @@ export class AccessControl {
     }
     for (const name of changed) this.#closeDeniedSubscribers(name);
     this.#closeAll(removed);
+    return changed;
   }
 
   /**

@@ -1,6 +1,6 @@
 import test from 'ava';
+import { type ConfigEntries, effectiveEntries, reread } from '../../../../cluster/replicated-config/config-edits.js';
 import { type ConfigState, EMPTY_CONFIG } from '../../../../cluster/replicated-config/config-state.js';
-import { type ConfigEntries, effectiveEntries, reread } from '../../../../cluster/replicated-config/local-config.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 
 const NODE = '0a'.repeat(20) as NodeId;

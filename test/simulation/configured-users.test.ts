@@ -1,0 +1,136 @@
+/** Random rotations of a user's definition on five nodes. The operator's last completed change must apply everywhere. */
+import assert from 'node:assert/strict';
+import test from 'ava';
+import type { ClusterNode } from '../../cluster/node.js';
+import { byMode, SEED } from '../run-mode.js';
+import type { Machine } from './machine.js';
+import { Prng } from './prng.js';
+import { ScriptedCluster } from './scripted-cluster.js';
+
+const USER = 'shop';
+/** Undefined if the user is deleted. */
+type Definition = string | undefined;
+
+function nodeOf({ node }: Machine): ClusterNode {
+  assert(node !== undefined);
+  return node;
+}
+
+function entriesOf(definition: Definition): Map<string, Buffer> {
+  const entries = new Map([['default', Buffer.from('off')]]);
+  return definition === undefined ? entries : entries.set(USER, Buffer.from(definition));
+}
+
+class Operator {
+  expected: Definition = 'first';
+  /** The definition in the nodes' files between histories. */
+  configured: Definition = 'first';
+
+  constructor(private readonly scripted: ScriptedCluster) {}
+
+  /** Restarts the nodes together, and returns as soon as they would serve clients. */
+  async restart(machines: readonly Machine[], definition: Definition, disk?: 'empty'): Promise<void> {
+    for (const machine of machines) {
+      await this.stop(machine);
+      if (disk === 'empty') machine.replaceDisk(undefined);
+    }
+    for (const machine of machines) machine.start();
+    await this.scripted.until('the start', () => machines.every(({ node }) => node !== undefined));
+    for (const machine of machines) nodeOf(machine).configuredUsers.read(entriesOf(definition));
+    await this.#finish(Promise.all(machines.map((machine) => nodeOf(machine).whenUsersSynced())));
+  }
+
+  async stop(machine: Machine): Promise<void> {
+    if (machine.node !== undefined) await this.#finish(new Promise<void>((resolve) => machine.stop(resolve)));
+  }
+
+  async roll(machines: readonly Machine[], definition: Definition): Promise<void> {
+    for (const machine of machines) await this.restart([machine], definition);
+    this.expected = definition;
+    this.configured = definition;
+  }
+
+  async command(machine: Machine, definition: Definition): Promise<void> {
+    this.expected = definition;
+    await this.#finish(nodeOf(machine).users.change(new Map([[USER, entriesOf(definition).get(USER)]])));
+  }
+
+  check(machines: readonly Machine[], expected = this.expected): void {
+    for (const machine of machines) assert.equal(definitionAt(machine), expected, `the user at ${machine.host}`);
+  }
+
+  async #finish(work: Promise<unknown>): Promise<void> {
+    let isDone = false;
+    void work.then(() => {
+      isDone = true;
+    });
+    await this.scripted.until('a step', () => isDone);
+  }
+}
+
+function shuffled<T>(random: Prng, items: readonly T[]): T[] {
+  const left = [...items];
+  return items.flatMap(() => left.splice(random.below(left.length), 1));
+}
+
+function definitionAt(machine: Machine): Definition {
+  return nodeOf(machine).configuredUsers.effective().get(USER)?.toString();
+}
+
+const HISTORIES: Record<string, (operator: Operator, machines: Machine[], next: Definition) => Promise<void>> = {
+  async 'two disks are emptied after a command'(operator, [a, b, c], next) {
+    await operator.command(c, next);
+    await operator.restart([a, b], operator.configured, 'empty');
+    operator.check([a, b]);
+  },
+  async 'nodes return with the old file after an edit'(operator, [a, b, ...others], next) {
+    const old = operator.configured;
+    await operator.stop(a);
+    await operator.roll([b, ...others], next);
+    await operator.restart([a], old);
+    await operator.restart([b], old, 'empty');
+    operator.check([a, b]);
+    await operator.restart([a, b], next);
+  },
+  async 'a node makes an edit after a command has replaced it'(operator, [a, ...others], next) {
+    await operator.stop(a);
+    await operator.roll(others, next);
+    await operator.command(others[0], `after ${next}`);
+    await operator.restart([a], next);
+    operator.check([a]);
+  },
+  async 'all nodes restart together with an edit'(operator, machines, next) {
+    await operator.restart(machines, next);
+    await operator.roll([], next);
+    await operator.restart([machines[0]], next, 'empty');
+    operator.check(machines);
+  },
+  async 'a mistake on two nodes does not spread'(operator, [a, b, ...others], next) {
+    await operator.restart([a, b], 'mistake');
+    operator.check([a, b], 'mistake');
+    operator.check(others);
+    await operator.roll([a, b, ...others], next);
+  },
+  async 'an edit is rolled back after it has reached a majority'(operator, machines, next) {
+    const old = operator.configured;
+    await operator.roll(machines.slice(0, 3), next);
+    await operator.roll(machines.slice(0, 3), old);
+  },
+};
+
+test(`a retired definition of a user never returns (seed ${SEED})`, async (t) => {
+  const random = new Prng(SEED);
+  const scripted = await ScriptedCluster.begin({ nodes: 5, keys: 0, sloppy: true, tampering: {} });
+  const { machines } = scripted.cluster;
+  const operator = new Operator(scripted);
+  await operator.restart(machines, operator.configured);
+  const histories = Array.from({ length: byMode(2, 20) }, () => shuffled(random, Object.entries(HISTORIES))).flat();
+  for (const [step, [name, run]] of histories.entries()) {
+    const next = operator.configured !== undefined && random.below(3) === 0 ? undefined : `password ${step}`;
+    await scripted.heal();
+    await t.notThrowsAsync(run(operator, shuffled(random, machines), next), `step ${step}: ${name}`);
+    await scripted.until(`agreement after ${name}`, () =>
+      machines.every((each) => definitionAt(each) === operator.expected),
+    );
+  }
+});
