@@ -177,6 +177,13 @@ function call<Q, R>(code: number, request: Codec<Q>, response: Codec<R>): Call<Q
   return { code, request, response };
 }
 
+/** `site` has greeted this site under the id `to` and the name `knownAs`. */
+export interface LostLinkNotice {
+  readonly to: SiteId;
+  readonly site: string;
+  readonly knownAs: string;
+}
+
 export type SiteCalls = ReturnType<typeof siteCalls>;
 
 /** A node that receives a call over a link answers for its site, often by repeating the call at other nodes. */
@@ -227,6 +234,7 @@ export function siteCalls(partitionCount: number) {
     publish: call(16, listOf(fieldsOf({ isSharded: FLAG, channel: TEXT, message: BYTES })), NO_FIELDS),
     // The remaining calls are used only within a site.
     addresses: call(17, NO_FIELDS, LINK_ADDRESSES),
+    lostLink: call(18, fieldsOf<LostLinkNotice>({ to: SITE_ID, site: UTF8, knownAs: UTF8 }), NO_FIELDS),
     report: call(10, REPORT, NO_FIELDS),
     relay: call(11, fieldsOf({ site: SITE_ID, bytes: BYTES }), BYTES),
     localTree: call(12, fieldsOf({ partition: PARTITION, n: U8, withLeaves: FLAG }), BYTES),

@@ -7,6 +7,8 @@ export const TOKEN_PERIOD_MS = 60_000;
 /** The interval of pings and redials, and the silence after which a connection is closed. */
 export const PING_MS = 1_000;
 export const SILENCE_MS = 5_000;
+/** How long a lost link is reported after the last dial. Dials to addresses that are down take `SILENCE_MS` each. */
+export const LOST_LINK_MS = 3 * SILENCE_MS;
 export const CALL_TIMEOUT_MS = 30_000;
 /** A node that needs longer for a call says so, and is polled. Peer requests would otherwise time out. */
 export const LONG_POLL_MS = 200;

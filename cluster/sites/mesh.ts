@@ -11,6 +11,7 @@ import type { Greeting } from './calls.js';
 import { type LinkEndpoint, SiteConnection } from './connection.js';
 import type { Greetings } from './greetings.js';
 import { PING_MS } from './limits.js';
+import { LostLinks } from './lost-links.js';
 import { asLinkError, type Call, CallHandlers, invoke, LinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';
 
@@ -21,6 +22,7 @@ export class Mesh {
   readonly handlers = new CallHandlers<SiteConnection>();
   /** Why the last attempt to connect to each site failed. */
   readonly failures = new Map<SiteId, { readonly state: 'down' | 'refused'; readonly reason: string }>();
+  readonly lostLinks: LostLinks;
   readonly #connections = new Set<SiteConnection>();
   readonly #dialling = new Set<SiteId>();
   readonly #endpoint: LinkEndpoint;
@@ -39,8 +41,10 @@ export class Mesh {
     this.#endpoint = { world, options, frameBytesMax, handle: (bytes, from) => this.handlers.handle(bytes, from) };
     this.#transport = options.transport ?? world.transport;
     this.#quietLog = new RateLimitedLog(world.clock, world.log);
+    this.lostLinks = new LostLinks(node);
     rpc.on(calls.relay, ({ site, bytes }) => this.#sendDirectly(site, bytes));
     this.handlers.on(calls.greet, async (greeting, connection) => {
+      this.lostLinks.inspect(greeting);
       if (greeting.to === registry.state.id && registry.state.table.get(greeting.from)?.isRemoved) return undefined;
       await this.#accept(greeting, connection);
       return greetings.greetingFor(greeting.from);

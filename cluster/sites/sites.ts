@@ -211,7 +211,7 @@ export class Sites implements BackgroundTask {
   }
 
   overview(): SiteOverview {
-    return siteOverview(this.#node, this.#reports);
+    return siteOverview(this.#node, this.#mesh, this.#reports);
   }
 
   /** The latest hybrid time among the site's reachable nodes. */

@@ -3,6 +3,7 @@
 import type { SiteId } from '../versioning/site-groups.js';
 import { currentHomes } from './homes.js';
 import { SILENCE_MS } from './limits.js';
+import type { LostLink } from './lost-link-text.js';
 import type { Mesh } from './mesh.js';
 import type { Reports } from './reports.js';
 import type { Sender, SenderStats } from './sender.js';
@@ -34,6 +35,7 @@ export interface SiteOverview {
   /** Prefixes are binary strings. `site` is empty while a home is being cleared. */
   readonly homes: readonly { readonly prefix: string; readonly site: string; readonly isMoving: boolean }[];
   readonly removedBy: readonly string[];
+  readonly lostLinks: readonly LostLink[];
 }
 
 export function linkStatus(
@@ -59,7 +61,11 @@ export function linkStatus(
   return { ...common, state: 'down', ...mesh.failures.get(site) };
 }
 
-export function siteOverview({ membership, options, registry, site }: SiteNode, reports: Reports): SiteOverview {
+export function siteOverview(
+  { membership, options, registry, site }: SiteNode,
+  mesh: Mesh,
+  reports: Reports,
+): SiteOverview {
   const { state } = registry;
   const nameOf = (id: SiteId): string => state.table.get(id)?.name ?? '';
   // A new site may have the name of a removed one, but does not inherit its homes.
@@ -78,5 +84,6 @@ export function siteOverview({ membership, options, registry, site }: SiteNode, 
       isMoving: !home.isActive,
     })),
     removedBy: state.removedBy.filter((id) => !state.table.get(id)?.isRemoved).map(nameOf),
+    lostLinks: mesh.lostLinks.current(),
   };
 }

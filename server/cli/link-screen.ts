@@ -1,4 +1,5 @@
 /** Formats the output of `cartwheel link status`. Pure. */
+import { describeLostLink } from '../../cluster/sites/lost-link-text.js';
 import type { LinkReport } from '../commands/dynamo/dynamo-link.js';
 import { decodeUtf8 } from '../config/text-lines.js';
 import { bytesText } from '../monitoring/status/format.js';
@@ -45,10 +46,13 @@ function homeLines({ homes }: LinkReport): string[] {
   return rows.length === 0 ? [] : alignColumns([['PREFIX', 'HOME'], ...rows]);
 }
 
-function warnings({ homes, links, name, removedBy, retainBytesMax, retainedBytes, silentNodes }: LinkReport): string[] {
+function warnings(report: LinkReport): string[] {
+  // Nodes before 1.1.0 do not send `lostLinks`.
+  const { homes, links, lostLinks = [], name, removedBy, retainBytesMax, retainedBytes, silentNodes } = report;
   const names = [name, ...links.map((link) => link.name)];
   const unwritable = homes.filter(({ site, isMoving }) => isMoving || !names.includes(site));
   const texts = [
+    ...lostLinks.map((link) => describeLostLink(link).join('. ')),
     ...removedBy.map((site) => `${site} has removed this site, and no longer gets its writes`),
     ...silentNodes.map((node) => `node ${node} is silent; the lag does not count writes that only it has`),
     ...unwritable.map(({ prefix }) => `${prefixText(prefix)} is read-only here until link home completes for it`),

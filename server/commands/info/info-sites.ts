@@ -8,6 +8,9 @@ export function siteFields(site: SiteOverview, links: readonly LinkStatus[]): In
     ['site_name', site.name],
     ['site_links', links.length],
     ['site_removed_by', site.removedBy.join(',')],
+    ...site.lostLinks.map(
+      (link, at): InfoField => [`site_lost_link${at}`, `site=${link.site},known_as=${link.knownAs}`],
+    ),
   ];
   if (links.length === 0) return identity;
   return [
@@ -50,6 +53,6 @@ function linkText(link: LinkStatus): string {
 export const sitesSection: InfoSection = {
   name: 'sites',
   isDefault: true,
-  isRelevant: ({ node }) => node.sites?.isLinked === true,
+  isRelevant: ({ node: { sites } }) => sites !== undefined && (sites.isLinked || sites.overview().lostLinks.length > 0),
   fields: ({ node: { sites } }) => (sites ? siteFields(sites.overview(), sites.status()) : []),
 };

@@ -43,7 +43,7 @@ function Console({ welcome, logOut }: { welcome: LoginInfo; logOut: () => void }
   const status = useQuery(() => callApi('status', {}, STATUS_TIMEOUT_MS), [], statusPollMs);
   const nodes = status.data?.nodes ?? [];
   for (const { id } of nodes) colourOf(id);
-  const views = VIEWS.filter(([name]) => name !== 'sites' || status.data?.site !== undefined);
+  const views = VIEWS.filter(([name]) => name !== 'sites' || status.data?.site?.links.length);
   const [shown, , View] = views.find(([name]) => name === route.view) ?? VIEWS[0];
   const isUnhealthy = status.failure === undefined ? needsAttention(status.data) : status.failure.status !== 403;
   useEffect(() => {

@@ -44,7 +44,7 @@ const HOME_COLUMNS: readonly Column<HomeStatus>[] = [
 ];
 
 export function SitesView({ status: { data } }: ViewProps) {
-  if (data?.site === undefined) return null;
+  if (!data?.site?.links.length) return null;
   const { site } = data;
   return (
     <>

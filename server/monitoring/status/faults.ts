@@ -2,6 +2,7 @@
  * The problems that need an operator's attention, shown in the first line of `cartwheel status`. A transition
  * that keeps N complete copies of every partition, such as a join, is not a fault.
  */
+import { describeLostLink } from '../../../cluster/sites/lost-link-text.js';
 import type { ClusterStatus, NodeStatus, SiteStatus } from './status-fields.js';
 
 export const DISK_FULL = 'its disk is nearly full';
@@ -91,6 +92,7 @@ function findingsOfSite(site: SiteStatus): Finding[] {
     const remedy = `Restore the site or the network. If the site is permanently lost: \`cartwheel link remove ${name} --lost\``;
     return state === 'down' ? [[fault, remedy]] : [];
   });
+  findings.push(...site.lostLinks.map(describeLostLink));
   if (!isRetentionHigh(site)) return findings;
   const remedy = 'Restore the sites that are behind, or raise the limit. At the limit, they are removed.';
   return [...findings, ['over half of link-retain-bytes is in use', remedy]];

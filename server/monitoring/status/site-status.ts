@@ -3,7 +3,7 @@ import { type InfoFields, numberOf, readPairs } from '../../client/info-text.js'
 import { prefixOf } from './differences.js';
 import type { SiteStatus } from './status-fields.js';
 
-/** Returns undefined if the cluster has no links. */
+/** Returns undefined if the cluster has no links, and has lost none. */
 export function siteIn(info: InfoFields): SiteStatus | undefined {
   const lines = (field: RegExp): ReadonlyMap<string, string>[] =>
     [...info].filter(([name]) => field.test(name)).map(([, value]) => readPairs(value));
@@ -17,7 +17,11 @@ export function siteIn(info: InfoFields): SiteStatus | undefined {
     verifiedAgoMs: numberOf(pairs.get('verified_ms_ago')) ?? null,
     skewMs: numberOf(pairs.get('skew_ms')) ?? null,
   }));
-  if (links.length === 0) return undefined;
+  const lostLinks = lines(/^site_lost_link\d+$/).map((pairs) => ({
+    site: pairs.get('site') ?? '',
+    knownAs: pairs.get('known_as') ?? '',
+  }));
+  if (links.length + lostLinks.length === 0) return undefined;
   return {
     name: info.get('site_name') ?? '',
     links: links.sort((a, b) => a.name.localeCompare(b.name, 'en')),
@@ -30,5 +34,6 @@ export function siteIn(info: InfoFields): SiteStatus | undefined {
     retainBytesMax: numberOf(info.get('site_retain_bytes_max')) ?? 0,
     silentNodes: list('site_silent_nodes'),
     removedBy: list('site_removed_by'),
+    lostLinks,
   };
 }

@@ -31,7 +31,7 @@ export interface ClusterStatus {
   readonly differingKeyspaces: readonly DifferingKeyspace[];
   /** ACL users that differ among the nodes that reported their users. */
   readonly differingUsers: readonly DifferingUser[];
-  /** Present only if the cluster is linked to other sites. */
+  /** Present only if the cluster is linked to other sites, or has lost a link. */
   readonly site?: SiteStatus;
   /** Problems that need an operator's attention. Empty if the cluster is healthy. */
   readonly faults: readonly string[];
@@ -120,6 +120,8 @@ export interface SiteStatus {
   readonly silentNodes: readonly string[];
   /** Sites that have removed this one. */
   readonly removedBy: readonly string[];
+  /** Sites that dial this one for a link that it has lost, and the name under which they know it. */
+  readonly lostLinks: readonly { readonly site: string; readonly knownAs: string }[];
 }
 
 /** Times are null while they are unknown. */

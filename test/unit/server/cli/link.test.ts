@@ -23,6 +23,7 @@ const HEALTHY: LinkReport = {
   silentNodes: [],
   homes: [{ prefix: 'jobs:', site: 'fra', isMoving: false }],
   removedBy: [],
+  lostLinks: [],
   links: [LIVE],
 };
 
@@ -50,6 +51,7 @@ test('each warning of link status makes the site unhealthy', (t) => {
   const cases: [Partial<LinkReport>, RegExp][] = [
     [{ links: [{ ...LIVE, skewMs: -5000 }] }, /clock of nyc differs by 5s/],
     [{ silentNodes: ['127.0.0.1:7003'] }, /7003 is silent/],
+    [{ links: [], lostLinks: [{ site: 'sin', knownAs: 'fra' }] }, /link remove fra --lost` at sin/],
     [{ removedBy: ['sin'] }, /sin has removed this site/],
     [{ homes: [{ prefix: '', site: 'nyc', isMoving: true }] }, /"" is read-only here/],
     [{ homes: [{ prefix: 'a:', site: 'sin', isMoving: false }] }, /a: is read-only here/],

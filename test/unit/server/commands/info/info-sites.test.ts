@@ -37,6 +37,7 @@ const SITE = {
   silentNodes: ['a', 'b'],
   homes: [{ prefix: 'a,site=%41:', site: 'fra', isMoving: true }],
   removedBy: [],
+  lostLinks: [],
 };
 
 async function reported(link: Partial<LinkStatus>, site = SITE) {
@@ -87,6 +88,14 @@ test('a link that is down or refused is a fault, and so is high retention', asyn
     t.is(values.get(`cartwheel_site_link_state{remote_site="fra",state="${state}"}`), 1);
   }
   t.regex((await reported({}, { ...SITE, retainedBytes: 51 })).status.faults.join(), /link-retain-bytes/);
+});
+
+test('a lost link is a fault of a site without links', (t) => {
+  const lines = siteFields({ ...SITE, lostLinks: [{ site: 'fra', knownAs: 'nyc' }] }, []).map((field) =>
+    field.join(':'),
+  );
+  const { faults } = statusOf('10.0.0.1:7001', responseFrom(1, lines), new Map(), new Date(0));
+  t.regex(faults.join(), /^site fra keeps dialling this cluster as its linked site nyc/);
 });
 
 test('separators in a reason or a home prefix do not corrupt INFO sites', async (t) => {
