@@ -9,7 +9,7 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND, type Queries } from '../../wire/queries.js';
-import { Exchange, type ExchangeReport, nodesSharingTrees, sharedTrees } from './exchange.js';
+import { Exchange, type ExchangeReport, nodesSharingTrees, pageUnits, sharedTrees } from './exchange.js';
 import type { ExchangeNode } from './exchange-node.js';
 import { LeafKeyServer } from './leaf-keys.js';
 import { HASH_BYTES } from './merkle-tree.js';
@@ -59,7 +59,10 @@ export class AntiEntropy implements BackgroundTask {
   registerQueries(queries: Queries): void {
     const { world, replica, forest, throttle } = this.node;
     queries.on(QUERY_KIND.treeNodes, serveTreeNodes(forest));
-    queries.on(QUERY_KIND.leafKeys, new LeafKeyServer(world, replica, forest, throttle).answer);
+    const leafKeys = new LeafKeyServer(world, replica, forest, (leaves, requester) =>
+      throttle.admit('exchange', pageUnits(this.node, leaves, requester)),
+    );
+    queries.on(QUERY_KIND.leafKeys, leafKeys.answer);
   }
 
   start(): void {

@@ -13,9 +13,8 @@ import type { Peer } from '../../wire/peer.js';
 import { compareTrees, type SharedTree } from './comparison.js';
 import { ExchangeError, type ExchangeErrorReason } from './exchange-error.js';
 import type { ExchangeNode } from './exchange-node.js';
-import { pageUnits } from './leaf-keys.js';
 import { type LeafKeys, type LeafPage, readLeafPage } from './leaf-page.js';
-import { RECENT_MS, REPAIR_BYTES, REPAIR_KEYS } from './limits.js';
+import { PAGE_KEYS, RECENT_MS, REFILL_KEYS_PER_UNIT, REPAIR_BYTES, REPAIR_KEYS } from './limits.js';
 import { type Difference, differences, type Repaired, repair } from './repair.js';
 import { TreePeer } from './tree-peer.js';
 
@@ -87,6 +86,15 @@ export function nodesSharingTrees({ routes, forest }: ExchangeNode, only?: Parti
   return nodes;
 }
 
+/** The throttle's charge for reading a page of the tree's keys in an exchange with `peer`. */
+export function pageUnits({ forest, routes }: ExchangeNode, { n, partition }: SharedTree, peer: NodeId): number {
+  const keys = Math.min(PAGE_KEYS, forest.keys(partition)) + 1;
+  const placement = routes.placement(partition, n);
+  const receivers = placement.targets.slice(placement.n, placement.n + placement.receivers);
+  const isRefill = placement.n < n && receivers.some((target) => target.id === peer || target.peer === undefined);
+  return isRefill ? Math.ceil(keys / REFILL_KEYS_PER_UNIT) : keys;
+}
+
 export class Exchange {
   readonly #treePeer: TreePeer;
   readonly #recentMs: number;
@@ -130,7 +138,7 @@ export class Exchange {
     const { hybridClock, replica, forest } = this.node;
     let after: KeyCursor | undefined;
     for (;;) {
-      await this.#treePeer.admit(pageUnits(forest, leaves.partition));
+      await this.#treePeer.admit(pageUnits(this.node, leaves, this.peer.id));
       const ours = await readLeafPage(replica, forest, leaves, after, undefined);
       const theirs = await this.#treePeer.leafPage(leaves, after, ours.upTo);
       const found = differences(rowsUpTo(ours, theirs.upTo), theirs.rows, hybridClock, this.#recentMs);

@@ -13,18 +13,17 @@
  */
 
 import { withTimeout } from '../../background/deadline.js';
-import type { Throttle } from '../../background/throttle.js';
 import { tryDecode } from '../../bytes/byte-fields.js';
 import { decode, encode, fieldsOf, listOf, prefixed, rawOf, TEXT, U8, U32, U64 } from '../../bytes/codecs.js';
 import { StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import { compareCursors, type KeyCursor } from '../../ring/address.js';
-import type { Partition } from '../../ring/slots.js';
+import type { NodeId } from '../../ring/ring.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import type { QueryResponder } from '../../wire/queries.js';
 import { PARTITION, SCAN_CURSOR } from '../../wire/row-fields.js';
 import { LEAF_SET_BYTES, type LeafKeys, type LeafPage, type LeafRow, LeafSet, readLeafPage } from './leaf-page.js';
-import { PAGE_KEYS, THROTTLE_WAIT_MS } from './limits.js';
+import { THROTTLE_WAIT_MS } from './limits.js';
 import type { MerkleForest } from './merkle-forest.js';
 import { TREE_VERSION } from './merkle-tree.js';
 
@@ -59,36 +58,39 @@ export function decodeLeafResponse(answer: Buffer): LeafPage | 'busy' | undefine
   return page?.rows.every((row, at, rows) => at === 0 || compareCursors(rows[at - 1], row) < 0) ? page : undefined;
 }
 
+/** Asks the throttle for one page of these leaves. */
+type AdmitPage = (leaves: LeafKeys, requester: NodeId) => Promise<boolean>;
+
 /** Serves `QUERY_KIND.leafKeys` from the local replica. */
 export class LeafKeyServer {
   readonly #timers: World['timers'];
   readonly #replica: Replica;
   readonly #forest: MerkleForest;
-  readonly #throttle: Throttle;
+  readonly #admit: AdmitPage;
   /**
    * The pending throttle permit for the next page. If it arrives too late for one request, the next request uses it.
    */
   #admission: Promise<boolean> | undefined;
   #isServing = false;
 
-  constructor(world: Pick<World, 'timers'>, replica: Replica, forest: MerkleForest, throttle: Throttle) {
+  constructor(world: Pick<World, 'timers'>, replica: Replica, forest: MerkleForest, admit: AdmitPage) {
     this.#timers = world.timers;
     this.#replica = replica;
     this.#forest = forest;
-    this.#throttle = throttle;
+    this.#admit = admit;
   }
 
-  readonly answer: QueryResponder = (_from, body, answer) => {
+  readonly answer: QueryResponder = (from, body, answer) => {
     const request = decodeLeafRequest(this.#forest, body);
     if (request === undefined) answer(NOTHING);
     else if (this.#isServing) answer(Buffer.of(BUSY));
-    else void this.#respond(request, answer);
+    else void this.#respond(from, request, answer);
   };
 
-  async #respond(request: LeafRequest, answer: (reply: Buffer) => void): Promise<void> {
+  async #respond(from: NodeId, request: LeafRequest, answer: (reply: Buffer) => void): Promise<void> {
     this.#isServing = true;
     try {
-      const admitted = await this.#admitted(request.partition);
+      const admitted = await this.#admitted(from, request);
       if (admitted === 'timeout') return answer(Buffer.of(BUSY));
       if (!admitted) return answer(NOTHING);
       const { after, upTo } = request;
@@ -101,17 +103,12 @@ export class LeafKeyServer {
     }
   }
 
-  async #admitted(partition: Partition): Promise<boolean | 'timeout'> {
-    this.#admission ??= this.#throttle.admit('exchange', pageUnits(this.#forest, partition));
+  async #admitted(from: NodeId, leaves: LeafKeys): Promise<boolean | 'timeout'> {
+    this.#admission ??= this.#admit(leaves, from);
     const outcome = await withTimeout(this.#timers, THROTTLE_WAIT_MS, this.#admission);
     if (outcome !== 'timeout') this.#admission = undefined;
     return outcome;
   }
-}
-
-/** The approximate cost of reading a page of the partition, in keys. */
-export function pageUnits(forest: MerkleForest, partition: Partition): number {
-  return Math.min(PAGE_KEYS, forest.keys(partition)) + 1;
 }
 
 function decodeLeafRequest(forest: MerkleForest, body: Buffer): LeafRequest | undefined {

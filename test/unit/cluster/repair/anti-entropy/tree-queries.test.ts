@@ -102,7 +102,7 @@ test('random bytes in tree and leaf messages cause no exception', async (t) => {
   const world = new ManualWorld();
   const { replica } = await OpenedReplica.openWarm(world);
   const throttle = { admit: () => Promise.resolve(true) };
-  const keys = new LeafKeyServer(world, replica, forest, throttle);
+  const keys = new LeafKeyServer(world, replica, forest, throttle.admit);
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
       const body = Buffer.from(bytes);
@@ -134,7 +134,7 @@ test('leaf keys are paged in order, without duplicates', async (t) => {
   for (let i = 0; i < count; i++) {
     opened.merge(`{x}${i}`, foreignObject('ff00000000000001', i + 1, 'v'), 0, i % 2);
   }
-  const keys = new LeafKeyServer(world, opened.replica, forest, { admit: () => Promise.resolve(true) });
+  const keys = new LeafKeyServer(world, opened.replica, forest, () => Promise.resolve(true));
   const leaves = { n: 3, partition, leaves: allLeaves() };
   const seen: string[] = [];
   let after: { db: number; key: string } | undefined;
@@ -159,7 +159,7 @@ test('a throttled leaf request returns busy, and its retry uses the pending admi
   const { replica } = await OpenedReplica.openWarm(world);
   const admissions: ((go: boolean) => void)[] = [];
   const throttle = { admit: () => new Promise<boolean>((resolve) => admissions.push(resolve)) };
-  const keys = new LeafKeyServer(world, replica, new MerkleForest(PARTITIONS, keyspaces), throttle);
+  const keys = new LeafKeyServer(world, replica, new MerkleForest(PARTITIONS, keyspaces), throttle.admit);
   const body = encodeLeafRequest({ n: 3, partition: PARTITION, leaves: allLeaves() }, undefined, undefined);
   const ask = () =>
     world.timers.until(new Promise<Buffer>((resolve) => keys.answer(PEER, body, resolve))).then(decodeLeafResponse);

@@ -434,3 +434,23 @@ test.serial('the throttle charges a join for each row, and a missing copy for ev
   await cluster.settle();
   t.is(rowsPerUnit(cluster.node('n4')), 8);
 });
+
+test.serial(
+  'the final check of a missing copy costs less than its transfer, even if it must scan all keys',
+  async (t) => {
+    const cluster = await filled(2_000, { partitionCount: 2 });
+    cluster.crash('n1');
+    const lost = cluster.memberOf('n1').id;
+    await cluster.start('n3');
+    cluster.truth.ownership.delete(lost);
+    cluster.truth.change([...cluster.truth.members.filter(({ id }) => id !== lost), cluster.memberOf('n3')], []);
+    const { counters } = cluster.node('n3');
+    while (counters.transfer_keys_received < 2_000) await cluster.advance(1);
+    for (let i = 0; i < 10; i++) await cluster.putExcept(`key ${i}`, 'new', 'n3');
+    await cluster.settle();
+    t.true(counters.exchange_keys_pulled >= 10);
+    for (const { throttle } of cluster.machines.values()) {
+      t.true(((throttle as OpenThrottle).admitted.get('exchange') ?? 0) < 2_000 / 8);
+    }
+  },
+);
