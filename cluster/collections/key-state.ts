@@ -7,7 +7,7 @@ import type { ObjectBytes } from '../versioning/codec.js';
 import { siblingsIn } from '../versioning/codec.js';
 import { tombstoneClock } from '../versioning/collection-fold.js';
 import type { FoldedSibling } from '../versioning/counter-fold.js';
-import { newestKind, siblingCount } from '../versioning/encoded.js';
+import { hasKind } from '../versioning/encoded.js';
 import { foldSiblings } from '../versioning/folded.js';
 import { LARGE } from '../versioning/kinds.js';
 import { decodeHeader } from '../versioning/large-collection.js';
@@ -45,8 +45,7 @@ export function hideByHeader(elements: Elements, address: Address, { newest }: K
   if (newest?.kind === LARGE) elements.hide(address, decodeHeader(newest.value).hidden);
 }
 
+/** Whether any sibling is the header of a large collection, visible or not. */
 export function mayHaveRows(object: ObjectBytes): boolean {
-  return siblingCount(object) > 1
-    ? siblingsIn(object).some(({ kind }) => kind === LARGE)
-    : newestKind(object) === LARGE;
+  return hasKind(object, LARGE);
 }

@@ -3,8 +3,7 @@
 import type { Clock } from '../ports/clock.js';
 import type { Address } from '../ring/address.js';
 import type { Replica } from '../storage/replica/replica.js';
-import { newestKind } from '../versioning/encoded.js';
-import { LARGE } from '../versioning/kinds.js';
+import { mayHaveRows } from './key-state.js';
 import { CHEAP_ELEMENTS_MAX, LOADED_ELEMENT_BYTES, LOADED_IDLE_MS, LOADED_SHARE_MAX } from './limits.js';
 import type { ManyRows } from './many-rows.js';
 
@@ -83,7 +82,7 @@ export class ManyRowsCache {
     for (const rows of this.#entries.values()) {
       const { address } = rows;
       const header = replica.peek(address);
-      const isGone = header === null || (header !== undefined && newestKind(header) !== LARGE);
+      const isGone = header === null || (header !== undefined && !mayHaveRows(header));
       if (isGone || replica.elements.knownSummary(address)?.count === 0) this.remove(address);
       rows.idleSinceMs ??= this.clock.nowMs();
     }

@@ -17,7 +17,7 @@ import { clockAfter } from '../collections/data-type.js';
 import { hiddenBy } from '../collections/element-rows.js';
 import type { Growing } from '../collections/growth.js';
 import { Growth } from '../collections/growth.js';
-import { keyStateOf } from '../collections/key-state.js';
+import { keyStateOf, mayHaveRows } from '../collections/key-state.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { HEADER_REFRESH_MS, SMALL_BYTES_MAX, WRITE_ROWS_PER_STEP } from '../collections/limits.js';
 import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
@@ -40,7 +40,7 @@ import type { Durability } from '../storage/cache/waiters.js';
 import { BULK_ROWS_MIN } from '../storage/replica/limits.js';
 import { clockIn } from '../versioning/codec.js';
 import { collectionClock, elementCount } from '../versioning/collection.js';
-import { clockCounter, newestKind, siblingCount, siblingsOffset, storedValue } from '../versioning/encoded.js';
+import { clockCounter, soleValue } from '../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
 import { keyExpiryMs } from '../versioning/key-expiry.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
@@ -316,10 +316,8 @@ export class Commit implements BatchListener {
     const object = slot.current();
     if (object === key.object || object === null) return undefined;
     if ('code' in object) return object;
-    if (commands !== undefined && siblingCount(object) === 1 && newestKind(object) === COLLECTION) {
-      const value = storedValue(object, siblingsOffset(object));
-      if (value.length > SMALL_BYTES_MAX || elementCount(value) > oneRowElementsMax) return 'slow';
-    }
+    const value = commands && soleValue(object, COLLECTION);
+    if (value && (value.length > SMALL_BYTES_MAX || elementCount(value) > oneRowElementsMax)) return 'slow';
     slot.object = object;
     this.#rows.push({ address: slot.address, object, leader: slot.leader });
     return undefined;
@@ -469,8 +467,8 @@ export class Commit implements BatchListener {
   #checkIn(isStored: boolean): void {
     const { large } = this.batch.deps;
     for (const { address, key, object } of this.batch.slots.values()) {
-      if (key.object === null || key.object === object || newestKind(key.object) !== LARGE) continue;
-      if (object !== null && newestKind(object) !== LARGE) large.pendingSweeps.set(address.name, address);
+      if (key.object === null || key.object === object || !mayHaveRows(key.object)) continue;
+      if (object !== null && !mayHaveRows(object)) large.pendingSweeps.set(address.name, address);
     }
     this.batch.checkIn((slot, rows) => {
       const dirty = this.#dirty.get(slot);

@@ -24,14 +24,7 @@ import { backdatedCounter, successorOf } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { epochOfFlush } from '../versioning/counter.js';
-import {
-  highestCounter,
-  joinBytes,
-  newestKind,
-  objectLength,
-  siblingCount,
-  withoutTrailer,
-} from '../versioning/encoded.js';
+import { highestCounter, joinBytes, objectLength, siblingCount, withoutTrailer } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader, encodeHeader } from '../versioning/large-collection.js';
@@ -110,7 +103,7 @@ export class KeyReader {
       if (local === undefined) return KEEPS_CHANGING;
       const key = this.#locked(address, local, reads[at]);
       const { object } = key;
-      const mayBeLarge = request.reads && object !== null && (siblingCount(object) > 1 || newestKind(object) === LARGE);
+      const mayBeLarge = request.reads && object !== null && mayHaveRows(object);
       const resolved =
         mayBeLarge && (request.rows !== undefined || siblingCount(object) > 1)
           ? await this.#resolveRows(request, key, object)

@@ -5,7 +5,7 @@
 
 import type { KeyState } from '../collections/data-type.js';
 import type { KeyContext } from '../collections/key-command.js';
-import { keyStateOf } from '../collections/key-state.js';
+import { keyStateOf, mayHaveRows } from '../collections/key-state.js';
 import type { LargeKey } from '../collections/large-collections.js';
 import type { ManyRows } from '../collections/many-rows.js';
 import type { OneRow } from '../collections/one-row.js';
@@ -24,7 +24,6 @@ import { readActor } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { clockIn } from '../versioning/codec.js';
 import type { Written } from '../versioning/encoded.js';
-import { newestKind, siblingCount } from '../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
 import { LARGE } from '../versioning/kinds.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
@@ -118,8 +117,7 @@ export class Slot implements KeyContext, LargeKey {
 
   get isManyRows(): boolean {
     const { object } = this;
-    if (object === null || (siblingCount(object) === 1 && newestKind(object) !== LARGE)) return false;
-    return this.held.newest?.kind === LARGE;
+    return object !== null && mayHaveRows(object) && this.held.newest?.kind === LARGE;
   }
 
   /** The combined vector clock of the element rows. It is complete only after the rows have been counted. */

@@ -14,7 +14,7 @@ import { RECEIPT_REPLY_BYTES_MAX } from '../quorum/batches/limits.js';
 import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { newestKind } from '../versioning/encoded.js';
+import { hasKind } from '../versioning/encoded.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { decodeStamp, isPast, STAMP_BYTES } from '../wire/forward-stamp.js';
 import type { QueryResponder } from '../wire/queries.js';
@@ -82,8 +82,7 @@ class ReceivedJob extends Job implements ProgramResult {
       const slot = this.#batch?.slots.get(address.name);
       const object = slot?.object;
       if (!object || object === slot.key.object || slot.isFlushed || object.length > REPLY_OBJECT_BYTES_MAX) continue;
-      const kind = newestKind(object);
-      if (kind !== COLLECTION && kind !== LARGE && rows.size < FRAME_REQUESTS_MAX)
+      if (!hasKind(object, COLLECTION) && !hasKind(object, LARGE) && rows.size < FRAME_REQUESTS_MAX)
         rows.set(address.name, { address, object });
     }
   }

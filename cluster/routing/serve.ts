@@ -1,6 +1,7 @@
 /** HOT PATH. Runs a request at this node: a get or a put as its coordinator, an update or commands as a job at the key's leader. */
 
 import type { FieldWriter } from '../bytes/byte-fields.js';
+import { mayHaveRows } from '../collections/key-state.js';
 import { CommandsJob, UpdateJob } from '../executor/jobs.js';
 import type { ModifyDone } from '../executor/keys.js';
 import { REPLY_OBJECT_BYTES_MAX } from '../executor/limits.js';
@@ -17,8 +18,6 @@ import { replicate } from '../quorum/replicate.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { ObjectBytes } from '../versioning/codec.js';
-import { newestKind } from '../versioning/encoded.js';
-import { LARGE } from '../versioning/kinds.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import { commandsOf, encodeReplies } from './command-list.js';
 import { TOO_MANY_LARGE_REPLIES } from './deferred-replies.js';
@@ -132,7 +131,7 @@ function commandsJob(
       return reply(bareReply(failure === NOT_LEADER && reply !== respond ? KEY_BUSY : failure));
     const previous = deferredReplies.inlineOrHandle(encodeReplies(quorum.hybridClock.last, replies, REPLY_BUFFER));
     if (previous === undefined) return reply(bareReply({ code: 'OutcomeUnknown', reason: TOO_MANY_LARGE_REPLIES }));
-    const isShort = object !== undefined && object.length <= REPLY_OBJECT_BYTES_MAX && newestKind(object) !== LARGE;
+    const isShort = object !== undefined && object.length <= REPLY_OBJECT_BYTES_MAX && !mayHaveRows(object);
     reply({ failure, applied: false, previous, object: isShort ? object : undefined });
   });
   job.onSlow = () => {

@@ -7,6 +7,7 @@
  * the session's later operations on its key until it ends (`client-order.ts`).
  */
 import type { CommandRequest } from '../collections/key-command.js';
+import { mayHaveRows } from '../collections/key-state.js';
 import type { QueuePosition } from '../executor/executor.js';
 import type { Job, JobClient } from '../executor/job.js';
 import { CommandsJob, type ForwardableProgram, ProgramJob, UpdateJob } from '../executor/jobs.js';
@@ -37,8 +38,7 @@ import type { Databases } from '../replicated-config/databases/databases.js';
 import { Address } from '../ring/address.js';
 import type { Update } from '../updates/update.js';
 import type { ObjectBytes } from '../versioning/codec.js';
-import { newestKind, type Written } from '../versioning/encoded.js';
-import { LARGE } from '../versioning/kinds.js';
+import type { Written } from '../versioning/encoded.js';
 import type { VersionVector } from '../versioning/object.js';
 import type { KeyPrefetcher } from '../wire/messages.js';
 import { type ClientOrder, orderingKey, orderingKeys, PendingRead } from './client-order.js';
@@ -317,7 +317,7 @@ export class Session implements Keys, JobClient {
   isOpen(address: Address): boolean {
     if (this.uncommittedJobs > 0 && this.routing.executor.hasDecoded(address)) return true;
     const local = this.#node.replica.peek(address);
-    return local !== undefined && local !== null && newestKind(local) === LARGE;
+    return local !== undefined && local !== null && mayHaveRows(local);
   }
 
   openKey(): undefined {

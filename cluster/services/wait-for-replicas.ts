@@ -3,6 +3,7 @@
  * then polls all primaries until enough of them have it.
  */
 
+import { mayHaveRows } from '../collections/key-state.js';
 import { isSameSummary, summaryAt } from '../collections/replica-sync.js';
 import type { Failure } from '../failure.js';
 import { isReachable, type Target } from '../placement/target.js';
@@ -12,8 +13,7 @@ import type { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import type { Session } from '../routing/session.js';
 import { decodeObject, type ObjectBytes } from '../versioning/codec.js';
-import { newestKind, versionFingerprint } from '../versioning/encoded.js';
-import { LARGE } from '../versioning/kinds.js';
+import { versionFingerprint } from '../versioning/encoded.js';
 import { covers, type VersionVector } from '../versioning/object.js';
 import { getFrom } from '../wire/peer-calls.js';
 import { WAIT_POLL_MS } from './limits.js';
@@ -87,7 +87,7 @@ function versionOf(
       if (failure !== undefined) resolve(failure);
       else if (object === undefined) resolve(undefined);
       else {
-        const isLarge = newestKind(object) === LARGE;
+        const isLarge = mayHaveRows(object);
         resolve({ clock: decodeObject(object).clock, fingerprint: versionFingerprint(object), isLarge });
       }
     };

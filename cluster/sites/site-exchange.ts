@@ -7,12 +7,12 @@ import { BULK_ROWS_PER_UNIT } from '../background/limits.js';
 import { Semaphore } from '../background/semaphore.js';
 import type { BackgroundWork, Throttle } from '../background/throttle.js';
 import { readU32 } from '../bytes/words.js';
+import { mayHaveRows } from '../collections/key-state.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { HASH_BYTES, keyHash, leafOf } from '../repair/anti-entropy/merkle-tree.js';
 import { type Partition, partitionOf, slotsOf } from '../ring/slots.js';
 import type { ScannedRow, TakeRows } from '../storage/replica/partition-scan.js';
-import { newestKind, versionFingerprint } from '../versioning/encoded.js';
-import { LARGE } from '../versioning/kinds.js';
+import { versionFingerprint } from '../versioning/encoded.js';
 import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import { heldPartitions } from './change-log.js';
 import {
@@ -106,7 +106,7 @@ export class SiteExchange {
     const [mark, at] = [dirty.get(partition), this.node.hybridClock.nowUs()];
     // Send headers last, so that a large collection does not appear without its elements.
     const headers: FinalRow[] = [];
-    const isHeader = ({ object }: FinalRow): boolean => newestKind(object) === LARGE;
+    const isHeader = ({ object }: FinalRow): boolean => mayHaveRows(object);
     await this.#compare(partition, 'copies', (rows) => {
       headers.push(...rows.filter(isHeader));
       return this.#send(rows.filter((row) => !isHeader(row)));

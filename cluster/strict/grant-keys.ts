@@ -6,6 +6,7 @@
 import { addTo } from '../bytes/add-to.js';
 import { chunksOf } from '../bytes/chunks.js';
 import { encode } from '../bytes/codecs.js';
+import { mayHaveRows } from '../collections/key-state.js';
 import { hideByLocalHeader } from '../collections/replica-sync.js';
 import { loadRows, storeFailure } from '../collections/row-source.js';
 import type { StrictGrant } from '../executor/strict-keys.js';
@@ -13,8 +14,7 @@ import type { Failure } from '../failure.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { highestCounter, newestKind } from '../versioning/encoded.js';
-import { LARGE } from '../versioning/kinds.js';
+import { highestCounter } from '../versioning/encoded.js';
 import type { Peer } from '../wire/peer.js';
 import { Agreements, type EpochConfig, idsOf, isMajority, type StrictGroup } from './epoch-config.js';
 import type { Epochs, OwnEpoch } from './epochs.js';
@@ -131,7 +131,7 @@ async function hasSameRows(node: StrictNode, address: Address, peer: Peer): Prom
 
 function isLarge({ replica }: StrictNode, address: Address): boolean {
   const held = replica.peek(address);
-  return Boolean(held && newestKind(held) === LARGE);
+  return Boolean(held && mayHaveRows(held));
 }
 
 /** Synchronizes a large collection's rows with one voter at a time, until a majority is covered. */

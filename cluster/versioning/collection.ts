@@ -79,6 +79,7 @@ const HAS_ROWS = 128;
 /** Actor index, counter, flags, expiry and two lengths. */
 const ELEMENT_HEADER_BYTES_MAX = 1 + 8 + 1 + 8 + 5 + 5;
 const LENGTH_BYTES_MAX = 5;
+const TRUNCATED = 'collection is truncated';
 const EMPTY = Buffer.alloc(0);
 /** Scratch buffer for encoding small collections, whose exact length is not known in advance. */
 const scratch = Buffer.allocUnsafeSlow(4096);
@@ -128,7 +129,7 @@ export function encodeCollection(collection: Collection): Buffer {
   return bytes === scratch ? copyOf(scratch, 0, at) : partOf(bytes, 0, at);
 }
 
-/** Decodes a value validated by `collectionError`. Element values are slices of the input. */
+/** Decodes a value validated by `collectionError`. Element values are slices of the input. Throws if it is truncated. */
 export function decodeCollection(value: Buffer): Collection {
   const reader = new Reader(value);
   const type = collectionTypeOf(value);
@@ -138,6 +139,7 @@ export function decodeCollection(value: Buffer): Collection {
   const count = readU32(value, reader.at);
   reader.at += 4;
   for (let i = 0; i < count; i++) elements.push(reader.element(actors));
+  if (reader.at > value.length) throw new RangeError(TRUNCATED);
   const collection = { type, clock: collectionClock(value), elements };
   if (reader.at === value.length && !hasRows(value)) return collection;
   const rest = reader.at < value.length ? { keyExpiryMs: readU64(value, reader.at) } : {};
@@ -202,11 +204,11 @@ export function collectionTypeOf(value: Buffer): CollectionType {
 
 /** Validates an encoded collection. Returns an error message, or undefined if it is valid. */
 export function collectionError(value: Buffer): string | undefined {
-  if (value.length < HEADER_BYTES || value[0] !== 0) return 'collection is truncated';
+  if (value.length < HEADER_BYTES || value[0] !== 0) return TRUNCATED;
   if (value[1] % HAS_ROWS >= TYPES.length) return `unknown collection type ${value[1]}`;
   const actors = value[2];
   let at = HEADER_BYTES + actors * CLOCK_ENTRY_BYTES;
-  if (value.length < at + 4) return 'collection is truncated';
+  if (value.length < at + 4) return TRUNCATED;
   for (let left = readU32(value, at), next = at + 4; ; left--) {
     at = next;
     if (left === 0) {
@@ -328,11 +330,12 @@ class Reader {
   #length(): number {
     const { bytes } = this;
     let length = 0;
-    for (let scale = 1; ; scale *= 128) {
+    for (let scale = 1; this.at < bytes.length; scale *= 128) {
       const byte = bytes[this.at++];
       length += (byte & 127) * scale;
       if (byte < 128) return length;
     }
+    throw new RangeError(TRUNCATED);
   }
 }
 

@@ -55,15 +55,6 @@ export function withoutTrailer(object: ObjectBytes): ObjectBytes {
   return length === object.length ? object : partOf(object, 0, length);
 }
 
-/**
- * Returns the offset of the sibling that a plain read sees at `nowMs`, or -1. With `newestDecides`, only the newest
- * sibling qualifies, so a deleted or expired value does not expose an older one.
- */
-export function visibleSibling(object: ObjectBytes, nowMs: number, newestDecides: boolean): number {
-  const at = newestLiveSibling(object, nowMs);
-  return newestDecides && at !== siblingsOffset(object) ? -1 : at;
-}
-
 /** Returns the offset of the newest sibling that is live at `nowMs`, or -1. */
 export function newestLiveSibling(object: ObjectBytes, nowMs: number): number {
   let at = siblingsOffset(object);
@@ -118,9 +109,20 @@ export function dotAt(bytes: Buffer, offset: number): Dot {
   return { actor: readActor(bytes, offset), counter: readU64(bytes, offset + ACTOR_BYTES) };
 }
 
-/** Returns the newest sibling's value kind, or undefined for a plain string, tombstone or empty object. */
-export function newestKind(object: ObjectBytes): number | undefined {
-  return siblingCount(object) === 0 ? undefined : siblingKind(object, siblingsOffset(object));
+/** Whether any sibling is of this kind. Which one a read returns is known only after folding (`folded.ts`). */
+export function hasKind(object: ObjectBytes, kind: number): boolean {
+  let at = siblingsOffset(object);
+  for (let left = siblingCount(object); left > 0; left--) {
+    if (siblingKind(object, at) === kind) return true;
+    if (left > 1) at = siblingEnd(object, at);
+  }
+  return false;
+}
+
+/** Returns the stored value if the object has exactly one sibling, and that is of this kind. */
+export function soleValue(object: ObjectBytes, kind: number): Buffer | undefined {
+  const at = siblingsOffset(object);
+  return siblingCount(object) === 1 && siblingKind(object, at) === kind ? storedValue(object, at) : undefined;
 }
 
 /** The highest counter in the clock. */

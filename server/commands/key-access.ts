@@ -2,8 +2,6 @@
 
 import { bytesOfText } from '../../cluster/bytes/short-bytes.js';
 import type { DataType } from '../../cluster/collections/data-type.js';
-import { keyStateOf } from '../../cluster/collections/key-state.js';
-import { NO_DOTS, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import { TOO_MANY } from '../../cluster/collections/row-loader.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
@@ -11,15 +9,14 @@ import type { ReadDone } from '../../cluster/quorum/get.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { Update } from '../../cluster/updates/update.js';
 import { WRONG_TYPE } from '../../cluster/updates/update-kind.js';
-import { decodeObject, encodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
-import { newestKind } from '../../cluster/versioning/encoded.js';
-import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
+import type { ObjectBytes } from '../../cluster/versioning/codec.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
 import { ALL_ELEMENTS, encodeRequest } from '../datatypes/key-function.js';
 import { KEYS_PER_BATCH } from '../net/connection/limits.js';
 import { fail } from './command-error.js';
 import { errorOf } from './errors.js';
 import { isErrorReply, send } from './function-call.js';
+import { type CompleteKey, decodeAs, type MergedKey, mergedKey, missingKey } from './merged-key.js';
 import { type Steps, waitFor } from './program.js';
 import type { Server } from './server.js';
 
@@ -91,16 +88,6 @@ export function update(keys: Keys, address: Address, change: Update): Steps<bool
   );
 }
 
-/** Decodes an object for reading. Returns undefined if the key holds another type. */
-export function decodeAs<T>(
-  server: Server,
-  address: Address,
-  object: ObjectBytes | undefined,
-  type: DataType<T>,
-): T | undefined {
-  return type.open(keyStateOf(server.node, address, object ?? null, server.clock.nowMs()), new RollbackLog(NO_DOTS));
-}
-
 /**
  * Reads a collection, which must have one of `types`. In a transaction this returns the live value, which the caller
  * must not modify, or use after writing to the key. See `Keys.openKey` for `names`.
@@ -114,33 +101,37 @@ export function* readCollection<T>(
 ): Steps<T> {
   const live = keys.openKey(address, names)?.live;
   if (live !== undefined) return types.some((type) => type === live.type) ? (live.value as T) : fail(WRONG_TYPE);
-  const object = yield* readComplete(keys, address);
+  const key = yield* readComplete(server, keys, address);
   for (const type of types) {
-    const collection = decodeAs(server, address, object, type);
+    const collection = decodeAs(key, type);
     if (collection !== undefined) return collection;
   }
   return fail(WRONG_TYPE);
 }
 
-/**
- * Returns a copy of the key's object. A large collection is returned with all its elements, encoded as a single row.
- */
-export function* readComplete(keys: Keys, address: Address): Steps<ObjectBytes | undefined> {
-  const { object, response: value } = yield* readLarge(keys, address);
-  if (object === undefined || value === undefined) return object && Buffer.from(object);
-  const { clock, siblings } = decodeObject(object);
-  return encodeObject({ clock, siblings: [{ ...siblings[0], kind: COLLECTION, value }] });
+/** Like `readRow`, with the siblings merged. */
+export function* readMerged(server: Server, keys: Keys, address: Address): Steps<MergedKey> {
+  return mergedKey(server, address, yield* readRow(keys, address));
 }
 
-/** Like `readRow`, but for a large collection also returns the leader's response to `ALL_ELEMENTS`. */
-export function* readLarge(
+/** Returns a copy of the key, with all elements even if it is a large collection. */
+export function* readComplete(server: Server, keys: Keys, address: Address): Steps<CompleteKey> {
+  const object = yield* readRow(keys, address);
+  const key = mergedKey(server, address, object && Buffer.from(object));
+  if (!key.isLarge) return key;
+  const elements = yield* readElements(keys, address);
+  return elements === undefined ? missingKey(server, address) : key.withElements(elements);
+}
+
+/**
+ * Returns the leader's response to `ALL_ELEMENTS`, or undefined if the large collection no longer exists. It must
+ * directly follow the read of the header.
+ */
+export function* readElements(
   keys: Keys,
   address: Address,
   form?: 'dump' | `dump-${number}`,
-): Steps<{ readonly object?: ObjectBytes; readonly response?: Buffer }> {
-  const object = yield* readRow(keys, address);
-  if (object === undefined || newestKind(object) !== LARGE) return { object };
-  const header = Buffer.from(object);
+): Steps<Buffer | undefined> {
   const isLocked = keys.missing !== undefined;
   const words = [
     ALL_ELEMENTS,
@@ -149,10 +140,10 @@ export function* readLarge(
   ];
   const response = yield* inspect(keys, address, words.map(bytesOfText));
   if (isErrorReply(response)) throw errorOf(TOO_MANY);
-  if (response.length > 0) return { object: header, response };
+  if (response.length > 0) return response;
   if (keys.openKey(address, []) !== undefined) throw errorOf(TOO_LARGE);
   // The key or all of its elements have expired, or it is not locked and was deleted after its header was read.
-  return {};
+  return undefined;
 }
 
 /** Sends a request about a whole large collection to its leader. It must directly follow the read of the header. */

@@ -1,12 +1,15 @@
 /** Detects whether a key has changed since it was read. */
+
+import { keyStateOf } from '../../cluster/collections/key-state.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { decodeObject, encodeClock, type ObjectBytes } from '../../cluster/versioning/codec.js';
+import { clockIn, encodeClock, type ObjectBytes } from '../../cluster/versioning/codec.js';
 import { decodeCollection } from '../../cluster/versioning/collection.js';
-import { newestKind } from '../../cluster/versioning/encoded.js';
+import { hasKind } from '../../cluster/versioning/encoded.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
 import { CHECKSUM, MOMENT } from '../datatypes/sample.js';
 import { inspect, readRow } from './key-access.js';
+import { mergedKey } from './merged-key.js';
 import type { Steps } from './program.js';
 import type { Server } from './server.js';
 import { visibleString } from './visible-sibling.js';
@@ -19,7 +22,7 @@ const VISIBLE = '+';
 export function stateOf(server: Server, address: Address, object: ObjectBytes | undefined): string {
   if (object === undefined) return ABSENT_STATE;
   const shown = visibleString(server, address, object) === undefined ? '-' : VISIBLE;
-  return shown + encodeClock(decodeObject(object).clock).toString('latin1');
+  return shown + encodeClock(clockIn(object)).toString('latin1');
 }
 
 export function isVisible(state: string): boolean {
@@ -41,12 +44,20 @@ export interface KeySnapshot {
 export function* snapshotKey(server: Server, keys: Keys, address: Address): Steps<KeySnapshot> {
   const object = yield* readRow(keys, address);
   const state = stateOf(server, address, object);
-  if (object === undefined || newestKind(object) !== LARGE) return { state };
+  if (object === undefined || !hasKind(object, LARGE)) return { state };
+  const key = mergedKey(server, address, object);
+  if (!key.isLarge) return { state };
+  const hasSmallSibling = hasKind(object, COLLECTION);
   const [, counter] = /^:(\d+)/.exec((yield* inspect(keys, address, [MOMENT], false)).toString('latin1')) ?? [];
   const timestamp = counter === undefined ? server.node.hybridClock.next() : Number(counter);
-  return server.node.sites?.isLinked
-    ? { state, timestamp, checksum: yield* checksumOf(keys, address) }
-    : { state, timestamp };
+  const checksum = server.node.sites?.isLinked ? yield* checksumOf(keys, address) : undefined;
+  if (!hasSmallSibling) return { state, timestamp, checksum };
+  // To answer, the leader has moved the small sibling's elements into rows and rewritten the header. That is no change
+  // of the value. A client's write since then shows in the type, the expiry or `timestamp`.
+  const rewritten = yield* readRow(keys, address);
+  const now = mergedKey(server, address, rewritten);
+  const isSame = now.isLarge && now.type === key.type && now.expiryMs === key.expiryMs;
+  return { state: isSame ? stateOf(server, address, rewritten) : state, timestamp, checksum };
 }
 
 function* checksumOf(keys: Keys, address: Address): Steps<string> {
@@ -63,13 +74,14 @@ export function* hasRemoteChanges(keys: Keys, address: Address, { checksum }: Ke
  * transaction sees it.
  */
 export function hasNewElements(
+  server: Server,
   within: Keys,
   address: Address,
   object: ObjectBytes | undefined,
   { timestamp }: KeySnapshot,
 ): boolean {
   if (timestamp === undefined || object === undefined) return false;
-  const [newest] = decodeObject(object).siblings;
+  const { newest } = keyStateOf(server.node, address, object, server.clock.nowMs());
   if (newest?.kind !== LARGE && newest?.kind !== COLLECTION) return false;
   // Changes by other clients' operations in the same transaction are still only in the element log, not in rows.
   const open = within.isOpen(address) ? within.openKey(address, []) : undefined;

@@ -3,8 +3,8 @@ import { WRONG_TYPE } from '../../cluster/updates/update-kind.js';
 import { type ObjectBytes, siblingExpiryMs, siblingKind } from '../../cluster/versioning/codec.js';
 import { type CollectionType, collectionTypeOf } from '../../cluster/versioning/collection.js';
 import { keyExpiryOf } from '../../cluster/versioning/collection-expiry.js';
-import { siblingCount, siblingValue, storedValue, visibleSibling } from '../../cluster/versioning/encoded.js';
-import { foldedObject } from '../../cluster/versioning/folded.js';
+import { siblingValue, storedValue } from '../../cluster/versioning/encoded.js';
+import { type FoldedObject, foldedObject, isFolded, visibleSibling } from '../../cluster/versioning/folded.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
 import type { Server } from './server.js';
 
@@ -14,30 +14,27 @@ export function keepsSiblings(server: Server, address: Address): boolean {
 }
 
 /**
- * HOT PATH. Returns the object as clients see it, with concurrent counter siblings merged into one. Almost always
+ * HOT PATH. Returns the object as clients see it, with concurrent counters and collections merged. Almost always
  * returns `object` unchanged.
  */
-export function readable(server: Server, object: ObjectBytes | undefined): ObjectBytes | undefined {
-  if (object === undefined || siblingCount(object) === 1) return object;
+export function readable(server: Server, object: ObjectBytes | undefined): FoldedObject | undefined {
+  if (object === undefined || isFolded(object)) return object;
   return foldedObject(object, server.clock.nowMs());
 }
 
-/**
- * HOT PATH. Returns the offset of the sibling that a plain read returns, or -1 if there is none. `object` must come
- * from `readable`.
- */
-export function visibleOffset(server: Server, address: Address, object: ObjectBytes | undefined): number {
+/** HOT PATH. Returns the offset of the sibling that a plain read returns, or -1 if there is none. */
+function visibleOffset(server: Server, address: Address, object: FoldedObject | undefined): number {
   return object === undefined ? -1 : visibleSibling(object, server.clock.nowMs(), !keepsSiblings(server, address));
 }
 
 /** HOT PATH. Whether the sibling at `offset` holds a collection rather than a string. */
-export function isCollection(object: ObjectBytes, offset: number): boolean {
+export function isCollection(object: FoldedObject, offset: number): boolean {
   const kind = siblingKind(object, offset);
   return kind === COLLECTION || kind === LARGE;
 }
 
 /** Returns the key's expiry according to the sibling at `offset`, as Unix time in ms, or 0 for no expiry. */
-function visibleExpiryMs(object: ObjectBytes, offset: number): number {
+function visibleExpiryMs(object: FoldedObject, offset: number): number {
   const expiryMs = siblingExpiryMs(object, offset);
   if (expiryMs === 0 || siblingKind(object, offset) !== COLLECTION) return expiryMs;
   return keyExpiryOf({ value: storedValue(object, offset), expiryMs });

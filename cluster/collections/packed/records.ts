@@ -258,11 +258,12 @@ export class Records {
 
   #length(bytes: Buffer): number {
     let length = 0;
-    for (let shift = 0; ; shift += 7) {
+    for (let shift = 0; shift < 32; shift += 7) {
       const byte = bytes[this.#at++];
       length |= (byte & 127) << shift;
       if (byte < 128) return length;
     }
+    throw new RangeError('a packed record has an invalid length');
   }
 }
 

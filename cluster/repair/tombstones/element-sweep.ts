@@ -29,7 +29,7 @@ import { isLiveRecord } from '../../storage/cache/record.js';
 import { normalizedValue } from '../../updates/strict-value.js';
 import { clockIn, decodeObject, type ObjectBytes } from '../../versioning/codec.js';
 import { decodeCollection, decodeSeen } from '../../versioning/collection.js';
-import { newestKind, newestLiveSibling } from '../../versioning/encoded.js';
+import { hasKind, newestLiveSibling } from '../../versioning/encoded.js';
 import { foldSiblings } from '../../versioning/folded.js';
 import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
@@ -369,5 +369,5 @@ export class ElementSweep extends BackgroundLoop {
  * collection, may simply have missed the header.
  */
 function isConclusive(header: ObjectBytes | null): boolean {
-  return header !== null && newestKind(header) !== COLLECTION;
+  return header !== null && !hasKind(header, COLLECTION);
 }

@@ -3,6 +3,7 @@
  * preference list evicts the key, with a replicated delete.
  */
 import { BackgroundLoop } from '../../background/loop.js';
+import { keyStateOf, mayHaveRows } from '../../collections/key-state.js';
 import type { Failure } from '../../failure.js';
 import { firstReachable } from '../../placement/target.js';
 import { StoreError } from '../../ports/store.js';
@@ -15,7 +16,7 @@ import type { Victim } from '../../storage/cache/victims.js';
 import { EXPIRE_IF_SOME } from '../../updates/expire.js';
 import type { Update } from '../../updates/update.js';
 import { decodeObject } from '../../versioning/codec.js';
-import { highestCounter, newestKind } from '../../versioning/encoded.js';
+import { highestCounter } from '../../versioning/encoded.js';
 import { HybridClock } from '../../versioning/hybrid-clock.js';
 import { LARGE } from '../../versioning/kinds.js';
 import {
@@ -298,12 +299,12 @@ export class Evictor extends BackgroundLoop {
    */
   evict({ address, record, bytes }: Victim): void {
     if (this.#node.strict.covers(address)) return;
-    if (newestKind(record) === LARGE) {
+    const node = this.#node;
+    const { clock } = node.world;
+    if (mayHaveRows(record) && keyStateOf(node, address, record, clock.nowMs()).newest?.kind === LARGE) {
       this.#evictLarge(address, bytes);
       return;
     }
-    const node = this.#node;
-    const { clock } = node.world;
     const dated = new HybridClock(clock, { floor: highestCounter(record), atUs: 0 });
     const written = { tombstone: true, expiryMs: clock.nowMs(), value: Buffer.alloc(0) };
     const context = decodeObject(record).clock;

@@ -13,7 +13,10 @@
 import { copyShort, readWord } from '../../bytes/words.js';
 import { ACTOR_BYTES } from '../../versioning/actor.js';
 import { objectError, siblingExpiryMs } from '../../versioning/codec.js';
-import { newestLiveSibling } from '../../versioning/encoded.js';
+import { hasKind, newestLiveSibling, siblingCount } from '../../versioning/encoded.js';
+import { firstExpiryMs } from '../../versioning/expired.js';
+import { foldedObject } from '../../versioning/folded.js';
+import { SUMMED } from '../../versioning/kinds.js';
 
 export const RECORD_TRAILER_BYTES = ACTOR_BYTES;
 
@@ -71,7 +74,17 @@ export const EXPIRING = 2;
 export function livenessOf(record: Buffer): Liveness {
   const at = newestLiveSibling(record, 0);
   if (at < 0) return DEAD;
-  return siblingExpiryMs(record, at) === 0 ? LIVE : EXPIRING;
+  const expiryMs = siblingCount(record) === 1 ? siblingExpiryMs(record, at) : recordExpiryMs(record);
+  return expiryMs === 0 ? LIVE : EXPIRING;
+}
+
+/** The expiry of the newest merged value, even if it has passed; 0 if it has none. */
+export function recordExpiryMs(record: Buffer): number {
+  if (firstExpiryMs(record) === 0) return 0;
+  // The sums of an element are not merged by folding, and its newest sibling sets its expiry.
+  const merged = hasKind(record, SUMMED) ? record : foldedObject(record, 0);
+  const at = newestLiveSibling(merged, 0);
+  return at < 0 ? 0 : siblingExpiryMs(merged, at);
 }
 
 /** Whether the key counts as live: some sibling is not a tombstone. */

@@ -1,8 +1,6 @@
 import type { Address } from '../../ring/address.js';
-import { siblingExpiryMs } from '../../versioning/codec.js';
-import { newestLiveSibling } from '../../versioning/encoded.js';
 import type { Entry } from '../cache/entry.js';
-import { EXPIRING } from '../cache/record.js';
+import { EXPIRING, recordExpiryMs } from '../cache/record.js';
 import { EXPIRY_SAMPLE_STEPS } from './limits.js';
 
 /** Weight of a new sample in the moving average. */
@@ -30,9 +28,9 @@ export class ExpiryStats {
 
   /** HOT PATH for keys with an expiry. Called when the key's record is removed, or replaced by `next`. */
   recordRemoval(key: Pick<Entry, 'address'>, record: Buffer, next: Buffer | undefined): void {
-    const expiryMs = expiryOf(record);
+    const expiryMs = recordExpiryMs(record);
     // A merge can replace the record by one with the same expired value. That does not count.
-    if (expiryMs > this.nowMs() || (next !== undefined && expiryOf(next) === expiryMs)) return;
+    if (expiryMs > this.nowMs() || (next !== undefined && recordExpiryMs(next) === expiryMs)) return;
     this.expired++;
     this.onExpired?.(key.address, expiryMs);
   }
@@ -49,7 +47,7 @@ export class ExpiryStats {
       const entry = this.#next(db);
       if (entry === undefined) break;
       const record = entry.liveness === EXPIRING ? entry.record : undefined;
-      const leftMs = record === undefined || this.isFlushed(db, record) ? 0 : expiryOf(record) - nowMs;
+      const leftMs = record === undefined || this.isFlushed(db, record) ? 0 : recordExpiryMs(record) - nowMs;
       if (leftMs <= 0) continue;
       sumMs += leftMs;
       count++;
@@ -92,10 +90,4 @@ export class ExpiryStats {
     this.#walks.delete(db);
     return undefined;
   }
-}
-
-/** The expiry of the newest value; 0 if it has none. */
-function expiryOf(record: Buffer): number {
-  const at = newestLiveSibling(record, 0);
-  return at < 0 ? 0 : siblingExpiryMs(record, at);
 }

@@ -3,18 +3,18 @@
 import { copyBytes } from '../../bytes/short-bytes.js';
 import type { Clock } from '../../ports/clock.js';
 import { type Address, isElement, type KeyCursor, type RowCursor } from '../../ring/address.js';
-import { decodeSeen } from '../../versioning/collection.js';
+import { siblingsIn, siblingValueBytes } from '../../versioning/codec.js';
+import { tombstoneClock } from '../../versioning/collection-fold.js';
 import {
   clockHasActor,
   encodeReplacing,
+  hasKind,
   joinBytes,
   newestDot,
-  newestKind,
   objectLength,
   replacingBytes,
   siblingCount,
   siblingsOffset,
-  siblingValue,
   storedValue,
   versionFingerprint,
   type Written,
@@ -340,7 +340,7 @@ export class RecordWriter {
     this.#counts.add(entry.partition, entry.db, entry.liveness, 1);
     if (isElement(entry)) this.#countElement(entry.address, record, 1, entry.bytes, entry.fingerprint);
     else if (entry.liveness === DEAD) this.#hideElements(entry, record);
-    else if (siblingCount(record) === 1 && newestKind(record) === LARGE)
+    else if (siblingCount(record) === 1 && hasKind(record, LARGE))
       this.#collections.hide(entry, decodeHeader(storedValue(record, siblingsOffset(record))).hidden);
     this.#size.changed(entry.partition, fingerprint === 0 ? entry.bytes : entry.bytes - bytesBefore);
     if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint, record);
@@ -369,8 +369,9 @@ export class RecordWriter {
    * covers.
    */
   #hideElements(entry: Entry, record: Buffer): void {
-    const seen = siblingCount(record) === 0 ? record.subarray(0, 0) : siblingValue(record, siblingsOffset(record));
-    if (seen.length > 0) this.#collections.hide(entry, decodeSeen(seen));
+    if (siblingCount(record) === 1 && siblingValueBytes(record, siblingsOffset(record)) === 0) return;
+    const seen = tombstoneClock(siblingsIn(record));
+    if (seen.size > 0) this.#collections.hide(entry, seen);
   }
 
   #recordRemoval(entry: Entry, record: Buffer | undefined): void {

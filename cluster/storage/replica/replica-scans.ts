@@ -4,12 +4,14 @@ import { compareCursors, DB_COUNT, isElement, type KeyCursor } from '../../ring/
 import { type Partition, partitionOf, type Slot, slotOf } from '../../ring/slots.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { isLiveRecord } from '../cache/record.js';
 import type { Watermarks } from '../counts/watermarks.js';
 import { STORAGE_KIND, storageBound, storageKey } from '../disk/layout.js';
 import type { WriteQueue } from '../journal/write-queue.js';
 import { PENDING_PER_PART } from './limits.js';
 import { type ScannedRow, scanMerged, type TakeRows } from './partition-scan.js';
+import { type Address } from '../../ring/address.js';
+
+type KeyFilter = (record: Buffer, address: Address) => boolean;
 
 /** The first entries of a range that may be newer than their store rows. */
 interface PendingEntries {
@@ -64,18 +66,18 @@ export class ReplicaScans {
     return this.#scan(partition, { db, key: '' }, { db: db + 1, key: '' }, takeRows);
   }
 
-  /** Up to `count` live keys of a slot, in order. Rejects with `StoreError`. */
-  async keysInSlot(db: number, slot: Slot, count: number): Promise<string[]> {
+  /** Up to `count` existing keys of a slot, in order. Rejects with `StoreError`. */
+  async keysInSlot(db: number, slot: Slot, count: number, exists: KeyFilter): Promise<string[]> {
     const keys: string[] = [];
     if (count <= 0) return keys;
-    await this.#scanSlot(db, slot, (key) => keys.push(key) < count);
+    await this.#scanSlot(db, slot, exists, (key) => keys.push(key) < count);
     return keys;
   }
 
-  /** The number of live keys of a slot. Rejects with `StoreError`. */
-  async countKeysInSlot(db: number, slot: Slot): Promise<number> {
+  /** The number of existing keys of a slot. Rejects with `StoreError`. */
+  async countKeysInSlot(db: number, slot: Slot, exists: KeyFilter): Promise<number> {
     let count = 0;
-    await this.#scanSlot(db, slot, () => {
+    await this.#scanSlot(db, slot, exists, () => {
       count++;
       return true;
     });
@@ -148,12 +150,12 @@ export class ReplicaScans {
     return { entries: first.map(({ id }) => this.#cache.table.at(id)), rest };
   }
 
-  async #scanSlot(db: number, slot: Slot, takeKey: (key: string) => boolean): Promise<void> {
+  async #scanSlot(db: number, slot: Slot, exists: KeyFilter, takeKey: (key: string) => boolean): Promise<void> {
     const partition = partitionOf(slot, this.#partitionCount);
     await this.scanDatabase(partition, db, (rows) => {
       for (const { address, record } of rows) {
         const { key } = address;
-        if (!isLiveRecord(record) || slotOf(Buffer.from(key, 'latin1')) !== slot) continue;
+        if (slotOf(Buffer.from(key, 'latin1')) !== slot || !exists(record, address)) continue;
         if (!takeKey(key)) return false;
       }
       return true;

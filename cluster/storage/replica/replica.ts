@@ -13,15 +13,7 @@ import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { CLOCK_ENTRY_BYTES, type ObjectBytes } from '../../versioning/codec.js';
 import { clockBytes } from '../../versioning/collection.js';
-import {
-  clockEntryCount,
-  newestKind,
-  objectLength,
-  siblingsOffset,
-  storedValue,
-  versionFingerprint,
-  type Written,
-} from '../../versioning/encoded.js';
+import { clockEntryCount, objectLength, versionFingerprint, type Written } from '../../versioning/encoded.js';
 import { firstExpiryMs } from '../../versioning/expired.js';
 import { COLLECTION } from '../../versioning/kinds.js';
 import type { RowGroup } from '../../versioning/row-group.js';
@@ -82,6 +74,9 @@ import { WarmUp } from './warm-up.js';
 export type { Durability, LoadWaiter, StoreResult, WriteWaiter } from '../cache/waiters.js';
 export { BUFFER, FSYNC, LOG, PENDING, REFUSED, STORED } from '../cache/waiters.js';
 export type { KeyAdded } from './record-writer.js';
+
+import { hasKind, soleValue } from '../../versioning/encoded.js';
+
 export { RECORD_TRAILER_BYTES };
 
 type ReplicaWorld = Pick<World, 'clock' | 'timers' | 'random' | 'latencies' | 'log'>;
@@ -733,12 +728,13 @@ function grows(entry: Entry | undefined, object: ObjectBytes): boolean {
   if (held === undefined) return true;
   const growth = payloadBytes(object) - payloadBytes(held);
   // A large value is appended before the old one's space is reclaimed. Allow that only when it removes elements.
-  const isRemoval = growth < 0 && newestKind(object) === COLLECTION;
+  const isRemoval = growth < 0 && hasKind(object, COLLECTION);
   return growth > 0 || (objectLength(object) > JOURNALED_RECORD_MAX && !isRemoval);
 }
 
 /** The object's size without version vectors, which can grow even when a write only removes elements. */
 function payloadBytes(object: ObjectBytes): number {
   const bytes = objectLength(object) - clockEntryCount(object) * CLOCK_ENTRY_BYTES;
-  return newestKind(object) === COLLECTION ? bytes - clockBytes(storedValue(object, siblingsOffset(object))) : bytes;
+  const collection = soleValue(object, COLLECTION);
+  return collection === undefined ? bytes : bytes - clockBytes(collection);
 }

@@ -9,8 +9,9 @@ import { keyword } from '../arguments/words.js';
 import { always, type Call, refuse } from '../command.js';
 import { fail } from '../command-error.js';
 import { readComplete } from '../key-access.js';
-import { idleSeconds, visibleValueOf } from '../keys/object.js';
+import { idleSeconds } from '../keys/object.js';
 import { encodingOf } from '../keys/object-encoding.js';
+import { visibleValueOf } from '../merged-key.js';
 import { runDirectly } from '../program.js';
 import { double, OK, type Reply, respond, setOf, simple, verbatim } from '../reply.js';
 
@@ -107,7 +108,7 @@ export function object(call: Call) {
   const { server } = call;
   const address = keyAt(call, 2);
   runDirectly(call, function* (keys) {
-    const shown = visibleValueOf(server, address, yield* readComplete(keys, address)) ?? fail('ERR no such key');
+    const shown = visibleValueOf(yield* readComplete(server, keys, address)) ?? fail('ERR no such key');
     const idleS = idleSeconds(server, shown);
     const lru = (Math.trunc(server.clock.nowMs() / MS_PER_SECOND) - idleS) % LRU_CLOCK_WRAP_S;
     const serialized = dumpedValue(shown, server.clock.nowMs()).length - PAYLOAD_FRAME_BYTES;

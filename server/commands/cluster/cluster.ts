@@ -6,6 +6,7 @@ import { fail } from '../command-error.js';
 import { failureText } from '../errors.js';
 import { binary, OK, respond, verbatim } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
+import { hasVisibleValue } from '../visible-sibling.js';
 import { mapOf } from './advertised-map.js';
 import { infoText, nodesText } from './cluster-map.js';
 import { linksTo, writeShards, writeSlots } from './cluster-replies.js';
@@ -61,10 +62,12 @@ function runKeySlot({ args, slot }: Call): void {
 /** Counts local keys only, as in Redis. */
 function runCountKeysInSlot({ server, connection, args, slot }: Call): void {
   const clusterSlot = slotArgument(args[2], 'ERR Invalid slot');
-  server.node.replica.scans.countKeysInSlot(connection.db, clusterSlot).then(
-    (count) => respond(slot, count),
-    (error: unknown) => refuse(server, slot, scanFailure(error)),
-  );
+  server.node.replica.scans
+    .countKeysInSlot(connection.db, clusterSlot, (record, address) => hasVisibleValue(server, address, record))
+    .then(
+      (count) => respond(slot, count),
+      (error: unknown) => refuse(server, slot, scanFailure(error)),
+    );
 }
 
 function runGetKeysInSlot({ server, connection, args, slot }: Call): void {
@@ -72,10 +75,14 @@ function runGetKeysInSlot({ server, connection, args, slot }: Call): void {
   const countMax = integerOf(args[3]);
   const clusterSlot = slotArgument(args[2], outOfRange);
   if (countMax < 0n) fail(outOfRange);
-  server.node.replica.scans.keysInSlot(connection.db, clusterSlot, Number(countMax)).then(
-    (keys) => respond(slot, keys.map(binary)),
-    (error: unknown) => refuse(server, slot, scanFailure(error)),
-  );
+  server.node.replica.scans
+    .keysInSlot(connection.db, clusterSlot, Number(countMax), (record, address) =>
+      hasVisibleValue(server, address, record),
+    )
+    .then(
+      (keys) => respond(slot, keys.map(binary)),
+      (error: unknown) => refuse(server, slot, scanFailure(error)),
+    );
 }
 
 function slotArgument(argument: Buffer, outOfRange: string): Slot {

@@ -1,13 +1,13 @@
 /** `CLUSTER SLOT-STATS`: key counts and resource usage of the slots whose master is this node. */
 
 import { partitionOf, SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
-import { isLiveRecord } from '../../../cluster/storage/cache/record.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail } from '../command-error.js';
 import { failureText } from '../errors.js';
 import { respond } from '../reply.js';
 import { subcommandError } from '../subcommand-help.js';
+import { hasVisibleValue } from '../visible-sibling.js';
 import { mapOf } from './advertised-map.js';
 
 const KEY_COUNT = 'key-count';
@@ -76,7 +76,7 @@ async function replyWithStats(
     for (let at = Math.max(first, range.first); at <= Math.min(last, range.last); at++) counts.set(at as Slot, 0);
   }
   try {
-    await countKeys(server.node, connection.db, counts);
+    await countKeys(server, connection.db, counts);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     refuse(server, slot, failureText({ code: 'StoreFailed', reason }));
@@ -95,15 +95,12 @@ async function replyWithStats(
 }
 
 /** Counts the live keys of the slots in `counts`. Rejects with `StoreError`. */
-async function countKeys(
-  { replica, routes: { partitionCount } }: Call['server']['node'],
-  db: number,
-  counts: Map<Slot, number>,
-): Promise<void> {
-  for (const partition of new Set([...counts.keys()].map((slot) => partitionOf(slot, partitionCount)))) {
+async function countKeys(server: Call['server'], db: number, counts: Map<Slot, number>): Promise<void> {
+  const { replica, routes } = server.node;
+  for (const partition of new Set([...counts.keys()].map((slot) => partitionOf(slot, routes.partitionCount)))) {
     await replica.scans.scanDatabase(partition, db, (rows) => {
       for (const { address, record } of rows) {
-        if (!isLiveRecord(record)) continue;
+        if (!hasVisibleValue(server, address, record)) continue;
         const slot = slotOf(Buffer.from(address.key, 'latin1'));
         const count = counts.get(slot);
         if (count !== undefined) counts.set(slot, count + 1);

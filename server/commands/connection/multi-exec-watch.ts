@@ -255,7 +255,7 @@ export function* firstChange(server: Server, keys: Keys, watched: readonly Watch
     // A key that was and still is missing is unchanged, even if `SWAPDB` or a reaped tombstone altered its state.
     const isStillMissing = (dbNow !== address.db || now === ABSENT_STATE) && !isVisible(now) && !isVisible(state);
     if (now !== state && !isStillMissing) return 'changed';
-    if (hasNewElements(keys, address.in(dbNow), object, key)) return 'changed';
+    if (hasNewElements(server, keys, address.in(dbNow), object, key)) return 'changed';
     if (yield* hasRemoteChanges(keys, address.in(dbNow), key)) return 'changed';
   }
   return 'done';

@@ -10,7 +10,8 @@ import type { CommandRow, Handler } from '../command.js';
 import { fail } from '../command-error.js';
 import { callFunction, type FunctionCall, functionOf } from '../function-call.js';
 import { Gather } from '../gather.js';
-import { decodeAs, readRow } from '../key-access.js';
+import { readRow } from '../key-access.js';
+import { decodeAs, mergedKey } from '../merged-key.js';
 import { onKey } from '../on-key.js';
 import { runAtomically } from '../program.js';
 import { encoded } from '../reply.js';
@@ -20,7 +21,8 @@ import { Sketch } from './sketch.js';
 
 /** Returns the key's sketch, an error message, or undefined if the key is missing. */
 function sketchIn(server: Server, address: Address, object: ObjectBytes | undefined): Sketch | string | undefined {
-  const text = decodeAs(server, address, object, STRING);
+  const key = mergedKey(server, address, object);
+  const text = key.isLarge ? undefined : decodeAs(key, STRING);
   return text === undefined ? WRONG_TYPE : text.value && Sketch.of(text.value, text.siblings);
 }
 

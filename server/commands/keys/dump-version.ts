@@ -2,18 +2,15 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { decodeObject, type ObjectBytes } from '../../../cluster/versioning/codec.js';
-import { foldSiblings } from '../../../cluster/versioning/folded.js';
-import { isLive, type Sibling } from '../../../cluster/versioning/object.js';
 import { decodeVersioned } from '../../datatypes/dumped-key.js';
 import { versionedValue } from '../../datatypes/rdb/stored-value.js';
 import type { Call } from '../command.js';
-import { readComplete, readLarge } from '../key-access.js';
+import { readComplete, readElements, readMerged } from '../key-access.js';
+import { expiryOf, type MergedKey, visibleValueOf } from '../merged-key.js';
 import type { Steps } from '../program.js';
 import type { Reply } from '../reply.js';
 import type { Server } from '../server.js';
-import { expiryOfKey, keepsSiblings, readable } from '../visible-sibling.js';
-import { visibleValueOf } from './object.js';
+import { keepsSiblings } from '../visible-sibling.js';
 
 /**
  * `DUMP key VERSION n`. Replies null, or `[payload, expiry, [loss, …], [sibling, expiry, …]]`, where each loss names
@@ -25,25 +22,34 @@ export function* dumpVersion(
   address: Address,
   version: number,
 ): Steps<Reply[] | undefined> {
-  const { object: row, response } = yield* readLarge(keys, address, `dump-${version}`);
-  const large = response && decodeVersioned(response);
-  // A leader running release adab4175 supports only the Redis 7.0 format, so read the full value instead.
-  const object = readable(server, response && !large ? yield* readComplete(keys, address) : row);
-  const stored = visibleValueOf(server, address, object);
-  const expiryMs = expiryOfKey(server, address, object);
-  server.statistics.countLookup(expiryMs !== undefined);
-  if (object === undefined || stored === undefined || expiryMs === undefined) return undefined;
-  const { payload, losses } = large ?? versionedValue(stored, version, server.clock.nowMs());
-  const siblings = stored.isCollection ? [] : olderSiblings(server, object);
+  const dumped = yield* readVersioned(server, keys, address, version);
+  server.statistics.countLookup(dumped !== undefined);
+  if (dumped === undefined) return undefined;
+  const { key, payload, losses } = dumped;
+  const siblings = key.type === 'string' ? key.held.siblings.filter(({ kind }) => kind === undefined) : [];
   // Siblings count as lost only in keyspaces that expose them. In others, reads return the newest value anyway.
   const lost = siblings.length > 0 && keepsSiblings(server, address) ? [...losses, 'siblings'] : losses;
   slot.readBytes = payload.length;
-  return [payload, expiryMs, lost, siblings.flatMap((sibling) => [sibling.value, sibling.expiryMs])];
+  return [payload, expiryOf(key), lost, siblings.flatMap((sibling) => [sibling.value, sibling.expiryMs])];
 }
 
-/** Returns the live string siblings except the newest, newest first. */
-function olderSiblings(server: Server, object: ObjectBytes): readonly Sibling[] {
-  const nowMs = server.clock.nowMs();
-  const live = foldSiblings(decodeObject(object).siblings, nowMs).filter((sibling) => isLive(sibling, nowMs));
-  return live.slice(1).filter(({ kind }) => kind === undefined);
+type VersionedKey = ReturnType<typeof versionedValue> & { readonly key: MergedKey };
+
+function* readVersioned(
+  server: Server,
+  keys: Keys,
+  address: Address,
+  version: number,
+): Steps<VersionedKey | undefined> {
+  let key = yield* readMerged(server, keys, address);
+  if (key.isLarge) {
+    const response = yield* readElements(keys, address, `dump-${version}`);
+    if (response === undefined) return undefined;
+    const large = decodeVersioned(response);
+    if (large !== undefined) return { key, ...large };
+    // A leader running release adab4175 supports only the Redis 7.0 format, so read the full value instead.
+    key = yield* readComplete(server, keys, address);
+  }
+  const stored = visibleValueOf(key);
+  return stored && { key, ...versionedValue(stored, version, server.clock.nowMs()) };
 }

@@ -4,7 +4,6 @@
  */
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { siblingCount } from '../../../cluster/versioning/encoded.js';
 import { InFlight } from '../../client/in-flight.js';
 import { type ExpiringFields, expiryCommands } from '../../migration/to-redis/read-value.js';
 import type { KeySpec } from '../../protocol/catalog/described-command.js';
@@ -19,7 +18,7 @@ import { runExclusive, withSession } from '../pipeline-barrier.js';
 import { runAtomically, runProgram, type Steps } from '../program.js';
 import { OK, type Reply, simple } from '../reply.js';
 import type { Server } from '../server.js';
-import { expiryOfKey, keepsSiblings, readable } from '../visible-sibling.js';
+import { keepsSiblings } from '../visible-sibling.js';
 import { MigrateTarget, MigrationError, type TargetAddress } from './migrate-target.js';
 import { readDumped } from './read-dumped.js';
 
@@ -161,11 +160,10 @@ function readForMigration(server: Server, session: Keys, address: Address): Prom
   function* read(): Steps<ReadKey | undefined> {
     const mark = yield* snapshotKey(server, session, address);
     if (!isVisible(mark.state)) return undefined;
-    const { dumped, object: held } = yield* readDumped(server, session, address);
-    const object = readable(server, held);
-    const expiryMs = expiryOfKey(server, address, object);
-    if (object === undefined || dumped === undefined || expiryMs === undefined) return undefined;
-    if (keepsSiblings(server, address) && siblingCount(object) > 1) fail(HAS_SIBLINGS);
+    const dump = yield* readDumped(server, session, address);
+    if (dump === undefined) return undefined;
+    const { dumped, expiryMs, hasSiblings } = dump;
+    if (hasSiblings && keepsSiblings(server, address)) fail(HAS_SIBLINGS);
     return { mark, value: dumped.payload, expiryMs, expiringFields: dumped.expiringFields() };
   }
   return new Promise((resolve, reject) => {
@@ -197,7 +195,7 @@ function end(call: Call, { found, accepted, error }: SentKeys, copies: boolean):
     yield* readRows(keys, addresses, (at, object) => {
       const { address, mark } = accepted[at];
       const isSame = mark.state === stateOf(call.server, address, object);
-      if (isSame && !hasNewElements(keys, address, object, mark)) unchanged.push(address);
+      if (isSame && !hasNewElements(call.server, keys, address, object, mark)) unchanged.push(address);
       return true;
     });
     for (const address of unchanged) {

@@ -2,34 +2,22 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
-import { highestCounter, newestKind, siblingValue, storedValue } from '../../../cluster/versioning/encoded.js';
-import { LARGE } from '../../../cluster/versioning/kinds.js';
-import type { StoredValue } from '../../datatypes/rdb/stored-value.js';
 import { decodeSample, SAMPLE } from '../../datatypes/sample.js';
 import { isLfuPolicy } from '../../net/admission/eviction.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
-import { inspect, readComplete, readRow } from '../key-access.js';
+import { inspect, readComplete, readMerged } from '../key-access.js';
+import { type VisibleValue, visibleValueOf } from '../merged-key.js';
 import { runDirectly, type Steps } from '../program.js';
 import type { Reply } from '../reply.js';
 import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { isCollection, readable, visibleOffset } from '../visible-sibling.js';
 import { encodingOf } from './object-encoding.js';
 
 const NO_LFU =
   'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
 const MS_PER_SECOND = 1_000;
-
-/** The value that a plain read returns. */
-export interface VisibleValue extends StoredValue {
-  /** Unix time of the write, in µs. */
-  readonly writtenUs: number;
-  /** Total element count, if `value` is only a sample of a large collection. */
-  readonly count?: number;
-}
 
 /** A handler that describes the key `call.args[2]`, or replies null if it is missing. */
 export function describeHandler(reply: (call: Call, shown: VisibleValue) => Reply): Handler {
@@ -42,27 +30,13 @@ export function describeHandler(reply: (call: Call, shown: VisibleValue) => Repl
 
 /** Reads a key, but only some elements of a large collection. */
 function* readSample(server: Server, keys: Keys, address: Address): Steps<VisibleValue | undefined> {
-  const object = yield* readRow(keys, address);
-  const shown = visibleValueOf(server, address, object);
-  if (object === undefined || shown === undefined || newestKind(object) !== LARGE) return shown;
+  const key = yield* readMerged(server, keys, address);
+  if (!key.isLarge) return visibleValueOf(key);
   const sample = decodeSample(yield* inspect(keys, address, [SAMPLE]));
   // The key was replaced between the two reads.
-  if (sample === undefined) return visibleValueOf(server, address, yield* readComplete(keys, address));
-  return { value: sample.collection, isCollection: true, writtenUs: shown.writtenUs, count: sample.count };
-}
-
-/** Returns the value of the stored object that a plain read would see. */
-export function visibleValueOf(
-  server: Server,
-  address: Address,
-  held: ObjectBytes | undefined,
-): VisibleValue | undefined {
-  const object = readable(server, held);
-  const at = visibleOffset(server, address, object);
-  if (object === undefined || at < 0) return undefined;
-  const isOther = isCollection(object, at);
-  const value = isOther ? storedValue(object, at) : siblingValue(object, at);
-  return { value, isCollection: isOther, writtenUs: highestCounter(object) };
+  if (sample === undefined) return visibleValueOf(yield* readComplete(server, keys, address));
+  const shown = visibleValueOf(key.withElements(sample.collection));
+  return shown && { ...shown, count: sample.count };
 }
 
 const encoding = describeHandler(({ server, args }, shown) => encodingOf(args[2], shown, server.config.foreign));

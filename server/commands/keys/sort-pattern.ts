@@ -3,15 +3,13 @@
 import { binaryText } from '../../../cluster/bytes/short-bytes.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
-import { newestKind } from '../../../cluster/versioning/encoded.js';
-import { LARGE } from '../../../cluster/versioning/kinds.js';
 import { STRING } from '../../datatypes/key-type.js';
 import { HASH } from '../../datatypes/keyed.js';
 import { CommandError } from '../command-error.js';
 import { bulkIn, callAll, functionOf, isEmptyReply, SHARED_READ } from '../function-call.js';
 import { hashCommands } from '../hashes/hset-hget-hdel.js';
-import { decodeAs, readRows } from '../key-access.js';
+import { readRows } from '../key-access.js';
+import { type CompleteKey, decodeAs, mergedKey } from '../merged-key.js';
 import type { Steps } from '../program.js';
 import type { Server } from '../server.js';
 
@@ -76,8 +74,12 @@ function* lookUpBatch(
   const addresses = wanted.map(({ address }) => address);
   yield* readRows(keys, addresses, (at, object) => {
     const { address, index, field } = wanted[at];
-    if (object !== undefined && newestKind(object) === LARGE && field !== undefined) inLarge.push(wanted[at]);
-    else values[index] = valueIn(server, address, object, field);
+    const key = mergedKey(server, address, object);
+    if (key.isLarge && field !== undefined) inLarge.push(wanted[at]);
+    else {
+      values[index] = key.isLarge ? undefined : valueIn(key, field);
+      server.statistics.countLookup(values[index] !== undefined);
+    }
     return true;
   });
   const calls = inLarge.map(({ address, field = '' }) => [address, [HGET, field]] as const);
@@ -101,16 +103,7 @@ function patternOf(text: string): Pattern | undefined {
 }
 
 /** Keys of other types count as missing. */
-function valueIn(
-  server: Server,
-  address: Address,
-  object: ObjectBytes | undefined,
-  field: string | undefined,
-): string | undefined {
-  const value =
-    field === undefined
-      ? decodeAs(server, address, object, STRING)?.value
-      : decodeAs(server, address, object, HASH)?.get(field);
-  server.statistics.countLookup(value !== undefined);
+function valueIn(key: CompleteKey, field: string | undefined): string | undefined {
+  const value = field === undefined ? decodeAs(key, STRING)?.value : decodeAs(key, HASH)?.get(field);
   return value?.toString('latin1');
 }

@@ -6,21 +6,19 @@ import type { Keys, LargeRead } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
-import { newestKind } from '../../../cluster/versioning/encoded.js';
-import { LARGE } from '../../../cluster/versioning/kinds.js';
 import { LIST, type List } from '../../datatypes/list.js';
 import { type MemberSet, SET } from '../../datatypes/member-set.js';
 import { SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
 import { mapped } from '../../datatypes/work.js';
 import { fail } from '../command-error.js';
 import { callFunction, type FunctionCall, functionOf, valuesIn } from '../function-call.js';
-import { decodeAs, readRow } from '../key-access.js';
+import { readRow } from '../key-access.js';
 import { listCommands } from '../lists/lrange-lset-lrem.js';
+import { decodeAs, mergedKey } from '../merged-key.js';
 import type { Steps } from '../program.js';
 import type { Server } from '../server.js';
 import { setCommands } from '../sets/sadd-srem-smembers.js';
 import { sortedSetCommands } from '../sorted-sets/sorted-sets.js';
-import { visibleType } from '../visible-sibling.js';
 
 const READ: LargeRead = { isContinuation: true, isShared: true };
 
@@ -59,14 +57,15 @@ const SORTABLE: Partial<Record<CollectionType | 'string', Sortable>> = {
 export function* readUnsorted(server: Server, keys: Keys, address: Address): Steps<Unsorted> {
   const live = keys.openKey(address)?.live;
   const object = live === undefined ? yield* readRow(keys, address) : undefined;
-  const name = live?.type.name ?? visibleType(server, address, object);
+  const key = mergedKey(server, address, object && Buffer.from(object));
+  const name = live?.type.name ?? key.type;
   const isSet = name === 'set';
   if (name === undefined) return { isSet, elements: [] };
   const { type, elements, call } = SORTABLE[name] ?? fail(WRONG_TYPE);
-  if (object !== undefined && newestKind(object) === LARGE) {
+  if (key.isLarge) {
     const reply = yield* callFunction(keys, address, call, 2, READ);
     return { isSet, elements: yield* mapped(valuesIn(reply), (value) => value) };
   }
-  const collection = live?.value ?? decodeAs(server, address, object && Buffer.from(object), type);
+  const collection = live?.value ?? decodeAs(key, type);
   return { isSet, elements: yield* elements(collection) };
 }

@@ -9,13 +9,8 @@ import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../../../cluster/quorum/limits.
 import { COMPARISONS } from '../../../cluster/updates/comparison.js';
 import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
-import {
-  newestLiveSibling,
-  visibleSibling,
-  visibleValueBytes,
-  visibleValueStart,
-  type Written,
-} from '../../../cluster/versioning/encoded.js';
+import { visibleValueBytes, visibleValueStart, type Written } from '../../../cluster/versioning/encoded.js';
+import { foldedObject, visibleSibling } from '../../../cluster/versioning/folded.js';
 import type { KeyFlag } from '../../protocol/catalog/described-command.js';
 import { checkKeys, checkValue, checkValues, keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
@@ -67,7 +62,7 @@ function getWithContext(call: Call): void {
   const hasMeta = call.args.length === 4;
   readKey(call, (object, address) => {
     const nowMs = clock.nowMs();
-    statistics.countLookup(object !== undefined && newestLiveSibling(object, nowMs) >= 0);
+    statistics.countLookup(object !== undefined && visibleSibling(foldedObject(object, nowMs), nowMs, false) >= 0);
     const meta = hasMeta ? { isStrict: node.strict.covers(address) } : undefined;
     return contextReply(node.tokens, address, object, nowMs, meta);
   });

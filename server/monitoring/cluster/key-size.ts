@@ -10,8 +10,8 @@ import {
   elementCount,
   STREAM_ENTRY,
 } from '../../../cluster/versioning/collection.js';
-import { objectLength, storedValue, visibleSibling } from '../../../cluster/versioning/encoded.js';
-import { foldedObject } from '../../../cluster/versioning/folded.js';
+import { objectLength, storedValue } from '../../../cluster/versioning/encoded.js';
+import { foldedObject, visibleSibling } from '../../../cluster/versioning/folded.js';
 import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
 import { decodeHeader, type LargeHeader } from '../../../cluster/versioning/large-collection.js';
 

@@ -10,7 +10,7 @@ import type { Timers } from '../../../cluster/ports/timers.js';
 import { Address, isElement, type RowCursor } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { collectionTypeOf, elementCount } from '../../../cluster/versioning/collection.js';
-import { newestKind, siblingsOffset, storedValue } from '../../../cluster/versioning/encoded.js';
+import { hasKind, soleValue } from '../../../cluster/versioning/encoded.js';
 import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
 import {
   RESCAN_PAUSE_MS_PER_UNIT,
@@ -103,12 +103,15 @@ export class SizeSurvey {
 
   /** HOT PATH while the survey is running. */
   #onKeyWritten(row: RowCursor, record: Buffer): void {
-    const kind = newestKind(record);
-    const isShort = kind !== COLLECTION && kind !== LARGE && record.length < WRITTEN_BYTES_MIN;
+    const isCollection = hasKind(record, COLLECTION) || hasKind(record, LARGE);
+    const isShort = !isCollection && record.length < WRITTEN_BYTES_MIN;
     if (isShort && this.#shortWrites++ >= WRITTEN_SHORT_MAX) return;
     if (this.#written.size >= WRITTEN_KEYS_MAX || isElement(row) || !this.#node.leadership.isLeader(row.partition))
       return;
-    if (kind !== LARGE && !this.sizes.largest.qualifies(estimateSize(record, kind))) return;
+    const small = soleValue(record, COLLECTION);
+    // The size of a collection with rows or siblings cannot be estimated from this record.
+    const canEstimate = !isCollection || small !== undefined;
+    if (canEstimate && !this.sizes.largest.qualifies(estimateSize(record, small))) return;
     const address = new Address(row.partition, row.db, row.key);
     this.#written.set(address.name, address);
   }
@@ -196,10 +199,9 @@ function unitsOf(rows: number, bytes: number): number {
   return Math.max(1, rows + Math.floor(bytes / UNIT_BYTES));
 }
 
-function estimateSize(record: Buffer, kind: number | undefined) {
-  if (kind !== COLLECTION) return { type: 'string', bytes: record.length, elements: null } as const;
-  const value = storedValue(record, siblingsOffset(record));
-  return { type: collectionTypeOf(value), bytes: record.length, elements: elementCount(value) };
+function estimateSize(record: Buffer, collection: Buffer | undefined) {
+  if (collection === undefined) return { type: 'string', bytes: record.length, elements: null } as const;
+  return { type: collectionTypeOf(collection), bytes: record.length, elements: elementCount(collection) };
 }
 
 /** Resolves to undefined on a `StoreError`. The read is retried later. */

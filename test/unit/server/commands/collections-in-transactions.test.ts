@@ -6,7 +6,7 @@
 import test from 'ava';
 import { ElementRuns } from '../../../../cluster/collections/element-runs.js';
 import { Slot } from '../../../../cluster/executor/slot.js';
-import { newestKind } from '../../../../cluster/versioning/encoded.js';
+import { siblingsIn } from '../../../../cluster/versioning/codec.js';
 import { LARGE } from '../../../../cluster/versioning/kinds.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { byMode, SEED } from '../../../run-mode.js';
@@ -153,7 +153,7 @@ test.serial(
     const address = first?.server.node.openSession().addressOf(0, Buffer.from('grown'));
     const kind = (): number | undefined => {
       const object = address && first?.server.node.replica.peek(address);
-      return object ? newestKind(object) : undefined;
+      return object ? siblingsIn(object)[0].kind : undefined;
     };
     await waitUntil('the conversion to one row per element', 60_000, async () => kind() === LARGE || `kind ${kind()}`);
     t.is(await client?.ask('SCARD grown'), ':600\r\n');

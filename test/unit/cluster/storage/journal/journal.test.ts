@@ -4,6 +4,7 @@ import type { StoreWrite } from '../../../../../cluster/ports/store.js';
 import { NO_ADDRESS } from '../../../../../cluster/ring/address.js';
 import { type Partition, slotOf } from '../../../../../cluster/ring/slots.js';
 import { EntryTable } from '../../../../../cluster/storage/cache/entry-table.js';
+import { isLiveRecord } from '../../../../../cluster/storage/cache/record.js';
 import { dataKey, journalRowKey, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
 import { Journal } from '../../../../../cluster/storage/journal/journal.js';
 import { readJournalRow } from '../../../../../cluster/storage/journal/journal-row.js';
@@ -206,7 +207,7 @@ test('a scan counts a key once if an awaited write hits it at any point of a flu
     await opened.world.timers.advance(ms);
     opened.putKnown('k0', 'awaited', LOG);
     await opened.world.timers.advance(2);
-    const count = opened.replica.scans.countKeysInSlot(0, slot);
+    const count = opened.replica.scans.countKeysInSlot(0, slot, isLiveRecord);
     t.is(await opened.world.timers.until(count), 1, `after ${ms} ms`);
   }
 });

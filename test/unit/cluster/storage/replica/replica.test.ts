@@ -3,6 +3,7 @@ import { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.
 import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-forest.js';
 import { compareCursors } from '../../../../../cluster/ring/address.js';
 import { slotOf } from '../../../../../cluster/ring/slots.js';
+import { isLiveRecord } from '../../../../../cluster/storage/cache/record.js';
 import type { ScannedRow } from '../../../../../cluster/storage/replica/partition-scan.js';
 import {
   BUFFER,
@@ -270,11 +271,11 @@ test('keys of a slot are listed and counted from memory and store alike', async 
   const slot = slotOf(Buffer.from('{tag}'));
   const { replica } = opened;
   const live = keys.filter((key) => key !== '{tag}005');
-  t.is(await world.timers.until(replica.scans.countKeysInSlot(0, slot)), live.length);
-  t.deepEqual(await world.timers.until(replica.scans.keysInSlot(0, slot, 10)), live.slice(0, 10));
-  t.deepEqual(await world.timers.until(replica.scans.keysInSlot(0, slot, 1000)), live);
-  t.deepEqual(await world.timers.until(replica.scans.keysInSlot(3, slot, 1000)), ['{tag}000']);
-  t.deepEqual(await replica.scans.keysInSlot(0, slot, 0), []);
+  t.is(await world.timers.until(replica.scans.countKeysInSlot(0, slot, isLiveRecord)), live.length);
+  t.deepEqual(await world.timers.until(replica.scans.keysInSlot(0, slot, 10, isLiveRecord)), live.slice(0, 10));
+  t.deepEqual(await world.timers.until(replica.scans.keysInSlot(0, slot, 1000, isLiveRecord)), live);
+  t.deepEqual(await world.timers.until(replica.scans.keysInSlot(3, slot, 1000, isLiveRecord)), ['{tag}000']);
+  t.deepEqual(await replica.scans.keysInSlot(0, slot, 0, isLiveRecord), []);
 });
 
 test('a scan returns a journaled record once while it waits for a sync', async (t) => {

@@ -1,6 +1,6 @@
 /** A command that creates a large collection under a new key writes the element rows first and the header last. */
 import test from 'ava';
-import { newestKind } from '../../../../../cluster/versioning/encoded.js';
+import { hasKind } from '../../../../../cluster/versioning/encoded.js';
 import { LARGE } from '../../../../../cluster/versioning/kinds.js';
 import { bulk, bulks, LiveServer, type RawClient } from '../live-server.js';
 
@@ -40,7 +40,7 @@ function hasHeader({ server }: LiveServer, key: string): boolean {
   const { node } = server;
   const address = node.openSession().addressOf(0, Buffer.from(key));
   const object = node.replica.peek(address);
-  return object !== undefined && object !== null && newestKind(object) === LARGE;
+  return object !== undefined && object !== null && hasKind(object, LARGE);
 }
 
 for (const type of ['hash', 'set', 'zset', 'list'] as const) {
