@@ -58,6 +58,11 @@ export interface DataType<T = unknown> {
   /** Encodes a changed value as one row. `dot` is its last write. */
   close(value: T, held: KeyState, dot: Dot): Written;
   isMissing(value: T): boolean;
+  /**
+   * Whether an element has this type's layout. Element rows do not record their type, so a concurrent large collection
+   * of another type leaves rows under the key that must not be decoded. Undefined if any element can be decoded.
+   */
+  readonly canDecode?: ((element: Element) => boolean) | undefined;
   size?(value: T): number;
   /** Iterates over the elements in the type's natural order. */
   each?(value: T): Iterable<Element>;

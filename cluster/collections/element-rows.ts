@@ -8,9 +8,10 @@ import {
   type ObjectBytes,
   siblingExpiryMs,
   siblingKind,
+  siblingsIn,
   siblingValueBytes,
 } from '../versioning/codec.js';
-import { decodeCollection, type Element, mergeElements } from '../versioning/collection.js';
+import { collectionTypeOf, decodeCollection, type Element, mergeElements } from '../versioning/collection.js';
 import {
   dotAt,
   newestLiveSibling,
@@ -29,9 +30,16 @@ import type { RowRead } from './element-runs.js';
 
 const EMPTY = Buffer.alloc(0);
 const NO_ELEMENTS: RowRead = { elements: [] };
+const ANY_ELEMENT = (): boolean => true;
 
-/** Returns the visible elements of a row. */
-export function elementsIn(name: string, row: ObjectBytes, header: LargeHeader, nowMs: number): RowRead {
+/** Returns the visible elements of a row. See `DataType.canDecode`. */
+export function elementsIn(
+  name: string,
+  row: ObjectBytes,
+  header: LargeHeader,
+  nowMs: number,
+  canDecode: (element: Element) => boolean = ANY_ELEMENT,
+): RowRead {
   const { type, hidden } = header;
   const at = siblingsOffset(row);
   // Fast path: nearly all rows have a single plain sibling.
@@ -39,9 +47,10 @@ export function elementsIn(name: string, row: ObjectBytes, header: LargeHeader, 
     const dot = dotAt(row, at);
     if (newestLiveSibling(row, nowMs) < 0 || isHidden(hidden, dot)) return NO_ELEMENTS;
     const value = siblingValueBytes(row, at) === 0 ? EMPTY : storedValue(row, at);
-    return { elements: [{ name, dot, expiryMs: siblingExpiryMs(row, at), value }] };
+    const element = { name, dot, expiryMs: siblingExpiryMs(row, at), value };
+    return canDecode(element) ? { elements: [element] } : NO_ELEMENTS;
   }
-  const { siblings } = decodeObject(row);
+  const siblings = siblingsIn(row).filter(({ kind, value }) => kind !== COLLECTION || collectionTypeOf(value) === type);
   // A replaced collection may have left a hidden run (a multi-element row) under the same name as a single element.
   if (siblings.some(({ kind, dot }) => kind === COLLECTION && !isHidden(hidden, dot)))
     return runIn(siblings, header, nowMs);
@@ -51,7 +60,8 @@ export function elementsIn(name: string, row: ObjectBytes, header: LargeHeader, 
       if (kind === SUMMED) return { name, dot, expiryMs, ...decodeSummed(value) };
       // Even an empty slice would keep the row's buffer alive.
       return { name, dot, expiryMs, value: value.length === 0 ? EMPTY : value };
-    });
+    })
+    .filter(canDecode);
   return { elements: visible.length <= 1 ? visible : [visible.reduce((a, b) => mergeElements(type, a, b))] };
 }
 

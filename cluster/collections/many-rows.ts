@@ -144,7 +144,8 @@ export class ManyRows extends LiveValue {
       const object = source.peek(address.element(name));
       if (object === undefined) continue;
       changed.names.delete(name);
-      const read = object === null ? { elements: [] } : elementsIn(name, Buffer.from(object), header, nowMs);
+      const read =
+        object === null ? { elements: [] } : elementsIn(name, Buffer.from(object), header, nowMs, this.type.canDecode);
       if (runs === undefined) changes.set(name, read.elements[0]);
       else for (const [each, element] of runs.applyRow(name, read)) changes.set(each, element);
     }

@@ -67,7 +67,7 @@ export interface LoaderOptions {
 }
 
 /** The part of `ManyRows` that the loader uses. */
-interface LoadTarget extends Pick<LiveValue, 'applyChanges' | 'estimatedSize'> {
+interface LoadTarget extends Pick<LiveValue, 'applyChanges' | 'estimatedSize' | 'type'> {
   readonly address: Address;
   readonly header: LargeHeader;
   readonly source: RowSource;
@@ -224,7 +224,9 @@ export class RowLoader {
       if ('code' in rows) return rows;
       for (const { name, object } of isReverse ? rows.reverse() : rows) objects.set(name, object);
     }
-    const all = [...objects].flatMap(([name, object]) => elementsIn(name, object, header, this.options.nowMs).elements);
+    const all = [...objects].flatMap(
+      ([name, object]) => elementsIn(name, object, header, this.options.nowMs, this.rows.type.canDecode).elements,
+    );
     if (all.length === 0) return false;
     const sample = all.filter((_, at) => at % Math.ceil(all.length / SAMPLE_ROWS) === 0);
     this.rows.applyChanges(new Map(sample.map((element) => [element.name, element])));
@@ -264,7 +266,7 @@ export class RowLoader {
   /** Returns the number of elements in the row. */
   #addRow(name: string, object: ObjectBytes): number {
     const { nowMs, flushedUpTo } = this.options;
-    const read = elementsIn(name, object, this.rows.header, nowMs);
+    const read = elementsIn(name, object, this.rows.header, nowMs, this.rows.type.canDecode);
     this.rows.runs?.add(name, read);
     // A row may pack several elements, and a database flush may have removed only some of them.
     for (const element of read.elements)

@@ -7,10 +7,16 @@
  * ```
  */
 
+import { ARRAY_CURSOR, type Element } from '../../cluster/versioning/collection.js';
+
 /** The highest valid index. 2^64 - 1 is reserved. */
 export const INDEX_MAX = 2n ** 64n - 2n;
 
 const INDEX_BYTES = 8;
+
+export function isArrayElement({ name, value }: Element): boolean {
+  return name.length === INDEX_BYTES && (name !== ARRAY_CURSOR || value.length === INDEX_BYTES);
+}
 
 /** Encodes an index or the insert cursor for storage. */
 export function indexBytes(index: bigint): Buffer {

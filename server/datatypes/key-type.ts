@@ -66,9 +66,11 @@ export interface LoadedCollection {
 export function collectionType<T extends LoadedCollection>(
   name: CollectionType,
   make: (elements: readonly Element[], log: RollbackLog) => T,
+  canDecode?: DataType['canDecode'],
 ): DataType<T> {
   return {
     name,
+    canDecode,
     open(held, log) {
       const { newest } = held;
       if (newest === undefined) return make([], log);

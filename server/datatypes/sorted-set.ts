@@ -196,7 +196,11 @@ export class SortedSet implements LoadedCollection {
   }
 }
 
-export const SORTED_SET = collectionType('zset', (elements, log) => new SortedSet(elements, log));
+export const SORTED_SET = collectionType(
+  'zset',
+  (elements, log) => new SortedSet(elements, log),
+  ({ value }) => value.length === SCORE_BYTES && !Number.isNaN(scoreOf(value)),
+);
 
 function scoreOf(value: Buffer): number {
   copyShort(value, 0, scoreBytes, 0, SCORE_BYTES);

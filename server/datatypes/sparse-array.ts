@@ -3,7 +3,7 @@
 import type { Gap } from '../../cluster/collections/data-type.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import { ARRAY_CURSOR, type Element } from '../../cluster/versioning/collection.js';
-import { indexBytes, indexOfName, nameOfIndex } from './array-names.js';
+import { indexBytes, indexOfName, isArrayElement, nameOfIndex } from './array-names.js';
 import { collectionType, type LoadedCollection } from './key-type.js';
 import { OrderedElements } from './ordered-elements.js';
 
@@ -117,4 +117,4 @@ export class SparseArray implements LoadedCollection {
   }
 }
 
-export const ARRAY = collectionType('array', (...given) => new SparseArray(...given));
+export const ARRAY = collectionType('array', (...given) => new SparseArray(...given), isArrayElement);

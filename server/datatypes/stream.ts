@@ -11,7 +11,15 @@ import { type Insertion, Producers } from './producers.js';
 import { StreamCounts } from './stream-counts.js';
 import { Group } from './stream-group.js';
 import { HIGHEST_ID, LOWEST_ID } from './stream-id.js';
-import { entryId, entryValue, entryWriter, PART, StreamParts, splitGroupPart } from './stream-parts.js';
+import {
+  entryId,
+  entryValue,
+  entryWriter,
+  isStreamElement,
+  PART,
+  StreamParts,
+  splitGroupPart,
+} from './stream-parts.js';
 import { eachOf } from './work.js';
 
 export class Stream implements LoadedCollection {
@@ -340,4 +348,4 @@ export class Stream implements LoadedCollection {
   }
 }
 
-export const STREAM = collectionType('stream', (elements, log) => new Stream(elements, log));
+export const STREAM = collectionType('stream', (elements, log) => new Stream(elements, log), isStreamElement);
