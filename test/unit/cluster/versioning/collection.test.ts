@@ -237,3 +237,9 @@ test('a collection clock with hundreds of actors is pruned, starting with actors
   t.deepEqual(many.elements[0]?.dot, elementOf(399).dot, 'the oldest elements take the newest dot');
   t.is(decodeSeen(encodeSeen(clock)).size, 255);
 });
+
+test('decoding a truncated collection throws', (t) => {
+  const element = { name: 'field', value: Buffer.alloc(200), dot: { actor: A, counter: 1 }, expiryMs: 0 };
+  const bytes = encodeCollection({ type: 'hash', clock: new Map([[A, 1]]), elements: [element] });
+  for (let length = 0; length < bytes.length; length++) t.throws(() => decodeCollection(bytes.subarray(0, length)));
+});
