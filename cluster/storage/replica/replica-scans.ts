@@ -1,6 +1,6 @@
 import type { Store } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
-import { compareCursors, DB_COUNT, isElement, type KeyCursor } from '../../ring/address.js';
+import { type Address, compareCursors, DB_COUNT, isElement, type KeyCursor } from '../../ring/address.js';
 import { type Partition, partitionOf, type Slot, slotOf } from '../../ring/slots.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
@@ -9,7 +9,6 @@ import { STORAGE_KIND, storageBound, storageKey } from '../disk/layout.js';
 import type { WriteQueue } from '../journal/write-queue.js';
 import { PENDING_PER_PART } from './limits.js';
 import { type ScannedRow, scanMerged, type TakeRows } from './partition-scan.js';
-import { type Address } from '../../ring/address.js';
 
 type KeyFilter = (record: Buffer, address: Address) => boolean;
 
