@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
 
-const LINUX_FILE = /^\/(?:proc|sys|dev\/(?:full|shm))(?:\/|$)/;
+const LINUX_FILE = /^\/(?:etc|proc|sys|dev\/(?:full|shm))(?:\/|$)/;
 /** An absolute path would bypass the restricted `PATH`. */
 const SYSTEM_PROGRAM = /^(?:\/usr(?:\/local)?)?\/s?bin\/(?!(?:sh|env|node|nodejs)$)/;
 /** On macOS and the BSDs, the loopback interface has only 127.0.0.1. */

@@ -1,26 +1,16 @@
 /** An existing redis.conf is accepted unchanged. */
-import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { completeConfig, optionRow } from '../../server/config/config.js';
-import { loadConfig } from '../../server/config/load-config.js';
 import { canonicalName } from '../../server/config/option-aliases.js';
-import { ignoredOptionsMessage, isNativeValue, redisOption } from '../../server/config/redis-options.js';
+import { isNativeValue, redisOption } from '../../server/config/redis-options.js';
 import { Settings } from '../../server/config/settings.js';
-import { fakeFiles } from '../unit/server/config/fake-files.js';
 import { Reference } from './reference.js';
-
-/** The file shipped in Debian's package. */
-const STOCK = '/etc/redis/redis.conf';
 
 const redis = await Reference.open('redis-conf');
 const reported = await redis.observe('CONFIG GET *', (port) => sendCommand(port, 'CONFIG', 'GET', '*'));
 if (!Array.isArray(reported)) throw new Error(`${reported}`);
 test.after.always(() => redis.close());
-
-function load(content: string) {
-  return loadConfig({ argv: ['redis.conf'], environment: {}, files: fakeFiles({ 'redis.conf': content }) });
-}
 
 test('every option that Redis reports is known as either a native or a Redis-only option', (t) => {
   const names = reported.filter((_, index) => index % 2 === 0).map((name) => canonicalName(`${name}`));
@@ -42,11 +32,4 @@ test('CONFIG SET accepts a Redis-only option exactly when Redis does', async (t)
     const refusal = new Settings(completeConfig({})).change([[name, value]]);
     t.is(refusal === undefined, reply === 'OK', `${name} ${value}: ${reply}`);
   }
-});
-
-test('the stock redis.conf loads, including its port and directory', (t) => {
-  const config = load(readFileSync(STOCK, 'utf8'));
-  t.is(config.port, 6379);
-  t.is(config.dir, '/var/lib/redis');
-  t.regex(ignoredOptionsMessage(config.foreign) ?? '', /daemonize/);
 });

@@ -14,7 +14,8 @@ test('CI runs both suites, adds up their results, and counts a crash as a failur
   const run = (portable: string, system: string): unknown[] => {
     const npm = `#!/bin/sh\ncase $2 in test) ${portable} ;; test:system) ${system} ;; esac\n`;
     writeFileSync(join(dir, 'npm'), npm, { mode: 0o755 });
-    const { status, stdout } = spawnSync('.ci/run', { env: { PATH: `${dir}:${process.env.PATH}` }, encoding: 'utf8' });
+    const env = { PATH: `${dir}:${process.env.PATH}` };
+    const { status, stdout } = spawnSync(join('.ci', 'run'), { env, encoding: 'utf8' });
     return [status, stdout.trim().split('\n').at(-1)];
   };
   t.deepEqual(run(PASSES, PASSES), [0, '10 passed, 0 failed']);
