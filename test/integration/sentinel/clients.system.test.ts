@@ -10,6 +10,7 @@ import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
 import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../../scripts/harness/processes/wait.js';
+import { longTest } from '../../long-test.js';
 import { byMode } from '../../run-mode.js';
 import { READY_MS, type TestCluster } from '../processes.js';
 import { startWithSentinels } from './sentinel-cluster.js';
@@ -116,3 +117,15 @@ for (const [fault, [begin, end]] of Object.entries(FAULTS)) {
     for (const name of Object.keys(steps)) t.true(Number(await reader.get(name)) > 2 * rounds, name);
   });
 }
+
+longTest('a supervised Celery worker goes on when a stalled master resumes', async (t) => {
+  const { cluster, ports, agreedMaster } = await startWithSentinels(t, { hasDefaultTimeouts: true });
+  const master = await agreedMaster();
+  const steps = { Celery: scriptStep(t, '/usr/bin/python3', 'celery_sentinel.py', ports) };
+  await runSteps(steps);
+  cluster.node(master).signal('SIGSTOP');
+  const next = await agreedMaster(master);
+  cluster.node(master).signal('SIGCONT');
+  t.is(await agreedMaster(), next);
+  await t.notThrowsAsync(runSteps(steps));
+});
