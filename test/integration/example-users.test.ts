@@ -72,6 +72,12 @@ const RESTRICTED = {
     denied: ['GET private', 'SCAN 0', 'SLOWLOG RESET'],
     dangerous: ['info', 'latency|histogram', 'latency|latest', 'slowlog|get', 'slowlog|len'],
   },
+  hook: {
+    // `DYNAMO LEAVE` would change the cluster, so only the list of dangerous commands checks its permissions.
+    allowed: [],
+    denied: ['GET private', 'INFO', 'ACL LIST'],
+    dangerous: ['dynamo|canstop', 'dynamo|leave'],
+  },
   verify: {
     allowed: ['INFO', 'SCAN 0', 'DUMP private', 'FUNCTION LIST', 'CLUSTER NODES'],
     denied: ['DEL private', 'ACL LIST'],
