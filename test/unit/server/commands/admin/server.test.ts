@@ -74,6 +74,7 @@ test('INFO returns the requested or default sections in a fixed order', async (t
     'Membership',
     'Members',
     'Quorum',
+    'Health',
     'Peers',
     'TLS',
     'Keyspace',
