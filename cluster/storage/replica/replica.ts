@@ -13,7 +13,14 @@ import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { CLOCK_ENTRY_BYTES, type ObjectBytes } from '../../versioning/codec.js';
 import { clockBytes } from '../../versioning/collection.js';
-import { clockEntryCount, objectLength, versionFingerprint, type Written } from '../../versioning/encoded.js';
+import {
+  clockEntryCount,
+  hasKind,
+  objectLength,
+  soleValue,
+  versionFingerprint,
+  type Written,
+} from '../../versioning/encoded.js';
 import { firstExpiryMs } from '../../versioning/expired.js';
 import { COLLECTION } from '../../versioning/kinds.js';
 import type { RowGroup } from '../../versioning/row-group.js';
@@ -74,9 +81,6 @@ import { WarmUp } from './warm-up.js';
 export type { Durability, LoadWaiter, StoreResult, WriteWaiter } from '../cache/waiters.js';
 export { BUFFER, FSYNC, LOG, PENDING, REFUSED, STORED } from '../cache/waiters.js';
 export type { KeyAdded } from './record-writer.js';
-
-import { hasKind, soleValue } from '../../versioning/encoded.js';
-
 export { RECORD_TRAILER_BYTES };
 
 type ReplicaWorld = Pick<World, 'clock' | 'timers' | 'random' | 'latencies' | 'log'>;
