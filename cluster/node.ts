@@ -15,6 +15,7 @@ import { STARTUP_TIMEOUT_MS } from './membership/clocks/limits.js';
 import type { WallClock } from './membership/clocks/wall-clock.js';
 import { GossipMembership } from './membership/gossip-membership.js';
 import { gossipLinks } from './membership/links.js';
+import { awaitFormerCluster } from './membership/lone-start.js';
 import type { Membership } from './membership/membership.js';
 import { loadQueryHandler, PeerLoads } from './membership/peer-loads.js';
 import { Peers } from './membership/peers.js';
@@ -181,6 +182,7 @@ export class ClusterNode {
   readonly #windows: KeyWindows;
   readonly #expiredKeys: ExpiryNotifier;
   readonly #tasks: readonly BackgroundTask[];
+  #wasDialled = false;
 
   /**
    * Opens the node on `store`, listens for peers and starts dialing them. The caller must call `replica.start`. A
@@ -480,7 +482,8 @@ export class ClusterNode {
         memberCount: () => membership.members().length,
         writersMin: Math.min(...keyspaces.rows().flatMap(({ w }) => (w > 1 ? w : []))),
         gossip: async ({ id }) => hasGossiped() || (await gossip?.compareWith(id)) === undefined,
-        compare: (peer) => this.antiEntropy.compareAll(peer),
+        // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
+        compare: (peer) => this.antiEntropy.compareAll(peer, (n) => !this.keyspaceAgreement.lacks(peer.id, n)),
       }),
       new DiskHeartbeat(world.timers, identity, options.tombstoneGraceMs),
       new StampRounds(world, this.peers, forwarding),
@@ -547,7 +550,16 @@ export class ClusterNode {
     );
     repair.registerQueries(queries);
     const requests = core.serve(queries);
-    this.#service = new PeerService(world, wire, requests, (id) => this.peers.get(id)?.dialSoon());
+    this.#service = new PeerService(world, wire, requests, (id) => {
+      this.#wasDialled = true;
+      this.peers.get(id)?.dialSoon();
+    });
+  }
+
+  /** Resolves at once, unless this node is empty and alone. Its former cluster then gets time to find it. */
+  async whenClusterKnown(): Promise<void> {
+    if (!(this.membership instanceof GossipMembership)) return;
+    await awaitFormerCluster(this.#world.timers, this.membership, () => this.#wasDialled);
   }
 
   /**

@@ -94,6 +94,11 @@ export class GossipMembership implements ElasticMembership {
     return this.own.state();
   }
 
+  /** Whether this node is alone and empty, so that it would adopt the log of a cluster. Rejects with `StoreError`. */
+  async isFresh(): Promise<boolean> {
+    return (await this.own.side()).isFresh;
+  }
+
   unchangedSinceUs(): number {
     return this.own.changedUs;
   }

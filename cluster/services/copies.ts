@@ -31,6 +31,8 @@ export interface MissingCopies {
   readonly short: readonly Partition[];
   /** Those of them that have no complete copy. */
   readonly withoutCopy: readonly Partition[];
+  /** The nodes that should have the missing copies. */
+  readonly nodes: readonly NodeId[];
 }
 
 export class Copies {
@@ -44,8 +46,11 @@ export class Copies {
 
   /** The partitions of which this node has a complete copy, for keyspaces with N = `n`. */
   own(n: number): Partition[] {
-    const self = { id: this.deps.membership.self.id, peer: undefined };
-    return this.deps.routes.own(n).filter((partition) => this.#isComplete(self, { partition, n }));
+    const { membership, routes, strict } = this.deps;
+    const self = { id: membership.self.id, peer: undefined };
+    const counts = (group: ReplicationGroup): boolean =>
+      this.#isComplete(self, group) && strict.voterState(group) !== 'pending';
+    return routes.own(n).filter((partition) => counts({ partition, n }));
   }
 
   missing(): MissingCopies {
@@ -53,14 +58,17 @@ export class Copies {
     const memberCount = membership.members().length;
     const short = new Set<Partition>();
     const withoutCopy = new Set<Partition>();
+    const nodes = new Set<NodeId>();
     for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
       for (const n of keyspaces.ns) {
-        const count = this.completeAt({ partition, n }).length;
-        if (count < Math.min(n, memberCount)) short.add(partition);
-        if (count === 0) withoutCopy.add(partition);
+        const complete = this.completeAt({ partition, n });
+        if (complete.length >= Math.min(n, memberCount)) continue;
+        short.add(partition);
+        if (complete.length === 0) withoutCopy.add(partition);
+        for (const id of membership.ring().firstOf(partition, n)) if (!complete.includes(id)) nodes.add(id);
       }
     }
-    return { short: [...short], withoutCopy: [...withoutCopy] };
+    return { short: [...short], withoutCopy: [...withoutCopy], nodes: [...nodes] };
   }
 
   #isComplete(target: Target, group: ReplicationGroup): boolean {
@@ -68,7 +76,7 @@ export class Copies {
     if (!membership.holds(target.id, group.partition, group.n) || !leaders.isNodeCaughtUp(target)) return false;
     if (hints.hintCountFor(target.id)) return false;
     if (target.peer !== undefined) return isReachable(target) || leaders.via(target.id) !== undefined;
-    const voterState = strict.voterState(group);
-    return replica.serves(group.partition) && (voterState === undefined || voterState === 'voter');
+    // The old and the new voter overlap while a partition moves, so only `own` excludes a pending one.
+    return replica.serves(group.partition) && strict.voterState(group) !== 'excluded';
   }
 }

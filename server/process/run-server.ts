@@ -120,6 +120,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   registerCopiesHandler(server);
   const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
   receiveScripts(server, listener);
+  await node.whenClusterKnown();
   // Sync the ACL users first, so that a user deleted while this node was down cannot log in.
   await node.whenUsersSynced();
   // Open the client port last, so that a PONG implies that the console and metrics are up too.

@@ -44,7 +44,7 @@ test.serial('the probe, status, the console and the metrics all report a node th
   });
   const faults = [
     `127.0.0.1:${emptiedPort} is refilling (${progress})`,
-    '8 of 8 partitions have fewer than N complete copies',
+    `8 of 8 partitions lack a complete copy on 127.0.0.1:${emptiedPort}`,
   ];
   await waitUntil('the console reports the refill', READY_MS, async () => {
     const reported = JSON.parse(`${await sendCommand(port, 'DYNAMO', 'STATUS')}`).faults.join();
@@ -79,6 +79,24 @@ test.serial('--can-stop exits with 3 if there is no copy to spare, and with 1 if
   const refused = await status(port, '--can-stop');
   t.is(refused.code, 1);
   t.regex(refused.errorOutput, /NOPERM .*dynamo\|canstop/);
+});
+
+test.serial('the first node of a grown cluster does not serve as an empty cluster after losing its disk', async (t) => {
+  const cluster = await TestCluster.start({
+    nodeCount: 1,
+    args: ['--partitions', '8', '--transfer-settle-ms', '1000'],
+  });
+  t.teardown(() => cluster.close());
+  const first = cluster.node(0);
+  await sendCommand(first.port, 'SET', 'key', 'value');
+  await waitForExitCode(0, (await cluster.join()).port);
+  await first.kill();
+  removeDir(dirOf(first));
+  void first.launch();
+  await waitUntil('the node serves a read', READY_MS, async () => {
+    t.is(await sendCommand(first.port, 'GET', 'key'), 'value');
+    return true as const;
+  });
 });
 
 longTest('no key is lost if every disk is replaced under load as soon as the last node is ready', async (t) => {

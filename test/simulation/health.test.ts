@@ -169,3 +169,33 @@ test.serial('the only node of a zone that writes need cannot stop', async (t) =>
   const scenario = await begin([{ ...LOGGED, writeZones: 2 }], 3, { zones: 2 });
   t.deepEqual(scenario.machines.map((machine) => verdictAt(scenario, machine)).sort(), ['NOSPARE', 'OK', 'OK']);
 });
+
+const FIVE = { ...LOGGED, n: 5, r: 3, w: 3 };
+const TWO = { ...LOGGED, n: 2, r: 1, w: 1 };
+for (const [change, before, after] of [
+  ['adds a keyspace with a new N', [LOGGED], [LOGGED, { ...TWO, prefix: 'a' }]],
+  ['adds a strict keyspace', [LOGGED], [LOGGED, { ...LOGGED, prefix: 'a', strict: true }]],
+  ['adds a strict keyspace with a new N', [LOGGED], [LOGGED, { ...FIVE, prefix: 'a', strict: true }]],
+  ['raises N', [LOGGED], [FIVE]],
+  ['lowers N from 5', [FIVE], [LOGGED]],
+  ['lowers N from 3', [LOGGED], [TWO]],
+] as const) {
+  test.serial(`the signals let a rolling restart finish that ${change}`, async (t) => {
+    const scenario = await begin(before, 4);
+    // After a join, nodes have declared their partitions for each N.
+    scenario.join();
+    await scenario.advance(4 * DETECTED_MS);
+    const keys = Array.from({ length: 30 }, () => scenario.key('a')[0]);
+    for (const key of keys) await scenario.run(scenario.node(1), 'set', key, key);
+    for (const machine of scenario.machines) {
+      await until(scenario, () => verdictAt(scenario, machine) === 'OK');
+      machine.crash('process');
+      machine.options = { ...machine.options, keyspaces: after };
+      machine.start();
+      await until(scenario, () => stateOf(machine) === 'ready');
+      await scenario.advance(2 * DETECTED_MS);
+    }
+    await untilHealthy(scenario);
+    for (const key of keys) t.deepEqual(await scenario.read(scenario.node(1), key), [key]);
+  });
+}

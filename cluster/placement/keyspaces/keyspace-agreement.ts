@@ -17,7 +17,7 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
-import { keyspaceDifference, keyspaceText } from './keyspace-text.js';
+import { keyspaceDifference, keyspaceText, replicationFactorsIn } from './keyspace-text.js';
 import type { KeyspaceRow } from './keyspaces.js';
 import { KEYSPACE_DIFFERENCE_CHARS_MAX } from './limits.js';
 
@@ -31,6 +31,7 @@ export class KeyspaceAgreement {
   readonly #text: string;
   readonly #digest: Buffer;
   readonly #differences = new Map<NodeId, string>();
+  readonly #ns = new Map<NodeId, readonly number[]>();
 
   constructor(log: Log, rows: readonly KeyspaceRow[]) {
     this.#log = log;
@@ -41,6 +42,11 @@ export class KeyspaceAgreement {
   /** The peers whose last reported keyspaces differ from this node's, each with a description of the difference. */
   differences(): ReadonlyMap<NodeId, string> {
     return this.#differences;
+  }
+
+  /** Whether the peer is known to have no keyspace with this N. */
+  lacks(id: NodeId, n: number): boolean {
+    return this.#ns.get(id)?.includes(n) === false;
   }
 
   /** Handles `QUERY_KIND.keyspaces`. */
@@ -54,8 +60,9 @@ export class KeyspaceAgreement {
     let reply: Buffer | string = 'timeout';
     while (reply === 'timeout') reply = await queryPeer(peer, QUERY_KIND.keyspaces, this.#digest);
     if (typeof reply === 'string' || reply.length === 0) return;
-    const isSame = reply.readUInt8(0) === SAME;
-    this.#record(peer, isSame ? '' : keyspaceDifference(this.#text, reply.toString('latin1', 1, TEXT_BYTES_MAX)));
+    const text = reply.readUInt8(0) === SAME ? this.#text : reply.toString('latin1', 1, TEXT_BYTES_MAX);
+    this.#ns.set(peer.id, replicationFactorsIn(text));
+    this.#record(peer, keyspaceDifference(this.#text, text));
   }
 
   #record({ id, address }: Peer, difference: string): void {

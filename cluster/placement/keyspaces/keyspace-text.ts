@@ -50,6 +50,11 @@ export function keyspaceDifference(here: string, there: string): string {
   return differences.join('; ').replace(/[^\x20-\x7e]/g, '?');
 }
 
+/** The N of each keyspace in a text, which may be anything. */
+export function replicationFactorsIn(text: string): number[] {
+  return [...settingsByPrefix(text).values()].map((settings) => Number(/^n=(\d+)/.exec(settings)?.[1]));
+}
+
 function settingsByPrefix(text: string): Map<string, string> {
   const settings = new Map<string, string>();
   for (const line of text.split('\n')) {

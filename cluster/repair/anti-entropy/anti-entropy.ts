@@ -107,10 +107,10 @@ export class AntiEntropy implements BackgroundTask {
 
   /**
    * Compares and repairs all rows shared with `peer`, including recent writes. Resolves to whether all were compared
-   * and repaired. Never rejects.
+   * and repaired, for each N that `isRequired`. Never rejects.
    */
-  async compareAll(peer: Peer): Promise<boolean> {
-    const all = sharedTrees(this.node, peer.id, undefined, true).length;
+  async compareAll(peer: Peer, isRequired: (n: number) => boolean = () => true): Promise<boolean> {
+    const all = sharedTrees(this.node, peer.id, undefined, true).filter(({ n }) => isRequired(n)).length;
     const { fault, partitions, trees } = await this.#enqueue(peer, undefined, 0);
     return fault === undefined && trees.length === all && [...partitions.values()].every(({ failed }) => failed === 0);
   }

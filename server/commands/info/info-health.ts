@@ -4,11 +4,12 @@ import type { InfoField } from './info-section.js';
 
 export function healthFields({ node }: Server): InfoField[] {
   const unready = node.readiness.check();
-  const { short, withoutCopy } = node.copies.missing();
+  const { short, withoutCopy, nodes } = node.copies.missing();
   return [
     ['readiness', unready?.state ?? 'ready'],
     ['readiness_reason', unready?.reason ?? ''],
     ['partitions_under_replicated', short.length],
     ['partitions_without_copy', withoutCopy.length],
+    ['nodes_lacking_copies', nodes.join(',')],
   ];
 }

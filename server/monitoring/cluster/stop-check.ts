@@ -16,14 +16,23 @@ export interface CopyReport {
   readonly complete: Readonly<Record<number, readonly Partition[]>>;
   /** The nodes that have yet to receive hints from it. */
   readonly hinted: readonly NodeId[];
+  readonly isReady: boolean;
   readonly isStopping: boolean;
+  /** Whether it leads strict keys whose voters have no majority. */
+  readonly lacksMajority: boolean;
 }
 
-export function copyReportOf({ copies, hints, keyspaces, readiness }: ClusterNode): CopyReport {
+type Reports = ReadonlyMap<NodeId, CopyReport>;
+
+const RESET_ADVICE = '. Strict keys have no majority: if those nodes have lost their data, run DYNAMO STRICT RESET';
+
+export function copyReportOf({ copies, hints, keyspaces, readiness, strict }: ClusterNode): CopyReport {
   return {
     complete: Object.fromEntries(keyspaces.ns.map((n) => [n, copies.own(n)])),
     hinted: hints.byTarget().flatMap(({ target, count }) => (count > 0 ? target : [])),
+    isReady: readiness.check() === undefined,
     isStopping: readiness.isStopping,
+    lacksMajority: strict.stats().withoutMajority > 0,
   };
 }
 
@@ -49,15 +58,33 @@ function obstacleIn(
   row: KeyspaceRow,
   node: ClusterNode,
   remaining: ReadonlySet<NodeId>,
-  reports: ReadonlyMap<NodeId, CopyReport>,
+  reports: Reports,
 ): StopObstacle | undefined {
+  const failing = failingPartitions(row, node, remaining, reports);
+  if (failing.length === 0) return undefined;
+  const keyspace = row.prefix === '' ? 'the default keyspace' : `keyspace ${JSON.stringify(row.prefix)}`;
+  const quorum = `${quorumOf(row, node)}${row.writeZones === undefined ? '' : `, in ${row.writeZones} zones`}`;
+  const effect = `${failing.length} of ${node.routes.partitionCount} partitions of ${keyspace} would lack a quorum of complete copies (${quorum})`;
+  const awaited = new Set(failing.flat());
+  if (awaited.size === 0) return { code: 'NOSPARE', reason: `${effect}, because it has no copy to spare` };
+  const addresses = node.membership.nodes().flatMap(({ id, host, port }) => (awaited.has(id) ? `${host}:${port}` : []));
+  const reset = [...reports.values()].some(({ lacksMajority }) => lacksMajority) ? RESET_ADVICE : '';
+  return { code: 'UNSAFE', reason: `${effect}; wait for ${addresses.join(', ')}${reset}` };
+}
+
+/** For each partition that would lack a quorum, returns the nodes whose recovery could change that. */
+function failingPartitions(
+  row: KeyspaceRow,
+  node: ClusterNode,
+  remaining: ReadonlySet<NodeId>,
+  reports: Reports,
+): NodeId[][] {
   const { copies, membership, routes } = node;
   const { n, writeZones = 0 } = row;
   const quorum = quorumOf(row, node);
   // A node of an earlier release, or without this N, cannot report its copies, so this node's view of it stands.
   const reported = new Map([...reports].map(([id, { complete }]) => [id, complete[n] && new Set(complete[n])]));
-  const awaited = new Set<NodeId>();
-  let failing = 0;
+  const failing: NodeId[][] = [];
   for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
     const placement = routes.placement(partition, n);
     const left = copies
@@ -65,19 +92,17 @@ function obstacleIn(
       .filter((id) => remaining.has(id) && reported.get(id)?.has(partition) !== false);
     const spansZones = writeZones === 0 || writableZones(placement, row, ({ id }) => remaining.has(id)) >= writeZones;
     if (left.length >= quorum && spansZones) continue;
-    failing++;
-    for (const [position, { id }] of placement.targets.entries()) {
-      const isMissed = position < placement.written ? !left.includes(id) : !spansZones && !remaining.has(id);
-      if (isMissed && id !== membership.self.id) awaited.add(id);
-    }
+    const absent = placement.targets
+      .map(({ id }) => id)
+      .filter((id, position) => (position < placement.written ? !left.includes(id) : !spansZones && !remaining.has(id)))
+      .filter((id) => id !== membership.self.id);
+    // While a lower N is rolled out, the nodes that have it release copies for good.
+    const hasReleased = (id: NodeId): boolean =>
+      reports.get(id)?.isReady === true && reported.get(id) === undefined && !membership.holds(id, partition, n);
+    const isLowered = absent.length > 0 && absent.every(hasReleased) && left.length > 0 && spansZones;
+    if (!isLowered) failing.push(absent.filter((id) => !hasReleased(id)));
   }
-  if (failing === 0) return undefined;
-  const keyspace = row.prefix === '' ? 'the default keyspace' : `keyspace ${JSON.stringify(row.prefix)}`;
-  const zones = writeZones === 0 ? '' : `, in ${writeZones} zones`;
-  const effect = `${failing} of ${routes.partitionCount} partitions of ${keyspace} would lack a quorum of complete copies (${quorum}${zones})`;
-  if (awaited.size === 0) return { code: 'NOSPARE', reason: `${effect}, because it has no copy to spare` };
-  const addresses = membership.nodes().flatMap(({ id, host, port }) => (awaited.has(id) ? `${host}:${port}` : []));
-  return { code: 'UNSAFE', reason: `${effect}; wait for ${addresses.join(', ')}` };
+  return failing;
 }
 
 /** The number of copies with which a keyspace can both read and write. */

@@ -73,6 +73,9 @@ export function statusOf(
     partitions: numberOf(info.get('partitions')) ?? 0,
     partitionsUnderReplicated: highest('partitions_under_replicated', views),
     partitionsWithoutCopy: highest('partitions_without_copy', views),
+    nodesLackingCopies: nodes
+      .map(({ id }) => id)
+      .filter((id) => views.some((each) => each.get('nodes_lacking_copies')?.includes(id))),
     keys: nodes.reduce((sum, { keys }) => sum + (keys ?? 0), 0),
     events: numberOf(info.get('history_events')) ?? 0,
     agreed: histories.size <= 1,

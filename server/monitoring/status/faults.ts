@@ -12,7 +12,8 @@ export const STRICT_TRANSITION = 'it waits for a change of the strict keyspaces'
 
 const RESTORE_NODES = 'Start the nodes that are down, or repair the network between them.';
 const AWAIT_NODE = 'Wait until it is ready before you stop another node.';
-const AWAIT_COPIES = 'The nodes are restoring the copies. Before you stop one, run `cartwheel status --can-stop`.';
+const AWAIT_COPIES =
+  'Copies are restored automatically. If there is no progress, read the logs. Before you stop a node, run `cartwheel status --can-stop`.';
 
 const REMEDIES: Readonly<Record<string, string>> = {
   [DISK_FULL]: 'The node rejects writes that need more space. Free disk space, delete keys, or add a node.',
@@ -65,12 +66,8 @@ function findingsOfReadiness({ nodes, state: clusterState }: BaseStatus): Findin
   });
 }
 
-function findingsOfCopies({
-  nodes,
-  partitions,
-  partitionsUnderReplicated,
-  partitionsWithoutCopy,
-}: BaseStatus): Finding[] {
+function findingsOfCopies(status: BaseStatus): Finding[] {
+  const { nodes, nodesLackingCopies, partitions, partitionsUnderReplicated, partitionsWithoutCopy } = status;
   const isAnyDown = nodes.some(({ reachable }) => !reachable);
   if (partitionsWithoutCopy) {
     const fault = `${partitionsWithoutCopy} of ${partitions} partitions have no complete copy`;
@@ -78,7 +75,13 @@ function findingsOfCopies({
   }
   // A node that is down has a fault of its own, which implies this one.
   if (!partitionsUnderReplicated || isAnyDown) return [];
-  return [[`${partitionsUnderReplicated} of ${partitions} partitions have fewer than N complete copies`, AWAIT_COPIES]];
+  const where = nodes.flatMap(({ id, host, port }) => (nodesLackingCopies.includes(id) ? `${host}:${port}` : []));
+  return [
+    [
+      `${partitionsUnderReplicated} of ${partitions} partitions lack a complete copy on ${where.join(' or ')}`,
+      AWAIT_COPIES,
+    ],
+  ];
 }
 
 export function isRetentionHigh({ retainedBytes, retainBytesMax }: SiteStatus): boolean {

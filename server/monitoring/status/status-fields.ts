@@ -16,6 +16,8 @@ export interface ClusterStatus {
   /** Partitions with fewer than N complete copies, and with none. Null if all responding nodes are older than 1.1.0. */
   readonly partitionsUnderReplicated: number | null;
   readonly partitionsWithoutCopy: number | null;
+  /** Ids of the nodes that should have the missing copies. */
+  readonly nodesLackingCopies: readonly string[];
   /** Total over the responding nodes. Each key is counted once. */
   readonly keys: number;
   /** Number of events in the membership log. */
