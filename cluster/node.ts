@@ -449,7 +449,18 @@ export class ClusterNode {
       );
     rounds.otherSites = this.sites?.reaping;
     const hasGossiped = (): boolean => gossip?.hasGossiped ?? true;
-    const view = { keyspaces, routes, leaders: this.#leaders, membership };
+    const catchUp = new CatchUp({
+      timers: world.timers,
+      leaders: this.#leaders,
+      others: this.peers,
+      memberCount: () => membership.members().length,
+      writersMin: Math.min(...keyspaces.rows().flatMap(({ w }) => (w > 1 ? w : []))),
+      needsAllPeers: keyspaces.rows().some(({ n, w }) => n > 1 && w === 1),
+      gossip: async ({ id }) => hasGossiped() || (await gossip?.compareWith(id)) === undefined,
+      // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
+      compare: (peer) => this.antiEntropy.compareAll(peer, (n) => !this.keyspaceAgreement.lacks(peer.id, n)),
+    });
+    const view = { catchUp, keyspaces, routes, leaders: this.#leaders, membership };
     this.copies = new Copies({ ...view, replica, hints: this.hints, strict: this.strict });
     this.readiness = new Readiness({
       ...view,
@@ -475,16 +486,7 @@ export class ClusterNode {
       this.strict,
       // Without a command set there are no collections, so element rows need no special sweep.
       ...(options.commands === undefined ? [] : [new ElementSweep(quorum, core.large, core.routing, this.#throttle)]),
-      new CatchUp({
-        timers: world.timers,
-        leaders: this.#leaders,
-        others: this.peers,
-        memberCount: () => membership.members().length,
-        writersMin: Math.min(...keyspaces.rows().flatMap(({ w }) => (w > 1 ? w : []))),
-        gossip: async ({ id }) => hasGossiped() || (await gossip?.compareWith(id)) === undefined,
-        // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
-        compare: (peer) => this.antiEntropy.compareAll(peer, (n) => !this.keyspaceAgreement.lacks(peer.id, n)),
-      }),
+      catchUp,
       new DiskHeartbeat(world.timers, identity, options.tombstoneGraceMs),
       new StampRounds(world, this.peers, forwarding),
       ...(this.rebalancer === undefined ? [] : [this.rebalancer]),

@@ -155,16 +155,19 @@ function initialEvents(world: World, stored: StoredMembership, plan: MembershipP
 async function join(
   world: World,
   rows: MembershipRows,
-  directory: Pick<MembershipWrite, 'dirId' | 'createdMs'>,
+  directory: Pick<MembershipWrite, 'createdMs'> & { readonly dirId: string },
   plan: MembershipPlan,
   deps: MembershipDependencies,
   { view, id }: BootstrapResult,
 ): Promise<InitialState> {
   const state = view.stateOf(id);
   const isJoining = state !== 'member' && state !== 'leaving';
-  if (!isJoining) {
+  const own = view.ownerships.get(id);
+  if (!isJoining && own === undefined) {
+    // A founder that has never run has lost nothing. If it did run, gossip reveals the other directory id.
+    view.ownerships.merge({ node: id, kind: 'presumed', dirId: directory.dirId });
+  } else if (!isJoining) {
     // This node is already a member but has lost its disk, so declare that it holds nothing.
-    const own = view.ownerships.get(id);
     const seen = Math.max(own?.kind === 'declared' ? own.version : 0, view.history.lastCounter);
     const version = Math.max(seen + 1, world.clock.nowMs() * 1000);
     const classes = emptyBitmaps(plan.partitionCount, deps.classes);

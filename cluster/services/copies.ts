@@ -8,6 +8,7 @@ import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
 import type { Routes } from '../placement/routes.js';
 import { isReachable, type Target } from '../placement/target.js';
 import type { LeaderSelection } from '../quorum/eligibility/leader-selection.js';
+import type { CatchUp } from '../repair/anti-entropy/catch-up.js';
 import type { HintedHandoff } from '../repair/handoff/hinted-handoff.js';
 import type { ReplicationGroup } from '../repair/rebalance/roles.js';
 import type { NodeId } from '../ring/ring.js';
@@ -17,7 +18,8 @@ import type { Strict } from '../strict/strict.js';
 
 interface CopiesDependencies {
   readonly membership: Membership;
-  readonly keyspaces: Pick<Keyspaces, 'ns'>;
+  readonly keyspaces: Pick<Keyspaces, 'ns' | 'rows'>;
+  readonly catchUp: Pick<CatchUp, 'awaits'>;
   readonly routes: Routes;
   readonly leaders: Pick<LeaderSelection, 'isNodeCaughtUp' | 'via'>;
   readonly hints: Pick<HintedHandoff, 'hintCountFor'>;
@@ -76,7 +78,16 @@ export class Copies {
     if (!membership.holds(target.id, group.partition, group.n) || !leaders.isNodeCaughtUp(target)) return false;
     if (hints.hintCountFor(target.id)) return false;
     if (target.peer !== undefined) return isReachable(target) || leaders.via(target.id) !== undefined;
+    if (this.#mayLackSoleWrites(group)) return false;
     // The old and the new voter overlap while a partition moves, so only `own` excludes a pending one.
     return replica.serves(group.partition) && strict.voterState(group) !== 'excluded';
+  }
+
+  /** With W = 1, any other holder may have the only copy of a write that this node missed. */
+  #mayLackSoleWrites({ partition, n }: ReplicationGroup): boolean {
+    const { catchUp, keyspaces, routes } = this.deps;
+    if (!keyspaces.rows().some((row) => row.n === n && row.w === 1)) return false;
+    const { targets, written } = routes.placement(partition, n);
+    return targets.slice(0, written).some(({ id }) => catchUp.awaits(id));
   }
 }

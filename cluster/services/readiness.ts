@@ -13,6 +13,7 @@ import type { ReadDependencies } from '../quorum/dependencies.js';
 import type { LeaderSelection } from '../quorum/eligibility/leader-selection.js';
 import { missingWriters } from '../quorum/key-placement.js';
 import { writeQuorumCounts } from '../quorum/outcome.js';
+import type { CatchUp } from '../repair/anti-entropy/catch-up.js';
 import type { RefillProgress } from '../repair/rebalance/refill.js';
 import type { Partition } from '../ring/slots.js';
 
@@ -28,6 +29,7 @@ interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'ro
   /** Whether a peer responded during startup, before any link was connected. */
   readonly hasReachedPeers: boolean;
   readonly hasGossiped: () => boolean;
+  readonly catchUp: Pick<CatchUp, 'awaits'>;
   readonly refill: () => RefillProgress | undefined;
   /** Whether the default keyspace is strict. */
   readonly strictness: () => 'no' | 'pending' | 'yes';
@@ -68,13 +70,13 @@ export class Readiness {
    * that, or if all others have restarted too.
    */
   #awaitsCatchUp(): boolean {
-    const { hasGossiped, hasReachedPeers, keyspaces, leaders, peers } = this.deps;
+    const { catchUp, hasGossiped, hasReachedPeers, keyspaces, leaders, peers } = this.deps;
     if (this.#hasBeenReady) return false;
     const others = [...peers.values()];
     const up = others.filter((peer) => peer.reachable() || leaders.isLinkExpected(peer.id));
     // Only gossip tells a node that its data directory is not the one that the cluster knows.
     if ((hasReachedPeers || up.length > 0) && !hasGossiped()) return true;
-    if (leaders.isCaughtUp) return false;
+    if (leaders.isCaughtUp) return up.length === others.length && up.some(({ id }) => catchUp.awaits(id));
     const canCatchUp = keyspaces.rows().every(({ w }) => w === 1 || others.length - up.length < w);
     return canCatchUp && up.some(({ id }) => !leaders.isKnownToLag(id));
   }
@@ -110,8 +112,9 @@ export class Readiness {
 
 function refilling(progress: RefillProgress | undefined): Unready | undefined {
   if (progress === undefined) return undefined;
-  const { received, total } = progress;
-  const next = received < total ? '' : ' and is becoming a voter for strict keys';
+  const { received, total, isBlocked } = progress;
+  const wait = isBlocked ? ' and may need a node that is down to finish' : '';
+  const next = received < total ? wait : ' and is becoming a voter for strict keys';
   return { state: 'refilling', reason: `this node has received ${received} of ${total} partitions${next}` };
 }
 

@@ -6,6 +6,7 @@ import { copyReportOf, stopObstacleOf } from '../../server/monitoring/cluster/st
 import { byMode, SEED } from '../run-mode.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
+import { DEFAULT_TIMES } from './random-config.js';
 import { REFUSED, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
 
@@ -169,6 +170,39 @@ test.serial('the only node of a zone that writes need cannot stop', async (t) =>
   const scenario = await begin([{ ...LOGGED, writeZones: 2 }], 3, { zones: 2 });
   t.deepEqual(scenario.machines.map((machine) => verdictAt(scenario, machine)).sort(), ['NOSPARE', 'OK', 'OK']);
 });
+
+test.serial('a loss is reported if all founders that hold a partition lose their disks together', async (t) => {
+  for (let seed = SEED; seed < SEED + 4; seed++) {
+    const scenario = await begin([LOGGED], 5, { random: new Prng(seed), jitterUs: 3_000 });
+    const [, first, ...others] = scenario.key();
+    // The others go on presuming that they hold the partition, because no node that knows better can tell them.
+    for (const machine of others)
+      for (const old of scenario.machines) if (old !== first) scenario.delay(old, machine, 4_000);
+    for (const machine of [first, ...others]) await scenario.emptyDisk(machine, 0);
+    await scenario.advance(2 * DETECTED_MS);
+    await untilHealthy(scenario);
+    t.true(scenario.machines.some(({ node }) => node?.counters.transfer_partitions_lost !== 0));
+  }
+});
+
+for (const w of [1, 2]) {
+  test.serial(
+    `with W = 1, a copy is complete only after a sync with every other holder; default W = ${w}`,
+    async (t) => {
+      const sole = { ...LOGGED, prefix: 'a', n: 2, r: 1, w: 1, sloppy: false };
+      const scenario = await begin([{ ...LOGGED, w }, sole], 5, { times: { ...DEFAULT_TIMES, hintWindowMs: 1_000 } });
+      const [key, stale, holder] = scenario.key('a');
+      stale.crash('process');
+      await scenario.advance(DETECTED_MS);
+      await scenario.run(holder, 'set', key, key);
+      await until(scenario, () => holder.node?.hints.count === 0);
+      scenario.delay(holder, stale, DETECTED_MS);
+      stale.start();
+      await until(scenario, () => verdictAt(scenario, holder) === 'OK');
+      t.true(scenario.holds(stale, key));
+    },
+  );
+}
 
 const FIVE = { ...LOGGED, n: 5, r: 3, w: 3 };
 const TWO = { ...LOGGED, n: 2, r: 1, w: 1 };

@@ -1,6 +1,7 @@
 /**
  * Catch-up after downtime. Every acknowledged write is on W nodes, so a node is caught up once it has received the
- * hints of, and run anti-entropy with, all but W - 1 nodes of the ring.
+ * hints of, and run anti-entropy with, all but W - 1 nodes of the ring. Reads do not wait for W = 1, but its
+ * copies are complete only after a sync with all their other holders.
  */
 
 import { Pause } from '../../background/pause.js';
@@ -21,6 +22,8 @@ interface CatchUpDependencies {
   readonly memberCount: () => number;
   /** The lowest W above 1 among the keyspaces. */
   readonly writersMin: number;
+  /** Whether a replicated keyspace has W = 1, so that the catch-up goes on until it has covered every peer. */
+  readonly needsAllPeers: boolean;
   /** Resolves to whether this node has compared its membership and ownership with a peer's. */
   readonly gossip: (peer: Peer) => Promise<boolean>;
   /** Compares all rows that this node and another one share, and repairs what differs. Resolves to whether they are the same now. */
@@ -31,9 +34,16 @@ export class CatchUp implements BackgroundTask {
   readonly #pause: Pause;
   #running: Promise<void> | undefined;
   #isStopped = false;
+  /** The peers that were not synced yet when this node last counted as caught up. Empty without `needsAllPeers`. */
+  #unsynced = new Set<NodeId>();
 
   constructor(private readonly deps: CatchUpDependencies) {
     this.#pause = new Pause(deps.timers);
+  }
+
+  /** Whether this node, although caught up, may lack writes that only this peer has acknowledged. */
+  awaits(id: NodeId): boolean {
+    return this.#unsynced.has(id);
   }
 
   start(): void {
@@ -63,22 +73,40 @@ export class CatchUp implements BackgroundTask {
       if (!(await this.#syncWithEnough(since))) continue;
       leaders.markCaughtUp(since);
       caughtUp = since;
+      await this.#syncWithRest(since);
     }
   }
 
   /** Returns false if a new epoch has started or the node is stopping. */
   async #syncWithEnough(since: number): Promise<boolean> {
-    const { leaders, memberCount, others, writersMin } = this.deps;
+    const { leaders, memberCount, needsAllPeers, others, writersMin } = this.deps;
     const synced = new Set<NodeId>();
     while (leaders.epoch === since) {
       for (const peer of others.values()) {
         if (peer.reachable() && !synced.has(peer.id) && (await this.#syncWith(peer))) synced.add(peer.id);
         if (this.#isStopped || leaders.epoch !== since) return false;
       }
-      if (synced.size + 1 >= memberCount() - writersMin + 1) return true;
+      if (synced.size + 1 >= memberCount() - writersMin + 1) {
+        if (needsAllPeers)
+          this.#unsynced = new Set([...others.values()].flatMap(({ id }) => (synced.has(id) ? [] : id)));
+        return true;
+      }
       if (!(await this.#pause.sleep(CATCH_UP_RETRY_MS))) return false;
     }
     return false;
+  }
+
+  /** Returns early if a new epoch has started or the node is stopping. */
+  async #syncWithRest(since: number): Promise<void> {
+    const { leaders, others } = this.deps;
+    while (this.#unsynced.size > 0 && (await this.#pause.sleep(CATCH_UP_RETRY_MS))) {
+      const peers = new Map([...others.values()].map((peer) => [peer.id, peer]));
+      for (const id of this.#unsynced) {
+        if (this.#isStopped || leaders.epoch !== since) return;
+        const peer = peers.get(id);
+        if (peer === undefined || (peer.reachable() && (await this.#syncWith(peer)))) this.#unsynced.delete(id);
+      }
+    }
   }
 
   async #syncWith(peer: Peer): Promise<boolean> {

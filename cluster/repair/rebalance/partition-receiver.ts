@@ -225,9 +225,6 @@ export class PartitionReceiver extends BackgroundLoop {
   async #adoptLost(row: TransferRow): Promise<boolean> {
     const { membership, world } = this.node;
     if (world.clock.monotonicUs() - membership.unchangedSinceUs() < this.retireAfterMs * 1000) return false;
-    const { partition, n } = row;
-    world.log.warn({ partition, n }, 'no node holds the partition any more: taking it over with the data that remains');
-    this.node.counters.transfer_partitions_lost++;
     await this.rows.put({ ...row, state: 'received', cursor: undefined });
     return true;
   }
@@ -323,10 +320,18 @@ export class PartitionReceiver extends BackgroundLoop {
 
   async #declare(complete: readonly ReplicationGroup[]): Promise<void> {
     if (complete.length === 0) return;
-    const { membership, counters } = this.node;
+    const { membership, counters, world } = this.node;
+    // A source may have turned out to be empty itself, so a loss is certain only now.
+    const lost = complete.filter((group) => rolesOf(membership, group).isLost);
     await this.refill.save();
     await membership.declare(complete.map(({ partition, n }) => ({ partition, n, holds: true })));
     counters.transfer_partitions_received += complete.length;
+    counters.transfer_partitions_lost += lost.length;
+    for (const { partition, n } of lost)
+      world.log.warn(
+        { partition, n },
+        'no node holds the partition any more: taking it over with the data that remains',
+      );
     for (const group of complete) {
       this.#due.delete(groupIdOf(group));
       this.#retries.delete(groupIdOf(group));

@@ -7,13 +7,15 @@ import type { Partition } from '../../ring/slots.js';
 import { STORAGE_KIND, storageKey } from '../../storage/disk/layout.js';
 import { readRow, writeRows } from '../../storage/disk/store-calls.js';
 import { everyGroup, type RebalanceNode } from './rebalance-node.js';
-import { lacksCopy, mustReceive } from './roles.js';
+import { lacksCopy, mustReceive, type ReplicationGroup } from './roles.js';
 
 /** A partition counts once per distinct N. */
 export interface RefillProgress {
   readonly received: number;
   /** Equal to `received` while this node only waits to become a voter for strict keys. */
   readonly total: number;
+  /** Whether a holder of a missing partition is down. It may have writes that no other node has. */
+  readonly isBlocked: boolean;
 }
 
 const KEY = storageKey(STORAGE_KIND.meta, 0 as Partition, 0, 'refilling');
@@ -30,18 +32,21 @@ export class Refill {
 
   /** Returns undefined unless this node is refilling. */
   progress(): RefillProgress | undefined {
-    const { membership, awaitsVote } = this.node;
+    const { membership, awaitsVote, peers } = this.node;
     let received = 0;
-    let missing = 0;
+    const missing: ReplicationGroup[] = [];
     let isVotePending = false;
     for (const group of everyGroup(this.node)) {
       if (membership.holds(membership.self.id, group.partition, group.n)) {
         if (!this.#isStored) return undefined;
         received++;
         isVotePending ||= awaitsVote?.(group) === true;
-      } else if (mustReceive(membership, group) && lacksCopy(membership, group)) missing++;
+      } else if (mustReceive(membership, group) && lacksCopy(membership, group)) missing.push(group);
     }
-    return missing > 0 || isVotePending ? { received, total: received + missing } : undefined;
+    if (missing.length === 0 && !isVotePending) return undefined;
+    const down = membership.nodes().filter(({ id }) => peers.get(id)?.reachable() === false);
+    const isBlocked = down.some(({ id }) => missing.some(({ partition, n }) => membership.holds(id, partition, n)));
+    return { received, total: received + missing.length, isBlocked };
   }
 
   /** Stores whether this node is refilling. Must precede each declaration of new partitions. Rejects with `StoreError`. */

@@ -2,7 +2,7 @@
 
 import { type InfoFields, numberOf, readPairs } from '../../client/info-text.js';
 import { differingKeyspaces, differingUsers, prefixOf } from './differences.js';
-import { DISK_FULL, EXPIRED, faultsOf, NO_MAJORITY, STRICT_TRANSITION } from './faults.js';
+import { DISK_FULL, EXPIRED, faultsOf, LOST, NO_MAJORITY, STRICT_TRANSITION } from './faults.js';
 import type { NodeResponse } from './node-response.js';
 import { siteIn } from './site-status.js';
 import type { ClusterStatus, KeyspaceStatus, NodeStatus, TransferStatus } from './status-fields.js';
@@ -128,6 +128,7 @@ function problemsIn(info: InfoFields): string[] {
   const problems = {
     [DISK_FULL]: info.get('store_disk_nearly_full') === '1',
     [EXPIRED]: hasExpired,
+    [LOST]: Number(info.get('transfer_partitions_lost')) > 0,
     [NO_MAJORITY]: Number(info.get('strict_partitions_without_majority')) > 0,
     [STRICT_TRANSITION]: info.get('strict_state') === 'turning',
   };

@@ -7,6 +7,7 @@ import type { ClusterStatus, NodeStatus, SiteStatus } from './status-fields.js';
 
 export const DISK_FULL = 'its disk is nearly full';
 export const EXPIRED = 'its TLS certificate has expired';
+export const LOST = 'it has taken over partitions whose copies were all lost';
 export const NO_MAJORITY = 'it leads strict keys that have no majority';
 export const STRICT_TRANSITION = 'it waits for a change of the strict keyspaces';
 
@@ -18,6 +19,7 @@ const AWAIT_COPIES =
 const REMEDIES: Readonly<Record<string, string>> = {
   [DISK_FULL]: 'The node rejects writes that need more space. Free disk space, delete keys, or add a node.',
   [EXPIRED]: 'Replace the certificate files. The node reloads them without a restart.',
+  [LOST]: 'Keys are missing, so restore a backup. `CONFIG RESETSTAT` on that node clears this fault.',
   [NO_MAJORITY]:
     'Start the nodes that are down. If a majority have lost their data directories: `DYNAMO STRICT RESET`.',
   [STRICT_TRANSITION]: 'Run `DYNAMO STRICT` on that node to see what it is waiting for.',

@@ -1,5 +1,6 @@
 import test from 'ava';
 import * as fc from 'fast-check';
+import type { Partition } from '../../../../cluster/ring/slots.js';
 import { byMode, SEED } from '../../../run-mode.js';
 import { GossipNet, type GossipNode } from './gossip-net.js';
 import { memberAt } from './membership-fixtures.js';
@@ -64,5 +65,16 @@ test('a forgotten founder that reaches another never acts as a member before it 
   await net.timers.until(second.open.forget(first.id));
   await first.start({ founders });
   t.is(first.open.state(), 'joining');
+  await net.stop();
+});
+
+test('a founder that first starts with seeds has lost no disk', async (t) => {
+  const net = new GossipNet();
+  await net.add(founders[0]).start({ founders });
+  const late = net.add(founders[1]);
+  await late.start({ seeds });
+  await net.timers.advance(5000);
+  t.false(late.audits().includes('disk lost'));
+  for (const { open } of net.nodes) t.true(open.holds(late.id, 0 as Partition, 3));
   await net.stop();
 });

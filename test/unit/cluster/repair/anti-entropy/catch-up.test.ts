@@ -20,6 +20,7 @@ function open(): { readonly node: EligibilityNode; readonly differs: Set<number>
     others: node.others,
     memberCount: () => NODES,
     writersMin: W,
+    needsAllPeers: false,
     gossip: async () => true,
     compare: async ({ id }) => {
       const position = node.peers.findIndex((peer) => peer.id === id);

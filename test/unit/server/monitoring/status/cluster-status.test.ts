@@ -111,3 +111,8 @@ test('users do not differ just because release adab4175 lists their rules in ano
   t.true(differs(older.replace('~a:*', '~*')));
   t.true(differs(listed.replace('+set', '+del')));
 });
+
+test('a node that has taken over lost partitions is a fault', (t) => {
+  const { faults } = statusFrom(responseFrom(1, [memberLine(1), 'transfer_partitions_lost:3']));
+  t.deepEqual(faults, ['10.0.0.1:7001: it has taken over partitions whose copies were all lost']);
+});
