@@ -11,7 +11,13 @@ import {
   siblingsIn,
   siblingValueBytes,
 } from '../versioning/codec.js';
-import { collectionTypeOf, decodeCollection, type Element, mergeElements } from '../versioning/collection.js';
+import {
+  type CollectionType,
+  collectionTypeOf,
+  decodeCollection,
+  type Element,
+  mergeElements,
+} from '../versioning/collection.js';
 import {
   dotAt,
   newestLiveSibling,
@@ -48,7 +54,7 @@ export function elementsIn(
     if (newestLiveSibling(row, nowMs) < 0 || isHidden(hidden, dot)) return NO_ELEMENTS;
     const value = siblingValueBytes(row, at) === 0 ? EMPTY : storedValue(row, at);
     const element = { name, dot, expiryMs: siblingExpiryMs(row, at), value };
-    return canDecode(element) ? { elements: [element] } : NO_ELEMENTS;
+    return isOfType(element, type, canDecode) ? { elements: [element] } : NO_ELEMENTS;
   }
   const siblings = siblingsIn(row).filter(({ kind, value }) => kind !== COLLECTION || collectionTypeOf(value) === type);
   // A replaced collection may have left a hidden run (a multi-element row) under the same name as a single element.
@@ -61,8 +67,13 @@ export function elementsIn(
       // Even an empty slice would keep the row's buffer alive.
       return { name, dot, expiryMs, value: value.length === 0 ? EMPTY : value };
     })
-    .filter(canDecode);
+    .filter((element) => isOfType(element, type, canDecode));
   return { elements: visible.length <= 1 ? visible : [visible.reduce((a, b) => mergeElements(type, a, b))] };
+}
+
+/** Only hash fields can expire. */
+function isOfType(element: Element, type: CollectionType, canDecode: (element: Element) => boolean): boolean {
+  return (element.expiryMs === 0 || type === 'hash') && canDecode(element);
 }
 
 function runIn(siblings: readonly Sibling[], { hidden }: LargeHeader, nowMs: number): RowRead {

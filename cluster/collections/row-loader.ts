@@ -126,7 +126,7 @@ export class RowLoader {
    */
   beginByName(count: number): boolean {
     const { header, runs, source } = this.rows;
-    if (runs !== undefined || count < source.fullLoadBelow || hasStagedRows(source.clock(), header)) return false;
+    if (runs !== undefined || this.#needsFullLoad(count) || hasStagedRows(source.clock(), header)) return false;
     this.#named = new Set();
     this.#unloaded = { from: '', to: undefined, count, reach: 0, rowShare: 1 };
     this.loadNamed([]);
@@ -170,10 +170,16 @@ export class RowLoader {
   loadEnds(): Promise<Failure | undefined> | undefined {
     const { runs, source } = this.rows;
     const extent = runs && source.extent(this.options.flushedUpTo);
-    if (extent === undefined || extent.elements < source.fullLoadBelow) return undefined;
+    if (extent === undefined || this.#needsFullLoad(extent.elements)) return undefined;
     const { elements, rows, reach } = extent;
     this.#unloaded = { from: '', to: undefined, count: elements, reach, rowShare: rows / elements };
     return this.#loadEnds(this.#unloaded);
+  }
+
+  /** A partial load relies on the replica's `count`, which includes any rows of another type. */
+  #needsFullLoad(count: number): boolean {
+    const { header, source } = this.rows;
+    return count < source.fullLoadBelow || (header.isMixed === true && count <= this.options.elementsMax);
   }
 
   async #loadEnds(unloaded: Unloaded): Promise<Failure | undefined> {

@@ -10,6 +10,7 @@
  * therefore takes one write regardless of size, and elements added concurrently on other nodes survive.
  */
 
+import type { ActorId } from './actor.js';
 import { type CollectionType, collectionTypeOf, decodeSeen, encodeSeen, TYPES } from './collection.js';
 import { keyExpiryOf } from './collection-expiry.js';
 import { tombstoneClock } from './collection-fold.js';
@@ -24,24 +25,31 @@ export interface LargeHeader {
    * already have rows or were removed.
    */
   readonly grownFrom: VersionVector;
+  /** Set once the collection has met a concurrent value of another type, whose rows may lie among its own. */
+  readonly isMixed?: boolean;
 }
 
 const TYPE_END = 2;
 const CLOCK_ENTRY_BYTES = 16;
 const EMPTY_CLOCK: VersionVector = new Map();
+/** Stores `isMixed` as an entry of `hidden`, which every release preserves. No row has this actor. */
+const MIXED = 'fffffffe00000001' as ActorId;
 
-export function encodeHeader({ type, hidden, grownFrom }: LargeHeader): Buffer {
-  const clocks = covers(hidden, grownFrom) ? [hidden] : [hidden, grownFrom];
+export function encodeHeader({ type, hidden, grownFrom, isMixed }: LargeHeader): Buffer {
+  const stored = isMixed === true ? new Map(hidden).set(MIXED, 1) : hidden;
+  const clocks = covers(hidden, grownFrom) ? [stored] : [stored, grownFrom];
   return Buffer.concat([Buffer.of(0, TYPES.indexOf(type)), ...clocks.map(encodeSeen)]);
 }
 
 export function decodeHeader(value: Buffer): LargeHeader {
   const end = hiddenEnd(value);
-  return {
+  const header = {
     type: TYPES[value[1]] ?? 'hash',
     hidden: value[TYPE_END] === 0 ? EMPTY_CLOCK : decodeSeen(value.subarray(TYPE_END, end)),
     grownFrom: end === value.length ? EMPTY_CLOCK : decodeSeen(value.subarray(end)),
   };
+  if (!header.hidden.has(MIXED)) return header;
+  return { ...header, hidden: new Map([...header.hidden].filter(([actor]) => actor !== MIXED)), isMixed: true };
 }
 
 function hiddenEnd(value: Buffer): number {
@@ -74,19 +82,23 @@ export function foldHeaders(
   if (newest === undefined) return others;
   const { type } = decodeHeader(newest.value);
   let [hidden, grownFrom] = [tombstoneClock(others), EMPTY_CLOCK];
+  let isMixed = false;
   for (const sibling of siblings) {
     const header = decodeHeader(sibling.value);
+    isMixed ||= header.type !== type || header.isMixed === true;
     if (header.type !== type || !isLive(sibling, nowMs)) continue;
     hidden = joinClocks(hidden, header.hidden);
     grownFrom = joinClocks(grownFrom, header.grownFrom);
   }
   const isPart = ({ kind, tombstone, value }: FoldedSibling): boolean =>
     tombstone ? value.length > 0 : kind === smallKind && collectionTypeOf(value) === type;
+  // A string or a small collection may have replaced a large one whose rows are not yet swept.
+  isMixed ||= others.some((other) => !other.tombstone && !isPart(other));
   const parts = isLive(newest, nowMs) ? others.filter(isPart) : [];
   const { dot } = [newest, ...parts].reduce((a, b) => (newerDotFirst(a.dot, b.dot) <= 0 ? a : b));
   // As between one-row siblings, the latest write decides when the key expires.
   const later = parts.find((part) => isLive(part, nowMs) && newerDotFirst(part.dot, newest.dot) < 0);
   const expiryMs = later === undefined ? newest.expiryMs : keyExpiryOf(later);
-  const folded: FoldedSibling = { ...newest, dot, expiryMs, value: encodeHeader({ type, hidden, grownFrom }) };
+  const folded: FoldedSibling = { ...newest, dot, expiryMs, value: encodeHeader({ type, hidden, grownFrom, isMixed }) };
   return [...others.filter((other) => !parts.includes(other)), folded].sort((a, b) => newerDotFirst(a.dot, b.dot));
 }

@@ -16,6 +16,12 @@ const WRITER_BYTES = 3;
 const TOP_MIDDLE = 2 ** 47;
 const NESTED_MIDDLE = 2 ** 31;
 
+/** Whether `name` consists of whole levels. */
+export function isPosition(name: string): boolean {
+  const nestedBytes = name.length - TOP_BYTES - WRITER_BYTES;
+  return nestedBytes >= 0 && nestedBytes % (NESTED_BYTES + WRITER_BYTES) === 0;
+}
+
 /**
  * Returns the name for a list's first element. `writer` is a tiebreaker that concurrent writers are unlikely to share.
  */

@@ -3,7 +3,7 @@ import type { Work } from '../../cluster/collections/key-command.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import { collectionType, type LoadedCollection } from './key-type.js';
-import { firstPosition, outerPosition, positionBetween, positionWithin } from './list-positions.js';
+import { firstPosition, isPosition, outerPosition, positionBetween, positionWithin } from './list-positions.js';
 import { PartialElements } from './partial-elements.js';
 import { ITEMS_PER_STEP } from './work.js';
 
@@ -129,4 +129,8 @@ export class List implements LoadedCollection {
   }
 }
 
-export const LIST = collectionType('list', (elements, log) => new List(elements, log));
+export const LIST = collectionType(
+  'list',
+  (elements, log) => new List(elements, log),
+  ({ name }) => isPosition(name),
+);

@@ -27,7 +27,11 @@ export class MemberSet extends Keyed {
   }
 }
 
-export const SET = collectionType('set', (...given) => new MemberSet(...given));
+export const SET = collectionType(
+  'set',
+  (...given) => new MemberSet(...given),
+  ({ value }) => value.length === 0,
+);
 
 /**
  * Sorts the members numerically if Redis would, i.e. if they are at most 512 integers. Otherwise returns them

@@ -32,6 +32,28 @@ function endLine(bytes: Buffer, at: number): number {
   return at + 2;
 }
 
+/** Whether `reply` is a RESP array of fields and values, with nothing after it. */
+export function areFields(reply: Buffer): boolean {
+  let at = 0;
+  const skipLineEnd = (): boolean => reply[at++] === CARRIAGE_RETURN && reply[at++] === LINE_FEED;
+  const readLine = (type: number): number | undefined => {
+    if (reply[at++] !== type) return undefined;
+    const start = at;
+    let count = 0;
+    while (reply[at] >= ZERO && reply[at] <= ZERO + 9) count = 10 * count + reply[at++] - ZERO;
+    return at > start && skipLineEnd() ? count : undefined;
+  };
+  const words = readLine(ARRAY);
+  if (words === undefined || words % 2 !== 0) return false;
+  for (let left = words; left > 0; left--) {
+    const length = readLine(BULK);
+    if (length === undefined) return false;
+    at += length;
+    if (!skipLineEnd()) return false;
+  }
+  return at === reply.length;
+}
+
 /** Returns the fields and values as slices of `reply`. */
 export function decodeFields(reply: Buffer): Buffer[] {
   const words: Buffer[] = [];

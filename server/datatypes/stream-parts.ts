@@ -32,24 +32,9 @@ export const PART = {
   counts: 'm',
   pending: 'p',
 } as const;
-const LENGTH_BYTES = 4;
-const WRITER_BYTES = 8;
+export const LENGTH_BYTES = 4;
+export const WRITER_BYTES = 8;
 const HEADER_BYTES = WRITER_BYTES + 8;
-const ID_BYTES = 16;
-const SETTINGS_BYTES = 8;
-const COUNTS_BYTES_MIN = 16 + 2 * ID_BYTES;
-const RESP_ARRAY = 42; // ASCII '*'
-const GROUP_PARTS: readonly string[] = [PART.added, PART.consumer, PART.group, PART.pending];
-
-/** Whether the element has the outline of its kind, or is of an unknown kind. */
-export function isStreamElement({ name, value }: Element): boolean {
-  if (name[0] === PART.entry) return name.length === 1 + ID_BYTES && value[HEADER_BYTES] === RESP_ARRAY;
-  if (name[0] === PART.counts) return name.length === 1 + WRITER_BYTES && value.length >= COUNTS_BYTES_MIN;
-  if (name === PART.settings) return value.length >= SETTINGS_BYTES;
-  if (!GROUP_PARTS.includes(name[0])) return true;
-  const restBytes = name.length - 1 - LENGTH_BYTES;
-  return restBytes >= 0 && Buffer.from(name, 'latin1').readUInt32BE(1) <= restBytes;
-}
 
 /** Builds the element name under which a piece of consumer group state is stored. */
 export function groupPart(letter: string, group: string, rest: string): string {

@@ -11,15 +11,8 @@ import { type Insertion, Producers } from './producers.js';
 import { StreamCounts } from './stream-counts.js';
 import { Group } from './stream-group.js';
 import { HIGHEST_ID, LOWEST_ID } from './stream-id.js';
-import {
-  entryId,
-  entryValue,
-  entryWriter,
-  isStreamElement,
-  PART,
-  StreamParts,
-  splitGroupPart,
-} from './stream-parts.js';
+import { entryId, entryValue, entryWriter, PART, StreamParts, splitGroupPart } from './stream-parts.js';
+import { isStreamElement } from './stream-validation.js';
 import { eachOf } from './work.js';
 
 export class Stream implements LoadedCollection {

@@ -67,7 +67,7 @@ function entriesOf(type: Collection['type'], { name, value }: Collection['elemen
   if (type === 'list') return [value];
   const own = Buffer.from(name, 'latin1');
   if (type === 'set') return [own];
-  return [own, type === 'hash' ? value : Buffer.from(String(value.readDoubleLE(0)), 'latin1')];
+  return [own, type === 'zset' ? Buffer.from(String(value.readDoubleLE(0)), 'latin1') : value];
 }
 
 /** Returns the size of a listpack entry, including its trailing length field. */

@@ -20,7 +20,6 @@ export type Rows = ReadonlyMap<string | undefined, Buffer>;
 export const TAG = '{t}';
 export const ROLES = ['leader', 'replica', 'non-replica'] as const;
 const DEADLINE_MS = 120_000;
-const OVERRIDES = { smallElementsMax: SMALL_ELEMENTS_MAX };
 
 export class Stage {
   #names = 0;
@@ -32,12 +31,16 @@ export class Stage {
     private readonly clients: KeyClient[],
   ) {}
 
-  static async start(settings: Readonly<Record<string, unknown>>): Promise<Stage> {
+  static async start(
+    settings: Readonly<Record<string, unknown>>,
+    smallElementsMax: number = SMALL_ELEMENTS_MAX,
+  ): Promise<Stage> {
+    const overrides = { smallElementsMax };
     const given = { n: 2, r: 2, w: 2, enableDebugCommand: 'yes', ...settings };
-    const nodes = await LiveServer.startCluster(ROLES.length, given, OVERRIDES);
+    const nodes = await LiveServer.startCluster(ROLES.length, given, overrides);
     const position = (live: LiveServer): number => placementOf(live.server.node, addressAt(live, 0, TAG)).ownPosition;
     nodes.sort((a, b) => position(a) - position(b));
-    const writers = await Promise.all([0, 1].map(() => LiveServer.start({}, undefined, undefined, OVERRIDES)));
+    const writers = await Promise.all([0, 1].map(() => LiveServer.start({}, undefined, undefined, overrides)));
     return new Stage(nodes, writers, await Promise.all(writers.map(({ port }) => KeyClient.open(port, 0))));
   }
 
@@ -72,6 +75,14 @@ export class Stage {
       if (conflict[side] === 'expired') await waitUntil('the key has expired', DEADLINE_MS, hasExpired, 1);
     }
     return merged;
+  }
+
+  /** Returns the rows that each writer has after its own lines, which create `$key`. The second writer's are newer. */
+  async rowsOfEach(older: readonly string[], newer: readonly string[]): Promise<Rows[]> {
+    const key = `key${this.#names++}`;
+    const first = await this.#write(0, key, older);
+    for (const row of first.values()) this.writers[1].server.node.hybridClock.observe(highestCounter(row));
+    return [first, await this.#write(1, key, newer)];
   }
 
   /** Stores the rows on both replicas. */
