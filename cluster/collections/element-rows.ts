@@ -18,6 +18,7 @@ import {
   type Element,
   mergeElements,
 } from '../versioning/collection.js';
+import type { FoldedSibling } from '../versioning/counter-fold.js';
 import {
   dotAt,
   newestLiveSibling,
@@ -88,8 +89,21 @@ function runIn(siblings: readonly Sibling[], { hidden }: LargeHeader, nowMs: num
  * Returns the clock up to which the key's header hides element rows, or undefined if the key holds no large collection.
  */
 export function hiddenBy(object: ObjectBytes | null, nowMs: number): VersionVector | undefined {
-  const [newest] = object === null ? [] : foldSiblings(decodeObject(object).siblings, nowMs);
-  return newest?.kind === LARGE ? decodeHeader(newest.value).hidden : undefined;
+  const value = valueOwningRows(object, nowMs, true);
+  return value?.kind === LARGE ? decodeHeader(value.value).hidden : undefined;
+}
+
+/**
+ * Returns the value that decides which element rows are obsolete. With `keepsSiblings`, a live header does so even
+ * behind a newer value, because readers see the collection once that value is deleted or has expired.
+ */
+export function valueOwningRows(
+  object: ObjectBytes | null,
+  nowMs: number,
+  keepsSiblings: boolean,
+): FoldedSibling | undefined {
+  const values = object === null ? [] : foldSiblings(decodeObject(object).siblings, nowMs);
+  return values.find((value) => keepsSiblings && value.kind === LARGE && isLive(value, nowMs)) ?? values[0];
 }
 
 export function writtenSingle(element: Element | undefined): Written {

@@ -8,7 +8,7 @@ import { BackgroundLoop } from '../../background/loop.js';
 import type { Throttle } from '../../background/throttle.js';
 import { addTo } from '../../bytes/add-to.js';
 import { supersededRows } from '../../collections/conversion.js';
-import { DELETED, hiddenBy } from '../../collections/element-rows.js';
+import { DELETED, hiddenBy, valueOwningRows } from '../../collections/element-rows.js';
 import type { KeyCommand } from '../../collections/key-command.js';
 import type { LargeCollections } from '../../collections/large-collections.js';
 import { GROWTH_ROWS_PER_STEP, STAGED_MS_MAX } from '../../collections/limits.js';
@@ -29,8 +29,8 @@ import { isLiveRecord } from '../../storage/cache/record.js';
 import { normalizedValue } from '../../updates/strict-value.js';
 import { clockIn, decodeObject, type ObjectBytes } from '../../versioning/codec.js';
 import { decodeCollection, decodeSeen } from '../../versioning/collection.js';
+import type { FoldedSibling } from '../../versioning/counter-fold.js';
 import { hasKind, newestLiveSibling } from '../../versioning/encoded.js';
-import { foldSiblings } from '../../versioning/folded.js';
 import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import { decodeHeader } from '../../versioning/large-collection.js';
@@ -189,7 +189,7 @@ export class ElementSweep extends BackgroundLoop {
       replica.readWithoutCaching(owner, {
         loaded: (_failure, header) => {
           const nowMs = world.clock.nowMs();
-          const [newest] = header === undefined ? [] : foldSiblings(decodeObject(header).siblings, nowMs);
+          const newest = this.#valueOwningRows(owner, header ?? null, nowMs);
           if (newest?.kind !== LARGE || !isLive(newest, nowMs)) return resolve(false);
           const { elements } = replica;
           elements.hide(owner, decodeHeader(newest.value).hidden);
@@ -222,6 +222,10 @@ export class ElementSweep extends BackgroundLoop {
         return next;
       });
     }
+  }
+
+  #valueOwningRows(owner: Address, header: ObjectBytes | null, nowMs: number): FoldedSibling | undefined {
+    return valueOwningRows(header, nowMs, this.node.keyspaces.ofRow(owner).reconcile !== 'newest');
   }
 
   #isLeader(owner: Address): boolean {
@@ -325,7 +329,7 @@ export class ElementSweep extends BackgroundLoop {
       awaitsHeader(hidden, dot) &&
       ageMs(dot.counter) > STAGED_MS_MAX &&
       dot.counter + STAGED_MS_MAX * COUNTERS_PER_MS < site.horizonOf(owner);
-    const [newest] = header === null ? [] : foldSiblings(decodeObject(header).siblings, nowMs);
+    const newest = this.#valueOwningRows(owner, header, nowMs);
     const hidesByClock = newest?.tombstone ? newest.value.length > 0 : newest?.kind === LARGE && isLive(newest, nowMs);
     if (!hidesByClock && !this.#settled.isSettled(owner, header, !isFirst)) return undefined;
     if (newest === undefined) {

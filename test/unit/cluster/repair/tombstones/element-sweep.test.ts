@@ -20,8 +20,9 @@ const THROTTLE = { admit: () => Promise.resolve(true) };
 /** Opens a single node on which a string has replaced a large collection. */
 async function withOrphanedRows(
   aheadUs: number,
+  reconcile: 'newest' | 'siblings' = 'newest',
 ): Promise<{ scripted: ScriptedNode; owner: Address; sweep: ElementSweep }> {
-  const scripted = await ScriptedNode.open({ nodes: 1, keyspace: { n: 1, r: 1, w: 1 } });
+  const scripted = await ScriptedNode.open({ nodes: 1, keyspace: { n: 1, r: 1, w: 1, reconcile } });
   const { core, node } = scripted;
   node.hybridClock.observe(node.hybridClock.nowUs() + aheadUs);
   const owner = addressAt(0, 0, 'key');
@@ -126,5 +127,27 @@ test('a collection is scanned only if its header hides a row', async (t) => {
     t.is<boolean, boolean>(isScanned, hidesRow);
     t.is(isLiveRecord(replica.peek(owner.element('a')) ?? Buffer.alloc(0)), !hidesRow);
     await scripted.world.timers.until(sweep.stop());
+  }
+});
+
+test('a collection behind a newer string or its tombstone keeps its rows only with reconcile siblings', async (t) => {
+  for (const reconcile of ['newest', 'siblings'] as const) {
+    for (const tombstone of [false, true]) {
+      const { scripted, owner, sweep } = await withOrphanedRows(0, reconcile);
+      const { hybridClock, replica } = scripted.node;
+      const value = encodeHeader({ type: 'hash', hidden: new Map(), grownFrom: new Map() });
+      for (const [actor, written] of [
+        [ACTOR, { tombstone: false, kind: LARGE, expiryMs: 0, value }],
+        ['0b'.repeat(8) as ActorId, { tombstone, expiryMs: 0, value: Buffer.alloc(0) }],
+      ] as const) {
+        const object = encodeReplacing(undefined, actorBytes(actor), hybridClock.next(), written);
+        replica.merge(owner, object, BUFFER, { stored: () => undefined });
+      }
+      replica.elements.takeEmptied = () => [];
+      sweep.start();
+      await scripted.advance(3 * SWEEP_PERIOD_MS);
+      t.is(replica.elements.owners().length, Number(reconcile === 'siblings'), `${reconcile} ${tombstone}`);
+      await scripted.world.timers.until(sweep.stop());
+    }
   }
 });
