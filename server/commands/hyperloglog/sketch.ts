@@ -58,6 +58,12 @@ export class Sketch {
     return sketch;
   }
 
+  /** Returns the union of concurrent HyperLogLogs, or `value` itself if it is another kind of string. */
+  static united(value: Buffer, siblings: readonly Buffer[]): Buffer {
+    const sketch = siblings.length === 0 ? undefined : Sketch.of(value, siblings);
+    return sketch instanceof Sketch ? Buffer.concat([sketch.#header, sketch.#registers]) : value;
+  }
+
   /** Decodes a copy of `value`, or returns an error message. */
   static #from(value: Buffer): Sketch | string {
     if (value.length < HEADER_BYTES || !MAGIC.equals(value.subarray(0, MAGIC.length))) return NOT_VALID;

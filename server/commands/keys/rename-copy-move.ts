@@ -1,16 +1,16 @@
 /** `RENAME`, `RENAMENX`, `COPY` and `MOVE`. Each is atomic across both keys. */
 
+import { keyStateOf } from '../../../cluster/collections/key-state.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { decodeObject } from '../../../cluster/versioning/codec.js';
-import { foldSiblings } from '../../../cluster/versioning/folded.js';
-import { isLive } from '../../../cluster/versioning/object.js';
+import { clockIn } from '../../../cluster/versioning/codec.js';
 import { storedDatabaseOf } from '../arguments/database-argument.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { fail, NO_SUCH_KEY, SYNTAX_ERROR } from '../command-error.js';
 import { DELETE, putString, readRow, update } from '../key-access.js';
+import { mergedString } from '../merged-key.js';
 import { runAtomically, type Steps } from '../program.js';
 import { OK, type Reply } from '../reply.js';
 import type { Server } from '../server.js';
@@ -55,18 +55,18 @@ function* transferKey(server: Server, tx: Keys, transfer: Transfer, isLast: bool
   return 'done';
 }
 
-/** Copies all siblings if the keyspace exposes them, otherwise only the newest value. The newest is written last. */
+/** Copies all siblings if the keyspace exposes them, otherwise only the merged value. The newest is written last. */
 function* transferString(server: Server, tx: Keys, transfer: Transfer): Steps<Outcome> {
   const { source, target, replaces, keepsSource } = transfer;
   const object = yield* readRow(tx, source);
   if (object === undefined) return 'no source';
-  const { clock, siblings } = decodeObject(object);
-  const nowMs = server.clock.nowMs();
-  const values = foldSiblings(siblings, nowMs);
-  const live = (keepsSiblings(server, source) ? values : values.slice(0, 1)).filter((value) => isLive(value, nowMs));
+  const { newest, siblings } = keyStateOf(server.node, source, object, server.clock.nowMs());
   // A collection only gets here if it has no live elements, so it counts as missing.
-  if (live.length === 0 || live[0].kind !== undefined) return 'no source';
-  const [oldest, ...others] = live.filter(({ kind }) => kind === undefined).reverse();
+  if (newest === undefined || newest.kind !== undefined) return 'no source';
+  const [oldest, ...others] = keepsSiblings(server, source)
+    ? [newest, ...siblings].filter(({ kind }) => kind === undefined).reverse()
+    : [{ ...newest, value: mergedString(newest, siblings) }];
+  const clock = clockIn(object);
   if (replaces) yield* putString(tx, target, contextOfPlainPut(server, target), oldest.value, oldest.expiryMs);
   else if (!(yield* update(tx, target, setIfAbsent(server, target, oldest.value, oldest.expiryMs)))) return 'not free';
   for (const { value, expiryMs } of others) yield* putString(tx, target, EMPTY_CONTEXT, value, expiryMs);
