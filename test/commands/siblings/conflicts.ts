@@ -29,6 +29,7 @@ const WRITES = {
   expired: (type, id) => [...add(type, 'small', id), 'PEXPIRE $key 1'],
   expiring: (type, id) => [...add(type, 'small', id), `PEXPIREAT $key ${FAR_MS}`],
   string: (_type, id) => [`SET $key ${id}`],
+  'deleted string': (_type, id) => [`SET $key ${id}`, 'DEL $key'],
   'small of another type': (_type, id, other) => ['DEL $key', ...add(other, 'small', id)],
   'large of another type': (_type, id, other) => ['DEL $key', ...add(other, 'large', id)],
 } satisfies Record<string, (type: KeyType, firstId: number, other: KeyType) => string[]>;

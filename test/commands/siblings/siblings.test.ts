@@ -6,8 +6,8 @@ import { byMode, SEED } from '../../run-mode.js';
 import { Prng } from '../../simulation/prng.js';
 import { cartwheel, startFixture } from '../../unit/server/migration/import-export/fixture.js';
 import { COMMAND_LINES, type KeyType } from './command-lines.js';
-import { type Conflict, conflictsOf, KEY_TYPES, otherTypes } from './conflicts.js';
-import { KeyClient, type KeyValue } from './key-client.js';
+import { type Conflict, conflictsOf, KEY_TYPES, otherTypes, SMALL_ELEMENTS_MAX } from './conflicts.js';
+import { KeyClient, type KeyValue, quoted } from './key-client.js';
 import { Stage, TAG } from './stage.js';
 import { ROUTES, type Route, Twins } from './twins.js';
 
@@ -66,7 +66,11 @@ test.serial('every command sees the merged value of a key that grew beside anoth
   const prng = new Prng(SEED);
   for (const type of KEY_TYPES) {
     await compare(t, twins, grownBesideWrite(type), (line) => {
-      if (!COMMAND_LINES.any.includes(line)) return byMode([prng.pick(ROUTES)], ROUTES);
+      if (!COMMAND_LINES.any.includes(line)) {
+        // Commands on a single collection share the code that opens it, so the short form samples them.
+        const isSampled = type === 'string' || /\$.*\$/.test(line) || prng.chance(0.2);
+        return byMode(isSampled ? [prng.pick(ROUTES)] : [], ROUTES);
+      }
       // A transaction resolves siblings as it locks the key, so a lone command is the likeliest to go wrong.
       const isRun = type === (line.includes('->') ? 'hash' : 'set');
       return byMode(isRun ? [{ ...prng.pick(ROUTES), form: 'alone' }] : [], ROUTES);
@@ -180,4 +184,22 @@ test.serial('a key counts as volatile, and may thus be evicted, only if its merg
   t.like(value, { type: 'string', expiry: -1 });
   await stage.plant(5, stage.newName(), rows[0]);
   t.regex(`${await twins.clients[0][0].run('INFO keyspace')}`, /db5:keys=1,expires=0/);
+});
+
+test.serial('a dump or a copy of concurrent HyperLogLogs has the elements of both', async (t) => {
+  const { stage, twins } = await open(t);
+  const [[client]] = twins.clients;
+  const key = stage.newName();
+  for (const rows of await stage.rowsOfEach(['PFADD $key a b'], ['PFADD $key c'])) await stage.plant(0, key, rows);
+  for (const payload of [await client.run(`DUMP ${key}`), (await client.run(`DUMP ${key} VERSION 13`))[0]])
+    t.is(await client.run(`RESTORE ${key}new 0 ${quoted(payload)} REPLACE`, `PFCOUNT ${key}new`), ':3');
+  for (const command of ['COPY', 'RENAME'])
+    t.is(await client.run(`${command} ${key} ${key}${command}`, `PFCOUNT ${key}${command}`), ':3');
+});
+
+test.serial('with reconcile siblings, a large collection is whole behind a newer deleted string', async (t) => {
+  const { twins } = await open(t, 'siblings');
+  const behind = await twins.pairOf({ ...grownBesideWrite('set'), newer: 'deleted string' });
+  const added = Array.from({ length: SMALL_ELEMENTS_MAX + 1 }, (_, at) => `e${100 + at}`);
+  t.deepEqual(behind.value.content, ['e1', 'e2', ...added].sort());
 });
