@@ -171,20 +171,6 @@ test.serial('the only node of a zone that writes need cannot stop', async (t) =>
   t.deepEqual(scenario.machines.map((machine) => verdictAt(scenario, machine)).sort(), ['NOSPARE', 'OK', 'OK']);
 });
 
-test.serial('a loss is reported if all founders that hold a partition lose their disks together', async (t) => {
-  for (let seed = SEED; seed < SEED + 4; seed++) {
-    const scenario = await begin([LOGGED], 5, { random: new Prng(seed), jitterUs: 3_000 });
-    const [, first, ...others] = scenario.key();
-    // The others go on presuming that they hold the partition, because no node that knows better can tell them.
-    for (const machine of others)
-      for (const old of scenario.machines) if (old !== first) scenario.delay(old, machine, 4_000);
-    for (const machine of [first, ...others]) await scenario.emptyDisk(machine, 0);
-    await scenario.advance(2 * DETECTED_MS);
-    await untilHealthy(scenario);
-    t.true(scenario.machines.some(({ node }) => node?.counters.transfer_partitions_lost !== 0));
-  }
-});
-
 for (const w of [1, 2]) {
   test.serial(
     `with W = 1, a copy is complete only after a sync with every other holder; default W = ${w}`,

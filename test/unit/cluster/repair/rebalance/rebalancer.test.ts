@@ -454,3 +454,18 @@ test.serial(
     }
   },
 );
+
+test.serial('a loss is counted if the sources of a finished pull turn out to hold nothing', async (t) => {
+  const cluster = await filled(100, { partitionCount: 2 });
+  cluster.crash('n1');
+  const lost = cluster.memberOf('n1').id;
+  await cluster.start('n3');
+  cluster.truth.ownership.delete(lost);
+  cluster.truth.change([...cluster.truth.members.filter(({ id }) => id !== lost), cluster.memberOf('n3')], []);
+  const { counters } = cluster.node('n3');
+  while (counters.transfer_keys_received < 100) await cluster.advance(1);
+  cluster.truth.ownership.clear();
+  cluster.truth.change(cluster.truth.members, []);
+  await cluster.settle();
+  t.is(counters.transfer_partitions_lost, 2);
+});
