@@ -34,7 +34,7 @@ async function readValues(reader: KeyReader, length: number): Promise<string[]> 
   if (reader.dataset.isCartwheel) {
     const [, siblings] = (await reader.request('GET', 'CONTEXT')) as [Buffer, Buffer[]];
     if (siblings.length === 0) throw keyChanged();
-    return siblings.map(valueText);
+    return siblings.map((value, at) => valueText(value, at === 0 ? siblings.slice(1) : []));
   }
   if (length <= PAGE_BYTES) {
     const value = await reader.request('GET');
@@ -48,9 +48,12 @@ async function readValues(reader: KeyReader, length: number): Promise<string[]> 
   return [longValueText(length, hash.digest('hex'))];
 }
 
-function valueText(value: Buffer): string {
+/** A HyperLogLog is united with those among `siblings`, as in a dump. */
+function valueText(value: Buffer, siblings: readonly Buffer[] = []): string {
   const registers = hyperLogLogRegisters(value);
   if (registers === undefined) return excerpt(value);
+  for (const other of siblings.map(hyperLogLogRegisters))
+    for (const [at, rank] of other?.entries() ?? []) registers[at] = Math.max(registers[at], rank);
   return `HyperLogLog (registers ${createHash('sha256').update(registers).digest('hex').slice(0, 32)})`;
 }
 

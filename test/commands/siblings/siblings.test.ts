@@ -186,11 +186,17 @@ test.serial('a key counts as volatile, and may thus be evicted, only if its merg
   t.regex(`${await twins.clients[0][0].run('INFO keyspace')}`, /db5:keys=1,expires=0/);
 });
 
-test.serial('a dump or a copy of concurrent HyperLogLogs has the elements of both', async (t) => {
+test.serial('verify, dumps and copies see the union of concurrent HyperLogLogs', async (t) => {
   const { stage, twins } = await open(t);
   const [[client]] = twins.clients;
   const key = stage.newName();
   for (const rows of await stage.rowsOfEach(['PFADD $key a b'], ['PFADD $key c'])) await stage.plant(0, key, rows);
+  const target = await stage.connect(stage.writers[0], 0);
+  await target.run('FLUSHALL', `PFADD ${key} a b c`);
+  const url = `redis://127.0.0.1:${stage.writers[0].port}`;
+  await client.run('FUNCTION FLUSH');
+  const { code, text } = await cartwheel('verify', url, '--ignore-siblings', '-p', stage.nodes[0].port);
+  t.is(code, 0, text);
   for (const payload of [await client.run(`DUMP ${key}`), (await client.run(`DUMP ${key} VERSION 13`))[0]])
     t.is(await client.run(`RESTORE ${key}new 0 ${quoted(payload)} REPLACE`, `PFCOUNT ${key}new`), ':3');
   for (const command of ['COPY', 'RENAME'])

@@ -1,6 +1,8 @@
 /** Concurrent large collections of different types, checked against the elements that each side wrote. */
 import test from 'ava';
 import { PARTIAL_LOAD_FACTOR } from '../../../cluster/collections/limits.js';
+import { newestDot } from '../../../cluster/versioning/encoded.js';
+import { awaitsHeader } from '../../../cluster/versioning/staged-rows.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { Prng } from '../../simulation/prng.js';
 import type { ReplyTree } from '../reply-tree.js';
@@ -123,6 +125,8 @@ for (const winner of TYPES) {
         const items = randomItems(prng, 2 * ELEMENTS + 1);
         const [lost, won, later] = [items.slice(0, ELEMENTS), items.slice(ELEMENTS, -1), items[2 * ELEMENTS]];
         const sides = await stage.rowsOfEach(lost.map(MODELS[loser].add), won.map(model.add));
+        // The loser's staged rows force a full load, but only until they are swept.
+        sides[0] = new Map([...sides[0]].filter(([, row]) => !awaitsHeader(new Map(), newestDot(row))));
         const planted = async (order = sides): Promise<string> => {
           const key = stage.newName();
           for (const rows of order) await stage.plant(0, key, rows);
