@@ -1,5 +1,7 @@
 /** The update behind `EXPIRE`, `PERSIST` and related commands. */
+import type { Written } from '../versioning/encoded.js';
 import { keyExpiryMs } from '../versioning/key-expiry.js';
+import { COUNTER } from '../versioning/kinds.js';
 import { withExpiry } from './increment.js';
 import {
   changed,
@@ -61,7 +63,13 @@ function isPast({ expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): boolean {
 
 /** Rewrites every live sibling with the new expiry, oldest first, to preserve their order. */
 function setExpiry({ live }: KeyState, { expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): UpdateOutcome {
-  const written = live.map((value) => withExpiry(value, expiryMs, nowMs)).reverse();
+  const written: Written[] = [];
+  for (const sibling of live.toReversed()) {
+    const next = withExpiry(sibling, expiryMs, nowMs);
+    // A counter is ordered by its epoch, so it would fall behind an older value that gets a new dot.
+    const isOvertaken = next.kind === COUNTER && written.some(({ kind }) => kind !== COUNTER);
+    written.push(isOvertaken ? { tombstone: false, expiryMs, value: sibling.value } : next);
+  }
   const outcome = changed(live[0]?.value, written);
   // Backdate the write, so that changing the expiry does not make the value win over a concurrent write.
   return written.length === 1 ? { ...outcome, backdateUs: Number.POSITIVE_INFINITY } : outcome;

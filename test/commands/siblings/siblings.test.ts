@@ -209,3 +209,9 @@ test.serial('with reconcile siblings, a large collection is whole behind a newer
   const added = Array.from({ length: SMALL_ELEMENTS_MAX + 1 }, (_, at) => `e${100 + at}`);
   t.deepEqual(behind.value.content, ['e1', 'e2', ...added].sort());
 });
+
+test.serial('with reconcile siblings, EXPIRE keeps a number ahead of an older sibling', async (t) => {
+  const { twins } = await open(t, 'siblings');
+  const conflict: Conflict = { type: 'list', base: 'small', older: 'expiring', newer: 'string', other: 'hash' };
+  await compare(t, twins, conflict, (line) => (line.startsWith('PEXPIRE ') ? ROUTES : []));
+});
