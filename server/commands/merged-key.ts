@@ -86,7 +86,7 @@ export function visibleValueOf({ held: { newest, siblings }, writtenUs }: Comple
   return { value: isCollection ? newest.value : mergedString(newest, siblings), isCollection, writtenUs };
 }
 
-/** Returns the bytes that stand for `newest` and its live `siblings` where only one string can be kept. */
+/** Returns the bytes that represent `newest` and its live `siblings` where only one string can be kept. */
 export function mergedString(newest: FoldedSibling, siblings: readonly FoldedSibling[]): Buffer {
   const strings = siblings.filter(({ kind }) => kind === undefined).map(({ value }) => value);
   return Sketch.united(newest.value, strings);

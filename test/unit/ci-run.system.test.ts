@@ -1,4 +1,4 @@
-/** Runs `.ci/run` with a stand-in for npm. */
+/** Runs `.ci/run` with a mock of npm. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -82,7 +82,7 @@ function failingPartitions(
   const { copies, membership, routes } = node;
   const { n, writeZones = 0 } = row;
   const quorum = quorumOf(row, node);
-  // A node of an earlier release, or without this N, cannot report its copies, so this node's view of it stands.
+  // A node of an earlier release, or without this N, cannot report its copies, so this node's view of it is used.
   const reported = new Map([...reports].map(([id, { complete }]) => [id, complete[n] && new Set(complete[n])]));
   const failing: NodeId[][] = [];
   for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
@@ -96,7 +96,7 @@ function failingPartitions(
       .map(({ id }) => id)
       .filter((id, position) => (position < placement.written ? !left.includes(id) : !spansZones && !remaining.has(id)))
       .filter((id) => id !== membership.self.id);
-    // While a lower N is rolled out, the nodes that have it release copies for good.
+    // While a lower N is rolled out, the nodes that have it release copies permanently.
     const hasReleased = (id: NodeId): boolean =>
       reports.get(id)?.isReady === true && reported.get(id) === undefined && !membership.holds(id, partition, n);
     const isLowered = absent.length > 0 && absent.every(hasReleased) && left.length > 0 && spansZones;
