@@ -14,14 +14,18 @@ import { ReplicatedState, type ReplicationDependencies } from './replicated-stat
 
 const ROW_NAME = 'cluster keys';
 const SCAN_KEY_BYTES = 16;
-/** The row, the request and the response. `since` is the hybrid time of the derivation. */
-const KEYS = fieldsOf({ since: U64, token: rawOf(32), scan: rawOf(SCAN_KEY_BYTES) });
+/**
+ * The row, the request and the response. `since` is the hybrid time of the derivation. `generation` counts how often the
+ * keys had to give way to those of an older release.
+ */
+const KEYS = fieldsOf({ generation: U64, since: U64, token: rawOf(32), scan: rawOf(SCAN_KEY_BYTES) });
 
 export type DerivedKeys = ValueOf<typeof KEYS>;
 
 /** Releases before 1.1.0 derive the same keys at every start. */
 export function deriveKeys(secret: string, since: number): DerivedKeys {
   return {
+    generation: 0,
     since,
     token: createHmac('sha256', secret).update('cartwheel context token v1').digest(),
     scan: createHash('sha256').update('cartwheel scan\0').update(secret).digest().subarray(0, SCAN_KEY_BYTES),
@@ -34,6 +38,8 @@ export function loadClusterKeys(store: Store): Promise<DerivedKeys | undefined> 
 
 export class ClusterKeys {
   readonly #state: ReplicatedState<DerivedKeys>;
+  /** Once per link, or two old nodes with different secrets would take turns forever. */
+  readonly #yieldedTo = new Set<NodeId>();
 
   /** `secretOf` returns the secret that a connected peer has proved. */
   constructor(
@@ -46,8 +52,8 @@ export class ClusterKeys {
       name: ROW_NAME,
       queryKind: QUERY_KIND.clusterKeys,
       row: { key: rowKey(ROW_NAME), encode: (keys) => encode(KEYS, keys) },
-      join: older,
-      syncWith: (peer) => this.syncWith(peer),
+      join: preferred,
+      syncWith: (peer) => this.#exchange(peer),
       onMerged: () => onChange(this.current),
     });
   }
@@ -63,15 +69,26 @@ export class ClusterKeys {
 
   /** Call on each new link, before it carries a scan. */
   syncWith(peer: Peer): void {
+    this.#yieldedTo.delete(peer.id);
+    this.#exchange(peer);
+  }
+
+  #exchange(peer: Peer): void {
     void this.#state.query(
       peer,
       () => encode(KEYS, this.current),
-      (body) => {
-        // A node of an older release cannot adopt keys, so its own must win.
-        const secret = body.length === 0 ? this.secretOf(peer.id) : undefined;
-        this.#merge(secret === undefined ? decodeKeys(body) : deriveKeys(secret, 0), peer.id);
-      },
+      (body) => (body.length === 0 ? this.#yieldTo(peer.id) : this.#merge(decodeKeys(body), peer.id)),
     );
+  }
+
+  /** A node of an older release cannot adopt keys, so its own must win. */
+  #yieldTo(id: NodeId): void {
+    const secret = this.secretOf(id);
+    if (secret === undefined || this.#yieldedTo.has(id)) return;
+    const keys = deriveKeys(secret, 0);
+    if (keys.token.equals(this.current.token)) return;
+    this.#yieldedTo.add(id);
+    this.#merge({ ...keys, generation: this.current.generation + 1 }, id);
   }
 
   readonly answer: QueryResponder = (from, body, respond) => {
@@ -89,7 +106,8 @@ export class ClusterKeys {
 }
 
 /** Equal keys keep their own dates, which saves a round of messages when a cluster is founded. */
-function older(local: DerivedKeys, received: DerivedKeys): DerivedKeys {
+function preferred(local: DerivedKeys, received: DerivedKeys): DerivedKeys {
+  if (received.generation !== local.generation) return received.generation > local.generation ? received : local;
   const order = received.token.compare(local.token);
   return order !== 0 && (received.since - local.since || order) < 0 ? received : local;
 }

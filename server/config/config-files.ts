@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
 import { compileExactGlob } from '../protocol/catalog/glob.js';
 import { ConfigError } from './config-lines.js';
@@ -31,6 +31,16 @@ export function readNamedFile(files: ConfigFiles, path: string, what: string): s
     return files.read(path);
   } catch (error) {
     throw new ConfigError(`can't read ${what} '${path}': ${error instanceof Error ? error.message : String(error)}`);
+  }
+}
+
+/** Whether the path is a pipe or a device, where a second read could block forever. */
+export function isSpecialFile(path: string): boolean {
+  try {
+    const stats = statSync(path);
+    return !stats.isFile() && !stats.isDirectory();
+  } catch {
+    return false;
   }
 }
 

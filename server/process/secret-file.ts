@@ -1,12 +1,14 @@
 /** The cluster secret and the link secret. Each is one line of a file, and a second line allows rotation. */
 import type { Log } from '../../cluster/ports/log.js';
 import { type Config, SECRET_LENGTH_MIN } from '../config/config.js';
-import { filesOnDisk, readNamedFile } from '../config/config-files.js';
+import { filesOnDisk, isSpecialFile, readNamedFile } from '../config/config-files.js';
 import { ConfigError } from '../config/config-lines.js';
 import { decodeUtf8 } from '../config/text-lines.js';
 import { fileStamp } from '../net/tls/tls-files.js';
 
 const LINES_MAX = 2;
+/** A generated secret may begin with `#` too, but has no spaces. */
+const COMMENT = /^#(.*\s|\W*$)/;
 const FORMAT = `one or two lines, each of at least ${SECRET_LENGTH_MIN} characters`;
 
 type Kind = 'cluster' | 'link';
@@ -15,7 +17,7 @@ export type Secrets = () => readonly string[];
 
 /** Throws a `ConfigError` that contains nothing from the file. */
 export function linkSecrets(path: string, log: Log): Secrets {
-  return reloading('link', path, log, readText('link', path), (text) => linesIn('link', path, text));
+  return reloading('link', path, log, readText('link', path), (text) => checked('link', path, linesOf(text)));
 }
 
 /**
@@ -23,13 +25,21 @@ export function linkSecrets(path: string, log: Log): Secrets {
  * text therefore stays valid. If its lines are not secrets, it may also be written as one line, so that it can be rotated.
  */
 export function clusterSecrets({ clusterSecret, clusterSecretFile: path }: Config, log: Log): Secrets {
-  const lines = linesOf(clusterSecret);
+  const lines = uncommented(clusterSecret);
   if (!areValid(lines)) log.warn({}, `the cluster secret does not have ${FORMAT}, so its whole text is one secret`);
-  const initial = [...new Set(areValid(lines) ? [...lines, clusterSecret] : [clusterSecret, lines.join('')])];
+  else if (lines.length > 1) log.warn({}, 'the cluster secret has two lines, and either one admits a node');
+  const initial = [...new Set(areValid(lines) ? [...lines, clusterSecret] : formsOfWhole(clusterSecret))];
   if (path === '') return () => initial;
   return reloading('cluster', path, log, clusterSecret, (text) =>
-    text === clusterSecret ? initial : [...new Set([...linesIn('cluster', path, text), text])],
+    text === clusterSecret ? initial : [...new Set([...checked('cluster', path, uncommented(text)), text])],
   );
+}
+
+/** A reload refuses a third line. The text before it stays valid, so that a restart does not isolate the node either. */
+function formsOfWhole(text: string): string[] {
+  const previous = text.replace(/\n[^\n]*$/, '').trim();
+  const lines = uncommented(previous);
+  return [text, linesOf(text).join(''), ...(lines.length === LINES_MAX && areValid(lines) ? [previous] : [])];
 }
 
 /** Rereads the file whenever it has changed. If it has become invalid, the previous secrets stay in use. */
@@ -40,6 +50,7 @@ function reloading(kind: Kind, path: string, log: Log, initial: string, parse: (
     const stamp = fileStamp(path);
     if (stamp === loadedStamp) return loaded.secrets;
     loadedStamp = stamp;
+    if (isSpecialFile(path)) return loaded.secrets;
     try {
       const text = readText(kind, path);
       if (text === loaded.text) return loaded.secrets;
@@ -59,14 +70,17 @@ function readText(kind: Kind, path: string): string {
   return (kind === 'cluster' ? decodeUtf8(bytes) : bytes).trim();
 }
 
-function linesIn(kind: Kind, path: string, text: string): string[] {
-  const lines = linesOf(text);
+function checked(kind: Kind, path: string, lines: string[]): string[] {
   if (!areValid(lines)) throw new ConfigError(`${kind}-secret-file '${path}' must have ${FORMAT}`);
   return lines;
 }
 
 function linesOf(text: string): string[] {
   return text.split('\n').flatMap((line) => line.trim() || []);
+}
+
+function uncommented(text: string): string[] {
+  return linesOf(text).filter((line) => !COMMENT.test(line));
 }
 
 function areValid(lines: readonly string[]): boolean {

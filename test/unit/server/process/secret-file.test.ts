@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
@@ -26,11 +26,18 @@ test('both kinds of secret follow their file, unless it has become invalid', (t)
   for (const secrets of both) t.deepEqual(secrets().slice(0, 2), [OLD, NEW]);
   writeFileSync(path, NEW);
   for (const secrets of both) t.deepEqual(secrets(), [NEW]);
+  const errors = log.errors();
+  rmSync(path);
+  symlinkSync('/dev/null', path);
+  for (const secrets of both) t.deepEqual(secrets(), [NEW]);
+  t.deepEqual(log.errors(), errors, 'a device or pipe is not read again');
 });
 
-test('a cluster secret of several lines stays valid as a whole, and a short line is no secret', (t) => {
+test('a cluster secret of several lines stays valid as a whole, and a short line or a comment is no secret', (t) => {
   const secretsOf = (clusterSecret: string): readonly string[] =>
     clusterSecrets(completeConfig({ clusterSecret }), new RecordingLog())();
   t.deepEqual(secretsOf(`${OLD}\n${NEW}`), [OLD, NEW, `${OLD}\n${NEW}`]);
   t.deepEqual(secretsOf(`${OLD}\nQ==`), [`${OLD}\nQ==`, `${OLD}Q==`]);
+  t.deepEqual(secretsOf(`# ${NEW}\n${OLD}`), [OLD, `# ${NEW}\n${OLD}`]);
+  t.true(secretsOf(`${OLD}\n${OLD}\n${NEW}`).includes(`${OLD}\n${OLD}`));
 });
