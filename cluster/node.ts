@@ -276,7 +276,11 @@ export class ClusterNode {
     const shared = { world, store, peers: this.peers, hybridClock, self: membership.self.id };
     this.libraries = new ReplicatedConfig(LIBRARIES, shared, stored.libraries);
     this.users = new ReplicatedConfig(USERS, shared, stored.users);
-    this.configuredUsers = new LocalConfig({ ...shared, membership, replicated: this.users }, stored.configuredUsers);
+    this.configuredUsers = new LocalConfig(
+      { ...shared, membership, replicated: this.users },
+      stored.configuredUsers,
+      stored.userHistory,
+    );
     this.following = new ReplicatedConfig(FOLLOWING, shared, stored.following);
     // Registered before all other link listeners, so that the database state is the first message on each link.
     this.peers.onAdded((peer) => {
@@ -540,6 +544,7 @@ export class ClusterNode {
     queries.on(QUERY_KIND.libraries, this.libraries.answer);
     queries.on(QUERY_KIND.users, this.users.answer);
     queries.on(QUERY_KIND.configuredUsers, this.configuredUsers.answer);
+    queries.on(QUERY_KIND.userHistory, this.configuredUsers.history.answer);
     queries.on(QUERY_KIND.following, this.following.answer);
     queries.on(QUERY_KIND.strictRules, strictRules.answer);
     queries.on(QUERY_KIND.strict, this.strict.answer);

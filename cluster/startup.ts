@@ -47,7 +47,9 @@ export interface StartupState {
     readonly strict: StrictRows;
     readonly sites: SiteState;
     readonly keys: DerivedKeys | undefined;
-  } & Readonly<Record<'libraries' | 'users' | 'configuredUsers' | 'following' | 'strictRules', ConfigState>>;
+  } & Readonly<
+    Record<'libraries' | 'users' | 'configuredUsers' | 'userHistory' | 'following' | 'strictRules', ConfigState>
+  >;
   readonly upgrade: Upgrade;
   /** Used instead of the store if possibly stale rows may have to be quarantined. */
   readonly heldBack: GatedStore | undefined;
@@ -95,6 +97,7 @@ export async function loadStartupState(machine: World, store: Store, options: No
     libraries: await loadConfigState(store, 'libraries'),
     users: await loadConfigState(store, 'users'),
     configuredUsers: await loadConfigState(store, 'configured users'),
+    userHistory: await loadConfigState(store, 'past users'),
     following: await loadConfigState(store, 'following'),
   };
   const heldBack = mayQuarantine ? new GatedStore(store) : undefined;

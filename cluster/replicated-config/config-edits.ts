@@ -1,6 +1,7 @@
 /** Dates the entries of nodes' configuration files, and weighs them against replicated changes (README.md). Pure. */
 import type { NodeId } from '../ring/ring.js';
-import type { ConfigState, EntryVersion } from './config-state.js';
+import { configuredNames, FACT } from './config-history.js';
+import { type ConfigState, type EntryVersion, hasText, stampIn } from './config-state.js';
 
 export type ConfigEntries = ReadonlyMap<string, Buffer>;
 
@@ -44,26 +45,29 @@ export function effectiveEntries(configured: ConfigState, shared: ConfigState): 
 }
 
 /**
- * Dates the entries that `reread` has changed by the first of the `others` that had them, so that a late restart does not
- * undo commands. A date before the node's previous entry is ignored: returning to an earlier text is a new edit.
+ * An entry that `reread` has changed is no edit if the cluster confirmed it after the node's previous one: the node is
+ * only catching up. Such an entry gets the cluster's date, so that a late restart does not undo commands.
  */
-export function backdate(
-  before: ConfigState,
-  read: ConfigState,
-  others: readonly ConfigState[],
-  node: NodeId,
-): ConfigState {
-  const isFirst = before.versions.size === 0;
-  const dated = others.filter((other) => other.versions.size > 0);
+export function backdate(before: ConfigState, read: ConfigState, history: ConfigState): ConfigState {
   const versions = new Map(read.versions);
-  for (const name of new Set([read, ...dated].flatMap((state) => [...state.versions.keys()]))) {
-    const text = read.versions.get(name)?.text;
-    const stamps = stampsOf(dated, name, text).filter(
-      (stamp) => isFirst || (stamp > stampIn(before, name) && stamp < stampIn(read, name)),
-    );
-    if (stamps.length > 0) versions.set(name, { stamp: Math.min(...stamps), node, text });
+  for (const [name, entry] of read.versions) {
+    const stamp = stampIn(history, FACT.confirmed(name, entry.text));
+    const previous = stampIn(history, FACT.confirmed(name, before.versions.get(name)?.text));
+    if (stamp > Math.max(previous, stampIn(before, name)) && stamp < entry.stamp)
+      versions.set(name, { ...entry, stamp });
   }
   return { flushedUpTo: 0, versions };
+}
+
+/** Records the changes in a running node's `file` that are already in effect. Returns `configured` itself if none are. */
+export function follow(configured: ConfigState, file: ConfigEntries, shared: ConfigState, node: NodeId): ConfigState {
+  const changes = new Map<string, EntryVersion>();
+  for (const name of new Set([...configured.versions.keys(), ...file.keys()])) {
+    const [text, stamp] = [file.get(name), stampIn(shared, name)];
+    if (stamp > stampIn(configured, name) && hasText(shared, name, text) && !hasText(configured, name, text))
+      changes.set(name, { stamp, node, text });
+  }
+  return changes.size === 0 ? configured : { flushedUpTo: 0, versions: new Map([...configured.versions, ...changes]) };
 }
 
 /** Returns the configuration after the entries in effect were written to it. That is no edit, so they keep their dates. */
@@ -74,42 +78,13 @@ export function rewrite(configured: ConfigState, texts: ConfigEntries, shared: C
   return { flushedUpTo: 0, versions };
 }
 
-/** Returns the edits that apply on this node, but are not in the replicated state. */
-export function localEdits(configured: ConfigState, shared: ConfigState): [string, EntryVersion][] {
-  return [...configured.versions].filter(
-    ([name, { stamp, text }]) =>
-      stamp > stampIn(shared, name) && !(shared.versions.has(name) && hasText(shared, name, text)),
-  );
-}
-
-/** Returns the local edits that `majority` nodes have made since the entry's last replicated change. */
-export function agreedEdits(
-  configured: ConfigState,
-  others: readonly ConfigState[],
-  shared: ConfigState,
-  majority: number,
-): ConfigState {
-  const versions = new Map<string, EntryVersion>();
-  for (const [name, edit] of localEdits(configured, shared)) {
-    const stamp = stampsOf([configured, ...others], name, edit.text).sort((a, b) => b - a)[majority - 1] ?? 0;
-    if (stamp > stampIn(shared, name)) versions.set(name, { ...edit, stamp });
-  }
-  return { flushedUpTo: 0, versions };
+/** Returns the entries whose configured text, or removal, is not in effect. */
+export function overridden(configured: ConfigState, shared: ConfigState, history: ConfigState): string[] {
+  const effective = effectiveEntries(configured, shared);
+  const names = new Set([...configured.versions.keys(), ...configuredNames(history)]);
+  return [...names].filter((name) => !hasText(configured, name, effective.get(name)));
 }
 
 export function effectiveStamp(configured: ConfigState, shared: ConfigState, name: string): number {
   return Math.max(stampIn(configured, name), stampIn(shared, name));
-}
-
-function stampsOf(states: readonly ConfigState[], name: string, text: Buffer | undefined): number[] {
-  return states.filter((state) => hasText(state, name, text)).map((state) => stampIn(state, name));
-}
-
-function stampIn({ flushedUpTo, versions }: ConfigState, name: string): number {
-  return versions.get(name)?.stamp ?? flushedUpTo;
-}
-
-function hasText({ versions }: ConfigState, name: string, text: Buffer | undefined): boolean {
-  const own = versions.get(name)?.text;
-  return own === undefined || text === undefined ? own === text : own.equals(text);
 }

@@ -7,7 +7,13 @@ import { decodePart, encodePart } from './config-message.js';
 import { type ConfigState, EMPTY_CONFIG } from './config-state.js';
 
 /** Row names are part of the disk format: never change them. */
-export type ConfigRowName = 'libraries' | 'users' | 'configured users' | 'following' | 'strict keyspaces';
+export type ConfigRowName =
+  | 'libraries'
+  | 'users'
+  | 'configured users'
+  | 'past users'
+  | 'following'
+  | 'strict keyspaces';
 
 export function configRow(name: ConfigRowName): RowFormat<ConfigState> {
   return { key: rowKey(name), encode: encodePart };

@@ -47,6 +47,16 @@ export function newerIn<T extends VersionStamp>(
   });
 }
 
+/** When the entry was last changed or flushed, or 0. */
+export function stampIn({ flushedUpTo, versions }: ConfigState, name: string): number {
+  return versions.get(name)?.stamp ?? flushedUpTo;
+}
+
+export function hasText({ versions }: ConfigState, name: string, text: Buffer | undefined): boolean {
+  const own = versions.get(name)?.text;
+  return own === undefined || text === undefined ? own === text : own.equals(text);
+}
+
 /** The total size of all live entries, including their names. */
 export function configBytes({ versions }: ConfigState): number {
   let bytes = 0;

@@ -3,6 +3,7 @@
  * node, and is replicated once a majority of the members has made it (README.md).
  */
 import { withTimeout } from '../background/deadline.js';
+import type { Failure } from '../failure.js';
 import type { Membership } from '../membership/membership.js';
 import type { NodeId } from '../ring/ring.js';
 import { DurableRow } from '../storage/disk/durable-row.js';
@@ -10,32 +11,43 @@ import type { Peer } from '../wire/peer.js';
 import { queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 import {
-  agreedEdits,
   backdate,
   type ConfigEntries,
   effectiveEntries,
   effectiveStamp,
-  localEdits,
+  follow,
+  overridden,
   reread,
   rewrite,
 } from './config-edits.js';
+import { newFacts } from './config-history.js';
 import { decodePart, encodePart } from './config-message.js';
+import { rollOut } from './config-rollout.js';
 import { configRow } from './config-row.js';
 import type { ConfigState } from './config-state.js';
 import { FIRST_SYNC_TIMEOUT_MS } from './limits.js';
-import type { ReplicatedConfig, ReplicatedConfigDependencies } from './replicated-config.js';
+import {
+  type ConfigChanges,
+  ReplicatedConfig,
+  type ReplicatedConfigDependencies,
+  USER_HISTORY,
+} from './replicated-config.js';
 
 export interface LocalConfigDependencies extends ReplicatedConfigDependencies {
-  readonly membership: Pick<Membership, 'members'>;
+  readonly membership: Pick<Membership, 'members' | 'onChange'>;
   readonly replicated: ReplicatedConfig;
 }
 
 export class LocalConfig {
+  readonly history: ReplicatedConfig;
   readonly #deps: LocalConfigDependencies;
   readonly #row: DurableRow<ConfigState>;
   #state: ConfigState;
-  /** The state before `read`, until the edits have been dated. */
-  #beforeEdits: ConfigState | undefined;
+  /** The states around `read`, until a majority has sent the history that dates the edits. */
+  #undated: Record<'before' | 'read', ConfigState> | undefined;
+  #peek: () => ConfigEntries | undefined = () => undefined;
+  #hasCaughtUp = false;
+  #warnedOf = '';
   /** The hybrid time of `read`. Undefined if this node does not share its users. */
   #readAt: number | undefined;
   #onUpdate: () => void = () => undefined;
@@ -43,8 +55,9 @@ export class LocalConfig {
   #onSynced: () => void = () => undefined;
   #isStopped = false;
 
-  /** `stored` is the state loaded from this node's store. */
-  constructor(deps: LocalConfigDependencies, stored: ConfigState) {
+  /** `stored` and `history` are loaded from this node's store. */
+  constructor(deps: LocalConfigDependencies, stored: ConfigState, history: ConfigState) {
+    this.history = new ReplicatedConfig(USER_HISTORY, deps, history);
     this.#deps = deps;
     this.#state = stored;
     this.#row = new DurableRow(
@@ -55,20 +68,47 @@ export class LocalConfig {
     );
   }
 
-  /** Applies the configuration read at startup. An entry that `isSame` as at the last startup keeps its date. */
-  read(texts: ConfigEntries, isSame?: (a: Buffer, b: Buffer) => boolean): void {
-    const { hybridClock, self } = this.#deps;
+  /**
+   * Applies the configuration read at startup. An entry that `isSame` as at the last startup keeps its date. `peek`
+   * returns what a restart would read now, if that is known.
+   */
+  read(texts: ConfigEntries, isSame?: (a: Buffer, b: Buffer) => boolean, peek = this.#peek): void {
+    const { hybridClock, membership, replicated, self } = this.#deps;
     this.#readAt = hybridClock.next();
-    const state = reread(this.#state, texts, this.#readAt, self, isSame);
-    if (state === this.#state) return;
-    if (this.#deps.membership.members().some(({ id }) => id !== self)) this.#beforeEdits = this.#state;
-    this.#save(state);
+    this.#peek = peek;
+    const before = this.#state;
+    const read = reread(before, texts, this.#readAt, self, isSame);
+    if (read !== before) {
+      this.#undated = { before, read };
+      this.#save(backdate(before, read, this.history.state));
+    }
+    replicated.onUpdate(() => {
+      this.#onUpdate();
+      void this.#record();
+    });
+    let memberIds = '';
+    membership.onChange(() => {
+      const ids = membership
+        .members()
+        .map(({ id }) => id)
+        .join();
+      if (ids !== memberIds) void this.#reconcile();
+      memberIds = ids;
+    });
+  }
+
+  /** Replicates a command's changes as `ReplicatedConfig.change` does, and adds them to the history. */
+  async change(changes: ConfigChanges, flushes = false): Promise<Failure | undefined> {
+    const [failure] = await Promise.all([this.#deps.replicated.change(changes, flushes), this.#record()]);
+    return failure;
   }
 
   /** Records that the configuration was saved or reloaded at runtime, and now has the entries in effect. */
   written(texts: ConfigEntries): void {
-    this.#beforeEdits = undefined;
+    this.#undated = undefined;
     this.#save(rewrite(this.#state, texts, this.#deps.replicated.state, this.#deps.self));
+    void this.#record();
+    void this.#reconcile();
   }
 
   /** Returns the entries in effect on this node. */
@@ -84,12 +124,11 @@ export class LocalConfig {
   /** Sets the listener that is called when other nodes may have changed the entries in effect. */
   onUpdate(listener: () => void): void {
     this.#onUpdate = listener;
-    this.#deps.replicated.onUpdate(listener);
   }
 
   /** Fetches the replicated entries. Call on each new link. Never rejects. */
   async syncFrom(peer: Peer): Promise<void> {
-    await this.#deps.replicated.syncFrom(peer);
+    await this.#pull(peer);
     if (!peer.reachable()) return;
     this.#synced.add(peer.id);
     this.#onSynced();
@@ -109,53 +148,92 @@ export class LocalConfig {
     });
     if ((await withTimeout(timers, FIRST_SYNC_TIMEOUT_MS, synced)) === 'timeout')
       log.warn({ expected: peerCount, answered: this.#synced.size }, 'not all peers have sent their users in time');
-    this.#onSynced = () => void this.#reconcile();
+    this.#hasCaughtUp = true;
+    this.#onSynced = () => void this.#reconcile().then(() => this.#warnIfOverridden());
     await withTimeout(timers, FIRST_SYNC_TIMEOUT_MS, this.#reconcile());
+    this.#warnIfOverridden();
   }
 
   /** Answers `QUERY_KIND.configuredUsers`. The request is empty. */
   readonly answer: QueryResponder = (_from, _body, respond) =>
-    respond(this.#readAt === undefined ? Buffer.alloc(0) : encodePart(this.#beforeEdits ?? this.#state));
+    respond(this.#readAt === undefined || this.#undated !== undefined ? Buffer.alloc(0) : encodePart(this.#state));
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.#isStopped = true;
-    return this.#row.idle();
+    await Promise.all([this.#row.idle(), this.history.stop()]);
   }
 
   get #majority(): number {
     return Math.floor(this.#deps.membership.members().length / 2) + 1;
   }
 
-  /** Each step has its own survey, so that of several nodes that start together, the last sees the edits of all. */
-  async #reconcile(): Promise<void> {
+  /** Brings the history up to date with the replicated users and this node's file. */
+  async #record(): Promise<void> {
     const { replicated, self } = this.#deps;
-    if (this.#readAt === undefined) return;
-    const witnesses = this.#beforeEdits && (await this.#survey());
-    if (witnesses !== undefined && this.#beforeEdits !== undefined) {
-      this.#save(backdate(this.#beforeEdits, this.#state, witnesses, self));
-      this.#beforeEdits = undefined;
-      this.#onUpdate();
+    if (this.#isStopped) return;
+    const file = this.#undated === undefined ? this.#peek() : undefined;
+    const state = file === undefined ? this.#state : follow(this.#state, file, replicated.state, self);
+    if (state !== this.#state) {
+      this.#save(state);
+      void this.#reconcile();
     }
-    if (this.#beforeEdits !== undefined || localEdits(this.#state, replicated.state).length === 0) return;
-    const others = await this.#survey();
-    if (others !== undefined)
-      await replicated.adopt(agreedEdits(this.#state, others, replicated.state, this.#majority));
+    await this.history.adopt(newFacts(this.#state, replicated.state, this.history.state, self));
   }
 
-  /** Resolves to the configurations of other members, or to undefined unless they form a majority with this node. */
-  async #survey(): Promise<ConfigState[] | undefined> {
-    const { membership, peers } = this.#deps;
-    const needed = Math.max(1, this.#majority - 1);
-    const reachable = membership
-      .members()
-      .flatMap(({ id }) => peers.get(id) ?? [])
-      .filter((peer) => peer.reachable());
-    if (reachable.length < needed) return undefined;
-    const responses = await Promise.all(
-      reachable.map((peer) => queryPeer(peer, QUERY_KIND.configuredUsers, Buffer.alloc(0))),
-    );
-    const states = responses.flatMap((response) => (typeof response === 'string' ? [] : (decodePart(response) ?? [])));
-    return states.length < needed || this.#isStopped ? undefined : states;
+  /** Dates this node's edits, and replicates what a majority has rolled out. */
+  async #reconcile(): Promise<void> {
+    if (this.#readAt === undefined || !this.#hasCaughtUp || this.#isStopped) return;
+    const isInformed = this.#synced.size + 1 >= this.#majority;
+    if (this.#undated !== undefined) {
+      this.#save(backdate(this.#undated.before, this.#undated.read, this.history.state));
+      if (isInformed) this.#undated = undefined;
+      this.#onUpdate();
+    }
+    if (!isInformed) return;
+    void this.#record();
+    // Usually nothing would change even if all members agreed with this node.
+    if (this.#rollOut([this.#state], 1).facts.versions.size === 0) return;
+    const configs = await this.#survey();
+    if (configs.length < this.#majority || this.#isStopped) return;
+    const { users, facts } = this.#rollOut(configs, this.#majority);
+    await Promise.all([this.#deps.replicated.adopt(users), this.history.adopt(facts)]);
+  }
+
+  #rollOut(configs: readonly ConfigState[], majority: number): ReturnType<typeof rollOut> {
+    const { hybridClock, replicated, self } = this.#deps;
+    const survey = { configs, majority, shared: replicated.state, history: this.history.state };
+    return rollOut(survey, { stamp: hybridClock.next(), node: self });
+  }
+
+  /** Resolves to the configurations of the members that answer. A member counts only once its history has arrived. */
+  async #survey(): Promise<ConfigState[]> {
+    const { membership, peers, self } = this.#deps;
+    const configs = membership.members().map(async ({ id }) => {
+      if (id === self) return this.#state;
+      const peer = peers.get(id);
+      if (!peer?.reachable()) return undefined;
+      const response = await queryPeer(peer, QUERY_KIND.configuredUsers, Buffer.alloc(0));
+      if (typeof response === 'string') return undefined;
+      await this.#pull(peer);
+      return peer.reachable() ? decodePart(response) : undefined;
+    });
+    return (await Promise.all(configs)).filter((config) => config !== undefined);
+  }
+
+  #pull(peer: Peer): Promise<unknown> {
+    return Promise.all([this.#deps.replicated.syncFrom(peer), this.history.syncFrom(peer)]);
+  }
+
+  #warnIfOverridden(): void {
+    const { replicated, world } = this.#deps;
+    if (this.#readAt === undefined) return;
+    const users = overridden(this.#state, replicated.state, this.history.state).join(', ');
+    if (users !== '' && users !== this.#warnedOf)
+      world.log.warn(
+        { users },
+        "the cluster overrides this node's configuration of these users: update it, or apply it with ACL LOAD or ACL SETUSER",
+      );
+    this.#warnedOf = users;
   }
 
   #save(state: ConfigState): void {

@@ -25,7 +25,7 @@ import { type QueryResult, ReplicatedState, type ReplicationDependencies } from 
 
 /** One category of replicated configuration. */
 export interface ConfigKind {
-  readonly name: 'libraries' | 'users' | 'following' | 'strict keyspaces';
+  readonly name: 'libraries' | 'users' | 'past users' | 'following' | 'strict keyspaces';
   /** The `QUERY_KIND` that replicates this category. */
   readonly queryKind: number;
   /** Log changes at debug level only. */
@@ -34,6 +34,7 @@ export interface ConfigKind {
 
 export const LIBRARIES: ConfigKind = { name: 'libraries', queryKind: QUERY_KIND.libraries };
 export const USERS: ConfigKind = { name: 'users', queryKind: QUERY_KIND.users };
+export const USER_HISTORY: ConfigKind = { name: 'past users', queryKind: QUERY_KIND.userHistory, changesOften: true };
 /** The Redis server from which the cluster replicates, and the progress. */
 export const FOLLOWING: ConfigKind = { name: 'following', queryKind: QUERY_KIND.following, changesOften: true };
 

@@ -45,6 +45,7 @@ export const QUERY_KIND = {
   siteCall: 42,
   clusterKeys: 43,
   configuredUsers: 44,
+  userHistory: 45,
 } as const;
 
 /**

@@ -47,7 +47,7 @@ export interface AccessDeps {
 }
 
 /** The user definitions that are replicated to all nodes. */
-type ReplicatedUsers = Pick<ClusterNode, 'users' | 'configuredUsers'>;
+type ReplicatedUsers = Pick<ClusterNode, 'configuredUsers'>;
 
 /** Authenticates clients, checks ACL permissions and records denials. */
 export class AccessControl {
@@ -81,7 +81,11 @@ export class AccessControl {
    */
   enableReplication(replicated: ReplicatedUsers): void {
     this.#replicated = replicated;
-    replicated.configuredUsers.read(this.users.serializeAll(), (a, b) => this.users.areEquivalent(a, b));
+    replicated.configuredUsers.read(
+      this.users.serializeAll(),
+      (a, b) => this.users.areEquivalent(a, b),
+      () => this.users.peek(),
+    );
     replicated.configuredUsers.onUpdate(() => {
       // A node that started without its peers may have let clients in with a password that was already retired.
       const missed = this.#applyReplicated().filter((name) => replicated.configuredUsers.predatesStart(name));
@@ -98,7 +102,7 @@ export class AccessControl {
   replicate(names: Iterable<string>, replacesAll = false): Promise<Failure | undefined> | undefined {
     const replicated = this.#replicated;
     if (replicated === undefined) return undefined;
-    const replication = replicated.users.change(
+    const replication = replicated.configuredUsers.change(
       new Map([...names].map((name) => [name, this.users.serialize(name)])),
       replacesAll,
     );

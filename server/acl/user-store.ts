@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Config } from '../config/config.js';
+import { isSpecialFile } from '../config/config-files.js';
 import { ConfigError, splitWords } from '../config/config-lines.js';
 import { replaceFile } from '../config/replace-file.js';
 import type { Settings } from '../config/settings.js';
@@ -108,7 +109,7 @@ export class UserStore {
   }
 
   serializeAll(): Map<string, Buffer> {
-    return new Map([...this.#users.values()].map((user) => [user.name, Buffer.from(user.describe(), 'latin1')]));
+    return serialized([...this.#users.values()]);
   }
 
   /**
@@ -177,13 +178,29 @@ export class UserStore {
     const path = this.#config.aclfile;
     const content = readText(this.#file);
     if (content instanceof Error) return `Error loading ACLs, opening file '${path}': ${reasonOf(content)}`;
+    const users = this.#usersIn(content);
+    if (typeof users === 'string') return users;
+    this.#fileContent = content;
+    return this.#replaceUsers(users);
+  }
+
+  /** Returns the serialized users of the ACL file without applying them, or undefined if there is no valid file. */
+  peek(): Map<string, Buffer> | undefined {
+    if (this.#config.aclfile === '' || isSpecialFile(this.#file)) return undefined;
+    const content = readText(this.#file);
+    if (content instanceof Error) return undefined;
+    const users = this.#usersIn(content);
+    return typeof users === 'string' ? undefined : serialized(users);
+  }
+
+  #usersIn(content: string): User[] | string {
+    const path = this.#config.aclfile;
     const create = (name: string): User => this.#create(name);
     const users = readAclFile({ path, content, allChannels: this.#allChannels, create });
     if (typeof users === 'string') return users;
-    this.#fileContent = content;
     const open = this.#create(DEFAULT_USER);
     this.#applyBuiltIn(open, ['allkeys', 'allchannels', 'allcommands', 'on', 'nopass']);
-    return this.#replaceUsers([...users.values(), ...(users.has(DEFAULT_USER) ? [] : [open])]);
+    return [...users.values(), ...(users.has(DEFAULT_USER) ? [] : [open])];
   }
 
   /** Replaces the ACL file atomically. Throws on failure. */
@@ -263,6 +280,10 @@ export class UserStore {
   #changed(): void {
     for (const listener of this.#listeners) listener();
   }
+}
+
+function serialized(users: readonly User[]): Map<string, Buffer> {
+  return new Map(users.map((user) => [user.name, Buffer.from(user.describe(), 'latin1')]));
 }
 
 function reasonFor(refusal: string | RefusedRule): string {

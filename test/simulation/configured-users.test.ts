@@ -1,4 +1,4 @@
-/** Random rotations of a user's definition on five nodes. The operator's last completed change must apply everywhere. */
+/** Random operations on five nodes, checked against the rules in cluster/replicated-config/README.md. */
 import assert from 'node:assert/strict';
 import test from 'ava';
 import type { ClusterNode } from '../../cluster/node.js';
@@ -25,6 +25,9 @@ class Operator {
   expected: Definition = 'first';
   /** The definition in the nodes' files between histories. */
   configured: Definition = 'first';
+  /** The passwords that all nodes once had in their files. */
+  readonly past = ['first'];
+  readonly files = new Map<Machine, Definition>();
 
   constructor(private readonly scripted: ScriptedCluster) {}
 
@@ -36,7 +39,10 @@ class Operator {
     }
     for (const machine of machines) machine.start();
     await this.scripted.until('the start', () => machines.every(({ node }) => node !== undefined));
-    for (const machine of machines) nodeOf(machine).configuredUsers.read(entriesOf(definition));
+    for (const machine of machines) {
+      this.files.set(machine, definition);
+      nodeOf(machine).configuredUsers.read(entriesOf(definition), undefined, () => entriesOf(this.files.get(machine)));
+    }
     await this.#finish(Promise.all(machines.map((machine) => nodeOf(machine).whenUsersSynced())));
   }
 
@@ -44,15 +50,26 @@ class Operator {
     if (machine.node !== undefined) await this.#finish(new Promise<void>((resolve) => machine.stop(resolve)));
   }
 
-  async roll(machines: readonly Machine[], definition: Definition): Promise<void> {
-    for (const machine of machines) await this.restart([machine], definition);
+  async roll(machines: readonly Machine[], definition: Definition, disk?: 'empty'): Promise<void> {
+    for (const machine of machines) await this.restart([machine], definition, disk);
     this.expected = definition;
     this.configured = definition;
+    if (definition !== undefined) this.past.push(definition);
+  }
+
+  /** Edits all files, and runs `ACL LOAD` on one node. */
+  async load(machine: Machine, definition: Definition): Promise<void> {
+    for (const each of this.files.keys()) this.files.set(each, definition);
+    const { configuredUsers } = nodeOf(machine);
+    const change = configuredUsers.change(entriesOf(definition), true);
+    configuredUsers.written(entriesOf(definition));
+    await this.#finish(change);
+    await this.roll([], definition);
   }
 
   async command(machine: Machine, definition: Definition): Promise<void> {
     this.expected = definition;
-    await this.#finish(nodeOf(machine).users.change(new Map([[USER, entriesOf(definition).get(USER)]])));
+    await this.#finish(nodeOf(machine).configuredUsers.change(new Map([[USER, entriesOf(definition).get(USER)]])));
   }
 
   check(machines: readonly Machine[], expected = this.expected): void {
@@ -77,7 +94,59 @@ function definitionAt(machine: Machine): Definition {
   return nodeOf(machine).configuredUsers.effective().get(USER)?.toString();
 }
 
-const HISTORIES: Record<string, (operator: Operator, machines: Machine[], next: Definition) => Promise<void>> = {
+/** `fresh` is a password that was never used. `next` is another, or the user's removal. `earlier` was configured before. */
+type History = (
+  operator: Operator,
+  machines: Machine[],
+  next: Definition,
+  choices: { fresh: string; earlier: string; count: number },
+) => Promise<void>;
+
+const HISTORIES: Record<string, History> = {
+  async 'a password and then a change are rolled out on new disks'(operator, machines, next, { fresh }) {
+    await operator.roll(machines, fresh, 'empty');
+    operator.check(machines);
+    await operator.roll(machines, next, 'empty');
+  },
+  async 'a command interrupts a rollout'(operator, machines, _next, { fresh, count }) {
+    await operator.roll(machines.slice(0, count), fresh);
+    await operator.command(machines[4], `during ${fresh}`);
+    await operator.roll(machines.slice(count), fresh);
+    if (count >= 3) operator.expected = `during ${fresh}`;
+  },
+  async 'a loaded file is reverted by restarts'(operator, machines, next, { count }) {
+    const old = operator.configured;
+    await operator.load(machines[count], next);
+    await operator.roll(machines, old);
+  },
+  async 'a loaded file is superseded, and the loading node loses its disk'(operator, [a, b, c], next, { fresh }) {
+    await operator.stop(c);
+    await operator.load(a, fresh);
+    await operator.command(b, next);
+    await operator.restart([a], fresh, 'empty');
+    await operator.restart([b, c], fresh);
+    operator.check([a, b, c]);
+  },
+  async 'new disks have an earlier file'(operator, machines, next, { fresh, earlier, count }) {
+    await operator.command(machines[0], next);
+    for (const machine of machines.slice(0, count)) await operator.restart([machine], earlier, 'empty');
+    operator.check(machines);
+    await operator.roll(machines, fresh);
+  },
+  async 'a locked-out operator returns to an earlier password'(operator, [a, ...others], _next, { fresh, earlier }) {
+    await operator.roll([a, ...others], fresh);
+    await operator.command(a, 'forgotten');
+    await operator.restart([a], earlier);
+    operator.check([a], earlier);
+    operator.check(others);
+    await operator.roll(others, earlier);
+  },
+  async 'two new disks are misconfigured'(operator, [a, b, ...others], next, { fresh }) {
+    await operator.command(a, fresh);
+    await operator.restart([a, b], `open ${fresh}`, 'empty');
+    operator.check([a, b, ...others]);
+    await operator.roll([a, b, ...others], next);
+  },
   async 'two disks are emptied after a command'(operator, [a, b, c], next) {
     await operator.command(c, next);
     await operator.restart([a, b], operator.configured, 'empty');
@@ -118,19 +187,24 @@ const HISTORIES: Record<string, (operator: Operator, machines: Machine[], next: 
   },
 };
 
-test(`a retired definition of a user never returns (seed ${SEED})`, async (t) => {
+test(`users follow rollouts and commands, and nothing else (seed ${SEED})`, async (t) => {
   const random = new Prng(SEED);
   const scripted = await ScriptedCluster.begin({ nodes: 5, keys: 0, sloppy: true, tampering: {} });
   const { machines } = scripted.cluster;
   const operator = new Operator(scripted);
   await operator.restart(machines, operator.configured);
-  const histories = Array.from({ length: byMode(2, 20) }, () => shuffled(random, Object.entries(HISTORIES))).flat();
+  const histories = Array.from({ length: byMode(1, 10) }, () => shuffled(random, Object.entries(HISTORIES))).flat();
   for (const [step, [name, run]] of histories.entries()) {
     const next = operator.configured !== undefined && random.below(3) === 0 ? undefined : `password ${step}`;
+    const choices = { fresh: `fresh ${step}`, earlier: shuffled(random, operator.past)[0], count: 1 + random.below(4) };
     await scripted.heal();
-    await t.notThrowsAsync(run(operator, shuffled(random, machines), next), `step ${step}: ${name}`);
+    await t.notThrowsAsync(run(operator, shuffled(random, machines), next, choices), `step ${step}: ${name}`);
     await scripted.until(`agreement after ${name}`, () =>
       machines.every((each) => definitionAt(each) === operator.expected),
     );
+    for (const machine of shuffled(random, machines).slice(0, random.below(4))) {
+      await operator.restart([machine], operator.configured, random.below(2) === 0 ? 'empty' : undefined);
+      t.notThrows(() => operator.check(machines), `step ${step}: an unchanged file after ${name}`);
+    }
   }
 });
