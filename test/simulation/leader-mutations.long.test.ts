@@ -234,7 +234,7 @@ detects(
   LeaderSelection.prototype,
   'checkStall',
   () => undefined,
-  { seed: 94 },
+  { seed: 279 },
 );
 
 detects(

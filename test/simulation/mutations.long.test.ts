@@ -159,7 +159,7 @@ detects(
   'detects divergence when hints are dropped',
   {
     ...HINTS_ONLY,
-    firstSeed: 7_027,
+    firstSeed: 7_088,
     tampering: {
       node(_machine, { hints }) {
         hints.keep = () => STORED;
