@@ -1,4 +1,4 @@
-/** Wires up the request path for keys: `routing/`, `executor/`, `collections/`, and the adapter in `compat/`. */
+/** Wires up the request path for keys: `routing/`, `executor/`, `collections/`, and `remote-locks/`. */
 
 import { withTimeout } from './background/deadline.js';
 import { LargeCollections } from './collections/large-collections.js';
@@ -6,11 +6,11 @@ import { ONE_ROW_CACHE_SHARE } from './collections/limits.js';
 import type { CollectionOptions } from './collections/many-rows.js';
 import { OneRowCache } from './collections/one-row.js';
 import { collectionQueryHandler } from './collections/sync-handler.js';
-import { Grants } from './compat/grants.js';
-import { rowsQueryHandler } from './compat/leader-rows.js';
-import { COMMIT_WAIT_MS_MAX } from './compat/limits.js';
-import { LockClient } from './compat/lock-client.js';
-import { lockQueryHandler } from './compat/lock-service.js';
+import { Grants } from './remote-locks/grants.js';
+import { rowsQueryHandler } from './remote-locks/leader-rows.js';
+import { COMMIT_WAIT_MS_MAX } from './remote-locks/limits.js';
+import { LockClient } from './remote-locks/lock-client.js';
+import { lockQueryHandler } from './remote-locks/lock-service.js';
 import type { BatchDependencies } from './executor/batch.js';
 import { Executor } from './executor/executor.js';
 import { KeyReader } from './executor/key-reader.js';

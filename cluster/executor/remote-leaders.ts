@@ -1,4 +1,4 @@
-/** How a batch reaches other leaders. `compat/` implements this with the messages of protocol 11. No method rejects. */
+/** How a batch reaches other leaders. `remote-locks/` implements this with the messages of protocol 11. No method rejects. */
 
 import type { RowSource } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';

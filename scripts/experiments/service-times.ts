@@ -1,6 +1,6 @@
 /** CPU cost model for transactions: the cost on each participating node, and the messages it is charged to. */
 
-import { decodeLockQuery } from '../../cluster/compat/lock-messages.js';
+import { decodeLockQuery } from '../../cluster/remote-locks/lock-messages.js';
 import { decodeBatch } from '../../cluster/quorum/batches/batch-message.js';
 import { FrameDecoder } from '../../cluster/wire/frames.js';
 import { PUT, PUT_TOGETHER, QUERY } from '../../cluster/wire/messages.js';

@@ -4,7 +4,7 @@
  */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { FETCH_BYTES } from '../../cluster/compat/limits.js';
+import { FETCH_BYTES } from '../../cluster/remote-locks/limits.js';
 import { type CommandArgs, KEY_TYPES, randomCommand } from '../../scripts/verify/chaos/differential-commands.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import { Grants } from '../../cluster/compat/grants.js';
+import { Grants } from '../../cluster/remote-locks/grants.js';
 import { Assumptions } from '../../cluster/executor/assumptions.js';
 import { LockTable } from '../../cluster/executor/lock-table.js';
 import { longTest } from '../long-test.js';

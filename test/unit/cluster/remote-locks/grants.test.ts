@@ -1,7 +1,7 @@
 import test from 'ava';
-import { Grants } from '../../../../cluster/compat/grants.js';
-import { GRANT_MS_MAX, RELEASE_DELAY_MS, UNLOCK_RETRY_MS } from '../../../../cluster/compat/limits.js';
-import { LockClient } from '../../../../cluster/compat/lock-client.js';
+import { Grants } from '../../../../cluster/remote-locks/grants.js';
+import { GRANT_MS_MAX, RELEASE_DELAY_MS, UNLOCK_RETRY_MS } from '../../../../cluster/remote-locks/limits.js';
+import { LockClient } from '../../../../cluster/remote-locks/lock-client.js';
 import { KeyReader } from '../../../../cluster/executor/key-reader.js';
 import { RENEW_MS } from '../../../../cluster/executor/limits.js';
 import type { Failure } from '../../../../cluster/failure.js';

@@ -1,14 +1,14 @@
 import test from 'ava';
 import { MalformedFields } from '../../../../cluster/bytes/byte-fields.js';
 import { decode, encode } from '../../../../cluster/bytes/codecs.js';
-import { decodeGranted, encodeGranted } from '../../../../cluster/compat/lock-messages.js';
+import { decodeGranted, encodeGranted } from '../../../../cluster/remote-locks/lock-messages.js';
 import {
   NAMED_ROWS,
   RANGE_ROWS,
   ROWS_CLOCK,
   type RowsQuery,
   rowsQuery,
-} from '../../../../cluster/compat/rows-message.js';
+} from '../../../../cluster/remote-locks/rows-message.js';
 import { Address } from '../../../../cluster/ring/address.js';
 import type { Partition } from '../../../../cluster/ring/slots.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
