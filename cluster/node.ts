@@ -89,6 +89,7 @@ import { sharedSync, syncStore } from './storage/disk/sync-store.js';
 import { Replica } from './storage/replica/replica.js';
 import { Strict } from './strict/strict.js';
 import type { StrictBase } from './strict/strict-node.js';
+import { THRESHOLDS } from './thresholds.js';
 import type { Upgrade } from './upgrade/upgrade.js';
 import { type ActorId, incarnationOf } from './versioning/actor.js';
 import { ContextTokens } from './versioning/context-token.js';
@@ -355,6 +356,7 @@ export class ClusterNode {
       leaders: this.#leaders,
       writes: this.writes,
       clockEntriesMax: options.clockEntriesMax,
+      thresholds: { ...THRESHOLDS, ...options.thresholds },
       // A merge may combine siblings accepted by several nodes, and the result must still fit in a frame.
       objectBytesMax: wire.frameBytesMax / OBJECTS_PER_FRAME,
       getLatency: this.#throttle.wrapRecorder(world.latencies.recorder('coordinator get')),

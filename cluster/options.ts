@@ -8,6 +8,7 @@ import type { PeerAddress } from './ports/transport.js';
 import type { NodeId } from './ring/ring.js';
 import type { SiteOptions } from './sites/site-node.js';
 import type { EvictionPolicy } from './storage/cache/eviction-policy.js';
+import type { Thresholds } from './thresholds.js';
 import type { ActorId } from './versioning/actor.js';
 import { frameBytesMax, SILENT_MAX_MS } from './wire/limits.js';
 import { PeerSecrets } from './wire/peer-secrets.js';
@@ -60,6 +61,8 @@ export interface NodeOptions {
   readonly commands?: CommandSet;
   /** A collection with more elements than this is stored as one row per element. Defaults to `SMALL_ELEMENTS_MAX`. */
   readonly smallElementsMax?: number;
+  /** Overrides of `THRESHOLDS`. */
+  readonly thresholds?: Partial<Thresholds> | undefined;
   /** Maximum elements of large collections loaded in memory. Unlimited by default. */
   readonly loadedElementsMax?: number;
   /** Set if the cluster can be linked to other sites. */

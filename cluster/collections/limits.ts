@@ -3,9 +3,8 @@ import { WRITE_MS_MAX } from '../quorum/limits.js';
 import { JOURNALED_RECORD_MAX } from '../storage/journal/limits.js';
 import { BULK_ROWS_MIN } from '../storage/replica/limits.js';
 
-/** A collection that exceeds either limit is stored as one row per element. */
+/** A collection with more elements is stored as one row per element. */
 export const SMALL_ELEMENTS_MAX = 512;
-export const SMALL_BYTES_MAX = 16 * 1024;
 /**
  * Large collections idle for `LOADED_IDLE_MS` stay loaded only within this fraction of the node's memory limit. A
  * loaded element takes 40 to 200 bytes plus its value.
@@ -69,8 +68,6 @@ export const UNPACKED_RUNS_MAX = 64;
 assert(RUN_BYTES_MAX < JOURNALED_RECORD_MAX);
 /** Rows written per step when a collection is converted to many rows. Other requests run between steps. */
 export const GROWTH_ROWS_PER_STEP = 256;
-/** Changed rows that a command writes before yielding to other requests. */
-export const WRITE_ROWS_PER_STEP = 512;
 /** Elements per conversion step for lists and streams, and maximum conversion steps in flight. */
 export const RUN_ELEMENTS_PER_STEP = 1_024;
 export const GROWTH_CONCURRENCY = 2;
@@ -87,8 +84,6 @@ export const APPLIED_PER_STEP = 500;
 /** Maximum collections that a leader remembers as synced with their replicas. */
 export const SYNCED_MAX = 10_000;
 
-/** A collection with fewer rows is compared with every reachable primary. */
-export const COMPARED_WITH_ALL_BELOW = 10_000;
 /** A converted row keeps only this many of the newest entries of its collection's clock. */
 export const ROW_CLOCK_ENTRIES_MAX = 8;
 /** How long a batch may work on its keys. Copying ten million elements takes several minutes. */

@@ -20,7 +20,6 @@ import { getFrom, putTo, queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { hiddenBy } from './element-rows.js';
 import {
-  COMPARED_WITH_ALL_BELOW,
   EXCHANGE_CONCURRENCY,
   EXCHANGE_FROM_TRY,
   NAMES_PER_PAGE,
@@ -106,7 +105,7 @@ export class ReplicaSync {
       for (const peer of peers.slice(0, needed)) void summaryAt(this.#node, { peer }, address);
     }
     const { count } = await replica.elements.summary(address);
-    const isSmall = count < COMPARED_WITH_ALL_BELOW;
+    const isSmall = count < this.#node.thresholds.comparedWithAllBelow;
     if (mayExchange && (isSmall || !leaders.areAllCaughtUp)) await this.#catchUp(address);
     let agreed = 0;
     for (const peer of peers) {

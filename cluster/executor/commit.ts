@@ -19,7 +19,7 @@ import type { Growing } from '../collections/growth.js';
 import { Growth } from '../collections/growth.js';
 import { keyStateOf, mayHaveRows } from '../collections/key-state.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
-import { HEADER_REFRESH_MS, SMALL_BYTES_MAX, WRITE_ROWS_PER_STEP } from '../collections/limits.js';
+import { HEADER_REFRESH_MS } from '../collections/limits.js';
 import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
 import type { Failure } from '../failure.js';
 import { sleep } from '../ports/timers.js';
@@ -31,7 +31,6 @@ import {
   hasWitness,
 } from '../quorum/batches/batch-write.js';
 import { isPrimary, placementOf, unreachableQuorum } from '../quorum/key-placement.js';
-import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 import { localOnlyDurability, storeLocally } from '../quorum/local-put.js';
 import { beforeWriting, CombinedOutcome, mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
@@ -272,7 +271,7 @@ export class Commit implements BatchListener {
     const writes: Promise<void>[] = [];
     let failure = this.#encodeHeader(slot);
     let [isIntact, isStored] = [true, true];
-    for (const chunk of chunksOf(rows.log.drain(), WRITE_ROWS_PER_STEP)) {
+    for (const chunk of chunksOf(rows.log.drain(), this.batch.deps.quorum.thresholds.writeRowsPerStep)) {
       const dirty = rows.dirtyRows(new Map(chunk));
       failure ??= await this.#encodeLoaded(slot, rows, dirty, writes.length === 0);
       if (failure !== undefined) break;
@@ -317,7 +316,11 @@ export class Commit implements BatchListener {
     if (object === key.object || object === null) return undefined;
     if ('code' in object) return object;
     const value = commands && soleValue(object, COLLECTION);
-    if (value && (value.length > SMALL_BYTES_MAX || elementCount(value) > oneRowElementsMax)) return 'slow';
+    if (
+      value &&
+      (value.length > this.batch.deps.quorum.thresholds.smallBytesMax || elementCount(value) > oneRowElementsMax)
+    )
+      return 'slow';
     slot.object = object;
     this.#rows.push({ address: slot.address, object, leader: slot.leader });
     return undefined;
@@ -371,7 +374,7 @@ export class Commit implements BatchListener {
     const drained = this.#dirty.get(slot);
     if (drained !== undefined) return (await this.#encodeLoaded(slot, rows, drained, true)) ?? this.#encodeHeader(slot);
     this.#isTooLarge = true;
-    for (const chunk of chunksOf(rows.log.drain(), WRITE_ROWS_PER_STEP)) {
+    for (const chunk of chunksOf(rows.log.drain(), this.batch.deps.quorum.thresholds.writeRowsPerStep)) {
       const failure = await this.#encodeLoaded(slot, rows, rows.dirtyRows(new Map(chunk)), true);
       if (failure !== undefined) return failure;
       this.batch.keepAlive();
@@ -425,7 +428,7 @@ export class Commit implements BatchListener {
       hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? new Map(),
       elements: () => live.each(),
       deferred: live.deferred ?? [],
-      rowsWithHeaderMax: isAtomic ? GROUP_ROWS_MAX - this.#rows.length - 1 : 0,
+      rowsWithHeaderMax: isAtomic ? quorum.thresholds.groupRowsMax - this.#rows.length - 1 : 0,
     };
     const grown = await growth.grow(growing, slot.nextDot());
     if ('code' in grown || slot.isFlushed) return 'code' in grown ? grown : undefined;

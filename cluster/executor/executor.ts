@@ -19,7 +19,7 @@ import { Commit } from './commit.js';
 import type { Job } from './job.js';
 import { ProgramJob } from './jobs.js';
 import { KeyQueues } from './key-queues.js';
-import { PROGRAM_JOBS_MAX, TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
+import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
 import type { WantedKey } from './locked-key.js';
 import { BatchRunner } from './run-batches.js';
 import { whenEnded } from './run-jobs.js';
@@ -45,13 +45,16 @@ class ProgramGroup implements QueuePosition {
   state: 'open' | 'running' | 'ended' = 'open';
   next: ProgramGroup | undefined;
 
-  constructor(previous?: ProgramGroup) {
+  constructor(
+    readonly jobsMax: number,
+    previous?: ProgramGroup,
+  ) {
     this.chain = previous?.chain ?? { isForwarding: false, lastReceivedAt: -1 };
     this.at = previous === undefined ? 0 : previous.at + 1;
   }
 
   get hasCapacity(): boolean {
-    return this.state === 'open' && this.jobs.length < PROGRAM_JOBS_MAX;
+    return this.state === 'open' && this.jobs.length < this.jobsMax;
   }
 }
 
@@ -134,7 +137,7 @@ export class Executor {
     let group = after instanceof ProgramGroup ? after : this.#groupFor(job);
     while (!group.hasCapacity) {
       if (group.state === 'ended') group = group.next ?? this.#groupFor(job);
-      else group = group.next ??= new ProgramGroup(group);
+      else group = group.next ??= new ProgramGroup(group.jobsMax, group);
     }
     group.jobs.push(job);
     if (job.request !== undefined) group.chain.lastReceivedAt = group.at;
@@ -233,7 +236,7 @@ export class Executor {
     const lane = this.#laneOf(job);
     const arriving = this.#arriving.get(lane);
     if (arriving?.hasCapacity === true) return arriving;
-    const group = new ProgramGroup();
+    const group = new ProgramGroup(quorum.thresholds.programJobsMax);
     this.#arriving.set(lane, group);
     quorum.world.timers.endOfTick(() => {
       if (this.#arriving.get(lane) === group) this.#arriving.delete(lane);

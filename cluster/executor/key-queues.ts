@@ -14,7 +14,6 @@ import type { BatchDependencies } from './batch.js';
 import { Batch } from './batch.js';
 import { Commit } from './commit.js';
 import type { Job } from './job.js';
-import { KEY_JOBS_MAX, SHARED_WRITES_MAX } from './limits.js';
 import { KEY_BUSY } from './locked-key.js';
 import { BatchRunner } from './run-batches.js';
 import { Tx } from './tx.js';
@@ -66,7 +65,7 @@ export class KeyQueues {
     queue.running = NO_JOBS;
     if (queue.waiting.length === 0) this.#queues.delete(queue.address.name);
     else if (!batches.isEnabled() || placementOf(quorum, queue.address).n === 1)
-      this.#runAlone(queue, queue.waiting.splice(0, KEY_JOBS_MAX));
+      this.#runAlone(queue, queue.waiting.splice(0, quorum.thresholds.keyJobsMax));
     else if (this.#ready.push(queue) === 1) quorum.world.timers.endOfTick(this.#runReady);
   }
 
@@ -82,7 +81,7 @@ export class KeyQueues {
   }
 
   readonly #runReady = (): void => {
-    const { keyspaces, leaders, routes, world } = this.deps.quorum;
+    const { keyspaces, leaders, routes, thresholds, world } = this.deps.quorum;
     const open: SharedBatch[] = [];
     const nowUs = world.clock.monotonicUs();
     leaders.checkStall();
@@ -90,11 +89,11 @@ export class KeyQueues {
       const keyspace = keyspaces.ofRow(queue.address);
       const { group } = routes.placement(queue.address.partition, keyspace.n);
       let shared = open.findLast((each) => each.keyspace === keyspace && each.group === group);
-      if (shared === undefined || shared.batch.savepoint >= SHARED_WRITES_MAX) {
+      if (shared === undefined || shared.batch.savepoint >= thresholds.sharedWritesMax) {
         shared = { batch: new Batch(this.deps, 'checked'), keyspace, group, queues: [], jobs: [] };
         open.push(shared);
       }
-      queue.running = queue.waiting.splice(0, KEY_JOBS_MAX);
+      queue.running = queue.waiting.splice(0, thresholds.keyJobsMax);
       if (!this.#tryRunIn(shared, queue, nowUs)) this.#runAlone(queue, queue.running);
     }
     for (const shared of open) this.#commit(shared);

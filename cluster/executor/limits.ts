@@ -1,10 +1,5 @@
 import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 
-/** Maximum jobs per batch of single-key jobs, and per batch of programs. */
-export const KEY_JOBS_MAX = 256;
-export const PROGRAM_JOBS_MAX = 128;
-/** A batch shared by single-key jobs accepts no more keys once it has this many writes. */
-export const SHARED_WRITES_MAX = 512;
 /**
  * Time slice of a batch. When it runs out, the batch starts no more jobs and commits, so that other requests can run.
  */
@@ -54,10 +49,6 @@ export const RENEW_MS = 1_000;
  * revoked.
  */
 export const COMMIT_MS_MAX = 8_000;
-/** Maximum changed elements encoded synchronously. Larger changes are encoded and written incrementally. */
-export const SYNC_ENCODE_MAX = 4_096;
 
 /** A commit prefetches the memory of this many element rows at a time. */
 export const PREFETCHED_ROWS = 64;
-/** Maximum size of a key's object that is sent back to the origin node with the reply to a forwarded command. */
-export const REPLY_OBJECT_BYTES_MAX = 4 * 1024;

@@ -30,7 +30,6 @@ import type { Dot, VersionVector } from '../versioning/object.js';
 import { joinClocks } from '../versioning/object.js';
 import type { SiteId } from '../versioning/site-groups.js';
 import type { Peer } from '../wire/peer.js';
-import { SYNC_ENCODE_MAX } from './limits.js';
 import type { LockedKey } from './locked-key.js';
 
 const POSITIONS_PER_SITE = 4096;
@@ -134,7 +133,7 @@ export class Slot implements KeyContext, LargeKey {
     const { manyRows, oneRow } = this;
     if (oneRow !== undefined)
       return oneRow.deferred !== undefined || (oneRow.isChanged && oneRow.size > oneRowElementsMax);
-    return manyRows !== undefined && manyRows.log.length > SYNC_ENCODE_MAX && this.isManyRows;
+    return manyRows !== undefined && manyRows.log.length > this.quorum.thresholds.syncEncodeMax && this.isManyRows;
   }
 
   /** Whether the header or the rows show recent writes by another site, of which some may not have arrived. */

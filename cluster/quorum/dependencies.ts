@@ -11,6 +11,7 @@ import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Identity } from '../storage/disk/identity.js';
 import type { Durability, Replica, StoreResult, WriteWaiter } from '../storage/replica/replica.js';
+import type { Thresholds } from '../thresholds.js';
 import type { ActorId } from '../versioning/actor.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
 import type { LeaderView } from './eligibility/leader-view.js';
@@ -73,6 +74,7 @@ export interface WriteDependencies extends PlacementDependencies, VersioningDepe
   readonly writes: WritesInFlight;
   readonly leaders: LeaderView;
   readonly putLatency: LatencyRecorder;
+  readonly thresholds: Thresholds;
 }
 
 /** For the layers that both read and write, as the leader of keys. */

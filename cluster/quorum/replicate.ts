@@ -10,7 +10,7 @@ import type { Placement } from '../placement/placement.js';
 import type { Address } from '../ring/address.js';
 import { whenKnown } from '../storage/replica/when-known.js';
 import type { WriteDependencies } from './dependencies.js';
-import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from './limits.js';
+import { GROUP_BYTES_MAX } from './limits.js';
 import { afterAll } from './outcome.js';
 import { QuorumWrite } from './quorum-write.js';
 import { addValueBytes, type Policy, type ReplicateDone, type RowPut } from './row-put.js';
@@ -93,6 +93,7 @@ class Group {
   constructor(
     readonly keyspace: KeyspaceRow,
     readonly placement: Placement,
+    private readonly rowsMax: number,
   ) {}
 
   add(row: RowPut, bytes: number): void {
@@ -103,7 +104,7 @@ class Group {
   /** Whether a row with this many bytes may be added. */
   accepts({ w, writeZones, sloppy, durability }: KeyspaceRow, { group }: Placement, bytes: number): boolean {
     const { keyspace, placement } = this;
-    if (group !== placement.group || this.rows.length >= GROUP_ROWS_MAX) return false;
+    if (group !== placement.group || this.rows.length >= this.rowsMax) return false;
     if (this.#bytes + bytes > GROUP_BYTES_MAX || writeZones !== keyspace.writeZones) return false;
     return w === keyspace.w && sloppy === keyspace.sloppy && durability === keyspace.durability;
   }
@@ -132,7 +133,7 @@ function groupsOf(node: WriteDependencies, rows: readonly RowPut[]): Group[] {
       group = groups.find((each) => each.accepts(keyspace, placement, bytes));
     }
     if (group === undefined) {
-      group = new Group(keyspace, placement);
+      group = new Group(keyspace, placement, node.thresholds.groupRowsMax);
       groups.push(group);
     }
     group.add(row, bytes);

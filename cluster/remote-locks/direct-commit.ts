@@ -17,7 +17,6 @@ import { isReachable } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { type DurabilityPlan, durabilityPlan } from '../quorum/durability.js';
 import { placementOf } from '../quorum/key-placement.js';
-import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 import { beforeWriting, isRetryable } from '../quorum/outcome.js';
 import { QUORUM_MET, QUORUM_PENDING, Tally } from '../quorum/tally.js';
 import type { FinalRow } from '../quorum/write-all.js';
@@ -50,7 +49,13 @@ export function commitDirectly(
   const keyspace = keyspaces.ofRow(rows[0].address);
   const { targets, n, written, isPrimary, group } = placementOf(client.quorum, rows[0].address);
   const primaries = targets.slice(0, n);
-  if (rows.length > GROUP_ROWS_MAX || !isPrimary || n === 1 || written > n || !primaries.every(isReachable))
+  if (
+    rows.length > client.quorum.thresholds.groupRowsMax ||
+    !isPrimary ||
+    n === 1 ||
+    written > n ||
+    !primaries.every(isReachable)
+  )
     return undefined;
   const { w, sloppy, durability } = keyspace;
   const isShared = ({ address }: FinalRow): boolean => {

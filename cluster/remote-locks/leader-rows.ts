@@ -26,7 +26,7 @@ import { objectLength } from '../versioning/encoded.js';
 import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
-import { FETCH_BYTES, FETCH_CACHED_MAX, FETCH_PER_END, FETCH_TRIES_MAX } from './limits.js';
+import { FETCH_CACHED_MAX, FETCH_PER_END, FETCH_TRIES_MAX } from './limits.js';
 import { failureIn } from './lock-messages.js';
 import { CHANGED, NAMED_ROWS, RANGE_ROWS, ROWS_CLOCK, type RowsQuery, rowsQuery, WRITTEN } from './rows-message.js';
 
@@ -82,7 +82,11 @@ export class LeaderRows implements RowSource {
     if (summary === undefined) return LEADER_GONE;
     const unknown = rows.filter(({ name }) => !this.#known.has(name));
     for (let at = 0; at < unknown.length; ) {
-      const names = fitting(unknown.slice(at, at + LOAD_BATCH_SIZE).map(elementName), ({ length }) => length);
+      const names = fitting(
+        unknown.slice(at, at + LOAD_BATCH_SIZE).map(elementName),
+        ({ length }) => length,
+        this.node.thresholds.fetchBytes,
+      );
       const objects = await this.#query({ kind: 'named', owner, summary, names }, NAMED_ROWS.read);
       if ('code' in objects) return objects;
       for (const object of objects.slice(0, names.length)) this.#known.set(unknown[at++].name, object ?? null);
@@ -107,7 +111,7 @@ export class LeaderRows implements RowSource {
       assert(final !== undefined, 'a row of a new collection is not final');
       return { name: elementName(address), object: final };
     });
-    for (const rows of chunksByBytes(all, bytesOf, FETCH_BYTES)) {
+    for (const rows of chunksByBytes(all, bytesOf, this.node.thresholds.fetchBytes)) {
       const reply = await this.#query({ kind: 'put', owner: this.#owner, loose, rows }, () => rows);
       if ('code' in reply) return reply;
     }
@@ -158,28 +162,36 @@ async function serveQuery(node: QuorumDependencies, own: LocalRows, query: RowsQ
     const rows = query.rows.map(({ name, object }) => finalRow(owner.element(name), object));
     return (await own.put(rows, query.loose)) ?? WRITTEN;
   }
-  const reply = await (query.kind === 'range' ? range(own, query.range) : named(own, owner, query.names));
+  const { fetchBytes } = node.thresholds;
+  const reply = await (query.kind === 'range'
+    ? range(own, query.range, fetchBytes)
+    : named(own, owner, query.names, fetchBytes));
   const isUnchanged = isSameSummary(query.summary, node.replica.elements.knownSummary(owner));
   return isUnchanged ? reply : CHANGED;
 }
 
-async function range(own: LocalRows, requested: ElementRange): Promise<Buffer | Failure> {
+async function range(own: LocalRows, requested: ElementRange, bytesMax: number): Promise<Buffer | Failure> {
   const read = await own.read({ ...requested, limit: Math.min(requested.limit, LOAD_BATCH_SIZE) });
   if ('code' in read) return read;
-  const rows = fitting(read, bytesOf);
+  const rows = fitting(read, bytesOf, bytesMax);
   return encode(RANGE_ROWS, {
     rows,
     hasMore: rows.length < requested.limit && (rows.length < read.length || read.length === LOAD_BATCH_SIZE),
   });
 }
 
-async function named(own: LocalRows, owner: Address, names: readonly string[]): Promise<Buffer | Failure> {
+async function named(
+  own: LocalRows,
+  owner: Address,
+  names: readonly string[],
+  bytesMax: number,
+): Promise<Buffer | Failure> {
   const rows = names.map((name) => owner.element(name));
   const failure = await own.load(rows);
   if (failure !== undefined) return failure;
   if (rows.some((row) => own.peek(row) === undefined)) return CHANGED;
   const objects = rows.map((row) => own.peek(row) ?? undefined);
-  const first = fitting(objects, (object) => (object === undefined ? 0 : objectLength(object)));
+  const first = fitting(objects, (object) => (object === undefined ? 0 : objectLength(object)), bytesMax);
   return encode(NAMED_ROWS, first);
 }
 
@@ -188,6 +200,6 @@ function bytesOf({ name, object }: Element): number {
 }
 
 /** Returns as many leading items as fit in one message, but at least one. */
-function fitting<T>(items: readonly T[], bytesOfItem: (item: T) => number): readonly T[] {
-  return chunksByBytes(items, bytesOfItem, FETCH_BYTES).next().value ?? [];
+function fitting<T>(items: readonly T[], bytesOfItem: (item: T) => number, bytesMax: number): readonly T[] {
+  return chunksByBytes(items, bytesOfItem, bytesMax).next().value ?? [];
 }

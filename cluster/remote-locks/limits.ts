@@ -24,12 +24,8 @@ export const COMMIT_BYTES_MAX = 8 * 1024 * 1024;
 export const RELEASE_DELAY_MS = 20;
 export const UNLOCK_RETRY_MS = 100;
 
-/**
- * For a non-replica that fetches rows from the leader: initial elements per end of a list or stream, and approximate
- * bytes per request.
- */
+/** Initial elements per end of a list or stream, for a non-replica that fetches rows from the leader. */
 export const FETCH_PER_END = 8;
-export const FETCH_BYTES = 256 * 1024;
 /** Maximum fetched rows to cache, and maximum attempts for a fetch that times out. */
 export const FETCH_CACHED_MAX = 4_096;
 export const FETCH_TRIES_MAX = 4;

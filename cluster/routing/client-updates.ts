@@ -12,7 +12,6 @@ import { ClientOrder, orderingKey } from './client-order.js';
 import type { ClientCommand } from './commands-request.js';
 import { type IncrementDone, IncrementSum } from './increment-sum.js';
 import { UpdateRequest } from './leader-request.js';
-import { COMMANDS_PER_REQUEST_MAX } from './limits.js';
 import type { RequestBatcher } from './request-batcher.js';
 
 export class ClientUpdates {
@@ -69,7 +68,7 @@ export class ClientUpdates {
     const isFree = !isNext && order.isWritable(orderingKey(address));
     const last = isNext || isFree ? undefined : order.lastQueued.get(orderingKey(address));
     if (last instanceof CommandBatch && last.address.db === address.db && last.tryAdd(request, done, read)) return;
-    const batch = new CommandBatch(address, order);
+    const batch = new CommandBatch(address, order, this.batcher.node.quorum.thresholds.commandsPerRequestMax);
     batch.tryAdd(request, done, read);
     if (isNext) order.runNext(orderingKey(address), () => this.#run(batch));
     else if (isFree || !this.#enqueueIfBusy(batch)) this.#send(batch);
@@ -100,11 +99,12 @@ class CommandBatch {
   constructor(
     readonly address: Address,
     readonly order: Pick<ClientOrder<unknown>, 'release'>,
+    private readonly commandsMax: number,
   ) {}
 
   /** Returns false if the batch is full. */
   tryAdd(request: CommandRequest, done: CommandDone, read: LargeRead | undefined): boolean {
-    if (this.commands.length >= COMMANDS_PER_REQUEST_MAX) return false;
+    if (this.commands.length >= this.commandsMax) return false;
     this.isShared = this.commands.length === 0 && read?.isShared === true;
     this.#unanswered++;
     const answered = (failure: Failure | undefined, answer: Buffer | undefined): void => {

@@ -16,7 +16,6 @@ import { commandChange, decodeReplies } from './command-list.js';
 import { fetchReplies, isPendingHandle, isReplyHandle } from './deferred-replies.js';
 import { bareReply, decodeReply, type ForwardedReply } from './forward-message.js';
 import { LeaderRequest, type Transport } from './leader-request.js';
-import { COMMANDS_PER_REQUEST_MAX } from './limits.js';
 
 const REPLY_LOST: Failure = {
   code: 'OutcomeUnknown',
@@ -49,7 +48,7 @@ export class CommandsRequest extends LeaderRequest {
   /** Returns false if the request would exceed the command limit. */
   tryAdd(commands: readonly ClientCommand[]): boolean {
     assert(this.acceptedAt === 0, 'cannot add commands to a request that was already sent');
-    if (this.#commands.length + commands.length > COMMANDS_PER_REQUEST_MAX) return false;
+    if (this.#commands.length + commands.length > this.node.quorum.thresholds.commandsPerRequestMax) return false;
     this.#commands = this.#commands.concat(commands);
     return true;
   }

@@ -15,7 +15,7 @@
  */
 
 import { copyOf } from '../bytes/short-bytes.js';
-import { REPLY_OBJECT_BYTES_MAX, RETRY_MS } from '../executor/limits.js';
+import { RETRY_MS } from '../executor/limits.js';
 import { hasReason, KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { isReachable } from '../placement/target.js';
@@ -147,7 +147,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
   forwardReplied(peer: Peer, body: Buffer): void {
     const { quorum } = this.node;
     // Command replies are used only during this call, so large ones need not be copied.
-    const isKept = body.length <= REPLY_OBJECT_BYTES_MAX || !isCommand(this.change);
+    const isKept = body.length <= quorum.thresholds.replyObjectBytesMax || !isCommand(this.change);
     const reply = this.readReply(peer, isKept ? copyOf(body) : body);
     this.repliedBy = peer;
     const { object } = reply;

@@ -19,11 +19,7 @@ export const LAST_WRITES_MAX = 32;
  */
 export const FRAME_REQUESTS_MAX = 512;
 export const FRAME_BYTES_FULL = 64 * 1024;
-/**
- * Maximum commands per request, and maximum requests in flight per key. With two, one can be in transit while the
- * leader runs the other.
- */
-export const COMMANDS_PER_REQUEST_MAX = 256;
+/** Maximum requests in flight per key. With two, one can be in transit while the leader runs the other. */
 export const REQUESTS_IN_FLIGHT_MAX = 2;
 /** Maximum increments combined into one update. They fail together. */
 export const INCREMENTS_SUMMED_MAX = 128;

@@ -6,7 +6,7 @@ import type { Batch } from '../executor/batch.js';
 import type { QueuePosition } from '../executor/executor.js';
 import { Job, type JobClient } from '../executor/job.js';
 import type { TransactionBody } from '../executor/keys.js';
-import { BUSY_MS, REPLY_OBJECT_BYTES_MAX, TRANSACTION_KEYS_MAX } from '../executor/limits.js';
+import { BUSY_MS, TRANSACTION_KEYS_MAX } from '../executor/limits.js';
 import { NOT_LEADER, toRead, type WantedKey } from '../executor/locked-key.js';
 import type { Tx } from '../executor/tx.js';
 import type { Failure } from '../failure.js';
@@ -81,7 +81,13 @@ class ReceivedJob extends Job implements ProgramResult {
     for (const { address } of this.keys) {
       const slot = this.#batch?.slots.get(address.name);
       const object = slot?.object;
-      if (!object || object === slot.key.object || slot.isFlushed || object.length > REPLY_OBJECT_BYTES_MAX) continue;
+      if (
+        !object ||
+        object === slot.key.object ||
+        slot.isFlushed ||
+        object.length > this.node.quorum.thresholds.replyObjectBytesMax
+      )
+        continue;
       if (!hasKind(object, COLLECTION) && !hasKind(object, LARGE) && rows.size < FRAME_REQUESTS_MAX)
         rows.set(address.name, { address, object });
     }

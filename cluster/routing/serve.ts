@@ -4,7 +4,6 @@ import type { FieldWriter } from '../bytes/byte-fields.js';
 import { mayHaveRows } from '../collections/key-state.js';
 import { CommandsJob, UpdateJob } from '../executor/jobs.js';
 import type { ModifyDone } from '../executor/keys.js';
-import { REPLY_OBJECT_BYTES_MAX } from '../executor/limits.js';
 import { KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { roleAt } from '../placement/placement.js';
@@ -131,7 +130,8 @@ function commandsJob(
       return reply(bareReply(failure === NOT_LEADER && reply !== respond ? KEY_BUSY : failure));
     const previous = deferredReplies.inlineOrHandle(encodeReplies(quorum.hybridClock.last, replies, REPLY_BUFFER));
     if (previous === undefined) return reply(bareReply({ code: 'OutcomeUnknown', reason: TOO_MANY_LARGE_REPLIES }));
-    const isShort = object !== undefined && object.length <= REPLY_OBJECT_BYTES_MAX && !mayHaveRows(object);
+    const isShort =
+      object !== undefined && object.length <= quorum.thresholds.replyObjectBytesMax && !mayHaveRows(object);
     reply({ failure, applied: false, previous, object: isShort ? object : undefined });
   });
   job.onSlow = () => {

@@ -1,7 +1,7 @@
 /** CPU cost model for transactions: the cost on each participating node, and the messages it is charged to. */
 
-import { decodeLockQuery } from '../../cluster/remote-locks/lock-messages.js';
 import { decodeBatch } from '../../cluster/quorum/batches/batch-message.js';
+import { decodeLockQuery } from '../../cluster/remote-locks/lock-messages.js';
 import { FrameDecoder } from '../../cluster/wire/frames.js';
 import { PUT, PUT_TOGETHER, QUERY } from '../../cluster/wire/messages.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';

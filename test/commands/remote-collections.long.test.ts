@@ -2,9 +2,10 @@
  * Compares transactions and multi-key commands with `redis-server`, through a node that is not a replica of the large
  * collections they use.
  */
+
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { FETCH_BYTES } from '../../cluster/remote-locks/limits.js';
+import { THRESHOLDS } from '../../cluster/thresholds.js';
 import { type CommandArgs, KEY_TYPES, randomCommand } from '../../scripts/verify/chaos/differential-commands.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
@@ -98,7 +99,7 @@ test.serial('fields deleted by a transaction do not reappear when the hash becom
 
 longTest('RENAME moves a collection that exceeds the message size limit over an existing key', async (t) => {
   t.timeout(TIMEOUT_MS);
-  const value = 'x'.repeat(FETCH_BYTES / 3);
+  const value = 'x'.repeat(THRESHOLDS.fetchBytes / 3);
   const count = Math.ceil((16 * 2 ** 20) / value.length) + 1;
   for (let at = 0; at < count; at++) await local.hset('{t}wide', `${at}`, value);
   t.is(await remote.rename('{t}wide', '{t}hash'), 'OK');

@@ -60,6 +60,7 @@ export interface ClusterOptions {
   readonly hasCollections?: boolean;
   /** See `NodeOptions`. */
   readonly smallElementsMax?: number | undefined;
+  readonly thresholds?: NodeOptions['thresholds'];
   readonly protocolVersionMax?: number | undefined;
   /** How long a former owner of a partition waits for the new ownership to reach all nodes before it retires. */
   readonly retireAfterMs: number;
@@ -256,6 +257,7 @@ export class Cluster {
       valueBytesMax: 2 ** 20,
       requestTimeoutMs,
       protocolVersionMax,
+      thresholds: this.#options.thresholds,
       clockDriftMaxMs: times.clockDriftMaxMs,
       clockEntriesMax,
       memoryBytesMax,

@@ -38,6 +38,7 @@ export interface SmallClusterOptions {
   /** Defaults to 8. */
   readonly partitionCount?: number;
   readonly smallElementsMax?: number | undefined;
+  readonly thresholds?: ClusterOptions['thresholds'];
   readonly clockEntriesMax?: number;
   readonly protocolVersionMax?: number | undefined;
   readonly tampering?: Tampering;
@@ -76,6 +77,7 @@ export class SmallCluster {
       partitionCount,
       hasCollections: true,
       smallElementsMax: options.smallElementsMax,
+      thresholds: options.thresholds,
       clockEntriesMax: options.clockEntriesMax ?? GENTLE.clockEntriesMax,
       protocolVersionMax: options.protocolVersionMax,
       keyspaces,

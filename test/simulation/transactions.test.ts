@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
-import { Grants } from '../../cluster/remote-locks/grants.js';
 import { Assumptions } from '../../cluster/executor/assumptions.js';
 import { LockTable } from '../../cluster/executor/lock-table.js';
+import { Grants } from '../../cluster/remote-locks/grants.js';
 import { longTest } from '../long-test.js';
 import { byMode, sampledVariants } from '../run-mode.js';
 import { stubMethod } from './stub-method.js';

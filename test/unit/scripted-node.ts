@@ -24,6 +24,7 @@ import {
   type StoreResult,
   type WriteWaiter,
 } from '../../cluster/storage/replica/replica.js';
+import { THRESHOLDS } from '../../cluster/thresholds.js';
 import type { Update } from '../../cluster/updates/update.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import { encodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
@@ -165,6 +166,7 @@ export class ScriptedNode {
       writes: new WritesInFlight(replica, 1000),
       clockEntriesMax,
       objectBytesMax: 1_000_000,
+      thresholds: THRESHOLDS,
       getLatency: world.latencies.recorder('coordinator get'),
       putLatency: world.latencies.recorder('coordinator put'),
       isMember: () => true,

@@ -15,7 +15,7 @@ import type { Peer, QueryHandler } from '../../wire/peer.js';
 import type { QuorumDependencies } from '../dependencies.js';
 import { placementOf, unreachableQuorum } from '../key-placement.js';
 import { type BatchContent, batchEncoder, EMPTY_BATCH, type ReadKey } from './batch-message.js';
-import { BATCH_MESSAGE_BYTES_MAX, BATCH_ROWS_MAX, COMMIT_NOTICE_MS } from './limits.js';
+import { COMMIT_NOTICE_MS } from './limits.js';
 
 const NO_IDS: readonly number[] = [];
 /** Estimated size of a row's fixed fields, or of the vector clock of a key that was read. */
@@ -65,10 +65,10 @@ export class BatchSender {
       bytes += KEY_OVERHEAD_BYTES + address.key.length;
       return keyspaces.ofRow(address) === keyspace && routes.placement(address.partition, keyspace.n).group === group;
     };
-    if (rows.length > BATCH_ROWS_MAX || !rows.every(fits) || !reads.every(fits)) return undefined;
+    if (rows.length > this.node.thresholds.batchRowsMax || !rows.every(fits) || !reads.every(fits)) return undefined;
     for (const { object } of rows) bytes += object.length;
     for (const list of receipts) bytes += list.bytes.length;
-    if (bytes > BATCH_MESSAGE_BYTES_MAX) return undefined;
+    if (bytes > this.node.thresholds.batchBytesMax) return undefined;
     if (rows.length > 0 && (!replica.canBuffer || unreachableQuorum(this.node, first))) return undefined;
     const peers = reachablePeers(targets.slice(0, n));
     return peers.length === 0 ? undefined : { keyspace, placement, peers };

@@ -1,6 +1,3 @@
-/** Size limits of a batch message. A larger batch is written as ordinary puts. */
-export const BATCH_ROWS_MAX = 8_192;
-export const BATCH_MESSAGE_BYTES_MAX = 4 * 2 ** 20;
 /** Maximum resends of an undecided batch to replicas that timed out but are still reachable. */
 export const BATCH_RESENDS_MAX = 8;
 /** Replicas learn of a commit with the next batch, or after this time. */

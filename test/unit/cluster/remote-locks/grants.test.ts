@@ -1,12 +1,12 @@
 import test from 'ava';
-import { Grants } from '../../../../cluster/remote-locks/grants.js';
-import { GRANT_MS_MAX, RELEASE_DELAY_MS, UNLOCK_RETRY_MS } from '../../../../cluster/remote-locks/limits.js';
-import { LockClient } from '../../../../cluster/remote-locks/lock-client.js';
 import { KeyReader } from '../../../../cluster/executor/key-reader.js';
 import { RENEW_MS } from '../../../../cluster/executor/limits.js';
 import type { Failure } from '../../../../cluster/failure.js';
 import { WRITE_RETRY_MS } from '../../../../cluster/quorum/limits.js';
 import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
+import { Grants } from '../../../../cluster/remote-locks/grants.js';
+import { GRANT_MS_MAX, RELEASE_DELAY_MS, UNLOCK_RETRY_MS } from '../../../../cluster/remote-locks/limits.js';
+import { LockClient } from '../../../../cluster/remote-locks/lock-client.js';
 import type { Update } from '../../../../cluster/updates/update.js';
 import { joinBytes } from '../../../../cluster/versioning/encoded.js';
 import { AS_LEADER } from '../../../../cluster/wire/limits.js';

@@ -2,7 +2,8 @@ import test from 'ava';
 import type { LargeRead } from '../../../../cluster/executor/keys.js';
 import { commandsOf, encodeReplies } from '../../../../cluster/routing/command-list.js';
 import { decodeRequest, encodeReply } from '../../../../cluster/routing/forward-message.js';
-import { COMMANDS_PER_REQUEST_MAX, REQUESTS_IN_FLIGHT_MAX } from '../../../../cluster/routing/limits.js';
+import { REQUESTS_IN_FLIGHT_MAX } from '../../../../cluster/routing/limits.js';
+import { THRESHOLDS } from '../../../../cluster/thresholds.js';
 import { addressAt } from '../../address-at.js';
 import { partitionOfSlot, ScriptedNode, SLOT_OF_PEER } from '../../scripted-node.js';
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
@@ -68,7 +69,7 @@ test('at the in-flight limit, new commands queue and are then sent together', as
 
 test('commands beyond the per-request limit go into a second request', async (t) => {
   const { send, requests, endTick } = await open();
-  const fullBatch = Array.from({ length: COMMANDS_PER_REQUEST_MAX }, () => 'x');
+  const fullBatch = Array.from({ length: THRESHOLDS.commandsPerRequestMax }, () => 'x');
   send('k', [...fullBatch, 'last']);
   await endTick();
   t.deepEqual(requests(), [`k: ${fullBatch.join(' ')}`, 'k: last']);

@@ -1,0 +1,43 @@
+/** Sizes at which the request path changes its method. The simulator lowers them, so that rare paths become common. */
+export interface Thresholds {
+  /** Maximum single-key jobs per key and batch, and maximum programs per batch. */
+  readonly keyJobsMax: number;
+  readonly programJobsMax: number;
+  /** A batch shared by single-key jobs accepts no more keys once it has this many writes. */
+  readonly sharedWritesMax: number;
+  /** Maximum commands in one request to a leader. */
+  readonly commandsPerRequestMax: number;
+  /** Maximum changed elements encoded synchronously. Larger changes are encoded incrementally. */
+  readonly syncEncodeMax: number;
+  /** Changed rows that a large command encodes or writes before yielding to other requests. */
+  readonly writeRowsPerStep: number;
+  /** Maximum rows and bytes of a batch message. */
+  readonly batchRowsMax: number;
+  readonly batchBytesMax: number;
+  /** Maximum rows in one put message. At most `GROUP_ROWS_MAX`. */
+  readonly groupRowsMax: number;
+  /** A one-row collection with more bytes than this is converted to one row per element. */
+  readonly smallBytesMax: number;
+  /** A collection with fewer rows is compared with every reachable primary. */
+  readonly comparedWithAllBelow: number;
+  /** Approximate bytes per request when a node that is not a replica fetches rows from the leader. */
+  readonly fetchBytes: number;
+  /** Maximum size of a key's object that is sent back to the origin node with the reply to a forwarded command. */
+  readonly replyObjectBytesMax: number;
+}
+
+export const THRESHOLDS: Thresholds = {
+  keyJobsMax: 256,
+  programJobsMax: 128,
+  sharedWritesMax: 512,
+  commandsPerRequestMax: 256,
+  syncEncodeMax: 4_096,
+  writeRowsPerStep: 512,
+  batchRowsMax: 8_192,
+  batchBytesMax: 4 * 2 ** 20,
+  groupRowsMax: 1_024,
+  smallBytesMax: 16 * 1024,
+  comparedWithAllBelow: 10_000,
+  fetchBytes: 256 * 1024,
+  replyObjectBytesMax: 4 * 1024,
+};
