@@ -1,6 +1,7 @@
 /** A command on one key, as the server hands it to the executor. */
 
 import assert from 'node:assert/strict';
+import type { Random } from '../ports/random.js';
 import type { CollectionType } from '../versioning/collection.js';
 import type { DataType, Side } from './data-type.js';
 import type { LiveValue } from './live-value.js';
@@ -45,6 +46,7 @@ export function runToCompletion<T>(work: Work<T>): T {
 
 export interface KeyContext extends DotSource {
   readonly nowMs: number;
+  readonly random: Random;
   /**
    * The position of the key's leader in the preference list, offset by its site's number. Leaders at different sites,
    * or on different sides of a network partition, have different positions.

@@ -12,6 +12,7 @@ import type { OneRow } from '../collections/one-row.js';
 import type { RowSource } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
+import type { Random } from '../ports/random.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
@@ -83,6 +84,10 @@ export class Slot implements KeyContext, LargeKey {
 
   get siteId(): SiteId | undefined {
     return this.quorum.site.id;
+  }
+
+  get random(): Random {
+    return this.quorum.world.random;
   }
 
   get position(): number {

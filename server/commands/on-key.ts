@@ -118,7 +118,8 @@ function readHandler(called: NamedFunction, isShared: boolean): Handler {
       server.statistics.countLookup(held.newest !== undefined);
       if (held.newest?.kind === LARGE)
         return runAtLeader(server, slot, session, address, request, { isContinuation: true, isShared });
-      const context = { nextDot: NO_DOTS.nextDot, nowMs: held.nowMs, position: 0, isManyRows: false };
+      const { random } = server;
+      const context = { nextDot: NO_DOTS.nextDot, nowMs: held.nowMs, random, position: 0, isManyRows: false };
       const response = request.run(OneRow.open(called.type, held, NO_DOTS), context);
       reply(server, slot, undefined, Buffer.isBuffer(response) ? response : runToCompletion(response));
     });

@@ -9,7 +9,6 @@ import { runToCompletion, type Work } from '../../cluster/collections/key-comman
 import type { Keys, TransactionBody } from '../../cluster/executor/keys.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
 import type { Failure } from '../../cluster/failure.js';
-import type { Clock } from '../../cluster/ports/clock.js';
 import { asPartialWrite } from '../../cluster/quorum/outcome.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
@@ -18,6 +17,7 @@ import { type Call, finish } from './command.js';
 import { CommandError, caught } from './command-error.js';
 import { errorOf } from './errors.js';
 import type { Reply } from './reply.js';
+import type { Server } from './server.js';
 
 /** Limits of one time slice: a program returns to the event loop after this many `yield`s or microseconds. */
 const SLICE_YIELDS_MAX = 1_000;
@@ -46,7 +46,7 @@ export function runAtomically(
   const run: TransactionBody = (keys, end) => {
     const rollback = keys.savepoint();
     // Don't pause inside a script or `EXEC`, which needs the reply synchronously.
-    const clock = connection.usesClusterSession ? server.clock : undefined;
+    const pacer = connection.usesClusterSession ? server : undefined;
     const ended = (last: Reply | CommandError): void => {
       result = last;
       if (last instanceof CommandError && last.failure !== undefined) {
@@ -55,7 +55,7 @@ export function runAtomically(
       }
       end();
     };
-    runProgram(keys, program, ended, clock);
+    runProgram(keys, program, ended, pacer);
   };
   const wanted = [...writeOnly.map((address) => ({ address, reads: false })), ...addresses.map(toRead)];
   connection.session.transact(wanted, run, (failure) => finish(call, failure ? errorOf(failure) : result));
@@ -64,15 +64,15 @@ export function runAtomically(
 /** Runs a program without starting a transaction, and sends its result to the client. */
 export function runDirectly(call: Call, program: Program): void {
   const { session, usesClusterSession } = call.connection;
-  runProgram(session, program, (result) => finish(call, result), usesClusterSession ? call.server.clock : undefined);
+  runProgram(session, program, (result) => finish(call, result), usesClusterSession ? call.server : undefined);
 }
 
-/** Without a `clock` the program never pauses, so in a transaction `done` is called synchronously. */
+/** Without a `pacer` the program never pauses, so in a transaction `done` is called synchronously. */
 export function runProgram<T>(
   keys: Keys,
   program: Program<T>,
   done: (result: T | CommandError) => void,
-  clock?: Clock,
+  pacer?: Pick<Server, 'clock' | 'timers'>,
 ): void {
   const started = caught(() => program(keys));
   if (!isSteps(started)) {
@@ -81,7 +81,7 @@ export function runProgram<T>(
   }
   const advance = () => started.next();
   const runSlice = (sliceUs: number) => {
-    const untilUs = (clock?.monotonicUs() ?? 0) + sliceUs;
+    const untilUs = (pacer?.clock.monotonicUs() ?? 0) + sliceUs;
     for (let count = 1; ; count++) {
       const next = caught(advance);
       if (next instanceof CommandError) return done(next);
@@ -94,10 +94,10 @@ export function runProgram<T>(
           if (--pending === 0) runSlice(sliceUs);
         });
         if (--pending > 0) return;
-      } else if (clock !== undefined && (count >= SLICE_YIELDS_MAX || clock.monotonicUs() >= untilUs)) {
+      } else if (pacer !== undefined && (count >= SLICE_YIELDS_MAX || pacer.clock.monotonicUs() >= untilUs)) {
         // No client sees this error, because the command is retried in its own execution batch.
         if (!keys.requireOwnBatch()) return done(new CommandError('ERR the command was interrupted'));
-        setImmediate(runSlice, SLICE_US_MAX);
+        pacer.timers.endOfTick(() => runSlice(SLICE_US_MAX));
         return;
       }
     }

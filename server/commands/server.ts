@@ -1,8 +1,8 @@
-import { randomBytes } from 'node:crypto';
 import type { ClientPorts } from '../../cluster/membership/client-ports.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Clock } from '../../cluster/ports/clock.js';
 import type { Log } from '../../cluster/ports/log.js';
+import type { Random } from '../../cluster/ports/random.js';
 import type { Timers } from '../../cluster/ports/timers.js';
 import type { AccessControl } from '../acl/access-control.js';
 import type { Config } from '../config/config.js';
@@ -13,6 +13,7 @@ import { ScatterGather } from '../monitoring/cluster/scatter-gather.js';
 import { CommandTimings } from '../monitoring/node/command-timings.js';
 import { DiskMeter } from '../monitoring/node/disk-meter.js';
 import { EventLoopMonitor } from '../monitoring/node/event-loop-monitor.js';
+import type { Host } from '../monitoring/node/host.js';
 import type { HotKeys } from '../monitoring/node/hot-keys.js';
 import type { LatencyRegistry } from '../monitoring/node/latency-registry.js';
 import type { LatencySpikes } from '../monitoring/node/latency-spikes.js';
@@ -31,6 +32,7 @@ import { KeyspaceEvents } from '../notifications/keyspace-events/keyspace-events
 import { Subscribers } from '../notifications/pubsub/subscribers.js';
 import { TrackedClients } from '../notifications/tracking/tracked-clients.js';
 import type { CommandTable } from '../protocol/catalog/command-table.js';
+import { Scripting } from '../scripting/scripting.js';
 import { Saves } from './saves.js';
 
 /** The components that a `Server` is built from. */
@@ -46,6 +48,8 @@ export interface ServerDeps {
   readonly access: AccessControl;
   readonly security: TransportSecurity;
   readonly clock: Clock;
+  readonly random: Random;
+  readonly host: Host;
   readonly log: Log;
   /** Fault injection for `DEBUG`. Undefined if `enable-debug-command` is `no`. */
   readonly faults: FaultInjection | undefined;
@@ -53,7 +57,7 @@ export interface ServerDeps {
   readonly shutDown: () => void;
 }
 
-/** The state and services available to command handlers. There is one instance per process. */
+/** The state and services available to command handlers. */
 export class Server {
   /** The current options. `CONFIG SET` replaces the whole frozen object. */
   config: Config;
@@ -67,6 +71,7 @@ export class Server {
   readonly security: TransportSecurity;
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly random: Random;
   readonly log: Log;
   readonly faults: FaultInjection | undefined;
   readonly shutDown: () => void;
@@ -91,11 +96,12 @@ export class Server {
   readonly following: Following;
   readonly waitingWrites: WriteBackpressure;
   readonly saves: Saves;
+  readonly scripting: Scripting;
   readonly allNodes: ScatterGather;
   readonly insight: ClusterReports;
   readonly #loopWatch: EventLoopMonitor;
   /** 40 random hex digits, regenerated on every start. */
-  readonly runId = randomBytes(20).toString('hex');
+  readonly runId: string;
 
   constructor(deps: ServerDeps) {
     this.settings = deps.settings;
@@ -117,6 +123,8 @@ export class Server {
     this.security = deps.security;
     this.clock = deps.clock;
     this.timers = deps.timers;
+    this.random = deps.random;
+    this.runId = deps.random.bytes(20).toString('hex');
     this.log = deps.log;
     this.faults = deps.faults;
     this.shutDown = deps.shutDown;
@@ -125,9 +133,10 @@ export class Server {
     this.pause = new ClientPause(deps.clock, deps.timers);
     this.waitingWrites = new WriteBackpressure(deps, deps.node.writes, () => this.config.requestTimeoutMs);
     this.memory = new MemoryMeter(deps.node, deps.clients);
-    this.disk = new DiskMeter(this.config.dir, deps.timers);
-    this.lostPeers = new LostPeers(deps.node, this.config.dir, deps.log);
+    this.disk = new DiskMeter(deps.host, deps.timers);
+    this.lostPeers = new LostPeers(deps.node, deps.host, deps.log);
     this.saves = new Saves(deps.node, deps.clock);
+    this.scripting = new Scripting(deps.timers, deps.host.cpuUs);
     this.allNodes = new ScatterGather(deps.node, deps.timers, deps.log);
     this.slowLog = new SlowLog(deps.clock, () => this.config.slowlogMaxLen);
     this.insight = new ClusterReports({ ...deps, disk: this.disk }, this.slowLog, this.allNodes);

@@ -128,7 +128,7 @@ export class KeyRequest implements KeyCommand {
     return scanIn === undefined ? elementsNeeded(name, this.args) : { kind: 'scan', ...scanIn(this.args) };
   }
 
-  run(live: LiveValue | undefined, { nowMs, position }: KeyContext): Buffer | Work<Buffer> {
+  run(live: LiveValue | undefined, { nowMs, random, position }: KeyContext): Buffer | Work<Buffer> {
     if (live === undefined) return errorReply(WRONG_TYPE);
     if (live.isFull && GROWING_COMMANDS.has(this.fn.name)) return errorReply(`OOM ${TOO_MANY.reason}`);
     const out = replies;
@@ -137,7 +137,7 @@ export class KeyRequest implements KeyCommand {
     // A command that was aborted on reaching unloaded elements may have left a partial reply.
     if (out.length > 0) out.clear();
     out.resp = this.resp;
-    const result = this.fn.run(live.value, { args: this.args, out, nowMs, position, scans: live.scans });
+    const result = this.fn.run(live.value, { args: this.args, out, nowMs, random, position, scans: live.scans });
     if (typeof result !== 'object') return this.#respond(live, out, result, length, wasMissing);
     const first = result.next();
     if (first.done === true) return this.#respond(live, out, first.value, length, wasMissing);

@@ -5,6 +5,7 @@ import { clockAfter } from '../../cluster/collections/data-type.js';
 import type { ScanRequest, Work } from '../../cluster/collections/key-command.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
+import type { Random } from '../../cluster/ports/random.js';
 import {
   type CollectionType,
   collectionTypeOf,
@@ -25,6 +26,7 @@ export interface KeyCall {
   /** Receives the reply. */
   readonly out: ReplyBuffer;
   readonly nowMs: number;
+  readonly random: Random;
   /** This node's position in the key's preference list. */
   readonly position: number;
   readonly scans?: ReadonlyMap<number, ScanStep> | undefined;

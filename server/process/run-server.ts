@@ -6,36 +6,28 @@ import type { Log } from '../../cluster/ports/log.js';
 import { nodeClock } from '../../cluster/ports/node-clock.js';
 import { nodeRandom } from '../../cluster/ports/node-random.js';
 import type { Unready } from '../../cluster/services/readiness.js';
-import { AccessControl } from '../acl/access-control.js';
-import { Dispatcher } from '../commands/dispatch.js';
-import { registerCopiesHandler } from '../commands/dynamo/dynamo-can-stop.js';
-import { registerStatusHandler } from '../commands/dynamo/dynamo-status.js';
 import { FollowerProcess } from '../commands/replication/follower-process.js';
-import { receiveScripts } from '../commands/scripting/received-scripts.js';
-import { Server } from '../commands/server.js';
-import { commandRows, keyFunctions } from '../commands/table.js';
+import type { Server } from '../commands/server.js';
+import { keyFunctions } from '../commands/table.js';
 import { cacheBytes } from '../config/cache-bytes.js';
 import type { Config } from '../config/config.js';
-import { renamedCommands } from '../config/renamed-commands.js';
 import { Settings } from '../config/settings.js';
 import { decodeUtf8 } from '../config/text-lines.js';
 import type { ConsoleServer, EarlyServer } from '../console/console-server.js';
 import type { ReadinessCheck } from '../console/probes.js';
 import { commandSetOf } from '../datatypes/key-function.js';
+import { nodeHost } from '../monitoring/node/host.js';
 import { LatencyRegistry } from '../monitoring/node/latency-registry.js';
 import { LatencySpikes } from '../monitoring/node/latency-spikes.js';
-import { Statistics } from '../monitoring/node/statistics.js';
 import { TimedStore } from '../monitoring/node/timed-store.js';
-import { ClientRegistry } from '../net/connection/client-registry.js';
-import { ClientListener } from '../net/connection/listener.js';
+import type { ClientListener } from '../net/connection/listener.js';
 import type { LocalSocket } from '../net/connection/open-ports.js';
 import { FaultInjection } from '../net/fault-injection/fault-injection.js';
 import { PeerTransport } from '../net/tls/peer-transport.js';
 import { SiteTransport } from '../net/tls/site-transport.js';
 import { TransportSecurity } from '../net/tls/transport-security.js';
-import { CommandTable } from '../protocol/catalog/command-table.js';
 import type { SentinelServer } from '../sentinel/sentinel-server.js';
-import { clientLimitsOf } from './client-limits.js';
+import { prepareServer } from './assemble-server.js';
 import { checkEvictionAtStart, evictionGuard } from './eviction-guards.js';
 import type { FileBudget } from './file-budget.js';
 import { nodeOptionsOf } from './node-options.js';
@@ -83,11 +75,19 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const transport = faults?.transport(peerTransport) ?? peerTransport;
   const clock = faults?.clock(nodeClock) ?? nodeClock;
   const world = { clock, timers, random: nodeRandom, transport, latencies: latency, log };
-  const limits = clientLimitsOf(settings);
-  const clients = new ClientRegistry(world, limits);
-  const commands = new CommandTable(commandRows, renamedCommands(config.foreign, commandRows));
-  const access = new AccessControl({ settings, commands, clients, clock: nodeClock, timers, log });
   const spikes = new LatencySpikes(nodeClock, () => settings.config.latencyMonitorThreshold);
+  const host = nodeHost(config.dir);
+  const assemble = prepareServer({
+    ...world,
+    clock: nodeClock,
+    host,
+    settings,
+    latency,
+    spikes,
+    security,
+    faults,
+    shutDown,
+  });
   const store = new TimedStore(faults?.store(diskStore) ?? diskStore, spikes, nodeClock);
   const node = await ClusterNode.open(world, store, options);
   // Shut down once the node has left the cluster and handed over all its data.
@@ -99,27 +99,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     log.setLogLevel(changed.loglevel);
     node.replica.setMemoryLimit(cacheBytes(changed.maxmemory));
   });
-  const statistics = new Statistics(timers, clients.totals);
-  const server = new Server({
-    settings,
-    node,
-    latency,
-    clients,
-    commands,
-    statistics,
-    spikes,
-    timers,
-    access,
-    security,
-    clock: node.clock,
-    log,
-    faults,
-    shutDown,
-  });
-  registerStatusHandler(server);
-  registerCopiesHandler(server);
-  const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
-  receiveScripts(server, listener);
+  const { server, listener } = assemble(node);
   await node.whenClusterKnown();
   // Sync the ACL users first, so that a user deleted while this node was down cannot log in.
   await node.whenUsersSynced();
@@ -134,7 +114,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const secure = config.tlsPort === 0 ? {} : { tlsPort: config.tlsPort };
   const shown = webConsole === undefined ? {} : { consolePort: config.consolePort };
   log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
-  const follower = new FollowerProcess(server, (socket) => access.trust(listener.adopt(socket).login));
+  const follower = new FollowerProcess(server, (socket) => server.access.trust(listener.adopt(socket).login));
   const reclaimer = startMemoryReclaimer(timers, () => node.takeHeldBytes());
   // Handshakes are rare, and an operator needs the result of a reload in the log before the next step.
   const secretCheck = timers.every(SECRET_CHECK_MS, () => void options.secrets());

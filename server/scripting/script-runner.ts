@@ -9,7 +9,9 @@
  *   restart in a worker thread ──> done
  * ```
  */
+
 import type { Keys } from '../../cluster/executor/keys.js';
+import type { Timers } from '../../cluster/ports/timers.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import { LongScripts } from './long-script.js';
 import type { PausedScript, ScriptEngine } from './script-engine.js';
@@ -76,7 +78,11 @@ export class ScriptRunner {
   #pausedUs: number | undefined;
   readonly #mayPause = (): boolean => this.#sliced.size < PAUSED_MAX;
 
-  constructor(private readonly engine: ScriptEngine) {}
+  constructor(
+    private readonly engine: ScriptEngine,
+    private readonly timers: Timers,
+    private readonly cpuUs: () => number,
+  ) {}
 
   run(job: ScriptJob): void {
     const { script, within } = job;
@@ -86,7 +92,7 @@ export class ScriptRunner {
       return;
     }
     const undo = within.savepoint();
-    const budget = new TimeBudget(job.clock, wasLong ? SLICE_US_MIN : FIRST_SLICE_US, this.#mayPause);
+    const budget = new TimeBudget(job.clock, this.cpuUs, wasLong ? SLICE_US_MIN : FIRST_SLICE_US, this.#mayPause);
     job.begin();
     const end = this.engine.run(script, job.keys, job.args, job.host(budget), job.reply);
     if (end === 'long') this.#runInWorker(job, budget, undo, job.limitMs);
@@ -149,7 +155,7 @@ export class ScriptRunner {
     const [next] = this.#sliced;
     if (next === undefined || this.#pausedUs !== undefined) return;
     this.#pausedUs = next.job.clock.monotonicUs();
-    setImmediate(() => {
+    this.timers.endOfTick(() => {
       const othersUs = next.job.clock.monotonicUs() - (this.#pausedUs ?? 0);
       this.#pausedUs = undefined;
       if (this.#sliced.delete(next))

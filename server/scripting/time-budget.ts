@@ -31,13 +31,14 @@ export class TimeBudget {
    * Process CPU time at the start of the slice. Reading it costs as much as a command, so the first slice defers that
    * until it is half over.
    */
-  #cpuAtStart: NodeJS.CpuUsage | undefined;
+  #cpuAtStartUs: number | undefined;
   #callsBefore = 0;
   /** CPU time of the slices that exceeded `SLOW_SLICE_US` without calling a command. */
   #slowUs = 0;
 
   constructor(
     private readonly clock: Clock,
+    private readonly cpuUs: () => number,
     private sliceUs: number,
     private readonly mayPause: () => boolean,
   ) {
@@ -62,7 +63,7 @@ export class TimeBudget {
     if (point === 'before long work') return 'long';
     const elapsedUs = this.clock.monotonicUs() - this.#startedUs;
     if (elapsedUs < this.sliceUs / 2) return undefined;
-    this.#cpuAtStart ??= process.cpuUsage();
+    this.#cpuAtStartUs ??= this.cpuUs();
     if (elapsedUs < this.sliceUs) return undefined;
     if (point === 'can pause' && this.mayPause()) {
       // Don't pause a short script that was merely descheduled by the OS: other scripts would need a second interpreter
@@ -75,7 +76,7 @@ export class TimeBudget {
   beginSlice(sliceUs: number): void {
     this.#startedUs = this.clock.monotonicUs();
     this.sliceUs = sliceUs;
-    this.#cpuAtStart = process.cpuUsage();
+    this.#cpuAtStartUs = this.cpuUs();
     this.#callsBefore = this.calls;
   }
 
@@ -93,7 +94,6 @@ export class TimeBudget {
    * The smaller of two overestimates: wall time includes other processes, and process CPU time includes other threads.
    */
   get #sliceUsedUs(): number {
-    const { user, system } = process.cpuUsage(this.#cpuAtStart);
-    return Math.min(user + system, this.clock.monotonicUs() - this.#startedUs);
+    return Math.min(this.cpuUs() - (this.#cpuAtStartUs ?? 0), this.clock.monotonicUs() - this.#startedUs);
   }
 }

@@ -32,7 +32,7 @@ const named = (name: string, count: number): string[] =>
 function referenceKey(): (words: Words) => string {
   let counter = 0;
   const nextDot = () => ({ actor: '0a'.repeat(8) as ActorId, counter: ++counter });
-  const key = { nextDot, nowMs: 1, position: 0, isManyRows: false };
+  const key = { nextDot, nowMs: 1, random: new Prng(1), position: 0, isManyRows: false };
   const commands = commandSetOf(keyFunctions);
   let live: OneRow | undefined;
   return (words) => {

@@ -184,7 +184,7 @@ function runTransaction(
  * or stops there if `shouldContinue` returns false.
  */
 function runAll(
-  { clock }: Server,
+  { clock, timers }: Server,
   connection: ClientConnection,
   execReplies: ReplyBuffer,
   requests: readonly Buffer[][],
@@ -212,7 +212,7 @@ function runAll(
       slot.onComplete = resume;
       return;
     }
-    if (shouldContinue()) setImmediate(resume);
+    if (shouldContinue()) timers.endOfTick(resume);
     else done();
   };
   resume();

@@ -16,8 +16,8 @@ export const randomFieldCommands: readonly CommandRow[] = [
     complexity: 'O(N) where N is the number of fields returned.',
     summary: 'Get random fields of a hash. With a negative count they may repeat',
     parse: (args) => parseSampleOptions(args, OPTION),
-    *run(hash, { count, withValues }, { out }) {
-      const fields = yield* randomNames(hash, count ?? 1);
+    *run(hash, { count, withValues }, { out, random }) {
+      const fields = yield* randomNames(hash, count ?? 1, random);
       if (count === undefined) {
         const [field] = fields;
         if (field === undefined) out.nullBulk();

@@ -3,8 +3,9 @@
  * master (`scan-scope.ts`). Each runs exclusively on its connection, so it sees the client's earlier writes and none of
  * its later ones.
  */
-import { setImmediate } from 'node:timers/promises';
+
 import type { Failure } from '../../../cluster/failure.js';
+import { endOfTick } from '../../../cluster/ports/timers.js';
 import { type Partition, partitionOf, SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
 import {
   cursorOf,
@@ -114,16 +115,16 @@ const keys: Handler = ({ server, slot, connection, args }) => {
   connection.requests.runExclusive(slot, () => {
     void matchingKeys(server, connection, args[1].toString('latin1')).then((found) => {
       if (typeof found === 'string') refuse(server, slot, found);
-      else if (!refusesWalk(server, slot, found)) void writeManyKeys(slot, found.keys);
+      else if (!refusesWalk(server, slot, found)) void writeManyKeys(server, slot, found.keys);
     });
   });
 };
 
 /** Writes the reply in chunks, yielding to other clients in between. */
-async function writeManyKeys(slot: ReplySlot, keys: readonly string[]): Promise<void> {
+async function writeManyKeys({ timers }: Server, slot: ReplySlot, keys: readonly string[]): Promise<void> {
   slot.out.array(keys.length);
   for (let at = 0; at < keys.length; at += KEYS_PER_TICK) {
-    if (at > 0) await setImmediate();
+    if (at > 0) await endOfTick(timers);
     for (const key of keys.slice(at, at + KEYS_PER_TICK)) slot.out.bulk(Buffer.from(key, 'latin1'));
   }
   slot.complete();
@@ -161,7 +162,7 @@ const randomKey: Handler = ({ server, slot, connection }) => {
   connection.requests.runExclusive(slot, () => {
     void server.node.walk.sampleKeys(connection.db).then((found) => {
       if (refusesWalk(server, slot, found)) return;
-      const key = found[Math.floor(Math.random() * found.length)];
+      const key = found.length === 0 ? undefined : found[server.random.below(found.length)];
       respond(slot, key && binary(key));
     });
   });

@@ -10,7 +10,6 @@ import { NOT_AN_INTEGER } from '../command-error.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { keyCount, killLong, runScript } from './run-script.js';
 import { KEY_USAGE_NOTE, READ_KEYS, SCRIPT_KEYS } from './script-keys.js';
-import { engine } from './script-operation.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const SHORT_BYTES_MAX = 1024;
@@ -64,7 +63,7 @@ function run(call: Call, given: Script, isReadonly: boolean) {
   const { script, flags } = heading;
   // Cache the script now, because the next pipelined command may be an `EVALSHA` for it.
   const { scripts } = server.node;
-  if (scripts.get(given.sha) === undefined && engine.compileError(script) === undefined)
+  if (scripts.get(given.sha) === undefined && server.scripting.engine.compileError(script) === undefined)
     scripts.add(given.sha, given.text);
   runScript(call, count, { script, flags, isReadonly });
 }
@@ -74,7 +73,7 @@ const load: Handler = ({ server, slot, args }) => {
   const sha = sha1(text);
   const heading = parseScriptShebang({ sha, text });
   if (typeof heading === 'string') return refuse(server, slot, heading, 'latin1');
-  const error = engine.compileError(heading.script);
+  const error = server.scripting.engine.compileError(heading.script);
   if (error !== undefined) return refuse(server, slot, `ERR ${error}`, 'latin1');
   server.node.scripts.add(sha, text);
   slot.out.bulkText(sha);

@@ -12,7 +12,7 @@ import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from 
 import { replyIfFailed } from '../errors.js';
 import type { Server } from '../server.js';
 import { HELP_ROW, subcommandError } from '../subcommand-help.js';
-import { functionRegistry, functionsOf, keyCount, killLong, longFunction, runScript } from './run-script.js';
+import { functionsOf, keyCount, killLong, longFunction, runScript } from './run-script.js';
 import { KEY_USAGE_NOTE, READ_KEYS, SCRIPT_KEYS } from './script-keys.js';
 
 const NOT_FOUND = 'ERR Function not found';
@@ -59,7 +59,9 @@ function loadLibrary(server: Server, code: Buffer, known: FunctionIndex, replace
   const heading = parseLibraryShebang(code);
   if (typeof heading === 'string') return heading;
   if (!replaces && known.libraries.has(heading.name)) return `ERR Library '${heading.name}' already exists`;
-  const library = functionRegistry.load(code, (level, text) => server.log.info({ library: heading.name, level }, text));
+  const library = server.scripting.functions.load(code, (level, text) =>
+    server.log.info({ library: heading.name, level }, text),
+  );
   return typeof library === 'string' ? library : (collision(library, known) ?? library);
 }
 
@@ -184,7 +186,7 @@ function writeLibrary(out: ReplySlot['out'], { name, functions, code }: KnownLib
 
 const stats: Handler = ({ server, slot }) => {
   const { out } = slot;
-  const running = longFunction();
+  const running = longFunction(server);
   out.map(2);
   out.bulkText('running_script');
   if (running === undefined) {

@@ -1,22 +1,20 @@
 /** Runs scripts and functions atomically, as transactions. */
 
 import type { Failure } from '../../../cluster/failure.js';
-import { type FunctionIndex, FunctionRegistry } from '../../scripting/function-index.js';
+import type { FunctionIndex } from '../../scripting/function-index.js';
 import type { LongScripts } from '../../scripting/long-script.js';
 import type { Script, ScriptRequest } from '../../scripting/script-host.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
 import { outboxSender } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
-import { engine, runner, ScriptOperation } from './script-operation.js';
+import { ScriptOperation } from './script-operation.js';
 
 const FIRST_KEY = 3;
 
-export const functionRegistry = new FunctionRegistry(engine);
-
 /** Returns the index of the Lua functions loaded on this node. */
-export function functionsOf({ node, log }: Server): FunctionIndex {
-  return functionRegistry.of(node.libraries.state, (reason) =>
+export function functionsOf({ node, log, scripting }: Server): FunctionIndex {
+  return scripting.functions.of(node.libraries.state, (reason) =>
     log.warn({ reason }, 'failed to load a function library'),
   );
 }
@@ -90,13 +88,13 @@ export function runScript(
 }
 
 /** Returns the oldest long-running function. */
-export function longFunction(): LongScripts['running'][number] | undefined {
-  return runner.long.running.find(({ functionName }) => functionName !== undefined);
+export function longFunction({ scripting }: Server): LongScripts['running'][number] | undefined {
+  return scripting.runner.long.running.find(({ functionName }) => functionName !== undefined);
 }
 
 /** Implements `SCRIPT KILL` and `FUNCTION KILL`: aborts all long-running scripts of that kind. */
 export function killLong({ server, slot }: Call, what: 'SCRIPT' | 'FUNCTION') {
-  const { running } = runner.long;
+  const { running } = server.scripting.runner.long;
   const targets = running.filter(({ functionName }) => (functionName !== undefined) === (what === 'FUNCTION'));
   if (targets.length === 0) {
     const other = what === 'SCRIPT' ? 'FUNCTION' : 'SCRIPT';

@@ -16,10 +16,8 @@ import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
-import { type KeyPrediction, KeyPredictor } from '../../scripting/key-predictor.js';
-import { ScriptEngine } from '../../scripting/script-engine.js';
+import type { KeyPrediction } from '../../scripting/key-predictor.js';
 import { nameOf, type ScriptRequest } from '../../scripting/script-host.js';
-import { ScriptRunner } from '../../scripting/script-runner.js';
 import { failureText } from '../errors.js';
 import type { Server } from '../server.js';
 import { ScriptCalls, type ScriptRights } from './redis-call.js';
@@ -27,11 +25,6 @@ import { ScriptForwarding } from './script-forwarding.js';
 import { ScriptRecord } from './script-record.js';
 
 const TOO_OLD = 'ERR a script may use 10,000 keys, and needs all nodes of the cluster to run this version';
-
-/** The process-wide Lua engine. */
-export const engine = new ScriptEngine();
-export const runner = new ScriptRunner(engine);
-const keyPredictor = new KeyPredictor();
 
 export const MESSAGES = listOf(
   fieldsOf<Outgoing>({ kind: enumOf(['channel', 'shard']), channel: TEXT, message: BYTES }),
@@ -59,7 +52,7 @@ export abstract class ScriptExecution {
     const { server, connection } = this;
     const { script, keys, args, command, isReadonly, allowsOom } = this.invocation;
     const rights = { isReadonly, writesAnyway: allowsOom, outbox: this.outbox, uses, record: this.record };
-    runner.run({
+    server.scripting.runner.run({
       script,
       keys,
       args,
@@ -118,7 +111,7 @@ export class ScriptOperation extends ScriptExecution implements ForwardableProgr
     this.#isAtLeader = this.isPortable || (leader !== undefined && leader.peer === undefined);
     // Undeclared keys are predicted from the declared ones. Skip that unless a missing key would force a rerun.
     const named = isLocal || this.#isAtLeader ? [] : wanted.map(({ address }) => address.key);
-    this.#expected = keyPredictor.predict(this.#name, named, args);
+    this.#expected = server.scripting.keyPredictor.predict(this.#name, named, args);
     const { names } = this.#expected;
     if (names.length > 0) this.#unused = new Set(names);
     for (const name of names)

@@ -1,6 +1,7 @@
 /** `SPOP` and `SRANDMEMBER`: random members of a set. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
+import type { Random } from '../../../cluster/ports/random.js';
 import { type MemberSet, SET } from '../../datatypes/member-set.js';
 import { randomNames } from '../../datatypes/random-names.js';
 import { replySizeError } from '../../datatypes/reply-size.js';
@@ -12,8 +13,8 @@ import { onParsed } from '../parsed-row.js';
 import { binary, writeReply } from '../reply.js';
 import { writeMembers } from './member-replies.js';
 
-function* popRandom(set: MemberSet, count: number): Work<readonly string[]> {
-  const members = yield* randomNames(set, count);
+function* popRandom(set: MemberSet, count: number, random: Random): Work<readonly string[]> {
+  const members = yield* randomNames(set, count, random);
   yield* eachOf(members, (member) => set.delete(member));
   return members;
 }
@@ -24,8 +25,8 @@ export const setRandomCommands: readonly CommandRow[] = [
     complexity: 'Without the count argument O(1), otherwise O(N) where N is the value of the passed count.',
     summary: 'Remove random members from a set and return them',
     parse: parsePopCount,
-    *run(set, count, { out }) {
-      const members = yield* popRandom(set, count ?? 1);
+    *run(set, count, { out, random }) {
+      const members = yield* popRandom(set, count ?? 1, random);
       if (count !== undefined) yield* writeMembers(out, members);
       else writeReply(out, members.map(binary)[0]);
       return undefined;
@@ -36,8 +37,8 @@ export const setRandomCommands: readonly CommandRow[] = [
     complexity: 'Without the count argument O(1), otherwise O(N) where N is the absolute value of the passed count.',
     summary: 'Get random members of a set. With a negative count they may repeat',
     parse: (args) => parseSampleOptions(args).count,
-    *run(set, count, { out }) {
-      const members = yield* randomNames(set, count ?? 1);
+    *run(set, count, { out, random }) {
+      const members = yield* randomNames(set, count ?? 1, random);
       if (count !== undefined) {
         const error = count < 0 ? replySizeError(members.map(({ length }) => length)) : undefined;
         if (error === undefined) yield* writeMembers(out, members, 'array');

@@ -1,9 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Log } from '../../../cluster/ports/log.js';
 import type { Peer } from '../../../cluster/wire/peer.js';
+import type { Host } from './host.js';
 
 const FILE_NAME = 'lost-peers';
 /** A node id and a Unix time in ms. */
@@ -16,7 +14,6 @@ type ObservedNode = Pick<ClusterNode, 'peers' | 'clock'>;
  * restarts. They are only displayed, so the file is not synced, and damage to it is ignored.
  */
 export class LostPeers {
-  readonly #path: string;
   readonly #lastHeardMs: Map<string, number>;
   #saved = Promise.resolve();
   #isSaveQueued = false;
@@ -24,11 +21,10 @@ export class LostPeers {
 
   constructor(
     private readonly node: ObservedNode,
-    dir: string,
+    private readonly host: Host,
     private readonly log: Log,
   ) {
-    this.#path = join(dir, FILE_NAME);
-    this.#lastHeardMs = readTimes(this.#path);
+    this.#lastHeardMs = readTimes(host);
     node.peers.onAdded((peer) => {
       this.#observe(peer);
       peer.onReachableChange(() => this.#observe(peer));
@@ -69,17 +65,16 @@ export class LostPeers {
     this.#isSaveQueued = false;
     const lines = this.all().map(([id, ms]) => `${id} ${ms}\n`);
     try {
-      await writeFile(`${this.#path}.new`, lines.join(''), { mode: 0o600 });
-      await rename(`${this.#path}.new`, this.#path);
+      await this.host.replaceFile(FILE_NAME, lines.join(''));
     } catch (error) {
       this.log.debug({ reason: String(error) }, 'could not save when peers were lost');
     }
   }
 }
 
-function readTimes(path: string): Map<string, number> {
+function readTimes(host: Host): Map<string, number> {
   try {
-    return new Map(Array.from(readFileSync(path, 'latin1').matchAll(LINE), ([, id, ms]) => [id, Number(ms)]));
+    return new Map(Array.from(host.readFile(FILE_NAME).matchAll(LINE), ([, id, ms]) => [id, Number(ms)]));
   } catch {
     return new Map();
   }

@@ -4,6 +4,7 @@ import type { DataType } from '../../../../cluster/collections/data-type.js';
 import { dataTypeOf, type Need } from '../../../../cluster/collections/key-command.js';
 import { APPLIED_PER_STEP, LOAD_BATCH_SIZE } from '../../../../cluster/collections/limits.js';
 import type { ManyRows } from '../../../../cluster/collections/many-rows.js';
+import { nodeRandom } from '../../../../cluster/ports/node-random.js';
 import { BUFFER } from '../../../../cluster/storage/replica/replica.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { encodeObject } from '../../../../cluster/versioning/codec.js';
@@ -79,7 +80,15 @@ for (const { type, value, length, perRow } of KINDS) {
       return rows;
     };
     const run = (rows: ManyRows, ...words: string[]): string =>
-      String(COMMANDS.decode(requestOf(words)).run(rows, { nowMs, position: 0, isManyRows: true, nextDot }));
+      String(
+        COMMANDS.decode(requestOf(words)).run(rows, {
+          nowMs,
+          random: nodeRandom,
+          position: 0,
+          isManyRows: true,
+          nextDot,
+        }),
+      );
 
     t.is(run(await load({ kind: 'all' }), length, 'key'), `:${ROWS}\r\n`);
     t.is(taken, ROWS);

@@ -5,6 +5,7 @@ import test from 'ava';
 import { dataTypeOf, type KeyContext } from '../../../../cluster/collections/key-command.js';
 import type { LiveValue } from '../../../../cluster/collections/live-value.js';
 import { OneRow } from '../../../../cluster/collections/one-row.js';
+import { nodeRandom } from '../../../../cluster/ports/node-random.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { CollectionType, Element } from '../../../../cluster/versioning/collection.js';
 import { LARGE } from '../../../../cluster/versioning/kinds.js';
@@ -14,7 +15,7 @@ import { COMMANDS, heldOf, requestOf } from './partition-side.js';
 
 const SIZE = 4 * ITEMS_PER_STEP;
 const dot = { actor: '0a'.repeat(8) as ActorId, counter: 1 };
-const KEY: KeyContext = { nowMs: 1, position: 0, isManyRows: true, nextDot: () => dot };
+const KEY: KeyContext = { nowMs: 1, random: nodeRandom, position: 0, isManyRows: true, nextDot: () => dot };
 
 function emptyValue(type: CollectionType, held = heldOf(null)): LiveValue {
   const live = OneRow.open(dataTypeOf(COMMANDS, type), held, KEY);

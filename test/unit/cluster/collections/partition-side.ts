@@ -5,6 +5,7 @@ import type { KeyState } from '../../../../cluster/collections/data-type.js';
 import { type KeyContext, runToCompletion } from '../../../../cluster/collections/key-command.js';
 import { keyStateOf } from '../../../../cluster/collections/key-state.js';
 import { OneRow } from '../../../../cluster/collections/one-row.js';
+import { nodeRandom } from '../../../../cluster/ports/node-random.js';
 import type { PlacementDependencies } from '../../../../cluster/quorum/dependencies.js';
 import { applyUpdate, type Update } from '../../../../cluster/updates/update.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
@@ -38,6 +39,7 @@ export class Side implements KeyContext {
   /** Shared by all sides, so that later writes have higher counters. */
   static #counter = 1;
   readonly nowMs = 1;
+  readonly random = nodeRandom;
   readonly isManyRows = false;
   object: ObjectBytes | null = null;
 

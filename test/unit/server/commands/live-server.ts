@@ -16,26 +16,18 @@ import { PEER_TIMEOUT_MS_MAX } from '../../../../cluster/wire/limits.js';
 import { nodeTransport } from '../../../../cluster/wire/node-transport.js';
 import { freePorts } from '../../../../scripts/harness/processes/ports.js';
 import { pause } from '../../../../scripts/harness/processes/wait.js';
-import { AccessControl } from '../../../../server/acl/access-control.js';
-import { Dispatcher } from '../../../../server/commands/dispatch.js';
-import { registerCopiesHandler } from '../../../../server/commands/dynamo/dynamo-can-stop.js';
-import { registerStatusHandler } from '../../../../server/commands/dynamo/dynamo-status.js';
-import { receiveScripts } from '../../../../server/commands/scripting/received-scripts.js';
-import { Server } from '../../../../server/commands/server.js';
-import { commandRows, keyFunctions } from '../../../../server/commands/table.js';
+import type { Server } from '../../../../server/commands/server.js';
+import { keyFunctions } from '../../../../server/commands/table.js';
 import { completeConfig } from '../../../../server/config/config.js';
 import { Settings } from '../../../../server/config/settings.js';
 import { commandSetOf } from '../../../../server/datatypes/key-function.js';
+import { nodeHost } from '../../../../server/monitoring/node/host.js';
 import { LatencyRegistry } from '../../../../server/monitoring/node/latency-registry.js';
 import { LatencySpikes } from '../../../../server/monitoring/node/latency-spikes.js';
-import { Statistics } from '../../../../server/monitoring/node/statistics.js';
-import { ClientRegistry } from '../../../../server/net/connection/client-registry.js';
-import { ClientListener } from '../../../../server/net/connection/listener.js';
 import { FaultInjection } from '../../../../server/net/fault-injection/fault-injection.js';
 import { TransportSecurity } from '../../../../server/net/tls/transport-security.js';
-import { clientLimitsOf } from '../../../../server/process/client-limits.js';
+import { prepareServer } from '../../../../server/process/assemble-server.js';
 import { settingsOfNode } from '../../../../server/process/node-options.js';
-import { CommandTable } from '../../../../server/protocol/catalog/command-table.js';
 
 /** Guards against hangs. This is not a performance requirement. */
 const DEADLINE_MS = 120_000;
@@ -120,34 +112,19 @@ export class LiveServer {
     });
     node.replica.start();
     const settings = new Settings(config);
-    const limits = clientLimitsOf(settings);
-    const clients = new ClientRegistry(world, limits);
-    const statistics = new Statistics(timers, clients.totals);
-    const commands = new CommandTable(commandRows);
-    const access = new AccessControl({ settings, commands, clients, clock: nodeClock, timers, log });
     const security = new TransportSecurity(world, settings);
-    const server = new Server({
+    const { server, listener } = prepareServer({
+      ...world,
+      host: nodeHost(config.dir),
       settings,
-      node,
       latency: latencies,
-      clients,
-      commands,
-      statistics,
       spikes: new LatencySpikes(nodeClock, () => settings.config.latencyMonitorThreshold),
-      timers,
-      access,
       security,
-      clock: node.clock,
-      log,
       faults,
       shutDown: () => {
         live.shutdownRequests++;
       },
-    });
-    registerStatusHandler(server);
-    registerCopiesHandler(server);
-    const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
-    receiveScripts(server, listener);
+    })(node);
     const port = await listener.listen({ bind: ['127.0.0.1'], port: config.port, backlog: 16 });
     const live = new LiveServer(port, server);
     live.#closers.push(

@@ -2,6 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { runToCompletion } from '../../../../cluster/collections/key-command.js';
 import { UNPACKED_MAX } from '../../../../cluster/collections/packed/packed-elements.js';
+import { nodeRandom } from '../../../../cluster/ports/node-random.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../cluster/versioning/collection.js';
 import { ElementMap } from '../../../../server/datatypes/element-map.js';
@@ -69,7 +70,7 @@ for (const [size, counts] of [
     for (const count of counts) {
       const seen = new Set<string>();
       while (seen.size < size) {
-        const names = runToCompletion(randomNames(collection, count));
+        const names = runToCompletion(randomNames(collection, count, nodeRandom));
         t.is(names.length, count < 0 ? -count : Math.min(count, size));
         if (count > 0) t.is(new Set(names).size, names.length);
         for (const name of names) seen.add(name);
@@ -77,6 +78,6 @@ for (const [size, counts] of [
       t.deepEqual([...seen].sort(), numbered(size).sort());
     }
     for (const name of numbered(size)) byName.delete(name);
-    t.deepEqual(runToCompletion(randomNames(collection, -3)), []);
+    t.deepEqual(runToCompletion(randomNames(collection, -3, nodeRandom)), []);
   });
 }

@@ -3,17 +3,18 @@ import { FIRST_SLICE_US, TimeBudget } from '../../../../server/scripting/time-bu
 
 test('a script pauses after a slice of CPU time, not of wall-clock time', (t) => {
   let [nowUs, usedUs] = [0, 0];
-  const { cpuUsage } = process;
-  t.teardown(() => {
-    process.cpuUsage = cpuUsage;
-  });
-  process.cpuUsage = (before) => ({ user: usedUs - (before?.user ?? 0), system: 0 });
   const after = (budget: TimeBudget, passedUs: number, workedUs: number): string | undefined => {
     nowUs += passedUs;
     usedUs += workedUs;
     return budget.next('can pause');
   };
-  const begin = (): TimeBudget => new TimeBudget({ monotonicUs: () => nowUs }, FIRST_SLICE_US, () => true);
+  const begin = (): TimeBudget =>
+    new TimeBudget(
+      { monotonicUs: () => nowUs },
+      () => usedUs,
+      FIRST_SLICE_US,
+      () => true,
+    );
   const half = FIRST_SLICE_US / 2;
   const working = begin();
   t.deepEqual([after(working, half, half), after(working, half, half)], [undefined, 'pause']);
