@@ -74,7 +74,7 @@ export interface SimulationOptions {
   readonly tampering?: Tampering;
   readonly print?: (line: string) => void;
   /** Selects just one of the simulations that are run for a seed (`scripts/verify/simulate/one-seed.ts`). */
-  readonly only?: 'leads' | 'once' | 'strict';
+  readonly only?: 'leads' | 'once' | 'server' | 'strict';
 }
 
 export interface SimulationResult {
@@ -86,6 +86,8 @@ export interface SimulationResult {
   readonly summary: string;
   /** The last lines of the trace. */
   readonly recent: readonly string[];
+  /** How often each write path and recovery path ran, if the whole server was simulated. */
+  readonly paths?: Readonly<Record<string, number>>;
 }
 
 const EVICTIONS_SALT = 0x5eed;

@@ -11,11 +11,12 @@
  * npm run simulate -- --only leads --seeds 100   transfers, appends, increments and locks, while nodes
  *                                                join, leave and go down
  * npm run simulate -- --only once --seeds 10000  short runs that check exactly-once effects around faults
+ * npm run simulate -- --only server --seeds 2000 RESP clients of the whole server, under one fault at a time
  * npm run simulate -- --nodes 100                ten minutes at about a dozen requests per second, while a
  *                                                few nodes join, leave and crash
  * ```
  *
- * Exits with 1 if a run violates a guarantee.
+ * Exits with 1 if a run violates a guarantee, or if thousands of seeds never reach a write path or recovery path.
  */
 import { replayCommand } from '../../../test/simulation/replay.js';
 import type { SimulationOptions, SimulationResult } from '../../../test/simulation/simulation.js';
@@ -57,7 +58,7 @@ async function runMany({ first, count, options }: Plan): Promise<boolean> {
   });
   process.stderr.write('\n');
   for (const line of tally.summary()) console.log(line);
-  return tally.violated === 0;
+  return tally.hasPassed;
 }
 
 function* seeds(first: number, count: number, options: Plan['options']): Generator<SimulationOptions> {

@@ -3,6 +3,7 @@ import { simulateOnce } from '../../../test/simulation/exactly-once.js';
 import { INJECTORS, type InjectorKind } from '../../../test/simulation/fault-injectors.js';
 import { simulateLeaders } from '../../../test/simulation/leaders.js';
 import { simulateMonotonicReads } from '../../../test/simulation/monotonic-reads.js';
+import { simulateServer } from '../../../test/simulation/server/run.js';
 import { type SimulationOptions, type SimulationResult, simulate } from '../../../test/simulation/simulation.js';
 import { simulateStrict } from '../../../test/simulation/strict.js';
 import { simulateTransactions, VARIANTS } from '../../../test/simulation/transactions.js';
@@ -18,11 +19,12 @@ const SEEDS_PER_LEADER_RUN = 4;
 const FOCUSED_RUNS = { leads: simulateLeaders, once: simulateOnce, strict: simulateStrict };
 
 /**
- * Runs all simulations of a seed: one under every kind of fault and, unless `faults` is set, one that checks for stale
- * reads under short pauses. Some seeds also run a transaction scenario, collections under one kind of fault, or the
- * leader simulation.
+ * Runs all simulations of a seed: one under every kind of fault and, unless `faults` is set, one of the whole server and
+ * one that checks for stale reads under short pauses. Some seeds also run a transaction scenario, collections under one
+ * kind of fault, or the leader simulation.
  */
 export async function runSeed(options: SimulationOptions): Promise<SimulationResult> {
+  if (options.only === 'server') return { ...(await simulateServer(options)), seed: options.seed };
   if (options.only !== undefined) return runOnly(FOCUSED_RUNS[options.only], options);
   const result = await simulate(options);
   if (result.violations.length > 0 || options.faults !== undefined) return result;
@@ -35,9 +37,11 @@ export async function runSeed(options: SimulationOptions): Promise<SimulationRes
   const collectionsMs = Math.min(durationMs, COLLECTIONS_MS_MAX);
   const collections = fault && (await simulateCollections({ seed, durationMs: collectionsMs, faults: [fault] }));
   const leaders = seed % SEEDS_PER_LEADER_RUN === 1 ? await simulateLeaders({ seed, durationMs }) : undefined;
-  const others = [rising, transfers, collections, leaders].filter((each) => each !== undefined);
+  const server = await simulateServer({ seed });
+  const others = [server, rising, transfers, collections, leaders].filter((each) => each !== undefined);
   return {
     ...result,
+    paths: server.paths,
     violations: others.flatMap(({ violations }) => violations),
     events: others.reduce((sum, { events }) => sum + events, result.events),
   };

@@ -50,8 +50,9 @@ export function readPlan(): Plan {
   if (values.durability !== undefined && durability === undefined) {
     throw new RangeError(`--durability must be one of ${DURABILITIES.join(', ')}`);
   }
-  const only = (['leads', 'once', 'strict'] as const).find((name) => name === values.only);
-  if (values.only !== only) throw new RangeError(`--only takes leads, once or strict, and not '${values.only}'`);
+  const only = (['leads', 'once', 'server', 'strict'] as const).find((name) => name === values.only);
+  if (values.only !== only)
+    throw new RangeError(`--only takes leads, once, server or strict, and not '${values.only}'`);
   const count = numberIn('seeds', values.seeds, 1, 1e9);
   const nodes = values.nodes === undefined ? undefined : numberIn('nodes', values.nodes, 1, NODES_MAX);
   const isLarge = nodes !== undefined && nodes > SMALL_CLUSTER_NODES_MAX;

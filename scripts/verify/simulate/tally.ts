@@ -4,6 +4,8 @@ import type { SimulationOptions, SimulationResult } from '../../../test/simulati
 
 const BAR_CELLS = 30;
 const SEEDS_NAMED_MAX = 10;
+/** From this many seeds on, every path must have run. */
+const COVERING_SEEDS_MIN = 2_000;
 const MS_PER_SECOND = 1_000;
 
 export class Tally {
@@ -12,6 +14,7 @@ export class Tally {
   readonly #startedMs = performance.now();
   /** Failing seeds by kind of violation, which is the message text before the first colon. */
   readonly #seedsByKind = new Map<string, number[]>();
+  readonly #paths = new Map<string, number>();
   #done = 0;
   #violated = 0;
   #events = 0;
@@ -22,14 +25,21 @@ export class Tally {
     this.#options = options;
   }
 
-  get violated(): number {
-    return this.#violated;
+  get hasPassed(): boolean {
+    return this.#violated === 0 && this.#missedPaths.length === 0;
   }
 
-  add({ seed, violations, events, simulatedMs }: SimulationResult): void {
+  get #missedPaths(): string[] {
+    return this.#done < COVERING_SEEDS_MIN
+      ? []
+      : [...this.#paths].flatMap(([name, count]) => (count === 0 ? name : []));
+  }
+
+  add({ seed, violations, events, simulatedMs, paths = {} }: SimulationResult): void {
     this.#done++;
     this.#events += events;
     this.#simulatedMs += simulatedMs;
+    for (const [name, count] of Object.entries(paths)) this.#paths.set(name, (this.#paths.get(name) ?? 0) + count);
     if (violations.length > 0) this.#violated++;
     for (const kind of new Set(violations.map((violation) => violation.split(':')[0] ?? ''))) {
       this.#seedsByKind.set(kind, [...(this.#seedsByKind.get(kind) ?? []), seed]);
@@ -50,7 +60,9 @@ export class Tally {
     const hours = this.#simulatedMs / MS_PER_SECOND / 3600;
     const lines = [
       `${this.#done} seeds in ${Math.round(seconds)} s: ${hours.toFixed(1)} simulated hours, ${this.#events} events`,
+      ...Array.from(this.#paths, ([name, count]) => `${String(count).padStart(12)} ${name}`),
     ];
+    if (this.#missedPaths.length > 0) lines.push(`paths that never ran: ${this.#missedPaths.join(', ')}`);
     if (this.#violated === 0) return [...lines, 'no violation'];
     lines.push(`${this.#violated} seeds with violations`);
     for (const [kind, seeds] of this.#seedsByKind) {

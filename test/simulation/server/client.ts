@@ -1,0 +1,141 @@
+/** A simulated client connection. It sends RESP bytes, and never reconnects or retries. */
+import RedisParser from 'redis-parser';
+import { encodeCommand } from '../../../server/protocol/resp/encode-command.js';
+import type { Machine } from '../machine.js';
+import type { Scheduler } from '../scheduler.js';
+import { SimulatedSocket } from './client-socket.js';
+import type { RunningServer } from './server-cluster.js';
+
+const DELAY_US = 100;
+const REFUSED = /^(?:NOREPLICAS|CLUSTERDOWN|TRYAGAIN) /;
+const LOST = 'the connection was lost';
+
+export type Command = readonly (string | number)[];
+
+/** `refused` promises that nothing was written. After `unknown`, the command took effect once or not at all. */
+export type Outcome = 'ok' | 'refused' | 'unknown';
+
+export interface Reply {
+  readonly command: Command;
+  readonly machine: Machine;
+  readonly outcome: Outcome;
+  /** Undefined unless the outcome is `ok`. */
+  readonly value: unknown;
+  /** The error reply, or the first error within an array. */
+  readonly error: string | undefined;
+  /** Whether the connection ended before the reply. */
+  readonly isLost: boolean;
+  readonly sentUs: number;
+  readonly endedUs: number;
+}
+
+interface Pending {
+  readonly command: Command;
+  readonly sentUs: number;
+  readonly resolve: (reply: Reply) => void;
+}
+
+export class Client {
+  readonly machine: Machine;
+  readonly #socket: SimulatedSocket;
+  readonly #pending: Pending[] = [];
+  #isClosed = false;
+
+  /** `onReply` sees every reply before its sender does. */
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly server: RunningServer,
+    private readonly onReply: (reply: Reply) => void,
+  ) {
+    this.machine = server.machine;
+    const parser = new RedisParser({
+      returnReply: (value) => this.#received(value),
+      returnError: (error) => this.#received(error),
+    });
+    this.#socket = new SimulatedSocket((bytes) =>
+      server.process.output(() =>
+        scheduler.after(DELAY_US, undefined, () => (bytes === undefined ? this.#lost() : parser.execute(bytes))),
+      ),
+    );
+    server.onExit.push(() => scheduler.after(DELAY_US, undefined, () => this.#lost()));
+    this.#atServer(() => server.accept(this.#socket));
+  }
+
+  /** The oldest command without a reply. */
+  get awaited(): Command | undefined {
+    return this.#pending[0]?.command;
+  }
+
+  async call(...command: Command): Promise<Reply> {
+    return (await this.pipeline([command]))[0];
+  }
+
+  /** Sends the commands in one chunk. */
+  pipeline(commands: readonly Command[]): Promise<Reply[]> {
+    const sentUs = this.scheduler.nowUs;
+    const replies = commands.map(
+      (command) => new Promise<Reply>((resolve) => this.#pending.push({ command, sentUs, resolve })),
+    );
+    const bytes = Buffer.concat(commands.map((command) => encodeCommand(command.map(String))));
+    if (this.#isClosed) this.#lost();
+    else this.#atServer(() => this.#socket.destroyed || this.#socket.push(bytes));
+    return Promise.all(replies);
+  }
+
+  /** Sends the commands between `MULTI` and `EXEC`, and returns the reply to `EXEC`. */
+  async multi(commands: readonly Command[]): Promise<Reply> {
+    return (await this.pipeline([['MULTI'], ...commands, ['EXEC']]))[commands.length + 1];
+  }
+
+  close(): void {
+    this.#atServer(() => this.#socket.destroy());
+  }
+
+  #atServer(action: () => void): void {
+    this.scheduler.after(DELAY_US, this.server.process.incarnation, action);
+  }
+
+  #received(value: unknown): void {
+    const error = [value].flat().find((item) => item instanceof Error)?.message;
+    // Other commands of an `EXEC` may have taken effect, so only its own error is a refusal.
+    const isRefused = value instanceof Error && REFUSED.test(value.message);
+    this.#end(error === undefined ? 'ok' : isRefused ? 'refused' : 'unknown', value, error);
+  }
+
+  #lost(): void {
+    this.#isClosed = true;
+    while (this.#pending.length > 0) this.#end('unknown', undefined, LOST);
+  }
+
+  #end(outcome: Outcome, value: unknown, error: string | undefined): void {
+    const pending = this.#pending.shift();
+    if (pending === undefined) throw new Error(`${this.machine.host} sent a reply without a request: ${value}`);
+    const { command, sentUs, resolve } = pending;
+    const reply: Reply = {
+      command,
+      machine: this.machine,
+      outcome,
+      value: outcome === 'ok' ? value : undefined,
+      error,
+      isLost: error === LOST,
+      sentUs,
+      endedUs: this.scheduler.nowUs,
+    };
+    this.onReply(reply);
+    resolve(reply);
+  }
+}
+
+/** The items of an array reply. Empty for nil or an error. */
+export function itemsOf(value: unknown): unknown[] {
+  return Array.isArray(value) ? value : [];
+}
+
+export function stringsOf(value: unknown): string[] {
+  return itemsOf(value).map(String);
+}
+
+/** Splits a string that was built by appending `token,` repeatedly. */
+export function tokensOf(value: unknown): string[] {
+  return typeof value === 'string' ? value.split(',').slice(0, -1) : [];
+}

@@ -1,0 +1,88 @@
+/** The configuration that a seed draws, and what `guarantees.md` promises for it. */
+import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
+import type { Thresholds } from '../../../cluster/thresholds.js';
+import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import type { Prng } from '../prng.js';
+import { ROW } from '../small-cluster.js';
+
+const SMALL_THRESHOLDS: Readonly<Record<keyof Thresholds, readonly number[]>> = {
+  keyJobsMax: [1, 2, 5],
+  programJobsMax: [1, 2, 5],
+  sharedWritesMax: [1, 3, 8],
+  commandsPerRequestMax: [1, 2, 5],
+  syncEncodeMax: [3, 8],
+  writeRowsPerStep: [1, 2, 4],
+  batchRowsMax: [4, 12],
+  batchBytesMax: [512, 4_096],
+  groupRowsMax: [4, 12],
+  smallBytesMax: [64, 512],
+  comparedWithAllBelow: [1, 8],
+  fetchBytes: [64, 512],
+  replyObjectBytesMax: [1, 64],
+};
+
+/** With a small value for one of these, any write may count as large. */
+const LARGE_WRITE_THRESHOLDS = ['syncEncodeMax', 'batchRowsMax', 'batchBytesMax'] as const;
+
+export interface Configuration {
+  readonly nodes: number;
+  readonly keyspace: KeyspaceRow;
+  /** Clients connect to this many of the nodes. */
+  readonly origins: number;
+  readonly jitterUs: number;
+  /** How long a reading of the clock takes. Unless it is 0, time passes during a script. */
+  readonly clockReadUs: number;
+  /** Keys per second of hinted handoff and other background work. */
+  readonly backgroundRate: number;
+  readonly smallElementsMax: number | undefined;
+  readonly thresholds: Partial<Thresholds>;
+  readonly protocolVersionMax: number;
+  /** Whether some clients log in as a user with key restrictions. */
+  readonly hasRestrictedUser: boolean;
+}
+
+export function drawConfiguration(random: Prng): Configuration {
+  const nodes = random.pick([1, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 6, 7]);
+  const isUsual = nodes >= 3 && random.chance(0.65);
+  const n = isUsual ? 3 : random.between(1, Math.min(nodes, 5));
+  const [r, w] = isUsual ? [2, 2] : [random.between(1, n), random.between(1, n)];
+  const smallShare = random.pick([0, 0.2, 0.5, 1]);
+  const thresholds = Object.entries(SMALL_THRESHOLDS)
+    .filter(() => random.chance(smallShare))
+    .map(([name, values]) => [name, random.pick(values)]);
+  return {
+    nodes,
+    keyspace: { ...ROW, n, r, w, durability: random.chance(0.2) ? 'fsync' : 'log', sloppy: random.chance(0.85) },
+    origins: random.chance(0.6) ? nodes : random.between(1, nodes),
+    jitterUs: random.pick([0, 200, 2_000]),
+    clockReadUs: random.pick([0, 0, 2, 40]),
+    backgroundRate: random.pick([20, 500, 50_000]),
+    smallElementsMax: random.chance(0.8) ? random.pick([2, 4, 8]) : undefined,
+    thresholds: Object.fromEntries(thresholds),
+    protocolVersionMax: random.chance(0.1) ? VERSION_MAX - 1 : VERSION_MAX,
+    hasRestrictedUser: random.chance(0.2),
+  };
+}
+
+/** "A read sees every write acknowledged before it", while all replicas are up. */
+export function hasFreshReads({ keyspace: { n, r, w } }: Configuration): boolean {
+  return r + w > n;
+}
+
+/** Whether the node that takes over a key from a failed leader finds every acknowledged write. */
+export function survivesLeaderChange(configuration: Configuration): boolean {
+  return configuration.nodes === 1 || (hasFreshReads(configuration) && configuration.keyspace.w > 1);
+}
+
+/** "A command takes effect once": whether a client gets its reply although another node fails. */
+export function recoversReplies({ nodes, keyspace: { n, r, w, sloppy }, thresholds }: Configuration): boolean {
+  const hasSpareReplica = (sloppy ? nodes : n) > Math.max(r, w);
+  return w > 1 && hasSpareReplica && LARGE_WRITE_THRESHOLDS.every((name) => thresholds[name] === undefined);
+}
+
+export function describeConfiguration({ keyspace, thresholds, ...rest }: Configuration): string {
+  const { n, r, w, durability, sloppy } = keyspace;
+  return Object.entries({ ...rest, n, r, w, durability, sloppy, ...thresholds })
+    .flatMap(([name, value]) => (value === undefined ? [] : `${name} ${value}`))
+    .join(', ');
+}

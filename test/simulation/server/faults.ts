@@ -1,0 +1,113 @@
+/**
+ * Injects one fault, and waits until the cluster has recovered from it. Clients send a burst of commands as the fault
+ * begins, while it lasts, and as it ends. The fault begins at a random message of the first burst.
+ */
+import type { Machine } from '../machine.js';
+import type { Prng } from '../prng.js';
+import type { Configuration } from './configuration.js';
+import type { MessageMoment } from './interruptible-process.js';
+import type { Fault, FaultKind } from './reply-checker.js';
+import type { Stage } from './stage.js';
+
+/** Below, around and well above the failure detection timeout. */
+const DURATIONS_MS = [20, 300, 800, 1_200, 1_800, 3_000];
+const MOMENTS: readonly MessageMoment[] = ['before sending', 'before sending', 'before receiving', 'after receiving'];
+const MESSAGE_COUNTS_MAX = [4, 16, 48];
+/** A fault begins after this time even if the victim has not reached the chosen message. */
+const TRIGGER_US_MAX = 30_000;
+/** An outage may last this much longer, until the clients that began during it are done. */
+const EXTENSION_US_MAX = 8_000_000;
+const LINK_DOWN_US_MAX = 20_000_000;
+
+export function drawFaults(random: Prng, { nodes }: Configuration): FaultKind[] {
+  const kinds: FaultKind[] = ['crash', 'crash', 'crash', 'pause', 'pause', 'restart'];
+  // Between two nodes, a lost link is a network partition.
+  if (nodes > 2) kinds.push('link loss');
+  return Array.from({ length: random.pick([0, 1, 1, 1, 1, 1, 2, 2]) }, () => random.pick(kinds));
+}
+
+/** `burst` starts clients, and resolves when they are done. */
+export async function injectFault(stage: Stage, kind: FaultKind, burst: () => Promise<unknown>): Promise<void> {
+  const { random, cluster } = stage;
+  const victim = random.pick([
+    stage.focus,
+    stage.focus,
+    random.pick(stage.origins),
+    random.pick(cluster.small.machines),
+  ]);
+  const durationUs = random.pick(DURATIONS_MS) * 1_000;
+  const fault: Fault = { kind, victim, recoveredUs: Number.POSITIVE_INFINITY };
+  const bursts = [burst()];
+  const end = await atRandomMessage(stage, victim, () => {
+    stage.faults.push(fault);
+    return begin(stage, fault, durationUs);
+  });
+  const earlyUs = random.below(durationUs);
+  await stage.sleep(earlyUs);
+  const during = burst();
+  await stage.sleep(durationUs - earlyUs);
+  const hasOtherOrigin = stage.origins.some((origin) => origin !== victim);
+  if (kind !== 'pause' && hasOtherOrigin && random.chance(0.7)) await stage.within(EXTENSION_US_MAX, during);
+  await end();
+  await stage.until(() => cluster.serverOn(victim) !== undefined);
+  bursts.push(during, burst());
+  await stage.sleep(random.below(random.pick([20_000, 400_000])));
+  bursts.push(burst());
+  await Promise.all(bursts);
+  await stage.until(() => cluster.isHealthy);
+  await cluster.repair();
+  fault.recoveredUs = stage.nowUs;
+  cluster.small.trace.line('run', 'the cluster has recovered');
+}
+
+/** Calls `action` in the middle of the victim's work, and resolves with its result. */
+function atRandomMessage<T>(stage: Stage, victim: Machine, action: () => T): Promise<T> {
+  const { random, cluster } = stage;
+  const process = cluster.serverOn(victim)?.process;
+  if (process === undefined) throw new Error(`${victim.host} has not recovered`);
+  const chosen = random.pick(MOMENTS);
+  let left = random.below(random.pick(MESSAGE_COUNTS_MAX));
+  return new Promise((resolve) => {
+    const trigger = (moment: string): void => {
+      process.onMessage = undefined;
+      timeout.stop();
+      cluster.small.trace.line(victim.host, `a fault begins ${moment}`);
+      resolve(action());
+    };
+    const timeoutUs = cluster.small.machines.length === 1 ? random.below(TRIGGER_US_MAX / 4) : TRIGGER_US_MAX;
+    const timeout = cluster.small.scheduler.after(timeoutUs, undefined, () => trigger('between events'));
+    process.onMessage = (moment) => {
+      if (moment === chosen && left-- === 0) trigger(moment);
+    };
+  });
+}
+
+/** Returns the function that ends the fault. */
+function begin(stage: Stage, { kind, victim }: Fault, durationUs: number): () => Promise<void> | void {
+  const { random, cluster, configuration } = stage;
+  switch (kind) {
+    case 'crash':
+      cluster.crash(victim, configuration.keyspace.durability === 'fsync' ? 'power' : 'process');
+      return () => victim.start();
+    case 'restart': {
+      // A signal is handled between events.
+      const stopped = stage.sleep(0).then(() => cluster.stop(victim));
+      return () => stopped.then(() => victim.start());
+    }
+    case 'pause':
+      victim.freeze(durationUs);
+      return () => undefined;
+    case 'link loss': {
+      const { machines, cluster: hosts, trace } = cluster.small;
+      const origins = stage.origins.filter((origin) => origin !== victim);
+      const other = random.pick([...origins, ...machines.filter((machine) => machine !== victim)]);
+      const directions = [[victim.host, other.host] as const, [other.host, victim.host] as const];
+      trace.line(victim.host, `loses its link to ${other.host}`);
+      for (const [from, to] of directions) hosts.network.drop(from, to, LINK_DOWN_US_MAX);
+      return () => {
+        for (const [from, to] of directions) hosts.network.stall(from, to, 0);
+        hosts.network.reset(victim.host, other.host);
+      };
+    }
+  }
+}

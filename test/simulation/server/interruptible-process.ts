@@ -1,0 +1,108 @@
+/**
+ * A process in which time passes while code runs, and which can be paused or killed between two messages of one tick.
+ *
+ * A simulated event cannot be suspended. After a pause begins, the rest of the event therefore runs at once, but sees
+ * the time at which the pause ends, and its output is held back until then.
+ */
+import type { Timers } from '../../../cluster/ports/timers.js';
+import type { Link, LinkEvents, Transport } from '../../../cluster/ports/transport.js';
+import type { World } from '../../../cluster/ports/world.js';
+import { EPOCH_MS, type Incarnation } from '../machine.js';
+import type { Scheduler } from '../scheduler.js';
+
+/** Maximum lead of a busy process's clock. A script that took 20 ms could move to a real worker thread. */
+const LEAD_US_MAX = 8_000;
+
+export type MessageMoment = 'before sending' | 'before receiving' | 'after receiving';
+
+export class InterruptibleProcess {
+  /** Called around each write to, and each read from, a link to another node. */
+  onMessage: ((moment: MessageMoment) => void) | undefined;
+  readonly world: World;
+  #nowUs = 0;
+  #heldOutput: (() => void)[] = [];
+
+  /** Each reading of the clock takes `clockReadUs`. */
+  constructor(
+    private readonly scheduler: Scheduler,
+    readonly incarnation: Incarnation,
+    world: World,
+    private readonly clockReadUs: number,
+  ) {
+    this.world = {
+      ...world,
+      clock: { nowMs: () => EPOCH_MS + Math.floor(this.#readClock() / 1000), monotonicUs: () => this.#readClock() },
+      timers: this.#timersOn(world.timers),
+      transport: this.#transportOn(world.transport),
+    };
+  }
+
+  /** Performs output now, after the current pause, or never if the process is dead. */
+  output(perform: () => void): void {
+    const { incarnation, scheduler } = this;
+    if (!incarnation.alive) return;
+    if (!this.#isPaused) perform();
+    else if (this.#heldOutput.push(perform) === 1) {
+      scheduler.after(incarnation.frozenUntilUs - scheduler.nowUs - 1, undefined, () => {
+        for (const held of this.#heldOutput.splice(0)) held();
+      });
+    }
+  }
+
+  get #isPaused(): boolean {
+    return this.incarnation.frozenUntilUs > this.scheduler.nowUs;
+  }
+
+  get #eventUs(): number {
+    return Math.max(this.scheduler.nowUs, this.incarnation.frozenUntilUs);
+  }
+
+  #readClock(): number {
+    const eventUs = this.#eventUs;
+    this.#nowUs = Math.min(Math.max(this.#nowUs + this.clockReadUs, eventUs), eventUs + LEAD_US_MAX);
+    return this.#nowUs;
+  }
+
+  #timersOn(timers: Timers): Timers {
+    const leadMs = (): number => (Math.max(this.#nowUs, this.#eventUs) - this.scheduler.nowUs) / 1000;
+    return {
+      every: timers.every,
+      after: (delayMs, callback) => timers.after(delayMs + leadMs(), callback),
+      endOfTick: (callback, isLast) => timers.endOfTick(isLast ? () => timers.endOfTick(callback) : callback),
+    };
+  }
+
+  #transportOn(transport: Transport): Transport {
+    return {
+      dial: (address, events) => this.#linkOn(transport.dial(address, this.#eventsOn(events))),
+      listen: (address, accept) => transport.listen(address, (link) => this.#eventsOn(accept(this.#linkOn(link)))),
+    };
+  }
+
+  #linkOn(link: Link): Link {
+    return {
+      ...link,
+      write: (bytes) => {
+        this.onMessage?.('before sending');
+        if (this.incarnation.alive && !this.#isPaused) return link.write(bytes);
+        const copy = Buffer.from(bytes);
+        this.output(() => link.write(copy));
+        return true;
+      },
+      close: (reason) => this.output(() => link.close(reason)),
+    };
+  }
+
+  #eventsOn(events: LinkEvents): LinkEvents {
+    return {
+      opened: () => events.opened(),
+      closed: (reason) => events.closed(reason),
+      received: (chunk) => {
+        this.onMessage?.('before receiving');
+        if (!this.incarnation.alive) return;
+        events.received(chunk);
+        this.onMessage?.('after receiving');
+      },
+    };
+  }
+}

@@ -1,0 +1,127 @@
+/** A simulated cluster whose machines run the whole server. */
+import assert from 'node:assert/strict';
+import type { ClusterNode } from '../../../cluster/node.js';
+import type { ClientSocket } from '../../../server/net/connection/connection.js';
+import { isCaughtUp } from '../leaks.js';
+import type { Machine } from '../machine.js';
+import type { Prng } from '../prng.js';
+import { SmallCluster } from '../small-cluster.js';
+import type { Configuration } from './configuration.js';
+import { InterruptibleProcess } from './interruptible-process.js';
+import { simulatedServer } from './simulated-server.js';
+
+const CLIENT_GRACE_MS = 2_000;
+
+/** A server process that accepts clients. */
+export interface RunningServer {
+  readonly machine: Machine;
+  readonly process: InterruptibleProcess;
+  /** Called when the process has ended. */
+  readonly onExit: (() => void)[];
+  accept(socket: ClientSocket): void;
+  /** Completes the requests in flight and closes the connections. */
+  close(): Promise<void>;
+}
+
+export class ServerCluster {
+  readonly small: SmallCluster;
+  readonly #processes = new Map<Machine, InterruptibleProcess>();
+  readonly #running = new Map<Machine, RunningServer>();
+  /** The nodes of all processes, including those that have ended. */
+  readonly #nodes: ClusterNode[] = [];
+
+  constructor(configuration: Configuration, random: Prng, print: ((line: string) => void) | undefined) {
+    const { keyspace, clockReadUs, backgroundRate } = configuration;
+    this.small = new SmallCluster({
+      ...configuration,
+      random,
+      print,
+      keyspaces: [keyspace],
+      tampering: {
+        world: (machine, world) => {
+          assert(machine.incarnation !== undefined);
+          const process = new InterruptibleProcess(this.small.scheduler, machine.incarnation, world, clockReadUs);
+          this.#processes.set(machine, process);
+          return process.world;
+        },
+        node: (machine, node) => void this.#serve(machine, node),
+      },
+    });
+    const background = { targetMs: 0, rateMin: backgroundRate, rateMax: backgroundRate };
+    for (const machine of this.small.machines) machine.options = { ...machine.options, background };
+  }
+
+  /** Undefined while the machine accepts no clients. */
+  serverOn(machine: Machine): RunningServer | undefined {
+    return this.#running.get(machine);
+  }
+
+  /** Whether all nodes accept clients, reach each other, and have received the writes that they missed. */
+  get isHealthy(): boolean {
+    const { machines, cluster } = this.small;
+    if (this.#running.size < machines.length || !cluster.isFullyConnected()) return false;
+    return machines.every((machine) => isCaughtUp(machine) && machine.node?.hints.count === 0);
+  }
+
+  /** How often each write path and recovery path has run. */
+  get paths(): Record<string, number> {
+    const sums: Record<string, number> = {};
+    for (const node of this.#nodes) {
+      const paths: Record<string, number> = Reflect.get(node, 'paths') ?? {};
+      for (const [name, count] of Object.entries(paths)) sums[name] = (sums[name] ?? 0) + count;
+    }
+    return sums;
+  }
+
+  crash(machine: Machine, lost: 'process' | 'power'): void {
+    const server = this.#withdraw(machine);
+    machine.crash(lost);
+    for (const notify of server.onExit) notify();
+  }
+
+  /** Shuts the process down cleanly. */
+  async stop(machine: Machine): Promise<void> {
+    const server = this.#withdraw(machine);
+    await server.close();
+    await new Promise<void>((stopped) => machine.stop(stopped));
+    for (const notify of server.onExit) notify();
+  }
+
+  /** Runs anti-entropy between all nodes, as if `exchange-period-ms` had passed. */
+  async repair(): Promise<void> {
+    const nodes = this.small.machines.flatMap(({ node }) => node ?? []);
+    const exchanges = nodes.map(async (node) => {
+      for (const peer of node.peers.values()) {
+        if (peer.id > node.membership.self.id) await node.antiEntropy.compareAll(peer);
+      }
+    });
+    await Promise.all(exchanges);
+  }
+
+  #withdraw(machine: Machine): RunningServer {
+    const server = this.#running.get(machine);
+    assert(server !== undefined, `${machine.host} is not running`);
+    this.#running.delete(machine);
+    return server;
+  }
+
+  async #serve(machine: Machine, node: ClusterNode): Promise<void> {
+    const process = this.#processes.get(machine);
+    assert(process !== undefined);
+    this.#nodes.push(node);
+    const { server, listener } = simulatedServer(process.world, node);
+    await node.whenUsersSynced();
+    let isClosing = false;
+    this.#running.set(machine, {
+      machine,
+      process,
+      onExit: [],
+      accept: (socket) => void (isClosing ? socket.destroy() : listener.adopt(socket)),
+      async close() {
+        isClosing = true;
+        await listener.close(CLIENT_GRACE_MS);
+        server.close();
+      },
+    });
+  }
+}

@@ -1,0 +1,134 @@
+/** What the workloads of a run share: connections, key names, time, and the record of faults and violations. */
+import type { Machine } from '../machine.js';
+import type { Prng } from '../prng.js';
+import { Client, type Command, type Reply } from './client.js';
+import { type Configuration, survivesLeaderChange } from './configuration.js';
+import { type Fault, replyViolation } from './reply-checker.js';
+import type { ServerCluster } from './server-cluster.js';
+
+const POLL_US = { min: 2_000, max: 50_000 };
+const TRACED_LENGTH_MAX = 300;
+const KEY_SEARCH_MAX = 200;
+
+export const RESTRICTED_USER = { name: 'restricted', password: 'password' };
+
+/** Sends commands and checks the promises of one section of `guarantees.md`. It sees only replies. */
+export interface Workload {
+  /** Runs before the first fault. */
+  prepare?(client: Client): Promise<unknown>;
+  /** Many steps run concurrently, each on a new connection. */
+  step(client: Client): Promise<unknown>;
+  /** Runs when the cluster has recovered, and returns the violations. */
+  check?(client: Client): Promise<string[]>;
+}
+
+export class Stage {
+  readonly faults: Fault[] = [];
+  /** Whether each key has one leader at a time, which knows all acknowledged writes. */
+  readonly isOrdered: boolean;
+  /** Leads more keys, and suffers more faults, than the other machines. */
+  readonly focus: Machine;
+  readonly origins: readonly Machine[];
+  readonly #clients: Client[] = [];
+  #uniqueCount = 0;
+
+  constructor(
+    readonly cluster: ServerCluster,
+    readonly configuration: Configuration,
+    readonly random: Prng,
+    hasFaults: boolean,
+  ) {
+    const { machines } = cluster.small;
+    this.isOrdered = !hasFaults || survivesLeaderChange(configuration);
+    this.focus = random.pick(machines);
+    this.origins = machines.slice(0, configuration.origins);
+  }
+
+  get nowUs(): number {
+    return this.cluster.small.scheduler.nowUs;
+  }
+
+  /** Describes the commands that have no reply yet. */
+  get awaited(): string[] {
+    return this.#clients.flatMap(({ awaited, machine }) => (awaited ? `${machine.host} ${shown(awaited)}` : []));
+  }
+
+  report(violation: string): void {
+    this.cluster.small.trace.line('checker', violation);
+    this.cluster.small.violations.push(violation);
+  }
+
+  /** The faults from which the cluster had not recovered at `sinceUs`, or that began later. */
+  faultsSince(sinceUs: number): Fault[] {
+    return this.faults.filter(({ recoveredUs }) => recoveredUs >= sinceUs);
+  }
+
+  isHealthySince(sinceUs: number): boolean {
+    return this.faultsSince(sinceUs).length === 0;
+  }
+
+  /** Returns a word that differs from all earlier ones. */
+  unique(prefix: string): string {
+    return `${prefix}${++this.#uniqueCount}`;
+  }
+
+  /** Returns new key names. They share a hash tag, or have the focus as their leader, or are placed at random. */
+  keys(prefix: string, count: number): string[] {
+    const { random, focus } = this;
+    const placement = random.pick(['tag', 'focus', 'focus', 'anywhere', 'anywhere']);
+    const draw = (): string => `{${random.below(1_000)}}`;
+    const ledByFocus = (): string => {
+      let tag = draw();
+      for (let left = KEY_SEARCH_MAX; left > 0 && this.leaderOf(tag) !== focus; left--) tag = draw();
+      return tag;
+    };
+    const shared = ledByFocus();
+    const tagOf = (): string => (placement === 'tag' ? shared : placement === 'focus' ? ledByFocus() : draw());
+    return Array.from({ length: count }, () => `${tagOf()}${this.unique(prefix)}`);
+  }
+
+  /** The key's leader in a healthy cluster. */
+  leaderOf(key: string): Machine {
+    return this.cluster.small.cluster.primariesOf(key, 1)[0];
+  }
+
+  /** Connects to one of `machines`, as soon as one accepts clients. */
+  async connect(machines = this.origins): Promise<Client> {
+    const running = () => machines.flatMap((machine) => this.cluster.serverOn(machine) ?? []);
+    while (running().length === 0) await this.until(() => running().length > 0);
+    const name = this.unique('c');
+    const { scheduler } = this.cluster.small;
+    const client = new Client(scheduler, this.random.pick(running()), (reply) => this.#onReply(name, reply));
+    this.#clients.push(client);
+    return client;
+  }
+
+  sleep(us: number): Promise<void> {
+    return new Promise((resolve) => void this.cluster.small.scheduler.after(us, undefined, resolve));
+  }
+
+  async until(condition: () => boolean): Promise<void> {
+    for (let us = POLL_US.min; !condition(); us = Math.min(2 * us, POLL_US.max)) await this.sleep(us);
+  }
+
+  /** Returns undefined if `promise` has not resolved after `us`. */
+  within<T>(us: number, promise: Promise<T>): Promise<T | undefined> {
+    return Promise.race([promise, this.sleep(us).then(() => undefined)]);
+  }
+
+  #onReply(client: string, reply: Reply): void {
+    const { machine, command, sentUs, error, value } = reply;
+    const text = `${client} ${shown(command)} (sent at ${sentUs} µs): ${error ?? shown([JSON.stringify(value)])}`;
+    this.cluster.small.trace.line(machine.host, text);
+    const kind = error && replyViolation(reply, this.faultsSince(sentUs), this.configuration);
+    if (kind) this.report(`${kind}: ${machine.host} ${text}`);
+  }
+}
+
+/** Values are padded with dots, which are left out. */
+function shown(words: Command): string {
+  return words
+    .join(' ')
+    .replaceAll(/\.{4,}|\s+/g, ' ')
+    .slice(0, TRACED_LENGTH_MAX);
+}
