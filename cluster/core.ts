@@ -1,6 +1,5 @@
 /** Wires up the request path for keys: `routing/`, `executor/`, `collections/`, and `remote-locks/`. */
 
-import { withTimeout } from './background/deadline.js';
 import { LargeCollections } from './collections/large-collections.js';
 import { ONE_ROW_CACHE_SHARE } from './collections/limits.js';
 import type { CollectionOptions } from './collections/many-rows.js';
@@ -12,14 +11,15 @@ import { KeyReader } from './executor/key-reader.js';
 import { LockTable } from './executor/lock-table.js';
 import type { StrictKeys } from './executor/strict-keys.js';
 import type { Peers } from './membership/peers.js';
+import type { Store } from './ports/store.js';
 import { BatchReplica } from './quorum/batches/batch-replica.js';
-import { BatchSender } from './quorum/batches/batch-sender.js';
+import { BatchSender, type CommitFeatures } from './quorum/batches/batch-sender.js';
+import { IntentLog } from './quorum/batches/intent-log.js';
 import { Receipts } from './quorum/batches/receipts.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
 import type { LeaderWork } from './quorum/eligibility/leadership-transfer.js';
 import { Grants } from './remote-locks/grants.js';
 import { rowsQueryHandler } from './remote-locks/leader-rows.js';
-import { COMMIT_WAIT_MS_MAX } from './remote-locks/limits.js';
 import { LockClient } from './remote-locks/lock-client.js';
 import { lockQueryHandler } from './remote-locks/lock-service.js';
 import type { Databases } from './replicated-config/databases/databases.js';
@@ -44,8 +44,8 @@ export interface CoreOptions extends CollectionOptions, Pick<BatchDependencies, 
   readonly forwarding: Forwarding;
   /** Whether every node reads disk format 9. */
   readonly mayWriteFormat9: () => boolean;
-  /** Whether every node speaks protocol 13. */
-  readonly isUpgraded: () => boolean;
+  readonly features: CommitFeatures;
+  readonly store: Store;
 }
 
 export class Core<S extends StrictKeys = StrictKeys> {
@@ -75,13 +75,16 @@ export class Core<S extends StrictKeys = StrictKeys> {
       openSession: () => this.openSession(),
     });
     const locking = { quorum, table, large, strict, reader: new KeyReader(quorum, large, options.mayWriteFormat9) };
-    const grants = new Grants(locking, peers, self);
-    const remote = new LockClient(quorum, grants, self);
     const oneRows = new OneRowCache(() => quorum.replica.memoryBytesMax * ONE_ROW_CACHE_SHARE);
-    const batches = new BatchSender(quorum, self, options.isUpgraded);
+    const batches = new BatchSender(quorum, self, options.features, new IntentLog(quorum, options.store));
     const receipts = new Receipts(quorum);
     const openRequests = new OpenRequests(quorum, batches, receipts, peers);
-    this.#batchReplica = new BatchReplica(quorum, receipts);
+    this.#batchReplica = new BatchReplica(quorum, receipts, {
+      reaches: (id) => grants.reaches(id),
+      unlock: (sender, id, rows, stored) => grants.unlockCommitted(sender, id, rows, stored),
+    });
+    const grants: Grants = new Grants(locking, peers, batches, this.#batchReplica);
+    const remote = new LockClient(quorum, grants, self);
     this.#deps = { ...locking, batches, receipts, oneRows, remote, databases, valueBytesMax, isCache };
     const executor = new Executor(this.#deps, (leader, jobs) => forwardPrograms(this.routing, leader, jobs));
     const routing = { quorum, executor, table, forwarding, deferredReplies, receipts, openRequests };
@@ -93,13 +96,20 @@ export class Core<S extends StrictKeys = StrictKeys> {
       writes: quorum.writes,
       revoke: (matches) => table.revoke(matches),
       whenUnlocked: (matches, done) => table.whenUnlocked(matches, done),
-      whenCommitted: () => {
-        const writes = [...grants.completeCommits(), ...this.#batchReplica.completeTails()];
-        return writes.length === 0
-          ? undefined
-          : withTimeout(quorum.world.timers, COMMIT_WAIT_MS_MAX, Promise.all(writes));
+      whenCommitted: (leads) => {
+        const writes = [
+          ...[...batches.unfinished.values()].flatMap((record) => record.whenSettled(leads) ?? []),
+          ...this.#batchReplica.tails.settleFor(leads),
+          ...grants.legacy.completeAll(),
+        ];
+        return writes.length === 0 ? undefined : Promise.all(writes);
       },
     };
+  }
+
+  /** Completes the large commits that a crash has interrupted. Rejects with `StoreError`. */
+  recover(): Promise<void> {
+    return this.#deps.batches.log.recover();
   }
 
   openSession(): Session {
@@ -115,6 +125,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
       lockQueryHandler({ quorum, strict, grants: this.#grants, deferredReplies, valueBytesMax }),
     );
     queries.on(QUERY_KIND.batch, this.#batchReplica.answer);
+    queries.on(QUERY_KIND.fence, this.#grants.fences.answer);
     queries.on(QUERY_KIND.outcome, this.routing.receipts.answer);
     queries.on(
       QUERY_KIND.programs,

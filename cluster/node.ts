@@ -20,6 +20,7 @@ import type { Membership } from './membership/membership.js';
 import { loadQueryHandler, PeerLoads } from './membership/peer-loads.js';
 import { Peers } from './membership/peers.js';
 import { type NodeOptions, wireOf } from './options.js';
+import { newPathCounts } from './paths.js';
 import { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement.js';
 import type { Keyspaces } from './placement/keyspaces/keyspaces.js';
 import { Routes } from './placement/routes.js';
@@ -120,6 +121,7 @@ export class ClusterNode {
   readonly routes: Routes;
   readonly tokens: ContextTokens;
   readonly counters: Counters;
+  readonly paths = newPathCounts();
   /** The wall clock used for expiry and for all times reported to clients. */
   readonly clock: WallClock;
   /** The clock used to order versions and to measure their age. */
@@ -203,6 +205,7 @@ export class ClusterNode {
     node.#upgrade.watch(node.peers);
     node.peers.start();
     for (const task of node.#tasks) task.start();
+    await node.#core.recover();
     return node;
   }
 
@@ -356,6 +359,7 @@ export class ClusterNode {
       leaders: this.#leaders,
       writes: this.writes,
       clockEntriesMax: options.clockEntriesMax,
+      paths: this.paths,
       thresholds: { ...THRESHOLDS, ...options.thresholds },
       // A merge may combine siblings accepted by several nodes, and the result must still fit in a frame.
       objectBytesMax: wire.frameBytesMax / OBJECTS_PER_FRAME,
@@ -392,7 +396,8 @@ export class ClusterNode {
       loadedElementsMax: options.loadedElementsMax ?? Number.POSITIVE_INFINITY,
       valueBytesMax: options.valueBytesMax,
       isCache: isEvicting,
-      isUpgraded: () => upgrade.isFinalized,
+      features: upgrade,
+      store,
       mayWriteFormat9: () => upgrade.versionMin >= VERSION_FORMAT_9,
     };
     const core = new Core(quorum, coreOptions, makeStrict);

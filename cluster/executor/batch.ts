@@ -12,6 +12,7 @@ import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import type { Target } from '../placement/target.js';
+import { canCheck } from '../quorum/batches/batch-route.js';
 import type { BatchSender } from '../quorum/batches/batch-sender.js';
 import type { Receipts } from '../quorum/batches/receipts.js';
 import { LOCK_LEASE_MS } from '../quorum/eligibility/limits.js';
@@ -24,6 +25,7 @@ import type { NodeId } from '../ring/ring.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import type { Written } from '../versioning/encoded.js';
 import type { VersionVector } from '../versioning/object.js';
+import type { Peer } from '../wire/peer.js';
 import { Assumptions } from './assumptions.js';
 import { COMMIT_MS_MAX, RENEW_MS, TRANSACTION_KEYS_MAX } from './limits.js';
 import type { LockDependencies } from './lock-set.js';
@@ -152,7 +154,7 @@ export class Batch {
     if (!quorum.leaders.canLead(placement, address)) return undefined;
     if (placement.written === 1) return placement;
     const { group } = placement;
-    if (this.#checked === undefined && this.deps.batches.canCheck(keyspace, placement))
+    if (this.#checked === undefined && this.deps.batches.isEnabled() && canCheck(quorum, keyspace, placement))
       this.#checked = { keyspace, group };
     return this.#checked?.keyspace === keyspace && this.#checked.group === group ? placement : undefined;
   }
@@ -290,7 +292,7 @@ export class Batch {
 
   /** Whether the locks were confirmed recently enough to commit without renewing them. */
   get isFresh(): boolean {
-    return this.#unconfirmedMs <= LOCK_LEASE_MS && this.#hasSameLeaders();
+    return this.#unconfirmedMs <= LOCK_LEASE_MS && this.hasSameLeaders;
   }
 
   /** Whether other leaders may be about to revoke the locks. A retry is pointless, because it would be just as slow. */
@@ -305,7 +307,7 @@ export class Batch {
     while (this.#unconfirmedMs > LOCK_LEASE_MS) {
       if (this.isTooSlow || !(await this.#renew())) return false;
     }
-    return this.#hasSameLeaders();
+    return this.hasSameLeaders;
   }
 
   /** Registers the batch as spanning several nodes. */
@@ -343,8 +345,14 @@ export class Batch {
     return (this.deps.quorum.world.clock.monotonicUs() - this.#confirmedUs) / 1000;
   }
 
-  #hasSameLeaders(): boolean {
-    if (this.#locks?.isEnded === true) return false;
+  /** The other nodes at which the batch holds locks. */
+  get remoteLeaders(): Peer[] | undefined {
+    return this.remote && [...this.leaders.values()].flatMap(({ peer }) => peer ?? []);
+  }
+
+  /** Whether this node knows of no reason why a leader would have released the batch's locks. */
+  get hasSameLeaders(): boolean {
+    if (this.#locks?.isEnded === true || this.remote?.areIntact === false) return false;
     // The only replica of a key is always its leader.
     if (this.kind === 'tick') return true;
     for (const { address, leader } of this.slots.values()) {

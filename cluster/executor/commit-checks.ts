@@ -3,13 +3,23 @@
  * validation, and the receipts (recorded replies) of forwarded requests.
  */
 
+import { chunksByBytes } from '../bytes/chunks.js';
 import type { Failure } from '../failure.js';
-import { type BatchContent, EMPTY_BATCH, type ReadKey, type ReceiptList } from '../quorum/batches/batch-message.js';
-import { type BatchRefusal, confirmAtReplica, hasWitness } from '../quorum/batches/batch-write.js';
+import { type BatchContent, type ReadKey, type ReceiptList, readBytes } from '../quorum/batches/batch-message.js';
+import {
+  addReplicaSets,
+  type BatchRoute,
+  canCheck,
+  furtherWitnesses,
+  hasWitness,
+  routeOf,
+} from '../quorum/batches/batch-route.js';
+import { type BatchRefusal, confirmAtReplica } from '../quorum/batches/batch-write.js';
 import { encodeReceipts, type TrackedRequest } from '../quorum/batches/receipts.js';
 import { unreachableQuorum } from '../quorum/key-placement.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
+import { DISK_FULL } from '../storage/replica/replica.js';
 import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import type { Job } from './job.js';
@@ -30,12 +40,8 @@ export class CommitChecks {
     for (const { request, state } of jobs) if (request !== undefined && state !== 'ended') this.#tracked.push(request);
   }
 
-  /**
-   * Whether the batch still needs another node to validate its reads or record its forwarded requests before it can be
-   * written as ordinary puts.
-   */
-  get arePending(): boolean {
-    return this.batch.unverified.length > 0 || (this.#tracked.length > 0 && !this.#isAnnounced);
+  get hasRequests(): boolean {
+    return this.#tracked.length > 0;
   }
 
   /**
@@ -47,52 +53,72 @@ export class CommitChecks {
     return !this.#tracked.some(({ peersKnown }) => leaders.isNewerPeer(id, peersKnown));
   }
 
+  readonly admits = (peer: Peer): boolean => this.isWitness(peer);
+
+  /** Encodes the replies of the forwarded requests. Call before anything is written. */
+  recordReceipts(): readonly ReceiptList[] {
+    this.#receipts ??= encodeReceipts(this.#tracked, this.batch.deps.quorum.thresholds.batchBytesMax);
+    return this.#receipts;
+  }
+
+  /** Whether the witnesses of the route can validate the keys that were read only locally, as part of the commit. */
+  canBeChecked({ sets, peers }: BatchRoute): boolean {
+    const { deps, unverified } = this.batch;
+    const [{ keyspace, placement }] = sets;
+    const isShared = addReplicaSets(deps.quorum, [...sets], unverified.slice(0, 1)).length === 1;
+    return isShared && peers.length > 0 && canCheck(deps.quorum, keyspace, placement);
+  }
+
   contentWith(rows: readonly FinalRow[], storage: BatchContent['storage']): BatchContent {
     const { unverified } = this.batch;
     const reads: ReadKey[] = [];
     // Written keys need no entry, because their rows carry the clock that they were based on.
-    for (const { key, object, isFlushed } of unverified)
-      if (object === key.object || isFlushed || rows.length === 0) reads.push(key);
-    if (rows.length > 0) this.#receipts = encodeReceipts(this.#tracked);
-    return { rows, reads, receipts: this.#receipts ?? [], isChecked: unverified.length > 0, storage };
+    for (const { key, object, isFlushed } of unverified) if (object === key.object || isFlushed) reads.push(key);
+    return { rows, reads, receipts: this.recordReceipts(), isChecked: unverified.length > 0, storage };
   }
 
   /** Has a replica verify, in a separate round trip, the keys that were read only locally. */
   async verify(): Promise<Failure | undefined> {
     const { deps, unverified } = this.batch;
     if (unverified.length === 0) return undefined;
-    const content = { ...EMPTY_BATCH, reads: unverified.splice(0).map(({ key }) => key), isChecked: true };
-    return this.failureOf(await confirmAtReplica(deps.batches, deps.batches.routeOf(content), content));
+    const reads = unverified.splice(0).map(({ key }) => key);
+    const sets = addReplicaSets(deps.quorum, [], reads);
+    const [{ keyspace, placement }] = sets;
+    if (sets.length > 1 || !canCheck(deps.quorum, keyspace, placement)) return NOT_ACCEPTED;
+    const route = routeOf(deps.quorum, sets, () => true);
+    const { batchBytesMax } = deps.quorum.thresholds;
+    for (const part of chunksByBytes(reads, readBytes, batchBytesMax)) {
+      const refusal = await confirmAtReplica(deps.batches, route, { reads: part, isChecked: true });
+      if (refusal !== undefined) return this.failureOf(refusal);
+    }
+    return undefined;
   }
 
   /**
-   * Notifies another node that the forwarded requests may take effect. Ordinary puts carry no receipts, so without this
-   * an origin node could retry a request that was already applied.
+   * Only for a rolling upgrade from a release before protocol 15, in which some batches are written as ordinary puts.
+   * Those carry no receipts, so another node must first learn that the forwarded requests may take effect.
    */
   async announce(): Promise<Failure | undefined> {
     const { batches, quorum } = this.batch.deps;
-    const isDue = !this.#isAnnounced && this.#tracked.length > 0;
+    const isDue = !this.#isAnnounced && this.hasRequests;
     this.#isAnnounced = true;
     if (!isDue) return undefined;
-    this.#receipts ??= encodeReceipts(this.#tracked);
-    const address = [...this.batch.slots.values()].find((slot) => hasWitness(quorum, slot.address))?.address;
-    if (address === undefined) return undefined;
-    const receipts = encodeReceipts(this.#tracked, false);
+    this.recordReceipts();
+    const slot = [...this.batch.slots.values()].find(({ address }) => hasWitness(quorum, address));
+    if (slot === undefined) return undefined;
+    const receipts = encodeReceipts(this.#tracked, Number.POSITIVE_INFINITY, false);
+    const route = { sets: addReplicaSets(quorum, [], [slot]), peers: [], admits: this.admits };
     return (
-      unreachableQuorum(quorum, address) ??
+      unreachableQuorum(quorum, slot.address) ??
       this.failureOf(
-        await confirmAtReplica(
-          batches,
-          batches.witnessesOf(address, (peer) => this.isWitness(peer)),
-          { ...EMPTY_BATCH, receipts },
-        ),
+        await confirmAtReplica(batches, { ...route, peers: furtherWitnesses(quorum, route) }, { receipts }),
       )
     );
   }
 
-  /** Maps a refusal to a failure. Only valid if no replica has applied the batch. */
+  /** Maps a refusal to a failure. Only valid if no witness has applied the record. */
   failureOf(refusal: BatchRefusal | undefined): Failure | undefined {
-    return refusal && (refusal === 'ineligible' ? LEADER_GONE : refusal === 'fenced' ? FENCED : NOT_ACCEPTED);
+    return refusal && FAILURES[refusal];
   }
 
   /** Stores the leader's own receipts, and returns the failure to report to the unfinished jobs. */
@@ -110,3 +136,11 @@ export class CommitChecks {
 }
 
 const FENCED: Failure = { code: 'Overloaded', reason: 'the origin of a request has abandoned it' };
+
+const FAILURES: Readonly<Record<BatchRefusal, Failure>> = {
+  declined: NOT_ACCEPTED,
+  stale: NOT_ACCEPTED,
+  'disk full': DISK_FULL,
+  fenced: FENCED,
+  ineligible: LEADER_GONE,
+};

@@ -9,7 +9,7 @@
 import { addTo } from '../bytes/add-to.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
-import { hasWitness } from '../quorum/batches/batch-write.js';
+import { hasWitness } from '../quorum/batches/batch-route.js';
 import { leaderOf, placementOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import type { Peer } from '../wire/peer.js';

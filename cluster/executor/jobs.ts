@@ -25,7 +25,7 @@ export class UpdateJob<T> extends Job {
 
   constructor(
     readonly address: Address,
-    private readonly change: Update,
+    readonly change: Update,
     private readonly callerState: T,
     private readonly done: ModifyDone<T>,
   ) {

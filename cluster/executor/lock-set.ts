@@ -38,6 +38,8 @@ export class LockSet implements LockHolder {
   workingSinceUs: number | undefined;
   /** Once true, the holder must not start to write. */
   isEnded = false;
+  /** Replaces `abandon` as the way to revoke the locks, if their holder is on another node and may still commit. */
+  onRevoke: (() => void) | undefined;
   #wanted: readonly LockRequest[] = [];
   #strictKeys: StrictGrant[] | undefined;
   /** Ends the wait for a lock. */
@@ -142,7 +144,8 @@ export class LockSet implements LockHolder {
   }
 
   revoke(): void {
-    void this.abandon();
+    if (this.onRevoke === undefined) void this.abandon();
+    else this.onRevoke();
   }
 
   /** Adds an already acquired lock to this set. */

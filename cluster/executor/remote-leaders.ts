@@ -1,4 +1,4 @@
-/** How a batch reaches other leaders. `remote-locks/` implements this with the messages of protocol 11. No method rejects. */
+/** How a batch reaches other leaders. `remote-locks/` implements this. No method rejects. */
 
 import type { RowSource } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
@@ -28,8 +28,17 @@ export interface RemoteLocks {
   rowsAt(leader: Peer, key: LockedKey): RowSource;
   /** Renews all locks, and resolves to whether they are still granted. */
   areHeld(): Promise<boolean>;
-  /** Writes the rows and releases all locks. `parts` has every leader, also those without rows. */
-  commit(parts: readonly CommitPart[]): Promise<Failure | undefined>;
+  /** False once a leader has restarted, lost its eligibility or fenced the batch. */
+  readonly areIntact: boolean;
+  /** After a commit record, releases the locks of the leaders that have not stored it. */
+  finish(leaders: readonly Target[], hasRows: (leader: Target) => boolean): void;
+  /** The outcome of the commit is unknown. The leaders must determine it before they release their locks. */
+  disown(leaders: readonly Target[]): void;
+  /**
+   * Only for a rolling upgrade from a release before protocol 15. Writes the rows and releases all locks. `parts` has
+   * every leader, also those without rows.
+   */
+  commitLegacy(parts: readonly CommitPart[]): Promise<Failure | undefined>;
   /** `mayLackRows`: the keys were written, and this leader may have missed the write. */
   unlock(leader: Target, mayLackRows: boolean): void;
   /** Releases all locks of a batch that has written nothing. */

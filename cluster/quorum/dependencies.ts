@@ -3,6 +3,7 @@
  */
 
 import type { Counters } from '../counters.js';
+import type { PathCounts } from '../paths.js';
 import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
 import type { Routes } from '../placement/routes.js';
 import type { LatencyRecorder } from '../ports/latency.js';
@@ -75,6 +76,7 @@ export interface WriteDependencies extends PlacementDependencies, VersioningDepe
   readonly leaders: LeaderView;
   readonly putLatency: LatencyRecorder;
   readonly thresholds: Thresholds;
+  readonly paths: PathCounts;
 }
 
 /** For the layers that both read and write, as the leader of keys. */

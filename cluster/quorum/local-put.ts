@@ -2,7 +2,7 @@ import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import type { Address } from '../ring/address.js';
-import { type Durability, STORED } from '../storage/cache/waiters.js';
+import { BUFFER, type Durability, STORED } from '../storage/cache/waiters.js';
 import { highestCounter, type Written } from '../versioning/encoded.js';
 import { rowGroupOf } from '../versioning/row-group.js';
 import type { WriteDependencies } from './dependencies.js';
@@ -35,53 +35,55 @@ export function putLocally(
   identity.noteCounter(counter);
   const record = replica.replace(address, current, actor, counter, written);
   node.counters.coordinated_puts++;
+  node.paths['plain put, one replica']++;
   node.putLatency.record(0);
   return record;
 }
 
-/**
- * The durability to pass to `storeLocally` for these keys. Returns undefined if they have other replicas or different
- * durabilities.
- */
+/** The strongest durability of these keys, to pass to `storeLocally`. Returns undefined if they have other replicas. */
 export function localOnlyDurability(
   node: WriteDependencies,
   keys: Iterable<{ readonly address: Address }>,
 ): Durability | undefined {
-  let first: KeyspaceRow | undefined;
+  let strongest: Durability = BUFFER;
   for (const { address } of keys) {
     const keyspace = node.keyspaces.ofRow(address);
     const { written, isPrimary } = node.routes.placement(address.partition, keyspace.n);
-    first ??= keyspace;
-    if (written !== 1 || !isPrimary || keyspace.durability !== first.durability) return undefined;
-    if (keyspace.writeZones !== undefined) return undefined;
+    if (written !== 1 || !isPrimary || keyspace.writeZones !== undefined) return undefined;
+    const { local } = durabilityPlan(keyspace);
+    if (local > strongest) strongest = local;
   }
-  return first !== undefined && node.replica.canBuffer ? durabilityPlan(first).local : undefined;
+  return node.replica.canBuffer ? strongest : undefined;
 }
 
 /**
- * HOT PATH. Merges final rows into the local replica, then calls `stored` and `done`. With `isAtomic`, a crash leaves
- * all rows or none. Returns false, without writing, if a row is no longer in memory; the caller must then use
- * `writeAll`.
+ * HOT PATH. Merges final rows into the local replica, then calls `stored` and `done`. Unless they are `separable`, a
+ * crash leaves all rows or none. Returns false, without writing, if a row is no longer in memory.
  */
 export function storeLocally(
-  { counters, hybridClock, identity, putLatency, replica, world, writes }: WriteDependencies,
+  { counters, hybridClock, identity, paths, putLatency, replica, world, writes }: WriteDependencies,
   rows: readonly FinalRow[],
-  isAtomic: boolean,
+  storage: 'whole' | 'separable' | 'bulk',
   durability: Durability,
   stored: () => void,
   done: (failure: Failure | undefined) => void,
 ): boolean {
   identity.noteCounter(hybridClock.last);
-  const group = rowGroupOf(rows, isAtomic);
+  const group = rowGroupOf(rows, storage === 'whole');
   const startedUs = world.clock.monotonicUs();
   const ended = (failure: Failure | undefined): void => {
     writes.complete(generation);
     putLatency.record(world.clock.monotonicUs() - startedUs);
     done(failure && asPartialWrite(failure));
   };
-  const result = replica.mergeInMemory(group, durability, { stored: ended });
+  const waiter = { stored: ended };
+  const result =
+    storage === 'bulk' && replica.bulk.isOneBatch(group)
+      ? replica.writeTogether(group, true, durability, waiter)
+      : replica.mergeInMemory(storage === 'bulk' ? { ...group, isAtomic: true } : group, durability, waiter);
   if (result === undefined) return false;
   counters.coordinated_puts += rows.length;
+  paths['batch, one replica']++;
   const generation = writes.track();
   stored();
   if (result === STORED) ended(undefined);

@@ -5,10 +5,12 @@
 
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
+import { LOG } from '../storage/cache/waiters.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { newestLiveSibling } from '../versioning/encoded.js';
+import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { QuorumDependencies } from './dependencies.js';
-import { isPrimary } from './key-placement.js';
+import { isPrimary, placementOf } from './key-placement.js';
 import { IN_DOUBT_AFTER_MS, WRITE_MS_MAX, WRITE_RETRY_MS } from './limits.js';
 import { asPartialWrite, mayHaveWritten } from './outcome.js';
 import { formOneWrite, replicate } from './replicate.js';
@@ -24,9 +26,10 @@ export interface FinalRow {
  * - `key`: single-key jobs, written by their leader, without retries.
  * - `led`: this node leads all keys, and stops if another node does by now.
  * - `whole`: the whole batch, written without its leader.
- * - `part`: other nodes write the rest of the batch, so this part is never abandoned.
+ * - `part`: the commit is decided, so these rows are never abandoned.
+ * - `step`: like `part`, for rows that replicas may store individually or in bulk.
  */
-export type WriteScope = 'key' | 'led' | 'whole' | 'part';
+export type WriteScope = 'key' | 'led' | 'whole' | 'part' | 'step';
 
 /**
  * How far a write got. `local`: all reads on this node see the rows. `elsewhere`: other replicas may have rows that the
@@ -36,19 +39,25 @@ export type WriteProgress = 'nowhere' | 'local' | 'elsewhere';
 
 type Done = (failure: Failure | undefined) => void;
 
-/** Calls `done` once with the outcome, and `progressed` once, as soon as the keys may be unlocked. */
+/**
+ * Calls `done` once with the outcome, and `progressed` once, as soon as the keys may be unlocked. `ended` is called
+ * when no further attempt follows.
+ */
 export function writeAll(
   node: QuorumDependencies,
   rows: readonly FinalRow[],
   scope: WriteScope,
   done: Done,
   progressed: (progress: WriteProgress) => void = () => undefined,
+  ended?: (isWritten: boolean) => void,
 ): void {
+  const isDecided = scope === 'part' || scope === 'step';
   const { clock, timers } = node.world;
   const startedUs = clock.monotonicUs();
   const puts = rows.map(({ address, object }) => finalRow(address, object));
   const isLocalPrimary = scope === 'key' || puts.every(({ address }) => isPrimary(node, address));
-  const steps = scope === 'key' || (isLocalPrimary && formOneWrite(node, puts)) ? [puts] : deletionsLast(puts);
+  const steps =
+    scope === 'key' || scope === 'step' || (isLocalPrimary && formOneWrite(node, puts)) ? [puts] : deletionsLast(puts);
   let [isAnswered, hasProgressed, storedCount] = [false, false, 0];
   const respond: Done = (failure) => {
     if (!isAnswered) done(failure);
@@ -60,9 +69,9 @@ export function writeAll(
     progressed(state);
   };
   const policy: Policy = {
-    mustReplicate: scope === 'part',
+    mustReplicate: isDecided,
     asLeader: isLocalPrimary && (scope === 'key' || scope === 'led'),
-    isSeparable: scope === 'key',
+    isSeparable: scope === 'key' || scope === 'step',
   };
   const storedLocally = (count: number): void => {
     storedCount += count;
@@ -73,12 +82,13 @@ export function writeAll(
     if (step === undefined) {
       progress('elsewhere');
       respond(undefined);
+      ended?.(true);
       return;
     }
     replicate(node, step, isFirstTry ? { ...policy, storedLocally } : policy, (failure) => {
       if (failure === undefined) return write(at + 1, true);
       const isOneWrite = scope === 'key' || step.length === 1 || formOneWrite(node, step);
-      const wroteNothing = scope !== 'part' && at === 0 && isFirstTry && isOneWrite && !mayHaveWritten(failure);
+      const wroteNothing = !isDecided && at === 0 && isFirstTry && isOneWrite && !mayHaveWritten(failure);
       const isFinal =
         wroteNothing || scope === 'key' || (failure.code === 'WriteQuorumNotMet' && failure.isLedElsewhere === true);
       const elapsedMs = (clock.monotonicUs() - startedUs) / 1000;
@@ -88,9 +98,23 @@ export function writeAll(
       }
       if (!isFinal && elapsedMs < WRITE_MS_MAX && !node.leaders.isStopped)
         timers.after(WRITE_RETRY_MS, () => write(at, false));
+      else {
+        if (isDecided) leaveToHandoff(node, rows);
+        ended?.(false);
+      }
     });
   };
   write(0, true);
+}
+
+/** Keeps decided rows that cannot reach a quorum on this node, with hints for their primaries. */
+export function leaveToHandoff(node: QuorumDependencies, rows: readonly FinalRow[]): void {
+  if (node.leaders.isStopped) return;
+  for (const { address, object } of rows) {
+    const { targets, n } = placementOf(node, address);
+    node.replica.merge(address, object, LOG, IGNORE_RESULT);
+    for (const { id, peer } of targets.slice(0, n)) if (peer !== undefined) node.hints.note(id, address);
+  }
 }
 
 /** Deletions are written only after everything else, so that a value that moves to another key is never lost. */

@@ -1,19 +1,15 @@
 /**
- * Locks keys at other leaders for this node's batches, and commits those batches.
+ * Locks keys at other leaders for this node's batches.
  *
  * ```
  *   add ─────> every leader           locks the keys if they are free. Otherwise the batch unlocks everything and uses `take`
  *   take ────> one leader at a time   waits for the locks
  *   more ────> a leader               locks undeclared keys
- *   commit ──> every leader           each writes its rows to W replicas and unlocks; see also `direct-commit.ts`
- *   release ─> every leader           with several leaders: confirms that all have the commit
+ *   release ─> a leader               unlocks, unless the commit record has done so
+ *   disown ──> every leader           the outcome of the commit is unknown
  * ```
- *
- * Every leader receives all rows with their final versions, so any participant can complete an interrupted commit.
  */
 
-import { withTimeout } from '../background/deadline.js';
-import { addTo } from '../bytes/add-to.js';
 import { tryDecode } from '../bytes/byte-fields.js';
 import type { RowSource } from '../collections/row-source.js';
 import { LOCK_WAIT_MS_MAX } from '../executor/limits.js';
@@ -25,37 +21,29 @@ import type { Target } from '../placement/target.js';
 import { sleep } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { queryOrRelay } from '../quorum/eligibility/relay.js';
-import { asPartialWrite, beforeWriting, isRetryable } from '../quorum/outcome.js';
-import { type FinalRow, type WriteScope, writeAll } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
 import { fetchReplies, isReplyHandle } from '../routing/deferred-replies.js';
 import type { Peer } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { commitDirectly, ownFirst } from './direct-commit.js';
-import { type Grants, REVOKED } from './grants.js';
+import type { Grants } from './grants.js';
 import { LeaderRows } from './leader-rows.js';
-import {
-  COMMIT_BYTES_MAX,
-  COMMIT_LATE_MS,
-  GRANT_MS_MAX,
-  GRANTS_CHECK_MS,
-  RELEASE_DELAY_MS,
-  UNLOCK_RETRY_MS,
-} from './limits.js';
+import { LegacyClient } from './legacy-client.js';
+import { GRANT_MS_MAX, GRANTS_CHECK_MS, UNLOCK_RETRY_MS } from './limits.js';
 import { decodeGranted, encodeLockQuery, failureIn, type TransactionQuery } from './lock-messages.js';
 
 const MALFORMED: Failure = { code: 'Overloaded', reason: 'a node sent a malformed transaction response' };
 
 export class LockClient implements RemoteLeaders {
-  /** For each peer, the ids of finished batches that have not been reported to it yet. */
-  readonly #ended = new Map<Peer, number[]>();
+  readonly legacy: LegacyClient;
 
   constructor(
     readonly quorum: QuorumDependencies,
     readonly grants: Grants,
     readonly self: NodeId,
-  ) {}
+  ) {
+    this.legacy = new LegacyClient(quorum, grants.legacy, self, this);
+  }
 
   begin(local: LockSet): RemoteLocks {
     const id = this.quorum.hybridClock.next();
@@ -68,31 +56,13 @@ export class LockClient implements RemoteLeaders {
     return queryOrRelay(leaders, peer, QUERY_KIND.transaction, encodeLockQuery(query, routes.partitionCount));
   }
 
-  write(rows: readonly FinalRow[], scope: WriteScope): Promise<Failure | undefined> {
-    return new Promise((resolve) => writeAll(this.quorum, rows, scope, resolve));
-  }
-
   /** Like `RemoteLocks.unlock`. An undefined `peer` means this node. */
   unlock(peer: Peer | undefined, id: number, mayLackRows: boolean): void {
     if (peer !== undefined) {
       const written = { kind: 'commit', id, own: 0, changed: [], durability: undefined } as const;
-      void this.#deliver(peer, mayLackRows ? written : { kind: 'release', ids: [id] });
-    } else if (mayLackRows) this.grants.commit(this.self, id, [], 0, () => undefined);
+      void this.deliver(peer, mayLackRows ? written : { kind: 'release', ids: [id] });
+    } else if (mayLackRows) void this.grants.abandon(this.self, id);
     else this.grants.unlock(this.self, id);
-  }
-
-  /**
-   * Queues a notice to the peer that a batch has ended everywhere. If the notice is lost, the peer just writes the rows
-   * again.
-   */
-  releaseLater(peer: Peer, id: number): void {
-    if (this.#ended.size === 0) {
-      this.quorum.world.timers.after(RELEASE_DELAY_MS, () => {
-        for (const [each, ids] of this.#ended) void this.#deliver(each, { kind: 'release', ids });
-        this.#ended.clear();
-      });
-    }
-    addTo(this.#ended, peer, id);
   }
 
   /**
@@ -107,7 +77,7 @@ export class LockClient implements RemoteLeaders {
   }
 
   /** Repeats a message until the peer has it, or would have revoked the locks anyway. */
-  async #deliver(peer: Peer, message: TransactionQuery): Promise<void> {
+  async deliver(peer: Peer, message: TransactionQuery): Promise<void> {
     const { leaders, world } = this.quorum;
     const untilUs = world.clock.monotonicUs() + GRANT_MS_MAX * 1000;
     while (typeof (await this.send(peer, message)) === 'string') {
@@ -121,6 +91,8 @@ class BatchLocks implements RemoteLocks {
   /** The leaders that were asked for locks, and those that have granted some. */
   readonly #requested = new Set<Peer>();
   readonly #granting = new Set<Peer>();
+  /** The eligibility of each leader when it was first asked. */
+  readonly #terms = new Map<NodeId, number>();
 
   constructor(
     private readonly client: LockClient,
@@ -135,6 +107,7 @@ class BatchLocks implements RemoteLocks {
     const isSent = peer.reachable() || leaders.via(peer.id) !== undefined;
     const untilUs = world.clock.monotonicUs() + LOCK_WAIT_MS_MAX * 1000;
     this.#requested.add(peer);
+    if (!this.#terms.has(peer.id)) this.#terms.set(peer.id, leaders.termOf(peer.id));
     let response: Buffer | CallError;
     do response = await client.send(peer, query);
     while (response === 'timeout' && kind === 'take' && world.clock.monotonicUs() < untilUs);
@@ -167,69 +140,27 @@ class BatchLocks implements RemoteLocks {
     this.client.unlock(peer, this.id, mayLackRows);
   }
 
+  get areIntact(): boolean {
+    const { grants, quorum } = this.client;
+    for (const [id, term] of this.#terms) if (quorum.leaders.termOf(id) !== term) return false;
+    return !grants.fences.isFenced(this.id);
+  }
+
   abort(leaders: readonly Target[]): void {
-    this.#unlockAll(leaders.map((leader) => ({ leader, rows: [] })));
-  }
-
-  commit(parts: readonly CommitPart[]): Promise<Failure | undefined> {
-    const client = this.client;
-    if (parts.every(({ leader }) => leader.peer !== undefined)) client.unlock(undefined, this.id, false);
-    const writing = parts.filter(({ rows }) => rows.length > 0);
-    const bytes = writing.reduce((sum, { rows }) => rows.reduce((inner, { object }) => inner + object.length, sum), 0);
-    const isLarge = bytes > COMMIT_BYTES_MAX;
-    const direct = writing.length < 2 || isLarge ? undefined : commitDirectly(client, this.id, parts);
-    return client.grants.track(direct ?? this.#commitAtLeaders(parts, writing, isLarge));
-  }
-
-  /** With `isLarge`, this node bypasses the leaders and writes to the replicas itself. */
-  async #commitAtLeaders(
-    parts: readonly CommitPart[],
-    writing: readonly CommitPart[],
-    isLarge: boolean,
-  ): Promise<Failure | undefined> {
-    const commit = (part: CommitPart): Promise<Failure | undefined> =>
-      isLarge ? this.client.write(part.rows, 'part') : this.#commitAt(part, writing, parts.length === 1);
-    const failures = await Promise.all(writing.filter(({ leader }) => leader.peer !== undefined).map(commit));
-    // Write locally last, so that another leader knows the commit if this node crashes midway.
-    for (const part of writing) if (part.leader.peer === undefined) failures.push(await commit(part));
-    const failure = failures.find(Boolean);
-    if (failure?.code === 'StoreFailed' && isRetryable(failure) && parts.length === 1 && !isLarge) {
-      // The only leader is out of disk space. It keeps the locks until the other replicas have the rows.
-      const direct = commitDirectly(this.client, this.id, parts);
-      return direct ?? this.client.write(parts[0].rows, 'whole').finally(() => this.#unlockAll(parts));
-    }
-    if (isLarge || parts.length > 1) this.#unlockAll(parts);
-    // Another leader may have written its part.
-    if (failure !== undefined && writing.length > 1) return asPartialWrite(failure);
-    return hasReason(failure, REVOKED) ? LEADER_GONE : failure;
-  }
-
-  async #commitAt(
-    part: CommitPart,
-    writing: readonly CommitPart[],
-    isOnlyLeader: boolean,
-  ): Promise<Failure | undefined> {
-    const client = this.client;
-    const { id } = this;
-    const { leader, rows } = part;
-    const changed = ownFirst(part, writing);
-    const { peer } = leader;
-    if (peer === undefined)
-      return new Promise((resolve) => client.grants.commit(leader.id, id, changed, rows.length, resolve));
-    const pending = client.send(peer, { kind: 'commit', id, own: rows.length, changed, durability: undefined });
-    // Do not wait for a stalled leader: the rows must be written in time for the next leader to read them.
-    const response = await withTimeout(client.quorum.world.timers, COMMIT_LATE_MS, pending);
-    if (typeof response !== 'string') {
-      const failure = tryDecode(() => failureIn(response));
-      return failure && beforeWriting(failure);
-    }
-    const failure = await this.client.write(rows, 'part');
-    if (isOnlyLeader) this.unlock(leader, true);
-    return failure;
-  }
-
-  #unlockAll(parts: readonly CommitPart[]): void {
-    for (const { leader, rows } of parts) this.unlock(leader, rows.length > 0);
+    for (const leader of leaders) this.unlock(leader, false);
     this.client.unlock(undefined, this.id, false);
+  }
+
+  finish(leaders: readonly Target[], hasRows: (leader: Target) => boolean): void {
+    for (const leader of leaders) this.unlock(leader, hasRows(leader));
+    this.client.unlock(undefined, this.id, false);
+  }
+
+  disown(leaders: readonly Target[]): void {
+    for (const { peer } of leaders) if (peer) void this.client.deliver(peer, { kind: 'disown', id: this.id });
+  }
+
+  commitLegacy(parts: readonly CommitPart[]): Promise<Failure | undefined> {
+    return this.client.legacy.commit(this.id, parts);
   }
 }

@@ -14,15 +14,16 @@
  *   commit    u8 2 | id u64 | own u32 | safe u8 | count u32 | count × (key, object)
  *                  the first `own` keys belong to this leader. safe 0: it replicates those;
  *                  otherwise it merges all keys locally, with durability safe - 1
- *                  count 0: the keys were written without this leader
+ *                  count 0: the keys were written without this leader. From protocol 15 on, only this form is sent
  *   release   u8 3 | count u32 | count × id u64      unlocks; after a commit, confirms that all leaders have it
- *   ask       u8 4 | node 20 | id u64                requests the commit of that node's transaction
+ *   ask       u8 4 | node 20 | id u64                before protocol 15: requests the commit of that node's transaction
  *   response  u8 0 | count u32 | count × (key, object)      count 0: unknown
  *   hold      u8 5 | id u64                          renews the locks
  *   response  u8 0, or empty if the locks are lost
  *   add       u8 6 | as `take`                       locks the keys only if they have no holder or waiter
  *   response  as for `take`, or empty if nothing was locked
  *   more      u8 7 | as `take`                       like `add`, if the transaction still holds locks at this leader
+ *   disown    u8 8 | id u64                          since protocol 15: the leader must fence the transaction, then unlock
  *   take, add, more + 64: includes the origin's versions. `asked` is followed by a stamp (`../wire/forward-stamp.ts`), each key by
  *                  known u8 | fingerprint u32, if known is 1
  *   failure   as in the reply to a forwarded operation (`../routing/forward-message.ts`); the first byte is not 0
@@ -97,6 +98,7 @@ export const lockMessages = withAddresses((address) => {
       hold: [5, { id: U64 }],
       add: [6, lock],
       more: [7, lock],
+      disown: [8, { id: U64 }],
     }),
     /**
      * Protocol 11 nodes send their local versions so that the leader can skip a read. This leader ignores them and

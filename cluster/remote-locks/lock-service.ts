@@ -81,18 +81,29 @@ export function lockQueryHandler({
       case 'commit': {
         const { id, changed, own, durability } = query;
         const done = (failure?: Failure): void => reply(failure ? encode(FAILURE, toWireFailure(failure)) : DONE);
-        grants.commit(from, id, changed, own, done, durability);
+        if (changed.length > 0) grants.legacy.commit(from, id, changed, own, done, durability);
+        else {
+          grants.legacy.forget(from, id);
+          void grants.abandon(from, id).then(() => done());
+        }
         break;
       }
       case 'release':
-        for (const id of query.ids) grants.unlock(from, id);
+        for (const id of query.ids) {
+          grants.legacy.forget(from, id);
+          grants.unlock(from, id);
+        }
+        reply(DONE);
+        break;
+      case 'disown':
+        grants.disowned(from, query.id);
         reply(DONE);
         break;
       case 'hold':
         void grants.renew(from, query.id).then((isHeld) => reply(isHeld ? DONE : EMPTY));
         break;
       case 'ask':
-        reply(encode(lockMessages(partitionCount).knownRows, grants.rowsOf(query.owner, query.id)));
+        reply(encode(lockMessages(partitionCount).knownRows, grants.legacy.rowsOf(query.owner, query.id)));
     }
   };
 }

@@ -8,6 +8,8 @@ export const RUNS_MAX = 3;
 export const ROUNDS_MAX = 3;
 /** Maximum attempts to forward a program to a leader that declines it. It then runs at its origin. */
 export const PROGRAM_OFFERS_MAX = 8;
+/** A program with a longer reply runs at its origin, so that the replies to a message of programs fit in one frame. */
+export const PROGRAM_REPLY_BYTES_MAX = 64 * 1024;
 /** Minimum start deadline of a forwarded put. With less, ordinary delays would cause too many declines. */
 export const PUT_DEADLINE_MS_MIN = 20;
 

@@ -2,8 +2,8 @@
 
 import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
+import { hasWitness } from '../quorum/batches/batch-route.js';
 import type { BatchSender } from '../quorum/batches/batch-sender.js';
-import { hasWitness } from '../quorum/batches/batch-write.js';
 import { OUTCOME_QUERY, type OutcomeReport, REPORT, type Receipts, type Ticket } from '../quorum/batches/receipts.js';
 import { rejectsCounter } from '../quorum/counter-overflow.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
@@ -68,6 +68,7 @@ export class OpenRequests {
       outcome = reports.find(Buffer.isBuffer) ?? (reports.includes('unknown') ? 'unknown' : 'not run');
     }
     ticket.isClosed = true;
+    if (Buffer.isBuffer(outcome)) this.quorum.paths['reply recovered from a receipt']++;
     this.quorum.counters[outcome === 'unknown' ? 'outcomes_unknown' : 'outcomes_recovered']++;
     return outcome;
   }

@@ -10,7 +10,6 @@ import { BUSY_MS, TRANSACTION_KEYS_MAX } from '../executor/limits.js';
 import { NOT_LEADER, toRead, type WantedKey } from '../executor/locked-key.js';
 import type { Tx } from '../executor/tx.js';
 import type { Failure } from '../failure.js';
-import { RECEIPT_REPLY_BYTES_MAX } from '../quorum/batches/limits.js';
 import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
@@ -19,7 +18,7 @@ import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { decodeStamp, isPast, STAMP_BYTES } from '../wire/forward-stamp.js';
 import type { QueryResponder } from '../wire/queries.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { FRAME_REQUESTS_MAX } from './limits.js';
+import { FRAME_REQUESTS_MAX, PROGRAM_REPLY_BYTES_MAX } from './limits.js';
 import { NO_REPLY, PROGRAMS, type ProgramResult, programResults } from './program-message.js';
 
 export interface ReceivedProgram {
@@ -70,7 +69,7 @@ class ReceivedJob extends Job implements ProgramResult {
     const reply = this.program?.takeReply();
     const keys = missing.length === 0 ? undefined : [...this.keys, ...missing.map(toRead)];
     const lacksKeys = keys && (keys.length > TRANSACTION_KEYS_MAX || !this.node.executor.soleLeader(keys));
-    if (needsOwnBatch || lacksKeys || !reply || reply.length > RECEIPT_REPLY_BYTES_MAX) this.status = 'unsuited';
+    if (needsOwnBatch || lacksKeys || !reply || reply.length > PROGRAM_REPLY_BYTES_MAX) this.status = 'unsuited';
     else [this.reply, this.#batch] = [reply, batch];
     return this.status === 'unsuited';
   }

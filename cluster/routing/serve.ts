@@ -87,7 +87,13 @@ class TrackedJob implements TrackedRequest {
 
   writeReply(to: FieldWriter): void {
     const { job, node } = this;
-    if (job instanceof UpdateJob) job.report(to, writeReceipt);
+    if (job instanceof UpdateJob)
+      job.report(to, (_to, failure, applied, previous, object) => {
+        // Only a context token is computed from the object.
+        const isNeeded = job.change.kind === 'set' && job.change.context !== undefined;
+        const isKept = isNeeded || (object?.length ?? 0) <= node.quorum.thresholds.replyObjectBytesMax;
+        writeReceipt(to, failure, applied, previous, isKept ? object : undefined);
+      });
     else if (job.replies.reduce((sum, { length }) => sum + length, 0) <= RECEIPT_REPLY_BYTES_MAX) {
       writeReceipt(
         to,

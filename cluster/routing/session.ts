@@ -230,6 +230,7 @@ export class Session implements Keys, JobClient {
   }
 
   #putHere<T>(row: RowPut, state: T, done: WriteDone<T>): void {
+    this.#node.paths['plain put']++;
     replicate(this.#node, [row], this.#policy, (failure, objects) => done(state, failure, objects[0]));
   }
 

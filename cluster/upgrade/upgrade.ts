@@ -13,13 +13,14 @@ import type { Log } from '../ports/log.js';
 import { type Store, StoreError } from '../ports/store.js';
 import { DISK_FORMAT, DISK_FORMAT_MIN, STORAGE_KIND, storageKey } from '../storage/disk/layout.js';
 import { readRow, writeRows } from '../storage/disk/store-calls.js';
-import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN } from '../wire/versions.js';
+import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN, VERSION_SITES } from '../wire/versions.js';
 
 const FORMAT_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'format');
 const FINALIZED_VERSION_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'spoken');
 /** The protocol versions at which an upgrade can be finalized, with the disk format that each enables. */
 const FORMAT_BY_VERSION: ReadonlyMap<number, number> = new Map([
   [VERSION_BATCHES, 9],
+  [VERSION_SITES, 10],
   [VERSION_MAX, DISK_FORMAT],
 ]);
 
@@ -82,7 +83,12 @@ export class Upgrade {
 
   /** Whether releases that know nothing of sites can neither connect to this node nor open its directory. */
   get supportsSites(): boolean {
-    return this.#storedVersion === VERSION_MAX;
+    return this.#storedVersion >= VERSION_SITES;
+  }
+
+  /** Whether every node speaks at least protocol 15. */
+  get hasCommitRecords(): boolean {
+    return this.#finalizedVersion >= VERSION_MAX;
   }
 
   /** Finalizes the highest version that all other nodes use, once they are reachable or one has finalized it. */

@@ -46,6 +46,7 @@ export const QUERY_KIND = {
   clusterKeys: 43,
   configuredUsers: 44,
   userHistory: 45,
+  fence: 46,
 } as const;
 
 /**

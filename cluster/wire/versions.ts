@@ -8,7 +8,9 @@ export const VERSION_FORMAT_9 = 12;
 /** Version 13 adds checked batches, receipts, forwarded scripts and prefix claims. */
 export const VERSION_BATCHES = 13;
 /** Version 14 adds the queries and rows of linked sites, and enables disk format 10. */
-export const VERSION_MAX = 14;
+export const VERSION_SITES = 14;
+/** Version 15 commits every batch with a record, and enables disk format 11. */
+export const VERSION_MAX = 15;
 
 /** The reason for refusing a peer whose highest version is below `VERSION_MIN`. */
 export function unsupportedVersion(version: number): string {

@@ -164,7 +164,7 @@ test.serial('1.0.0 can return until the upgrade is finalized, and only then can 
 
   await stop(cluster.node(0));
   t.not((await old.launch()).code, 0);
-  t.regex(old.logTail(), /has format 10, and this version reads 7 to 9/);
+  t.regex(old.logTail(), /has format 11, and this version reads 7 to 9/);
   const empty = new NodeProcess({ ...old.start, args: [...old.start.args, '--dir', join(cluster.dir, 'empty')] });
   t.teardown(() => empty.kill());
   void empty.launch();

@@ -1,6 +1,7 @@
 import test from 'ava';
 import type { Failure } from '../../cluster/failure.js';
 import type { ClusterNode } from '../../cluster/node.js';
+import type { RowGroup } from '../../cluster/versioning/row-group.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
 import { ScriptedCluster } from './scripted-cluster.js';
@@ -13,11 +14,14 @@ test('each replica applies the writes of a transaction in one step, even if the 
   const steps = new Map<Machine, number[]>();
   const tampering = {
     node(machine: Machine, { replica }: ClusterNode) {
-      const writeTogether = replica.writeTogether.bind(replica);
-      replica.writeTogether = (rows, ...others) => {
-        if (rows.addresses.some(({ db }) => db === DB)) steps.get(machine)?.push(rows.addresses.length);
-        return writeTogether(rows, ...others);
-      };
+      for (const method of ['writeTogether', 'mergeInMemory'] as const) {
+        const write = replica[method].bind(replica);
+        const spy = (rows: RowGroup, ...others: unknown[]) => {
+          if (rows.addresses.some(({ db }) => db === DB)) steps.get(machine)?.push(rows.addresses.length);
+          return Reflect.apply(write, replica, [rows, ...others]);
+        };
+        Object.assign(replica, { [method]: spy });
+      }
     },
   };
   const staged = await ScriptedCluster.begin({ nodes: 3, keys: KEYS, sloppy: true, tampering, reconcile: 'newest' });

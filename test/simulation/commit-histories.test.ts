@@ -1,45 +1,14 @@
-/**
- * Scripted histories of the commit protocol. A history that names a protocol rule in `needs` is run again with that
- * rule disabled, and must then fail.
- */
+/** Scripted histories of a leader's commit to one replica set. */
 
 import assert from 'node:assert/strict';
-import test from 'ava';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
-import { MUTATIONS } from './commit-mutations.js';
-import { COMMIT_MS, CommitStage, call, LARGE, SMALL, X, Y, Z } from './commit-stage.js';
+import { history } from './commit-history.js';
+import { COMMIT_MS, type CommitStage, call, LARGE, SMALL, X, Y, Z } from './commit-stage.js';
 import { add } from './scenario.js';
-import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const IN_DOUBT = 'OutcomeUnknown';
 /** Time until an unresponsive leader has been replaced. */
 const FAILOVER_MS = 2_500;
-
-interface Setting {
-  readonly nodes?: number;
-  readonly durability?: 'fsync' | 'fsync-one';
-  readonly isElastic?: boolean;
-  readonly needs?: keyof typeof MUTATIONS;
-}
-
-function history(
-  title: string,
-  { nodes, durability, isElastic, needs }: Setting,
-  play: (s: CommitStage) => Promise<void>,
-): void {
-  test.serial(title, async (t) => {
-    t.timeout(TEST_TIMEOUT_MS);
-    await t.notThrowsAsync(play(await CommitStage.begin(nodes, durability, isElastic)));
-  });
-  if (needs === undefined) return;
-  test.serial(`fails without ${needs}: ${title}`, async (t) => {
-    t.timeout(TEST_TIMEOUT_MS);
-    const stage = await CommitStage.begin(nodes, durability, isElastic);
-    MUTATIONS[needs](t);
-    const { actual, expected } = await t.throwsAsync(play(stage), { instanceOf: assert.AssertionError });
-    t.log(`${actual} instead of ${expected}`);
-  });
-}
 
 history('an increment sees a SET that its leader lacks', { needs: 'the version check of written keys' }, async (s) => {
   await s.setUnseenBy(s.leader);
@@ -293,11 +262,9 @@ history('both other primaries die with a batch in flight: it commits through fal
 });
 
 history(
-  'a leader dies after ordinary puts: in doubt',
-  { nodes: 4, needs: 'the announcement of ordinary puts' },
+  'during an upgrade, a leader dies after ordinary puts: in doubt',
+  { nodes: 4, protocolVersionMax: 14, thresholds: { batchRowsMax: 0 }, needs: 'the announcement of ordinary puts' },
   async (s) => {
-    // A leader whose store lags sends no rows in batches.
-    Object.defineProperty(s.leader.node?.replica, 'canBuffer', { value: false });
     s.scenario.delay(s.leader, s.others[0], FAILOVER_MS);
     const pending = s.scenario.command(s.others[0], 'incrby', X, '1');
     await s.scenario.advance(COMMIT_MS);
@@ -307,6 +274,17 @@ history(
     await s.endsWith({ [X]: '2' });
   },
 );
+
+history('a leader whose store lags dies after its commit: the reply is recovered', { nodes: 4 }, async (s) => {
+  Object.defineProperty(s.leader.node?.replica, 'canBuffer', { value: false });
+  s.scenario.delay(s.leader, s.others[0], FAILOVER_MS);
+  const pending = s.scenario.command(s.others[0], 'incrby', X, '1');
+  await s.scenario.advance(COMMIT_MS);
+  s.leader.crash('process');
+  s.reset(s.leader, s.others[0]);
+  assert.equal(await s.reply(pending), '2');
+  await s.endsWith({ [X]: '2' });
+});
 
 for (const runner of ['the leader', 'a node that is no replica']) {
   history(

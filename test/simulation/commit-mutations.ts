@@ -5,8 +5,10 @@ import { ReplicaSync } from '../../cluster/collections/replica-sync.js';
 import { CommitChecks } from '../../cluster/executor/commit-checks.js';
 import { BatchReplica } from '../../cluster/quorum/batches/batch-replica.js';
 import { BatchSender } from '../../cluster/quorum/batches/batch-sender.js';
+import { Completion } from '../../cluster/quorum/batches/completion.js';
 import { RECEIPT_MS } from '../../cluster/quorum/batches/limits.js';
 import { Receipts } from '../../cluster/quorum/batches/receipts.js';
+import { Tails } from '../../cluster/quorum/batches/tails.js';
 import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { OpenRequests } from '../../cluster/routing/open-requests.js';
 import { LOG } from '../../cluster/storage/cache/waiters.js';
@@ -60,11 +62,15 @@ export const MUTATIONS = {
       const outcome = await report.apply(this, query);
       return outcome.kind === 'none' ? { ...outcome, knownMs: RECEIPT_MS } : outcome;
     }),
-  'tail completion before a hand-over': (t) => stubMethod(t, BatchReplica.prototype, 'completeTails', () => []),
+  'tail completion before a hand-over': (t) => stubMethod(t, Tails.prototype, 'settleFor', () => []),
   'distrust of a tail after a lost epoch': (t) => stubMethod(t, LeaderSelection.prototype, 'isInEpoch', () => true),
   'the announcement of ordinary puts': (t) => stubMethod(t, CommitChecks.prototype, 'announce', async () => undefined),
   'a new actor after an undecided batch': (t) => stubMethod(t, Replica.prototype, 'renewActor', () => undefined),
   'a new epoch after an undecided batch': (t) =>
     stubMethod(t, LeaderSelection.prototype, 'stepDown', LeaderSelection.prototype.writeRejected),
+  'completion by a witness': (t) => stubMethod(t, Tails.prototype, 'complete', async () => false),
+  'the fence of a batch': (t) => stubMethod(t, BatchReplica.prototype, 'isFenced', () => false),
+  'the check for a restarted leader': (t) => stubMethod(t, LeaderSelection.prototype, 'termOf', () => 0),
+  'the wait for a large record': (t) => stubMethod(t, Completion.prototype, 'whenSettled', async () => undefined),
   'the check for unreachable rows': (t) => stubMethod(t, ReplicaSync.prototype, 'mayLackRows', () => false),
 } satisfies Record<string, (t: ExecutionContext) => void>;

@@ -1,4 +1,4 @@
-/** The fixture of `commit-histories.test.ts`: a cluster with a few keys that share their replicas. */
+/** The fixture of the commit histories: a cluster with a few keys that share their replicas. */
 
 import assert from 'node:assert/strict';
 import type { Keys } from '../../cluster/executor/keys.js';
@@ -39,10 +39,10 @@ export class CommitStage {
   static async begin(
     nodes = 3,
     durability: KeyspaceRow['durability'] = 'log',
-    isElastic = false,
+    options: Parameters<typeof Scenario.begin>[2] = {},
   ): Promise<CommitStage> {
     const stage = new CommitStage(
-      await Scenario.begin([{ ...ROW, durability }], nodes, { smallElementsMax: 4, isElastic }),
+      await Scenario.begin([{ ...ROW, durability }], nodes, { smallElementsMax: 4, ...options }),
     );
     const { leader, scenario } = stage;
     await stage.#caughtUp();
@@ -57,19 +57,16 @@ export class CommitStage {
 
   /**
    * Holds back queries of this kind at the node until the returned function is called. Batches are held only if they
-   * come from the leader's current process.
+   * come from the current process of `sender`.
    */
-  hold({ node }: Machine, kind: keyof typeof QUERY_KIND = 'batch'): () => void {
+  hold({ node }: Machine, kind: keyof typeof QUERY_KIND = 'batch', sender = this.leader): () => void {
     assert(node !== undefined);
     const { queries } = node;
     const serve = queries.dispatch.bind(queries);
     const held: Parameters<typeof serve>[] = [];
-    const { incarnation } = this.leader;
+    const { incarnation } = sender;
     const dispatch: typeof serve = (from, body, respond) => {
-      if (
-        body[0] === QUERY_KIND[kind] &&
-        (kind !== 'batch' || (from === this.leader.id && incarnation?.alive === true))
-      )
+      if (body[0] === QUERY_KIND[kind] && (kind !== 'batch' || (from === sender.id && incarnation?.alive === true)))
         held.push([from, Buffer.from(body), respond]);
       else serve(from, body, respond);
     };

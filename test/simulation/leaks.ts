@@ -1,11 +1,18 @@
 /** Inspects the internals of a node that should be idle. */
 
+import type { LeaderView } from '../../cluster/quorum/eligibility/leader-view.js';
 import type { SessionDependencies } from '../../cluster/routing/session.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
 
 function partsOf({ node }: Machine): SessionDependencies | undefined {
   return node && Reflect.get(node.openSession(), 'routing');
+}
+
+export function leadersAt(machine: Machine): LeaderView {
+  const parts = partsOf(machine);
+  if (parts === undefined) throw new Error(`${machine.host} is down`);
+  return parts.quorum.leaders;
 }
 
 /** Whether the node sends batches, is eligible, and knows that no node has missed a write. */

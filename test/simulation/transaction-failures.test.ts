@@ -45,7 +45,7 @@ test.serial('a transaction that has lost its locks restarts without overwriting 
   t.deepEqual(await scenario.read(slow, y), ['-1']);
 });
 
-test.serial('increments committed late by an isolated node merge with those made in the meantime', async (t) => {
+test.serial('a node that was isolated with its locks does not commit after it has lost them', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin([STRICT_ROW]);
   const [x, leader] = scenario.key();
@@ -59,11 +59,10 @@ test.serial('increments committed late by an isolated node merge with those made
   await scenario.advance(CUT_MS);
   const other = scenario.transact(leader, [x], async (within) => add(within, x, 10));
   await scenario.until('another transaction', () => other.answer !== undefined);
-  t.is(request.answer, undefined);
+  t.is(request.answer, 'OutcomeUnknown');
   scenario.heal();
-  await scenario.until('the late transaction', () => request.answer !== undefined);
   await scenario.advance(DETECTION_MS);
-  t.deepEqual([await scenario.read(leader, x), await scenario.read(leader, y)], [['11'], ['-1']]);
+  t.deepEqual([await scenario.read(leader, x), await scenario.read(leader, y)], [['10'], []]);
 });
 
 test.serial('if one leader has committed when the coordinator dies, the other leader commits too', async (t) => {

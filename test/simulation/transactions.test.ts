@@ -1,6 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { Assumptions } from '../../cluster/executor/assumptions.js';
 import { LockTable } from '../../cluster/executor/lock-table.js';
+import { Tails } from '../../cluster/quorum/batches/tails.js';
 import { Grants } from '../../cluster/remote-locks/grants.js';
 import { longTest } from '../long-test.js';
 import { byMode, sampledVariants } from '../run-mode.js';
@@ -79,11 +80,7 @@ longTest('a batch that does not check its assumptions is detected', async (t) =>
   await detectsMutation(t, Assumptions.prototype, 'confirm', unchecked, variant, LOST);
 });
 
-longTest('leaders that keep only their own rows of a commit are detected', async (t) => {
-  const { commit } = Grants.prototype;
-  const onlyOwn: Grants['commit'] = function (this: Grants, owner, id, rows, own, done, durability) {
-    commit.call(this, owner, id, durability === undefined ? rows.slice(0, own) : rows, own, done, durability);
-  };
+longTest('witnesses that do not complete a record are detected', async (t) => {
   const variant = { load: 'merged', faults: ['kills'] } as const;
-  await detectsMutation(t, Grants.prototype, 'commit', onlyOwn, variant, /^in part/, PARTIAL_COMMIT_SEED);
+  await detectsMutation(t, Tails.prototype, 'complete', async () => false, variant, /^in part/, PARTIAL_COMMIT_SEED);
 });

@@ -18,6 +18,8 @@ export class FakeLeaders implements LeaderView {
   readonly ineligible = new Set<NodeId>();
 
   readonly epoch = 1;
+  readonly stalls = 0;
+  readonly termOf = () => 1;
   readonly noteJob = () => undefined;
 
   peersKnownTo(): number {

@@ -4,6 +4,7 @@ import { Counters } from '../../cluster/counters.js';
 import type { StrictKeys } from '../../cluster/executor/strict-keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Member } from '../../cluster/membership/membership.js';
+import { newPathCounts } from '../../cluster/paths.js';
 import { type KeyspaceRow, Keyspaces } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { Routes } from '../../cluster/placement/routes.js';
 import type { World } from '../../cluster/ports/world.js';
@@ -167,6 +168,7 @@ export class ScriptedNode {
       clockEntriesMax,
       objectBytesMax: 1_000_000,
       thresholds: THRESHOLDS,
+      paths: newPathCounts(),
       getLatency: world.latencies.recorder('coordinator get'),
       putLatency: world.latencies.recorder('coordinator put'),
       isMember: () => true,
@@ -182,7 +184,8 @@ export class ScriptedNode {
       loadedElementsMax: Number.POSITIVE_INFINITY,
       valueBytesMax: VALUE_BYTES_MAX,
       isCache: () => false,
-      isUpgraded: () => false,
+      features: { isFinalized: false, hasCommitRecords: false },
+      store: opened.store,
       mayWriteFormat9: () => true,
       ...options.core,
     };

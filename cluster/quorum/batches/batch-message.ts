@@ -1,7 +1,7 @@
 /** HOT PATH. The body of `QUERY_KIND.batch`, and its response. `wire/PROTOCOL.md` specifies the bytes. */
 
 import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../bytes/byte-fields.js';
-import { BYTES, enumOf, fieldsOf, listOf, U64 } from '../../bytes/codecs.js';
+import { BYTES, enumOf, fieldsOf, listOf, oneOf, U32, U64, type ValueOf } from '../../bytes/codecs.js';
 import { partOf } from '../../bytes/short-bytes.js';
 import type { Address } from '../../ring/address.js';
 import { NODE_ID } from '../../ring/node-id-codec.js';
@@ -45,9 +45,23 @@ export interface BatchContent {
 
 export const EMPTY_BATCH: BatchContent = { rows: [], reads: [], receipts: [], isChecked: false, storage: 'whole' };
 
+/** The part of a record that one message carries, or asks its receiver to store. Since protocol 15. */
+const PORTION = oneOf('kind', {
+  /** The indexes of the rows of which the receiver is a primary. */
+  share: [1, { rows: listOf(U32) }],
+  /** Step `at` of the `count` steps of a large record. The receiver holds its packed rows without storing them. */
+  step: [2, { at: U32, count: U32, rows: BYTES }],
+});
+export type Portion = ValueOf<typeof PORTION>;
+
+/** The epoch of a sender that is ineligible and leads none of the keys as a primary. It never ends. */
+export const NO_EPOCH = Number.MAX_SAFE_INTEGER;
+
 export interface BatchMessage extends BatchContent {
   readonly id: number;
-  /** The leader's current eligibility epoch. */
+  /** Undefined if the message is the whole record, and the receiver stores all rows. */
+  readonly portion: Portion | undefined;
+  /** The sender's current eligibility epoch. */
   readonly epoch: number;
   readonly durability: Durability;
   /** Ids of this leader's earlier batches that have reached W replicas. */
@@ -58,7 +72,7 @@ export interface BatchMessage extends BatchContent {
  * A replica's response to a batch, sent as an index into this list. After `stored`, and even after `store failed`, the
  * replica has accepted the batch and finishes replicating it if the leader fails. The other responses reject the batch.
  */
-export const VERDICTS = ['stored', 'store failed', 'stale', 'ineligible', 'fenced', 'declined'] as const;
+export const VERDICTS = ['stored', 'store failed', 'stale', 'ineligible', 'fenced', 'declined', 'disk full'] as const;
 export type BatchVerdict = (typeof VERDICTS)[number];
 
 const IDS = listOf(U64);
@@ -67,6 +81,7 @@ const STORAGE = enumOf(['whole', 'separable', 'bulk']);
 const RECEIPTS = listOf(
   fieldsOf<ReceiptList>({ origin: NODE_ID, confirmed: U64, firstId: U64, lastId: U64, bytes: BYTES }),
 );
+const ROW_FIELDS_BYTES = 11;
 const MEMORY = Buffer.allocUnsafeSlow(256 * 1024);
 
 /**
@@ -79,12 +94,11 @@ export function batchEncoder(
   epoch: number,
   durability: Durability,
   partitionCount: number,
-): (committed: readonly number[]) => Buffer {
+): (committed: readonly number[], portion?: Portion) => Buffer {
   const writer = new FieldWriter(MEMORY).u8(QUERY_KIND.batch).u64(id).u64(epoch).u8(Number(isChecked));
   DURABILITY.write(writer, durability);
   STORAGE.write(writer, storage);
-  writer.u32(rows.length);
-  for (const { address, object } of rows) writeAddress(writer, address, partitionCount).bytes(object);
+  writeRows(writer, rows, partitionCount);
   writer.u32(reads.length);
   for (const { address, object } of reads) {
     writeAddress(writer, address, partitionCount).optionalBytes(
@@ -93,8 +107,9 @@ export function batchEncoder(
   }
   RECEIPTS.write(writer, receipts);
   const { length } = writer;
-  return (committed) => {
+  return (committed, portion) => {
     IDS.write(writer.truncate(length), committed);
+    if (portion !== undefined) PORTION.write(writer, portion);
     return writer.finish();
   };
 }
@@ -108,13 +123,60 @@ export function decodeBatch(body: Buffer, partitionCount: number): BatchMessage 
     isChecked: reader.u8() !== 0,
     durability: DURABILITY.read(reader),
     storage: STORAGE.read(reader),
-    rows: readEach(reader, () => ({ address: readKey(reader, partitionCount), object: OBJECT.read(reader) })),
+    rows: readRows(reader, partitionCount),
     reads: readEach(reader, () => ({ address: readKey(reader, partitionCount), object: readClock(reader) })),
     receipts: RECEIPTS.read(reader),
     committed: IDS.read(reader),
+    portion: reader.isAtEnd() ? undefined : PORTION.read(reader),
   };
   reader.end();
+  const { portion, rows } = message;
+  const isValid =
+    portion?.kind === 'step' ? portion.at < portion.count : portion?.rows.every((at) => at < rows.length) !== false;
+  if (!isValid) throw new MalformedFields('the portion is not a part of its record');
   return message;
+}
+
+/** The approximate size of a row in a message. */
+export function rowBytes({ address, object }: FinalRow): number {
+  return ROW_FIELDS_BYTES + address.key.length + object.length;
+}
+
+/** The approximate size of a read key in a message. */
+export function readBytes({ address, object }: ReadKey): number {
+  return ROW_FIELDS_BYTES + address.key.length + (object === null ? 0 : siblingsOffset(object));
+}
+
+/** Encodes one step of a large record. */
+export function packRows(rows: readonly FinalRow[], partitionCount: number): Buffer {
+  const writer = new FieldWriter(rows.reduce((sum, row) => sum + rowBytes(row), ROW_FIELDS_BYTES));
+  writeRows(writer, rows, partitionCount);
+  return writer.finish();
+}
+
+/** The result references `step` without copying. Throws `MalformedFields`. */
+export function unpackRows(step: Buffer, partitionCount: number): FinalRow[] {
+  const reader = new FieldReader(step);
+  const rows = readRows(reader, partitionCount);
+  reader.end();
+  return rows;
+}
+
+/** Decodes valid steps one at a time, and skips those without rows. */
+export function* unpackSteps(steps: readonly Buffer[], partitionCount: number): Generator<FinalRow[], void> {
+  for (const step of steps) {
+    const rows = unpackRows(step, partitionCount);
+    if (rows.length > 0) yield rows;
+  }
+}
+
+function writeRows(writer: FieldWriter, rows: readonly FinalRow[], partitionCount: number): void {
+  writer.u32(rows.length);
+  for (const { address, object } of rows) writeAddress(writer, address, partitionCount).bytes(object);
+}
+
+function readRows(reader: FieldReader, partitionCount: number): FinalRow[] {
+  return readEach(reader, () => ({ address: readKey(reader, partitionCount), object: OBJECT.read(reader) }));
 }
 
 function readKey(reader: FieldReader, partitionCount: number): Address {

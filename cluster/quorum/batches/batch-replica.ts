@@ -1,5 +1,4 @@
-/** HOT PATH. A replica's side of the commit: checks and applies the batches of leaders, and completes those that a leader has left unfinished. */
-
+/** HOT PATH. A witness's side of the commit: checks, fences and stores the records of other nodes. */
 import { tryDecode } from '../../bytes/byte-fields.js';
 import { copyOf } from '../../bytes/short-bytes.js';
 import type { Timer } from '../../ports/timers.js';
@@ -12,68 +11,89 @@ import { rowGroupOf } from '../../versioning/row-group.js';
 import type { QueryResponder } from '../../wire/queries.js';
 import { rejectsCounter } from '../counter-overflow.js';
 import type { QuorumDependencies } from '../dependencies.js';
-import { type FinalRow, writeAll } from '../write-all.js';
-import { type BatchMessage, type BatchVerdict, decodeBatch, type ReadKey, VERDICTS } from './batch-message.js';
-import { TAIL_MS_MAX } from './limits.js';
+import type { FinalRow } from '../write-all.js';
+import {
+  type BatchMessage,
+  type BatchVerdict,
+  decodeBatch,
+  type Portion,
+  type ReadKey,
+  type ReceiptList,
+  unpackRows,
+  VERDICTS,
+} from './batch-message.js';
+import { PARTIAL_RECORD_MS_MAX, RECEIPT_MS } from './limits.js';
 import type { Receipts } from './receipts.js';
+import { type Tail, Tails } from './tails.js';
 
 const RESPONSES = VERDICTS.map((_, code) => Buffer.of(code));
 
-/** A batch that this replica has accepted. It keeps the rows until it knows that W replicas have them. */
-interface Tail {
-  rows: readonly FinalRow[];
-  /** This node's eligibility epoch when it accepted the batch. */
-  readonly epoch: number;
-  isOverdue: boolean;
-  isCommitted: Promise<boolean> | undefined;
+type Respond = (verdict: BatchVerdict) => void;
+
+/** What a witness needs from the rest of its node. */
+export interface WitnessHost {
+  /** Whether the node responds, directly or through a relay. */
+  reaches(id: NodeId): boolean;
+  /** Releases the locks that this node has granted for the record. Returns false if it must keep them. */
+  unlock(sender: NodeId, id: number, rows: readonly FinalRow[], stored: readonly FinalRow[]): boolean;
 }
 
-const COMMITTED = Promise.resolve(true);
+/** The steps of a large record that have arrived so far, by number. */
+interface PartialRecord {
+  readonly steps: Map<number, Buffer>;
+  readonly receipts: Map<number, readonly ReceiptList[]>;
+  readonly names: Set<string>;
+  expiry: Timer | undefined;
+}
 
 export class BatchReplica {
-  /** By leader, then by batch id. */
-  readonly #tails = new Map<NodeId, Map<number, Tail>>();
-  #timer: Timer | undefined;
+  readonly tails: Tails;
+  /** The records that this node must not accept, each with the timer that ends its fence. Keyed by `nameOf`. */
+  readonly #fenced = new Map<string, Timer>();
+  readonly #partial = new Map<string, PartialRecord>();
 
   constructor(
     private readonly node: QuorumDependencies,
     private readonly receipts: Receipts,
-  ) {}
+    private readonly host: WitnessHost,
+  ) {
+    this.tails = new Tails(node);
+  }
 
   /** Serves `QUERY_KIND.batch`. */
-  readonly answer: QueryResponder = (leader, body, answer) => {
+  readonly answer: QueryResponder = (sender, body, answer) => {
     const { replica, routes } = this.node;
-    const respond = (verdict: BatchVerdict): void => answer(RESPONSES[VERDICTS.indexOf(verdict)]);
+    const respond: Respond = (verdict) => answer(RESPONSES[VERDICTS.indexOf(verdict)]);
     const batch = tryDecode(() => decodeBatch(copyOf(body), routes.partitionCount));
     if (batch === undefined) return respond('declined');
-    for (const id of batch.committed) this.#end(leader, id, COMMITTED);
-    for (const { address } of batch.rows) replica.prefetcher.expectRow(address);
+    for (const id of batch.committed) this.tails.committed(sender, id);
+    const { portion, rows } = batch;
+    if (portion?.kind === 'step') return respond(this.#addStep(sender, batch, portion));
+    const own = portion?.rows.map((at) => rows[at]) ?? rows;
+    for (const { address } of own) replica.prefetcher.expectRow(address);
     replica.prefetcher.fetch();
     // As in a quorum read, a many-row collection is represented by its header.
-    const checks = batch.isChecked ? [...batch.rows.filter(({ address }) => !isElement(address)), ...batch.reads] : [];
+    const checks = batch.isChecked ? [...rows.filter(({ address }) => !isElement(address)), ...batch.reads] : [];
     const decide = (refusal: BatchVerdict | 'unloaded' | undefined): void => {
-      if (refusal === undefined) this.#accept(leader, batch, respond);
-      else respond(refusal === 'unloaded' ? 'declined' : refusal);
+      if (refusal !== undefined) respond(refusal === 'unloaded' ? 'declined' : refusal);
+      else if (replica.isDiskShort && own.some((row) => replica.lacksSpaceFor(row))) respond('disk full');
+      else this.#accept(sender, batch, own, respond);
     };
-    const refusal = this.refusal(leader, batch, checks);
-    if (refusal !== 'unloaded') decide(refusal);
-    else
-      whenKnown(
-        replica,
-        checks.map(({ address }) => address),
-        () => decide(this.refusal(leader, batch, checks)),
-      );
+    const refusal = replica.isDiskShort ? 'unloaded' : this.refusal(sender, batch, checks);
+    if (refusal !== 'unloaded') return decide(refusal);
+    const needed = (replica.isDiskShort ? [...checks, ...own] : checks).map(({ address }) => address);
+    whenKnown(replica, needed, () => decide(this.refusal(sender, batch, checks)));
   };
 
-  /** Why the batch cannot be accepted now. */
+  /** Why the record cannot be accepted now. */
   refusal(
-    leader: NodeId,
-    { epoch, receipts, rows }: BatchMessage,
+    sender: NodeId,
+    { id, epoch, receipts, rows }: BatchMessage,
     checks: readonly ReadKey[],
   ): BatchVerdict | 'unloaded' | undefined {
     const { hybridClock, leaders, replica } = this.node;
-    if (leaders.hasEnded(leader, epoch)) return 'ineligible';
-    if (receipts.some((list) => this.receipts.isFenced(list))) return 'fenced';
+    if (leaders.hasEnded(sender, epoch)) return 'ineligible';
+    if (this.isFenced(sender, id) || receipts.some((list) => this.receipts.isFenced(list))) return 'fenced';
     for (const { address, object } of checks) {
       if (!replica.serves(address.partition)) return 'declined';
       const held = replica.peek(address);
@@ -82,77 +102,106 @@ export class BatchReplica {
     }
     let counter = 0;
     for (const { object } of rows) counter = Math.max(counter, highestCounter(object));
-    if ((rows.length > 0 && replica.isDiskShort) || rejectsCounter(this.node, counter, leader)) return 'declined';
+    if (rejectsCounter(this.node, counter, sender)) return 'declined';
     hybridClock.observe(counter);
     return undefined;
   }
 
-  /** Writes all accepted but unconfirmed batches to W replicas, because their leaders may have failed. */
-  completeTails(): Promise<unknown>[] {
-    return [...this.#tails].flatMap(([leader, tails]) =>
-      Array.from(tails, ([id, tail]) => this.#complete(leader, id, tail)),
-    );
+  /** Refuses the record from now on. If this node has accepted it already, resolves once its rows are written. */
+  fence(sender: NodeId, id: number): Promise<void> {
+    const { leaders, world } = this.node;
+    const name = nameOf(sender, id);
+    if (!this.#fenced.has(name) && !leaders.isStopped) {
+      this.#fenced.set(
+        name,
+        world.timers.after(RECEIPT_MS, () => this.#fenced.delete(name)),
+      );
+    }
+    return this.tails.settle(sender, id);
+  }
+
+  isFenced(sender: NodeId, id: number): boolean {
+    return this.#fenced.size > 0 && this.#fenced.has(nameOf(sender, id));
   }
 
   stop(): void {
-    this.#timer?.stop();
+    this.tails.stop();
+    for (const timer of this.#fenced.values()) timer.stop();
+    for (const { expiry } of this.#partial.values()) expiry?.stop();
   }
 
-  #accept(leader: NodeId, batch: BatchMessage, respond: (verdict: BatchVerdict) => void): void {
-    const { leaders, replica, world } = this.node;
+  /** `own` are the rows that this node stores. */
+  #accept(sender: NodeId, batch: BatchMessage, own: readonly FinalRow[], respond: Respond): void {
+    const { replica } = this.node;
     const { id, rows, receipts, durability, storage } = batch;
     if (rows.length === 0) {
-      for (const list of receipts) this.receipts.keep(leader, list, false);
+      for (const list of receipts) this.receipts.keep(sender, list, false);
       respond('stored');
       return;
     }
-    const tails = this.#tails.get(leader) ?? new Map<number, Tail>();
-    const tail = tails.get(id) ?? { rows, epoch: leaders.epoch, isOverdue: false, isCommitted: undefined };
-    this.#tails.set(leader, tails.set(id, tail));
-    if (!leaders.isStopped) this.#timer ??= world.timers.every(TAIL_MS_MAX / 2, () => this.#completeOverdue());
-    for (const list of receipts) this.receipts.keep(leader, list, this.#complete.bind(this, leader, id, tail));
-
-    const group = rowGroupOf(rows, storage === 'whole');
-    const waiter: WriteWaiter = { stored: (failure) => respond(failure === undefined ? 'stored' : 'store failed') };
+    this.#keepReceipts(this.tails.add(sender, id, rows), receipts);
+    let isUnlocked: boolean | undefined;
+    const waiter: WriteWaiter = {
+      stored: (failure) => {
+        if (failure === undefined) isUnlocked ??= this.host.unlock(sender, id, rows, own);
+        respond(failure === undefined && isUnlocked === true ? 'stored' : 'store failed');
+      },
+    };
+    if (own.length === 0) {
+      waiter.stored(undefined);
+      return;
+    }
+    const group = rowGroupOf(own, storage === 'whole');
     replica.prefetcher.rewind();
     const inMemory =
       storage !== 'bulk' && replica.canBuffer ? replica.mergeInMemory(group, durability, waiter) : undefined;
-    if ((inMemory ?? mergeTogether(replica, group, durability, waiter)) === STORED) respond('stored');
+    if (inMemory !== undefined) isUnlocked = this.host.unlock(sender, id, rows, own);
+    if ((inMemory ?? mergeTogether(replica, group, durability, waiter)) === STORED) waiter.stored(undefined);
   }
 
-  #complete(leader: NodeId, id: number, tail: Tail): Promise<boolean> {
-    const { leaders } = this.node;
-    tail.isCommitted ??= new Promise((resolve) => writeAll(this.node, tail.rows, 'part', resolve)).then(
-      async (failure) => {
-        this.#end(leader, id, tail.isCommitted);
-        await leaders.whenReconfirmed();
-        // If this node was ineligible in the meantime, a leader may have continued without these rows, which would
-        // invalidate the recorded replies.
-        return failure === undefined && leaders.isInEpoch(tail.epoch);
-      },
-    );
-    return tail.isCommitted;
+  #keepReceipts(tail: Tail, receipts: readonly ReceiptList[]): void {
+    for (const list of receipts) this.receipts.keep(tail.sender, list, this.tails.complete.bind(this.tails, tail));
   }
 
-  #end(leader: NodeId, id: number, isCommitted: Tail['isCommitted']): void {
-    const tails = this.#tails.get(leader);
-    const tail = tails?.get(id);
-    if (tail === undefined) return;
-    tails?.delete(id);
-    tail.rows = [];
-    tail.isCommitted = isCommitted;
-  }
-
-  #completeOverdue(): void {
-    for (const [leader, tails] of this.#tails) {
-      for (const [id, tail] of tails) {
-        if (tail.isOverdue) void this.#complete(leader, id, tail);
-        tail.isOverdue = true;
-      }
-      if (tails.size === 0) this.#tails.delete(leader);
+  /** Holds a step of a large record without storing its rows. The last step makes this node accept the record. */
+  #addStep(sender: NodeId, batch: BatchMessage, step: Extract<Portion, { kind: 'step' }>): BatchVerdict {
+    const { leaders, routes, world } = this.node;
+    const { id, epoch, storage } = batch;
+    if (this.tails.has(sender, id)) return 'stored';
+    const name = nameOf(sender, id);
+    const record = this.#partial.get(name) ?? newPartialRecord();
+    record.expiry?.stop();
+    this.#partial.delete(name);
+    const rows = tryDecode(() => unpackRows(step.rows, routes.partitionCount));
+    if (rows === undefined) return 'declined';
+    record.steps.set(step.at, step.rows);
+    if (batch.receipts.length > 0) record.receipts.set(step.at, batch.receipts);
+    for (const { address } of rows) record.names.add(address.owner.name);
+    const isLast = step.at === step.count - 1;
+    const receipts = isLast ? [...record.receipts.values()].flat() : [];
+    const refusal = this.refusal(sender, { ...batch, rows, receipts }, []);
+    if (refusal !== undefined) return refusal === 'unloaded' ? 'declined' : refusal;
+    if (!isLast) {
+      record.expiry = world.timers.after(PARTIAL_RECORD_MS_MAX, () => this.#partial.delete(name));
+      this.#partial.set(name, record);
+      return 'stored';
     }
-    if (this.#tails.size > 0) return;
-    this.#timer?.stop();
-    this.#timer = undefined;
+    if (record.steps.size !== step.count) return 'declined';
+    const large = {
+      steps: [...record.steps].sort(([a], [b]) => a - b).map(([, bytes]) => bytes),
+      names: record.names,
+      isSeparable: storage !== 'whole',
+      isSenderGone: () => leaders.hasEnded(sender, epoch) || !this.host.reaches(sender),
+    };
+    this.#keepReceipts(this.tails.add(sender, id, [], large), receipts);
+    return 'stored';
   }
+}
+
+function newPartialRecord(): PartialRecord {
+  return { steps: new Map(), receipts: new Map(), names: new Set(), expiry: undefined };
+}
+
+function nameOf(sender: NodeId, id: number): string {
+  return `${sender} ${id}`;
 }

@@ -1,89 +1,128 @@
 /**
- * HOT PATH. The leader's side of one commit. The commit is decided once any remote replica accepts the batch. Only then
- * is it applied to the local replica.
+ * HOT PATH. The sender's side of a commit record that fits one message. The commit is decided once any witness accepts
+ * the record. Only then is it applied to the local replica.
+ *
+ * ```
+ *   sent ──────────────────────────> accepted ──────> ended ──> settled    W replicas have each row; all witnesses have responded
+ *     └─ no response ─> sent further ─┘   └─> completing ─┘                  with ordinary puts, which also reach fallbacks
+ * ```
  */
-
+import assert from 'node:assert/strict';
 import type { Failure } from '../../failure.js';
+import type { Placement } from '../../placement/placement.js';
 import { zoneOf } from '../../placement/zones.js';
-import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import { REFUSED, STORED, type WriteWaiter } from '../../storage/cache/waiters.js';
+import { BUFFER, type Durability, REFUSED, STORED, type WriteWaiter } from '../../storage/cache/waiters.js';
 import { rowGroupOf } from '../../versioning/row-group.js';
 import { IGNORE_RESULT } from '../../wire/ignore-result.js';
 import type { Peer, QueryHandler } from '../../wire/peer.js';
 import type { CallError } from '../../wire/peer-calls.js';
 import type { QuorumDependencies } from '../dependencies.js';
-import { type DurabilityPlan, durabilityPlan } from '../durability.js';
+import { durabilityPlan } from '../durability.js';
 import { placementOf } from '../key-placement.js';
 import { QUORUM_FAILED, QUORUM_MET, Tally } from '../tally.js';
-import { type WriteProgress, writeAll } from '../write-all.js';
+import type { FinalRow, WriteProgress } from '../write-all.js';
 import type { WriteGeneration } from '../writes-in-flight.js';
-import { type BatchContent, type BatchVerdict, VERDICTS } from './batch-message.js';
-import type { BatchRoute, BatchSender } from './batch-sender.js';
+import { type BatchContent, type BatchVerdict, EMPTY_BATCH, type Portion, VERDICTS } from './batch-message.js';
+import {
+  absentPrimaries,
+  type BatchRoute,
+  furtherWitnesses,
+  isPrimaryIn,
+  isQuorumAlone,
+  shareOf,
+} from './batch-route.js';
+import type { BatchSender, OwnRecord } from './batch-sender.js';
+import { Completion } from './completion.js';
 import { BATCH_RESENDS_MAX } from './limits.js';
 
-/** Why no replica accepted a batch. `declined` means that none objected to its content. */
+/** Why no witness accepted a record. `declined` means that none objected to it. */
 export type BatchRefusal = Exclude<BatchVerdict, 'stored' | 'store failed'>;
 
-/**
- * Callbacks for a commit. A rejected batch gets only `refused`. An accepted batch gets the other calls, or just `done`
- * if it has no rows.
- */
+/** Callbacks for a commit. A rejected record gets only `refused`, and an accepted one the other calls. */
 export interface BatchListener {
-  /** `mayBeApplied` is true if a replica did not respond and may have accepted the batch. */
+  /** `mayBeApplied` is true if a witness did not respond and may have accepted the record. */
   refused(refusal: BatchRefusal, mayBeApplied: boolean): void;
-  /** Must call `merge`. If that returns true the local replica has the rows; otherwise `progressed` follows. */
+  /** Must call `merge`. If that returns true the local replica has its rows; otherwise `progressed` follows. */
   store(merge: () => boolean): void;
   progressed(progress: WriteProgress): void;
   done(failure: Failure | undefined): void;
+  /** Called last, once all witnesses have responded. Those in `stored` have released the batch's locks. */
+  settled?(stored: readonly Peer[]): void;
+}
+
+/** Identifies a record, and decides which fences stop it. */
+export interface RecordId {
+  readonly id: number;
+  /** The sender's period of eligibility, or `NO_EPOCH`. */
+  readonly epoch: number;
+  /** Whether other nodes hold locks for the record, under its id. */
+  readonly hasRemoteLocks: boolean;
 }
 
 const NOT_ELIGIBLE: Failure = { code: 'OutcomeUnknown', reason: 'the leader became ineligible during the commit' };
 
 export class BatchWrite implements QueryHandler, WriteWaiter {
   readonly #node: QuorumDependencies;
-  readonly #id: number;
-  readonly #epoch: number;
-  readonly #plan: DurabilityPlan;
-  readonly #tally: Tally;
+  /** One for each replica set. */
+  readonly #tallies: Tally[];
+  #localDurability: Durability = BUFFER;
+  #remoteDurability: Durability = BUFFER;
+  #isLocalRequired = false;
   readonly #startedUs: number;
+  readonly #stalls: number;
   readonly #bytes: number;
   readonly #generation: WriteGeneration;
-  /** `rewriting` means that the batch was accepted and is being completed with ordinary puts. */
-  #state: 'sent' | 'accepted' | 'rewriting' | 'ended' = 'sent';
+  #state: 'sent' | 'sent further' | 'accepted' | 'completing' | 'ended' | 'settled' = 'sent';
+  #witnesses: readonly Peer[];
   #awaitedPeers: number;
-  /** Peers that did not store the batch and still need repair. */
+  readonly #stored: Peer[] = [];
+  /** Peers that did not store their rows and still need repair. */
   readonly #lacking: Peer[] = [];
   #refusal: BatchRefusal = 'declined';
   #mayBeApplied = false;
   #isMerged = false;
   #isStoredLocally = false;
   #resends = 0;
+  #completion: Completion | undefined;
+  #onEnd: (() => void) | undefined;
 
   constructor(
     private readonly sender: BatchSender,
+    private readonly record: RecordId,
     private readonly route: BatchRoute,
-    private readonly content: BatchContent,
+    private content: BatchContent,
     private readonly listener: BatchListener,
   ) {
-    const { hybridClock, leaders, world, writes } = sender.node;
+    const { leaders, world, writes } = sender.node;
     this.#node = sender.node;
-    this.#id = hybridClock.next();
-    this.#epoch = leaders.epoch;
-    this.#tally = new Tally(false, route.keyspace.writeZones);
-    this.#plan = durabilityPlan(route.keyspace);
+    this.#tallies = route.sets.map(({ keyspace, placement }) => {
+      const { local, remote, localRequired } = durabilityPlan(keyspace);
+      const tally = new Tally(false, keyspace.writeZones);
+      // If this node stores none of the rows, their replicas make the synced write of `fsync-one`.
+      const asked = placement.isPrimary ? remote : local;
+      if (asked > this.#remoteDurability) this.#remoteDurability = asked;
+      if (placement.isPrimary && local > this.#localDurability) this.#localDurability = local;
+      this.#isLocalRequired ||= localRequired && placement.isPrimary;
+      if (placement.isPrimary) tally.expect(1);
+      for (const peer of route.peers) if (isPrimaryIn(placement, peer)) tally.expect(1);
+      return tally;
+    });
     this.#startedUs = world.clock.monotonicUs();
+    this.#stalls = leaders.stalls;
     this.#bytes = content.rows.reduce((sum, { object }) => sum + object.length, 0);
     this.#generation = writes.track();
+    this.#witnesses = route.peers;
     this.#awaitedPeers = route.peers.length;
   }
 
-  /** The route must have a peer. */
   start(): void {
-    this.#node.identity.noteCounter(this.#id);
-    if (this.#bytes > 0) this.#node.writes.begin(this.#bytes);
-    this.#tally.expect(this.#awaitedPeers + 1);
-    this.#send(this.route.peers);
+    const { hybridClock, identity, writes } = this.#node;
+    identity.noteCounter(hybridClock.last);
+    if (this.#bytes > 0) writes.begin(this.#bytes);
+    if (this.record.hasRemoteLocks) this.#register();
+    if (this.#awaitedPeers > 0) this.#send(this.route.peers);
+    else this.#unaccepted();
   }
 
   forwardReplied(peer: Peer, body: Buffer): void {
@@ -92,109 +131,222 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
 
   failed(peer: Peer, fault: CallError): void {
     this.#mayBeApplied ||= fault !== 'refused' && this.#bytes > 0;
-    const isSlow = fault === 'timeout' && this.#state === 'sent' && peer.reachable();
+    const isSlow = fault === 'timeout' && this.#isUndecided && peer.reachable();
     if (isSlow && this.#resends++ < BATCH_RESENDS_MAX) this.#send([peer]);
     else this.#responded(peer, 'declined');
   }
 
   stored(failure: Failure | undefined): void {
     this.#isStoredLocally = failure === undefined;
-    if (failure === undefined) this.#count(this.sender.self);
-    else if (this.#state === 'accepted') this.#rewrite();
+    if (failure === undefined) this.#count(undefined, this.sender.self, true);
+    else if (this.#state === 'accepted') this.#complete();
     this.#decide();
   }
 
+  get #isUndecided(): boolean {
+    return this.#state === 'sent' || this.#state === 'sent further';
+  }
+
   #send(peers: readonly Peer[]): void {
-    this.sender.send(peers, this.content, this.#id, this.#epoch, this.#plan.remote, this);
+    const { id, epoch } = this.record;
+    this.sender.send(peers, this.content, id, epoch, this.#remoteDurability, this, this.#portionOf);
+  }
+
+  readonly #portionOf = (peer: Peer): Portion | undefined => {
+    const rows = this.#bytes === 0 ? undefined : this.#shareOf(peer);
+    return rows && { kind: 'share', rows };
+  };
+
+  #shareOf(peer: Peer | undefined): number[] | undefined {
+    return shareOf(this.#node, this.route, this.content.rows, peer);
+  }
+
+  #rowsOf(peer: Peer | undefined): readonly FinalRow[] {
+    const { rows } = this.content;
+    return this.#shareOf(peer)?.map((at) => rows[at]) ?? rows;
   }
 
   #responded(peer: Peer, verdict: BatchVerdict): void {
-    const { leaders, writes } = this.#node;
-    const isLast = --this.#awaitedPeers === 0;
-    if (verdict === 'stored') this.#count(peer.id);
-    else {
-      this.#tally.discard();
-      this.#lacking.push(peer);
+    this.#awaitedPeers--;
+    if (this.#witnesses === this.route.peers) {
+      this.#count(peer, peer.id, verdict === 'stored');
+      (verdict === 'stored' ? this.#stored : this.#lacking).push(peer);
     }
-    if (verdict === 'ineligible') leaders.writeRejected();
-    if (this.#state === 'sent') {
+    if (verdict === 'ineligible') this.#node.leaders.writeRejected();
+    if (this.#isUndecided) {
       if (verdict === 'stored' || verdict === 'store failed') this.#accept();
       else {
-        if (verdict !== 'declined' && this.#refusal !== 'ineligible') this.#refusal = verdict;
-        if (isLast || (this.#bytes === 0 && verdict !== 'declined')) this.#refuse();
+        if (isStronger(verdict, this.#refusal)) this.#refusal = verdict;
+        if (this.#awaitedPeers === 0 || (this.#bytes === 0 && verdict !== 'declined')) this.#unaccepted();
       }
     }
     if (this.#isMerged && this.#lacking.length > 0) for (const each of this.#lacking.splice(0)) this.#repair(each);
     this.#decide();
-    if (isLast && this.#bytes > 0) writes.end(this.#bytes);
+    this.#settle();
   }
 
-  #count(id: NodeId): void {
-    this.#tally.count();
-    if (this.#tally.zonesNeeded > 0) this.#tally.countZone(zoneOf(this.route.placement, id));
+  /** An undefined `peer` is this node. */
+  #count(peer: Peer | undefined, id: NodeId, isStored: boolean): void {
+    for (let at = 0; at < this.#tallies.length; at++) {
+      const [tally, { placement }] = [this.#tallies[at], this.route.sets[at]];
+      if (!isPrimaryIn(placement, peer)) continue;
+      if (isStored) tally.count();
+      else tally.discard();
+      if (isStored && tally.zonesNeeded > 0) tally.countZone(zoneOf(placement, id));
+    }
+  }
+
+  /** No witness has accepted the record. Unless one objects to it, other nodes may take their place. */
+  #unaccepted(): void {
+    const { leaders, replica } = this.#node;
+    if (!this.#mayBeApplied && this.#refusal === 'declined' && replica.isDiskShort && this.#lacksSpace())
+      this.#refusal = 'disk full';
+    const isOpen = this.#refusal === 'declined' || (this.#refusal === 'disk full' && this.#storesAll());
+    // A record that may have been applied cannot be rolled back, and no primary is left to check it.
+    const needsCheck = this.content.isChecked && !this.#mayBeApplied;
+    const mayGoOn = isOpen && this.#bytes > 0 && !needsCheck && this.sender.features.hasCommitRecords;
+    const further = mayGoOn && this.#state === 'sent' ? furtherWitnesses(this.#node, this.route) : [];
+    leaders.checkStall();
+    if (further.length > 0) this.#sendFurther(further);
+    // After a stall, silence may mean that the others have fenced the record and closed their links.
+    else if (mayGoOn && isQuorumAlone(this.route) && leaders.stalls === this.#stalls) this.#accept();
+    else this.#refuse();
+  }
+
+  #sendFurther(witnesses: readonly Peer[]): void {
+    this.#node.paths['record sent to further witnesses']++;
+    this.#state = 'sent further';
+    this.content = { ...this.content, reads: [], isChecked: false };
+    this.#witnesses = witnesses;
+    this.#awaitedPeers = witnesses.length;
+    this.#send(witnesses);
+  }
+
+  #lacksSpace(): boolean {
+    return this.#rowsOf(undefined).some((row) => this.#node.replica.lacksSpaceFor(row));
+  }
+
+  #storesAll(): boolean {
+    return !this.#node.replica.isDiskShort && this.route.sets.every(({ placement }) => placement.isPrimary);
   }
 
   #accept(): void {
-    const { keyspace, peers, placement } = this.route;
-    const { n, targets, written } = placement;
+    assert(this.#isUndecided, 'a record is decided twice');
     if (this.#bytes === 0) {
       this.#end(undefined);
       return;
     }
+    const needsPuts = this.#state === 'sent further' || this.#needsPuts();
     this.#state = 'accepted';
-    const isPrimaryDown = peers.length + 1 < n;
-    // Unlike batch messages, ordinary puts also reach fallbacks and the extra replicas of a moving partition.
-    const hasMoved = written > n || placementOf(this.#node, this.content.rows[0].address).group !== placement.group;
-    const needsPuts = hasMoved || (isPrimaryDown && keyspace.sloppy && targets.length > n);
     if (!needsPuts) this.listener.store(() => this.#merge());
-    if (!this.#isMerged) this.#rewrite();
-    else if (isPrimaryDown)
-      for (const { peer } of targets.slice(0, n)) if (peer && !peers.includes(peer)) this.#repair(peer);
+    if (this.#isMerged) this.#repairAbsent();
+    else this.#complete();
+    this.#decide();
+  }
+
+  #repairAbsent(): void {
+    for (const { placement } of this.route.sets) {
+      if (this.#hasAllPrimaries(placement)) continue;
+      for (const { peer } of absentPrimaries(this.route, placement)) {
+        if (peer !== undefined && !this.#lacking.includes(peer)) this.#lacking.push(peer);
+      }
+    }
+    if (this.#lacking.length > 0) for (const each of this.#lacking.splice(0)) this.#repair(each);
+  }
+
+  #hasAllPrimaries({ targets, n }: Placement): boolean {
+    for (let at = 0; at < n; at++) {
+      const peer = targets[at]?.peer;
+      if (peer !== undefined && !this.route.peers.includes(peer)) return false;
+    }
+    return true;
+  }
+
+  /** Unlike records, ordinary puts also reach fallbacks and the extra replicas of a moving partition. */
+  #needsPuts(): boolean {
+    for (const { address, keyspace, placement } of this.route.sets) {
+      const { group, n, targets, written } = placement;
+      if (written > n || placementOf(this.#node, address).group !== group) return true;
+      if (keyspace.sloppy && targets.length > n && !this.#hasAllPrimaries(placement)) return true;
+    }
+    return false;
   }
 
   #merge(): boolean {
     const { counters, replica } = this.#node;
-    const { rows, storage } = this.content;
-    if (!replica.canBuffer) return false;
-    const group = rowGroupOf(rows, storage === 'whole');
-    const { local } = this.#plan;
-    const result =
-      storage === 'bulk' ? replica.writeTogether(group, true, local, this) : replica.mergeInMemory(group, local, this);
-    if (result === undefined || result === REFUSED) return false;
-    counters.coordinated_puts += rows.length;
-    this.#isStoredLocally = result === STORED;
-    if (result === STORED) this.#count(this.sender.self);
+    const rows = this.#rowsOf(undefined);
+    if (rows.length > 0) {
+      const { storage } = this.content;
+      const group = rowGroupOf(rows, storage === 'whole');
+      const durability = this.#localDurability;
+      const result =
+        storage === 'bulk' || !replica.canBuffer
+          ? replica.writeTogether(group, true, durability, this)
+          : replica.mergeInMemory(group, durability, this);
+      if (result === undefined || result === REFUSED) return false;
+      this.#isStoredLocally = result === STORED;
+      if (result === STORED) this.#count(undefined, this.sender.self, true);
+    }
+    counters.coordinated_puts += this.content.rows.length;
     this.#isMerged = true;
     return true;
   }
 
   #repair(peer: Peer): void {
+    const rows = this.#rowsOf(peer);
+    if (rows.length === 0) return;
     this.#node.site.onMissed(peer.id);
-    const { rows, storage } = this.content;
-    if (peer.reachable())
-      peer.putTogether(IGNORE_RESULT, undefined, rowGroupOf(rows, storage === 'whole'), this.#plan.remote);
+    const group = rowGroupOf(rows, this.content.storage === 'whole');
+    if (peer.reachable()) peer.putTogether(IGNORE_RESULT, undefined, group, this.#remoteDurability);
     else for (const { address } of rows) this.#node.hints.note(peer.id, address);
   }
 
   #decide(): void {
     if (this.#state !== 'accepted') return;
-    const verdict = this.#tally.verdict(Math.min(this.route.keyspace.w, this.route.placement.n));
-    if (verdict === QUORUM_FAILED) this.#rewrite();
-    else if (verdict === QUORUM_MET && (this.#isStoredLocally || !this.#plan.localRequired)) this.#end(undefined);
+    let hasFailed = false;
+    let isMet = this.#isStoredLocally || !this.#isLocalRequired;
+    for (let at = 0; at < this.#tallies.length; at++) {
+      const { keyspace, placement } = this.route.sets[at];
+      const verdict = this.#tallies[at].verdict(Math.min(keyspace.w, placement.n));
+      hasFailed ||= verdict === QUORUM_FAILED;
+      isMet &&= verdict === QUORUM_MET;
+    }
+    if (hasFailed) this.#complete();
+    else if (isMet) this.#end(undefined);
   }
 
-  #rewrite(): void {
-    this.#state = 'rewriting';
+  #complete(): void {
+    this.#node.paths['record completed with puts']++;
+    this.#state = 'completing';
     const progressed = this.#isMerged ? undefined : (progress: WriteProgress) => this.listener.progressed(progress);
-    writeAll(this.#node, this.content.rows, 'part', (failure) => this.#end(failure), progressed);
+    const completion = new Completion(this.#node, [this.content.rows], { scope: 'part', progressed });
+    this.#completion = completion;
+    void completion.outcome.then((failure) => {
+      if (failure !== undefined) this.#register();
+      this.#end(failure);
+    });
+  }
+
+  /** Makes new leaders, and leaders that want their locks back, wait for this record. */
+  #register(): void {
+    const { unfinished } = this.sender;
+    const { id } = this.record;
+    if (unfinished.has(id)) return;
+    const outcome = new Promise<void>((resolve) => {
+      this.#onEnd = resolve;
+    });
+    const own: OwnRecord = { outcome, whenSettled: () => outcome.then(() => this.#completion?.whenSettled()) };
+    unfinished.set(id, own);
+    void outcome.then(() => this.#completion?.ended).then(() => unfinished.delete(id));
   }
 
   #refuse(): void {
-    const { counters, writes } = this.#node;
+    const { counters, paths } = this.#node;
     this.#state = 'ended';
     counters.batches_refused++;
+    paths['record refused']++;
     this.listener.refused(this.#refusal, this.#mayBeApplied);
-    writes.complete(this.#generation);
+    this.#finish();
   }
 
   #end(unwritten: Failure | undefined): void {
@@ -207,32 +359,45 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     if (this.#bytes > 0 && failure === undefined) {
       counters.batches_committed++;
       writes.recordLatency(nowUs - this.#startedUs, nowUs);
-      this.sender.noteCommitted(this.route.peers, this.#id);
+      this.sender.noteCommitted(this.#witnesses, this.record.id);
     }
     this.listener.done(failure);
-    writes.complete(this.#generation);
+    this.#finish();
+  }
+
+  #finish(): void {
+    this.#node.writes.complete(this.#generation);
+    this.#onEnd?.();
+    this.#settle();
+  }
+
+  #settle(): void {
+    if (this.#state !== 'ended' || this.#awaitedPeers > 0 || this.#bytes === 0) return;
+    this.#state = 'settled';
+    this.#node.writes.end(this.#bytes);
+    this.listener.settled?.(this.#stored);
   }
 }
 
-/** Sends a batch without rows. Resolves to undefined once a replica has accepted it. */
-export function confirmAtReplica(
-  sender: BatchSender,
-  route: BatchRoute | undefined,
-  content: BatchContent,
-): Promise<BatchRefusal | undefined> {
-  if (route === undefined || route.peers.length === 0) return Promise.resolve('declined');
-  return new Promise((resolve) => {
-    const accepted = (): void => resolve(undefined);
-    new BatchWrite(sender, route, content, {
-      refused: resolve,
-      store: accepted,
-      progressed: accepted,
-      done: accepted,
-    }).start();
-  });
+/** From the weakest. The strongest refusal of any witness decides what becomes of the batch. */
+const REFUSALS: readonly BatchRefusal[] = ['declined', 'disk full', 'stale', 'fenced', 'ineligible'];
+
+function isStronger(refusal: BatchRefusal, other: BatchRefusal): boolean {
+  return REFUSALS.indexOf(refusal) > REFUSALS.indexOf(other);
 }
 
-/** Whether the leader must record a write's receipts on another node before it applies the write. False if W = 1. */
-export function hasWitness(node: QuorumDependencies, address: Address): boolean {
-  return Math.min(node.keyspaces.ofRow(address).w, placementOf(node, address).n) > 1;
+/** Sends a record without rows. Resolves to undefined once a witness has accepted it. */
+export function confirmAtReplica(
+  sender: BatchSender,
+  route: BatchRoute,
+  content: Partial<Omit<BatchContent, 'rows'>>,
+): Promise<BatchRefusal | undefined> {
+  if (route.peers.length === 0) return Promise.resolve('declined');
+  const { hybridClock, leaders } = sender.node;
+  const record = { id: hybridClock.next(), epoch: leaders.epoch, hasRemoteLocks: false };
+  return new Promise((resolve) => {
+    const accepted = (): void => resolve(undefined);
+    const listener = { refused: resolve, store: accepted, progressed: accepted, done: accepted };
+    new BatchWrite(sender, record, route, { ...EMPTY_BATCH, ...content }, listener).start();
+  });
 }

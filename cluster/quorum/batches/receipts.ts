@@ -167,22 +167,35 @@ export class Receipts {
   }
 }
 
-/** HOT PATH. */
-export function encodeReceipts(requests: readonly TrackedRequest[], withReplies = true): ReceiptList[] {
+/** HOT PATH. A list has at most `bytesMax` bytes, unless it holds a single receipt. */
+export function encodeReceipts(
+  requests: readonly TrackedRequest[],
+  bytesMax: number,
+  withReplies = true,
+): ReceiptList[] {
   const byOrigin = new Map<NodeId, TrackedRequest[]>();
   for (const request of requests) addTo(byOrigin, request.origin, request);
   const lists: ReceiptList[] = [];
   for (const [origin, own] of byOrigin) {
-    const writer = new FieldWriter(own.length * RECEIPT_BYTES_EXPECTED);
-    let { id: firstId, id: lastId } = own[0];
-    for (const request of own) {
-      firstId = Math.min(firstId, request.id);
-      lastId = Math.max(lastId, request.id);
-      const { length } = writer.u64(request.id).u32(0);
-      if (withReplies) request.writeReply(writer);
-      writer.patchLength(length);
+    const { confirmed } = own[own.length - 1];
+    for (let at = 0; at < own.length; ) {
+      const writer = new FieldWriter((own.length - at) * RECEIPT_BYTES_EXPECTED);
+      let { id: firstId, id: lastId } = own[at];
+      for (; at < own.length; at++) {
+        const request = own[at];
+        const { length: start } = writer;
+        const { length } = writer.u64(request.id).u32(0);
+        if (withReplies) request.writeReply(writer);
+        writer.patchLength(length);
+        if (start > 0 && writer.length > bytesMax) {
+          writer.truncate(start);
+          break;
+        }
+        firstId = Math.min(firstId, request.id);
+        lastId = Math.max(lastId, request.id);
+      }
+      lists.push({ origin, confirmed, firstId, lastId, bytes: writer.finish() });
     }
-    lists.push({ origin, confirmed: own[own.length - 1].confirmed, firstId, lastId, bytes: writer.finish() });
   }
   return lists;
 }

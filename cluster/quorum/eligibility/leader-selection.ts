@@ -113,6 +113,7 @@ export class LeaderSelection implements LeaderView {
   #timer: Timer | undefined;
   #checkedUs: number;
   isStopped = false;
+  stalls = 0;
   #areAllCaughtUp = false;
   #caughtUpAt = 0;
 
@@ -237,6 +238,11 @@ export class LeaderSelection implements LeaderView {
     return !this.hasEnded(this.deps.self, epoch);
   }
 
+  termOf(id: NodeId): number {
+    const { epoch, revoked } = this.#eligibility.of(id);
+    return epoch > revoked ? epoch : -revoked;
+  }
+
   hasEnded(id: NodeId, epoch: number): boolean {
     const { epoch: last, revoked } = this.#eligibility.of(id);
     return last > epoch || revoked >= epoch;
@@ -302,7 +308,9 @@ export class LeaderSelection implements LeaderView {
     const nowUs = this.deps.world.clock.monotonicUs();
     const isLate = nowUs - this.#checkedUs > STALL_MS * 1000;
     this.#checkedUs = nowUs;
-    if (isLate) this.#handleStall();
+    if (!isLate) return;
+    this.stalls++;
+    this.#handleStall();
   }
 
   writeRejected(): void {
@@ -509,7 +517,8 @@ export class LeaderSelection implements LeaderView {
       const confirmed = await Promise.all(unconfirmed.map((peer) => this.#announce(peer)));
       const allConfirmed = confirmed.every(Boolean);
       // Write all known commits, as the peers did before they confirmed.
-      if (allConfirmed && !this.isStopped && this.#writtenAt !== viewVersion) await this.work().whenCommitted();
+      if (allConfirmed && !this.isStopped && this.#writtenAt !== viewVersion)
+        await this.work().whenCommitted((key) => this.#leaderOfKey(key)?.peer === undefined);
       if (allConfirmed) this.#writtenAt = viewVersion;
       if (this.isStopped) return;
       if (allConfirmed && hasStalled && viewVersion === this.#viewVersion) this.#hasStalled = false;

@@ -45,6 +45,10 @@ export interface LeaderView {
   isInEpoch(epoch: number): boolean;
   /** HOT PATH. Whether that epoch of another node is known to have ended. */
   hasEnded(id: NodeId, epoch: number): boolean;
+  /** A number that changes whenever the node becomes eligible or ineligible, and so loses the locks that it has granted. */
+  termOf(id: NodeId): number;
+  /** How many stalls `checkStall` has detected. */
+  readonly stalls: number;
   /** HOT PATH. Whether this node leads the key, and all reachable nodes know it. */
   canLead(placement: Placement, address: Address): boolean;
   /** Calls one of the waiter's methods, at once or when the other nodes have confirmed who leads its key. */

@@ -10,10 +10,10 @@ export interface LeaderWork {
   /** Calls `done` once all current lock holders and waiters have unlocked these keys. */
   whenUnlocked(matches: (key: string) => boolean, done: () => void): void;
   /**
-   * Resolves once all commits known to this node are written, in case their leader has failed. Returns undefined if
-   * there are none.
+   * Resolves once the commits that the leader of these keys must find are written, in case their senders have failed.
+   * Returns undefined if there are none.
    */
-  whenCommitted(): Promise<unknown> | undefined;
+  whenCommitted(leads: (key: string) => boolean): Promise<unknown> | undefined;
 }
 
 /** Resolves when nothing is in flight here for the keys that another node leads now. */
@@ -38,7 +38,7 @@ export function whenTransferred(
       };
       // The new leader's reads must include the writes in flight.
       const end = (): void => {
-        const committed = work.whenCommitted();
+        const committed = work.whenCommitted(isTransferred);
         if (committed === undefined) work.writes.whenCompleted(finish);
         else void committed.then(() => work.writes.whenCompleted(finish));
       };

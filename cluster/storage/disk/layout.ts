@@ -37,9 +37,10 @@ import type { Partition } from '../../ring/slots.js';
  * version 7 may lack checksums and may have journal rows in RocksDB. Version 8 only locks out commit 89bfc78, which
  * accepts any version 7 directory and drops its collections. In version 9, a collection header may have a second clock
  * (`cluster/versioning/large-collection.ts`). Version 10 adds the site table, and counters and sums that are grouped by
- * site (`cluster/versioning/site-groups.ts`).
+ * site (`cluster/versioning/site-groups.ts`). Version 11 adds the intent log
+ * (`cluster/quorum/batches/intent-log.ts`).
  */
-export const DISK_FORMAT = 10;
+export const DISK_FORMAT = 11;
 /** The oldest disk format that this code can read. */
 export const DISK_FORMAT_MIN = 7;
 
@@ -55,6 +56,7 @@ export const STORAGE_KIND = {
   expiry: 8,
   strict: 9,
   packed: 10,
+  intent: 11,
 } as const;
 
 export type StorageKind = (typeof STORAGE_KIND)[keyof typeof STORAGE_KIND];

@@ -76,6 +76,15 @@ export class BulkWrites {
     );
   }
 
+  /** Whether a bulk write would store all the element rows in one batch, of which a crash leaves all or none. */
+  isOneBatch(rows: RowGroup): boolean {
+    const isDirect = (address: Address, at: number): boolean => {
+      const entry = isElement(address) ? this.#deps.cache.peek(address) : undefined;
+      return entry === undefined || !staysCached(entry, rows.objects[at]);
+    };
+    return this.isBulk(rows) && rows.addresses.every(isDirect);
+  }
+
   /** As `Replica.writeTogether`. */
   write(
     { addresses, objects }: RowGroup,

@@ -17,6 +17,7 @@ import {
   clockEntryCount,
   hasKind,
   objectLength,
+  sameObject,
   soleValue,
   versionFingerprint,
   type Written,
@@ -614,6 +615,11 @@ export class Replica {
     return this.#store.diskSpace.isLow;
   }
 
+  /** Whether a write of the row would be rejected because the disk is nearly full. */
+  lacksSpaceFor({ address, object }: { readonly address: Address; readonly object: ObjectBytes }): boolean {
+    return this.isDiskShort && grows(this.#cache.peek(address), object);
+  }
+
   /** HOT PATH. Whether a BUFFER write to a key known to `peek` would return STORED immediately. */
   get canBuffer(): boolean {
     return this.#writer.canBuffer && this.#refusal() === undefined && !this.#store.diskSpace.isLow;
@@ -730,6 +736,8 @@ function grows(entry: Entry | undefined, object: ObjectBytes): boolean {
   if (!isLiveRecord(object)) return false;
   const held = entry?.record;
   if (held === undefined) return true;
+  // A commit that is being completed sends its rows again.
+  if (sameObject(held, object)) return false;
   const growth = payloadBytes(object) - payloadBytes(held);
   // A large value is appended before the old one's space is reclaimed. Allow that only when it removes elements.
   const isRemoval = growth < 0 && hasKind(object, COLLECTION);

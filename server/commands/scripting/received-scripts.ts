@@ -6,7 +6,7 @@
 import { type FieldReader, FieldWriter, readEach, readFields } from '../../../cluster/bytes/byte-fields.js';
 import type { TransactionBody } from '../../../cluster/executor/keys.js';
 import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
-import { RECEIPT_REPLY_BYTES_MAX } from '../../../cluster/quorum/batches/limits.js';
+import { PROGRAM_REPLY_BYTES_MAX } from '../../../cluster/routing/limits.js';
 import type { ReceivedProgram } from '../../../cluster/routing/serve-programs.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { ClientListener } from '../../net/connection/listener.js';
@@ -33,7 +33,7 @@ class ReceivedScript extends ScriptExecution implements ReceivedProgram {
 
   takeReply(): Buffer | undefined {
     const { reply } = this;
-    const fits = !reply.isOverfull && reply.length <= RECEIPT_REPLY_BYTES_MAX;
+    const fits = !reply.isOverfull && reply.length <= PROGRAM_REPLY_BYTES_MAX;
     const writer = fits ? new FieldWriter(reply.length + EFFECTS_BYTES_EXPECTED).bytes(reply.takeAll()) : undefined;
     reply.clear();
     if (writer === undefined) return undefined;

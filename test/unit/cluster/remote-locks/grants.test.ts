@@ -2,6 +2,8 @@ import test from 'ava';
 import { KeyReader } from '../../../../cluster/executor/key-reader.js';
 import { RENEW_MS } from '../../../../cluster/executor/limits.js';
 import type { Failure } from '../../../../cluster/failure.js';
+import { BatchSender } from '../../../../cluster/quorum/batches/batch-sender.js';
+import { IntentLog } from '../../../../cluster/quorum/batches/intent-log.js';
 import { WRITE_RETRY_MS } from '../../../../cluster/quorum/limits.js';
 import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
 import { Grants } from '../../../../cluster/remote-locks/grants.js';
@@ -34,7 +36,10 @@ async function open() {
   const { large, strict } = core;
   const { table } = core.routing;
   const reader = new KeyReader(quorum, large, () => true);
-  const grants = new Grants({ quorum, table, large, strict, reader }, new FakePeers(peers), membership.self.id);
+  const features = { isFinalized: true, hasCommitRecords: true };
+  const sender = new BatchSender(quorum, membership.self.id, features, new IntentLog(quorum, scripted.opened.store));
+  const witness = { fence: async () => undefined, isFenced: () => false };
+  const grants = new Grants({ quorum, table, large, strict, reader }, new FakePeers(peers), sender, witness);
   const client = new LockClient(quorum, grants, membership.self.id);
   const answerReads = (): Promise<void> => {
     for (const peer of peers) peer.replySameToReads();
@@ -56,7 +61,7 @@ test('an update queued behind a remotely written batch reads the key again', asy
   }
   t.like(await granted, { keys: [{ address: ADDRESS }] });
   t.is(readCount(), 2);
-  await new Promise((resolve) => grants.commit(owner, 1, [], 0, resolve));
+  await grants.abandon(owner, 1);
   await scripted.advance(0);
   t.is(readCount(), 3);
 });
@@ -78,7 +83,7 @@ test('a batch keeps its locks as long as it renews them', async (t) => {
 test('a lock release is resent until the peer responds', async (t) => {
   const { scripted, client } = await open();
   const peer = scripted.peer(0);
-  for (const id of [1, 2]) client.releaseLater(peer.asPeer(), id);
+  for (const id of [1, 2]) client.legacy.releaseLater(peer.asPeer(), id);
   await scripted.advance(RELEASE_DELAY_MS);
   t.is(peer.queries.length, 1);
   peer.queries[0]?.fail('unreachable');
@@ -96,7 +101,7 @@ test('a commit by a superseded leader is not retried', async (t) => {
   await grants.lock('take', owner, 1, [{ address: ADDRESS, reads: false }]);
   const object = objectWith({ actor: actorNamed('b'), counter: 6, value: 'new' });
   const answered = new Promise<Failure | undefined>((resolve) =>
-    grants.commit(owner, 1, [{ address: ADDRESS, object }], 1, resolve),
+    grants.legacy.commit(owner, 1, [{ address: ADDRESS, object }], 1, resolve),
   );
   const [put] = scripted.peer(0).puts;
   t.is(put?.durability, AS_LEADER);

@@ -1,4 +1,6 @@
 /**
+ * Only for a rolling upgrade from a release before protocol 15.
+ *
  * Commits a batch whose keys all have the same reachable replicas, as in a three-node cluster. The rows need not go
  * through the leaders: every replica, and thus every leader, gets all rows in one message.
  *
@@ -20,16 +22,18 @@ import { placementOf } from '../quorum/key-placement.js';
 import { beforeWriting, isRetryable } from '../quorum/outcome.js';
 import { QUORUM_MET, QUORUM_PENDING, Tally } from '../quorum/tally.js';
 import type { FinalRow } from '../quorum/write-all.js';
+import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
 import { queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import type { Grants } from './grants.js';
+import type { LegacyCommits } from './legacy-commits.js';
 import { encodeLockQuery, failureIn } from './lock-messages.js';
 
-/** The part of `LockClient` that a direct commit uses. */
+/** The part of `LegacyClient` that a direct commit uses. */
 interface Participants {
   readonly quorum: QuorumDependencies;
-  readonly grants: Grants;
+  readonly commits: LegacyCommits;
+  readonly self: NodeId;
   write(rows: readonly FinalRow[], scope: 'part'): Promise<Failure | undefined>;
   unlock(peer: Peer | undefined, id: number, mayLackRows: boolean): void;
   releaseLater(peer: Peer, id: number): void;
@@ -82,7 +86,7 @@ async function commitAt(
   needed: number,
   plan: DurabilityPlan,
 ): Promise<Failure | undefined> {
-  const { quorum, grants } = client;
+  const { quorum, commits } = client;
   const rows = parts.flatMap((part) => part.rows);
   const bytes = rows.reduce((sum, { object }) => sum + object.length, 0);
   const partOf = (peer: Peer | undefined): Pick<CommitPart, 'rows'> =>
@@ -107,7 +111,7 @@ async function commitAt(
   const hasQuorum = await reachesQuorum(responses, needed);
   const own = partOf(undefined);
   const failure = await new Promise<Failure | undefined>((resolve) => {
-    grants.commit(grants.self, id, ownFirst(own, parts), own.rows.length, resolve, plan.local);
+    commits.commit(client.self, id, ownFirst(own, parts), own.rows.length, resolve, plan.local);
   });
   const isRefused = Promise.all(responses).then(() => !mayPeerHave && failure !== undefined && isRetryable(failure));
   const finish = async (): Promise<Failure | undefined> => {

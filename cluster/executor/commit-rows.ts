@@ -1,0 +1,320 @@
+/** HOT PATH. The rows that a batch writes: each changed row is encoded once, as a final object under its leader's actor. */
+import assert from 'node:assert/strict';
+import { chunksByBytes, chunksOf } from '../bytes/chunks.js';
+import { clockAfter } from '../collections/data-type.js';
+import { hiddenBy } from '../collections/element-rows.js';
+import { type Growing, Growth } from '../collections/growth.js';
+import { keyStateOf, mayHaveRows } from '../collections/key-state.js';
+import { KEEPS_CHANGING } from '../collections/large-collections.js';
+import { HEADER_REFRESH_MS } from '../collections/limits.js';
+import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
+import type { Failure } from '../failure.js';
+import { sleep } from '../ports/timers.js';
+import { type BatchContent, packRows, rowBytes } from '../quorum/batches/batch-message.js';
+import { addReplicaSets, hasWitness, type ReplicaSet } from '../quorum/batches/batch-route.js';
+import { isPrimary, unreachableQuorum } from '../quorum/key-placement.js';
+import { beforeWriting } from '../quorum/outcome.js';
+import type { FinalRow } from '../quorum/write-all.js';
+import { BULK_ROWS_MIN } from '../storage/replica/limits.js';
+import { DISK_FULL } from '../storage/replica/replica.js';
+import { clockIn } from '../versioning/codec.js';
+import { collectionClock, elementCount } from '../versioning/collection.js';
+import { clockCounter, soleValue } from '../versioning/encoded.js';
+import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
+import { keyExpiryMs } from '../versioning/key-expiry.js';
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
+import type { Batch } from './batch.js';
+import type { Job } from './job.js';
+import { PREFETCHED_ROWS } from './limits.js';
+import { LEADER_GONE } from './locked-key.js';
+import type { Slot } from './slot.js';
+
+/** A final row, with the leader of its key. */
+export type LedRow = FinalRow & Pick<Slot, 'leader'>;
+
+export class CommitRows {
+  /** The rows that are not packed into `steps`. */
+  readonly rows: LedRow[] = [];
+  /** The rows of a large record. Packed, a million of them put no load on the garbage collector. */
+  readonly steps: Buffer[] = [];
+  /** Whether a collection has several changed rows, which must be stored together. */
+  #hasSpreadWrite = false;
+  /** Whether a header depends on rows of this batch. */
+  #hasConversion = false;
+  readonly #packedSets: ReplicaSet[] = [];
+  /** The changed element rows of each many-row collection, which already treats them as written. */
+  readonly #dirty = new Map<Slot, readonly DirtyRow[]>();
+  /** Whether too many rows changed to track individually. */
+  #isUntracked = false;
+
+  readonly #hasPrograms: boolean;
+  readonly #commandCount: number;
+
+  constructor(
+    private readonly batch: Batch,
+    jobs: readonly Job[],
+  ) {
+    this.#hasPrograms = jobs.some(({ address }) => address === undefined);
+    this.#commandCount = jobs.reduce((sum, { commandCount }) => sum + commandCount, 0);
+  }
+
+  /** Whether there are few enough rows for one message or one journal entry. */
+  get areFew(): boolean {
+    return this.steps.length === 0 && this.rows.length <= this.batch.deps.quorum.thresholds.batchRowsMax;
+  }
+
+  /** Whether a job writes several rows, of which a crash must leave all or none. */
+  get isAtomic(): boolean {
+    return this.#hasPrograms || this.#hasSpreadWrite || this.#hasConversion;
+  }
+
+  /** How replicas store the rows. A bulk write keeps one command's many rows from pushing other keys out of memory. */
+  get storage(): BatchContent['storage'] {
+    if (this.#hasPrograms || this.#hasConversion) return 'whole';
+    return this.steps.length > 0 || this.rows.length >= this.#commandCount * BULK_ROWS_MIN ? 'bulk' : 'separable';
+  }
+
+  get isEmpty(): boolean {
+    return this.rows.length === 0 && this.steps.length === 0;
+  }
+
+  /** Whether the undo logs are drained, so that the batch can no longer be rolled back. */
+  get isDrained(): boolean {
+    return this.#isUntracked || this.#dirty.size > 0;
+  }
+
+  replicaSets(): ReplicaSet[] {
+    return addReplicaSets(this.batch.deps.quorum, [...this.#packedSets], this.rows);
+  }
+
+  /** Whether encoding the slot's rows only has to load some of them, and writes nothing. */
+  onlyLoads(slot: Slot): boolean {
+    return slot.isManyRows && slot.manyRows !== undefined;
+  }
+
+  /** Encodes a slot's rows. Returns 'slow' if that needs I/O or would take long. `encodeSlowly` must then follow. */
+  encode(slot: Slot): Failure | 'slow' | undefined {
+    const { key, manyRows } = slot;
+    // The jobs that used this key ran before the database was flushed, so their writes are discarded too.
+    if (slot.isFlushed) {
+      slot.oneRow = undefined;
+      return undefined;
+    }
+    const { large, quorum } = this.batch.deps;
+    const { commands, oneRowElementsMax } = large.options;
+    if (slot.commitsSlowly(oneRowElementsMax)) return 'slow';
+    if (manyRows !== undefined && manyRows.log.length > 0 && slot.isManyRows) {
+      const dirty = manyRows.dirtyRows(manyRows.log.drain());
+      this.#dirty.set(slot, dirty);
+      this.#hasSpreadWrite ||= dirty.length > 1;
+      return this.#encodeRows(slot, manyRows, dirty) ?? this.#encodeHeader(slot);
+    }
+    const object = slot.current();
+    if (object === key.object || object === null) return undefined;
+    if ('code' in object) return object;
+    const value = commands && soleValue(object, COLLECTION);
+    if (value && (value.length > quorum.thresholds.smallBytesMax || elementCount(value) > oneRowElementsMax))
+      return 'slow';
+    slot.object = object;
+    this.rows.push({ address: slot.address, object, leader: slot.leader });
+    return undefined;
+  }
+
+  /** With `mayPack`, the rows of a very large change go into `steps`. */
+  async encodeSlowly(slot: Slot, mayPack: boolean): Promise<Failure | undefined> {
+    const { manyRows } = slot;
+    if (!slot.isManyRows || manyRows === undefined) return this.#grow(slot);
+    const drained = this.#dirty.get(slot);
+    if (drained !== undefined) return (await this.#encodeLoaded(slot, manyRows, drained)) ?? this.#encodeHeader(slot);
+    const { thresholds, world } = this.batch.deps.quorum;
+    this.#isUntracked = this.#hasSpreadWrite = true;
+    for (const chunk of chunksOf(manyRows.log.drain(), thresholds.writeRowsPerStep)) {
+      const from = this.rows.length;
+      const failure =
+        (await this.#encodeLoaded(slot, manyRows, manyRows.dirtyRows(new Map(chunk)))) ??
+        (mayPack ? this.pack(from) : undefined);
+      if (failure !== undefined) return failure;
+      this.batch.keepAlive();
+      await sleep(world.timers, 0);
+    }
+    return this.#encodeHeader(slot);
+  }
+
+  /** Moves the rows from index `from` on into `steps`. Fails if one cannot be stored. */
+  pack(from: number): Failure | undefined {
+    const { quorum } = this.batch.deps;
+    const { replica, routes, thresholds } = quorum;
+    const failure = this.sizeRefusal(from);
+    const rows = this.rows.splice(from);
+    if (failure !== undefined) return failure;
+    // The witness of a large record stores nothing, so it cannot refuse it for lack of space.
+    if (replica.isDiskShort && rows.some((row) => replica.lacksSpaceFor(row) && !this.#hasOtherReplicas(row)))
+      return DISK_FULL;
+    addReplicaSets(quorum, this.#packedSets, rows);
+    for (const step of chunksByBytes(rows, rowBytes, thresholds.batchBytesMax, thresholds.writeRowsPerStep))
+      this.steps.push(packRows(step, routes.partitionCount));
+    return undefined;
+  }
+
+  /** Fails if one of the rows from index `from` on does not fit in a frame. */
+  sizeRefusal(from = 0): Failure | undefined {
+    const bytesMax = frameBytesMax(this.batch.deps.valueBytesMax) - FRAME_OVERHEAD_BYTES_MAX;
+    for (let at = from; at < this.rows.length; at++) {
+      const { address, object } = this.rows[at];
+      if (address.key.length + object.length <= bytesMax) continue;
+      const reason = `it would write ${object.length} bytes in place of another value, and ${bytesMax} are possible: delete that first`;
+      return { code: 'Refused', reason };
+    }
+    return undefined;
+  }
+
+  /** Keeps the batch's own rows from being reported as changes. Returns whether there are no other changes. */
+  mute(isMuted: boolean): boolean {
+    let isQuiet = true;
+    for (const { manyRows } of this.#isUntracked ? this.batch.slots.values() : this.#dirty.keys()) {
+      if (manyRows !== undefined) manyRows.changed.isMuted = isMuted;
+      isQuiet &&= manyRows === undefined || manyRows.changed.size === 0;
+    }
+    return isQuiet;
+  }
+
+  /**
+   * Returns the decoded collections to their caches. `stored`: the local replica has stored all rows while muted.
+   * `quiet`: it has just done so, with no other write in between.
+   */
+  checkIn(local: 'quiet' | 'stored' | 'unsure'): void {
+    const { large } = this.batch.deps;
+    for (const { address, key, object } of this.batch.slots.values()) {
+      if (key.object === null || key.object === object || !mayHaveRows(key.object)) continue;
+      if (object !== null && !mayHaveRows(object)) large.pendingSweeps.set(address.name, address);
+    }
+    this.batch.checkIn((slot, rows) => {
+      const dirty = this.#dirty.get(slot);
+      // Mark rows that were not stored as changed, so that the next batch rereads them.
+      if (local !== 'quiet') for (const { name } of dirty ?? []) rows.changed.add(name);
+      else if (dirty !== undefined && rows.changed.size > 0) rows.changed.clear();
+      return !this.#isUntracked || local !== 'unsure';
+    });
+  }
+
+  #hasOtherReplicas({ address }: FinalRow): boolean {
+    const { keyspaces, routes } = this.batch.deps.quorum;
+    const { w, n } = keyspaces.ofRow(address);
+    const placement = routes.placement(address.partition, n);
+    return !placement.isPrimary || placement.n > Math.min(w, placement.n);
+  }
+
+  /**
+   * Fails if another node has written one of the rows since the job read it. Returns 'slow', without adding any row, if
+   * a row must be loaded first.
+   */
+  #encodeRows(slot: Slot, rows: ManyRows, dirty: readonly DirtyRow[]): Failure | 'slow' | undefined {
+    const { changed, source } = rows;
+    if (changed.size > 0 && dirty.some(({ name }) => changed.has(name))) return KEEPS_CHANGING;
+    const before = this.rows.length;
+    const { counter: fresh } = slot.nextDot();
+    for (let at = 0; at < dirty.length; at++) {
+      if (at % PREFETCHED_ROWS === 0 && dirty.length - at >= PREFETCHED_ROWS / 8)
+        this.#prefetch(dirty.slice(at, at + PREFETCHED_ROWS));
+      const { address, written, counter } = dirty[at];
+      const stored = source.peek(address);
+      const object = stored === undefined ? undefined : slot.successor(stored, undefined, [written], counter ?? fresh);
+      if (object === undefined || 'code' in object) {
+        this.rows.length = before;
+        return object ?? 'slow';
+      }
+      this.rows.push({ address, object, leader: slot.leader });
+    }
+    return undefined;
+  }
+
+  #prefetch(dirty: readonly DirtyRow[]): void {
+    const { prefetcher } = this.batch.deps.quorum.replica;
+    for (const { address } of dirty) prefetcher.expectRow(address);
+    prefetcher.fetch();
+  }
+
+  async #encodeLoaded(slot: Slot, rows: ManyRows, dirty: readonly DirtyRow[]): Promise<Failure | undefined> {
+    for (;;) {
+      const result = this.#encodeRows(slot, rows, dirty);
+      if (result !== 'slow') return result;
+      const failure = await rows.source.load(dirty.map(({ address }) => address));
+      if (failure !== undefined) return beforeWriting(failure);
+    }
+  }
+
+  /**
+   * An actor rewrites the header once a second while it writes rows. A concurrent deletion that has not seen these rows then becomes a
+   * sibling of the header, instead of replacing it.
+   */
+  #encodeHeader(slot: Slot): Failure | undefined {
+    const { object, held } = slot;
+    assert(object !== null && held.newest !== undefined, 'rows are written without a header');
+    const sinceCounter = slot.nextDot().counter - clockCounter(object, slot.key.actor);
+    // With links, every commit rewrites the header, because any deletion at another site may be concurrent.
+    if (slot.siteId !== undefined || sinceCounter > HEADER_REFRESH_MS * COUNTERS_PER_MS) {
+      const { expiryMs, value } = held.newest;
+      const failure = this.batch.replace(slot, { tombstone: false, kind: LARGE, expiryMs, value });
+      if (failure !== undefined) return failure;
+    }
+    if (slot.object === slot.key.object || slot.object === null) return undefined;
+    // Replicas take the rows as a bulk write only if the header comes before them.
+    this.rows.unshift({ address: slot.address, object: slot.object, leader: slot.leader });
+    return undefined;
+  }
+
+  /** Writes the rows of a collection that has outgrown one row, and adds its header. */
+  async #grow(slot: Slot): Promise<Failure | undefined> {
+    const batch = this.batch;
+    const { large, quorum, reader } = batch.deps;
+    const { address, key, object } = slot;
+    const unreachable = batch.strict === undefined ? unreachableQuorum(quorum, address) : undefined;
+    if (unreachable !== undefined || !(await batch.holdsLocks())) return unreachable ?? LEADER_GONE;
+    const live = slot.oneRow ?? large.decode(slot.held, slot);
+    const { held, type } = live;
+    assert(type.name !== undefined, 'only collections can be converted to many rows');
+    const before = keyStateOf(quorum, address, key.object, slot.nowMs).newest;
+    // Strict keys get new dots: their replicas store only committed values, and have no concurrent writes to merge.
+    const keepsDots = batch.strict === undefined && before?.kind === COLLECTION;
+    const source = slot.leaderRows ?? large.localRows(address);
+    const growth = new Growth(quorum, source, batch.strict?.stagedRows(address) ?? source, () => batch.keepAlive());
+    const growing: Growing = {
+      address,
+      type: type.name,
+      clock: clockAfter(held, slot.nextDot()),
+      committed: keepsDots ? collectionClock(before.value) : new Map(),
+      keyClock: object === null ? new Map() : clockIn(object),
+      hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? new Map(),
+      elements: () => live.each(),
+      deferred: live.deferred ?? [],
+      rowsWithHeaderMax: this.#rowsWithHeaderMax(slot),
+    };
+    const grown = await growth.grow(growing, slot.nextDot());
+    if ('code' in grown || slot.isFlushed) return 'code' in grown ? grown : undefined;
+    const expiryMs = held.newest === undefined ? 0 : keyExpiryMs(held.newest);
+    const failure = batch.replace(slot, {
+      tombstone: false,
+      kind: LARGE,
+      expiryMs,
+      value: reader.encodeHeader(grown.header),
+    });
+    if (failure !== undefined || slot.object === null) return failure;
+    if (grown.rowNames !== undefined && source.isLocal) large.recordGrown(address, grown.rowNames);
+    if (slot.remoteLeader === undefined) large.sync.markSynced(address);
+    this.#hasConversion ||= grown.rows.length > 0;
+    quorum.paths.conversion++;
+    for (const row of grown.rows) this.rows.push({ ...row, leader: slot.leader });
+    this.rows.push({ address, object: slot.object, leader: slot.leader });
+    return undefined;
+  }
+
+  /** Strict keys, and earlier releases during an upgrade, limit the rows that commit atomically with a header. */
+  #rowsWithHeaderMax({ address }: Slot): number {
+    const { deps, remote, strict } = this.batch;
+    const { batches, quorum } = deps;
+    if (strict === undefined && batches.features.hasCommitRecords) return Number.POSITIVE_INFINITY;
+    const isAtomic = remote === undefined && isPrimary(quorum, address) && hasWitness(quorum, address);
+    return isAtomic ? quorum.thresholds.groupRowsMax - this.rows.length - 1 : 0;
+  }
+}

@@ -1,0 +1,60 @@
+/** HOT PATH. Chooses how the rows of a non-strict batch reach other nodes. `server/docs/architecture.md` has the table. */
+import type { Failure } from '../failure.js';
+import { type BatchContent, readBytes, rowBytes } from '../quorum/batches/batch-message.js';
+import { type BatchRoute, isQuorumAlone, routeOf } from '../quorum/batches/batch-route.js';
+import { missingWriters } from '../quorum/key-placement.js';
+import type { Batch } from './batch.js';
+import type { CommitChecks } from './commit-checks.js';
+import type { CommitRows } from './commit-rows.js';
+
+export type WritePath =
+  | { readonly kind: 'record' | 'large record'; readonly route: BatchRoute; readonly content: BatchContent }
+  /** `verify`: a replica must first confirm what the batch has read. `legacy` serves only a rolling upgrade. */
+  | { readonly kind: 'no witness' | 'verify' | 'legacy' }
+  | { readonly kind: 'no quorum'; readonly failure: Failure };
+
+export function writePathOf(batch: Batch, rows: CommitRows, checks: CommitChecks): WritePath {
+  const { batches, quorum } = batch.deps;
+  const sets = rows.replicaSets();
+  for (const { keyspace, placement } of sets) {
+    const failure = missingWriters(placement, keyspace);
+    if (failure !== undefined) return { kind: 'no quorum', failure };
+  }
+  const route = routeOf(quorum, sets, checks.admits, batch.remoteLeaders);
+  if (needsNoWitness(batch, rows, route)) return { kind: 'no witness' };
+  const content = checks.contentWith(rows.rows, rows.storage);
+  const isOneMessage = rows.areFew && bytesOf(content) <= quorum.thresholds.batchBytesMax;
+  if (content.isChecked && !(isOneMessage && checks.canBeChecked(route))) return { kind: 'verify' };
+  if (!batches.features.hasCommitRecords && rows.steps.length === 0)
+    return isOneMessage && suitsProtocol13(batch, route) ? { kind: 'record', route, content } : { kind: 'legacy' };
+  // Without a witness, only the intent log can make several rows atomic.
+  const isLogged = route.peers.length === 0 && isQuorumAlone(route) && content.rows.length > 1;
+  return { kind: isOneMessage && !isLogged ? 'record' : 'large record', route, content };
+}
+
+/** With W = 1 a leader need not wait for another node, if every replica stores each job's rows in one step. */
+function needsNoWitness({ deps, remote, unverified }: Batch, all: CommitRows, route: BatchRoute): boolean {
+  if (remote !== undefined || unverified.length > 0 || !all.areFew || !isQuorumAlone(route)) return false;
+  const { replica, thresholds } = deps.quorum;
+  const { rows } = all;
+  // A leader without disk space keeps its locks while the other replicas store the rows.
+  if (replica.isDiskShort && route.peers.length > 0) return false;
+  if (!all.isAtomic || rows.length === 1) return true;
+  const bytes = rows.reduce((sum, row) => sum + rowBytes(row), 0);
+  const isOnePut = rows.length <= thresholds.groupRowsMax && bytes <= thresholds.batchBytesMax;
+  return isOnePut && route.sets.length === 1 && route.sets[0].placement.isPrimary;
+}
+
+function suitsProtocol13({ deps, remote }: Batch, { sets, peers }: BatchRoute): boolean {
+  const [{ keyspace, placement }] = sets;
+  const isShared = sets.length === 1 && placement.isPrimary && keyspace.w > 1 && peers.length > 0;
+  return deps.batches.isEnabled() && remote === undefined && isShared;
+}
+
+function bytesOf({ rows, reads, receipts }: BatchContent): number {
+  let bytes = 0;
+  for (const row of rows) bytes += rowBytes(row);
+  for (const key of reads) bytes += readBytes(key);
+  for (const list of receipts) bytes += list.bytes.length;
+  return bytes;
+}

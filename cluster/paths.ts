@@ -1,0 +1,26 @@
+/** How often each write path and recovery path has run. The simulator fails if one of them never does. */
+export function newPathCounts() {
+  return {
+    'plain put': 0,
+    'plain put, one replica': 0,
+    'batch, one replica': 0,
+    'batch, W = 1': 0,
+    record: 0,
+    'record, several replica sets': 0,
+    'record, remote locks': 0,
+    'large record': 0,
+    'large record, logged': 0,
+    conversion: 0,
+    'commit during an upgrade': 0,
+    'record refused': 0,
+    'record sent to further witnesses': 0,
+    'record completed with puts': 0,
+    'record completed by a witness': 0,
+    'large record completed by a witness': 0,
+    'large record completed after a restart': 0,
+    'locks fenced': 0,
+    'reply recovered from a receipt': 0,
+  };
+}
+
+export type PathCounts = ReturnType<typeof newPathCounts>;

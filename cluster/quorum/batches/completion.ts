@@ -1,0 +1,107 @@
+/** Writes the rows of a decided record to W replicas with ordinary puts. Any node that has the record can do this. */
+import { withTimeout } from '../../background/deadline.js';
+import type { Failure } from '../../failure.js';
+import { endOfTick } from '../../ports/timers.js';
+import type { Address } from '../../ring/address.js';
+import type { QuorumDependencies } from '../dependencies.js';
+import { unreachableQuorum } from '../key-placement.js';
+import { WRITE_RETRY_MS } from '../limits.js';
+import { type FinalRow, leaveToHandoff, type WriteProgress, writeAll } from '../write-all.js';
+import { COMPLETION_STALL_MS, STEPS_IN_FLIGHT_MAX } from './limits.js';
+
+export interface CompletionOptions {
+  /** `step` lets replicas store the rows individually or in bulk. */
+  readonly scope: 'part' | 'step';
+  /** Called once, when the keys may be unlocked. */
+  readonly progressed?: ((progress: WriteProgress) => void) | undefined;
+  /** Must call `write`, which stores a step locally if its rows are in memory. */
+  readonly around?: (write: () => void) => void;
+}
+
+export class Completion {
+  /** Resolves when all rows are written, or with a failure once the outcome is in doubt. Writing then continues. */
+  readonly outcome: Promise<Failure | undefined>;
+  /** Resolves when all rows are written or left to hinted handoff. */
+  readonly ended: Promise<void>;
+  #answer: (failure: Failure | undefined) => void = () => undefined;
+  /** The steps that W replicas have not acknowledged yet. */
+  readonly #inFlight = new Map<Promise<void>, readonly { readonly address: Address }[]>();
+  #progressed: CompletionOptions['progressed'];
+  #advancedUs: number;
+  /** The steps that the local replica lacks, plus one until all have been started. */
+  #unstored = 1;
+  #state: 'writing' | 'abandoned' | 'ended' = 'writing';
+
+  constructor(
+    private readonly node: QuorumDependencies,
+    steps: Iterable<readonly FinalRow[]>,
+    private readonly options: CompletionOptions,
+  ) {
+    this.#progressed = options.progressed;
+    this.#advancedUs = node.world.clock.monotonicUs();
+    this.outcome = new Promise((resolve) => {
+      this.#answer = resolve;
+    });
+    this.ended = this.#run(steps);
+  }
+
+  /** Resolves when all rows are written, or when waiting for that would block a leader indefinitely. */
+  async whenSettled(): Promise<void> {
+    const { clock, timers } = this.node.world;
+    const leftMs = (): number => COMPLETION_STALL_MS - (clock.monotonicUs() - this.#advancedUs) / 1000;
+    while (this.#state !== 'ended' && leftMs() > 0) await withTimeout(timers, Math.ceil(leftMs()), this.ended);
+    const rows = [...this.#inFlight.values()].flat();
+    // A missing replica has returned, so the next attempt will succeed.
+    if (rows.length > 0 && rows.every(({ address }) => unreachableQuorum(this.node, address) === undefined))
+      await withTimeout(timers, 3 * WRITE_RETRY_MS, this.ended);
+  }
+
+  async #run(steps: Iterable<readonly FinalRow[]>): Promise<void> {
+    let isFirst = true;
+    for (const rows of steps) {
+      if (!isFirst) await endOfTick(this.node.world.timers);
+      isFirst = false;
+      if (this.#inFlight.size >= STEPS_IN_FLIGHT_MAX) await Promise.race(this.#inFlight.keys());
+      if (this.node.leaders.isStopped) this.#state = 'abandoned';
+      if (this.#state === 'writing') this.#write(rows);
+      else leaveToHandoff(this.node, rows);
+    }
+    this.#stored();
+    await Promise.all(this.#inFlight.keys());
+    this.#report('elsewhere');
+    this.#answer(this.#state === 'writing' ? undefined : STOPPED);
+    this.#state = 'ended';
+  }
+
+  #write(rows: readonly FinalRow[]): void {
+    const { scope, around = (write) => write() } = this.options;
+    const failed = (failure: Failure | undefined): void => {
+      if (failure === undefined) return;
+      this.#report('elsewhere');
+      this.#answer(failure);
+    };
+    const progressed = (progress: WriteProgress): void => (progress === 'local' ? this.#stored() : undefined);
+    this.#unstored++;
+    const written = new Promise<boolean>((resolve) =>
+      around(() => writeAll(this.node, rows, scope, failed, progressed, resolve)),
+    );
+    const step = written.then((isWritten) => {
+      this.#inFlight.delete(step);
+      if (isWritten) this.#advancedUs = this.node.world.clock.monotonicUs();
+      else this.#state = 'abandoned';
+    });
+    this.#inFlight.set(step, rows);
+  }
+
+  #stored(): void {
+    if (--this.#unstored === 0 && this.#state === 'writing') this.#report('local');
+  }
+
+  #report(progress: WriteProgress): void {
+    const progressed = this.#progressed;
+    this.#progressed = undefined;
+    progressed?.(progress);
+  }
+}
+
+const STOPPED: Failure = { code: 'OutcomeUnknown', reason: 'the node stopped during the commit' };

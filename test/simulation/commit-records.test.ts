@@ -1,0 +1,154 @@
+/** Scripted histories of records with several replica sets, remote locks or many steps. */
+
+import assert from 'node:assert/strict';
+import type { Keys } from '../../cluster/executor/keys.js';
+import { history } from './commit-history.js';
+import { COMMIT_MS, type CommitStage, call, X } from './commit-stage.js';
+import { leadersAt } from './leaks.js';
+import type { Machine } from './machine.js';
+
+const FAILOVER_MS = 2_500;
+const SMALL_STEPS = { syncEncodeMax: 8, writeRowsPerStep: 4 };
+const SET = '{k}set';
+const OLD_MEMBERS = 6;
+const NEW_MEMBERS = 200;
+
+/** Moves a unit with absolute values, so that a lost update changes the sum. */
+function transfer(from: string, to: string): (within: Keys) => Promise<void> {
+  return async (within) => {
+    for (const [key, by] of [
+      [from, -1],
+      [to, 1],
+    ] as const)
+      await call(within, 'set', key, `${Number(await call(within, 'get', key)) + by}`);
+  };
+}
+
+/** Returns a key of this leader, and a primary of it that does not store `X`. */
+function keyElsewhere(s: CommitStage, leader: Machine): [key: string, stranger: Machine] {
+  for (let tries = 0; tries < 100; tries++) {
+    const key = s.scenario.keyLedBy(leader);
+    const stranger = s.scenario.primariesOf(key).find((machine) => s.others.includes(machine));
+    if (stranger !== undefined) return [key, stranger];
+  }
+  throw new Error('all keys of the leader have the same replicas');
+}
+
+history(
+  'a leader dies when one replica of one of two replica sets has its record',
+  { nodes: 5, partitionCount: 64, needs: 'completion by a witness' },
+  async (s) => {
+    const [y, stranger] = keyElsewhere(s, s.leader);
+    s.scenario.transact(s.leader, [X, y], transfer(X, y));
+    await s.until(() => s.leader.node?.paths['record, several replica sets'] === 1);
+    for (const machine of s.scenario.machines) if (machine !== stranger) s.hold(machine);
+    await s.until(() => s.scenario.holds(stranger, y));
+    s.leader.crash('process');
+    await s.scenario.advance(FAILOVER_MS);
+    await s.endsWith({ [X]: '0', [y]: '1' });
+  },
+);
+
+for (const isEligible of [true, false]) {
+  history(
+    `${isEligible ? 'an eligible' : 'an ineligible'} origin is paused with its record in flight, and loses its locks`,
+    { nodes: 5, ...(!isEligible && { needs: 'the fence of a batch' }) },
+    async (s) => {
+      const [origin] = s.others;
+      const [y, z] = [s.scenario.keyLedBy(s.second), s.scenario.keyLedBy(s.third)];
+      if (!isEligible) leadersAt(origin).stepDown();
+      await s.scenario.advance(COMMIT_MS);
+      const releases = s.scenario.machines.map((machine) => s.hold(machine, 'batch', origin));
+      const paused = s.scenario.transact(origin, [X, y], transfer(X, y));
+      await s.until(() => origin.node?.paths['record, remote locks'] === 1);
+      await s.scenario.advance(COMMIT_MS);
+      origin.freeze(4 * FAILOVER_MS * 1_000);
+      assert.equal(await s.reply(s.scenario.transact(s.leader, [y, z], transfer(y, z))), 'done');
+      for (const release of releases) release();
+      const isRerun = (await s.reply(paused)) === 'done';
+      await s.endsWith(isRerun ? { [X]: '0', [y]: '0', [z]: '1' } : { [X]: '1', [y]: '-1', [z]: '1' });
+    },
+  );
+}
+
+history(
+  'a leader restarts between its grant and the commit',
+  { nodes: 5, needs: 'the check for a restarted leader' },
+  async (s) => {
+    const [origin, other] = s.others;
+    const y = s.scenario.keyLedBy(other);
+    let isFirstRun = true;
+    let isOvertaken = false;
+    const pending = s.scenario.transact(origin, [X, y], async (within) => {
+      await transfer(X, y)(within);
+      if (!isFirstRun) return;
+      isFirstRun = false;
+      while (!isOvertaken) await s.scenario.sleep(1);
+    });
+    await s.until(() => !isFirstRun);
+    s.leader.crash('process');
+    s.leader.start();
+    await s.until(() => s.scenario.machines.every(({ node }) => node?.isReachable(s.leader.id) === true));
+    assert.equal(await s.run(s.leader, 'append', X, '0'), '2');
+    isOvertaken = true;
+    assert.equal(await s.reply(pending), 'done');
+    await s.endsWith({ [X]: '9', [y]: '1' });
+  },
+);
+
+history('a record reaches a leader through a relay', { nodes: 5 }, async (s) => {
+  const [origin] = s.others;
+  const y = s.scenario.keyLedBy(origin);
+  s.scenario.cut(origin, s.leader);
+  await s.scenario.advance(FAILOVER_MS);
+  assert.equal(await s.reply(s.scenario.transact(origin, [X, y], transfer(X, y))), 'done');
+  assert.equal(await s.run(s.leader, 'append', X, '7'), '2');
+  await s.endsWith({ [X]: '07', [y]: '1' });
+});
+
+/** Starts a large `SADD` at `origin`, and returns once its leader has written some of the members. */
+async function halfAdded(s: CommitStage, origin: Machine) {
+  await s.run(origin, 'SADD', SET, ...Array.from({ length: OLD_MEMBERS }, (_, at) => `old${at}`));
+  const written = (): number => s.leader.node?.counters.coordinated_puts ?? 0;
+  const before = written();
+  const pending = s.scenario.command(origin, 'SADD', SET, ...Array.from({ length: NEW_MEMBERS }, (_, at) => `${at}`));
+  await s.until(() => written() > before + NEW_MEMBERS / 4);
+  return pending;
+}
+
+for (const needs of ['completion by a witness', 'the wait for a large record'] as const) {
+  history(`a leader dies halfway through a large command (${needs})`, { thresholds: SMALL_STEPS, needs }, async (s) => {
+    const pending = await halfAdded(s, s.third);
+    s.leader.crash('process');
+    assert.equal(await s.run(s.second, 'SCARD', SET), `:${OLD_MEMBERS + NEW_MEMBERS}`);
+    assert.equal(await s.reply(pending), `:${NEW_MEMBERS}`);
+    await s.endsWith({});
+  });
+}
+
+history('the witness of a large command dies before it has all steps', { thresholds: SMALL_STEPS }, async (s) => {
+  s.hold(s.second);
+  await s.run(s.leader, 'SADD', SET, ...'abcdef');
+  const pending = s.scenario.command(s.third, 'SADD', SET, ...Array.from({ length: NEW_MEMBERS }, (_, at) => `${at}`));
+  await s.scenario.advance(COMMIT_MS);
+  s.second.crash('process');
+  assert.equal(await s.reply(pending), `:${NEW_MEMBERS}`);
+  await s.endsWith({});
+  assert.equal(await s.run(s.second, 'SCARD', SET), `:${OLD_MEMBERS + NEW_MEMBERS}`);
+});
+
+history('80 pipelined pops of a kilobyte each get their replies when the leader dies', {}, async (s) => {
+  const elements = Array.from({ length: 82 }, (_, at) => `${at}`.padEnd(1_000, '.'));
+  await s.run(s.leader, 'RPUSH', SET, ...elements);
+  await s.run(s.leader, 'append', X, 'x'.repeat(70_000));
+  s.scenario.delay(s.leader, s.third, FAILOVER_MS);
+  const pops = elements.map(() => s.scenario.command(s.third, 'LPOP', SET));
+  const appended = s.scenario.command(s.third, 'append', X, '!');
+  await s.scenario.advance(COMMIT_MS);
+  s.leader.crash('process');
+  s.reset(s.leader, s.third);
+  const replies = [];
+  for (const pop of pops) replies.push(await s.reply(pop));
+  assert.deepEqual(replies.sort(), elements.sort());
+  assert.equal(await s.reply(appended), '70002');
+});
