@@ -29,6 +29,7 @@ export interface Configuration {
   readonly keyspace: KeyspaceRow;
   /** Clients connect to this many of the nodes. */
   readonly origins: number;
+  readonly partitionCount: number;
   readonly jitterUs: number;
   /** How long a reading of the clock takes. Unless it is 0, time passes during a script. */
   readonly clockReadUs: number;
@@ -42,11 +43,11 @@ export interface Configuration {
 }
 
 export function drawConfiguration(random: Prng): Configuration {
-  const nodes = random.pick([1, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 6, 7]);
-  const isUsual = nodes >= 3 && random.chance(0.65);
+  const nodes = random.pick([1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 5, 6, 7]);
+  const isUsual = nodes >= 3 && random.chance(0.75);
   const n = isUsual ? 3 : random.between(1, Math.min(nodes, 5));
   const [r, w] = isUsual ? [2, 2] : [random.between(1, n), random.between(1, n)];
-  const smallShare = random.pick([0, 0.2, 0.5, 1]);
+  const smallShare = random.pick([0, 0, 0.3, 0.7, 1]);
   const thresholds = Object.entries(SMALL_THRESHOLDS)
     .filter(() => random.chance(smallShare))
     .map(([name, values]) => [name, random.pick(values)]);
@@ -54,9 +55,10 @@ export function drawConfiguration(random: Prng): Configuration {
     nodes,
     keyspace: { ...ROW, n, r, w, durability: random.chance(0.2) ? 'fsync' : 'log', sloppy: random.chance(0.85) },
     origins: random.chance(0.6) ? nodes : random.between(1, nodes),
+    partitionCount: nodes > n ? random.pick([8, 16, 32]) : 8,
     jitterUs: random.pick([0, 200, 2_000]),
     clockReadUs: random.pick([0, 0, 2, 40]),
-    backgroundRate: random.pick([20, 500, 50_000]),
+    backgroundRate: random.pick([5, 50, 500, 50_000]),
     smallElementsMax: random.chance(0.8) ? random.pick([2, 4, 8]) : undefined,
     thresholds: Object.fromEntries(thresholds),
     protocolVersionMax: random.chance(0.1) ? VERSION_MAX - 1 : VERSION_MAX,

@@ -9,53 +9,64 @@ import type { MessageMoment } from './interruptible-process.js';
 import type { Fault, FaultKind } from './reply-checker.js';
 import type { Stage } from './stage.js';
 
-/** Below, around and well above the failure detection timeout. */
-const DURATIONS_MS = [20, 300, 800, 1_200, 1_800, 3_000];
-const MOMENTS: readonly MessageMoment[] = ['before sending', 'before sending', 'before receiving', 'after receiving'];
-const MESSAGE_COUNTS_MAX = [4, 16, 48];
+/** Below, around and well above the failure detection timeout. A paused node loses its locks after about 2 s. */
+const DURATIONS_MS: Readonly<Record<FaultKind, readonly number[]>> = {
+  crash: [20, 20, 300, 1_200, 2_500],
+  restart: [20, 300, 1_200],
+  pause: [20, 700, 1_200, 1_800, 3_000, 3_000, 3_000, 3_000],
+  'link loss': [20, 1_200, 2_500],
+};
+const MOMENTS: readonly (readonly MessageMoment[])[] = [
+  ['before sending'],
+  ['before sending', 'between two sends'],
+  ['between two sends'],
+  ['before receiving', 'after receiving'],
+];
+const MESSAGE_COUNTS_MAX = [4, 8, 16];
 /** A fault begins after this time even if the victim has not reached the chosen message. */
-const TRIGGER_US_MAX = 30_000;
+const TRIGGER_US_MAX = 20_000;
 /** An outage may last this much longer, until the clients that began during it are done. */
 const EXTENSION_US_MAX = 8_000_000;
 const LINK_DOWN_US_MAX = 20_000_000;
 
 export function drawFaults(random: Prng, { nodes }: Configuration): FaultKind[] {
-  const kinds: FaultKind[] = ['crash', 'crash', 'crash', 'pause', 'pause', 'restart'];
+  const kinds: FaultKind[] = ['crash', 'crash', 'crash', 'pause', 'pause', 'pause', 'restart'];
   // Between two nodes, a lost link is a network partition.
   if (nodes > 2) kinds.push('link loss');
-  return Array.from({ length: random.pick([0, 1, 1, 1, 1, 1, 2, 2]) }, () => random.pick(kinds));
+  return Array.from({ length: random.pick([0, 1, 1, 1, 2, 2, 2, 2, 3, 3]) }, () => random.pick(kinds));
 }
 
-/** `burst` starts clients, and resolves when they are done. */
-export async function injectFault(stage: Stage, kind: FaultKind, burst: () => Promise<unknown>): Promise<void> {
+/** Starts clients on some of `machines`, and resolves when they are done. */
+export type Burst = (machines?: readonly Machine[]) => Promise<unknown>;
+
+export async function injectFault(stage: Stage, kind: FaultKind, burst: Burst): Promise<void> {
   const { random, cluster } = stage;
   const victim = random.pick([
     stage.focus,
-    stage.focus,
-    random.pick(stage.origins),
     random.pick(cluster.small.machines),
   ]);
-  const durationUs = random.pick(DURATIONS_MS) * 1_000;
+  const durationUs = random.pick(DURATIONS_MS[kind]) * 1_000;
   const fault: Fault = { kind, victim, recoveredUs: Number.POSITIVE_INFINITY };
-  const bursts = [burst()];
+  const others = stage.origins.filter((origin) => origin !== victim);
+  const elsewhere = others.length > 0 ? others : stage.origins;
+  const first = burst(random.pick([stage.origins, [victim], [victim], elsewhere]));
   const end = await atRandomMessage(stage, victim, () => {
     stage.faults.push(fault);
     return begin(stage, fault, durationUs);
   });
   const earlyUs = random.below(durationUs);
   await stage.sleep(earlyUs);
-  const during = burst();
+  const during = burst(random.pick([stage.origins, elsewhere, elsewhere]));
   await stage.sleep(durationUs - earlyUs);
-  const hasOtherOrigin = stage.origins.some((origin) => origin !== victim);
-  if (kind !== 'pause' && hasOtherOrigin && random.chance(0.7)) await stage.within(EXTENSION_US_MAX, during);
+  if (kind !== 'pause' && others.length > 0 && random.chance(0.7)) await stage.within(EXTENSION_US_MAX, during);
   await end();
   await stage.until(() => cluster.serverOn(victim) !== undefined);
-  bursts.push(during, burst());
-  await stage.sleep(random.below(random.pick([20_000, 400_000])));
-  bursts.push(burst());
-  await Promise.all(bursts);
+  await stage.sleep(random.below(random.pick([1, 20_000, 400_000])));
+  await Promise.all([first, during, burst()]);
+  cluster.isThrottled = false;
   await stage.until(() => cluster.isHealthy);
   await cluster.repair();
+  cluster.isThrottled = true;
   fault.recoveredUs = stage.nowUs;
   cluster.small.trace.line('run', 'the cluster has recovered');
 }
@@ -77,7 +88,7 @@ function atRandomMessage<T>(stage: Stage, victim: Machine, action: () => T): Pro
     const timeoutUs = cluster.small.machines.length === 1 ? random.below(TRIGGER_US_MAX / 4) : TRIGGER_US_MAX;
     const timeout = cluster.small.scheduler.after(timeoutUs, undefined, () => trigger('between events'));
     process.onMessage = (moment) => {
-      if (moment === chosen && left-- === 0) trigger(moment);
+      if (chosen.includes(moment) && left-- === 0) trigger(moment);
     };
   });
 }

@@ -13,13 +13,14 @@ import type { Scheduler } from '../scheduler.js';
 /** Maximum lead of a busy process's clock. A script that took 20 ms could move to a real worker thread. */
 const LEAD_US_MAX = 8_000;
 
-export type MessageMoment = 'before sending' | 'before receiving' | 'after receiving';
+export type MessageMoment = 'before sending' | 'between two sends' | 'before receiving' | 'after receiving';
 
 export class InterruptibleProcess {
   /** Called around each write to, and each read from, a link to another node. */
   onMessage: ((moment: MessageMoment) => void) | undefined;
   readonly world: World;
   #nowUs = 0;
+  #lastSendingEvent = 0;
   #heldOutput: (() => void)[] = [];
 
   /** Each reading of the clock takes `clockReadUs`. */
@@ -67,7 +68,8 @@ export class InterruptibleProcess {
     const leadMs = (): number => (Math.max(this.#nowUs, this.#eventUs) - this.scheduler.nowUs) / 1000;
     return {
       every: timers.every,
-      after: (delayMs, callback) => timers.after(delayMs + leadMs(), callback),
+      // As in Node.js, a timer takes at least a millisecond, so the current tick ends first.
+      after: (delayMs, callback) => timers.after(Math.max(1, delayMs) + leadMs(), callback),
       endOfTick: (callback, isLast) => timers.endOfTick(isLast ? () => timers.endOfTick(callback) : callback),
     };
   }
@@ -83,7 +85,9 @@ export class InterruptibleProcess {
     return {
       ...link,
       write: (bytes) => {
-        this.onMessage?.('before sending');
+        const { executed } = this.scheduler;
+        this.onMessage?.(this.#lastSendingEvent === executed ? 'between two sends' : 'before sending');
+        this.#lastSendingEvent = executed;
         if (this.incarnation.alive && !this.#isPaused) return link.write(bytes);
         const copy = Buffer.from(bytes);
         this.output(() => link.write(copy));

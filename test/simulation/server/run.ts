@@ -1,8 +1,9 @@
-/** One run of the whole server. The seed draws a configuration, a few workloads, and up to two successive faults. */
+/** One run of the whole server. The seed draws a configuration, a few workloads, and up to three successive faults. */
 import type { LeadersOptions, LeadersResult } from '../leaders.js';
+import type { Machine } from '../machine.js';
 import { Prng } from '../prng.js';
 import { describeConfiguration, drawConfiguration } from './configuration.js';
-import { drawFaults, injectFault } from './faults.js';
+import { type Burst, drawFaults, injectFault } from './faults.js';
 import type { FaultKind } from './reply-checker.js';
 import { ServerCluster } from './server-cluster.js';
 import { RESTRICTED_USER, Stage, type Workload } from './stage.js';
@@ -17,11 +18,20 @@ import { renames } from './workloads/renames.js';
 import { revokedAccess } from './workloads/revoked-access.js';
 import { transactions } from './workloads/transactions.js';
 
-/** The workloads of the commit path are listed several times, so that they are drawn more often. */
-const WORKLOADS: readonly ((stage: Stage) => Workload)[] = [
-  ...[transactions, transactions, transactions, transactions, collections, collections, collections, queues, queues],
-  ...[renames, counters, registers, pipelines, expiry, blockedClients, revokedAccess],
+/** Each workload with its weight. Those of the commit path need a fault at the right message, and so more runs. */
+const WEIGHTS: readonly (readonly [(stage: Stage) => Workload, number])[] = [
+  [transactions, 7],
+  [collections, 5],
+  [queues, 3],
+  [renames, 3],
+  [counters, 2],
+  [registers, 1],
+  [pipelines, 1],
+  [expiry, 1],
+  [blockedClients, 1],
+  [revokedAccess, 1],
 ];
+const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));
 const BURST_US = 6_000;
 const RUN_US_MAX = 180_000_000;
 
@@ -36,7 +46,7 @@ export async function simulateServer({ seed, print }: Pick<LeadersOptions, 'seed
   const random = new Prng(seed);
   const configuration = drawConfiguration(random);
   const faults = drawFaults(random, configuration);
-  const drawn = [...new Set(Array.from({ length: random.between(1, 3) }, () => random.pick(WORKLOADS)))];
+  const drawn = [...new Set(Array.from({ length: random.pick([1, 1, 1, 2, 3]) }, () => random.pick(WORKLOADS)))];
   const cluster = new ServerCluster(configuration, random.fork(), print);
   const { scheduler, trace, violations, machines } = cluster.small;
   const stage = new Stage(cluster, configuration, random.fork(), faults.length > 0);
@@ -78,17 +88,18 @@ async function play(stage: Stage, workloads: readonly Workload[], faults: readon
   if (configuration.hasRestrictedUser) await first.call('ACL', 'SETUSER', name, 'on', `>${password}`, '+@all', '~{*');
   for (const workload of workloads) await workload.prepare?.(first);
 
-  const step = async (): Promise<void> => {
+  const step = async (machines: readonly Machine[]): Promise<void> => {
     await stage.sleep(random.below(BURST_US));
-    const client = await stage.connect();
+    const client = await stage.connect(machines);
     if (configuration.hasRestrictedUser && random.chance(0.5)) await client.call('AUTH', name, password);
     await random.pick(workloads).step(client);
     client.close();
   };
-  const burst = (): Promise<unknown> => Promise.all(Array.from({ length: random.between(3, 8) }, step));
-  await burst();
+  const burst: Burst = (machines = stage.origins) =>
+    Promise.all(Array.from({ length: random.between(3, 7) }, () => step(machines)));
+  if (random.chance(0.5)) await burst();
   for (const kind of faults) await injectFault(stage, kind, burst);
-  for (let left = faults.length === 0 ? 3 : 1; left > 0; left--) await burst();
+  for (let left = faults.length === 0 ? 4 : random.below(2); left > 0; left--) await burst();
 
   // Without overlapping quorums, the final reads need every replica to have every write.
   await stage.sleep(50_000);

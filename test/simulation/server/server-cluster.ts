@@ -11,6 +11,7 @@ import { InterruptibleProcess } from './interruptible-process.js';
 import { simulatedServer } from './simulated-server.js';
 
 const CLIENT_GRACE_MS = 2_000;
+const UNTHROTTLED_RATE = 50_000;
 
 /** A server process that accepts clients. */
 export interface RunningServer {
@@ -25,6 +26,8 @@ export interface RunningServer {
 
 export class ServerCluster {
   readonly small: SmallCluster;
+  /** Whether background work is held to the configured rate. Recovery is quicker without. */
+  isThrottled = true;
   readonly #processes = new Map<Machine, InterruptibleProcess>();
   readonly #running = new Map<Machine, RunningServer>();
   /** The nodes of all processes, including those that have ended. */
@@ -47,7 +50,16 @@ export class ServerCluster {
         node: (machine, node) => void this.#serve(machine, node),
       },
     });
-    const background = { targetMs: 0, rateMin: backgroundRate, rateMax: backgroundRate };
+    const rate = (): number => (this.isThrottled ? backgroundRate : UNTHROTTLED_RATE);
+    const background = {
+      targetMs: 0,
+      get rateMin() {
+        return rate();
+      },
+      get rateMax() {
+        return rate();
+      },
+    };
     for (const machine of this.small.machines) machine.options = { ...machine.options, background };
   }
 

@@ -72,6 +72,11 @@ export class Stage {
     return `${prefix}${++this.#uniqueCount}`;
   }
 
+  /** Returns a random part of `all`, so that a run concentrates on a few kinds of request (swarm testing). */
+  someOf<T>(all: readonly T[]): T[] {
+    return Array.from({ length: this.random.pick([1, 2, all.length]) }, () => this.random.pick(all));
+  }
+
   /** Returns new key names. They share a hash tag, or have the focus as their leader, or are placed at random. */
   keys(prefix: string, count: number): string[] {
     const { random, focus } = this;

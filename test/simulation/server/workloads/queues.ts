@@ -11,7 +11,7 @@ export function queues(stage: Stage): Workload {
   const { random } = stage;
   const [source, target] = stage.keys('q', 2);
   const [set] = stage.keys('p', 1);
-  const elementBytes = random.chance(0.3) ? LARGE_ELEMENT_BYTES : 0;
+  const elementBytes = random.chance(0.4) ? LARGE_ELEMENT_BYTES : 0;
   const pushes = new Map<string, Outcome>();
   const popped: string[] = [];
   let unknownPops = 0;
@@ -37,9 +37,11 @@ export function queues(stage: Stage): Workload {
     (client) => Promise.all([push(client, 'SADD', set, 4), pop(client, ['SPOP', set], 2)]),
   ];
 
+  const drawn = [steps[1], ...stage.someOf(steps)];
+
   return {
     prepare: (client) => push(client, 'RPUSH', source, random.pick([1, 16])),
-    step: (client) => random.pick(steps)(client),
+    step: (client) => random.pick(drawn)(client),
     async check(client) {
       const rest = await client.pipeline([
         ['LRANGE', source, 0, -1],

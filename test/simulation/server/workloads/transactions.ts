@@ -32,6 +32,7 @@ export function transactions(stage: Stage): Workload {
   const keys = stage.keys('t', random.between(2, 5));
   const stringShare = random.pick([0, 0.5, 1]);
   const strings = new Set(keys.filter(() => random.chance(stringShare)));
+  const forms = stage.someOf(FORMS);
   const history: Transaction[] = [];
 
   const commandOf = ({ key, value }: Planned): Command => {
@@ -72,7 +73,7 @@ export function transactions(stage: Stage): Workload {
 
   const transact = async (client: Client): Promise<void> => {
     const name = stage.unique('T');
-    const form = random.pick(FORMS);
+    const form = random.pick(forms);
     const planned = form === 'single' ? plan(name, 1, 1) : plan(name, random.between(2, 5), 0.65);
     record(name, planned, await send(client, form, planned));
   };
