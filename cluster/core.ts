@@ -40,7 +40,7 @@ import { QUERY_KIND, type Queries } from './wire/queries.js';
 export interface CoreOptions extends CollectionOptions, Pick<BatchDependencies, 'valueBytesMax' | 'isCache'> {
   readonly self: NodeId;
   readonly peers: Pick<Peers, 'get' | 'values'>;
-  readonly databases: Pick<Databases, 'stored'>;
+  readonly databases: Pick<Databases, 'stored' | 'storedNumbers'>;
   readonly forwarding: Forwarding;
   /** Whether every node reads disk format 9. */
   readonly mayWriteFormat9: () => boolean;

@@ -44,7 +44,7 @@ export interface BatchDependencies extends LockDependencies {
   readonly remote: RemoteLeaders;
   readonly batches: BatchSender;
   readonly receipts: Receipts;
-  readonly databases: Pick<Databases, 'stored'>;
+  readonly databases: Pick<Databases, 'storedNumbers'>;
   /** The longest value that a client may write. It is the same on all nodes. */
   readonly valueBytesMax: number;
   /** Whether the cluster evicts keys. */

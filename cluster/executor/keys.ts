@@ -88,8 +88,6 @@ export interface Keys {
    * rerun.
    */
   readonly isStuck: boolean;
-  /** Transactions only: whether an undeclared key was used, even one that is not `missing` because it was locked at once. */
-  readonly usesUndeclared?: boolean;
   /** Ends this run early. It is rerun once the `missing` keys are locked. If there are none, it rolls back with `failure`. */
   abortRun(failure?: Failure): void;
   /**
@@ -101,7 +99,12 @@ export interface Keys {
   savepoint(): (() => void) | undefined;
   /** Prefetches the keys of requests that arrived together. */
   readonly prefetcher: KeyPrefetcher;
-  /** Maps a client's database number to the current stored database. All other methods take stored databases. */
+  /** The wall-clock time in ms that decides which values have expired. It is constant during a run of a transaction. */
+  nowMs(): number;
+  /**
+   * Maps a client's database number to its stored database, which all other methods take. The mapping is constant during
+   * a run of a transaction.
+   */
   storedDatabase(number: number): number;
   /** Returns the address of `key` in the stored database `db`. */
   addressOf(db: number, key: Buffer): Address;

@@ -110,13 +110,21 @@ export class Slot implements KeyContext, LargeKey {
     return this.flushedUpTo !== this.quorum.replica.flushedUpTo(this.address.db);
   }
 
-  /** The decoded state of `object`. It is cached, so expiry is evaluated at the time of first access. */
+  /** The decoded state of `object` at `nowMs`. */
   get held(): KeyState {
-    if (this.#held === undefined || this.#heldOf !== this.object) {
+    if (this.#held === undefined || this.#heldOf !== this.object || this.#held.nowMs !== this.nowMs) {
       this.#held = keyStateOf(this.quorum, this.address, this.object, this.nowMs);
       this.#heldOf = this.object;
     }
     return this.#held;
+  }
+
+  /** Whether `oneRow` was decoded for an earlier job, and the key or one of its elements may have expired since. */
+  get mayShowExpired(): boolean {
+    const live = this.oneRow;
+    if (live === undefined || live.held.nowMs === this.nowMs) return false;
+    const expiryMs = live.held.newest?.expiryMs ?? 0;
+    return live.log.hasExpiries || (expiryMs !== 0 && expiryMs <= this.nowMs);
   }
 
   get isManyRows(): boolean {

@@ -56,8 +56,6 @@ const PREVIOUS_UNKNOWN: Failure = {
 };
 const NEEDS_CLOCK: Need = { kind: 'clock' };
 const NEEDS_ALL: Need = { kind: 'all' };
-/** Up to this many keys, a linear search is cheaper than building a set. */
-const SEARCHED_KEYS_MAX = 16;
 const NO_KEYS: readonly Address[] = [];
 
 export class Tx implements Keys {
@@ -66,7 +64,6 @@ export class Tx implements Keys {
   /** The parts of many-row collections that must be loaded for a rerun. */
   needs: Map<Slot, Need[]> | undefined;
   isStuck = false;
-  usesUndeclared = false;
   /** Why the job cannot run in this batch. */
   failure: Failure | undefined;
   /** Whether the job is long-running and must be rerun in its own batch. */
@@ -79,21 +76,16 @@ export class Tx implements Keys {
   readonly #isSingleKey: boolean;
   readonly #isAlone: boolean;
   readonly #nowMs: number;
-  readonly #declared: readonly WantedKey[];
-  #declaredNames: ReadonlySet<string> | undefined;
+  readonly #storedDatabases: readonly number[];
   #missed: Map<string, Address> | undefined;
 
   /** `isAlone` is true if no job on other keys is waiting for this job. */
-  constructor(
-    batch: Batch,
-    job: { readonly address: Address | undefined; readonly keys: readonly WantedKey[] },
-    isAlone: boolean,
-  ) {
+  constructor(batch: Batch, job: { readonly address: Address | undefined }, isAlone: boolean) {
     this.#batch = batch;
     this.#isSingleKey = job.address !== undefined;
-    this.#declared = job.keys;
     this.#isAlone = isAlone;
     this.#nowMs = batch.deps.quorum.world.clock.nowMs();
+    this.#storedDatabases = batch.deps.databases.storedNumbers;
   }
 
   /** Whether the run is valid without further locks or loads. */
@@ -130,8 +122,12 @@ export class Tx implements Keys {
     return this.#batch.deps.quorum.replica.prefetcher;
   }
 
+  nowMs(): number {
+    return this.#nowMs;
+  }
+
   storedDatabase(number: number): number {
-    return this.#batch.deps.databases.stored(number);
+    return this.#storedDatabases[number] ?? number;
   }
 
   addressOf(db: number, key: Buffer): Address {
@@ -392,8 +388,12 @@ export class Tx implements Keys {
     const { readFailure } = slot.key;
     if (readFailure !== undefined && !this.#merges(address, readFailure, use))
       return this.#fail(beforeWriting(readFailure));
-    if (!this.#isSingleKey && slot !== this.lastSlot) this.usesUndeclared ||= !this.#isDeclared(address);
     slot.nowMs = this.#nowMs;
+    if (slot.mayShowExpired) {
+      const failure = batch.materialize(slot);
+      if (failure !== undefined) return this.#fail(failure);
+      slot.oneRow = undefined;
+    }
     this.lastSlot = slot;
     return slot;
   }
@@ -403,12 +403,6 @@ export class Tx implements Keys {
     const refusal = this.#batch.deps.quorum.site.writeRefusal(address);
     if (refusal !== undefined) this.#fail(refusal);
     return refusal === undefined;
-  }
-
-  #isDeclared({ name }: Address): boolean {
-    if (this.#declared.length <= SEARCHED_KEYS_MAX) return this.#declared.some(({ address }) => address.name === name);
-    this.#declaredNames ??= new Set(this.#declared.map(({ address }) => address.name));
-    return this.#declaredNames.has(name);
   }
 
   /**

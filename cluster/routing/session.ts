@@ -100,7 +100,6 @@ export class Session implements Keys, JobClient {
     return this.#node.replica.prefetcher;
   }
 
-  /** The wall-clock time in ms that decides which values have expired. */
   nowMs(): number {
     return this.#node.world.clock.nowMs();
   }

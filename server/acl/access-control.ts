@@ -177,14 +177,15 @@ export class AccessControl {
    */
   denial(
     client: AccessClient,
+    user: User,
     command: Command,
     args: readonly Buffer[],
     context: DenialContext = contextOf(client),
   ): Denial | undefined {
-    const denial = denialOf(client.login.user, command, args);
+    const denial = denialOf(user, command, args);
     if (denial === undefined) return undefined;
     const object = denial.kind !== 'command' ? (args[denial.position]?.toString('latin1') ?? '') : command.fullName;
-    this.#recordDenial(client, denial.kind, object, client.login.user.name, context);
+    this.#recordDenial(client, denial.kind, object, user.name, context);
     return denial;
   }
 

@@ -29,10 +29,10 @@ export interface Attempt {
 
 /** Runs the attempt and replies, with `emptyReply` if no data was available. */
 export function attemptOnce(call: Call, attempt: Attempt, emptyReply: Reply): void {
-  const { session } = call.connection;
+  const { keys } = call.job;
   const done = (result: AttemptResult): void => finish(call, result === undefined ? emptyReply : replyOf(result));
-  if (attempt.addresses.length === 1) runProgram(session, (keys) => attempt.run(keys, false), done);
-  else attemptInTransaction(session, attempt, { isWaiting: false, isWanted: () => true }, done);
+  if (attempt.addresses.length === 1) runProgram(keys, () => attempt.run(keys, false), done);
+  else attemptInTransaction(keys, attempt, { isWaiting: false, isWanted: () => true }, done);
 }
 
 /**

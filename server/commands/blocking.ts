@@ -64,13 +64,13 @@ export function timeoutOf(argument: Buffer): number {
  * Returns a version of the call that is safe to keep while the command waits. The arguments are copied, because they
  * share memory with other clients' requests.
  */
-export function retainCall({ server, connection, slot, args }: Call): Call {
+export function retainCall({ server, connection, caller, job, slot, args }: Call): Call {
   const last = lastArguments.get(connection);
   const isRepeated = last?.length === args.length && last.every((arg, at) => hasSameBytes(arg, args[at]));
   const copies = isRepeated ? last : copiesOf(args);
   if (args.length > SET_KEYS_MIN) lastArguments.set(connection, copies);
   slot.args = copies;
-  return { server, connection, slot, args: copies };
+  return { server, connection, caller, job, args: copies, slot };
 }
 
 function copiesOf(args: readonly Buffer[]): Buffer[] {
@@ -86,7 +86,7 @@ function copiesOf(args: readonly Buffer[]): Buffer[] {
 /** Serves the command if data is available, and otherwise blocks. The client's later requests queue behind it. */
 export function attemptOrWait(call: Call, spec: BlockingSpec): void {
   const { connection } = call;
-  if (!connection.usesClusterSession || connection.executing > 0) {
+  if (call.job.isNested) {
     attemptOnce(call, spec.attempt(), spec.emptyReply);
     return;
   }
@@ -121,7 +121,7 @@ class BlockingCommand {
     this.#id = server.node.hybridClock.next();
     this.#server = server;
     this.#connection = connection;
-    this.#keys = connection.session;
+    this.#keys = call.job.keys;
     this.#call = call;
     this.#spec = spec;
     this.#block.hasTimeout = spec.timeoutMs > 0;
@@ -161,7 +161,8 @@ class BlockingCommand {
     const mayHold: boolean[] = [];
     return new Promise((resolve) => {
       this.#keys.getMany(addresses, (index, failure, object) => {
-        mayHold[index] = failure !== undefined || hasVisibleValue(this.#server, addresses[index], object);
+        mayHold[index] =
+          failure !== undefined || hasVisibleValue(this.#server, addresses[index], object, this.#keys.nowMs());
         if (--left > 0) return;
         resolve(addresses.filter((_address, at) => mayHold[at]).map(({ key }) => new Set([key])));
       });

@@ -1,5 +1,6 @@
 import type { KeyFunction } from '../datatypes/key-type.js';
 import type { ClientConnection } from '../net/connection/connection.js';
+import type { Caller, JobContext } from '../net/connection/job-context.js';
 import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { ArgumentRow, DescribedCommand } from '../protocol/catalog/described-command.js';
 import { redisCommand } from '../protocol/catalog/redis-commands.js';
@@ -55,6 +56,10 @@ export type Handler = (call: Call) => void;
 export interface Call {
   readonly server: Server;
   readonly connection: ClientConnection;
+  /** The connection, transaction or script that issued the command. */
+  readonly caller: Caller;
+  /** The caller's context when it issued the command. Handlers take the database, keys, time and user from here. */
+  readonly job: JobContext;
   /** `args[0]` is the command's name. */
   readonly args: readonly Buffer[];
   readonly slot: ReplySlot;

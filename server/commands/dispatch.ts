@@ -3,17 +3,17 @@
 import type { Session } from '../../cluster/routing/session.js';
 import { RateLimitedLog } from '../../cluster/wire/rate-limited-log.js';
 import type { Login } from '../acl/login.js';
-import type { Denial } from '../acl/permission.js';
-import { denialReason } from '../acl/permission.js';
 import { READ_ONLY } from '../migration/from-redis/following.js';
 import type { KeySampler } from '../monitoring/cluster/key-sampler.js';
 import type { CommandTimings } from '../monitoring/node/command-timings.js';
 import type { ClientConnection, RequestHandler } from '../net/connection/connection.js';
+import type { Caller } from '../net/connection/job-context.js';
 import { TRANSACTION_BYTES_MAX, TRANSACTION_REQUESTS_MAX } from '../net/connection/limits.js';
 import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { Tracker } from '../net/connection/tracker.js';
 import type { QueuedRequests } from '../net/connection/transaction.js';
 import type { Command, CommandTable } from '../protocol/catalog/command-table.js';
+import { accessError } from './access-check.js';
 import type { Call, Handler } from './command.js';
 import { wrongArity } from './command-error.js';
 import { failureText } from './errors.js';
@@ -46,14 +46,13 @@ const TOO_MANY_IN_FLIGHT = failureText({
 
 /** Error prefix for a rejected `EXEC`, which also discards the transaction. */
 const ABORTED = 'EXECABORT Transaction discarded because of: ';
-const EXEC_DENIAL_REASONS = {
-  command: 'no permission to execute the command or subcommand',
-  key: 'no permission to touch the specified keys',
-  channel: 'no permission to access one of the channels used as arguments',
-} as const;
-const LOGIN_NEEDED = 'NOAUTH Authentication required.';
 
 type RunnableCommand = Command<Handler>;
+
+/** A call that may still be queued for `EXEC`, which takes over its arguments. */
+interface Request extends Call {
+  readonly args: Buffer[];
+}
 
 /** Looks up, validates and runs the command of each request. */
 export class Dispatcher implements RequestHandler {
@@ -83,131 +82,140 @@ export class Dispatcher implements RequestHandler {
     return this.#server.access.protectedModeError(remoteAddress);
   }
 
-  dispatch(connection: ClientConnection, args: Buffer[], slot = connection.replies.open()): void {
+  dispatch(
+    connection: ClientConnection,
+    args: Buffer[],
+    slot: ReplySlot = connection.replies.open(),
+    caller: Caller = connection,
+  ): void {
     const name = args[0];
     if (name === undefined) throw new Error('a request without arguments was dispatched');
+    // A login waits for the client's earlier jobs, so it applies exactly to the commands that follow it.
+    caller.job = caller.job.withUser(connection.login.user);
+    const call: Request = { server: this.#server, connection, caller, job: caller.job, args, slot };
     let command = this.#commands.find(name);
     if (command === undefined) {
       if (HTTP_WORD.test(name.toString('latin1'))) this.#refuseBrowser(connection);
-      this.#reject(connection, slot, unknownCommand(args));
+      this.#reject(call, unknownCommand(args));
       return;
     }
     const subcommandName = args[1];
     if (command.subcommands !== undefined && subcommandName !== undefined) {
       const subcommand = command.subcommands.find(subcommandName);
       if (subcommand === undefined) {
-        this.#reject(connection, slot, unknownSubcommand(command, subcommandName), command);
+        this.#reject(call, unknownSubcommand(command, subcommandName), command);
         return;
       }
       command = subcommand;
     }
-    if (connection.executing === 0) connection.lastCommand = command.fullName;
+    if (caller === connection) connection.lastCommand = command.fullName;
     if (!command.matchesArity(args.length)) {
-      this.#reject(connection, slot, wrongArity(command.fullName), command);
+      this.#reject(call, wrongArity(command.fullName), command);
       return;
     }
     if (args.length > command.argumentsMax) {
       const name = command.fullName.replace('|', ' ').toUpperCase();
-      this.#reject(connection, slot, `ERR ${name} takes at most ${command.argumentsMax - 1} arguments`, command);
+      this.#reject(call, `ERR ${name} takes at most ${command.argumentsMax - 1} arguments`, command);
       return;
     }
-    if (!this.#rejectIfDenied(connection, command, args, slot)) this.#admit(connection, command, args, slot);
+    if (!this.#rejectIfDenied(call, command)) this.#admit(call, command);
   }
 
   // Code that creates closures is kept in separate methods, because V8 would otherwise heap-allocate the captured
   // arguments on every request.
 
   /** Continues with a request that has passed the ACL check. */
-  #admit(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
-    if (connection.subscriptions !== undefined && refusesSubscriber(connection, command)) {
-      this.#reject(connection, slot, ONLY_FOR_SUBSCRIBERS.replace('%s', command.fullName), command);
+  #admit(call: Request, command: RunnableCommand): void {
+    const { connection, job } = call;
+    if (connection.subscriptions !== undefined && refusesSubscriber(call, command)) {
+      this.#reject(call, ONLY_FOR_SUBSCRIBERS.replace('%s', command.fullName), command);
       return;
     }
     // While the cluster replicates from another server, only the replication connections may write.
     if (connection.follows !== this.#server.following.id && isWrite(command)) {
-      this.#reject(connection, slot, READ_ONLY, command);
+      this.#reject(call, READ_ONLY, command);
       return;
     }
-    const elsewhere = homeRefusal(this.#server, command.row, args);
+    const elsewhere = homeRefusal(this.#server, command.row, call.args);
     if (elsewhere !== undefined) {
-      this.#reject(connection, slot, failureText(elsewhere), command);
+      this.#reject(call, failureText(elsewhere), command);
       return;
     }
     const { pause } = this.#server;
     // Commands inside `EXEC` are never paused, so a `CLIENT PAUSE` within a transaction takes effect after it.
-    if (pause.isOn && connection.executing === 0 && pause.appliesTo(connection, mayWrite(connection, command))) {
-      this.#pause(connection, command, args, slot);
+    if (pause.isOn && !job.isNested && pause.appliesTo(connection, mayWrite(connection, command))) {
+      this.#pause(call, command);
     } else {
-      this.#proceed(connection, command, args, slot);
+      this.#proceed(call, command);
     }
   }
 
-  #proceed(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
-    if (connection.transaction !== undefined && !bypassesQueue(command)) {
-      this.#queue(connection, connection.transaction, command, args, slot);
+  #proceed(call: Request, command: RunnableCommand): void {
+    const transaction = openTransaction(call);
+    if (transaction !== undefined && !bypassesQueue(command)) {
+      this.#queue(call, transaction, command);
       return;
     }
-    if (connection.isMonitor && accessesKeys(command)) {
-      this.#reject(connection, slot, "ERR Replica can't interact with the keyspace", command);
+    if (call.connection.isMonitor && accessesKeys(command)) {
+      this.#reject(call, "ERR Replica can't interact with the keyspace", command);
       return;
     }
-    this.#begin(connection, command, args, slot);
+    this.#begin(call, command);
   }
 
-  #pause(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
-    this.#server.pause.hold(connection, () => {
-      if (connection.isClosed) slot.complete();
+  #pause(call: Request, command: RunnableCommand): void {
+    this.#server.pause.hold(call.connection, () => {
+      if (call.connection.isClosed) call.slot.complete();
       // Recheck the ACL, as Redis does: permissions may have changed during the pause.
-      else if (!this.#rejectIfDenied(connection, command, args, slot)) this.#proceed(connection, command, args, slot);
+      else if (!this.#rejectIfDenied(call, command)) this.#proceed(call, command);
     });
   }
 
   /** Runs the command. A write may first have to wait for in-flight writes to be replicated. */
-  #begin(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
+  #begin(call: Call, command: RunnableCommand): void {
     // Skip reads for a disconnected client. Only the writes of its transaction still need to run.
-    if (connection.isDisconnected && command.row.flags.includes('readonly')) {
-      slot.complete();
+    if (call.connection.isDisconnected && command.row.flags.includes('readonly')) {
+      call.slot.complete();
       return;
     }
-    if (this.#server.node.evictor.isOutOfMemory && takesMemory(connection, command)) {
-      this.#reject(connection, slot, OUT_OF_MEMORY, command);
+    if (this.#server.node.evictor.isOutOfMemory && takesMemory(call, command)) {
+      this.#reject(call, OUT_OF_MEMORY, command);
     } else if (
       this.#server.waitingWrites.isOn &&
       command.row.flags.includes('write') &&
       // Writes inside a transaction don't wait here, because they are buffered until the commit.
-      connection.session === connection.clusterSession
+      !call.job.holdsLocks
     ) {
-      this.#awaitCapacity(connection, command, args, slot);
+      this.#awaitCapacity(call, command);
     } else {
-      this.#run(connection, command, args, slot);
+      this.#run(call, command);
     }
   }
 
-  #awaitCapacity(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
-    const isInExec = connection.executing > 0;
+  #awaitCapacity(call: Call, command: RunnableCommand): void {
+    const { connection, job, slot } = call;
     this.#server.waitingWrites.hold(
       connection,
       () => {
-        if (connection.isClosed && !isInExec) slot.complete();
-        else this.#run(connection, command, args, slot);
+        if (connection.isClosed && !job.isNested) slot.complete();
+        else this.#run(call, command);
       },
-      () => this.#reject(connection, slot, TOO_MANY_IN_FLIGHT, command),
+      () => this.#reject(call, TOO_MANY_IN_FLIGHT, command),
     );
   }
 
-  #run(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
-    const server = this.#server;
+  #run(call: Call, command: RunnableCommand): void {
+    const { server, connection, args, slot } = call;
     server.statistics.commandsProcessed++;
     command.calls++;
-    if (this.#sampler.isOn) this.#sampler.record(command.row, args, connection);
+    if (this.#sampler.isOn) this.#sampler.record(command.row, args, call.job);
     slot.command = command;
     slot.args = args;
-    const call: Call = { server, connection, args, slot };
     const { isShown } = command.row;
     if (server.monitors.isOn && isShown === 'first') server.monitors.feed(connection, command, args);
-    if (server.events.isOn) this.#runWithEvents(connection, command, call);
+    if (server.events.isOn) this.#runWithEvents(call, command);
     else if (connection.tracker === undefined) handle(command, call);
-    else this.#runTracking(connection, connection.tracker, command, call);
+    else this.#runTracking(call, connection.tracker, command);
     if (server.monitors.isOn && isShown === undefined) server.monitors.feed(connection, command, args);
   }
 
@@ -215,68 +223,49 @@ export class Dispatcher implements RequestHandler {
    * Runs a command with keyspace notifications enabled. If pub/sub is backed up, a write waits for capacity, as
    * `PUBLISH` does.
    */
-  #runWithEvents(connection: ClientConnection, command: RunnableCommand, call: Call): void {
-    const { session, requests } = connection;
+  #runWithEvents(call: Call, command: RunnableCommand): void {
+    const { connection } = call;
+    const { requests, tracker } = connection;
     const { events, node } = this.#server;
     if (node.pubSub.isFull && !requests.isExclusive && mayWrite(connection, command)) {
-      const run = (): void => this.#runWithEvents(connection, command, call);
+      const run = (): void => this.#runWithEvents(call, command);
       requests.runExclusive(call.slot, () => node.pubSub.whenWritable(run));
       return;
     }
-    const watched = events.observe(connection, command);
-    connection.session = watched;
-    if (connection.tracker === undefined) handle(command, call);
-    else this.#runTracking(connection, connection.tracker, command, call);
-    // Restore the session only if it was wrapped. Otherwise the command may have replaced it by starting a transaction.
-    if (watched !== session) connection.session = session;
+    const observed: Call = { ...call, job: events.observe(call.job, command) };
+    if (tracker === undefined) handle(command, observed);
+    else this.#runTracking(observed, tracker, command);
   }
 
-  #runTracking(connection: ClientConnection, tracker: Tracker, command: RunnableCommand, call: Call): void {
-    this.#server.tracking.run(connection, tracker, command, call.args, () => handle(command, call));
+  #runTracking(call: Call, tracker: Tracker, command: RunnableCommand): void {
+    this.#server.tracking.run(call.connection, tracker, command, call.args, () => handle(command, call));
   }
 
   /** Queues a command until `EXEC`. */
-  #queue(
-    connection: ClientConnection,
-    transaction: QueuedRequests,
-    command: RunnableCommand,
-    args: Buffer[],
-    slot: ReplySlot,
-  ): void {
+  #queue(call: Request, transaction: QueuedRequests, command: RunnableCommand): void {
+    const { connection, args, slot } = call;
     if (command.row.flags.includes('no_multi')) {
-      this.#reject(connection, slot, 'ERR Command not allowed inside a transaction', command);
+      this.#reject(call, 'ERR Command not allowed inside a transaction', command);
     } else if (command.row.hasValidForm?.(args) === false) {
-      this.#reject(connection, slot, wrongArity(command.fullName), command);
+      this.#reject(call, wrongArity(command.fullName), command);
     } else if (transaction.add(args)) {
       if (mayWrite(connection, command)) transaction.writes = true;
-      if (takesMemory(connection, command)) transaction.mayGrowMemory = true;
+      if (takesMemory(call, command)) transaction.mayGrowMemory = true;
       slot.out.simple('QUEUED');
       slot.complete();
     } else {
       this.#reject(
-        connection,
-        slot,
+        call,
         `ERR a transaction is limited to ${TRANSACTION_REQUESTS_MAX} commands and ${TRANSACTION_BYTES_MAX} bytes`,
       );
     }
   }
 
   /** Replies with an error and returns true if the user may not make the request. */
-  #rejectIfDenied(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): boolean {
-    if (connection.login.isUnrestricted) return false;
-    const accessError = this.#accessError(connection, command, args);
-    if (accessError === undefined) return false;
-    this.#reject(connection, slot, accessError, command);
-    return true;
-  }
-
-  /** Returns the NOAUTH or NOPERM error for the request, or undefined if it is allowed. */
-  #accessError(connection: ClientConnection, command: RunnableCommand, args: readonly Buffer[]): string | undefined {
-    if (connection.login.needsAuth && !command.row.flags.includes('no_auth')) return LOGIN_NEEDED;
-    const denial = this.#server.access.denial(connection, command, args);
-    return connection.executing > 0
-      ? execDenialText(denial)
-      : denial && `NOPERM ${denialReason(connection.login.user, command, denial)}`;
+  #rejectIfDenied(call: Call, command: RunnableCommand): boolean {
+    const error = accessError(call, command);
+    if (error !== undefined) this.#reject(call, error, command);
+    return error !== undefined;
   }
 
   /**
@@ -296,11 +285,13 @@ export class Dispatcher implements RequestHandler {
    * Rejects a request before it reaches a handler. `reason` is sent as latin1, so it may quote raw bytes from the
    * client.
    */
-  #reject(connection: ClientConnection, slot: ReplySlot, reason: string, command?: Command): void {
+  #reject(call: Call, reason: string, command?: Command): void {
+    const { connection, slot } = call;
+    const transaction = openTransaction(call);
     if (command !== undefined) command.rejectedCalls++;
     const text = command?.fullName === 'exec' ? `${ABORTED}${reason.replace(/^ERR /, '')}` : reason;
     if (command?.fullName === 'exec') connection.endTransaction();
-    else if (connection.transaction !== undefined) connection.transaction.isAborted = true;
+    else if (transaction !== undefined) transaction.isAborted = true;
     else connection.tracker?.beginCommand('');
     this.#server.statistics.countError(text);
     slot.out.error(text, 'latin1');
@@ -313,15 +304,13 @@ function handle(command: RunnableCommand, call: Call): void {
   if (!call.server.node.strict.isOn || !tryAsTransaction(command, call)) command.row.run(call);
 }
 
-function refusesSubscriber({ resp, executing }: ClientConnection, { fullName }: Command): boolean {
-  return resp === 2 && executing === 0 && !SUBSCRIBER_COMMANDS.includes(fullName);
+/** The transaction that queues the command. A running `EXEC` ignores a `MULTI` that was pipelined after it. */
+function openTransaction({ connection, job }: Call): QueuedRequests | undefined {
+  return connection.transaction === undefined || job.isNested ? undefined : connection.transaction;
 }
 
-/** Returns the error for a queued command whose permission was revoked before `EXEC`. */
-function execDenialText(denial: Denial | undefined): string | undefined {
-  if (denial === undefined) return undefined;
-  const reason = EXEC_DENIAL_REASONS[denial.kind];
-  return `NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: ${reason}`;
+function refusesSubscriber({ connection, job }: Call, { fullName }: Command): boolean {
+  return connection.resp === 2 && !job.isNested && !SUBSCRIBER_COMMANDS.includes(fullName);
 }
 
 /**
@@ -343,9 +332,9 @@ function mayWrite({ transaction }: ClientConnection, command: Command): boolean 
  * Whether the command is rejected when out of memory. Commands inside a running `EXEC` never are, to avoid a partial
  * transaction.
  */
-function takesMemory({ transaction, executing }: ClientConnection, { fullName, row }: Command): boolean {
-  if (fullName === 'exec') return transaction?.mayGrowMemory === true;
-  return executing === 0 && row.flags.includes('denyoom');
+function takesMemory({ connection, job }: Call, { fullName, row }: Command): boolean {
+  if (fullName === 'exec') return connection.transaction?.mayGrowMemory === true;
+  return !job.isNested && row.flags.includes('denyoom');
 }
 
 function bypassesQueue({ fullName }: Command): boolean {

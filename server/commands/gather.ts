@@ -49,10 +49,10 @@ export class Gather<T> implements Schedulable {
 
   /** Like `send`, but `parts` is called with a range of indexes [from, end). */
   sendRanges(parts: (from: number, end: number) => void, bytesEach = 0, keysEach = 1): void {
-    const { requests, usesClusterSession } = this.#call.connection;
+    const { requests } = this.#call.connection;
     const fitting = Math.ceil(BATCH_BYTES_MAX / Math.max(1, bytesEach));
     // Never batch in a transaction or script, which already holds its keys and needs a synchronous reply.
-    if (!usesClusterSession || this.#count <= Math.max(1, Math.min(UNBATCHED_KEYS_MAX / keysEach, fitting))) {
+    if (this.#call.job.holdsLocks || this.#count <= Math.max(1, Math.min(UNBATCHED_KEYS_MAX / keysEach, fitting))) {
       parts(0, this.#count);
       return;
     }

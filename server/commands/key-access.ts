@@ -111,16 +111,16 @@ export function* readCollection<T>(
 
 /** Like `readRow`, with the siblings merged. */
 export function* readMerged(server: Server, keys: Keys, address: Address): Steps<MergedKey> {
-  return mergedKey(server, address, yield* readRow(keys, address));
+  return mergedKey(server, address, yield* readRow(keys, address), keys.nowMs());
 }
 
 /** Returns a copy of the key, with all elements even if it is a large collection. */
 export function* readComplete(server: Server, keys: Keys, address: Address): Steps<CompleteKey> {
   const object = yield* readRow(keys, address);
-  const key = mergedKey(server, address, object && Buffer.from(object));
+  const key = mergedKey(server, address, object && Buffer.from(object), keys.nowMs());
   if (!key.isLarge) return key;
   const elements = yield* readElements(keys, address);
-  return elements === undefined ? missingKey(server, address) : key.withElements(elements);
+  return elements === undefined ? missingKey(server, address, keys.nowMs()) : key.withElements(elements);
 }
 
 /**

@@ -19,9 +19,9 @@ export const ABSENT_STATE = '';
 const VISIBLE = '+';
 
 /** Returns a fingerprint that changes whenever the key's version vector or visibility changes. */
-export function stateOf(server: Server, address: Address, object: ObjectBytes | undefined): string {
+export function stateOf(server: Server, address: Address, object: ObjectBytes | undefined, nowMs: number): string {
   if (object === undefined) return ABSENT_STATE;
-  const shown = visibleString(server, address, object) === undefined ? '-' : VISIBLE;
+  const shown = visibleString(server, address, object, nowMs) === undefined ? '-' : VISIBLE;
   return shown + encodeClock(clockIn(object)).toString('latin1');
 }
 
@@ -43,9 +43,9 @@ export interface KeySnapshot {
 
 export function* snapshotKey(server: Server, keys: Keys, address: Address): Steps<KeySnapshot> {
   const object = yield* readRow(keys, address);
-  const state = stateOf(server, address, object);
+  const state = stateOf(server, address, object, keys.nowMs());
   if (object === undefined || !hasKind(object, LARGE)) return { state };
-  const key = mergedKey(server, address, object);
+  const key = mergedKey(server, address, object, keys.nowMs());
   if (!key.isLarge) return { state };
   const hasSmallSibling = hasKind(object, COLLECTION);
   const [, counter] = /^:(\d+)/.exec((yield* inspect(keys, address, [MOMENT], false)).toString('latin1')) ?? [];
@@ -55,9 +55,9 @@ export function* snapshotKey(server: Server, keys: Keys, address: Address): Step
   // To answer, the leader has moved the small sibling's elements into rows and rewritten the header. That is no change
   // of the value. A client's write since then shows in the type, the expiry or `timestamp`.
   const rewritten = yield* readRow(keys, address);
-  const now = mergedKey(server, address, rewritten);
+  const now = mergedKey(server, address, rewritten, keys.nowMs());
   const isSame = now.isLarge && now.type === key.type && now.expiryMs === key.expiryMs;
-  return { state: isSame ? stateOf(server, address, rewritten) : state, timestamp, checksum };
+  return { state: isSame ? stateOf(server, address, rewritten, keys.nowMs()) : state, timestamp, checksum };
 }
 
 function* checksumOf(keys: Keys, address: Address): Steps<string> {
@@ -81,7 +81,7 @@ export function hasNewElements(
   { timestamp }: KeySnapshot,
 ): boolean {
   if (timestamp === undefined || object === undefined) return false;
-  const { newest } = keyStateOf(server.node, address, object, server.clock.nowMs());
+  const { newest } = keyStateOf(server.node, address, object, within.nowMs());
   if (newest?.kind !== LARGE && newest?.kind !== COLLECTION) return false;
   // Changes by other clients' operations in the same transaction are still only in the element log, not in rows.
   const open = within.isOpen(address) ? within.openKey(address, []) : undefined;

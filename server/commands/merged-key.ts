@@ -49,8 +49,8 @@ export interface VisibleValue extends StoredValue {
 }
 
 /** A `CompleteKey` shares memory with `object`. */
-export function mergedKey(server: Server, address: Address, object: ObjectBytes | undefined): MergedKey {
-  const held = keyStateOf(server.node, address, object ?? null, server.clock.nowMs());
+export function mergedKey(server: Server, address: Address, object: ObjectBytes | undefined, nowMs: number): MergedKey {
+  const held = keyStateOf(server.node, address, object ?? null, nowMs);
   const writtenUs = object === undefined ? 0 : highestCounter(object);
   const { newest } = held;
   if (newest?.kind !== LARGE) return completeKey(held, writtenUs);
@@ -64,8 +64,8 @@ export function mergedKey(server: Server, address: Address, object: ObjectBytes 
   };
 }
 
-export function missingKey(server: Server, address: Address): CompleteKey {
-  return completeKey(keyStateOf(server.node, address, null, server.clock.nowMs()), 0);
+export function missingKey(server: Server, address: Address, nowMs: number): CompleteKey {
+  return completeKey(keyStateOf(server.node, address, null, nowMs), 0);
 }
 
 function completeKey(held: KeyState, writtenUs: number): CompleteKey {

@@ -62,16 +62,10 @@ function checked(check: (args: Call['args']) => string | undefined, handler: Han
 /** Returns a handler that runs the function on the key's leader. */
 function writeHandler(called: NamedFunction): Handler {
   return (call) => {
-    const { server, slot, connection, args } = call;
+    const { server, slot, job, args } = call;
     checkKey(call, args[1]);
     checkValues(call, 2, 1);
-    runAtLeader(
-      server,
-      slot,
-      connection.session,
-      connection.addressOf(args[1]),
-      new KeyRequest(called, args, slot.resp),
-    );
+    runAtLeader(server, slot, job.keys, job.addressOf(args[1]), new KeyRequest(called, args, slot.resp));
   };
 }
 
@@ -102,22 +96,22 @@ function reply(server: Server, slot: ReplySlot, failure: Failure | undefined, re
  */
 function readHandler(called: NamedFunction, isShared: boolean): Handler {
   return (call) => {
-    const { server, slot, connection, args } = call;
+    const { server, slot, job, args } = call;
     checkKey(call, args[1]);
-    const address = connection.addressOf(args[1]);
-    const { session } = connection;
+    const address = job.addressOf(args[1]);
+    const { keys } = job;
     const request = new KeyRequest(called, args, slot.resp);
-    if (session.isOpen(address)) {
+    if (keys.isOpen(address)) {
       server.statistics.countLookup(true);
-      runAtLeader(server, slot, session, address, request, { isContinuation: false, isShared });
+      runAtLeader(server, slot, keys, address, request, { isContinuation: false, isShared });
       return;
     }
-    session.get(address, undefined, (_state, failure, object) => {
+    keys.get(address, undefined, (_state, failure, object) => {
       if (replyIfFailed(server, slot, failure)) return;
-      const held = keyStateOf(server.node, address, object ?? null, server.clock.nowMs());
+      const held = keyStateOf(server.node, address, object ?? null, job.nowMs());
       server.statistics.countLookup(held.newest !== undefined);
       if (held.newest?.kind === LARGE)
-        return runAtLeader(server, slot, session, address, request, { isContinuation: true, isShared });
+        return runAtLeader(server, slot, keys, address, request, { isContinuation: true, isShared });
       const { random } = server;
       const context = { nextDot: NO_DOTS.nextDot, nowMs: held.nowMs, random, position: 0, isManyRows: false };
       const response = request.run(OneRow.open(called.type, held, NO_DOTS), context);

@@ -59,7 +59,7 @@ export function multiPop<End extends string>(
       run(call) {
         const options = parseMultiPop(call.args, 1, ends);
         checkKeys(call, 2);
-        const addresses = options.keys.map((key) => call.connection.addressOf(key));
+        const addresses = options.keys.map((key) => call.job.addressOf(key));
         attemptOnce(call, popFirst(call, options.keys, addresses, popOf(options)), NULL_ARRAY);
       },
     },
@@ -80,7 +80,7 @@ export function multiPop<End extends string>(
 function waitToPop(call: Call, keys: readonly Buffer[], pop: Pop, timeoutMs: number): void {
   const attempt = (only?: ReadonlySet<string>): Attempt => {
     const candidates = only === undefined ? keys : keys.filter((key) => only.has(key.toString('latin1')));
-    return popFirst(call, candidates, addressesOf(call.connection, candidates), pop);
+    return popFirst(call, candidates, addressesOf(call, candidates), pop);
   };
   attemptOrWait(call, { type: pop.type, isOneCommand: true, timeoutMs, attempt, emptyReply: NULL_ARRAY });
 }
@@ -91,11 +91,11 @@ const lastAddresses = new WeakMap<ClientConnection, { keys: readonly Buffer[]; a
  * Returns the addresses of `keys`, which must come from `retainCall`. A repeated command with many keys reuses the same
  * array, so its keys are hashed and encoded only once.
  */
-function addressesOf(connection: ClientConnection, keys: readonly Buffer[]): readonly Address[] {
+function addressesOf({ connection, job }: Call, keys: readonly Buffer[]): readonly Address[] {
   const last = lastAddresses.get(connection);
   const isSame = last?.keys.length === keys.length && last.keys.every((key, at) => key === keys[at]);
-  if (isSame && last.addresses[0].db === connection.addressOf(keys[0]).db) return last.addresses;
-  const addresses = keys.map((key) => connection.addressOf(key));
+  if (isSame && last.addresses[0].db === job.addressOf(keys[0]).db) return last.addresses;
+  const addresses = keys.map((key) => job.addressOf(key));
   if (keys.length >= SET_KEYS_MIN) lastAddresses.set(connection, { keys, addresses });
   return addresses;
 }

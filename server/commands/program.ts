@@ -41,12 +41,12 @@ export function runAtomically(
   program: Program,
   writeOnly: readonly Address[] = [],
 ): void {
-  const { server, connection } = call;
+  const { server, job } = call;
   let result: Reply | CommandError;
   const run: TransactionBody = (keys, end) => {
     const rollback = keys.savepoint();
     // Don't pause inside a script or `EXEC`, which needs the reply synchronously.
-    const pacer = connection.usesClusterSession ? server : undefined;
+    const pacer = job.holdsLocks ? undefined : server;
     const ended = (last: Reply | CommandError): void => {
       result = last;
       if (last instanceof CommandError && last.failure !== undefined) {
@@ -58,13 +58,13 @@ export function runAtomically(
     runProgram(keys, program, ended, pacer);
   };
   const wanted = [...writeOnly.map((address) => ({ address, reads: false })), ...addresses.map(toRead)];
-  connection.session.transact(wanted, run, (failure) => finish(call, failure ? errorOf(failure) : result));
+  job.keys.transact(wanted, run, (failure) => finish(call, failure ? errorOf(failure) : result));
 }
 
 /** Runs a program without starting a transaction, and sends its result to the client. */
 export function runDirectly(call: Call, program: Program): void {
-  const { session, usesClusterSession } = call.connection;
-  runProgram(session, program, (result) => finish(call, result), usesClusterSession ? call.server : undefined);
+  const { keys, holdsLocks } = call.job;
+  runProgram(keys, program, (result) => finish(call, result), holdsLocks ? undefined : call.server);
 }
 
 /** Without a `pacer` the program never pauses, so in a transaction `done` is called synchronously. */

@@ -16,7 +16,7 @@ import { visibleString } from './visible-sibling.js';
 /** Reads the key's main row and passes it to `reply`. The bytes are valid only during that call. */
 export function readKey(call: Call, reply: (object: ObjectBytes | undefined, address: Address) => Reply): void {
   const address = keyAt(call, 1);
-  call.connection.session.get(address, undefined, (_state, failure, object) =>
+  call.job.keys.get(address, undefined, (_state, failure, object) =>
     respondWith(call, failure, () => reply(object, address)),
   );
 }
@@ -26,9 +26,9 @@ export function readKey(call: Call, reply: (object: ObjectBytes | undefined, add
  * counted as a keyspace hit or miss.
  */
 export function readString(call: Call, reply: (value: Buffer | undefined) => Reply, isLookup = true): void {
-  const { server, slot } = call;
+  const { server, job, slot } = call;
   readKey(call, (object, address) => {
-    const value = visibleString(server, address, object);
+    const value = visibleString(server, address, object, job.nowMs());
     if (isLookup) server.statistics.countLookup(value !== undefined);
     if (typeof value === 'string') fail(value);
     slot.readBytes = value?.length ?? 0;
@@ -46,7 +46,7 @@ export function updateKey(
   reply: (applied: boolean, response: Buffer | undefined) => Reply,
   reword?: (error: string) => string,
 ): void {
-  call.connection.session.modify(keyAt(call, 1), change, undefined, (_state, failure, applied, response) => {
+  call.job.keys.modify(keyAt(call, 1), change, undefined, (_state, failure, applied, response) => {
     if (reword && failure?.code === 'NotApplicable') refuse(call.server, call.slot, reword(failureText(failure)));
     else respondWith(call, failure, () => reply(applied, response));
   });

@@ -18,8 +18,7 @@ const OPTIONAL_WRITES: readonly string[] = ['georadius', 'georadiusbymember'];
 
 /** Runs the command as a transaction if strict keys require it. Returns false if the caller should run it normally. */
 export function tryAsTransaction(command: Command<Handler>, call: Call): boolean {
-  const wanted =
-    isMultiRequest(command, call) && call.connection.usesClusterSession ? strictKeysOf(command, call) : undefined;
+  const wanted = isMultiRequest(command, call) && !call.job.holdsLocks ? strictKeysOf(command, call) : undefined;
   if (wanted !== undefined) runAsTransaction(command, retainCall(call), wanted);
   return wanted !== undefined;
 }
@@ -36,29 +35,25 @@ function isMultiRequest({ row }: Command, { args }: Call): boolean {
  * Returns the command's keys if all are strict. Returns undefined if any is not, if there are none, or if there are too
  * many for a transaction.
  */
-function strictKeysOf({ row }: Command, { server, connection, args }: Call): WantedKey[] | undefined {
+function strictKeysOf({ row }: Command, { server, job, args }: Call): WantedKey[] | undefined {
   const positions = keyPositions(row, args) ?? [];
   if (positions.length === 0 || positions.length > TRANSACTION_KEYS_MAX) return undefined;
-  const wanted = positions.map((at) => ({ address: connection.addressOf(args[at]), reads: true }));
+  const wanted = positions.map((at) => ({ address: job.addressOf(args[at]), reads: true }));
   return wanted.every(({ address }) => server.node.strict.covers(address)) ? wanted : undefined;
 }
 
 function runAsTransaction(command: Command<Handler>, call: Call, wanted: readonly WantedKey[]): void {
-  const { server, connection, slot } = call;
-  const { selected } = connection;
+  const { server, connection, job, slot } = call;
   const reply = connection.replies.newBuffer();
   reply.resp = slot.resp;
-  connection.session.transact(
+  job.keys.transact(
     wanted,
     (within, end) => {
       reply.clear();
       const inner = new ReplySlot({ out: reply, isNext: () => true, newBuffer: () => reply, complete: () => end() });
       inner.open(slot.startedUs, reply.resp, false, 0);
       inner.command = command;
-      const { session, selected: later, executing } = connection;
-      Object.assign(connection, { session: within, selected, executing: 1 });
-      command.row.run({ ...call, slot: inner });
-      Object.assign(connection, { session, selected: later, executing });
+      command.row.run({ ...call, job: job.nested('transaction', within, job.outbox), slot: inner });
     },
     (failure) => {
       if (!replyIfFailed(server, slot, failure)) {

@@ -17,14 +17,14 @@ export function keepsSiblings(server: Server, address: Address): boolean {
  * HOT PATH. Returns the object as clients see it, with concurrent counters and collections merged. Almost always
  * returns `object` unchanged.
  */
-export function readable(server: Server, object: ObjectBytes | undefined): FoldedObject | undefined {
+export function readable(object: ObjectBytes | undefined, nowMs: number): FoldedObject | undefined {
   if (object === undefined || isFolded(object)) return object;
-  return foldedObject(object, server.clock.nowMs());
+  return foldedObject(object, nowMs);
 }
 
 /** HOT PATH. Returns the offset of the sibling that a plain read returns, or -1 if there is none. */
-function visibleOffset(server: Server, address: Address, object: FoldedObject | undefined): number {
-  return object === undefined ? -1 : visibleSibling(object, server.clock.nowMs(), !keepsSiblings(server, address));
+function visibleOffset(server: Server, address: Address, object: FoldedObject | undefined, nowMs: number): number {
+  return object === undefined ? -1 : visibleSibling(object, nowMs, !keepsSiblings(server, address));
 }
 
 /** HOT PATH. Whether the sibling at `offset` holds a collection rather than a string. */
@@ -41,15 +41,25 @@ function visibleExpiryMs(object: FoldedObject, offset: number): number {
 }
 
 /** Returns the key's expiry as Unix time in ms, 0 for no expiry, or undefined if the key has no visible value. */
-export function expiryOfKey(server: Server, address: Address, object: ObjectBytes | undefined): number | undefined {
-  const read = readable(server, object);
-  const at = visibleOffset(server, address, read);
+export function expiryOfKey(
+  server: Server,
+  address: Address,
+  object: ObjectBytes | undefined,
+  nowMs: number,
+): number | undefined {
+  const read = readable(object, nowMs);
+  const at = visibleOffset(server, address, read, nowMs);
   return read === undefined || at < 0 ? undefined : visibleExpiryMs(read, at);
 }
 
 /** Whether a plain read would return a value. */
-export function hasVisibleValue(server: Server, address: Address, object: ObjectBytes | undefined): boolean {
-  return visibleOffset(server, address, readable(server, object)) >= 0;
+export function hasVisibleValue(
+  server: Server,
+  address: Address,
+  object: ObjectBytes | undefined,
+  nowMs: number,
+): boolean {
+  return visibleOffset(server, address, readable(object, nowMs), nowMs) >= 0;
 }
 
 /** Returns the Redis type name of the visible value, or undefined if there is none. */
@@ -57,9 +67,10 @@ export function visibleType(
   server: Server,
   address: Address,
   object: ObjectBytes | undefined,
+  nowMs: number,
 ): 'string' | CollectionType | undefined {
-  const read = readable(server, object);
-  const at = visibleOffset(server, address, read);
+  const read = readable(object, nowMs);
+  const at = visibleOffset(server, address, read, nowMs);
   if (read === undefined || at < 0) return undefined;
   return isCollection(read, at) ? collectionTypeOf(storedValue(read, at)) : 'string';
 }
@@ -71,9 +82,10 @@ export function visibleString(
   server: Server,
   address: Address,
   object: ObjectBytes | undefined,
+  nowMs: number,
 ): Buffer | typeof WRONG_TYPE | undefined {
-  const read = readable(server, object);
-  const at = visibleOffset(server, address, read);
+  const read = readable(object, nowMs);
+  const at = visibleOffset(server, address, read, nowMs);
   if (read === undefined || at < 0) return undefined;
   return isCollection(read, at) ? WRONG_TYPE : siblingValue(read, at);
 }

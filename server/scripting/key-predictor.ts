@@ -29,31 +29,22 @@ interface IdSequence {
 const SCRIPTS_MAX = 1_000;
 const TEMPLATES_MAX = 32;
 const SEQUENCES_MAX = 10_000;
-/** A script that has run this often and never used an undeclared key is assumed to declare all its keys. */
-const DECLARED_RUNS_MIN = 100;
 /** A template is used only from its second occurrence, because a single one may never recur. */
 const SEEN_MIN = 2;
 
 /** The prediction for one script call. All names are binary strings. */
 export interface KeyPrediction {
-  /** Whether the script may access undeclared keys. */
-  readonly mayNeedMore: boolean;
   /** The predicted keys, excluding the declared ones. */
   readonly names: readonly string[];
   /** Reports the keys whose absence forced a rerun. */
   recordMissing(missing: readonly string[]): void;
-  /**
-   * Reports the end of the call. `isUsed` returns whether a predicted key was accessed. `usedOthers` is true if other
-   * undeclared keys were.
-   */
-  finish(isUsed: (name: string) => boolean, usedOthers?: boolean): void;
+  /** Reports the end of the call. `isUsed` returns whether a predicted key was accessed. */
+  finish(isUsed: (name: string) => boolean): void;
 }
 
 export class KeyPredictor {
   /** Templates by script, ordered from the least to the most recent miss. */
   readonly #templates = new Map<string, KeyTemplate[]>();
-  /** Run counts by script, in order of first run. Minus infinity once the script has used an undeclared key. */
-  readonly #declaredRuns = new Map<string, number>();
   /** Keyed by the key name with its number removed. */
   readonly #sequences = new Map<string, IdSequence>();
 
@@ -74,12 +65,9 @@ export class KeyPredictor {
         names.push(start + binaryText(args[middle]) + suffix);
     }
     if (names.length > 0) names = [...new Set(names)].filter((name) => !keys.includes(name));
-    let declaresAll = true;
     return {
-      mayNeedMore: (this.#declaredRuns.get(script) ?? 0) < DECLARED_RUNS_MIN,
       names,
       recordMissing: (missing) => {
-        declaresAll = false;
         this.#recordMissing(
           script,
           keys,
@@ -87,11 +75,7 @@ export class KeyPredictor {
           missing,
         );
       },
-      finish: (isUsed, usedOthers) => {
-        if (declaresAll && !usedOthers && !names.some(isUsed))
-          this.#declaredRuns.set(script, (this.#declaredRuns.get(script) ?? 0) + 1);
-        else this.#declaredRuns.set(script, Number.NEGATIVE_INFINITY);
-        evictOldest(this.#declaredRuns, SCRIPTS_MAX);
+      finish: (isUsed) => {
         for (const { name, number, numbers: sequence } of reserved) {
           sequence.reserved--;
           if (isUsed(name)) sequence.last = Math.max(sequence.last, number);

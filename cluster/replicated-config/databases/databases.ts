@@ -96,6 +96,11 @@ export class Databases {
     return this.#state.current.order.stored[number] ?? number;
   }
 
+  /** The mapping that `stored` applies. `SWAPDB` replaces the array instead of changing it. */
+  get storedNumbers(): readonly number[] {
+    return this.#state.current.order.stored;
+  }
+
   /** The timestamp of the latest `SWAPDB`, or 0 if there has been none. */
   get swapStamp(): number {
     return this.#state.current.order.stamp;

@@ -8,6 +8,7 @@ import { integerOf, keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
 import { replyAfterBroadcast } from '../errors.js';
+import { withBarrier } from '../pipeline-barrier.js';
 import { binary, OK, respond } from '../reply.js';
 import { HELP_ROW, subcommandError } from '../subcommand-help.js';
 import { logEntryReply, userReply } from './acl-replies.js';
@@ -25,8 +26,8 @@ function textOf(argument: Buffer | undefined): string {
   return argument === undefined ? '' : argument.toString('latin1');
 }
 
-function whoAmI({ connection, slot }: Call) {
-  respond(slot, binary(connection.login.user.name));
+function whoAmI({ job, slot }: Call) {
+  respond(slot, binary(job.user.name));
 }
 
 function users({ server, slot }: Call) {
@@ -146,7 +147,7 @@ const subcommands: readonly CommandRow[] = [
     complexity: PER_USER,
     summary: 'Removes users and closes their connections, on all nodes',
     secretArguments: allFrom(2),
-    run: deleteUsers,
+    run: withBarrier(deleteUsers),
   },
   { name: 'dryrun', summary: 'Checks whether a user may run a command, without running it', run: dryRun },
   { name: 'genpass', summary: 'Generates a random password', run: generatePassword },
@@ -162,7 +163,7 @@ const subcommands: readonly CommandRow[] = [
     name: 'load',
     complexity: PER_USER,
     summary: 'Reloads the ACL file of this node and applies it to all nodes',
-    run: load,
+    run: withBarrier(load),
   },
   {
     name: 'log',
@@ -181,7 +182,7 @@ const subcommands: readonly CommandRow[] = [
     complexity: PER_RULE,
     summary: 'Creates a user or changes its rules, on all nodes',
     secretArguments: allFrom(2),
-    run: setUser,
+    run: withBarrier(setUser),
   },
   { name: 'users', complexity: PER_USER, summary: 'Lists the users', run: users },
   { name: 'whoami', summary: 'Returns the user of this connection', run: whoAmI },

@@ -145,10 +145,10 @@ function faultMs(argument: Buffer | undefined): number | undefined {
  * match.
  */
 function digestValue(call: Call) {
-  const { server, connection, args, slot } = call;
+  const { server, job, args, slot } = call;
   const { replica } = server.node;
   const digests = args.slice(2).map((argument) => {
-    const address = connection.addressOf(argument);
+    const address = job.addressOf(argument);
     return new Promise<string>((resolve, reject) => {
       const object = replica.peek(address);
       if (object !== undefined) return resolve(digestOf(object));

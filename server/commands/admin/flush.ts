@@ -1,7 +1,7 @@
 /** `FLUSHDB`, `FLUSHALL` and `SWAPDB`. */
 import type { Failure } from '../../../cluster/failure.js';
 import { DB_COUNT } from '../../../cluster/ring/address.js';
-import type { ClientConnection } from '../../net/connection/connection.js';
+import type { JobContext } from '../../net/connection/job-context.js';
 import { checkDatabase } from '../arguments/database-argument.js';
 import { INT32_MAX, INT32_MIN, keyword, parseInt64 } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
@@ -18,10 +18,10 @@ function hasValidMode(args: readonly Buffer[]): boolean {
   return args.length === 2 && ['ASYNC', 'SYNC'].includes(keyword(args[1]));
 }
 
-function flush(call: Call, dbsOf: (connection: ClientConnection) => readonly number[]) {
-  const { server, connection, args } = call;
+function flush(call: Call, dbsOf: (job: JobContext) => readonly number[]) {
+  const { server, job, args } = call;
   if (!hasValidMode(args)) fail(SYNTAX_ERROR);
-  changeDatabases(call, () => server.node.databases.flush(dbsOf(connection)));
+  changeDatabases(call, () => server.node.databases.flush(dbsOf(job)));
 }
 
 function swap(call: Call) {

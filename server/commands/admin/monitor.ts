@@ -4,8 +4,8 @@ import { withBarrier } from '../pipeline-barrier.js';
 import { OK, respond } from '../reply.js';
 
 /** A second `MONITOR` on the same connection gets no reply, as in Redis. */
-function monitor({ server, connection, slot }: Call) {
-  if (connection.executing > 0) fail("ERR MONITOR isn't allowed for DENY BLOCKING client");
+function monitor({ server, connection, job, slot }: Call) {
+  if (job.isNested) fail("ERR MONITOR isn't allowed for DENY BLOCKING client");
   if (connection.isMonitor) {
     slot.isMuted = true;
     return slot.complete();

@@ -4,8 +4,8 @@ import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { respond } from '../reply.js';
 import { isNodeScopedFor } from '../scan-scope.js';
 
-function time({ server, slot }: Call) {
-  const nowMs = server.clock.nowMs();
+function time({ job, slot }: Call) {
+  const nowMs = job.nowMs();
   respond(slot, [String(Math.trunc(nowMs / 1000)), String(Math.trunc((nowMs % 1000) * 1000))]);
 }
 
@@ -13,13 +13,13 @@ function time({ server, slot }: Call) {
  * `DBSIZE` runs after the connection's earlier requests and before its later ones. It fails rather than return an
  * incomplete count.
  */
-function databaseSize({ server, connection, slot }: Call) {
+function databaseSize({ server, connection, job, slot }: Call) {
   connection.requests.runExclusive(slot, () => {
     if (isNodeScopedFor('dbsize', server, connection)) {
-      respond(slot, server.node.countLedKeys(connection.db));
+      respond(slot, server.node.countLedKeys(job.db));
       return;
     }
-    server.node.countKeys(connection.db, (count, missing) => {
+    server.node.countKeys(job.db, (count, missing) => {
       if (missing > 0) {
         return refuse(server, slot, `CLUSTERDOWN no reachable node holds ${missing} of the partitions: can't count`);
       }

@@ -1,3 +1,4 @@
+import type { Call } from '../command.js';
 import { fail } from '../command-error.js';
 import type { Server } from '../server.js';
 import { INT32_MAX, INT32_MIN, integerOf } from './words.js';
@@ -6,8 +7,8 @@ const OUT_OF_RANGE = 'ERR DB index is out of range';
 const NOT_AN_INT32 = `ERR value is out of range, value must between ${INT32_MIN} and ${INT32_MAX}`;
 
 /** Parses a database number and maps it to the storage database (`ClientConnection.db`). */
-export function storedDatabaseOf(server: Server, argument: Buffer): number {
-  return server.node.databases.stored(databaseOf(server, argument));
+export function storedDatabaseOf({ server, job }: Call, argument: Buffer): number {
+  return job.keys.storedDatabase(databaseOf(server, argument));
 }
 
 /** Parses a client-visible database number. */

@@ -9,13 +9,13 @@ const TOO_LONG_FOR_REDIS = 'ERR string exceeds maximum allowed size (proto-max-b
 /** HOT PATH. Checks the length of the key `args[at]` and returns its address. */
 export function keyAt(call: Call, at: number): Address {
   checkKey(call, call.args[at]);
-  return call.connection.addressOf(call.args[at]);
+  return call.job.addressOf(call.args[at]);
 }
 
 /** Returns the addresses of the key arguments from `first` up to `end` (exclusive). */
 export function keysAt(call: Call, first: number, end?: number): Address[] {
   checkKeys(call, first);
-  return call.args.slice(first, end).map((key) => call.connection.addressOf(key));
+  return call.args.slice(first, end).map((key) => call.job.addressOf(key));
 }
 
 export function checkKey({ server }: Call, { length }: Buffer): void {

@@ -29,7 +29,7 @@ const bitOp: Handler = (call) => {
   const program: Program = function* (keys) {
     const combined = combination.begin();
     for (const source of sources) {
-      const value = visibleString(server, source, yield* readRow(keys, source));
+      const value = visibleString(server, source, yield* readRow(keys, source), keys.nowMs());
       server.statistics.countLookup(value !== undefined);
       if (typeof value === 'string') fail(value);
       combined.add(value ?? EMPTY);

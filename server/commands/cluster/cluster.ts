@@ -60,24 +60,24 @@ function runKeySlot({ args, slot }: Call): void {
 }
 
 /** Counts local keys only, as in Redis. */
-function runCountKeysInSlot({ server, connection, args, slot }: Call): void {
+function runCountKeysInSlot({ server, job, args, slot }: Call): void {
   const clusterSlot = slotArgument(args[2], 'ERR Invalid slot');
   server.node.replica.scans
-    .countKeysInSlot(connection.db, clusterSlot, (record, address) => hasVisibleValue(server, address, record))
+    .countKeysInSlot(job.db, clusterSlot, (record, address) => hasVisibleValue(server, address, record, job.nowMs()))
     .then(
       (count) => respond(slot, count),
       (error: unknown) => refuse(server, slot, scanFailure(error)),
     );
 }
 
-function runGetKeysInSlot({ server, connection, args, slot }: Call): void {
+function runGetKeysInSlot({ server, job, args, slot }: Call): void {
   const outOfRange = 'ERR Invalid slot or number of keys';
   const countMax = integerOf(args[3]);
   const clusterSlot = slotArgument(args[2], outOfRange);
   if (countMax < 0n) fail(outOfRange);
   server.node.replica.scans
-    .keysInSlot(connection.db, clusterSlot, Number(countMax), (record, address) =>
-      hasVisibleValue(server, address, record),
+    .keysInSlot(job.db, clusterSlot, Number(countMax), (record, address) =>
+      hasVisibleValue(server, address, record, job.nowMs()),
     )
     .then(
       (keys) => respond(slot, keys.map(binary)),

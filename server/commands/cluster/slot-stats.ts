@@ -66,7 +66,7 @@ function runSlotStats(call: Call): void {
 }
 
 async function replyWithStats(
-  { server, connection, slot }: Call,
+  { server, connection, job, slot }: Call,
   { first, last, limit, order, metric }: SlotQuery,
 ): Promise<void> {
   const { self, ranges } = mapOf(server, connection);
@@ -76,7 +76,7 @@ async function replyWithStats(
     for (let at = Math.max(first, range.first); at <= Math.min(last, range.last); at++) counts.set(at as Slot, 0);
   }
   try {
-    await countKeys(server, connection.db, counts);
+    await countKeys(server, job.db, counts);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     refuse(server, slot, failureText({ code: 'StoreFailed', reason }));
@@ -100,7 +100,7 @@ async function countKeys(server: Call['server'], db: number, counts: Map<Slot, n
   for (const partition of new Set([...counts.keys()].map((slot) => partitionOf(slot, routes.partitionCount)))) {
     await replica.scans.scanDatabase(partition, db, (rows) => {
       for (const { address, record } of rows) {
-        if (!hasVisibleValue(server, address, record)) continue;
+        if (!hasVisibleValue(server, address, record, server.clock.nowMs())) continue;
         const slot = slotOf(Buffer.from(address.key, 'latin1'));
         const count = counts.get(slot);
         if (count !== undefined) counts.set(slot, count + 1);

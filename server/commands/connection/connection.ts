@@ -119,7 +119,7 @@ function quit({ connection, slot }: Call) {
 }
 
 function reset({ server, connection, slot }: Call) {
-  connection.selected = 0;
+  connection.select(0);
   connection.resp = 2;
   connection.name = '';
   connection.isReadonly = false;
@@ -137,8 +137,8 @@ function reset({ server, connection, slot }: Call) {
   respond(slot, simple('RESET'));
 }
 
-function select({ server, connection, args, slot }: Call) {
-  connection.selected = databaseOf(server, args[1]);
+function select({ server, caller, args, slot }: Call) {
+  caller.select(databaseOf(server, args[1]));
   respond(slot, OK);
 }
 

@@ -5,7 +5,7 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
-import type { ClientConnection } from '../../net/connection/connection.js';
+import { Caller } from '../../net/connection/job-context.js';
 import {
   REQUESTS_PER_TICK,
   UNBATCHED_KEYS_MAX,
@@ -17,7 +17,7 @@ import { type Outgoing, QueuedRequests, type WatchedKey, WatchedKeys } from '../
 import { repliesSynchronously } from '../../protocol/catalog/described-command.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { checkKeys } from '../arguments/key-argument.js';
-import { type CommandRow, type Handler, refuse } from '../command.js';
+import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
 import { CommandError, fail } from '../command-error.js';
 import { errorOf } from '../errors.js';
 import { Gather } from '../gather.js';
@@ -57,7 +57,8 @@ const discard: Handler = ({ connection, slot }) => {
   respond(slot, OK);
 };
 
-const exec: Handler = ({ server, connection, args, slot }) => {
+const exec: Handler = (call) => {
+  const { server, connection, args, slot } = call;
   const { transaction, watched } = connection;
   const { command } = slot;
   /** Monitors see `EXEC` after the commands that it runs. */
@@ -78,9 +79,9 @@ const exec: Handler = ({ server, connection, args, slot }) => {
   const execReplies = connection.replies.newBuffer();
   execReplies.resp = slot.resp;
   // An earlier `WATCH` may still be in flight.
-  const isShort = watched.isComplete && areShort(server, requests);
+  const isShort = watched.isComplete && areShort(server, requests, keys.length);
   const begin = (): void => {
-    runTransaction(server, connection, execReplies, { requests, watched: keys, isExclusive: !isShort }, (outcome) => {
+    runTransaction(call, execReplies, { requests, watched: keys }, (outcome) => {
       show();
       if (outcome instanceof CommandError) return refuse(server, slot, outcome.text);
       if (outcome === 'changed') slot.out.nullArray();
@@ -104,10 +105,10 @@ const EXCLUSIVE_COMMANDS: readonly string[] = ['select', 'sort', 'sort_ro'];
  * Whether the transaction is small, completes synchronously and leaves connection state unchanged. It can then overlap
  * with the client's other requests, because per-key queues preserve their order.
  */
-function areShort(server: Server, requests: readonly Buffer[][]): boolean {
+function areShort(server: Server, requests: readonly Buffer[][], watchedCount: number): boolean {
   // Monitors must see a client's commands in order.
   if (requests.length >= REQUESTS_PER_TICK || server.monitors.isOn) return false;
-  let words = 0;
+  let words = watchedCount;
   for (const args of requests) {
     const row = server.commands.resolve(args)?.row;
     if (row === undefined || EXCLUSIVE_COMMANDS.includes(row.name) || !repliesSynchronously(row)) return false;
@@ -119,61 +120,51 @@ function areShort(server: Server, requests: readonly Buffer[][]): boolean {
 interface Queued {
   readonly requests: readonly Buffer[][];
   readonly watched: readonly WatchedKey[];
-  /** Whether the client's later requests wait for the `EXEC` reply. */
-  readonly isExclusive: boolean;
 }
 
 type Outcome = 'done' | 'changed' | CommandError;
 
 /** Runs the commands, unless a watched key has changed. */
 function runTransaction(
-  server: Server,
-  connection: ClientConnection,
+  call: Call,
   execReplies: ReplyBuffer,
-  { requests, watched, isExclusive }: Queued,
+  { requests, watched }: Queued,
   done: (outcome: Outcome) => void,
 ): void {
+  const { server, connection, job } = call;
+  let { selected } = job;
   let outcome: Outcome = 'done';
   const outbox: Outgoing[] = [];
   const send = outboxSender(server, connection);
   const finish = (failure?: Failure): void => {
     send(failure === undefined && outcome === 'done' ? outbox : []);
+    // A transaction with `SELECT` is exclusive, so no later request has run yet.
+    if (selected !== job.selected) connection.select(selected);
     done(failure ? errorOf(failure) : outcome);
   };
-  const { selected } = connection;
   const run = (keys: Keys, end: () => void): void => {
     // Discard earlier output: the transaction is rerun if it needs more keys.
     execReplies.clear();
     outbox.length = 0;
+    selected = job.selected;
     const begin = (change: Outcome): void => {
       outcome = change;
       if (outcome !== 'done') {
         end();
         return;
       }
-      const { selected: later, transaction } = connection;
-      connection.selected = selected;
-      connection.transaction = undefined;
-      connection.session = keys;
-      connection.executing = requests.length;
-      connection.execReplies = execReplies;
-      connection.outbox = outbox;
-      const shouldContinue = (): boolean => keys.requireOwnBatch();
-      runAll(server, connection, execReplies, requests, shouldContinue, () => {
-        connection.executing = 0;
-        connection.execReplies = undefined;
-        connection.outbox = undefined;
-        connection.session = connection.clusterSession;
-        // Restore the state set by requests pipelined after this `EXEC`.
-        connection.transaction = transaction;
-        if (!isExclusive) connection.selected = later;
+      const caller = new Caller(job.nested('transaction', keys, outbox));
+      connection.execution = { caller, commandCount: requests.length, replies: execReplies };
+      runAll(call, caller, execReplies, requests, () => {
+        connection.execution = undefined;
+        selected = caller.job.selected;
         end();
       });
     };
     if (watched.length === 0) begin('done');
     else runProgram<Outcome>(keys, () => firstChange(server, keys, watched), begin);
   };
-  const wanted = keysOf(server, connection, requests, watched);
+  const wanted = keysOf(server, job, requests, watched);
   if (!hasUnnamedKeys(server, requests)) connection.clusterSession.transact(wanted, run, finish);
   else if (wanted.some(({ address }) => server.node.strict.covers(address))) finish(NOT_ATOMIC);
   else run(connection.clusterSession, finish);
@@ -181,14 +172,13 @@ function runTransaction(
 
 /**
  * Runs the requests sequentially, buffers their replies, then calls `done`. Yields to the event loop after each batch,
- * or stops there if `shouldContinue` returns false.
+ * or stops there if the transaction must be rerun in a batch of its own.
  */
 function runAll(
-  { clock, timers }: Server,
-  connection: ClientConnection,
+  { server: { clock, timers }, connection }: Call,
+  caller: Caller,
   execReplies: ReplyBuffer,
   requests: readonly Buffer[][],
-  shouldContinue: () => boolean,
   done: () => void,
 ): void {
   const { replies } = connection;
@@ -207,22 +197,23 @@ function runAll(
         return;
       }
       slot.open(clock.monotonicUs(), execReplies.resp, false, 0);
-      connection.dispatch(request, slot);
+      connection.dispatch(request, slot, caller);
       if (slot.isComplete) continue;
       slot.onComplete = resume;
       return;
     }
-    if (shouldContinue()) timers.endOfTick(resume);
+    if (caller.job.keys.requireOwnBatch()) timers.endOfTick(resume);
     else done();
   };
   resume();
 }
 
 const watch: Handler = (call) => {
-  const { server, connection, args } = call;
+  const { server, connection, job, args } = call;
   if (connection.transaction !== undefined) fail('ERR WATCH inside MULTI is not allowed');
   checkKeys(call, 1);
-  const { db, selected: number, session, watched } = connection;
+  const { watched } = connection;
+  const { db, selected: number } = job;
   if (!watched.reserve(args.slice(1))) {
     fail(`ERR a client may watch at most ${WATCHED_KEYS_MAX} keys, totalling at most ${WATCHED_BYTES_MAX} bytes`);
   }
@@ -231,9 +222,9 @@ const watch: Handler = (call) => {
     return OK;
   });
   gather.send((index) => {
-    const address = session.addressOf(db, args[index + 1]);
+    const address = job.keys.addressOf(db, args[index + 1]);
     const program: Program<KeySnapshot> = (keys) => snapshotKey(server, keys, address);
-    runProgram(session, program, (mark) => {
+    runProgram(job.keys, program, (mark) => {
       if (mark instanceof CommandError) gather.arrived(index, mark.failure, undefined);
       else gather.arrived(index, undefined, { number, address, ...mark });
     });
@@ -251,7 +242,7 @@ export function* firstChange(server: Server, keys: Keys, watched: readonly Watch
     const { number, address, state } = key;
     const dbNow = keys.storedDatabase(number);
     const object = yield* readRow(keys, address.in(dbNow));
-    const now = stateOf(server, address, object);
+    const now = stateOf(server, address, object, keys.nowMs());
     // A key that was and still is missing is unchanged, even if `SWAPDB` or a reaped tombstone altered its state.
     const isStillMissing = (dbNow !== address.db || now === ABSENT_STATE) && !isVisible(now) && !isVisible(state);
     if (now !== state && !isStillMissing) return 'changed';

@@ -1,5 +1,5 @@
 import type { WantedKey } from '../../../cluster/executor/locked-key.js';
-import type { ClientConnection } from '../../net/connection/connection.js';
+import type { JobContext } from '../../net/connection/job-context.js';
 import type { WatchedKey } from '../../net/connection/transaction.js';
 import { type DescribedCommand, keyPositions } from '../../protocol/catalog/described-command.js';
 import { keyword } from '../arguments/words.js';
@@ -22,24 +22,23 @@ export function hasUnnamedKeys(server: Server, requests: readonly (readonly Buff
 /** Returns the keys a transaction needs: the watched keys and those named by its requests. */
 export function keysOf(
   server: Server,
-  connection: ClientConnection,
+  job: JobContext,
   requests: readonly (readonly Buffer[])[],
   watched: readonly WatchedKey[],
 ): WantedKey[] {
-  const { clusterSession } = connection;
   const wanted = watched.map(({ number, address }) => ({
-    address: address.in(clusterSession.storedDatabase(number)),
+    address: address.in(job.keys.storedDatabase(number)),
     reads: true,
   }));
-  let { db } = connection;
+  let { db } = job;
   for (const args of requests) {
     const row = server.commands.resolve(args)?.row;
     if (row === undefined) continue;
-    if (row.name === 'select') db = databaseIn(server, connection, args[DATABASE_WORD.select]) ?? db;
+    if (row.name === 'select') db = databaseIn(server, job, args[DATABASE_WORD.select]) ?? db;
     for (const at of keyPositions(row, args) ?? []) {
-      const address = clusterSession.addressOf(db, args[at]);
+      const address = job.keys.addressOf(db, args[at]);
       wanted.push({ address, reads: !OVERWRITING.includes(row.name) || (row.name === 'set' && args.length > 3) });
-      const elsewhere = otherDatabase(server, connection, row, args);
+      const elsewhere = otherDatabase(server, job, row, args);
       if (elsewhere !== undefined) wanted.push({ address: address.in(elsewhere), reads: true });
     }
   }
@@ -49,23 +48,19 @@ export function keysOf(
 /** Returns the destination database of `MOVE key db` or `COPY source destination DB db`. */
 function otherDatabase(
   server: Server,
-  connection: ClientConnection,
+  job: JobContext,
   { name }: DescribedCommand,
   args: readonly Buffer[],
 ): number | undefined {
-  if (name === 'move') return databaseIn(server, connection, args[DATABASE_WORD.move]);
+  if (name === 'move') return databaseIn(server, job, args[DATABASE_WORD.move]);
   if (name !== 'copy') return undefined;
   const word = args.findIndex((argument, at) => at > 2 && keyword(argument) === 'DB');
-  return word < 0 ? undefined : databaseIn(server, connection, args[word + 1]);
+  return word < 0 ? undefined : databaseIn(server, job, args[word + 1]);
 }
 
-function databaseIn(
-  server: Server,
-  { clusterSession }: ClientConnection,
-  argument: Buffer | undefined,
-): number | undefined {
+function databaseIn(server: Server, job: JobContext, argument: Buffer | undefined): number | undefined {
   const number = Number(argument?.toString('latin1'));
   return Number.isInteger(number) && number >= 0 && number < server.config.databases
-    ? clusterSession.storedDatabase(number)
+    ? job.keys.storedDatabase(number)
     : undefined;
 }

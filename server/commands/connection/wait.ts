@@ -32,14 +32,14 @@ function waitForReplicas(
   mustBeSynced: boolean,
   reply: (held: number) => Reply,
 ): void {
-  const { server, connection } = call;
+  const { server, connection, job } = call;
   const timeoutMs = timeoutMsOf(timeout);
   const block: Block = { end: undefined, canUnblock: true, hasTimeout: timeoutMs > 0 };
   const { requests } = connection;
   requests.suspend();
   connection.block = block;
   requests.watchDisconnect();
-  const isInTransaction = connection.executing > 0;
+  const isInTransaction = job.isNested;
   const until = {
     isInTransaction,
     // Inside a transaction, check once without blocking, as Redis does.

@@ -16,9 +16,9 @@ const EVENTS_ENABLED = 'ERR keyspace events are on: use RESTORE';
 const LINKED = 'ERR this site has links: use RESTORE';
 
 /** Replies with a timestamp token for `FILL`, or null if the database has keys. */
-export const empty: Handler = ({ server, slot, connection }) => {
+export const empty: Handler = ({ server, slot, job }) => {
   const counter = server.node.hybridClock.next();
-  server.node.countKeys(connection.db, (count, missing) => {
+  server.node.countKeys(job.db, (count, missing) => {
     if (count === 0 && missing > 0) refuse(server, slot, NOT_COUNTED);
     else if (count === 0 && server.node.sites?.isLinked) refuse(server, slot, LINKED);
     else respond(slot, count > 0 ? undefined : `${counter}`);
@@ -30,21 +30,21 @@ export const empty: Handler = ({ server, slot, connection }) => {
  * existed.
  */
 export const fill: Handler = (call) => {
-  const { server, connection, args } = call;
+  const { server, connection, job, args } = call;
   if ((args.length - FIRST_KEY) % STEP !== 0) fail(wrongArity('dynamo|fill'));
   checkKeys(call, FIRST_KEY, STEP);
   checkValues(call, FIRST_KEY + 1, STEP);
   const counter = Number(parseInt64(args[2]));
   if (!(counter > 0 && counter <= server.node.hybridClock.last)) fail('ERR the token was not issued by this node');
-  const { clusterSession, session } = connection;
+  const { clusterSession } = connection;
   // A bulk load emits no keyspace events, so subscribers would miss these keys.
-  if (session !== clusterSession) fail(EVENTS_ENABLED);
+  if (job.keys !== clusterSession) fail(EVENTS_ENABLED);
   if (server.node.sites?.isLinked) fail(LINKED);
   const rows: BackfillRow[] = [];
   for (let at = FIRST_KEY; at < args.length; at += STEP) {
     const expiryMs = Number(parseInt64(args[at + 2]));
     if (!(expiryMs >= 0 && expiryMs <= Number.MAX_SAFE_INTEGER)) fail(NOT_AN_INTEGER);
-    rows.push({ address: connection.addressOf(args[at]), value: args[at + 1], expiryMs });
+    rows.push({ address: job.addressOf(args[at]), value: args[at + 1], expiryMs });
   }
   server.node.gaps.fill(rows, counter, (failure, kept) => respondWith(call, failure, () => kept));
 };

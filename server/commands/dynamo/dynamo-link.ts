@@ -97,10 +97,10 @@ function finishChange(call: Call, error: string | undefined, reply: Reply = OK):
 }
 
 export const waitSites: Handler = (call) => {
-  const { args, connection, slot } = call;
+  const { args, connection, job, slot } = call;
   const [count, timeoutMs, sites] = [Number(integerOf(args[2])), timeoutMsOf(args[3]), sitesOf(call)];
   // No other site can have the writes of a transaction or script that is still running.
-  if (connection.executing > 0 || !connection.usesClusterSession) return respond(slot, 0);
+  if (job.isNested) return respond(slot, 0);
   connection.requests.runExclusive(slot, () => {
     const block: Block = { end: undefined, canUnblock: true, hasTimeout: timeoutMs > 0 };
     connection.block = block;

@@ -33,12 +33,12 @@ export function strict({ server, slot, args }: Call): void {
  * any that a majority has seen.
  */
 export function fence(call: Call): void {
-  const { server, slot, connection, args } = call;
+  const { server, slot, job, args } = call;
   const address = keyAt(call, 2);
   if (!server.node.strict.covers(address)) fail('ERR the key is not in a strict keyspace');
-  connection.session.get(address, Buffer.from(args[3]), (value, failure, object) => {
+  job.keys.get(address, Buffer.from(args[3]), (value, failure, object) => {
     if (replyIfFailed(server, slot, failure)) return;
-    const nowMs = server.clock.nowMs();
+    const nowMs = job.nowMs();
     const [held] = object === undefined ? [] : foldSiblings(decodeObject(object).siblings, nowMs);
     const exists = held !== undefined && isLive(held, nowMs);
     if (exists && (held.kind === COLLECTION || held.kind === LARGE)) return refuse(server, slot, WRONG_TYPE);

@@ -56,11 +56,11 @@ const owners: Handler = (call) => {
 };
 
 function versions(call: Call): void {
-  const { server, slot, connection, args } = call;
+  const { server, slot, job, args } = call;
   checkKey(call, args[2]);
   const { node } = server;
   const members = membersOf(server);
-  void node.inspectReplicas(connection.addressOf(args[2])).then((copies) => {
+  void node.inspectReplicas(job.addressOf(args[2])).then((copies) => {
     const timeOf = (counter: number): number => node.timeOf(counter);
     writeVersions(slot.out, locationOf(server, args[2]), copies, (id) => members.get(id), timeOf);
     slot.complete();

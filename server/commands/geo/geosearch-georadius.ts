@@ -51,10 +51,10 @@ function storeHandler(
   read: (args: readonly Buffer[]) => readonly [target: Buffer, args: readonly Buffer[]],
 ): Handler {
   return (call) => {
-    const { server, connection } = call;
+    const { server, job } = call;
     checkKeys(call, 1);
     const [to, args] = read(call.args);
-    const [target, source] = [connection.addressOf(to), connection.addressOf(args[1] as Buffer)];
+    const [target, source] = [job.addressOf(to), job.addressOf(args[1] as Buffer)];
     runAtomically(call, [target, source], function* (tx) {
       const members = yield* readCollection(server, tx, source, [SORTED_SET]);
       const options = readSearch(args, members, form);

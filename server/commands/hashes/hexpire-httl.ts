@@ -137,9 +137,10 @@ function timeRow(name: string, { msInUnit, isAbsolute }: Units, about: string): 
     name,
     summary: `Get the expiry of hash fields, ${about}`,
     complexity: EACH_FIELD,
+    // A hash keeps its fields for the duration of a batch, so a field's expiry may just have passed.
     run: (hash, call) =>
       replyPerField(hash, call, fieldsAt(call.args, 2), (_field, currentMs) =>
-        currentMs === NEVER ? NO_EXPIRY : Math.ceil((currentMs - (isAbsolute ? 0 : call.nowMs)) / msInUnit),
+        currentMs === NEVER ? NO_EXPIRY : Math.ceil(Math.max(0, currentMs - (isAbsolute ? 0 : call.nowMs)) / msInUnit),
       ),
   });
 }

@@ -20,16 +20,21 @@ import { estimatedCount } from './estimate.js';
 import { Sketch } from './sketch.js';
 
 /** Returns the key's sketch, an error message, or undefined if the key is missing. */
-function sketchIn(server: Server, address: Address, object: ObjectBytes | undefined): Sketch | string | undefined {
-  const key = mergedKey(server, address, object);
+function sketchIn(
+  server: Server,
+  address: Address,
+  object: ObjectBytes | undefined,
+  nowMs: number,
+): Sketch | string | undefined {
+  const key = mergedKey(server, address, object, nowMs);
   const text = key.isLarge ? undefined : decodeAs(key, STRING);
   return text === undefined ? WRONG_TYPE : text.value && Sketch.of(text.value, text.siblings);
 }
 
 const count: Handler = (call) => {
-  const { server, connection, args } = call;
+  const { server, job, args } = call;
   checkKeys(call, 1);
-  const { db, session } = connection;
+  const { db, keys } = job;
   const union = new Uint8Array(REGISTERS);
   let singleCount = 0n;
   const gather = new Gather<string>(call, args.length - 1, (errors) => {
@@ -37,9 +42,9 @@ const count: Handler = (call) => {
     return args.length === 2 ? singleCount : estimatedCount(union);
   });
   gather.send((index) => {
-    const address = session.addressOf(db, args[index + 1]);
-    session.get(address, index, (at, failure, object) => {
-      const sketch = sketchIn(server, address, object);
+    const address = keys.addressOf(db, args[index + 1]);
+    keys.get(address, index, (at, failure, object) => {
+      const sketch = sketchIn(server, address, object, job.nowMs());
       server.statistics.countLookup(sketch !== undefined);
       if (sketch instanceof Sketch) {
         if (args.length === 2) singleCount = sketch.count();
@@ -57,7 +62,7 @@ const merge: Handler = (call) => {
     const registers = Buffer.alloc(REGISTERS);
     let isDense = false;
     for (const address of addresses) {
-      const sketch = sketchIn(call.server, address, yield* readRow(keys, address));
+      const sketch = sketchIn(call.server, address, yield* readRow(keys, address), keys.nowMs());
       if (typeof sketch === 'string') fail(sketch);
       sketch?.mergeInto(registers);
       isDense ||= sketch?.isDense === true;

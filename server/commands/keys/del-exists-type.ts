@@ -14,10 +14,10 @@ import { oneIfApplied, updateKey } from '../single-key.js';
 import { visibleType } from '../visible-sibling.js';
 
 const del: Handler = (call) => {
-  const { connection, args } = call;
+  const { job, args } = call;
   if (args.length === 2) return updateKey(call, DELETE, oneIfApplied);
   checkKeys(call, 1);
-  const { db, session } = connection;
+  const { db, keys } = job;
   let deleted = 0;
   const gather = new Gather<undefined>(call, args.length - 1, () => deleted);
   const arrived: ModifyDone<number> = (index, failure, applied) => {
@@ -25,8 +25,8 @@ const del: Handler = (call) => {
     gather.arrived(index, failure, undefined);
   };
   gather.send((index) => {
-    const address = session.addressOf(db, args[index + 1]);
-    session.modify(address, DELETE, index, arrived);
+    const address = keys.addressOf(db, args[index + 1]);
+    keys.modify(address, DELETE, index, arrived);
   });
 };
 
@@ -46,32 +46,33 @@ function readType(
   };
   const live = keys.liveType?.(address);
   if (live !== undefined) found(undefined, live);
-  else keys.get(address, undefined, (_state, failure, object) => found(failure, visibleType(server, address, object)));
+  else
+    keys.get(address, undefined, (_state, failure, object) =>
+      found(failure, visibleType(server, address, object, keys.nowMs())),
+    );
 }
 
 const exists: Handler = (call) => {
-  const { server, connection, args } = call;
+  const { server, job, args } = call;
   if (args.length === 2) {
-    return readType(server, connection.session, keyAt(call, 1), (failure, found) =>
+    return readType(server, job.keys, keyAt(call, 1), (failure, found) =>
       respondWith(call, failure, () => (found ? 1 : 0)),
     );
   }
   checkKeys(call, 1);
-  const { db, session } = connection;
+  const { db, keys } = job;
   const gather = new Gather<string>(
     call,
     args.length - 1,
     (types) => types.filter((type) => type !== undefined).length,
   );
   gather.send((at) => {
-    readType(server, session, session.addressOf(db, args[at + 1]), (failure, type) =>
-      gather.arrived(at, failure, type),
-    );
+    readType(server, keys, keys.addressOf(db, args[at + 1]), (failure, type) => gather.arrived(at, failure, type));
   });
 };
 
 const type: Handler = (call) => {
-  readType(call.server, call.connection.session, keyAt(call, 1), (failure, found) =>
+  readType(call.server, call.job.keys, keyAt(call, 1), (failure, found) =>
     respondWith(call, failure, () => simple(found ?? 'none')),
   );
 };

@@ -106,7 +106,7 @@ const restore: Handler = (call) => {
   if (options.siblings.length > 0) return restoreSiblings(call, address, options);
   function* parse(): Work<Restorable | CommandError> {
     try {
-      return yield* parseRestore(server, args, options);
+      return yield* parseRestore(call, options);
     } catch (thrown) {
       return asCommandError(thrown);
     }
@@ -129,16 +129,16 @@ const restore: Handler = (call) => {
 
 /** `RESTORE … SIBLING value expiry …`: writes the payload's string and its older siblings atomically. */
 function restoreSiblings(call: Call, address: Address, options: RestoreOptions): void {
-  const { server, args } = call;
+  const { server } = call;
   if (server.node.strict.covers(address)) fail(STRICT_SIBLINGS);
-  const given = runToCompletion(parseRestore(server, args, options));
+  const given = runToCompletion(parseRestore(call, options));
   if (given.value.type !== 'string') fail(ONLY_STRINGS);
   const max = server.config.valueMaxLen;
   if (options.siblings.some(({ value }) => value.length > max)) fail(tooLong(max));
   // An expired newest value is written too: with reconcile=newest it must go on hiding the older ones.
   const siblings = [{ value: given.value.text, expiryMs: given.expiryMs ?? EXPIRED }, ...options.siblings];
   runAtomically(call, [address], function* (tx) {
-    if (!options.replaces && hasVisibleValue(server, address, yield* readRow(tx, address))) fail(BUSY_KEY);
+    if (!options.replaces && hasVisibleValue(server, address, yield* readRow(tx, address), tx.nowMs())) fail(BUSY_KEY);
     // The oldest sibling replaces the current value. The others use an empty context, so they become its siblings.
     for (const [index, { value, expiryMs }] of siblings.toReversed().entries()) {
       yield* putString(tx, address, index === 0 ? undefined : EMPTY_CONTEXT, value, expiryMs);
@@ -159,14 +159,14 @@ interface Restorable {
 }
 
 /** Decodes the payload and TTL of `RESTORE`. */
-function* parseRestore(server: Server, args: readonly Buffer[], { isAbsolute }: RestoreOptions): Work<Restorable> {
+function* parseRestore({ server, job, args }: Call, { isAbsolute }: RestoreOptions): Work<Restorable> {
   const ttl = integerOf(args[2]);
   if (ttl < 0n) fail('ERR Invalid TTL value, must be >= 0');
   const max = server.config.valueMaxLen;
-  const given = yield* decodeForRestore(args[3], max, server.clock.nowMs());
+  const given = yield* decodeForRestore(args[3], max, job.nowMs());
   if (given === 'too long') fail(tooLong(max));
   if (typeof given === 'string') fail(PAYLOAD_ERRORS[given]);
-  const nowMs = server.clock.nowMs();
+  const nowMs = job.nowMs();
   if (given.type !== 'string' && given.isExpired) return { value: given, expiryMs: undefined };
   if (ttl === 0n) return { value: given, expiryMs: NEVER };
   const expiryMs = absoluteExpiryMs(ttl, 'milliseconds', isAbsolute, nowMs);
@@ -182,7 +182,7 @@ function* restoreKey(
 ): Steps<Reply> {
   if (given instanceof CommandError || given.expiryMs === undefined) {
     // As in Redis, `BUSYKEY` takes precedence over argument errors.
-    if (!replaces && hasVisibleValue(server, address, yield* readRow(keys, address))) fail(BUSY_KEY);
+    if (!replaces && hasVisibleValue(server, address, yield* readRow(keys, address), keys.nowMs())) fail(BUSY_KEY);
     if (given instanceof CommandError) throw given;
     // The new value has already expired, so only delete the old one, as Redis does.
     if (replaces) yield* update(keys, address, DELETE);

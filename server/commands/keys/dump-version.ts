@@ -51,5 +51,5 @@ function* readVersioned(
     key = yield* readComplete(server, keys, address);
   }
   const stored = visibleValueOf(key);
-  return stored && { key, ...versionedValue(stored, version, server.clock.nowMs()) };
+  return stored && { key, ...versionedValue(stored, version, keys.nowMs()) };
 }

@@ -41,10 +41,10 @@ function parseConditions(args: readonly Buffer[]): number {
 
 function expireHandler(name: string, unit: ExpiryUnit, isAbsolute: boolean): Handler {
   return (call) => {
-    const { server, args } = call;
+    const { job, args } = call;
     const condition = parseConditions(args);
     const value = integerOf(args[2]);
-    const expiryMs = absoluteExpiryMs(value, unit, isAbsolute, server.clock.nowMs());
+    const expiryMs = absoluteExpiryMs(value, unit, isAbsolute, job.nowMs());
     if (expiryMs === undefined) fail(`ERR invalid expire time in '${name}' command`);
     changeExpiry(call, condition, expiryMs);
   };
@@ -59,10 +59,10 @@ function changeExpiry(call: Call, condition: number, expiryMs: number): void {
 /** `toReply` computes the reply from the absolute expiry and the current time. */
 function expiryHandler(toReply: (expiryMs: number, nowMs: number) => number): Handler {
   return (call) => {
-    const { server } = call;
+    const { server, job } = call;
     readKey(call, (object, address) => {
-      const nowMs = server.clock.nowMs();
-      const expiryMs = expiryOfKey(server, address, object);
+      const nowMs = job.nowMs();
+      const expiryMs = expiryOfKey(server, address, object, job.nowMs());
       server.statistics.countLookup(expiryMs !== undefined);
       if (expiryMs === undefined) return REPLY_NO_KEY;
       return expiryMs === NEVER ? REPLY_NO_EXPIRY : toReply(expiryMs, nowMs);

@@ -14,7 +14,6 @@ import { CommandError, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-err
 import { respondWith } from '../errors.js';
 import { DELETE, readRows, update } from '../key-access.js';
 import { hasNewElements, isVisible, type KeySnapshot, snapshotKey, stateOf } from '../key-state.js';
-import { runExclusive, withSession } from '../pipeline-barrier.js';
 import { runAtomically, runProgram, type Steps } from '../program.js';
 import { OK, type Reply, simple } from '../reply.js';
 import type { Server } from '../server.js';
@@ -76,12 +75,12 @@ function secretsIn(args: readonly Buffer[]): readonly number[] {
 }
 
 function migrate(call: Call) {
-  const { server, connection, args } = call;
+  const { server, connection, job, args } = call;
   const options = readOptions(args);
   if (typeof options === 'string') fail(options);
   const [port, db, timeoutMs] = [parseInt64(args[2]), parseInt64(args[4]), parseInt64(args[5])];
   if (port === undefined || db === undefined || timeoutMs === undefined) fail(NOT_AN_INTEGER);
-  if (!connection.usesClusterSession || connection.executing > 0) fail(IN_TRANSACTION);
+  if (job.isNested) fail(IN_TRANSACTION);
   checkKeys(call, KEY_AT);
   const target: TargetAddress = {
     host: args[1].toString(),
@@ -90,12 +89,9 @@ function migrate(call: Call) {
     login: options.login.map((at) => args[at]),
     timeoutMs: timeoutMs > 0n ? Number(timeoutMs) : DEFAULT_TIMEOUT_MS,
   };
-  runExclusive(call, () => {
-    const { session } = connection;
-    const keys = options.keys.map((at) => ({ name: args[at], address: connection.addressOf(args[at]) }));
-    void sendAll(server, session, keys, target, options.replaces).then((sent) =>
-      withSession(connection, session, () => end(call, sent, options.copies)),
-    );
+  connection.requests.runExclusive(call.slot, () => {
+    const keys = options.keys.map((at) => ({ name: args[at], address: job.addressOf(args[at]) }));
+    void sendAll(server, job.keys, keys, target, options.replaces).then((sent) => end(call, sent, options.copies));
   });
 }
 
@@ -194,7 +190,7 @@ function end(call: Call, { found, accepted, error }: SentKeys, copies: boolean):
     const unchanged: Address[] = [];
     yield* readRows(keys, addresses, (at, object) => {
       const { address, mark } = accepted[at];
-      const isSame = mark.state === stateOf(call.server, address, object);
+      const isSame = mark.state === stateOf(call.server, address, object, keys.nowMs());
       if (isSame && !hasNewElements(call.server, keys, address, object, mark)) unchanged.push(address);
       return true;
     });

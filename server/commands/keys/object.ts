@@ -52,9 +52,9 @@ export function idleSeconds(server: Server, { writtenUs }: VisibleValue): number
 const idleTime = describeHandler(({ server }, shown) => idleSeconds(server, shown));
 
 /** A local estimate: this node may not have served every read of the key. */
-const frequency = describeHandler(({ server, connection, args }) => {
+const frequency = describeHandler(({ server, job, args }) => {
   if (!isLfuPolicy(server.config)) fail(NO_LFU);
-  return server.node.replica.space.frequencyOf(connection.addressOf(args[2]));
+  return server.node.replica.space.frequencyOf(job.addressOf(args[2]));
 });
 
 export const objectCommands: readonly CommandRow[] = [

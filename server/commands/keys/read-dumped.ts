@@ -30,7 +30,7 @@ export function* readDumped(server: Server, keys: Keys, address: Address): Steps
   }
   const stored = visibleValueOf(key);
   if (stored === undefined) return undefined;
-  const nowMs = server.clock.nowMs();
+  const nowMs = keys.nowMs();
   const dumped = { payload: dumpedValue(stored, nowMs), expiringFields: () => expiringFields(stored, nowMs) };
   return { dumped, expiryMs, hasSiblings };
 }

@@ -32,9 +32,9 @@ interface Transfer {
 }
 
 function run(call: Call, transfer: Transfer, reply = (outcome: Outcome): Reply => (outcome === 'done' ? 1 : 0)): void {
-  const { server, connection } = call;
+  const { server, job } = call;
   // In an `EXEC` or a script, a later command may change the source.
-  const isLast = connection.usesClusterSession && connection.executing === 0;
+  const isLast = !job.isNested;
   runAtomically(call, [transfer.source, transfer.target], function* (tx) {
     return reply(yield* transferKey(server, tx, transfer, isLast));
   });
@@ -43,7 +43,7 @@ function run(call: Call, transfer: Transfer, reply = (outcome: Outcome): Reply =
 function* transferKey(server: Server, tx: Keys, transfer: Transfer, isLast: boolean): Steps<Outcome> {
   const { source, target, replaces, keepsSource } = transfer;
   if (source.name === target.name) {
-    if (!hasVisibleValue(server, source, yield* readRow(tx, source))) return 'no source';
+    if (!hasVisibleValue(server, source, yield* readRow(tx, source), tx.nowMs())) return 'no source';
     return replaces ? 'done' : 'not free';
   }
   const open = tx.openKey(source);
@@ -60,7 +60,7 @@ function* transferString(server: Server, tx: Keys, transfer: Transfer): Steps<Ou
   const { source, target, replaces, keepsSource } = transfer;
   const object = yield* readRow(tx, source);
   if (object === undefined) return 'no source';
-  const { newest, siblings } = keyStateOf(server.node, source, object, server.clock.nowMs());
+  const { newest, siblings } = keyStateOf(server.node, source, object, tx.nowMs());
   // A collection only gets here if it has no live elements, so it counts as missing.
   if (newest === undefined || newest.kind !== undefined) return 'no source';
   const [oldest, ...others] = keepsSiblings(server, source)
@@ -83,14 +83,14 @@ function renameHandler(replaces: boolean): Handler {
 }
 
 const copy: Handler = (call) => {
-  const { server, args } = call;
+  const { args } = call;
   const source = keyAt(call, 1);
   let target = keyAt(call, 2);
   let replaces = false;
   for (let i = 3; i < args.length; i++) {
     const word = keyword(args[i]);
     if (word === 'REPLACE') replaces = true;
-    else if (word === 'DB' && i + 1 < args.length) target = target.in(storedDatabaseOf(server, args[++i]));
+    else if (word === 'DB' && i + 1 < args.length) target = target.in(storedDatabaseOf(call, args[++i]));
     else fail(SYNTAX_ERROR);
   }
   if (source.name === target.name) fail(SAME_OBJECT);
@@ -99,7 +99,7 @@ const copy: Handler = (call) => {
 
 const move: Handler = (call) => {
   const source = keyAt(call, 1);
-  const db = storedDatabaseOf(call.server, call.args[2]);
+  const db = storedDatabaseOf(call, call.args[2]);
   if (db === source.db) fail(SAME_OBJECT);
   run(call, { source, target: source.in(db), replaces: false, keepsSource: false });
 };

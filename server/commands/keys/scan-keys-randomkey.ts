@@ -13,7 +13,7 @@ import {
   positionOf,
   type ScanPosition,
 } from '../../../cluster/services/scan/scan-position.js';
-import type { ClientConnection } from '../../net/connection/connection.js';
+import type { JobContext } from '../../net/connection/job-context.js';
 import type { ReplySlot } from '../../net/connection/reply-queue.js';
 import { filterOf, INVALID_CURSOR, parseCursor, parseScanOptions } from '../arguments/scan-arguments.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
@@ -55,7 +55,7 @@ const clusterScan: Handler = (call) => {
 
 /** `scope` restricts the scan to one slot, or forces a cluster-wide scan. */
 function runScan(call: Call, args: readonly Buffer[], scope?: Slot | 'cluster'): void {
-  const { server, slot, connection } = call;
+  const { server, slot, connection, job } = call;
   const cursor = parseCursor(args[1]);
   if (cursor === undefined) fail(INVALID_CURSOR);
   const options = parseScanOptions(args, 2, 'keys', cursor === 0 ? COUNT_FIRST : COUNT_MAX);
@@ -73,12 +73,12 @@ function runScan(call: Call, args: readonly Buffer[], scope?: Slot | 'cluster'):
     const ofSlot = typeof scope === 'number' ? partitionOf(scope, server.node.routes.partitionCount) : undefined;
     const isWalked = ofSlot === undefined ? isLed : (partition: Partition) => partition === ofSlot;
     const takeStep = (findsSiblings ? walk.siblingsStep : walk.step).bind(walk);
-    void takeStep(connection.db, position, Math.min(count, COUNT_MAX), isWalked).then(async (step) => {
+    void takeStep(job.db, position, Math.min(count, COUNT_MAX), isWalked).then(async (step) => {
       if (refusesWalk(server, slot, step)) return;
       const isInSlot = (key: string): boolean =>
         typeof scope !== 'number' || slotOf(Buffer.from(key, 'latin1')) === scope;
       const matching = step.keys.filter((key) => matches(key) && isInSlot(key));
-      const keys = type === undefined ? matching : await keysOfType(server, connection, matching, type);
+      const keys = type === undefined ? matching : await keysOfType(server, job, matching, type);
       if (!refusesWalk(server, slot, keys)) writeScan(slot, step.next, keys);
     });
   });
@@ -87,7 +87,7 @@ function runScan(call: Call, args: readonly Buffer[], scope?: Slot | 'cluster'):
 /** Filters keys by type. Reads every key, as Redis does. */
 async function keysOfType(
   server: Server,
-  { db, session }: ClientConnection,
+  job: JobContext,
   keys: readonly string[],
   type: string,
 ): Promise<readonly string[] | Failure> {
@@ -96,10 +96,10 @@ async function keysOfType(
     keys.map(
       (key) =>
         new Promise<boolean>((resolve) => {
-          const address = session.addressOf(db, Buffer.from(key, 'latin1'));
-          session.get(address, undefined, (_state, failure, object) => {
+          const address = job.addressOf(Buffer.from(key, 'latin1'));
+          job.keys.get(address, undefined, (_state, failure, object) => {
             failed ??= failure;
-            resolve(failure === undefined && visibleType(server, address, object) === type.toLowerCase());
+            resolve(failure === undefined && visibleType(server, address, object, job.nowMs()) === type.toLowerCase());
           });
         }),
     ),
@@ -111,9 +111,10 @@ function writeScan(slot: ReplySlot, next: ScanPosition | undefined, keys: readon
   respond(slot, [String(cursorOf(next)), keys.map(binary)]);
 }
 
-const keys: Handler = ({ server, slot, connection, args }) => {
+const keys: Handler = (call) => {
+  const { server, slot, connection, args } = call;
   connection.requests.runExclusive(slot, () => {
-    void matchingKeys(server, connection, args[1].toString('latin1')).then((found) => {
+    void matchingKeys(call, args[1].toString('latin1')).then((found) => {
       if (typeof found === 'string') refuse(server, slot, found);
       else if (!refusesWalk(server, slot, found)) void writeManyKeys(server, slot, found.keys);
     });
@@ -132,13 +133,12 @@ async function writeManyKeys({ timers }: Server, slot: ReplySlot, keys: readonly
 
 /** Returns all matching keys, a cluster failure, or an error message if the reply would be too large. */
 async function matchingKeys(
-  server: Server,
-  connection: ClientConnection,
+  { server, connection, job }: Call,
   pattern: string,
 ): Promise<{ readonly keys: readonly string[] } | Failure | string> {
   const matches = filterOf(pattern);
   const { walk, leadership } = server.node;
-  const { db } = connection;
+  const { db } = job;
   const led = isNodeScoped(server, connection) ? new Set(leadership.led()) : undefined;
   const isWalked = led && ((partition: Partition) => led.has(partition));
   const found: string[] = [];
@@ -158,9 +158,9 @@ async function matchingKeys(
   return { keys: found };
 }
 
-const randomKey: Handler = ({ server, slot, connection }) => {
+const randomKey: Handler = ({ server, slot, connection, job }) => {
   connection.requests.runExclusive(slot, () => {
-    void server.node.walk.sampleKeys(connection.db).then((found) => {
+    void server.node.walk.sampleKeys(job.db).then((found) => {
       if (refusesWalk(server, slot, found)) return;
       const key = found.length === 0 ? undefined : found[server.random.below(found.length)];
       respond(slot, key && binary(key));

@@ -74,7 +74,7 @@ function* lookUpBatch(
   const addresses = wanted.map(({ address }) => address);
   yield* readRows(keys, addresses, (at, object) => {
     const { address, index, field } = wanted[at];
-    const key = mergedKey(server, address, object);
+    const key = mergedKey(server, address, object, keys.nowMs());
     if (key.isLarge && field !== undefined) inLarge.push(wanted[at]);
     else {
       values[index] = key.isLarge ? undefined : valueIn(key, field);

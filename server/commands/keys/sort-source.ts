@@ -57,7 +57,7 @@ const SORTABLE: Partial<Record<CollectionType | 'string', Sortable>> = {
 export function* readUnsorted(server: Server, keys: Keys, address: Address): Steps<Unsorted> {
   const live = keys.openKey(address)?.live;
   const object = live === undefined ? yield* readRow(keys, address) : undefined;
-  const key = mergedKey(server, address, object && Buffer.from(object));
+  const key = mergedKey(server, address, object && Buffer.from(object), keys.nowMs());
   const name = live?.type.name ?? key.type;
   const isSet = name === 'set';
   if (name === undefined) return { isSet, elements: [] };

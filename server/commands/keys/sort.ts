@@ -12,7 +12,6 @@ import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { checkKey, keyAt } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
 import { fail } from '../command-error.js';
-import { runExclusive } from '../pipeline-barrier.js';
 import { largeReply, type Program, runAtomically, runDirectly, type Steps } from '../program.js';
 import { AS_LIST, replaceKey } from '../replace-key.js';
 import type { Server } from '../server.js';
@@ -26,20 +25,19 @@ type Results = readonly (string | undefined)[];
 
 function sortHandler(mayStore: boolean): Handler {
   return (call) => {
-    const { server, slot, connection, args } = call;
+    const { server, slot, connection, job, args } = call;
     const { command } = slot;
-    const { usesClusterSession, login } = connection;
     const options = parseSort(
       args,
       mayStore,
-      () => login.isUnrestricted || (command !== undefined && mayReadAllKeys(login.user, command, args)),
+      () => job.user.isUnrestricted || (command !== undefined && mayReadAllKeys(job.user, command, args)),
     );
     if (typeof options === 'string') fail(options);
     const source = keyAt(call, 1);
     if (options.target !== undefined) checkKey(call, options.target);
     // As in Redis, sets are always sorted in scripts and with `STORE`, to make the result deterministic.
-    const isScript = !usesClusterSession && connection.executing === 0;
-    const target = options.target && connection.addressOf(options.target);
+    const isScript = job.kind === 'script';
+    const target = options.target && job.addressOf(options.target);
     const program: Program = function* (keys) {
       const results = yield* sorted(server, keys, source, options, isScript || target !== undefined);
       if (target !== undefined) return yield* replaceKey(keys, target, AS_LIST, results);
@@ -48,7 +46,7 @@ function sortHandler(mayStore: boolean): Handler {
     const begin = (): void => (target ? runAtomically(call, [source, target], program) : runDirectly(call, program));
     const hasPatterns = options.gets.length > 0 || (options.by !== undefined && !options.isUnsorted);
     // The keys to read are not known yet, so hold the client's later requests: their writes must not be visible.
-    if (hasPatterns && usesClusterSession) runExclusive(call, begin);
+    if (hasPatterns && !job.holdsLocks) connection.requests.runExclusive(call.slot, begin);
     else begin();
   };
 }

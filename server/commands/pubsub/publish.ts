@@ -11,12 +11,12 @@ const NOTHING = Buffer.alloc(0);
  * writes. For the same reason, transactions and scripts publish when they end.
  */
 function publishHandler(kind: ChannelKind): Handler {
-  return ({ server, connection, args, slot }) => {
+  return ({ server, connection, job, args, slot }) => {
     const { pubSub } = server.node;
     const channel = args[1]?.toString('latin1') ?? '';
     const message = args[2] ?? NOTHING;
-    if (connection.outbox !== undefined) {
-      connection.outbox.push({ kind, channel, message });
+    if (job.outbox !== undefined) {
+      job.outbox.push({ kind, channel, message });
       respond(slot, pubSub.receivers(kind, channel));
       return;
     }

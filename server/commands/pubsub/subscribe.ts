@@ -33,8 +33,8 @@ function confirm(slot: ReplySlot, word: string, confirmations: readonly Confirma
 
 /** Replies once the subscription is active on all reachable nodes. */
 function subscribeHandler(kind: TopicKind, word: string): Handler {
-  return ({ server, connection, args, slot }) => {
-    if (kind === 'shard' && connection.executing > 0) {
+  return ({ server, connection, job, args, slot }) => {
+    if (kind === 'shard' && job.isNested) {
       return refuse(server, slot, `ERR ${word.toUpperCase()} isn't allowed for a DENY BLOCKING client`);
     }
     connection.requests.runExclusive(slot, () => {

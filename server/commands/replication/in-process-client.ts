@@ -5,6 +5,7 @@
 import RedisParser from 'redis-parser';
 import type { NodeReply } from '../../client/node-client.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
+import { Caller } from '../../net/connection/job-context.js';
 import { ReplySlot } from '../../net/connection/reply-queue.js';
 import type { Handler } from '../command.js';
 import type { Server } from '../server.js';
@@ -15,8 +16,7 @@ const TIME_SLICE_US = 1_000;
 export class InProcessClient {
   readonly #server: Server;
   readonly #connection: ClientConnection;
-  /** The database that `SELECT` has chosen. */
-  #selected = 0;
+  readonly #caller: Caller;
   #sliceStartUs = 0;
   #nextTick: Promise<void> | undefined;
 
@@ -24,6 +24,7 @@ export class InProcessClient {
   constructor(server: Server, connection: ClientConnection) {
     this.#server = server;
     this.#connection = connection;
+    this.#caller = new Caller(connection.job.withDatabase(0));
   }
 
   /** Runs a command. Rejects if the connection has closed. */
@@ -57,11 +58,8 @@ export class InProcessClient {
     const slot = new ReplySlot({ out, isNext: () => true, newBuffer: () => out, complete });
     const found = this.#server.commands.resolve(args);
     if (!found) throw new Error(`there is no command ${args[0]}`);
-    const { selected } = connection;
-    connection.selected = this.#selected;
-    (found.row.run as Handler)({ server: this.#server, connection, args, slot });
-    this.#selected = connection.selected;
-    connection.selected = selected;
+    const caller = this.#caller;
+    (found.row.run as Handler)({ server: this.#server, connection, caller, job: caller.job, args, slot });
   }
 }
 

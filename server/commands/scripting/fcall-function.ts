@@ -18,8 +18,8 @@ import { KEY_USAGE_NOTE, READ_KEYS, SCRIPT_KEYS } from './script-keys.js';
 const NOT_FOUND = 'ERR Function not found';
 
 function fcallHandler(isReadonly: boolean): Handler {
-  return ({ server, connection, slot, args }) => {
-    const call: Call = { server, connection, slot, args };
+  return (call) => {
+    const { server, connection, slot } = call;
     if (tryRunFunction(call, isReadonly)) return;
     // This node may have missed the library while it was down, so sync with peers and retry.
     connection.requests.runExclusive(slot, () => {

@@ -8,7 +8,9 @@ import type { TransactionBody } from '../../../cluster/executor/keys.js';
 import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
 import { PROGRAM_REPLY_BYTES_MAX } from '../../../cluster/routing/limits.js';
 import type { ReceivedProgram } from '../../../cluster/routing/serve-programs.js';
+import type { User } from '../../acl/user.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
+import { JobContext } from '../../net/connection/job-context.js';
 import type { ClientListener } from '../../net/connection/listener.js';
 import { sha1 } from '../../scripting/host-functions.js';
 import type { Script, ScriptRequest } from '../../scripting/script-host.js';
@@ -19,13 +21,16 @@ import { ScriptForwarding } from './script-forwarding.js';
 import { MESSAGES, ScriptExecution } from './script-operation.js';
 
 const EFFECTS_BYTES_EXPECTED = 128;
+/** Tells an origin of an earlier release to order the script as one that uses undeclared keys, which is always safe. */
+const MAY_USE_UNDECLARED = 1;
 
 class ReceivedScript extends ScriptExecution implements ReceivedProgram {
   readonly wanted: readonly WantedKey[];
 
-  constructor(server: Server, connection: ClientConnection, invocation: ScriptRequest) {
-    super(server, connection, invocation);
-    const { clusterSession, db } = connection;
+  constructor(server: Server, connection: ClientConnection, job: JobContext, invocation: ScriptRequest) {
+    super(server, connection, job, invocation);
+    const { clusterSession } = connection;
+    const { db } = job;
     this.wanted = invocation.keys.map((key) => toRead(clusterSession.internedAddressOf(db, key)));
   }
 
@@ -37,7 +42,7 @@ class ReceivedScript extends ScriptExecution implements ReceivedProgram {
     const writer = fits ? new FieldWriter(reply.length + EFFECTS_BYTES_EXPECTED).bytes(reply.takeAll()) : undefined;
     reply.clear();
     if (writer === undefined) return undefined;
-    MESSAGES.write(writer.u8(Number(this.usesUndeclared)), this.outbox);
+    MESSAGES.write(writer.u8(MAY_USE_UNDECLARED), this.outbox);
     this.record.write(writer);
     return writer.finish();
   }
@@ -46,24 +51,19 @@ class ReceivedScript extends ScriptExecution implements ReceivedProgram {
 /** Starts serving scripts forwarded by other nodes. */
 export function receiveScripts(server: Server, listener: ClientListener): void {
   const forwarding = ScriptForwarding.of(server);
-  /** One internal connection per database number. */
-  const connections: ClientConnection[] = [];
-  const connect = (selected: number): ClientConnection => {
-    const connection = listener.detachedConnection();
-    // Only the scripts of unrestricted users are forwarded.
-    server.access.trust(connection.login);
-    connection.selected = selected;
-    return connection;
-  };
+  const unrestricted = server.access.users.unrestricted();
+  const findUser = (name: string | undefined): User | undefined =>
+    name === undefined ? unrestricted : server.access.users.find(name);
+  let connection: ClientConnection | undefined;
   const read = (reader: FieldReader): ReceivedScript | undefined => {
     const [selected, db, resp, isReadonly] = [reader.u16(), reader.u8(), reader.u8(), reader.u8() !== 0];
     const script = findScript(server, reader.text(), reader.text(), reader.optionalBytes());
     const word = (): Buffer => reader.bytes();
     const [keys, args] = [readEach(reader, word), readEach(reader, word)];
     if (script === undefined || !forwarding.isOn || selected >= server.config.databases) return undefined;
-    connections[selected] ??= connect(selected);
-    // One of the two nodes has not seen a `SWAPDB` yet.
-    if (connections[selected].db !== db) return undefined;
+    connection ??= listener.detachedConnection();
+    const job = JobContext.restore({ selected, db, user: undefined }, connection.clusterSession, findUser);
+    if (job === undefined) return undefined;
     // Skip the out-of-memory check: the origin node has already made it.
     const invocation = {
       script,
@@ -74,7 +74,7 @@ export function receiveScripts(server: Server, listener: ClientListener): void {
       isReadonly,
       allowsOom: true,
     } as const;
-    return new ReceivedScript(server, connections[selected], invocation);
+    return new ReceivedScript(server, connection, job, invocation);
   };
   server.node.receivePrograms((request) => readFields(request, read));
 }

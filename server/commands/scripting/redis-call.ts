@@ -1,11 +1,10 @@
 /** Implements `redis.call`: runs the normal command handlers inside the script's transaction. */
 
-import type { Keys } from '../../../cluster/executor/keys.js';
 import { denialOf, denialReason } from '../../acl/permission.js';
 import { READ_ONLY } from '../../migration/from-redis/following.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
+import { Caller, type JobContext } from '../../net/connection/job-context.js';
 import { ReplySlot } from '../../net/connection/reply-queue.js';
-import type { Outgoing } from '../../net/connection/transaction.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { repliesSynchronously } from '../../protocol/catalog/described-command.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
@@ -28,8 +27,6 @@ export interface ScriptRights {
   readonly isReadonly: boolean;
   /** Allows writes even when the node is out of memory. */
   readonly writesAnyway: boolean;
-  /** Buffers the messages that the script publishes. */
-  readonly outbox: Outgoing[];
   /** Called with each command's first argument, which is usually its key. */
   readonly uses: ((key: Buffer) => void) | undefined;
   readonly record: ScriptRecord;
@@ -64,73 +61,59 @@ class ScriptSlot extends ReplySlot {
 /** Commands run one at a time, so all scripts on a server share one reply slot. */
 const SLOTS = new WeakMap<Server, ScriptSlot>();
 
-export class ScriptCalls implements ScriptHost {
-  /** The database that the script has selected. */
-  #selected: number;
+export class ScriptCalls extends Caller implements ScriptHost {
   #hasWritten = false;
 
   constructor(
     private readonly server: Server,
     private readonly connection: ClientConnection,
-    private readonly keys: Keys,
+    job: JobContext,
     private readonly rights: ScriptRights,
     private readonly budget: TimeBudget,
   ) {
-    this.#selected = connection.selected;
+    super(job);
   }
 
   call(args: Buffer[], resp: 2 | 3): Buffer | Stop {
+    const { server, connection, job } = this;
     this.budget.calls++;
-    const command = this.server.commands.resolve(args);
+    const command = server.commands.resolve(args);
     if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
     const traits = TRAITS.get(command) ?? this.#traits(command, args);
     const refusal = this.#refusal(command, traits, args);
     if (refusal !== undefined) return this.#reject(command, refusal);
-    const elsewhere = homeRefusal(this.server, command.row, args);
+    const elsewhere = homeRefusal(server, command.row, args);
     if (elsewhere !== undefined) {
-      if (this.keys.missing === undefined) return this.#reject(command, failureText(elsewhere));
+      if (!job.holdsLocks) return this.#reject(command, failureText(elsewhere));
       // Roll back, or a script that moves a job into a queue of another site would lose it.
-      this.keys.abortRun(elsewhere);
+      job.keys.abortRun(elsewhere);
       return 'again';
     }
     this.#hasWritten ||= traits.writes;
-    const connection = this.connection;
-    const slot = SLOTS.get(this.server) ?? this.#newSlot();
+    const slot = SLOTS.get(server) ?? this.#newSlot();
     const { out } = slot;
     slot.resp = out.resp = resp;
     out.isOverfull = false;
     slot.isComplete = false;
-    const { session, selected, outbox } = connection;
     // Track keys for client-side caching before they are read, since the script may not have declared them.
-    if (connection.tracker !== undefined) this.server.tracking.trackReads(connection, connection.tracker, args);
-    connection.session = this.keys;
-    connection.outbox = this.rights.outbox;
+    if (connection.tracker !== undefined) server.tracking.trackReads(connection, connection.tracker, args);
     if (args[1] !== undefined) this.rights.uses?.(args[1]);
-    connection.selected = this.#selected;
-    if (this.server.events.isOn) connection.session = this.server.events.observe(connection, command);
-    traits.run({ server: this.server, connection, args, slot });
+    const observed = server.events.isOn ? server.events.observe(job, command) : job;
+    traits.run({ server, connection, caller: this, job: observed, args, slot });
     const { sent } = slot;
     slot.sent = undefined;
-    this.#selected = connection.selected;
-    const db = connection.selected;
-    connection.session = session;
-    connection.selected = selected;
-    connection.outbox = outbox;
-    if (this.keys.isStuck) {
+    if (job.keys.isStuck) {
       out.clear();
       return 'again';
     }
     if (!slot.isComplete) {
       // Abandon the slot, so that the command's late reply is discarded.
       this.#newSlot();
-      this.server.log.error(
-        { command: command.fullName },
-        'a command called from a script did not reply synchronously',
-      );
+      server.log.error({ command: command.fullName }, 'a command called from a script did not reply synchronously');
       return this.#reject(command, NOT_ALLOWED);
     }
     const reply = sent ?? out.takeAll();
-    this.rights.record.ran(command, args, db, reply);
+    this.rights.record.ran(command, args, this.job.selected, reply);
     return reply;
   }
 
@@ -138,7 +121,7 @@ export class ScriptCalls implements ScriptHost {
     const command = this.server.commands.resolve(args);
     if (command === undefined) return undefined;
     if (!command.matchesArity(args.length)) return 'arity';
-    return denialOf(this.connection.login.user, command, args) === undefined;
+    return denialOf(this.job.user, command, args) === undefined;
   }
 
   log(level: number, text: string): void {
@@ -190,10 +173,11 @@ export class ScriptCalls implements ScriptHost {
     if (mayLackMemory && this.server.node.evictor.isOutOfMemory) {
       return "OOM command not allowed when used memory > 'maxmemory'.";
     }
-    const denial = this.connection.login.isUnrestricted
+    const { user } = this.job;
+    const denial = user.isUnrestricted
       ? undefined
-      : this.server.access.denial(this.connection, command, args, 'lua');
+      : this.server.access.denial(this.connection, user, command, args, 'lua');
     if (denial === undefined) return undefined;
-    return `ERR ACL failure in script: ${denialReason(this.connection.login.user, command, denial)}`;
+    return `ERR ACL failure in script: ${denialReason(user, command, denial)}`;
   }
 }

@@ -1,6 +1,7 @@
 /** Runs scripts and functions atomically, as transactions. */
 
 import type { Failure } from '../../../cluster/failure.js';
+import { usesOnlyDeclaredKeys } from '../../scripting/declared-keys.js';
 import type { FunctionIndex } from '../../scripting/function-index.js';
 import type { LongScripts } from '../../scripting/long-script.js';
 import type { Script, ScriptRequest } from '../../scripting/script-host.js';
@@ -37,7 +38,7 @@ export function keyCount(args: readonly Buffer[], notNumber: string): number | s
 
 /** Runs a script and replies. The first `count` arguments after `numkeys` are its keys. */
 export function runScript(
-  { server, connection, slot, args }: Call,
+  { server, connection, job, slot, args }: Call,
   count: number,
   { script, flags, isReadonly }: ScriptRun,
 ) {
@@ -59,9 +60,10 @@ export function runScript(
     isReadonly: isReadonly || !writes,
     allowsOom,
   };
-  const operation = new ScriptOperation(server, connection, invocation);
+  const operation = new ScriptOperation(server, connection, job, invocation);
   const { wanted, run } = operation;
-  const { clusterSession, session, requests, outbox: outer } = connection;
+  const { clusterSession, requests } = connection;
+  const { outbox: outer } = job;
   let send: ReturnType<typeof outboxSender> | undefined;
   const done = (failure: Failure | undefined): void => {
     const error = operation.ended(failure, slot.command);
@@ -77,11 +79,11 @@ export function runScript(
   };
   // If this script or an earlier one may use undeclared keys, per-key ordering is not enough to keep the client's
   // requests in order.
-  const mayNeedMore = connection.usesClusterSession && (operation.mayNeedMore || requests.hasScripts);
+  const mayNeedMore = !job.holdsLocks && (requests.hasScripts || !usesOnlyDeclaredKeys(script, server.commands));
   const start = (): void => {
     if (outer === undefined) send = outboxSender(server, connection);
     if (operation.isPortable) clusterSession.transact(wanted, run, done, mayNeedMore, operation);
-    else session.transact(wanted, run, done, mayNeedMore);
+    else job.keys.transact(wanted, run, done, mayNeedMore);
   };
   if (mayNeedMore) requests.runAsScript(slot, start);
   else start();

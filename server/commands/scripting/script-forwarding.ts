@@ -6,6 +6,7 @@
 import { FieldWriter } from '../../../cluster/bytes/byte-fields.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
+import type { JobContext, PortableContext } from '../../net/connection/job-context.js';
 import type { ScriptRequest } from '../../scripting/script-host.js';
 import type { Server } from '../server.js';
 
@@ -55,11 +56,10 @@ export class ScriptForwarding {
    * Whether this call may be forwarded. False if this node must check or observe the script's commands, or the request
    * is too large.
    */
-  allows({ follows, login, clusterSession, session, tracker }: ClientConnection, invocation: ScriptRequest): boolean {
+  allows({ follows, tracker }: ClientConnection, job: JobContext, invocation: ScriptRequest): boolean {
     const { monitors, node } = this.server;
     if (!this.isOn || monitors.isOn || node.evictor.isOutOfMemory) return false;
-    if (session !== clusterSession || !login.isUnrestricted || tracker !== undefined || follows !== undefined)
-      return false;
+    if (job.holdsLocks || !job.user.isUnrestricted || tracker !== undefined || follows !== undefined) return false;
     const { functionName, sha } = invocation.script;
     const text = functionName ?? node.scripts.get(sha);
     return (
@@ -88,8 +88,8 @@ export class ScriptForwarding {
     if (text !== undefined) this.#sentTo.delete(text);
   }
 
-  /** `selected` is the client's database number and `db` the storage database it maps to. */
-  encode(invocation: ScriptRequest, selected: number, db: number, leader: NodeId): Buffer {
+  /** The request names no user, because only the scripts of unrestricted users are forwarded. */
+  encode(invocation: ScriptRequest, { selected, db }: PortableContext, leader: NodeId): Buffer {
     const { script, keys, args, resp, isReadonly } = invocation;
     const writer = new FieldWriter(bytesOf(invocation)).u16(selected).u8(db).u8(resp).u8(Number(isReadonly));
     writer.text(script.sha).text(script.functionName ?? '');

@@ -13,6 +13,7 @@ import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
+import type { JobContext, PortableContext } from '../../net/connection/job-context.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
@@ -36,11 +37,11 @@ export abstract class ScriptExecution {
   /** Messages published by the script, buffered until it commits. */
   readonly outbox: Outgoing[] = [];
   protected readonly record: ScriptRecord;
-  protected usesUndeclared = false;
 
   constructor(
     private readonly server: Server,
     protected readonly connection: ClientConnection,
+    protected readonly job: JobContext,
     protected readonly invocation: ScriptRequest,
   ) {
     this.reply = connection.replies.newBuffer();
@@ -51,7 +52,8 @@ export abstract class ScriptExecution {
   protected execute(within: Keys, end: () => void, uses: ScriptRights['uses'], isForwarded: boolean): void {
     const { server, connection } = this;
     const { script, keys, args, command, isReadonly, allowsOom } = this.invocation;
-    const rights = { isReadonly, writesAnyway: allowsOom, outbox: this.outbox, uses, record: this.record };
+    const rights = { isReadonly, writesAnyway: allowsOom, uses, record: this.record };
+    const job = this.job.nested('script', within, this.outbox);
     server.scripting.runner.run({
       script,
       keys,
@@ -63,11 +65,8 @@ export abstract class ScriptExecution {
       clock: server.clock,
       limitMs: server.config.luaTimeLimit,
       begin: () => this.begin(),
-      host: (budget) => new ScriptCalls(server, connection, within, rights, budget),
-      end: () => {
-        this.usesUndeclared ||= within.usesUndeclared === true || within.missing?.length !== 0;
-        end();
-      },
+      host: (budget) => new ScriptCalls(server, connection, job, rights, budget),
+      end,
     });
   }
 
@@ -85,7 +84,7 @@ export class ScriptOperation extends ScriptExecution implements ForwardableProgr
   readonly isPortable: boolean;
   readonly #forwarding: ScriptForwarding;
   readonly #name: string;
-  readonly #selected: number;
+  readonly #portable: PortableContext;
   readonly #expected: KeyPrediction;
   /** Whether the script is expected to run on a node that is the leader of all its keys. */
   #isAtLeader: boolean;
@@ -93,13 +92,14 @@ export class ScriptOperation extends ScriptExecution implements ForwardableProgr
   #unused: Set<string> | undefined;
   #isTooOld = false;
 
-  constructor(server: Server, connection: ClientConnection, invocation: ScriptRequest) {
-    super(server, connection, invocation);
+  constructor(server: Server, connection: ClientConnection, job: JobContext, invocation: ScriptRequest) {
+    super(server, connection, job, invocation);
     const { script, keys, args } = invocation;
-    const { clusterSession, db } = connection;
+    const { clusterSession } = connection;
+    this.#portable = job.toPortable();
+    const { db } = this.#portable;
     this.#forwarding = ScriptForwarding.of(server);
     this.#name = nameOf(script);
-    this.#selected = connection.selected;
     const wanted = keys.map((key) => ({
       address: clusterSession.internedAddressOf(db, key),
       reads: true,
@@ -107,7 +107,7 @@ export class ScriptOperation extends ScriptExecution implements ForwardableProgr
     }));
     const isLocal = wanted.length === 0 || clusterSession.locksImmediately(wanted[0].address);
     const leader = isLocal || this.#forwarding.backsOff(this.#name) ? undefined : clusterSession.soleLeader(wanted);
-    this.isPortable = leader?.peer !== undefined && this.#forwarding.allows(connection, invocation);
+    this.isPortable = leader?.peer !== undefined && this.#forwarding.allows(connection, job, invocation);
     this.#isAtLeader = this.isPortable || (leader !== undefined && leader.peer === undefined);
     // Undeclared keys are predicted from the declared ones. Skip that unless a missing key would force a rerun.
     const named = isLocal || this.#isAtLeader ? [] : wanted.map(({ address }) => address.key);
@@ -121,11 +121,6 @@ export class ScriptOperation extends ScriptExecution implements ForwardableProgr
     // rejected only if the script uses it.
     const isStrict = strict.isOn && wanted.some(({ address, isGuess }) => !isGuess && strict.covers(address));
     this.wanted = isStrict ? wanted.filter(({ address }) => strict.covers(address)) : wanted;
-  }
-
-  /** Whether the script may use undeclared keys. */
-  get mayNeedMore(): boolean {
-    return this.#expected.mayNeedMore;
   }
 
   /** May be called several times. Only the last run takes effect. */
@@ -144,19 +139,20 @@ export class ScriptOperation extends ScriptExecution implements ForwardableProgr
   };
 
   #missed(missing: readonly Address[]): void {
-    const { db, clusterSession } = this.connection;
+    const { clusterSession } = this.connection;
+    const { db } = this.#portable;
     if (!this.#isAtLeader) this.#expected.recordMissing(missing.filter((each) => each.db === db).map(({ key }) => key));
     else if (clusterSession.soleLeader([this.wanted[0], ...missing.map(toRead)]) === undefined) this.markUnsuitable();
   }
 
   encode(leader: NodeId): Buffer {
-    return this.#forwarding.encode(this.invocation, this.#selected, this.wanted[0].address.db, leader);
+    return this.#forwarding.encode(this.invocation, this.#portable, leader);
   }
 
   acceptReply(bytes: Buffer): boolean {
     const read = (reader: FieldReader): true => {
       this.reply.raw(reader.bytes());
-      this.usesUndeclared = reader.u8() !== 0;
+      reader.u8();
       for (const message of MESSAGES.read(reader)) this.outbox.push(message);
       this.record.read(reader);
       return true;
@@ -175,7 +171,7 @@ export class ScriptOperation extends ScriptExecution implements ForwardableProgr
    * script.
    */
   ended(failure: Failure | undefined, by: Command | undefined): string | undefined {
-    this.#expected.finish((key) => this.#unused?.has(key) !== true, this.usesUndeclared);
+    this.#expected.finish((key) => this.#unused?.has(key) !== true);
     if (failure !== undefined) return failureText(failure);
     if (this.#isTooOld) return TOO_OLD;
     if (this.#isAtLeader) this.#forwarding.noteSuited(this.#name);

@@ -14,7 +14,6 @@ import { attemptOrWait, retainCall } from '../blocking.js';
 import type { Call, CommandRow } from '../command.js';
 import { CommandError, fail } from '../command-error.js';
 import { bulkIn, callAll, type FunctionCall, functionOf, integerIn, readOptionsFor } from '../function-call.js';
-import { runExclusive } from '../pipeline-barrier.js';
 import type { Steps } from '../program.js';
 import { NULL_ARRAY } from '../reply.js';
 import { writeFirst } from './entry-replies.js';
@@ -105,7 +104,7 @@ interface NamedStream {
  * reads and strict keys use a transaction instead.
  */
 function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySet<string>) => Attempt {
-  const { server, connection, slot } = call;
+  const { server, job, slot } = call;
   const { keys, ids, group, count, isNoAck } = reading;
   const queries = keys.map((_key, index) => queryFor(reading, index));
   const isLast = ids.map((id) => group === undefined && id.toString('latin1') === LAST);
@@ -155,7 +154,7 @@ function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySe
   return (changed) => {
     const isAll = changed === undefined || !isChecked;
     const streams = keys.flatMap((key, index): NamedStream[] =>
-      isAll || changed.has(key.toString('latin1')) ? [{ index, key, address: connection.addressOf(key) }] : [],
+      isAll || changed.has(key.toString('latin1')) ? [{ index, key, address: job.addressOf(key) }] : [],
     );
     function* run(within: Keys, isWaiting: boolean): Steps<Buffer | undefined> {
       if (isChecked) return yield* read(within, streams, isWaiting);
@@ -173,7 +172,7 @@ function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySe
 function reading(name: 'xread' | 'xreadgroup'): CommandRow['run'] {
   return (given) => {
     const call = retainCall(given);
-    const { connection, args } = call;
+    const { connection, job, args } = call;
     const options = parseXread(args, name === 'xreadgroup');
     checkKeys(call, args.length - 2 * options.keys.length);
     const attempt = readAttempt(call, options);
@@ -182,8 +181,8 @@ function reading(name: 'xread' | 'xreadgroup'): CommandRow['run'] {
       const begin = (): void => attemptOnce(call, attempt(), NULL_ARRAY);
       const isSingleRead = options.keys.length === 1 && options.ids[0]?.toString('latin1') !== LAST;
       // A multi-step read holds the client's later requests, so that it cannot see their writes.
-      if (isSingleRead || !connection.usesClusterSession) begin();
-      else runExclusive(call, begin);
+      if (isSingleRead || job.holdsLocks) begin();
+      else connection.requests.runExclusive(call.slot, begin);
     } else {
       const group = options.group?.name.toString('latin1');
       attemptOrWait(call, { type: 'stream', group, timeoutMs, attempt, emptyReply: NULL_ARRAY });

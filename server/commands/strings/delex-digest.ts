@@ -15,7 +15,7 @@ const INVALID_CONDITION = 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDN
 const NOT_A_STRING = 'ERR Key should be of string type if conditions are specified';
 
 const delex: Handler = (call) => {
-  const { server, args } = call;
+  const { server, job, args } = call;
   const address = keyAt(call, 1);
   if (args.length !== 2 && args.length !== 4) fail(wrongArity('delex'));
   const word = keyword(args[2]);
@@ -27,7 +27,7 @@ const delex: Handler = (call) => {
   if (comparison === undefined) {
     // Redis looks at the key before the condition.
     return readKey(call, (object) => {
-      const type = visibleType(server, address, object);
+      const type = visibleType(server, address, object, job.nowMs());
       return type === undefined ? 0 : fail(type === 'string' ? INVALID_CONDITION : NOT_A_STRING);
     });
   }

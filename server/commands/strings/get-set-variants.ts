@@ -28,11 +28,11 @@ const setNx: Handler = (call) => {
 
 function setExHandler(name: string, unit: ExpiryUnit): Handler {
   return (call) => {
-    const { server, args } = call;
+    const { job, args } = call;
     checkKey(call, args[1]);
     checkValue(call, args[3]);
-    const expiryMs = positiveExpiryMs({ argument: args[2], unit, isAbsolute: false }, name, server.clock.nowMs());
-    putPlain(call, call.connection.addressOf(args[1]), { tombstone: false, expiryMs, value: args[3] });
+    const expiryMs = positiveExpiryMs({ argument: args[2], unit, isAbsolute: false }, name, job.nowMs());
+    putPlain(call, call.job.addressOf(args[1]), { tombstone: false, expiryMs, value: args[3] });
   };
 }
 
@@ -41,7 +41,7 @@ const getSet: Handler = (call) => {
   checkKey(call, args[1]);
   checkValue(call, args[2]);
   const options = { condition: 'always', get: true, keepTtl: false, expiryMs: NEVER } as const;
-  setWithOptions(call, call.connection.addressOf(args[1]), args[2], options, undefined);
+  setWithOptions(call, call.job.addressOf(args[1]), args[2], options, undefined);
 };
 
 const getDel: Handler = (call) => {
@@ -74,9 +74,9 @@ function parseGetExOptions(args: readonly Buffer[]): GetExOptions {
 }
 
 const getEx: Handler = (call) => {
-  const { server, args } = call;
+  const { job, args } = call;
   const { expiry, persists } = parseGetExOptions(args);
-  const nowMs = server.clock.nowMs();
+  const nowMs = job.nowMs();
   const expiryMs = expiry === undefined ? NEVER : caught(() => positiveExpiryMs(expiry, 'getex', nowMs));
   if (expiryMs instanceof CommandError) {
     // Redis validates the expiry only if the key exists.

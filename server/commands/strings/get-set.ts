@@ -33,17 +33,18 @@ function isValidGet(args: readonly Buffer[]): boolean {
 }
 
 const get: Handler = (call) => {
-  const { server, connection, args } = call;
+  const { server, job, args } = call;
   const address = keyAt(call, 1);
   if (!isValidGet(args)) fail(wrongArity('get'));
   if (args.length > 2 || keepsSiblings(server, address)) getWithContext(call);
-  else connection.session.get(address, call, replyNewest);
+  else job.keys.get(address, call, replyNewest);
 };
 
-function replyNewest({ server, slot }: Call, failure: Failure | undefined, held: ObjectBytes | undefined): void {
+function replyNewest({ server, job, slot }: Call, failure: Failure | undefined, held: ObjectBytes | undefined): void {
   if (replyIfFailed(server, slot, failure)) return;
-  const object = readable(server, held);
-  const at = object === undefined ? -1 : visibleSibling(object, server.clock.nowMs(), true);
+  const nowMs = job.nowMs();
+  const object = readable(held, nowMs);
+  const at = object === undefined ? -1 : visibleSibling(object, nowMs, true);
   server.statistics.countLookup(at >= 0);
   if (object === undefined || at < 0) {
     slot.out.nullBulk();
@@ -58,10 +59,10 @@ function replyNewest({ server, slot }: Call, failure: Failure | undefined, held:
 }
 
 function getWithContext(call: Call): void {
-  const { clock, statistics, node } = call.server;
+  const { statistics, node } = call.server;
   const hasMeta = call.args.length === 4;
   readKey(call, (object, address) => {
-    const nowMs = clock.nowMs();
+    const nowMs = call.job.nowMs();
     statistics.countLookup(object !== undefined && visibleSibling(foldedObject(object, nowMs), nowMs, false) >= 0);
     const meta = hasMeta ? { isStrict: node.strict.covers(address) } : undefined;
     return contextReply(node.tokens, address, object, nowMs, meta);
@@ -69,17 +70,17 @@ function getWithContext(call: Call): void {
 }
 
 const set: Handler = (call) => {
-  const { server, args } = call;
+  const { server, job, args } = call;
   const address = keyAt(call, 1);
   const value = args[2];
   checkValue(call, value);
   if (args.length === 3) return putPlain(call, address, { tombstone: false, expiryMs: 0, value });
-  const options = parseSetArguments(args, server.clock.nowMs());
+  const options = parseSetArguments(args, job.nowMs());
   setWithOptions(call, address, value, options, options.token && contextOfToken(server, address, options.token));
 };
 
 const mget: Handler = (call) => {
-  const { server, connection, args } = call;
+  const { server, connection, job, args } = call;
   checkKeys(call, 1);
   // Stop retaining values once the reply exceeds the output limit: a small request can name the same large value many
   // times.
@@ -88,11 +89,11 @@ const mget: Handler = (call) => {
   const gather = new Gather<Buffer>(call, args.length - 1, (values) =>
     bytes <= max ? values : fail(`ERR the reply would be over ${max} bytes long (client-output-buffer-limit)`),
   );
-  const { db, session } = connection;
+  const { db, keys } = job;
   const readBatch = (from: number, end: number): void => {
-    const addresses = args.slice(from + 1, end + 1).map((key) => session.addressOf(db, key));
-    session.getMany(addresses, (index, failure, object) => {
-      const shown = visibleString(server, addresses[index], object);
+    const addresses = args.slice(from + 1, end + 1).map((key) => keys.addressOf(db, key));
+    keys.getMany(addresses, (index, failure, object) => {
+      const shown = visibleString(server, addresses[index], object, job.nowMs());
       server.statistics.countLookup(shown !== undefined);
       // As in Redis, keys of other types count as missing.
       const value = typeof shown === 'string' ? undefined : shown;
@@ -106,11 +107,11 @@ const mget: Handler = (call) => {
 };
 
 const mset: Handler = (call) => {
-  const { server, connection, args } = call;
+  const { server, job, args } = call;
   if (args.length % 2 === 0) fail(wrongArity('mset'));
   checkKeys(call, 1, 2);
   checkValues(call, 2, 2);
-  const { db, session } = connection;
+  const { db, keys } = job;
   const count = (args.length - 1) / 2;
   let bytes = 0;
   for (let at = 1; at < args.length; at++) bytes += args[at].length;
@@ -121,11 +122,11 @@ const mset: Handler = (call) => {
   const put = (part: number): void => {
     const rows: ClientPut[] = [];
     for (let at = 1 + part * rowsPerBatch * 2; at < args.length && rows.length < rowsPerBatch; at += 2) {
-      const address = session.addressOf(db, args[at]);
+      const address = keys.addressOf(db, args[at]);
       const written: Written = { tombstone: false, expiryMs: 0, value: args[at + 1] };
       rows.push({ address, context: contextOfPlainPut(server, address), written });
     }
-    session.putMany(rows, (failure) => gather.arrived(part, failure, undefined));
+    keys.putMany(rows, (failure) => gather.arrived(part, failure, undefined));
   };
   gather.send(put, bytes / parts, rowsPerBatch);
 };

@@ -14,22 +14,17 @@ const INT64_MIN = -(2n ** 63n);
 
 /** Increments the key. Replies with an integer, or a bulk string for `INCRBYFLOAT`. */
 function add(call: Call, by: Decimal, isFloat: boolean): void {
-  const { server, slot, connection, args } = call;
+  const { server, slot, job, args } = call;
   const argument = args[1];
   checkKey(call, argument);
-  const address = connection.addressOf(argument);
-  connection.session.modify(
-    address,
-    { kind: 'increment', by, isFloat },
-    undefined,
-    (_state, failure, _applied, value) => {
-      if (replyIfFailed(server, slot, failure)) return;
-      if (value === undefined) throw new Error('an increment returned no value');
-      if (isFloat) slot.out.bulk(value);
-      else slot.out.integer(safeInteger(value) ?? BigInt(value.toString('latin1')));
-      slot.complete();
-    },
-  );
+  const address = job.addressOf(argument);
+  job.keys.modify(address, { kind: 'increment', by, isFloat }, undefined, (_state, failure, _applied, value) => {
+    if (replyIfFailed(server, slot, failure)) return;
+    if (value === undefined) throw new Error('an increment returned no value');
+    if (isFloat) slot.out.bulk(value);
+    else slot.out.integer(safeInteger(value) ?? BigInt(value.toString('latin1')));
+    slot.complete();
+  });
 }
 
 const incr: Handler = (call) => add(call, { units: 1n, scale: 0 }, false);

@@ -72,9 +72,9 @@ function readChange(args: readonly Buffer[], nowMs: number): BoundedIncrement {
 }
 
 const increx: Handler = (call) => {
-  const { server, args } = call;
+  const { job, args } = call;
   checkKey(call, args[1]);
-  const change = readChange(args, server.clock.nowMs());
+  const change = readChange(args, job.nowMs());
   updateKey(call, boundedIncrement(change), (_applied, answer) => {
     const numbers = answer?.toString('latin1').split(' ') ?? [];
     return numbers.map((number): Reply => (change.isFloat ? (out) => out.decimal(number) : BigInt(number)));

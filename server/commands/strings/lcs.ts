@@ -46,7 +46,7 @@ function parseOptions(args: readonly Buffer[]): LcsOptions {
 }
 
 const lcs: Handler = (call) => {
-  const { server, connection, args } = call;
+  const { server, job, args } = call;
   checkKey(call, args[1]);
   checkKey(call, args[2]);
   let areStrings = true;
@@ -60,9 +60,9 @@ const lcs: Handler = (call) => {
     return commonReply(a, b, options);
   });
   for (const index of [0, 1]) {
-    const address = connection.addressOf(args[1 + index]);
-    connection.session.get(address, undefined, (_state, failure, object) => {
-      const shown = visibleString(server, address, object);
+    const address = job.addressOf(args[1 + index]);
+    job.keys.get(address, undefined, (_state, failure, object) => {
+      const shown = visibleString(server, address, object, job.nowMs());
       server.statistics.countLookup(shown !== undefined);
       areStrings &&= typeof shown !== 'string';
       const value = typeof shown === 'string' ? undefined : shown;

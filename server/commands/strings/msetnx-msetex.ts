@@ -18,31 +18,31 @@ interface Pair {
 }
 
 const msetnx: Handler = (call) => {
-  const { connection, args } = call;
+  const { job, args } = call;
   if (args.length % 2 === 0) fail(wrongArity('msetnx'));
   checkKeys(call, 1, 2);
   checkValues(call, 2, 2);
-  setAtomically(call, pairsIn(connection, args.slice(1)), { condition: 'absent', keepTtl: false, expiryMs: 0 });
+  setAtomically(call, pairsIn(job, args.slice(1)), { condition: 'absent', keepTtl: false, expiryMs: 0 });
 };
 
 const msetex: Handler = (call) => {
-  const { server, connection, args } = call;
+  const { job, args } = call;
   const count = parseInt64(args[1]) ?? 0n;
   if (count < 1n || count > INT32_MAX) fail('ERR invalid numkeys value');
   const end = 2 + 2 * Number(count);
   if (end > args.length) fail('ERR wrong number of key-value pairs');
-  const options = parseSetArguments(args, server.clock.nowMs(), end, 'msetex');
+  const options = parseSetArguments(args, job.nowMs(), end, 'msetex');
   const { condition, keepTtl, expiryMs, get, token } = options;
   if (typeof condition !== 'string' || get || token !== undefined) fail(SYNTAX_ERROR);
   checkKeys(call, 2, 2);
   checkValues(call, 3, 2);
-  setAtomically(call, pairsIn(connection, args.slice(2, end)), { condition, keepTtl, expiryMs });
+  setAtomically(call, pairsIn(job, args.slice(2, end)), { condition, keepTtl, expiryMs });
 };
 
 /** Parses the key-value pairs. */
-function pairsIn({ db, session }: Call['connection'], words: readonly Buffer[]): readonly Pair[] {
+function pairsIn({ db, keys }: Call['job'], words: readonly Buffer[]): readonly Pair[] {
   return Array.from({ length: words.length / 2 }, (_, at) => ({
-    address: session.addressOf(db, words[2 * at]),
+    address: keys.addressOf(db, words[2 * at]),
     value: words[2 * at + 1],
   }));
 }
@@ -57,7 +57,9 @@ function setAtomically(call: Call, pairs: readonly Pair[], { condition, keepTtl,
   function* program(keys: Keys): Steps<number> {
     let isMet = true;
     yield* readRows(keys, read, (at, object) => {
-      isMet &&= condition === 'always' || hasVisibleValue(server, addresses[at], object) === (condition === 'present');
+      isMet &&=
+        condition === 'always' ||
+        hasVisibleValue(server, addresses[at], object, keys.nowMs()) === (condition === 'present');
       return isMet;
     });
     if (!isMet) return 0;

@@ -31,9 +31,9 @@ export function contextOfPlainPut(server: Server, address: Address): VersionVect
  * A plain `SET key value` supersedes the versions that the coordinator has seen, or adds a sibling if the keyspace has
  * `reconcile=siblings`.
  */
-export function putPlain({ server, slot, connection }: Call, address: Address, written: Written): void {
+export function putPlain({ server, slot, job }: Call, address: Address, written: Written): void {
   const context = contextOfPlainPut(server, address);
-  connection.session.put(address, context, written, { server, slot }, replyOk);
+  job.keys.put(address, context, written, { server, slot }, replyOk);
 }
 
 function replyOk({ server, slot }: { server: Server; slot: ReplySlot }, failure: Failure | undefined): void {
@@ -50,12 +50,12 @@ export function setWithOptions(
   { condition, get: returnsPrevious, keepTtl, expiryMs }: Omit<SetArguments, 'token'>,
   context: VersionVector | undefined,
 ): void {
-  const { server, slot, connection } = call;
+  const { server, slot, job } = call;
   if (condition === 'always' && !returnsPrevious && !keepTtl) {
     const written: Written = { tombstone: false, expiryMs, value };
     if (context === undefined) putPlain(call, address, written);
     else {
-      connection.session.put(address, context, written, undefined, (_state, failure, object) =>
+      job.keys.put(address, context, written, undefined, (_state, failure, object) =>
         respondWith(call, failure, () => tokenAfter(server, address, context, object)),
       );
     }
@@ -70,7 +70,7 @@ export function setWithOptions(
     context: context ?? contextOfPlainPut(server, address),
     returnsPrevious,
   };
-  connection.session.modify(address, change, undefined, (_state, failure, applied, previous, object) => {
+  job.keys.modify(address, change, undefined, (_state, failure, applied, previous, object) => {
     if (replyIfFailed(server, slot, failure)) return;
     if (returnsPrevious) server.statistics.countLookup(previous !== undefined);
     if (returnsPrevious) respond(slot, previous);

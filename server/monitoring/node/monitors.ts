@@ -9,7 +9,7 @@ import { MONITORED_ARGUMENTS_MAX } from './limits.js';
 const MS_PER_S = 1000;
 const US_DIGITS = 6;
 
-interface Caller {
+interface Sender {
   /** The database number that the client selected. After `SWAPDB` it differs from the number used in storage. */
   readonly selected: number;
   readonly address: string;
@@ -42,7 +42,7 @@ export class Monitors {
    * Sends a started command to all monitors, with the database that is selected after it. The line is queued in order
    * with each monitor's own replies. A monitor that stops reading is disconnected like any client.
    */
-  feed(from: Caller, command: Command, args: readonly Buffer[]): void {
+  feed(from: Sender, command: Command, args: readonly Buffer[]): void {
     if (command.row.flags.includes('admin')) return;
     const more = args.length - MONITORED_ARGUMENTS_MAX;
     const shown = redactArguments(command.row, more > 0 ? args.slice(0, MONITORED_ARGUMENTS_MAX) : args);
@@ -52,8 +52,8 @@ export class Monitors {
         this.remove(monitor);
         continue;
       }
-      if (monitor.execReplies !== undefined) {
-        monitor.execReplies.simple(line);
+      if (monitor.execution !== undefined) {
+        monitor.execution.replies.simple(line);
         continue;
       }
       const slot = monitor.replies.open();
@@ -62,7 +62,7 @@ export class Monitors {
     }
   }
 
-  #line({ selected, address }: Caller, args: readonly Buffer[]): string {
+  #line({ selected, address }: Sender, args: readonly Buffer[]): string {
     const us = Math.trunc(this.clock.nowMs() * MS_PER_S);
     const seconds = Math.trunc(us / MS_PER_S / MS_PER_S);
     const fraction = String(us % (MS_PER_S * MS_PER_S)).padStart(US_DIGITS, '0');

@@ -1,12 +1,11 @@
-import type { Keys } from '../../../cluster/executor/keys.js';
-import type { Address } from '../../../cluster/ring/address.js';
 import type { Session } from '../../../cluster/routing/session.js';
 import type { Login } from '../../acl/login.js';
 import type { ReplyBuffer, RespVersion } from '../../protocol/resp/reply-buffer.js';
+import { Caller, JobContext } from './job-context.js';
 import { VALUE_BYTES_ESTIMATE_MIN } from './limits.js';
 import type { Subscriptions } from './subscriptions.js';
 import type { Tracker } from './tracker.js';
-import { type Outgoing, type QueuedRequests, WatchedKeys } from './transaction.js';
+import { type QueuedRequests, WatchedKeys } from './transaction.js';
 
 /** The state of a blocked command. */
 export interface Block {
@@ -22,10 +21,16 @@ export interface Block {
   readonly onUnblocked?: () => void;
 }
 
+/** A transaction whose commands are running. */
+interface Execution {
+  readonly caller: Caller;
+  readonly commandCount: number;
+  /** Collects the replies, and any output interleaved with them. */
+  readonly replies: ReplyBuffer;
+}
+
 /** Per-client state: identity, settings, and any open transaction, subscriptions or blocked command. */
-export class ClientState {
-  /** The logical database number set by `SELECT`. */
-  selected = 0;
+export class ClientState extends Caller {
   resp: RespVersion = 2;
   name = '';
   libraryName = '';
@@ -45,10 +50,8 @@ export class ClientState {
   block: Block | undefined = undefined;
   /** The requests queued since `MULTI`, or undefined outside a transaction. */
   transaction: QueuedRequests | undefined = undefined;
-  /** Number of commands in the executing transaction, or 0 if there is none. */
-  executing = 0;
-  /** Collects the replies of the executing transaction, and any output interleaved with them. */
-  execReplies: ReplyBuffer | undefined = undefined;
+  /** Set while the commands of `EXEC` run. They use their own context, not that of the connection. */
+  execution: Execution | undefined = undefined;
   watched = new WatchedKeys();
   /** Set by `MONITOR`. */
   isMonitor = false;
@@ -60,8 +63,6 @@ export class ClientState {
   subscriptions: Subscriptions | undefined = undefined;
   /** Set while `CLIENT TRACKING` is on. */
   tracker: Tracker | undefined = undefined;
-  /** Messages published by the running transaction or script. They are sent once it commits. */
-  outbox: Outgoing[] | undefined = undefined;
   /**
    * Set by `SYNC`. Input then goes to `receive` instead of being parsed as commands. `status` returns the replica's
    * line in `INFO replication`, if any.
@@ -75,34 +76,21 @@ export class ClientState {
    */
   valueBytesExpected = VALUE_BYTES_ESTIMATE_MIN;
 
-  /** Where commands access keys: the cluster session, or the key set of the running transaction. */
-  session: Keys;
-
   constructor(
     readonly clusterSession: Session,
     readonly login: Login,
   ) {
-    this.session = clusterSession;
+    super(new JobContext(clusterSession, 0, login.user));
   }
 
-  /** False while commands run against the key set of a transaction or script. */
-  get usesClusterSession(): boolean {
-    return this.session.missing === undefined;
-  }
-
-  /** The stored database number that `selected` maps to, which `SWAPDB` can change. */
-  get db(): number {
-    return this.session.storedDatabase(this.selected);
-  }
-
-  /** Returns the address of a key in the current database. */
-  addressOf(key: Buffer): Address {
-    return this.session.addressOf(this.db, key);
+  /** The database number to report for this client. */
+  get selected(): number {
+    return (this.execution?.caller ?? this).job.selected;
   }
 
   /** Whether the client is queueing or executing a transaction. */
   get isInTransaction(): boolean {
-    return this.transaction !== undefined || this.executing > 0;
+    return this.transaction !== undefined || this.execution !== undefined;
   }
 
   /** Updates `valueBytesExpected` with the size of one value from a multi-key read. */

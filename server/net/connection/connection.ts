@@ -8,6 +8,7 @@ import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { endpointText } from '../endpoint.js';
 import { formatClientInfo } from './client-info.js';
 import { ClientState } from './client-state.js';
+import type { Caller } from './job-context.js';
 import type { QueueContext } from './queue-context.js';
 import { ReplyQueue, type ReplySlot } from './reply-queue.js';
 import { RequestQueue } from './request-queue.js';
@@ -27,9 +28,9 @@ export interface RequestHandler {
   rejectionFor(remoteAddress: string | undefined): string | undefined;
   /**
    * Executes one request: opens a reply slot, writes the reply and completes the slot, possibly asynchronously. `args`
-   * is never empty. A nested command passes the `slot` to reply into.
+   * is never empty. A nested command passes the `slot` to reply into, and its `caller`.
    */
-  dispatch(connection: ClientConnection, args: Buffer[], slot?: ReplySlot): void;
+  dispatch(connection: ClientConnection, args: Buffer[], slot?: ReplySlot, caller?: Caller): void;
 }
 
 /** State shared by all connections of a server. */
@@ -165,8 +166,8 @@ export class ClientConnection extends ClientState {
   }
 
   /** This method and those below are for the request and reply queues only. */
-  dispatch(args: Buffer[], slot?: ReplySlot): void {
-    this.context.handler.dispatch(this, args, slot);
+  dispatch(args: Buffer[], slot?: ReplySlot, caller?: Caller): void {
+    this.context.handler.dispatch(this, args, slot, caller);
   }
 
   /** Replies with a protocol error and closes the connection. */

@@ -81,8 +81,9 @@ export class RequestQueue implements Schedulable {
       },
       needsAuth: () => connection.login.needsAuth,
       keys: {
-        expect: (bytes, start, end) => connection.session.prefetcher.expect(connection.db, bytes, start, end),
-        fetch: () => connection.session.prefetcher.fetch(),
+        expect: (bytes, start, end) =>
+          connection.clusterSession.prefetcher.expect(connection.job.db, bytes, start, end),
+        fetch: () => connection.clusterSession.prefetcher.fetch(),
       },
     });
   }
@@ -99,7 +100,7 @@ export class RequestQueue implements Schedulable {
 
   /** Whether an exclusive command is pending or running. Commands inside a transaction are exclusive. */
   get isExclusive(): boolean {
-    return this.#exclusive !== undefined || this.#connection.executing > 0;
+    return this.#exclusive !== undefined || this.#connection.execution !== undefined;
   }
 
   /** Stops dispatch until `resume`. For a command whose result affects the meaning of later requests. */
@@ -285,7 +286,7 @@ export class RequestQueue implements Schedulable {
     const exclusive = this.#exclusive;
     if (exclusive === undefined || exclusive.hasBegun || !this.#connection.replies.isFirst(exclusive.slot)) return;
     exclusive.hasBegun = true;
-    // `begin` may complete at once, while it has wrapped the connection's session. Later requests must not see that.
+    // `begin` may complete at once, and later requests must not run before it returns.
     this.#isBeginning = true;
     exclusive.begin();
     this.#isBeginning = false;

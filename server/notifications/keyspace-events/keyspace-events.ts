@@ -4,7 +4,6 @@
  */
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { ClusterNode } from '../../../cluster/node.js';
-import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
@@ -15,7 +14,7 @@ import { foldedObject, visibleSibling } from '../../../cluster/versioning/folded
 import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
 import { EVENT_LETTERS } from '../../config/event-classes.js';
 import type { Settings } from '../../config/settings.js';
-import type { ClientConnection } from '../../net/connection/connection.js';
+import type { JobContext } from '../../net/connection/job-context.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { Subscribers } from '../pubsub/subscribers.js';
 import { CHANNEL_LETTERS, type Publish, publishOnChannels, SUBKEY_LETTERS } from './channels.js';
@@ -39,7 +38,6 @@ interface EventParts {
   readonly node: ClusterNode;
   readonly settings: Settings;
   readonly timers: Pick<Timers, 'endOfTick'>;
-  readonly clock: Clock;
 }
 
 export class KeyspaceEvents {
@@ -62,24 +60,24 @@ export class KeyspaceEvents {
     applyConfig();
   }
 
-  /** Returns the session for the command to use, wrapped to record its key accesses if it can emit events. */
-  observe({ session, outbox }: Pick<ClientConnection, 'session' | 'outbox'>, { row, fullName }: Command): Keys {
-    const { node, clock } = this.#parts;
+  /** Returns the context for the command to use. It records the key accesses if the command can emit events. */
+  observe(job: JobContext, { row, fullName }: Command): JobContext {
+    const { keys, outbox } = job;
+    const { node } = this.#parts;
     const mayWrite = row.flags.includes('write');
     const [name = ''] = fullName.split('|');
     const emitsMisses = this.#classes.includes(MISSES);
-    if (!mayWrite && (!emitsMisses || !row.flags.includes('readonly') || SILENT_READS.includes(name))) return session;
+    if (!mayWrite && (!emitsMisses || !row.flags.includes('readonly') || SILENT_READS.includes(name))) return job;
     // A transaction or script may be retried, so its events go to the outbox and are published when it ends.
     const publish: Publish =
       outbox === undefined
         ? (channel, message) => node.pubSub.publish('channel', channel, message)
         : (channel, message) => outbox.push({ kind: 'channel', channel, message });
-    const order = outbox === undefined ? this.orderOf(session) : new EventOrder();
+    const order = outbox === undefined ? this.orderOf(keys) : new EventOrder();
     const observer: KeyObserver = {
       detectsMissing: NEEDS_STATE.test(this.#classes),
       needsFields: mayWrite && row.group === 'hash' && SUBKEY_LETTERS.test(this.#classes),
-      nowMs: () => clock.nowMs(),
-      stateOf: (address, object) => this.#stateOf(address, object),
+      stateOf: (address, object, nowMs) => this.#stateOf(address, object, nowMs),
       beginStep: () => {
         const accesses: KeyAccess[] = [];
         const inOrder = order.reserve();
@@ -89,7 +87,7 @@ export class KeyspaceEvents {
         return { accesses, end: () => inOrder(emitAll) };
       },
     };
-    return new ObservedKeys(session, observer);
+    return job.withKeys(new ObservedKeys(keys, observer));
   }
 
   orderOf(session: Keys): EventOrder {
@@ -123,10 +121,9 @@ export class KeyspaceEvents {
     if (number !== undefined) publishOnChannels(classes, { db: number, name, key, fields }, publish);
   }
 
-  #stateOf(address: Address, object: ObjectBytes | undefined): KeyState | undefined {
+  #stateOf(address: Address, object: ObjectBytes | undefined, nowMs: number): KeyState | undefined {
     if (object === undefined) return undefined;
-    const { node, clock } = this.#parts;
-    const nowMs = clock.nowMs();
+    const { node } = this.#parts;
     const read = foldedObject(object, nowMs);
     const at = visibleSibling(read, nowMs, node.keyspaces.of(address.key).reconcile === 'newest');
     if (at < 0) return undefined;

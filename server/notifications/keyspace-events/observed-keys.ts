@@ -42,11 +42,10 @@ export interface Step {
 export interface KeyObserver {
   /** Whether the observer needs to know the previous state of keys, which costs extra reads. */
   readonly detectsMissing: boolean;
-  readonly nowMs: () => number;
   /** Whether the command works on a hash, and the observer needs the written fields. */
   readonly needsFields: boolean;
   /** Returns undefined if a plain read of this object would find no value. */
-  readonly stateOf: (address: Address, object: ObjectBytes | undefined) => KeyState | undefined;
+  readonly stateOf: (address: Address, object: ObjectBytes | undefined, nowMs: number) => KeyState | undefined;
   beginStep(): Step;
 }
 
@@ -60,10 +59,6 @@ export class ObservedKeys implements Keys {
     this.#keys = keys;
     this.#observer = observer;
     this.#outerStep = outerStep;
-  }
-
-  get usesUndeclared(): boolean {
-    return this.#keys.usesUndeclared === true;
   }
 
   get missing(): readonly Address[] | undefined {
@@ -97,6 +92,10 @@ export class ObservedKeys implements Keys {
     };
   }
 
+  nowMs(): number {
+    return this.#keys.nowMs();
+  }
+
   storedDatabase(number: number): number {
     return this.#keys.storedDatabase(number);
   }
@@ -114,7 +113,8 @@ export class ObservedKeys implements Keys {
     const access = newAccess(address, 'read');
     step.accesses.push(access);
     this.#keys.get(address, undefined, (_state, failure, object) => {
-      if (failure === undefined) access.flags = HAS_FACTS | (this.#observer.stateOf(address, object) ? 0 : WAS_MISSING);
+      if (failure === undefined)
+        access.flags = HAS_FACTS | (this.#observer.stateOf(address, object, this.nowMs()) ? 0 : WAS_MISSING);
       this.#end(step);
       done(state, failure, object);
     });
@@ -223,7 +223,7 @@ export class ObservedKeys implements Keys {
 
   /** Writing a string that has already expired counts as deleting the key. */
   #accessOfSet(address: Address, expiryMs: number, returnsPrevious = false): KeyAccess {
-    const isExpired = expiryMs !== 0 && expiryMs <= this.#observer.nowMs();
+    const isExpired = expiryMs !== 0 && expiryMs <= this.nowMs();
     const access = newAccess(address, isExpired ? 'delete' : 'write', expiryMs, [], returnsPrevious);
     access.after = { type: 'string', expiryMs };
     return access;
@@ -231,7 +231,7 @@ export class ObservedKeys implements Keys {
 
   #readState(address: Address, done: (state: KeyState | undefined) => void): void {
     this.#keys.get(address, undefined, (_state, failure, object) => {
-      if (failure === undefined) done(this.#observer.stateOf(address, object));
+      if (failure === undefined) done(this.#observer.stateOf(address, object, this.nowMs()));
     });
   }
 
@@ -246,7 +246,7 @@ export class ObservedKeys implements Keys {
     }
     if (kind !== 'expire') return newAccess(address, kind === 'delete' ? 'delete' : 'write');
     const { expiryMs } = change;
-    return newAccess(address, expiryMs !== 0 && expiryMs <= this.#observer.nowMs() ? 'delete' : 'expire', expiryMs);
+    return newAccess(address, expiryMs !== 0 && expiryMs <= this.nowMs() ? 'delete' : 'expire', expiryMs);
   }
 
   /** Records writes that are about to start, checking for missing keys if required. Returns the completion callback. */

@@ -116,7 +116,7 @@ export class TrackedClients implements WriteListener {
   /** Runs a command of a client that tracks keys. */
   run(client: ClientConnection, tracker: Tracker, command: Command, args: readonly Buffer[], run: () => void): void {
     // A transaction's reads are registered up front, because it may fetch its keys as soon as it starts.
-    const isOutermost = client.executing === 0;
+    const isOutermost = client.execution === undefined;
     if (isOutermost) {
       // Run the command in its own batch, so that its writes can be attributed to this client.
       this.#parts.commitNow();

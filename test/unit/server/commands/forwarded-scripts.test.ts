@@ -65,10 +65,15 @@ test.serial("a declined script and its client's later ones run once at the origi
   const { client, other, sent } = await open(t);
   const longReply = `EVAL 'return {${INCR}, string.rep("x", 70000)}' 1 k`;
   const otherLeader = `EVAL 'redis.call("incr", ARGV[1]) return ${INCR}' 1 k ${other}`;
-  for (const unsuited of [longReply, otherLeader]) {
+  // The three scripts travel together only if all of them, or none, may use undeclared keys.
+  const countAnyKey = `EVAL 'return redis.call("incr", ARGV[1])' 1 k k`;
+  for (const [count, unsuited] of [
+    [COUNT, longReply],
+    [countAnyKey, otherLeader],
+  ]) {
     await client.ask('DEL k');
     const before = sent();
-    const replies = await client.ask([COUNT, unsuited, COUNT].join('\r\n'));
+    const replies = await client.ask([count, unsuited, count].join('\r\n'));
     t.deepEqual(replies.match(/:\d+/g), [':1', ':2', ':3']);
     t.true(sent() - before <= 1);
   }

@@ -262,7 +262,7 @@ test.serial('a client blocked on many keys locks none while they are empty, then
   const keys = Array.from({ length: 100 }, freshKey);
   const client = await at(0).connect();
   await client.ask('PING');
-  const session = [...at(0).server.clients].at(-1)?.session;
+  const session = [...at(0).server.clients].at(-1)?.clusterSession;
   if (session === undefined) return t.fail();
   const transact = session.transact.bind(session);
   const taken: string[][] = [];

@@ -109,7 +109,7 @@ test.serial('a client blocked on many streams rereads only the one that changed'
   const keys = Array.from({ length: 40 }, freshKey);
   const client = await connect(0);
   await client.ask('PING');
-  const session = [...(cluster[0] as LiveServer).server.clients].at(-1)?.session;
+  const session = [...(cluster[0] as LiveServer).server.clients].at(-1)?.clusterSession;
   if (session === undefined) return t.fail();
   const command = session.command.bind(session);
   const keysRead: string[] = [];

@@ -127,7 +127,7 @@ test('client info has the fields of Redis 7.0 in order, followed by newer fields
   const client = await loopback.connect();
   const connection = loopback.newest();
   connection.name = 'cart';
-  connection.selected = 3;
+  connection.select(3);
   connection.isReadonly = true;
   connection.libraryName = 'ioredis';
   client.send('CLIENT LIST\r\n');
