@@ -60,7 +60,7 @@ try {
     tests.failed += alone.failed;
   }
   // Repeat the failed checks next to ava's summary, because their output has long since scrolled away.
-  for (const name of failedChecks) console.error(`✘ The check of ${name} failed, see above the tests.`);
+  for (const name of failedChecks) console.log(`✘ The check of ${name} failed, see above the tests.`);
   showSlowest(tests.slow);
   showSeed();
   passed = tests.passed;
