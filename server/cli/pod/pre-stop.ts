@@ -1,6 +1,7 @@
 /** `cartwheel pod pre-stop`: Kubernetes runs this hook before every SIGTERM, whatever the reason for the stop. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Environment, messageOf } from '../../client/connection-options.js';
+import { Denial } from './denial.js';
 import { AccessDenied } from './kubernetes-api.js';
 import { Leave } from './leave.js';
 import { readReadiness, sendDynamo } from './local-node.js';
@@ -21,13 +22,14 @@ export async function preStop(environment: Environment, report: (line: string) =
   const { ordinal } = readPod(environment);
   const gate = new StopGate(ordinal, Date.now());
   const leave = new Leave(environment);
+  const denial = new Denial();
   let reported: string | undefined;
   await pause(TIMESTAMP_STEP_MS);
   // Keep asking the API, because neither wait can end once the other pods are stopped too.
   for (; ; await pause(POLL_MS)) {
     const plan = await readPlan(environment, ordinal);
     if (plan === 'stop all') return;
-    if (plan instanceof AccessDenied) throw plan;
+    if (denial.meansUninstall(plan instanceof AccessDenied, Date.now())) throw plan;
     if (plan === 'leave' || (leave.hasBegun && plan instanceof Error)) {
       if (await leave.isOver()) return;
       continue;

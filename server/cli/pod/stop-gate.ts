@@ -11,6 +11,8 @@ const SHUTDOWN_MS = 90_000;
 const OUT_OF_SERVICE_MS = 30_000;
 /** The longest wait if the API has never responded, since the stop may then be an uninstall. */
 const BLIND_WAIT_MS = 300_000;
+/** Deletions within this time count as one request to delete all pods. */
+const AT_ONCE_MS = 30_000;
 
 export interface Workload extends StatefulSet {
   readonly pods: readonly PodStatus[];
@@ -51,7 +53,7 @@ export class StopGate {
     if (workload !== undefined) {
       const deletion = workload.pods.find(({ ordinal }) => ordinal === this.ordinal)?.deletion;
       // Either the kubelet restarts the container after a failed probe, or all pods go, as with their namespace.
-      if (deletion === undefined || workload.pods.every((pod) => pod.deletion !== undefined)) return STOP;
+      if (deletion === undefined || areAllDeletedAtOnce(workload)) return STOP;
       this.#deadlineMs = deletion.deadlineMs - SHUTDOWN_MS;
       // An unready pod does not queue, because the others are waiting for it.
       const isUnready = readiness !== undefined && !readiness.startsWith('ready');
@@ -79,6 +81,13 @@ export class StopGate {
     }
     return undefined;
   }
+}
+
+/** A missing pod may have gone long ago, so it does not count as deleted. */
+function areAllDeletedAtOnce({ replicas, pods }: Workload): boolean {
+  const timesMs = pods.flatMap(({ deletion }) => deletion?.atMs ?? []);
+  const areAllDeleted = timesMs.length === pods.length && pods.length >= replicas;
+  return areAllDeleted && Math.max(...timesMs) - Math.min(...timesMs) <= AT_ONCE_MS;
 }
 
 function objectionOf(canStop: Outcome): string | undefined {

@@ -1,6 +1,7 @@
 import test from 'ava';
 import * as fc from 'fast-check';
 import { cacheOptions } from '../../../../server/cli/pod/cache-size.js';
+import { Denial } from '../../../../server/cli/pod/denial.js';
 import type { PodStatus } from '../../../../server/cli/pod/stateful-set.js';
 import { type Observation, StopGate } from '../../../../server/cli/pod/stop-gate.js';
 
@@ -29,6 +30,8 @@ test('a deleted pod waits only while that can help', (t) => {
     ['a scale-down', seen([...healthy, deletedAt(-1000)]), 'wait'],
     ['a failed liveness probe', seen([READY, UNREADY, READY], { canStop: 'silent' }), 'stop'],
     ['the deletion of all pods', seen([DELETED, DELETED, DELETED], { canStop: UNSAFE }), 'stop'],
+    ['deletions that are far apart', seen([DELETED, DELETED, deletedAt(-HOUR_MS / 2)], { canStop: UNSAFE }), 'wait'],
+    ['the deletion of all pods but a missing one', seen([DELETED, DELETED], { canStop: UNSAFE }), 'wait'],
     ['the pod that another awaits', seen([DELETED, READY, deletedAt(-1000)], { readiness: 'refilling' }), 'stop'],
     ['a brief loss of quorum', seen(degraded, { readiness: 'no quorum', canStop: UNSAFE }), 'wait'],
     ['a lasting one', seen(degraded, { readiness: 'no quorum', canStop: UNSAFE, nowMs: 30_000 }), 'stop'],
@@ -46,6 +49,15 @@ test('a failure of the Kubernetes API does not release a waiting pod', (t) => {
   const gate = new StopGate(0, 0);
   gate.decide(seen([DELETED, UNREADY, READY]));
   t.is(gate.decide(seen([], { workload: undefined, nowMs: HOUR_MS / 2 })).action, 'wait');
+});
+
+test('only an uninterrupted minute of denials means an uninstall', (t) => {
+  const denial = new Denial();
+  t.false(denial.meansUninstall(true, 0));
+  t.false(denial.meansUninstall(false, 30_000));
+  t.false(denial.meansUninstall(true, 60_000));
+  t.false(denial.meansUninstall(true, 119_000));
+  t.true(denial.meansUninstall(true, 120_000));
 });
 
 test('of several deleted pods, exactly one may stop', (t) => {
