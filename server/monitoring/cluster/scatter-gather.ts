@@ -1,6 +1,7 @@
 /**
- * Scatter-gather queries over the cluster links. A `QUERY_KIND.insight` request is the JSON `[name, request]`, and the
- * response is the JSON `[result]`. A node that does not know the kind or the name sends an empty response.
+ * Scatter-gather queries over the cluster links. A `QUERY_KIND.insight` request is the JSON `[name, request, true]`, and
+ * the response is the JSON `[result]`, or `[]` after a failure. A node that does not know the kind or the name sends an
+ * empty response. Releases before 1.1.0 omit the `true`, and expect an empty response after a failure too.
  */
 
 import type { ClusterNode } from '../../../cluster/node.js';
@@ -15,6 +16,7 @@ const RESPONSE_TIMEOUT_MS = 1500;
 /** Well below the smallest frame size limit. */
 const RESPONSE_BYTES_MAX = 8 * 2 ** 20;
 const EMPTY_RESPONSE = Buffer.alloc(0);
+const FAILURE_RESPONSE = Buffer.from('[]');
 
 export interface GatherResult<Result> {
   /** Keyed by node id, with the local node first. */
@@ -44,7 +46,7 @@ export class ScatterGather {
 
   /** Queries this node and all peers. Rejects only if the local handler fails. */
   async query<Result>(name: string, request: unknown = null): Promise<GatherResult<Result>> {
-    const body = Buffer.from(JSON.stringify([name, request]));
+    const body = Buffer.from(JSON.stringify([name, request, true]));
     const peers = [...this.node.peers.values()];
     const pending = Promise.all(peers.map((peer) => this.#queryPeer(peer, body)));
     const responses = new Map([[this.node.membership.self.id, (await this.#handleLocally(name, request)) as Result]]);
@@ -53,7 +55,8 @@ export class ScatterGather {
     for (const [at, { id }] of peers.entries()) {
       const reply = replies[at];
       if (reply?.length === 0) unsupported.push(id);
-      else if (reply !== undefined) responses.set(id, ...(JSON.parse(reply.toString()) as [Result]));
+      else if (reply?.equals(FAILURE_RESPONSE) === false)
+        responses.set(id, ...(JSON.parse(reply.toString()) as [Result]));
     }
     return { responses, silent: peers.map(({ id }) => id).filter((id) => !responses.has(id)), unsupported };
   }
@@ -73,14 +76,16 @@ export class ScatterGather {
   }
 
   async #respondToPeer(query: string): Promise<Buffer> {
+    let failure = EMPTY_RESPONSE;
     try {
-      const [name, request] = JSON.parse(query) as [string, unknown];
+      const [name, request, knowsFailures] = JSON.parse(query) as [string, unknown, true?];
+      if (knowsFailures) failure = FAILURE_RESPONSE;
       if (!this.#handlers.has(name)) return EMPTY_RESPONSE;
       const reply = Buffer.from(JSON.stringify([await this.#handleLocally(name, request)]));
-      return reply.length > RESPONSE_BYTES_MAX ? EMPTY_RESPONSE : reply;
+      return reply.length > RESPONSE_BYTES_MAX ? failure : reply;
     } catch (error) {
       this.log.debug({ reason: String(error) }, 'could not handle a query from another node');
-      return EMPTY_RESPONSE;
+      return failure;
     }
   }
 }
