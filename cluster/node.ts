@@ -471,6 +471,7 @@ export class ClusterNode {
       // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
       compare: (peer) => this.antiEntropy.compareAll(peer, (n) => !this.keyspaceAgreement.lacks(peer.id, n)),
     });
+    replica.onMissedWrite = () => catchUp.missedWrite();
     const view = { catchUp, keyspaces, routes, leaders: this.#leaders, membership };
     this.copies = new Copies({ ...view, replica, hints: this.hints, strict: this.strict });
     this.readiness = new Readiness({

@@ -1,7 +1,8 @@
 /**
  * The definition of a complete copy, on which the health signals rest. A node has a complete copy of a replication group
  * if it holds the group, can be reached, and has caught up on the writes that it missed. Only the node itself knows the
- * last two conditions: it has validated the partition, and it is a voter for any strict keys.
+ * other conditions: its store works, it has recovered the writes that it rejected, it has validated the partition, and it
+ * is a voter for any strict keys.
  */
 import type { Membership } from '../membership/membership.js';
 import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
@@ -19,11 +20,11 @@ import type { Strict } from '../strict/strict.js';
 interface CopiesDependencies {
   readonly membership: Membership;
   readonly keyspaces: Pick<Keyspaces, 'ns' | 'rows'>;
-  readonly catchUp: Pick<CatchUp, 'awaits'>;
+  readonly catchUp: Pick<CatchUp, 'awaits' | 'lacksRejectedWrites'>;
   readonly routes: Routes;
   readonly leaders: Pick<LeaderSelection, 'isNodeCaughtUp' | 'via'>;
   readonly hints: Pick<HintedHandoff, 'hintCountFor'>;
-  readonly replica: Pick<Replica, 'serves'>;
+  readonly replica: Pick<Replica, 'isStoreFailing' | 'serves'>;
   readonly strict: Pick<Strict, 'voterState'>;
 }
 
@@ -74,11 +75,11 @@ export class Copies {
   }
 
   #isComplete(target: Target, group: ReplicationGroup): boolean {
-    const { hints, membership, leaders, replica, strict } = this.deps;
+    const { catchUp, hints, membership, leaders, replica, strict } = this.deps;
     if (!membership.holds(target.id, group.partition, group.n) || !leaders.isNodeCaughtUp(target)) return false;
     if (hints.hintCountFor(target.id)) return false;
     if (target.peer !== undefined) return isReachable(target) || leaders.via(target.id) !== undefined;
-    if (this.#mayLackSoleWrites(group)) return false;
+    if (replica.isStoreFailing || catchUp.lacksRejectedWrites || this.#mayLackSoleWrites(group)) return false;
     // The old and the new voter overlap while a partition moves, so only `own` excludes a pending one.
     return replica.serves(group.partition) && strict.voterState(group) !== 'excluded';
   }

@@ -190,6 +190,38 @@ for (const w of [1, 2]) {
   );
 }
 
+function setDiskFault(machine: Machine, fault: 'full' | 'failing', isOn: boolean): void {
+  const store = machine.incarnation?.store;
+  assert(store);
+  if (fault === 'full') machine.isDiskLow = isOn;
+  else store.failWrites = isOn ? 'IO error' : undefined;
+}
+
+for (const fault of ['full', 'failing'] as const) {
+  test.serial(`a copy on a ${fault} disk is incomplete until it has the writes that it rejected`, async (t) => {
+    const scenario = await begin([LOGGED], 3);
+    const [key, healthy, faulty] = scenario.key('a');
+    setDiskFault(faulty, fault, true);
+    await scenario.run(healthy, 'set', key, key);
+    await scenario.advance(4 * DETECTED_MS);
+    t.deepEqual([verdictAt(scenario, healthy), verdictAt(scenario, faulty)], ['UNSAFE', 'OK']);
+    t.not(shortAt(faulty), 0);
+
+    setDiskFault(faulty, fault, false);
+    await until(scenario, () => verdictAt(scenario, healthy) === 'OK');
+    t.true(scenario.holds(faulty, key));
+    await untilHealthy(scenario);
+  });
+}
+
+test.serial('nodes can restart in turn if all disks are full, and no replica has missed a write', async (t) => {
+  const scenario = await begin([LOGGED], 3);
+  const [key, first] = scenario.key('a');
+  for (const machine of scenario.machines) scenario.fillDisk(machine, true);
+  t.is(await scenario.tryRun(first, 'set', key, key), REFUSED);
+  for (const machine of scenario.machines) t.is(verdictAt(scenario, machine), 'OK');
+});
+
 const FIVE = { ...LOGGED, n: 5, r: 3, w: 3 };
 const TWO = { ...LOGGED, n: 2, r: 1, w: 1 };
 for (const [change, before, after] of [

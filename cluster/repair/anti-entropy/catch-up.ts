@@ -2,6 +2,8 @@
  * Catch-up after downtime. Every acknowledged write is on W nodes, so a node is caught up once it has received the
  * hints of, and run anti-entropy with, all but W - 1 nodes of the ring. Reads do not wait for W = 1, but its
  * copies are complete only after a sync with all their other holders.
+ *
+ * A node that has rejected writes needs the same sync before its copies are complete, but keeps leading and serving.
  */
 
 import { Pause } from '../../background/pause.js';
@@ -13,7 +15,7 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { CATCH_UP_RETRY_MS } from './limits.js';
+import { CATCH_UP_RETRY_MS, RESYNC_WAIT_MS_MAX, RESYNC_WAIT_MS_MIN } from './limits.js';
 
 interface CatchUpDependencies {
   readonly timers: Timers;
@@ -36,6 +38,8 @@ export class CatchUp implements BackgroundTask {
   #isStopped = false;
   /** The peers that were not synced yet when this node last counted as caught up. Empty without `needsAllPeers`. */
   #unsynced = new Set<NodeId>();
+  #missedWrites = 0;
+  #resyncing: Promise<void> | undefined;
 
   constructor(private readonly deps: CatchUpDependencies) {
     this.#pause = new Pause(deps.timers);
@@ -46,6 +50,17 @@ export class CatchUp implements BackgroundTask {
     return this.#unsynced.has(id);
   }
 
+  /** Whether this node has rejected writes, and has not recovered them yet. */
+  get lacksRejectedWrites(): boolean {
+    return this.#resyncing !== undefined;
+  }
+
+  /** Call when the local replica rejects a write. Hints do not cover it, because the node is reachable. */
+  missedWrite(): void {
+    this.#missedWrites++;
+    if (!this.#isStopped) this.#resyncing ??= this.#resync();
+  }
+
   start(): void {
     this.deps.leaders.onEligible(() => this.#begin());
     this.#begin();
@@ -54,7 +69,7 @@ export class CatchUp implements BackgroundTask {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#pause.stop();
-    await this.#running;
+    await Promise.all([this.#running, this.#resyncing]);
   }
 
   #begin(): void {
@@ -107,6 +122,28 @@ export class CatchUp implements BackgroundTask {
         if (peer === undefined || (peer.reachable() && (await this.#syncWith(peer)))) this.#unsynced.delete(id);
       }
     }
+  }
+
+  /** Repeats until a sync has finished without a further rejection. */
+  async #resync(): Promise<void> {
+    let waitMs = RESYNC_WAIT_MS_MIN;
+    for (let missed = this.#missedWrites; await this.#pause.sleep(waitMs); missed = this.#missedWrites) {
+      if (missed !== this.#missedWrites) continue;
+      if ((await this.#syncOnce(missed)) && missed === this.#missedWrites) break;
+      waitMs = Math.min(2 * waitMs, RESYNC_WAIT_MS_MAX);
+    }
+    this.#resyncing = undefined;
+  }
+
+  /** Returns whether enough peers were synced. Gives up at the first rejection beyond the `missed` ones. */
+  async #syncOnce(missed: number): Promise<boolean> {
+    const { memberCount, needsAllPeers, others, writersMin } = this.deps;
+    let synced = 0;
+    for (const peer of [...others.values()]) {
+      if (this.#isStopped || missed !== this.#missedWrites) return false;
+      if (peer.reachable() && (await this.#syncWith(peer))) synced++;
+    }
+    return synced >= memberCount() - (needsAllPeers ? 1 : writersMin);
   }
 
   async #syncWith(peer: Peer): Promise<boolean> {

@@ -54,9 +54,12 @@ export class BulkWriteStore implements Store {
 
   /** False while the store is failing or backlogged. Writes then use the write queue, which handles both cases. */
   get hasCapacity(): boolean {
-    if (this.#bytes >= BULK_BYTES_MAX) return false;
-    for (const { error } of this.#inFlight) if (error !== undefined) return false;
-    return true;
+    return this.#bytes < BULK_BYTES_MAX && !this.isFailing;
+  }
+
+  get isFailing(): boolean {
+    for (const { error } of this.#inFlight) if (error !== undefined) return true;
+    return false;
   }
 
   isWriting(span: RowSpan): boolean {

@@ -43,6 +43,7 @@ export class KeyLoader {
   readonly #apply: (entry: Entry, write: HeldWrite) => StoreResult;
   readonly #watermarks: Watermarks;
   readonly #onDataLoss: () => void;
+  readonly #onReadFailure: () => void;
   readonly #latency: LatencyRecorder;
   #loggedUs: number | undefined;
   #whenIdle: (() => void)[] = [];
@@ -51,7 +52,7 @@ export class KeyLoader {
 
   /**
    * `apply` runs a waiting write once its entry is loaded. `onDataLoss` is called when a corrupt stored record is about
-   * to be overwritten.
+   * to be overwritten. `onReadFailure` is called when a read fails for another reason, which also fails the key's writes.
    */
   constructor(
     world: Pick<World, 'clock' | 'latencies' | 'log'>,
@@ -61,7 +62,9 @@ export class KeyLoader {
     apply: (entry: Entry, write: HeldWrite) => StoreResult,
     watermarks: Watermarks,
     onDataLoss: () => void,
+    onReadFailure: () => void,
   ) {
+    this.#onReadFailure = onReadFailure;
     this.#onDataLoss = onDataLoss;
     this.#world = world;
     this.#store = store;
@@ -150,6 +153,7 @@ export class KeyLoader {
    */
   #loadFailed(entry: Entry, operations: readonly HeldOperation[], reason: string, isDamaged: boolean): void {
     let failed = operations;
+    if (!isDamaged) this.#onReadFailure();
     if (isDamaged && operations.some(({ kind }) => kind !== 'load')) {
       this.#onDataLoss();
       entry.pinned = true;

@@ -163,6 +163,8 @@ export class Replica {
   readonly prefetcher: KeyPrefetcher;
   /** Tells write listeners that the row comes from another site. */
   isMergingFromLink = false;
+  /** Called when this replica may have missed a write that other nodes have stored. */
+  onMissedWrite: () => void = () => undefined;
   /** A value with a later expiry cannot have expired yet, so reading it needs no clock check. */
   #soonMs = Number.POSITIVE_INFINITY;
   #refusedWrites = 0;
@@ -252,6 +254,7 @@ export class Replica {
       (entry, write) => this.#applyHeld(entry, write),
       this.#watermarks,
       () => identity.requireNewEpoch(),
+      () => this.onMissedWrite(),
     );
     this.expired = new ExpiredValues({ ...world, clock: expiryClock }, store, this.#cache, this);
     this.elements = new Elements({
@@ -428,9 +431,9 @@ export class Replica {
     // A flush already covers the object, so there is nothing to store.
     if (this.#watermarks.isFlushed(address.db, object)) return STORED;
     const refused = this.#refusal();
-    if (refused !== undefined) return this.#refuse(refused, waiter);
+    if (refused !== undefined) return this.#refuse(refused, waiter, true);
     const entry = this.#known(address);
-    if (this.#store.diskSpace.isLow && grows(entry, object)) return this.#refuse(DISK_FULL, waiter);
+    if (this.#store.diskSpace.isLow && grows(entry, object)) return this.#refuse(DISK_FULL, waiter, true);
     if (entry !== undefined) return this.#writer.merge(entry, object, durability, waiter);
     return this.#hold(address, { kind: 'merge', bytes: Buffer.from(object), durability, waiter });
   }
@@ -448,7 +451,7 @@ export class Replica {
     stored?: StoredRows,
   ): StoreResult | undefined {
     const refused = this.#refusal();
-    if (refused !== undefined) return this.#refuse(refused, waiter);
+    if (refused !== undefined) return this.#refuse(refused, waiter, merges);
     this.isMergingFromLink = rows.isFromLink === true;
     const result = this.bulk.isBulk(rows)
       ? this.bulk.write(rows, merges, durability, waiter, stored)
@@ -479,7 +482,7 @@ export class Replica {
       pinned.push(entry.id);
     }
     let result: StoreResult | undefined;
-    if (!hasSpace) result = this.#refuse(DISK_FULL, waiter);
+    if (!hasSpace) result = this.#refuse(DISK_FULL, waiter, merges);
     else if (entries.length === addresses.length) {
       result = this.#writer.writeTogether(entries, rows, merges, durability, waiter);
     }
@@ -620,6 +623,11 @@ export class Replica {
     return this.isDiskShort && grows(this.#cache.peek(address), object);
   }
 
+  /** Whether some records are only in memory because the store fails to write them. */
+  get isStoreFailing(): boolean {
+    return (this.#queue.isFailing && this.#queue.dirtyEntries > 0) || this.#store.isFailing;
+  }
+
   /** HOT PATH. Whether a BUFFER write to a key known to `peek` would return STORED immediately. */
   get canBuffer(): boolean {
     return this.#writer.canBuffer && this.#refusal() === undefined && !this.#store.diskSpace.isLow;
@@ -711,8 +719,10 @@ export class Replica {
     return this.#queue.isFailing ? CAN_NOT_WRITE : TOO_MUCH_DIRTY;
   }
 
-  #refuse(failure: Failure, waiter: WriteWaiter): typeof REFUSED {
+  /** A merge comes from another node. Other writes begin here, and are not replicated if they are rejected. */
+  #refuse(failure: Failure, waiter: WriteWaiter, isMerge = false): typeof REFUSED {
     this.#refusedWrites++;
+    if (isMerge) this.onMissedWrite();
     this.#endOfTick.add(() => waiter.stored(failure));
     return REFUSED;
   }
@@ -720,7 +730,7 @@ export class Replica {
   /** Queues a write until its key is loaded. */
   #hold(address: Address, write: HeldWrite): StoreResult {
     const refused = this.#loader.hold(address, write);
-    return refused === undefined ? PENDING : this.#refuse(refused, write.waiter);
+    return refused === undefined ? PENDING : this.#refuse(refused, write.waiter, write.kind === 'merge');
   }
 
   #applyHeld(entry: Entry, { kind, bytes, durability, waiter }: HeldWrite): StoreResult {

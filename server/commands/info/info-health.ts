@@ -11,5 +11,6 @@ export function healthFields({ node }: Server): InfoField[] {
     ['partitions_under_replicated', short.length],
     ['partitions_without_copy', withoutCopy.length],
     ['nodes_lacking_copies', nodes.join(',')],
+    ['store_failing', Number(node.replica.isStoreFailing)],
   ];
 }

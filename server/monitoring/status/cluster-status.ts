@@ -2,7 +2,7 @@
 
 import { type InfoFields, numberOf, readPairs } from '../../client/info-text.js';
 import { differingKeyspaces, differingUsers, prefixOf } from './differences.js';
-import { DISK_FULL, EXPIRED, faultsOf, LOST, NO_MAJORITY, STRICT_TRANSITION } from './faults.js';
+import { DISK_FULL, EXPIRED, faultsOf, LOST, NO_MAJORITY, STORE_FAILING, STRICT_TRANSITION } from './faults.js';
 import type { NodeResponse } from './node-response.js';
 import { siteIn } from './site-status.js';
 import type { ClusterStatus, KeyspaceStatus, NodeStatus, TransferStatus } from './status-fields.js';
@@ -130,6 +130,7 @@ function problemsIn(info: InfoFields): string[] {
     [EXPIRED]: hasExpired,
     [LOST]: Number(info.get('transfer_partitions_lost')) > 0,
     [NO_MAJORITY]: Number(info.get('strict_partitions_without_majority')) > 0,
+    [STORE_FAILING]: info.get('store_failing') === '1',
     [STRICT_TRANSITION]: info.get('strict_state') === 'turning',
   };
   return Object.entries(problems).flatMap(([problem, applies]) => (applies ? problem : []));

@@ -90,6 +90,7 @@ test('status reports one message per problem', (t) => {
     '10.0.0.1:7002: its disk is nearly full',
     '10.0.0.1:7002: its TLS certificate has expired',
   ]);
+  t.deepEqual(faultsWith('store_failing:1'), ['10.0.0.1:7002: it cannot write to its disk']);
 });
 
 test('a node without DYNAMO TRANSFERS reports no transfers', (t) => {
