@@ -11,7 +11,7 @@ import { OneRow, type OneRowCache } from '../collections/one-row.js';
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
-import type { Target } from '../placement/target.js';
+import { isReachable, type Target } from '../placement/target.js';
 import { canCheck } from '../quorum/batches/batch-route.js';
 import type { BatchSender } from '../quorum/batches/batch-sender.js';
 import type { Receipts } from '../quorum/batches/receipts.js';
@@ -381,7 +381,9 @@ export class Batch {
       if (isStrict && this.strict === undefined && this.slots.size === 0 && parts.size === 0) this.#beginStrict();
       if (isStrict !== (this.strict !== undefined) || (isStrict && strict.blocker(address))) return LOCKS_TAKEN;
       const isLocal = leader.peer === undefined;
-      const rows = isLocal && !isStrict ? undefined : isLocal || isPrimary(quorum, address) ? 'own' : 'asked';
+      // Rows that this node stages on the replicas would not reach a leader behind a relay.
+      const hasRows = isLocal || (isPrimary(quorum, address) && (isStrict || isReachable(leader)));
+      const rows = isLocal && !isStrict ? undefined : hasRows ? 'own' : 'asked';
       const part = parts.get(leader.id) ?? { leader, wanted: [] };
       part.wanted.push({ address, reads: reads || isStrict, rows, isStrict });
       parts.set(leader.id, part);

@@ -2,6 +2,9 @@
  * The locks that this node has granted, as leader, to batches that span several nodes. It takes them back only after
  * every reachable node has written or fenced the batch's commit record (`fences.ts`).
  */
+import { isDeepStrictEqual } from 'node:util';
+import { hiddenBy } from '../collections/element-rows.js';
+import { mayHaveRows } from '../collections/key-state.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { type LockDependencies, LockSet } from '../executor/lock-set.js';
 import { type Granted, LEADER_GONE, type LockRequest, NOT_LEADER } from '../executor/locked-key.js';
@@ -11,8 +14,10 @@ import type { Timer } from '../ports/timers.js';
 import type { BatchReplica } from '../quorum/batches/batch-replica.js';
 import type { BatchSender } from '../quorum/batches/batch-sender.js';
 import type { FinalRow } from '../quorum/write-all.js';
+import { isElement } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { incarnationOf } from '../versioning/actor.js';
+import type { ObjectBytes } from '../versioning/codec.js';
 import { Fences } from './fences.js';
 import { LegacyCommits } from './legacy-commits.js';
 import { FAILED_CHECKS_MAX, GRANT_MS_MAX, GRANTS_CHECK_MS } from './limits.js';
@@ -27,6 +32,8 @@ interface Grant {
   /** The result of the latest request for locks. */
   granted?: Promise<Granted | Failure>;
   isGranting: boolean;
+  /** The granted objects that are collection headers, by address name. */
+  readonly headers: Map<string, ObjectBytes>;
   /** Strict keys have their own commit protocol, which needs no fence. */
   isStrict: boolean;
   isFencing: boolean;
@@ -81,6 +88,8 @@ export class Grants {
     grant.isGranting = false;
     if ('code' in granted)
       return granted === NOT_LEADER || granted === LEADER_GONE || granted === KEEPS_CHANGING ? undefined : granted;
+    for (const { address, object } of granted.keys)
+      if (object !== null && mayHaveRows(object)) grant.headers.set(address.name, object);
     return granted.keys.find(({ readFailure }) => readFailure !== undefined)?.readFailure ?? granted;
   }
 
@@ -93,6 +102,7 @@ export class Grants {
       lastSeenUs: this.deps.quorum.world.clock.monotonicUs(),
       locks,
       isGranting: false,
+      headers: new Map(),
       isStrict: false,
       isFencing: false,
       failedChecks: 0,
@@ -123,14 +133,15 @@ export class Grants {
    * `stored`. Returns false if it must keep the locks, because it is no primary of some of their rows.
    */
   unlockCommitted(owner: NodeId, id: number, rows: readonly FinalRow[], stored: readonly FinalRow[]): boolean {
-    const locks = this.#grants.size === 0 ? undefined : this.locksOf(owner, id);
-    if (locks === undefined) return true;
+    const grant = this.#grants.size === 0 ? undefined : this.#held(owner, id);
+    if (grant === undefined) return true;
     if (stored.length < rows.length) {
-      const names = new Set(locks.names);
+      const names = new Set(grant.locks.names);
       const countLocked = (all: readonly FinalRow[]): number =>
         all.filter(({ address }) => names.has(address.owner.name)).length;
       if (countLocked(stored) < countLocked(rows)) return false;
     }
+    for (const row of stored) if (this.#isNewCollection(grant, row)) this.deps.large.sync.invalidate(row.address);
     this.unlock(owner, id);
     return true;
   }
@@ -168,6 +179,13 @@ export class Grants {
   #held(owner: NodeId, id: number): Grant | undefined {
     const grant = this.#grants.get(nameOf(owner, id));
     return grant?.locks.isEnded === false ? grant : undefined;
+  }
+
+  /** The origin stages the rows of a new collection on any W replicas, so this node may have only its header. */
+  #isNewCollection({ headers }: Grant, { address, object }: FinalRow): boolean {
+    if (isElement(address) || !mayHaveRows(object)) return false;
+    const nowMs = this.deps.quorum.world.clock.nowMs();
+    return !isDeepStrictEqual(hiddenBy(headers.get(address.name) ?? null, nowMs), hiddenBy(object, nowMs));
   }
 
   #watch(): void {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import type { Keys } from '../../cluster/executor/keys.js';
 import { history } from './commit-history.js';
-import { COMMIT_MS, type CommitStage, call, X } from './commit-stage.js';
+import { COMMIT_MS, type CommitStage, call, LARGE, X } from './commit-stage.js';
 import { leadersAt } from './leaks.js';
 import type { Machine } from './machine.js';
 
@@ -105,6 +105,33 @@ history('a record reaches a leader through a relay', { nodes: 5 }, async (s) => 
   assert.equal(await s.run(s.leader, 'append', X, '7'), '2');
   await s.endsWith({ [X]: '07', [y]: '1' });
 });
+
+for (const moment of ['before', 'after'] as const) {
+  history(
+    `a replica replaces a large collection, and loses its link to the leader ${moment} it locks`,
+    {},
+    async (s) => {
+      const { second: origin, leader } = s;
+      const y = s.scenario.keyLedBy(origin);
+      const elements = [...'uvwxyz'];
+      const loseLink = (): void => {
+        s.scenario.cut(origin, leader);
+        s.reset(origin, leader);
+      };
+      if (moment === 'before') loseLink();
+      await s.scenario.advance(FAILOVER_MS);
+      const pending = s.scenario.transact(origin, [LARGE, y], async (within) => {
+        await call(within, 'del', LARGE);
+        await call(within, 'RPUSH', LARGE, ...elements);
+        if (moment === 'after' && origin.node?.isReachable(leader.id) === true) loseLink();
+        await s.scenario.sleep(COMMIT_MS);
+      });
+      assert.equal(await s.reply(pending), 'done');
+      assert.equal(await s.run(leader, 'LRANGE', LARGE, '0', '-1'), elements.join(' '));
+      await s.endsWith({ [LARGE]: elements.join(' ') });
+    },
+  );
+}
 
 /** Starts a large `SADD` at `origin`, and returns once its leader has written some of the members. */
 async function halfAdded(s: CommitStage, origin: Machine) {
