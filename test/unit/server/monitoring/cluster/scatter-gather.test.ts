@@ -11,6 +11,7 @@ test('a node whose handler fails is silent, and is not mistaken for an older rel
   });
   const [asking, failing, older] = lives.map(({ server }) => server);
   let hasFailed = false;
+  let outcome: unknown;
   asking.allNodes.handle('test', () => 'result');
   failing.allNodes.handle('test', () => {
     hasFailed = true;
@@ -18,8 +19,8 @@ test('a node whose handler fails is silent, and is not mistaken for an older rel
   });
   await waitUntil('both peers respond', DEADLINE_MS, async () => {
     const { responses, unsupported } = await asking.allNodes.query('test');
-    if (!hasFailed || !unsupported.includes(older.node.membership.self.id)) return 'a peer is late';
-    t.deepEqual([[...responses.values()], unsupported.length], [['result'], 1]);
-    return true;
+    outcome = [[...responses.values()], unsupported.length];
+    return (hasFailed && unsupported.includes(older.node.membership.self.id)) || 'a peer is late';
   });
+  t.deepEqual(outcome, [['result'], 1]);
 });
