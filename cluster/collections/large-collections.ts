@@ -89,7 +89,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 
   localRows(address: Address): LocalRows {
-    return new LocalRows(this.#quorum, address, this.options.oneRowElementsMax);
+    return new LocalRows(this.#quorum, address, this.options.oneRowElementsMax, () => this.#completeRows(address));
   }
 
   /** Creates the in-memory form of a many-row collection, with no elements loaded yet. */
@@ -113,19 +113,19 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return live;
   }
 
-  /**
-   * Whether the local clock of the element rows is complete. On a non-leader, the local rows must match the leader's.
-   */
-  isCounted(key: LargeKey): boolean {
-    if (key.remoteLeader !== undefined) return this.verifiedSummary(key) !== undefined;
-    return this.#quorum.replica.elements.knownSummary(key.address) !== undefined;
+  /** Counts and syncs the rows, so that `verifiedSummary` is defined. */
+  async count(key: LargeKey): Promise<Failure | undefined> {
+    const summary = await this.verify(key);
+    return 'code' in summary ? summary : undefined;
   }
 
-  /** Counts or syncs the rows, so that `isCounted` becomes true. */
-  async count(key: LargeKey): Promise<Failure | undefined> {
-    const { elements } = this.#quorum.replica;
-    const summary = await (key.remoteLeader ? this.verify(key) : elements.summary(key.address).catch(storeFailure));
-    return 'code' in summary ? summary : undefined;
+  /**
+   * Called on the leader before a conversion, whose header must hide the rows of the key's earlier collections. A node
+   * that has missed writes may lack some of them. Rejects with `StoreError`.
+   */
+  async #completeRows(address: Address): Promise<Failure | undefined> {
+    const isComplete = this.#quorum.leaders.areAllCaughtUp || this.sync.isCurrent(address);
+    return isComplete || (await this.sync.syncWithReplicas(address)) ? undefined : KEEPS_CHANGING;
   }
 
   recordGrown({ name }: Address, rowNames: readonly string[]): void {
@@ -184,7 +184,10 @@ export class LargeCollections<P extends Preloading = Preloading> {
     } else if (this.cache.get(address) === rows) this.cache.remove(address);
   }
 
-  /** The count and checksum, if the rows that this node reads are known to be complete. */
+  /**
+   * The count and checksum, if the rows that this node reads are known to be complete. Commands need that to count the
+   * elements, and deletions to hide all of them.
+   */
   verifiedSummary(key: LargeKey): Summary | undefined {
     if (key.leaderRows !== undefined) return key.summary;
     const { elements } = this.#quorum.replica;

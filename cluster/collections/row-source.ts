@@ -39,7 +39,8 @@ export class LocalRows implements RowSource {
   readonly #quorum: WriteDependencies;
   readonly #owner: Address;
 
-  constructor(quorum: WriteDependencies, owner: Address, oneRowElementsMax: number) {
+  /** `complete` fetches any rows that only other replicas have. It may reject with `StoreError`. */
+  constructor(quorum: WriteDependencies, owner: Address, oneRowElementsMax: number, private readonly complete: () => Promise<Failure | undefined>) {
     this.#quorum = quorum;
     this.#owner = owner;
     this.fullLoadBelow = oneRowElementsMax * PARTIAL_LOAD_FACTOR;
@@ -66,8 +67,9 @@ export class LocalRows implements RowSource {
     return this.#quorum.replica.elements.clock(this.#owner);
   }
 
-  seen(): Promise<VersionVector | Failure> {
-    return this.#quorum.replica.elements.summary(this.#owner).then(() => this.clock(), storeFailure);
+  async seen(): Promise<VersionVector | Failure> {
+    const failure = await this.complete().catch(storeFailure);
+    return failure ?? this.#quorum.replica.elements.summary(this.#owner).then(() => this.clock(), storeFailure);
   }
 
   put(rows: readonly RowPut[], bulkDurability: Policy['bulkDurability']): Promise<Failure | undefined> {

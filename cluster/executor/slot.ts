@@ -132,7 +132,7 @@ export class Slot implements KeyContext, LargeKey {
     return object !== null && mayHaveRows(object) && this.held.newest?.kind === LARGE;
   }
 
-  /** The combined vector clock of the element rows. It is complete only after the rows have been counted. */
+  /** The combined vector clock of the element rows. It is complete only after the rows have been verified. */
   get rowClock(): VersionVector {
     return this.leaderRows?.clock() ?? this.quorum.replica.elements.clock(this.address);
   }

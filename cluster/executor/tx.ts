@@ -170,7 +170,7 @@ export class Tx implements Keys {
   /** Applies an update. See `UpdateJob.ranSince` for `ranSince`. */
   update(address: Address, change: Update, ranSince: number | undefined): UpdateOutcome | Failure {
     const slot = this.#slot(address, change);
-    if (slot === undefined || (change.kind !== 'increment' && !this.#isCounted(slot))) return STUCK;
+    if (slot === undefined || (change.kind !== 'increment' && !this.#hasAllRows(slot))) return STUCK;
     const failure = this.#batch.materialize(slot);
     if (failure !== undefined) return failure;
     const { object } = slot;
@@ -188,7 +188,7 @@ export class Tx implements Keys {
 
   elementsClock(address: Address): VersionVector {
     const slot = this.#slot(address);
-    return slot !== undefined && this.#isCounted(slot) ? slot.rowClock : new Map();
+    return slot !== undefined && this.#hasAllRows(slot) ? slot.rowClock : new Map();
   }
 
   liveType(address: Address): CollectionType | undefined {
@@ -357,11 +357,11 @@ export class Tx implements Keys {
   }
 
   /**
-   * Whether the vector clock of the element rows is complete, as a deletion requires. If not, the job must be rerun
-   * once the clock is loaded.
+   * Whether the element rows, and therefore their clock, are complete, as a deletion requires. If not, the job must be rerun
+   * once they are.
    */
-  #isCounted(slot: Slot): boolean {
-    if (!slot.isManyRows || this.#batch.deps.large.isCounted(slot)) return true;
+  #hasAllRows(slot: Slot): boolean {
+    if (!slot.isManyRows || this.#batch.deps.large.verifiedSummary(slot) !== undefined) return true;
     this.#recordNeed(slot, NEEDS_CLOCK, true);
     return false;
   }
