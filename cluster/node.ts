@@ -544,7 +544,7 @@ export class ClusterNode {
     queries.on(QUERY_KIND.databases, databases.answer);
     queries.on(QUERY_KIND.clusterKeys, this.#keys.answer);
     queries.on(QUERY_KIND.clock, clockRounds.respond);
-    this.blockedClients = new BlockedClients(quorum, this.peers, membership.self.id, () => upgrade.isFinalized);
+    this.blockedClients = new BlockedClients(quorum, this.peers, membership.self.id, upgrade);
     queries.on(QUERY_KIND.waiting, this.blockedClients.answer);
     queries.on(QUERY_KIND.messages, this.pubSub.answer);
     queries.on(QUERY_KIND.written, this.tracking.answer);

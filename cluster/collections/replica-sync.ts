@@ -165,10 +165,10 @@ export class ReplicaSync {
 
   /** With `isNeeded`, waits for a peer that is still counting its rows. */
   async #compare(peer: Peer, address: Address, mayExchange: boolean, isNeeded: boolean): Promise<boolean> {
-    const { replica, world } = this.#node;
+    const { leaders, replica, world } = this.#node;
     for (let tries = 0; tries < SYNC_TRIES_MAX; tries++) {
       const theirs = await summaryAt(this.#node, { peer }, address);
-      if (theirs === 'late' && isNeeded && peer.reachable()) continue;
+      if (theirs === 'late' && isNeeded && (peer.reachable() || leaders.via(peer.id) !== undefined)) continue;
       if (theirs === undefined || theirs === 'late') return false;
       if (isSameSummary(theirs, await replica.elements.summary(address))) return true;
       // If this node was down recently, its peers hold hints for the rows that it missed.
@@ -200,14 +200,14 @@ export class ReplicaSync {
   }
 
   async #catchUpWith(peer: Peer, address: Address): Promise<number> {
-    const { hints, replica, routes } = this.#node;
+    const { hints, replica } = this.#node;
     const missed = hints.missedElements(peer.id, address);
     for (const chunk of chunksOf(missed, EXCHANGE_CONCURRENCY)) {
       await Promise.all(chunk.map((row) => this.#exchangeRow(peer, row)));
     }
     let count = missed.length;
     for (let from = 0; ; ) {
-      const response = await queryCollection(peer, routes, { kind: 'missed', owner: address, from }, MISSED);
+      const response = await queryCollection(peer, this.#node, { kind: 'missed', owner: address, from }, MISSED);
       if (typeof response === 'string') return count;
       const { next, rows } = response;
       await Promise.all(rows.map(({ name, object }) => mergeRow(replica, address.element(name), object, BUFFER)));
@@ -219,12 +219,12 @@ export class ReplicaSync {
 
   /** Syncs differing rows in both directions. */
   async #exchange(peer: Peer, address: Address): Promise<void> {
-    const { replica, routes } = this.#node;
+    const { replica } = this.#node;
     // Sync the header first, because it determines which elements are visible.
     await this.#exchangeRow(peer, address);
     let from = '';
     for (;;) {
-      const theirs = await queryCollection(peer, routes, { kind: 'names', owner: address, from }, NAMES);
+      const theirs = await queryCollection(peer, this.#node, { kind: 'names', owner: address, from }, NAMES);
       if (typeof theirs === 'string') return;
       const isLast = theirs.length < NAMES_PER_PAGE;
       const to = isLast ? undefined : `${theirs.at(-1)?.name}\0`;
@@ -274,15 +274,15 @@ export function hideByLocalHeader({ replica, world }: ReadDependencies, owner: A
  * 'late' if it may still be counting: a million rows take longer than the request timeout.
  */
 export async function summaryAt(
-  { replica, routes }: ReadDependencies,
+  node: ReadDependencies,
   { peer }: Pick<Target, 'peer'>,
   owner: Address,
 ): Promise<Summary | 'late' | undefined> {
   if (peer === undefined) {
-    const summary = await replica.elements.summary(owner).catch(storeFailure);
+    const summary = await node.replica.elements.summary(owner).catch(storeFailure);
     return 'code' in summary ? undefined : summary;
   }
-  const response = await queryCollection(peer, routes, { kind: 'summary', owner }, SUMMARY);
+  const response = await queryCollection(peer, node, { kind: 'summary', owner }, SUMMARY);
   if (response === 'timeout') return 'late';
   return typeof response === 'string' ? undefined : response;
 }

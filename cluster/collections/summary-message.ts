@@ -30,11 +30,12 @@ import {
   type ValueOf,
   where,
 } from '../bytes/codecs.js';
-import type { Routes } from '../placement/routes.js';
+import type { ReadDependencies } from '../quorum/dependencies.js';
+import { queryOrRelay } from '../quorum/eligibility/relay.js';
 import { DB_COUNT } from '../ring/address.js';
 import type { Summary } from '../storage/counts/tally.js';
 import type { Peer } from '../wire/peer.js';
-import { type CallError, queryPeer } from '../wire/peer-calls.js';
+import type { CallError } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { OBJECT, withAddresses } from '../wire/row-fields.js';
 
@@ -62,10 +63,10 @@ export type CollectionQuery = ValueOf<ReturnType<typeof collectionQuery>>;
 /** Resolves to the peer's response. A malformed one counts as refused. */
 export async function queryCollection<T>(
   peer: Peer,
-  { partitionCount }: Routes,
+  { leaders, routes }: Pick<ReadDependencies, 'leaders' | 'routes'>,
   query: CollectionQuery,
   response: Codec<T>,
 ): Promise<T | CallError> {
-  const reply = await queryPeer(peer, QUERY_KIND.collection, encode(collectionQuery(partitionCount), query));
+  const reply = await queryOrRelay(leaders, peer, QUERY_KIND.collection, encode(collectionQuery(routes.partitionCount), query));
   return typeof reply === 'string' ? reply : (readFields(reply, response.read) ?? 'refused');
 }

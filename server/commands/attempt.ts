@@ -14,6 +14,8 @@ export type AttemptResult = Buffer | undefined | CommandError;
 export interface Attempt {
   /** The command's keys, in argument order. */
   readonly addresses: readonly Address[];
+  /** The keys that supply data, if the command also has others. */
+  readonly sources?: readonly Address[];
   /** `isWaiting` is true if the command has already blocked. A key of the wrong type then counts as missing. */
   readonly run: (within: Keys, isWaiting: boolean) => ReturnType<Program<Buffer | undefined>>;
   /** Restores the popped elements if the client has disconnected. Omitted if an undelivered reply loses no data. */

@@ -10,6 +10,7 @@ import type { Outcome } from '../../cluster/services/blocking/wait-queue.js';
 import type { CollectionType } from '../../cluster/versioning/collection.js';
 import type { Block } from '../net/connection/client-state.js';
 import type { ClientConnection } from '../net/connection/connection.js';
+import { accessError } from './access-check.js';
 import { parseDouble } from './arguments/double.js';
 import { checkedTimeout } from './arguments/words.js';
 import { type Attempt, type AttemptResult, attemptInTransaction, attemptOnce, replyOf } from './attempt.js';
@@ -33,6 +34,9 @@ const LOCK_WITHOUT_READ_MAX = 8;
  * time would burden the garbage collector.
  */
 const lastArguments = new WeakMap<ClientConnection, Buffer[]>();
+
+/** The keys to try, one entry per attempt, in order. An `undefined` entry means all keys in a single attempt. */
+type Candidates = readonly (ReadonlySet<string> | undefined)[];
 
 interface BlockingSpec {
   /** The data type that the keys must have. */
@@ -128,10 +132,11 @@ class BlockingCommand {
   }
 
   async run(): Promise<void> {
-    const { type, group, timeoutMs, attempt } = this.#spec;
+    const { type, group, timeoutMs } = this.#spec;
     const connection = this.#connection;
     const endUs = this.#server.clock.monotonicUs() + timeoutMs * 1000;
-    for (const only of await this.#candidateKeys()) if ((await this.#attempt(false, only)) !== 'nothing') return;
+    const candidates = await this.#uncontested(await this.#candidateKeys());
+    for (const only of candidates) if ((await this.#attempt(false, only)) !== 'nothing') return;
     if (timeoutMs > 0) this.#endAt(endUs);
     // Keep reading from the socket while blocked, to detect a disconnect.
     connection.block = this.#block;
@@ -142,16 +147,31 @@ class BlockingCommand {
       id: this.#id,
       type,
       group,
-      addresses: () => attempt().addresses,
+      addresses: () => this.#sources(),
       attempt: (keys) => this.#attempt(true, keys),
     });
     if (!this.#isEnding && connection.isClosed) this.#end();
   }
 
-  /**
-   * Returns the keys to try, one entry per attempt, in order. An `undefined` entry means all keys in a single attempt.
-   */
-  #candidateKeys(): Promise<readonly (ReadonlySet<string> | undefined)[]> {
+  #sources(only?: ReadonlySet<string>): readonly Address[] {
+    const { addresses, sources = addresses } = this.#spec.attempt(only);
+    return sources;
+  }
+
+  /** Omits the keys for which other clients are blocked, because those clients must be served first. */
+  async #uncontested(candidates: Candidates): Promise<Candidates> {
+    const { type } = this.#spec;
+    // Stream entries are not popped, and the first read also validates the arguments.
+    if (type === 'stream' || candidates.length === 0) return candidates;
+    const sources = candidates.map((only) => this.#sources(only));
+    const contested = await this.#server.node.blockedClients.contested(this.#id, type, sources.flat());
+    if (contested.size === 0) return candidates;
+    return sources
+      .map((addresses) => new Set(addresses.map(({ key }) => key).filter((key) => !contested.has(key))))
+      .filter(({ size }) => size > 0);
+  }
+
+  #candidateKeys(): Promise<Candidates> {
     const { type, attempt } = this.#spec;
     const { addresses } = attempt();
     let left = addresses.length;
@@ -182,10 +202,13 @@ class BlockingCommand {
     const connection = this.#connection;
     // An attempt is a write, so it must respect `CLIENT PAUSE`.
     if (this.#isEnding || (isWaiting && pause.appliesTo(connection, true))) return 'gone';
-    const elsewhere = homeErrorOfRequest(this.#server, this.#call.args);
-    if (elsewhere !== undefined) {
+    const { command } = this.#call.slot;
+    // As in Redis, permissions are checked again when the client is woken.
+    const denial = isWaiting && command !== undefined ? accessError(this.#call, command) : undefined;
+    const refusal = denial ?? homeErrorOfRequest(this.#server, this.#call.args);
+    if (refusal !== undefined) {
       this.#call.slot.startedUs = clock.monotonicUs();
-      this.#finish(new CommandError(elsewhere, 'latin1'));
+      this.#finish(new CommandError(refusal, 'latin1'));
       return 'gone';
     }
     const beganUs = clock.monotonicUs();

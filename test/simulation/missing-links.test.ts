@@ -53,6 +53,30 @@ for (const [how, inject] of Object.entries(MEANWHILE)) {
   });
 }
 
+test.serial('a blocked client is woken although its node has no link to the leader', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([LOGGED]);
+  const [key, leader, origin] = scenario.key();
+  scenario.cut(leader, origin);
+  await scenario.advance(3 * SECOND_MS);
+  const { node } = origin;
+  if (node === undefined) return t.fail('the origin is not running');
+  let wakeUps = 0;
+  void node.blockedClients.begin({
+    id: node.hybridClock.next(),
+    type: 'list',
+    addresses: () => [node.openSession().addressOf(0, Buffer.from(key))],
+    attempt: () => {
+      wakeUps++;
+      return Promise.resolve('served');
+    },
+  });
+  await scenario.advance(SECOND_MS);
+  await scenario.run(leader, 'rpush', key, 'job');
+  await scenario.advance(SECOND_MS);
+  t.true(wakeUps > 0);
+});
+
 test.serial(
   'a node that has had no link to a leader since startup does not assume that it runs an old version',
   async (t) => {

@@ -5,20 +5,26 @@
  */
 
 import { withTimeout } from '../../background/deadline.js';
+import { addTo } from '../../bytes/add-to.js';
 import { tryDecode } from '../../bytes/byte-fields.js';
 import { chunksByBytes } from '../../bytes/chunks.js';
+import { keyStateOf } from '../../collections/key-state.js';
 import type { PeerSet } from '../../membership/peers.js';
 import type { Timer } from '../../ports/timers.js';
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
+import { queryOrRelay } from '../../quorum/eligibility/relay.js';
 import { leaderOf } from '../../quorum/key-placement.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import type { CollectionType } from '../../versioning/collection.js';
+import type { Upgrade } from '../../upgrade/upgrade.js';
+import { type CollectionType, collectionTypeOf } from '../../versioning/collection.js';
 import { newestLiveSibling } from '../../versioning/encoded.js';
+import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import type { Peer } from '../../wire/peer.js';
-import { queryPeer } from '../../wire/peer-calls.js';
+import type { CallError } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
 import {
+  type BlockingMessage,
   decodeKeys,
   decodeMessage,
   decodeOutcome,
@@ -72,7 +78,7 @@ export class BlockedClients {
     private readonly node: QuorumDependencies,
     private readonly peers: PeerSet,
     private readonly self: NodeId,
-    private readonly isUpgraded: () => boolean,
+    private readonly upgrade: Pick<Upgrade, 'isFinalized' | 'hasCommitRecords'>,
   ) {
     const { clock, timers } = node.world;
     this.#awaitedKeys = new LeaderQueues({
@@ -94,6 +100,31 @@ export class BlockedClients {
     this.#waiters.set(waiter.id, waiter);
     this.#renewTimer ??= timers.every(RENEW_MS, () => this.#notifyLeaders('enter', this.#waiters.values()));
     await withTimeout(timers, ENTER_MS_MAX, Promise.all(this.#notifyLeaders('enter', [waiter])));
+  }
+
+  /**
+   * Resolves to those of the keys for which other clients already wait. A newly arrived command must queue behind them
+   * instead of popping. A leader that does not respond within `ENTER_MS_MAX` counts as having no waiters.
+   */
+  async contested(id: number, type: CollectionType, addresses: readonly Address[]): Promise<Set<string>> {
+    const contested = new Set<string>();
+    const byLeader = new Map<Peer | undefined, WaiterAtKey[]>();
+    // Earlier releases also register a client on the destination of `BLMOVE`, which it never pops.
+    for (const address of this.upgrade.hasCommitRecords ? addresses : []) {
+      const leader = leaderOf(this.node, address);
+      if (leader !== undefined) addTo(byLeader, leader.peer, { id, type, address });
+    }
+    const ask = async (peer: Peer | undefined, entries: readonly WaiterAtKey[]): Promise<void> => {
+      const flags = peer ? await this.#send(peer, { kind: 'contested', entries }) : this.#flagContested(entries);
+      for (const [at, { address }] of entries.entries()) if (flags[at] === 1) contested.add(address.key);
+    };
+    // Clients that have left must not count.
+    this.#sendSetChanges();
+    const responses = [...byLeader].flatMap(([peer, all]) =>
+      [...chunksByBytes(all, ({ address }) => address.key.length, MESSAGE_BYTES)].map((entries) => ask(peer, entries)),
+    );
+    await withTimeout(this.node.world.timers, ENTER_MS_MAX, Promise.all(responses));
+    return contested;
   }
 
   /** Retries a client's command although none of its keys was written. */
@@ -146,6 +177,10 @@ export class BlockedClients {
       void this.#attempt(message.id, message.key).then((outcome) => answer(encodeOutcome(outcome)));
       return;
     }
+    if (message.kind === 'contested') {
+      answer(this.#flagContested(message.entries));
+      return;
+    }
     if (message.kind === 'sets') this.#awaitedKeys.changeSets(from, message);
     else this.#awaitedKeys[message.kind](from, message.entries);
     answer(DONE);
@@ -193,13 +228,13 @@ export class BlockedClients {
     if (peer === undefined) return Promise.resolve('gone');
     return new Promise((resolve) => {
       const check = this.node.world.timers.every(WAKE_CHECK_MS, () => {
-        if (!peer.reachable()) ended('gone');
+        if (!peer.reachable() && this.node.leaders.via(node) === undefined) ended('gone');
       });
       const ended = (outcome: Outcome): void => {
         check.stop();
         resolve(outcome);
       };
-      void queryPeer(peer, QUERY_KIND.waiting, encodeMessage({ kind: 'call', id, key })).then((answer) =>
+      void this.#send(peer, { kind: 'call', id, key }).then((answer) =>
         ended(typeof answer === 'string' ? 'gone' : decodeOutcome(answer)),
       );
     });
@@ -233,7 +268,7 @@ export class BlockedClients {
       if (peer === undefined) this.#awaitedKeys[kind](this.self, entries);
       else {
         for (const batch of chunksByBytes(entries, ({ address }) => address.key.length, MESSAGE_BYTES)) {
-          answers.push(queryPeer(peer, QUERY_KIND.waiting, encodeMessage({ kind, entries: batch })));
+          answers.push(this.#send(peer, { kind, entries: batch }));
         }
       }
     }
@@ -246,7 +281,7 @@ export class BlockedClients {
   #locate(waiter: LocalWaiter): void {
     const { id, type } = waiter;
     const addresses = waiter.addresses();
-    const hasMany = addresses.length >= SET_KEYS_MIN && type !== 'stream' && this.isUpgraded();
+    const hasMany = addresses.length >= SET_KEYS_MIN && type !== 'stream' && this.upgrade.isFinalized;
     const sets = hasMany ? this.#splitter.split(addresses) : undefined;
     waiter.sets = sets && [...sets.values()].every(({ length }) => length <= MESSAGE_BYTES) ? sets : undefined;
     waiter.registeredKeys = waiter.sets === undefined ? addresses : [];
@@ -280,10 +315,25 @@ export class BlockedClients {
       const [first = [], ...more] = chunksByBytes(changes.entered, ({ keys }) => keys.length, MESSAGE_BYTES);
       for (const entered of [first, ...more]) {
         const left = entered === first ? changes.left : [];
-        answers.push(queryPeer(peer, QUERY_KIND.waiting, encodeMessage({ kind: 'sets', left, entered })));
+        answers.push(this.#send(peer, { kind: 'sets', left, entered }));
       }
     }
     return answers;
+  }
+
+  #send(peer: Peer, message: BlockingMessage): Promise<Buffer | CallError> {
+    return queryOrRelay(this.node.leaders, peer, QUERY_KIND.waiting, encodeMessage(message));
+  }
+
+  /** A key of another type is not contested, so that the command reports `WRONGTYPE`. */
+  #flagContested(entries: readonly WaiterAtKey[]): Buffer {
+    const { replica, world } = this.node;
+    const holdsOtherType = ({ address, type }: WaiterAtKey): boolean => {
+      const { newest } = keyStateOf(this.node, address, replica.peek(address) ?? null, world.clock.nowMs());
+      if (newest === undefined) return false;
+      return (newest.kind !== COLLECTION && newest.kind !== LARGE) || collectionTypeOf(newest.value) !== type;
+    };
+    return Buffer.from(entries.map((entry) => Number(this.#awaitedKeys.hasWaiters(entry) && !holdsOtherType(entry))));
   }
 
   #mayHold(address: Address): boolean {

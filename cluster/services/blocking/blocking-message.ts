@@ -10,6 +10,8 @@
  *                  from the leader: wakes a waiter for this key, or for any key if omitted. Response: outcome u8
  *   sets    u8 4 | count u32 | count × id u64 | count u32 | count × (id u64 | type u8 | length u32, keys)
  *                  to the leader, since protocol 13: waiters with many keys that leave, then those that enter
+ *   contested  u8 5 | as enter
+ *                  to the leader, since protocol 15. Response: for each key u8, 1 if other clients wait for it
  *   keys    any number of (db u8 | length u32, key)
  * ```
  */
@@ -19,7 +21,7 @@ import { Address, DB_COUNT } from '../../ring/address.js';
 import { type CollectionType, TYPES } from '../../versioning/collection.js';
 import type { Outcome } from './wait-queue.js';
 
-const CODES = { enter: 1, leave: 2, call: 3, sets: 4 } as const;
+const CODES = { enter: 1, leave: 2, call: 3, sets: 4, contested: 5 } as const;
 /** The indexes are part of the wire format: only append new outcomes. */
 const OUTCOMES: readonly Outcome[] = ['served', 'nothing', 'gone'];
 
@@ -46,6 +48,7 @@ export interface SetChanges {
 export type BlockingMessage =
   | ({ readonly kind: 'sets' } & SetChanges)
   | { readonly kind: 'enter' | 'leave'; readonly entries: readonly WaiterAtKey[] }
+  | { readonly kind: 'contested'; readonly entries: readonly WaiterAtKey[] }
   | { readonly kind: 'call'; readonly id: number; readonly key?: string };
 
 export function encodeMessage(message: BlockingMessage): Buffer {
@@ -78,7 +81,8 @@ export function decodeMessage(body: Buffer, partitionCount: number): BlockingMes
     return reader.isAtEnd() ? { kind: 'call', id } : { kind: 'call', id, key: reader.text() };
   }
   if (code === CODES.sets) return readSets(reader);
-  if (code !== CODES.enter && code !== CODES.leave) throw new MalformedFields(`unknown message code ${code}`);
+  const kind = (['enter', 'leave', 'contested'] as const).find((each) => CODES[each] === code);
+  if (kind === undefined) throw new MalformedFields(`unknown message code ${code}`);
   const entries: WaiterAtKey[] = [];
   for (let left = reader.u32(); left > 0; left--) {
     const [id, type, db] = [reader.u64(), TYPES[reader.u8()], reader.u8()];
@@ -87,7 +91,7 @@ export function decodeMessage(body: Buffer, partitionCount: number): BlockingMes
     const group = type === 'stream' ? reader.optionalBytes()?.toString('latin1') : undefined;
     entries.push({ id, type, address, ...(group !== undefined && { group }) });
   }
-  return { kind: code === CODES.enter ? 'enter' : 'leave', entries };
+  return { kind, entries };
 }
 
 function readSets(reader: FieldReader): BlockingMessage {

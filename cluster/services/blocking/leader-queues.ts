@@ -85,6 +85,13 @@ export class LeaderQueues {
     }
   }
 
+  /** Whether any client waits in the queue that `entry` would join. */
+  hasWaiters(entry: WaiterAtKey): boolean {
+    const { name } = entry.address;
+    this.#sets.activate(name);
+    return (this.#keys.get(name)?.byKind.get(kindOf(entry))?.size ?? 0) > 0;
+  }
+
   awaited(): AwaitedKey[] {
     this.#sets.activateAll();
     return [...this.#keys.values()].map(({ address, type, byKind }) => {

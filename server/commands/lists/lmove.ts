@@ -33,7 +33,7 @@ function moveAttempt({ job, args }: Call, from: End, to: End): Attempt {
     if (!isSame) callNow(tx, target, [PUSHES[to], bulkIn(popped)]);
     return popped;
   };
-  return { addresses: [source, target], run };
+  return { addresses: [source, target], sources: [source], run };
 }
 
 /** Moves an element within one list in a single call, so that a one-element list keeps its TTL. */

@@ -43,6 +43,54 @@ test.serial('blocked clients are served in FIFO order across nodes', async (t) =
   }
 });
 
+test.serial('a blocking pop that is pipelined behind a push queues behind the blocked clients', async (t) => {
+  const many = Array.from({ length: 20 }, freshKey).join(' ');
+  const pops = ['BLPOP % 0', `BLPOP ${freshKey()} % 0`, `BLPOP ${many} % 0`, `BLMOVE % ${freshKey()} LEFT LEFT 0`];
+  for (const [round, pop] of [...pops, ...pops, ...pops].entries()) {
+    const key = freshKey();
+    const line = pop.replace('%', key);
+    const first = (await block(await at(round).connect(), line)).reply;
+    const isRegistered = (): boolean =>
+      cluster.some(({ server }) => server.node.blockedClients.awaitedKeys().some(({ address }) => address.key === key));
+    await waitUntil('the leader knows the client', DEADLINE_MS, () => isRegistered() || 'not yet');
+    const second = (await at(round + (round % 2)).connect()).ask(`RPUSH ${key} one\r\n${line}`);
+    await Promise.race([first, second]);
+    await (await at(0).connect()).ask(`RPUSH ${key} two`);
+    t.true((await first).endsWith(bulk('one')), pop);
+    t.true((await second).endsWith(bulk('two')), pop);
+  }
+});
+
+test.serial('a blocked BLMOVE does not hold up the clients that wait for its destination', async (t) => {
+  const [source, target] = [freshKey(), freshKey()];
+  const mover = await block(await at(0).connect(), `BLMOVE ${source} ${target} LEFT LEFT 0`);
+  const { reply } = await block(await at(1).connect(), `BLPOP ${target} 0`);
+  const pusher = await at(2).connect();
+  await pusher.ask(`RPUSH ${target} a`);
+  t.is(await reply, bulks(target, 'a'));
+  await pusher.ask(`RPUSH ${source} b`);
+  t.is(await mover.reply, bulk('b'));
+});
+
+test.serial('a client that loses access while it is blocked gets NOPERM, and takes nothing', async (t) => {
+  const admin = await at(0).connect();
+  for (const [wait, write, size] of [
+    ['BLPOP % 0', 'RPUSH % a', 'LLEN %'],
+    ['BZPOPMIN % 0', 'ZADD % 1 a', 'ZCARD %'],
+    ['XREAD BLOCK 0 STREAMS % 0', 'XADD % * f v', 'XLEN %'],
+  ]) {
+    const key = freshKey();
+    await admin.ask('ACL SETUSER worker on nopass +@all ~*');
+    const worker = await at(0).connect();
+    await worker.ask('AUTH worker any');
+    const { reply } = await block(worker, wait.replace('%', key));
+    await admin.ask('ACL SETUSER worker resetkeys');
+    await admin.ask(write.replace('%', key));
+    t.regex(await reply, /^-NOPERM /);
+    t.is(await admin.ask(size.replace('%', key)), ':1\r\n');
+  }
+});
+
 test.serial('a client blocked on several keys pops from the first non-empty one', async (t) => {
   const [first, second, third] = [freshKey(), freshKey(), freshKey()];
   const { reply } = await block(await at(0).connect(), `BRPOP ${first} ${second} ${third} 0`);
