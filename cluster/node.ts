@@ -1,4 +1,4 @@
-import { AdaptiveThrottle, type ThrottleStats } from './background/adaptive-throttle.js';
+import type { AdaptiveThrottle, ThrottleStats } from './background/adaptive-throttle.js';
 import { withTimeout } from './background/deadline.js';
 import type { BackgroundTask } from './background/task.js';
 import type { Throttle } from './background/throttle.js';
@@ -8,7 +8,7 @@ import { Core } from './core.js';
 import { Counters } from './counters.js';
 import { LinkMerges } from './executor/link-merges.js';
 import type { Failure } from './failure.js';
-import { PortRegistry } from './membership/client-ports.js';
+import type { PortRegistry } from './membership/client-ports.js';
 import { clockHandshake } from './membership/clocks/clock-message.js';
 import { ClockSync } from './membership/clocks/clock-sync.js';
 import { STARTUP_TIMEOUT_MS } from './membership/clocks/limits.js';
@@ -17,27 +17,24 @@ import { GossipMembership } from './membership/gossip-membership.js';
 import { gossipLinks } from './membership/links.js';
 import { awaitFormerCluster } from './membership/lone-start.js';
 import type { Membership } from './membership/membership.js';
-import { loadQueryHandler, PeerLoads } from './membership/peer-loads.js';
+import { loadQueryHandler } from './membership/peer-loads.js';
 import { Peers } from './membership/peers.js';
 import { type NodeOptions, wireOf } from './options.js';
 import { newPathCounts } from './paths.js';
-import { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement.js';
+import type { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement.js';
 import type { Keyspaces } from './placement/keyspaces/keyspaces.js';
-import { Routes } from './placement/routes.js';
+import type { Routes } from './placement/routes.js';
 import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
-import { LeaderSelection } from './quorum/eligibility/leader-selection.js';
-import { CLAIM } from './quorum/eligibility/limits.js';
+import type { LeaderSelection } from './quorum/eligibility/leader-selection.js';
 import { queryOrRelay, serveOnBehalf, serveRelay } from './quorum/eligibility/relay.js';
-import { HedgeQueue } from './quorum/hedge.js';
 import { placementOf } from './quorum/key-placement.js';
-import { SiteView } from './quorum/site-view.js';
 import { WritesInFlight } from './quorum/writes-in-flight.js';
+import { QuorumServices } from './quorum-services.js';
 import type { AntiEntropy } from './repair/anti-entropy/anti-entropy.js';
 import { CatchUp } from './repair/anti-entropy/catch-up.js';
-import type { HandoffNode } from './repair/handoff/handoff-node.js';
-import { HintedHandoff } from './repair/handoff/hinted-handoff.js';
+import type { HintedHandoff } from './repair/handoff/hinted-handoff.js';
 import type { TransferProgress } from './repair/rebalance/progress.js';
 import type { Rebalancer } from './repair/rebalance/rebalancer.js';
 import { DiskHeartbeat } from './repair/tombstones/disk-heartbeat.js';
@@ -49,21 +46,15 @@ import type { PartitionValidator } from './repair/tombstones/partition-validator
 import type { TombstoneReaper } from './repair/tombstones/tombstone-reaper.js';
 import { RepairServices } from './repair-services.js';
 import { ClusterKeys, deriveKeys } from './replicated-config/cluster-keys.js';
-import { Databases } from './replicated-config/databases/databases.js';
+import type { Databases } from './replicated-config/databases/databases.js';
 import { FlushSweep } from './replicated-config/databases/flush-sweep.js';
-import { LocalConfig } from './replicated-config/local-config.js';
-import {
-  FOLLOWING,
-  LIBRARIES,
-  ReplicatedConfig,
-  SOURCE_ENTRY,
-  STRICT_RULES,
-  USERS,
-} from './replicated-config/replicated-config.js';
-import { ScriptRegistry } from './replicated-config/script-registry.js';
+import type { LocalConfig } from './replicated-config/local-config.js';
+import { type ReplicatedConfig, SOURCE_ENTRY } from './replicated-config/replicated-config.js';
+import type { ScriptRegistry } from './replicated-config/script-registry.js';
 import type { Address } from './ring/address.js';
 import type { NodeId } from './ring/ring.js';
 import type { Partition } from './ring/slots.js';
+import type { Forwarding } from './routing/dependencies.js';
 import type { ProgramDecoder } from './routing/serve-programs.js';
 import type { Session } from './routing/session.js';
 import { Backfill } from './services/backfill.js';
@@ -82,6 +73,7 @@ import { ScanResponder } from './services/scan/scan-responder.js';
 import { KeyWindows } from './services/scan/windows.js';
 import { Tracking } from './services/tracking/tracking.js';
 import { type WaitOptions, waitForReplicas } from './services/wait-for-replicas.js';
+import { SharedState } from './shared-state.js';
 import { Sites } from './sites/sites.js';
 import { loadStartupState, type StartupState } from './startup.js';
 import type { GatedStore } from './storage/disk/gated-store.js';
@@ -90,9 +82,7 @@ import { sharedSync, syncStore } from './storage/disk/sync-store.js';
 import { Replica } from './storage/replica/replica.js';
 import { Strict } from './strict/strict.js';
 import type { StrictBase } from './strict/strict-node.js';
-import { THRESHOLDS } from './thresholds.js';
 import type { Upgrade } from './upgrade/upgrade.js';
-import { type ActorId, incarnationOf } from './versioning/actor.js';
 import { ContextTokens } from './versioning/context-token.js';
 import type { HybridClock } from './versioning/hybrid-clock.js';
 import { DeadlineTracker, sendStamp, stampHandler } from './wire/forward-stamp.js';
@@ -102,8 +92,6 @@ import { PeerService } from './wire/peer-service.js';
 import { QUERY_KIND, Queries } from './wire/queries.js';
 import { StampRounds } from './wire/stamp-rounds.js';
 import { VERSION_FORMAT_9 } from './wire/versions.js';
-
-const OBJECTS_PER_FRAME = 4;
 
 /** A Dynamo node. Constructs and connects all components. */
 export class ClusterNode {
@@ -141,7 +129,7 @@ export class ClusterNode {
   readonly antiEntropy: AntiEntropy;
   readonly peers: Peers;
   /** Writes imported data into an empty database. */
-  readonly gaps: Backfill;
+  readonly backfill: Backfill;
   /** Iterates over all keys in the cluster. */
   readonly walk: KeyspaceWalk;
   /** Clients blocked on keys: this node's clients, and those waiting on keys that this node leads. */
@@ -235,8 +223,6 @@ export class ClusterNode {
       ({ id, host, peerPort }) => new Peer(world, wire, id, { host, port: peerPort }, watch),
     );
     this.keyspaces = keyspaces;
-    this.keyspaceAgreement = new KeyspaceAgreement(world.log, options.keyspaces);
-    this.portRegistry = new PortRegistry(membership.self, options.clientPorts);
     this.#store = store;
     this.#world = world;
     const [secret] = options.secrets();
@@ -263,147 +249,51 @@ export class ClusterNode {
     this.#heldBack = heldBack;
     this.replica = new Replica(world, heldBack ?? store, identity, replicaOptions, recovered, forest);
     this.writes = new WritesInFlight(this.replica, options.requestTimeoutMs);
-    const databases = new Databases(
-      {
-        world,
-        store,
-        peers: this.peers,
-        replica: this.replica,
-        hybridClock,
-        counters: this.counters,
-        self: membership.self.id,
-      },
-      stored.databases,
-    );
-    this.databases = databases;
-    this.scripts = new ScriptRegistry(this.peers);
-    const shared = { world, store, peers: this.peers, hybridClock, self: membership.self.id };
-    this.libraries = new ReplicatedConfig(LIBRARIES, shared, stored.libraries);
-    this.users = new ReplicatedConfig(USERS, shared, stored.users);
-    this.configuredUsers = new LocalConfig(
-      { ...shared, membership, replicated: this.users },
-      stored.configuredUsers,
-      stored.userHistory,
-    );
-    this.following = new ReplicatedConfig(FOLLOWING, shared, stored.following);
-    // Registered before all other link listeners, so that the database state is the first message on each link.
-    this.peers.onAdded((peer) => {
-      peer.onReachableChange((reachable) => {
-        if (reachable) databases.greet(peer);
-      });
+    const shared = new SharedState(startup, options, {
+      store,
+      peers: this.peers,
+      replica: this.replica,
+      counters: this.counters,
     });
+    const { databases } = shared;
+    this.databases = databases;
+    this.keyspaceAgreement = shared.keyspaceAgreement;
+    this.portRegistry = shared.portRegistry;
+    this.scripts = shared.scripts;
+    this.libraries = shared.libraries;
+    this.users = shared.users;
+    this.configuredUsers = shared.configuredUsers;
+    this.following = shared.following;
     this.tracking = new Tracking(world.timers, this.replica, this.peers);
     databases.onChange(() => this.tracking.allWritten());
-    const routes = new Routes(membership, this.peers);
-    this.routes = routes;
-    const members = membership instanceof GossipMembership ? membership : undefined;
-    this.#leaders = new LeaderSelection(
-      {
-        world,
-        self: membership.self.id,
-        others: this.peers,
-        routes,
-        hybridClock,
-        members,
-        placementOf: (address) => routes.placement(address.partition, keyspaces.ofRow(address).n),
-        keyspaces,
-        counters: this.counters,
-        isUpgraded: () => upgrade.isFinalized,
-        strict: () => this.strict,
-        writersMin: Math.min(...keyspaces.rows().map(({ w }) => w)),
-        memberCount: () => membership.members().length,
-        evicts: () => this.evictor.policy !== 'noeviction',
-        hintCountFor: (id) => this.hints.hintCountFor(id),
-        hasHeavyKeys: (prefix) => {
-          const { elements } = this.replica;
-          const isHeavy = (owner: Address): boolean =>
-            (elements.knownSummary(owner)?.count ?? CLAIM.heavyRows) >= CLAIM.heavyRows;
-          return elements.owners().some((owner) => owner.key.startsWith(prefix) && isHeavy(owner));
-        },
-      },
-      () => this.#core.leading,
-    );
-    membership.onChange(() => this.#leaders.membersChanged());
-    this.#throttle = new AdaptiveThrottle(
-      world,
-      options.background,
-      options.requestTimeoutMs,
-      new PeerLoads(world.clock, this.peers),
-      () => this.replica.stats().dirtyBytes / this.replica.memoryBytesMax,
-    );
-    const handoff: HandoffNode = {
-      world,
-      hybridClock,
+    const services = new QuorumServices(startup, options, {
       store,
-      replica: this.replica,
       peers: this.peers,
-      routes,
-      keyspaces: this.keyspaces,
-      counters: this.counters,
-      throttle: this.#throttle,
-    };
-    this.hints = new HintedHandoff(handoff, { bytesMax: options.hintBytesMax, windowMs: options.hintWindowMs });
-    const site = new SiteView(options.tombstoneGraceMs, keyspaces, (actor) => this.#isMember(actor));
-    const quorum: QuorumDependencies = {
-      site,
-      world,
       replica: this.replica,
-      identity,
-      hybridClock,
-      routes,
-      keyspaces,
       counters: this.counters,
-      hints: this.hints,
-      strayCopyMaxMs: options.tombstoneGraceMs,
-      hedges: new HedgeQueue(world.timers, world.clock, () => this.peers.values(), options.requestTimeoutMs),
-      leaders: this.#leaders,
-      writes: this.writes,
-      clockEntriesMax: options.clockEntriesMax,
       paths: this.paths,
-      thresholds: { ...THRESHOLDS, ...options.thresholds },
-      // A merge may combine siblings accepted by several nodes, and the result must still fit in a frame.
-      objectBytesMax: wire.frameBytesMax / OBJECTS_PER_FRAME,
-      getLatency: this.#throttle.wrapRecorder(world.latencies.recorder('coordinator get')),
-      putLatency: this.#throttle.wrapRecorder(world.latencies.recorder('coordinator put')),
-      isMember: (actor) => this.#isMember(actor),
-    };
+      writes: this.writes,
+      frameBytesMax: wire.frameBytesMax,
+      strict: () => this.strict,
+      evicts: this.#isEvicting,
+      leaderWork: () => this.#core.leading,
+    });
+    const { quorum } = services;
+    const { routes, site } = quorum;
+    this.routes = routes;
+    this.hints = services.hints;
+    this.#leaders = services.leaders;
+    this.#throttle = services.throttle;
     this.#quorum = quorum;
     const forwarding = {
       process: world.random.bytes(4).readUInt32LE(0),
       withinMs: Math.floor(options.requestTimeoutMs / 2),
       lateness: new DeadlineTracker(world.clock),
     };
-    const isEvicting = (): boolean => this.evictor.policy !== 'noeviction';
-    const shares = { self: membership.self.id, peers: this.peers, databases };
-    const strictRules = new ReplicatedConfig(STRICT_RULES, shared, stored.strictRules);
-    const makeStrict = (base: StrictBase): Strict =>
-      new Strict(
-        {
-          node: { ...quorum, ...base, ...shares, forest, throttle: this.#throttle, membership },
-          store,
-          replicatedConfig: strictRules,
-          evicts: isEvicting,
-          hasNoHints: () => this.hints.loaded && this.hints.count === 0,
-          compare: (peer) => this.antiEntropy.compareAll(peer),
-        },
-        stored.strict,
-      );
-    const coreOptions: CoreOptions = {
-      ...shares,
-      forwarding,
-      commands: options.commands,
-      oneRowElementsMax: options.smallElementsMax ?? SMALL_ELEMENTS_MAX,
-      loadedElementsMax: options.loadedElementsMax ?? Number.POSITIVE_INFINITY,
-      valueBytesMax: options.valueBytesMax,
-      isCache: isEvicting,
-      features: upgrade,
-      store,
-      mayWriteFormat9: () => upgrade.versionMin >= VERSION_FORMAT_9,
-    };
-    const core = new Core(quorum, coreOptions, makeStrict);
+    const core = this.#createCore(startup, options, shared, forwarding);
     this.#core = core;
     this.strict = core.strict;
-    this.gaps = new Backfill(core.routing, this.#throttle, world.latencies.recorder('coordinator copy'));
+    this.backfill = new Backfill(core.routing, this.#throttle, world.latencies.recorder('coordinator copy'));
     const { replica } = this;
     const sync = sharedSync(store, () => world.clock.nowMs());
     this.#replicaFsync = new ReplicaFsync(replica, sync);
@@ -411,7 +301,7 @@ export class ClusterNode {
       { ...quorum, databases, strict: this.strict, openSession: () => core.openSession() },
       options.evictionPolicy,
     );
-    const repair = new RepairServices(startup, options, handoff, {
+    const repair = new RepairServices(startup, options, services.handoff, {
       hints: this.hints,
       site,
       sync,
@@ -419,7 +309,6 @@ export class ClusterNode {
       awaitsVote: (group) => this.strict.voterState(group) === 'pending',
       isReadyFor: (partition) => core.large.preloader.isReadyFor(partition),
     });
-    const { orphanSweep, rounds } = repair;
     this.reaper = repair.reaper;
     this.antiEntropy = repair.antiEntropy;
     this.validator = repair.validator;
@@ -427,50 +316,11 @@ export class ClusterNode {
     const sweepParts = { world, replica, throttle: this.#throttle, counters: this.counters, partitionCount };
     this.flushSweep = new FlushSweep(sweepParts, databases);
     this.leadership = new Leadership(world, routes, keyspaces.of('').n);
-    const gossip = membership instanceof GossipMembership ? membership : undefined;
     const clockRounds = new ClockSync(world, this.clock, hybridClock, this.peers);
     this.pubSub = new ClusterPubSub(world.timers, this.peers, forwarding.process);
-    this.sites =
-      options.site &&
-      new Sites(
-        {
-          ...shares,
-          quorum,
-          store,
-          membership,
-          forest,
-          options: options.site,
-          queries: this.queries,
-          throttle: this.#throttle,
-          // Merges must not count as client writes, whose latency throttles background work.
-          merges: new LinkMerges(
-            { ...quorum, putLatency: world.latencies.recorder('coordinator copy') },
-            core.routing.table,
-          ),
-          reaping: repair.localReaping,
-          strict: this.strict,
-          libraries: this.libraries,
-          pubSub: this.pubSub,
-          whenUnlocked: (done) => core.leading.whenUnlocked(() => true, done),
-          valueBytesMax: options.valueBytesMax,
-          obstacle: () => this.#linkObstacle(),
-          onLinked: () => this.#stopEvicting(),
-        },
-        stored.sites,
-      );
-    rounds.otherSites = this.sites?.reaping;
-    const hasGossiped = (): boolean => gossip?.hasGossiped ?? true;
-    const catchUp = new CatchUp({
-      timers: world.timers,
-      leaders: this.#leaders,
-      others: this.peers,
-      memberCount: () => membership.members().length,
-      writersMin: Math.min(...keyspaces.rows().flatMap(({ w }) => (w > 1 ? w : []))),
-      needsAllPeers: keyspaces.rows().some(({ n, w }) => n > 1 && w === 1),
-      gossip: async ({ id }) => hasGossiped() || (await gossip?.compareWith(id)) === undefined,
-      // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
-      compare: (peer) => this.antiEntropy.compareAll(peer, (n) => !this.keyspaceAgreement.lacks(peer.id, n)),
-    });
+    this.sites = options.site && this.#createSites(startup, options, options.site, repair);
+    repair.rounds.otherSites = this.sites?.reaping;
+    const catchUp = this.#createCatchUp();
     replica.onMissedWrite = () => catchUp.missedWrite();
     const view = { catchUp, keyspaces, routes, leaders: this.#leaders, membership };
     this.copies = new Copies({ ...view, replica, hints: this.hints, strict: this.strict });
@@ -478,91 +328,20 @@ export class ClusterNode {
       ...view,
       peers: this.peers,
       hasReachedPeers: startup.reachedPeerCount > 0,
-      hasGossiped,
+      hasGossiped: () => this.#hasGossiped(),
       refill: () => this.rebalancer?.refill(),
       strictness: () => this.strict.defaultStrictness,
     });
-    this.#tasks = [
-      ...(this.sites === undefined ? [] : [this.sites]),
-      clockRounds,
-      this.hints,
-      orphanSweep,
-      this.flushSweep,
-      new ExpirySweep({ ...world, clock: world.clock.confirmed }, replica, this.#throttle),
-      this.evictor,
-      new EarlyReaper(world, replica, keyspaces, rounds, this.#throttle, isEvicting),
-      this.reaper,
-      this.validator,
-      this.antiEntropy,
-      this.leadership,
-      this.strict,
-      // Without a command set there are no collections, so element rows need no special sweep.
-      ...(options.commands === undefined ? [] : [new ElementSweep(quorum, core.large, core.routing, this.#throttle)]),
-      catchUp,
-      new DiskHeartbeat(world.timers, identity, options.tombstoneGraceMs),
-      new StampRounds(world, this.peers, forwarding),
-      ...(this.rebalancer === undefined ? [] : [this.rebalancer]),
-      ...(gossip
-        ? [
-            gossip.gossipTask(
-              gossipLinks(this.peers, () => identity.actor, queryOrRelay.bind(undefined, this.#leaders)),
-            ),
-          ]
-        : []),
-    ];
+    this.#tasks = this.#createTasks(options, repair, clockRounds, catchUp, forwarding);
     this.#windows = new KeyWindows(world, replica, hashOfCluster(this.#keys.current.scan));
     const scanResponder = new ScanResponder(world, replica, keyspaces, partitionCount, this.#windows);
     this.walk = new KeyspaceWalk(quorum, scanResponder, core.openSession());
     const { queries } = this;
-    queries.on(QUERY_KIND.scan, scanResponder.answer);
-    if (gossip) queries.on(QUERY_KIND.gossip, gossip.respond);
-    queries.on(QUERY_KIND.makeSafe, this.#replicaFsync.answer);
     this.#expiredKeys = new ExpiryNotifier(world, this.peers, routes, keyspaces, membership.self.id);
-    queries.on(QUERY_KIND.expired, this.#expiredKeys.answer);
-    queries.on(QUERY_KIND.leaders, this.#leaders.answer);
-    queries.on(QUERY_KIND.onBehalf, serveOnBehalf(queries));
-    const { process } = forwarding;
-    queries.on(
-      QUERY_KIND.relay,
-      serveRelay(this.peers, (withinMs) => ({ process, withinMs, sentUs: world.clock.monotonicUs() })),
-    );
-    queries.on(QUERY_KIND.stamp, stampHandler(forwarding.lateness));
-    this.peers.onAdded((peer) => {
-      peer.onReachableChange((reachable) => {
-        if (!reachable) return;
-        sendStamp(peer, world.clock, forwarding);
-        gossip?.onLinkUp();
-        this.#keys.syncWith(peer);
-        void this.keyspaceAgreement.compare(peer);
-        void this.portRegistry.fetchPorts(peer);
-        void this.libraries.syncFrom(peer);
-        void this.configuredUsers.syncFrom(peer);
-        void this.following.syncFrom(peer);
-        void strictRules.syncFrom(peer);
-      });
-    });
-    queries.on(QUERY_KIND.databases, databases.answer);
-    queries.on(QUERY_KIND.clusterKeys, this.#keys.answer);
-    queries.on(QUERY_KIND.clock, clockRounds.respond);
+    this.#greetPeers(shared, forwarding);
     this.blockedClients = new BlockedClients(quorum, this.peers, membership.self.id, upgrade);
-    queries.on(QUERY_KIND.waiting, this.blockedClients.answer);
-    queries.on(QUERY_KIND.messages, this.pubSub.answer);
-    queries.on(QUERY_KIND.written, this.tracking.answer);
-    queries.on(QUERY_KIND.scripts, this.scripts.answer);
-    queries.on(QUERY_KIND.libraries, this.libraries.answer);
-    queries.on(QUERY_KIND.users, this.users.answer);
-    queries.on(QUERY_KIND.configuredUsers, this.configuredUsers.answer);
-    queries.on(QUERY_KIND.userHistory, this.configuredUsers.history.answer);
-    queries.on(QUERY_KIND.following, this.following.answer);
-    queries.on(QUERY_KIND.strictRules, strictRules.answer);
-    queries.on(QUERY_KIND.strict, this.strict.answer);
-    queries.on(QUERY_KIND.clientPorts, this.portRegistry.respond);
-    queries.on(QUERY_KIND.keyspaces, this.keyspaceAgreement.respond);
-    queries.on(QUERY_KIND.countKeys, keyCountHandler(this.replica));
-    queries.on(
-      QUERY_KIND.load,
-      loadQueryHandler(() => this.#throttle.load()),
-    );
+    this.#registerQueries(scanResponder, clockRounds, forwarding);
+    shared.registerQueries(queries);
     repair.registerQueries(queries);
     const requests = core.serve(queries);
     this.#service = new PeerService(world, wire, requests, (id) => {
@@ -713,6 +492,185 @@ export class ClusterNode {
     await saveLoaded();
   }
 
+  get #shares(): Pick<CoreOptions, 'self'> & Pick<ClusterNode, 'peers' | 'databases'> {
+    return { self: this.membership.self.id, peers: this.peers, databases: this.databases };
+  }
+
+  #createCore(
+    { forest, membership, stored, upgrade }: StartupState,
+    options: NodeOptions,
+    shared: SharedState,
+    forwarding: Forwarding,
+  ): Core<Strict> {
+    const [quorum, store] = [this.#quorum, this.#store];
+    const makeStrict = (base: StrictBase): Strict =>
+      new Strict(
+        {
+          node: { ...quorum, ...base, ...this.#shares, forest, throttle: this.#throttle, membership },
+          store,
+          replicatedConfig: shared.strictRules,
+          evicts: this.#isEvicting,
+          hasNoHints: () => this.hints.loaded && this.hints.count === 0,
+          compare: (peer) => this.antiEntropy.compareAll(peer),
+        },
+        stored.strict,
+      );
+    const coreOptions: CoreOptions = {
+      ...this.#shares,
+      forwarding,
+      commands: options.commands,
+      oneRowElementsMax: options.smallElementsMax ?? SMALL_ELEMENTS_MAX,
+      loadedElementsMax: options.loadedElementsMax ?? Number.POSITIVE_INFINITY,
+      valueBytesMax: options.valueBytesMax,
+      isCache: this.#isEvicting,
+      features: upgrade,
+      store,
+      mayWriteFormat9: () => upgrade.versionMin >= VERSION_FORMAT_9,
+    };
+    return new Core(quorum, coreOptions, makeStrict);
+  }
+
+  #createSites(
+    { forest, membership, stored, world }: StartupState,
+    options: NodeOptions,
+    site: NonNullable<NodeOptions['site']>,
+    repair: RepairServices,
+  ): Sites {
+    const [quorum, store, core] = [this.#quorum, this.#store, this.#core];
+    return new Sites(
+      {
+        ...this.#shares,
+        quorum,
+        store,
+        membership,
+        forest,
+        options: site,
+        queries: this.queries,
+        throttle: this.#throttle,
+        // Merges must not count as client writes, whose latency throttles background work.
+        merges: new LinkMerges(
+          { ...quorum, putLatency: world.latencies.recorder('coordinator copy') },
+          core.routing.table,
+        ),
+        reaping: repair.localReaping,
+        strict: this.strict,
+        libraries: this.libraries,
+        pubSub: this.pubSub,
+        whenUnlocked: (done) => core.leading.whenUnlocked(() => true, done),
+        valueBytesMax: options.valueBytesMax,
+        obstacle: () => this.#linkObstacle(),
+        onLinked: () => this.#stopEvicting(),
+      },
+      stored.sites,
+    );
+  }
+
+  /** Undefined if the membership is static. */
+  get #gossip(): GossipMembership | undefined {
+    return this.membership instanceof GossipMembership ? this.membership : undefined;
+  }
+
+  #hasGossiped(): boolean {
+    return this.#gossip?.hasGossiped ?? true;
+  }
+
+  #createCatchUp(): CatchUp {
+    const { keyspaces, membership } = this;
+    const [world, gossip] = [this.#world, this.#gossip];
+    return new CatchUp({
+      timers: world.timers,
+      leaders: this.#leaders,
+      others: this.peers,
+      memberCount: () => membership.members().length,
+      writersMin: Math.min(...keyspaces.rows().flatMap(({ w }) => (w > 1 ? w : []))),
+      needsAllPeers: keyspaces.rows().some(({ n, w }) => n > 1 && w === 1),
+      gossip: async ({ id }) => this.#hasGossiped() || (await gossip?.compareWith(id)) === undefined,
+      // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
+      compare: (peer) => this.antiEntropy.compareAll(peer, (n) => !this.keyspaceAgreement.lacks(peer.id, n)),
+    });
+  }
+
+  /** Returns the background tasks, in the order in which they start. */
+  #createTasks(
+    options: NodeOptions,
+    { orphanSweep, rounds }: RepairServices,
+    clockRounds: ClockSync,
+    catchUp: CatchUp,
+    forwarding: Forwarding,
+  ): BackgroundTask[] {
+    const { keyspaces, replica } = this;
+    const [world, quorum, core, gossip] = [this.#world, this.#quorum, this.#core, this.#gossip];
+    return [
+      ...(this.sites === undefined ? [] : [this.sites]),
+      clockRounds,
+      this.hints,
+      orphanSweep,
+      this.flushSweep,
+      new ExpirySweep({ ...world, clock: this.clock.confirmed }, replica, this.#throttle),
+      this.evictor,
+      new EarlyReaper(world, replica, keyspaces, rounds, this.#throttle, this.#isEvicting),
+      this.reaper,
+      this.validator,
+      this.antiEntropy,
+      this.leadership,
+      this.strict,
+      // Without a command set there are no collections, so element rows need no special sweep.
+      ...(options.commands === undefined ? [] : [new ElementSweep(quorum, core.large, core.routing, this.#throttle)]),
+      catchUp,
+      new DiskHeartbeat(world.timers, this.#identity, options.tombstoneGraceMs),
+      new StampRounds(world, this.peers, forwarding),
+      ...(this.rebalancer === undefined ? [] : [this.rebalancer]),
+      ...(gossip
+        ? [
+            gossip.gossipTask(
+              gossipLinks(this.peers, () => this.#identity.actor, queryOrRelay.bind(undefined, this.#leaders)),
+            ),
+          ]
+        : []),
+    ];
+  }
+
+  /** Exchanges state with each peer whenever its link comes up. */
+  #greetPeers(shared: SharedState, forwarding: Forwarding): void {
+    this.peers.onAdded((peer) => {
+      peer.onReachableChange((reachable) => {
+        if (!reachable) return;
+        sendStamp(peer, this.#world.clock, forwarding);
+        this.#gossip?.onLinkUp();
+        this.#keys.syncWith(peer);
+        shared.syncFrom(peer);
+      });
+    });
+  }
+
+  #registerQueries(scanResponder: ScanResponder, clockRounds: ClockSync, forwarding: Forwarding): void {
+    const { queries } = this;
+    const [world, gossip] = [this.#world, this.#gossip];
+    queries.on(QUERY_KIND.scan, scanResponder.answer);
+    if (gossip) queries.on(QUERY_KIND.gossip, gossip.respond);
+    queries.on(QUERY_KIND.makeSafe, this.#replicaFsync.answer);
+    queries.on(QUERY_KIND.expired, this.#expiredKeys.answer);
+    queries.on(QUERY_KIND.leaders, this.#leaders.answer);
+    queries.on(QUERY_KIND.onBehalf, serveOnBehalf(queries));
+    const { process } = forwarding;
+    queries.on(
+      QUERY_KIND.relay,
+      serveRelay(this.peers, (withinMs) => ({ process, withinMs, sentUs: world.clock.monotonicUs() })),
+    );
+    queries.on(QUERY_KIND.stamp, stampHandler(forwarding.lateness));
+    queries.on(QUERY_KIND.clusterKeys, this.#keys.answer);
+    queries.on(QUERY_KIND.clock, clockRounds.respond);
+    queries.on(QUERY_KIND.waiting, this.blockedClients.answer);
+    queries.on(QUERY_KIND.messages, this.pubSub.answer);
+    queries.on(QUERY_KIND.written, this.tracking.answer);
+    queries.on(QUERY_KIND.strict, this.strict.answer);
+    queries.on(QUERY_KIND.countKeys, keyCountHandler(this.replica));
+    queries.on(
+      QUERY_KIND.load,
+      loadQueryHandler(() => this.#throttle.load()),
+    );
+  }
+
   #linkObstacle(): string | undefined {
     if (!this.#upgrade.supportsSites) return 'has not finished its upgrade';
     if (this.following.state.versions.get(SOURCE_ENTRY)?.text) return 'replicates from a Redis server';
@@ -726,13 +684,5 @@ export class ClusterNode {
     this.evictor.policy = 'noeviction';
   }
 
-  #isMember(actor: ActorId): boolean {
-    const incarnation = incarnationOf(actor);
-    if (incarnation === incarnationOf(this.#identity.actor)) return true;
-    for (const peer of this.peers.values()) {
-      const other = peer.actor();
-      if (other !== undefined && incarnationOf(other) === incarnation) return true;
-    }
-    return false;
-  }
+  readonly #isEvicting = (): boolean => this.evictor.policy !== 'noeviction';
 }

@@ -40,7 +40,12 @@ export class LocalRows implements RowSource {
   readonly #owner: Address;
 
   /** `complete` fetches any rows that only other replicas have. It may reject with `StoreError`. */
-  constructor(quorum: WriteDependencies, owner: Address, oneRowElementsMax: number, private readonly complete: () => Promise<Failure | undefined>) {
+  constructor(
+    quorum: WriteDependencies,
+    owner: Address,
+    oneRowElementsMax: number,
+    private readonly complete: () => Promise<Failure | undefined>,
+  ) {
     this.#quorum = quorum;
     this.#owner = owner;
     this.fullLoadBelow = oneRowElementsMax * PARTIAL_LOAD_FACTOR;

@@ -67,6 +67,11 @@ export async function queryCollection<T>(
   query: CollectionQuery,
   response: Codec<T>,
 ): Promise<T | CallError> {
-  const reply = await queryOrRelay(leaders, peer, QUERY_KIND.collection, encode(collectionQuery(routes.partitionCount), query));
+  const reply = await queryOrRelay(
+    leaders,
+    peer,
+    QUERY_KIND.collection,
+    encode(collectionQuery(routes.partitionCount), query),
+  );
   return typeof reply === 'string' ? reply : (readFields(reply, response.read) ?? 'refused');
 }

@@ -3,10 +3,10 @@ import { hasSeen, isLive, type VersionVector } from '../versioning/object.js';
 import { readContext, writeContext } from './context-field.js';
 import {
   changed,
-  type KeyState,
   liveSiblings,
   TOMBSTONE,
   tombstoneOf,
+  type UpdatedKey,
   type UpdateEnv,
   type UpdateKind,
   type UpdateOutcome,
@@ -37,7 +37,7 @@ export const DELETE: UpdateKind<DeleteUpdate> = {
   },
 };
 
-function applyDelete(state: KeyState, { context }: DeleteUpdate, env: UpdateEnv): UpdateOutcome {
+function applyDelete(state: UpdatedKey, { context }: DeleteUpdate, env: UpdateEnv): UpdateOutcome {
   const { live, values } = state;
   const { nowMs } = env;
   if (context === undefined)
@@ -49,7 +49,7 @@ function applyDelete(state: KeyState, { context }: DeleteUpdate, env: UpdateEnv)
 }
 
 /** Deletes only the siblings that existed when the delete was first requested. */
-function deleteOlder(state: KeyState, nowMs: number, sinceCounter: number): UpdateOutcome {
+function deleteOlder(state: UpdatedKey, nowMs: number, sinceCounter: number): UpdateOutcome {
   const older = liveSiblings(state, nowMs).filter(({ dot }) => dot.counter <= sinceCounter);
   const context = new Map(older.reverse().map(({ dot }) => [dot.actor, dot.counter]));
   return changed(undefined, older.length === 0 ? undefined : [TOMBSTONE], context);

@@ -5,10 +5,10 @@ import { COUNTER } from '../versioning/kinds.js';
 import { withExpiry } from './increment.js';
 import {
   changed,
-  type KeyState,
   refused,
   TOMBSTONE,
   tombstoneOf,
+  type UpdatedKey,
   type UpdateEnv,
   type UpdateKind,
   type UpdateOutcome,
@@ -62,7 +62,7 @@ function isPast({ expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): boolean {
 }
 
 /** Rewrites every live sibling with the new expiry, oldest first, to preserve their order. */
-function setExpiry({ live }: KeyState, { expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): UpdateOutcome {
+function setExpiry({ live }: UpdatedKey, { expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): UpdateOutcome {
   const written: Written[] = [];
   for (const sibling of live.toReversed()) {
     const next = withExpiry(sibling, expiryMs, nowMs);

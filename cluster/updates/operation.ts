@@ -6,9 +6,9 @@
 import { FieldReader, type FieldWriter } from '../bytes/byte-fields.js';
 import {
   changed,
-  type KeyState,
   refused,
   TOMBSTONE,
+  type UpdatedKey,
   type UpdateEnv,
   type UpdateOutcome,
   unchanged,
@@ -36,7 +36,7 @@ export interface Operation {
   /** Returns the maximum length of the resulting value. Throws `MalformedFields` if the arguments are invalid. */
   bytesMax(args: Buffer): number;
   /** Pure. Returns the response in `previous`, in an operation-specific encoding. */
-  apply(state: KeyState, args: Buffer, env: UpdateEnv): UpdateOutcome;
+  apply(state: UpdatedKey, args: Buffer, env: UpdateEnv): UpdateOutcome;
 }
 
 /** The result of an operation on a string. */

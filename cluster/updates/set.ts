@@ -6,8 +6,8 @@ import { type Comparison, isMet, readComparison, writeComparison } from './compa
 import { readContext, writeContext } from './context-field.js';
 import {
   changed,
-  type KeyState,
   refused,
+  type UpdatedKey,
   type UpdateKind,
   type UpdateOutcome,
   unchanged,
@@ -90,7 +90,7 @@ export const SET: UpdateKind<SetUpdate> = {
   },
 };
 
-function applySet({ live: [newest] }: KeyState, update: SetUpdate): UpdateOutcome {
+function applySet({ live: [newest] }: UpdatedKey, update: SetUpdate): UpdateOutcome {
   const { condition, keepExpiry, value, context } = update;
   const compares = typeof condition !== 'string';
   if ((update.returnsPrevious || compares) && newest?.kind !== undefined) return refused(WRONG_TYPE);

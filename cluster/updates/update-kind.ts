@@ -12,7 +12,7 @@ import { type Dot, isLive, joinClocks, type Sibling, type VersionVector } from '
 import type { SiteId } from '../versioning/site-groups.js';
 
 /** The current contents of a key. All lists are ordered newest first. */
-export interface KeyState {
+export interface UpdatedKey {
   readonly siblings: readonly Sibling[];
   /** The siblings after merging counters and collections, including deleted and expired values. */
   readonly values: readonly FoldedSibling[];
@@ -64,12 +64,12 @@ export interface UpdateKind<C> {
   decode(reader: FieldReader, isRetry: boolean): C;
   /** Returns the maximum length of the resulting value. */
   bytesMax(update: C): number;
-  apply(state: KeyState, update: C, env: UpdateEnv): UpdateOutcome;
+  apply(state: UpdatedKey, update: C, env: UpdateEnv): UpdateOutcome;
   /**
    * Applies an update that may already have been applied. Values with a counter up to `sinceCounter` predate the
    * original request. Returns undefined if the first attempt's outcome, or the correct reply, cannot be determined.
    */
-  applyRetry(state: KeyState, update: C, env: UpdateEnv, sinceCounter: number): UpdateOutcome | undefined;
+  applyRetry(state: UpdatedKey, update: C, env: UpdateEnv, sinceCounter: number): UpdateOutcome | undefined;
 }
 
 export const TOMBSTONE: Written = { tombstone: true, expiryMs: 0, value: Buffer.alloc(0) };
@@ -79,7 +79,7 @@ export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong k
  * Returns the tombstone that replaces all of a key's values. For a collection, it carries the clock of the element
  * writes that the delete observed.
  */
-export function tombstoneOf({ values }: KeyState, { elementsSeen }: UpdateEnv): Written {
+export function tombstoneOf({ values }: UpdatedKey, { elementsSeen }: UpdateEnv): Written {
   const collection = values.find(({ kind, tombstone }) => !tombstone && (kind === COLLECTION || kind === LARGE));
   if (collection === undefined) return TOMBSTONE;
   const { kind, value } = collection;
@@ -112,10 +112,10 @@ export function changed(
   return { applied: true, previous, written, context };
 }
 
-export function wasDeletedSince({ siblings }: KeyState, counter: number): boolean {
+export function wasDeletedSince({ siblings }: UpdatedKey, counter: number): boolean {
   return siblings.some(({ tombstone, dot }) => tombstone && dot.counter > counter);
 }
 
-export function liveSiblings({ siblings }: KeyState, nowMs: number): Sibling[] {
+export function liveSiblings({ siblings }: UpdatedKey, nowMs: number): Sibling[] {
   return siblings.filter((sibling) => isLive(sibling, nowMs));
 }

@@ -13,7 +13,7 @@ import { INCREMENT, type Increment } from './increment.js';
 import type { OperationUpdate } from './operation.js';
 import { OPERATE } from './operations.js';
 import { SET, type SetUpdate } from './set.js';
-import type { KeyState, UpdateEnv, UpdateKind, UpdateOutcome } from './update-kind.js';
+import type { UpdatedKey, UpdateEnv, UpdateKind, UpdateOutcome } from './update-kind.js';
 
 export type Update = SetUpdate | DeleteUpdate | ExpireUpdate | OperationUpdate | Increment;
 
@@ -62,7 +62,7 @@ export function applyRetry(
 function keyStateOf(
   object: ObjectBytes | null,
   { nowMs, newestDecides }: Pick<UpdateEnv, 'nowMs' | 'newestDecides'>,
-): KeyState {
+): UpdatedKey {
   const siblings = object === null ? [] : siblingsIn(object);
   const values = foldSiblings(siblings, nowMs);
   const live = (newestDecides ? values.slice(0, 1) : values).filter((value) => isLive(value, nowMs));

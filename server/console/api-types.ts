@@ -57,7 +57,7 @@ export interface KeyDetails {
   /** Replica states from before read repair, or an error message if the user may not see them. */
   readonly copies: Copies | string;
   /** Empty unless the key is a string. */
-  readonly siblings: readonly Sibling[];
+  readonly siblings: readonly ShownSibling[];
   /**
    * Context token for a write that replaces these siblings. Null if any sibling is truncated or the user may not write
    * the key.
@@ -65,7 +65,7 @@ export interface KeyDetails {
   readonly token: string | null;
 }
 
-export interface Sibling extends Excerpt {
+export interface ShownSibling extends Excerpt {
   /** Prefix of the value's SHA-256, to match it with a `Version`. */
   readonly sha256: string;
 }

@@ -24,9 +24,9 @@ interface WriterCounts {
   next: number;
   /** Number of entries that this writer has added. `XSETID` can override it. */
   added: number;
-  /** `named` counts entries added with `IDMP`; `repeated` counts the duplicates detected. */
-  named: number;
-  repeated: number;
+  /** Entries added with `IDMP`, and the duplicates that it detected. */
+  idmpAdded: number;
+  idmpDuplicates: number;
 }
 
 export class StreamCounts {
@@ -44,29 +44,29 @@ export class StreamCounts {
   }
 
   /** Total number of entries added with `IDMP`. */
-  get named(): number {
-    return [...this.#byWriter.values()].reduce((sum, { named }) => sum + named, 0);
+  get idmpAdded(): number {
+    return [...this.#byWriter.values()].reduce((sum, { idmpAdded }) => sum + idmpAdded, 0);
   }
 
   /** Total number of duplicates detected by `IDMP`. */
-  get repeated(): number {
-    return [...this.#byWriter.values()].reduce((sum, { repeated }) => sum + repeated, 0);
+  get idmpDuplicates(): number {
+    return [...this.#byWriter.values()].reduce((sum, { idmpDuplicates }) => sum + idmpDuplicates, 0);
   }
 
   set added(wanted: number) {
     const { writer } = this.parts;
-    const { named, repeated } = this;
+    const { idmpAdded, idmpDuplicates } = this;
     for (const name of [...this.#byWriter.keys()]) {
       if (name === writer) continue;
       this.#byWriter.delete(name);
       this.parts.delete(PART.counts + name);
     }
-    Object.assign(this.#countsOf(writer), { added: wanted, named, repeated });
+    Object.assign(this.#countsOf(writer), { added: wanted, idmpAdded, idmpDuplicates });
   }
 
   /** Sets the `IDMP` counters. Valid only if the stream has had a single writer. */
-  setIdmpCounts(named: number, repeated: number): void {
-    Object.assign(this.#countsOf(this.parts.writer), { named, repeated });
+  setIdmpCounts(idmpAdded: number, idmpDuplicates: number): void {
+    Object.assign(this.#countsOf(this.parts.writer), { idmpAdded, idmpDuplicates });
   }
 
   load(name: string, value: Buffer): void {
@@ -76,8 +76,8 @@ export class StreamCounts {
       name,
       next,
       added: Number(value.readBigInt64BE(8)),
-      named: hasIdmp ? Number(value.readBigUInt64BE(BYTES)) : 0,
-      repeated: hasIdmp ? Number(value.readBigUInt64BE(BYTES + 8)) : 0,
+      idmpAdded: hasIdmp ? Number(value.readBigUInt64BE(BYTES)) : 0,
+      idmpDuplicates: hasIdmp ? Number(value.readBigUInt64BE(BYTES + 8)) : 0,
     });
     this.lastId = higher(this.lastId, value.toString('latin1', LAST_AT, DELETED_AT));
     this.deletedId = higher(this.deletedId, value.toString('latin1', DELETED_AT, BYTES));
@@ -92,8 +92,8 @@ export class StreamCounts {
   }
 
   /** Counts an `XADD … IDMP`, as either a new entry or a duplicate. */
-  name(isDuplicate: boolean): void {
-    this.#countsOf(this.parts.writer)[isDuplicate ? 'repeated' : 'named']++;
+  countIdmp(isDuplicate: boolean): void {
+    this.#countsOf(this.parts.writer)[isDuplicate ? 'idmpDuplicates' : 'idmpAdded']++;
   }
 
   deleted(id: string): void {
@@ -103,16 +103,16 @@ export class StreamCounts {
   /** Writes this node's counts to its element. */
   save(): void {
     const { writer } = this.parts;
-    const { name, next, added, named, repeated } = this.#countsOf(writer);
-    const hasIdmp = named + repeated > 0;
+    const { name, next, added, idmpAdded, idmpDuplicates } = this.#countsOf(writer);
+    const hasIdmp = idmpAdded + idmpDuplicates > 0;
     const value = allocBytes(hasIdmp ? ALL_BYTES : BYTES);
     writeInt64(value, 0, next);
     writeInt64(value, 8, Math.min(added, Number.MAX_SAFE_INTEGER));
     writeText(this.lastId, value, LAST_AT);
     writeText(this.deletedId, value, DELETED_AT);
     if (hasIdmp) {
-      value.writeBigUInt64BE(BigInt(named), BYTES);
-      value.writeBigUInt64BE(BigInt(repeated), BYTES + 8);
+      value.writeBigUInt64BE(BigInt(idmpAdded), BYTES);
+      value.writeBigUInt64BE(BigInt(idmpDuplicates), BYTES + 8);
     }
     this.parts.put(name, value);
   }
@@ -120,7 +120,7 @@ export class StreamCounts {
   #countsOf(writer: string): WriterCounts {
     const known = this.#byWriter.get(writer);
     if (known !== undefined) return known;
-    const own = { name: PART.counts + writer, next: this.parts.counter, added: 0, named: 0, repeated: 0 };
+    const own = { name: PART.counts + writer, next: this.parts.counter, added: 0, idmpAdded: 0, idmpDuplicates: 0 };
     this.#byWriter.set(writer, own);
     return own;
   }

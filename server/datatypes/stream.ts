@@ -108,8 +108,8 @@ export class Stream implements LoadedCollection {
 
   /** Number of entries added with `IDMP`, and number of duplicates detected. */
   get idmpCounts(): { readonly first: number; readonly duplicates: number } {
-    const { named, repeated } = this.#counts;
-    return { first: named, duplicates: repeated };
+    const { idmpAdded, idmpDuplicates } = this.#counts;
+    return { first: idmpAdded, duplicates: idmpDuplicates };
   }
 
   setIdmpCounts(first: number, duplicates: number): void {
@@ -120,13 +120,13 @@ export class Stream implements LoadedCollection {
   /** Records an entry that was added with `IDMP`. */
   recordIdmp(insertion: Insertion, id: string, nowMs: number): void {
     this.producers.add(insertion, id, nowMs);
-    this.#counts.name(false);
+    this.#counts.countIdmp(false);
     this.#counts.save();
   }
 
   /** Counts a duplicate `XADD … IDMP`. */
   countDuplicate(): void {
-    this.#counts.name(true);
+    this.#counts.countIdmp(true);
     this.#counts.save();
     this.suppressEvents();
   }

@@ -54,30 +54,33 @@ for (const [how, ...removal] of [
   ['deleted', 'del'],
   ['overwritten', 'set', 'text'],
 ]) {
-  test.serial(`a large set that is ${how} by a leader that has missed additions has no members resurrected`, async (t) => {
-    t.timeout(TEST_TIMEOUT_MS);
-    const scenario = await Scenario.begin(undefined, 3);
-    const [key, leader, second] = scenario.key();
-    const members = (start: string): string[] => Array.from({ length: 700 }, (_, at) => start + at);
-    await scenario.run(leader, 'sadd', key, ...members('first'));
-    await scenario.advance(DETECTION_MS);
-    leader.crash('process');
-    await scenario.advance(DETECTION_MS);
-    for (const member of ['missed1', 'missed2', 'missed3']) await scenario.run(second, 'sadd', key, member);
-    // Without repair, the leader can learn of the additions only by comparing rows.
-    for (const { node } of scenario.machines) void Promise.all([node?.hints.stop(), node?.antiEntropy.stop()]);
-    leader.start();
-    await scenario.until('the leader to start', () => leader.node !== undefined);
-    void leader.node?.antiEntropy.stop();
-    await scenario.until('all nodes to see each other', () => scenario.small.cluster.isFullyConnected());
-    await scenario.advance(DETECTION_MS);
-    await scenario.run(leader, removal[0], key, ...removal.slice(1));
-    if (how === 'overwritten') await scenario.run(leader, 'del', key);
-    t.is(await scenario.run(leader, 'sadd', key, ...members('new')), ':700');
-    leader.crash('process');
-    await scenario.advance(DETECTION_MS);
-    t.is(await scenario.run(second, 'scard', key), ':700');
-  });
+  test.serial(
+    `a large set that is ${how} by a leader that has missed additions has no members resurrected`,
+    async (t) => {
+      t.timeout(TEST_TIMEOUT_MS);
+      const scenario = await Scenario.begin(undefined, 3);
+      const [key, leader, second] = scenario.key();
+      const members = (start: string): string[] => Array.from({ length: 700 }, (_, at) => start + at);
+      await scenario.run(leader, 'sadd', key, ...members('first'));
+      await scenario.advance(DETECTION_MS);
+      leader.crash('process');
+      await scenario.advance(DETECTION_MS);
+      for (const member of ['missed1', 'missed2', 'missed3']) await scenario.run(second, 'sadd', key, member);
+      // Without repair, the leader can learn of the additions only by comparing rows.
+      for (const { node } of scenario.machines) void Promise.all([node?.hints.stop(), node?.antiEntropy.stop()]);
+      leader.start();
+      await scenario.until('the leader to start', () => leader.node !== undefined);
+      void leader.node?.antiEntropy.stop();
+      await scenario.until('all nodes to see each other', () => scenario.small.cluster.isFullyConnected());
+      await scenario.advance(DETECTION_MS);
+      await scenario.run(leader, removal[0], key, ...removal.slice(1));
+      if (how === 'overwritten') await scenario.run(leader, 'del', key);
+      t.is(await scenario.run(leader, 'sadd', key, ...members('new')), ':700');
+      leader.crash('process');
+      await scenario.advance(DETECTION_MS);
+      t.is(await scenario.run(second, 'scard', key), ':700');
+    },
+  );
 }
 
 for (const [size, count] of [

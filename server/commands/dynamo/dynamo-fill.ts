@@ -46,5 +46,5 @@ export const fill: Handler = (call) => {
     if (!(expiryMs >= 0 && expiryMs <= Number.MAX_SAFE_INTEGER)) fail(NOT_AN_INTEGER);
     rows.push({ address: job.addressOf(args[at]), value: args[at + 1], expiryMs });
   }
-  server.node.gaps.fill(rows, counter, (failure, kept) => respondWith(call, failure, () => kept));
+  server.node.backfill.fill(rows, counter, (failure, kept) => respondWith(call, failure, () => kept));
 };

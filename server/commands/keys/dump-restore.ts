@@ -4,7 +4,7 @@ import type { Work } from '../../../cluster/collections/key-command.js';
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { Sibling } from '../../datatypes/rdb/file-parser.js';
+import type { BackupSibling } from '../../datatypes/rdb/file-parser.js';
 import { decodeForRestore, type RestoredValue } from '../../datatypes/rdb/restored-value.js';
 import type { PayloadError } from '../../datatypes/rdb/value-payload.js';
 import { WRITTEN_TYPES } from '../../datatypes/rdb/value-types.js';
@@ -65,14 +65,14 @@ interface RestoreOptions {
   readonly replaces: boolean;
   readonly isAbsolute: boolean;
   /** Older concurrent values, newest first. */
-  readonly siblings: readonly Sibling[];
+  readonly siblings: readonly BackupSibling[];
 }
 
 /** `IDLETIME` and `FREQ` are validated but ignored. */
 function parseOptions(args: readonly Buffer[]): RestoreOptions {
   let replaces = false;
   let isAbsolute = false;
-  const siblings: Sibling[] = [];
+  const siblings: BackupSibling[] = [];
   let given: 'IDLETIME' | 'FREQ' | undefined;
   for (let i = FIRST_OPTION; i < args.length; i++) {
     const word = keyword(args[i]);

@@ -28,10 +28,10 @@ export interface FileKey extends ValueForm {
   /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
   /** Strings that were written concurrently with the value, the newest first. */
-  readonly siblings?: readonly Sibling[];
+  readonly siblings?: readonly BackupSibling[];
 }
 
-export interface Sibling {
+export interface BackupSibling {
   readonly value: Buffer;
   /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;

@@ -17,7 +17,7 @@ import { OwnKeys, UNKNOWN_OWN_KEYS } from './own-keys.js';
 import { RefusedKeys } from './refused-keys.js';
 import { SourceFollower } from './source-follower.js';
 import type { SourceNodes } from './source-nodes.js';
-import { type ConnectionUse, Target } from './target.js';
+import { ClusterTarget, type ConnectionUse } from './target.js';
 import { eraseCopy, listContents } from './target-contents.js';
 
 /** Interval for polling the source's offset and slot layout. */
@@ -47,7 +47,7 @@ export interface FollowRunDeps {
 }
 
 export class FollowRun {
-  readonly target: Target;
+  readonly target: ClusterTarget;
   /** Whether this run has modified keys in the cluster, or is about to. */
   hasBegun = false;
   isStopped = false;
@@ -68,7 +68,7 @@ export class FollowRun {
   constructor(parts: FollowRunDeps) {
     this.#parts = parts;
     const { keyspaces, note } = parts.state;
-    this.target = new Target((use) => this.#open(use), keyspaces, new RefusedKeys(note?.refused));
+    this.target = new ClusterTarget((use) => this.#open(use), keyspaces, new RefusedKeys(note?.refused));
   }
 
   get isFinishing(): boolean {

@@ -10,7 +10,7 @@ import type { ShardView } from './cluster-keys.js';
 import { CopyNeeded, FatalFollowError } from './errors.js';
 import { type SourceCommand, wordsOf } from './source-parser.js';
 import { StaleKeys } from './stale-keys.js';
-import type { Target } from './target.js';
+import type { ClusterTarget } from './target.js';
 import { type DbKey, isCollectionCommand, type TouchedKeys } from './touched-keys.js';
 import type { ReadValue, ValueReader } from './value-reader.js';
 
@@ -43,7 +43,7 @@ interface Batch {
 }
 
 export interface ReplayDeps {
-  readonly target: Target;
+  readonly target: ClusterTarget;
   readonly keys: TouchedKeys;
   readonly reader: ValueReader;
   /** Undefined if the source is not a Redis Cluster. */

@@ -4,7 +4,7 @@ import { type FileEntry, FileParser } from '../../datatypes/rdb/file-parser.js';
 import type { KeyImport } from '../import-export/import-keys.js';
 import type { ShardView } from './cluster-keys.js';
 import { FatalFollowError } from './errors.js';
-import type { Target } from './target.js';
+import type { ClusterTarget } from './target.js';
 import type { DbKey } from './touched-keys.js';
 
 /** Must exceed the number of keys that an import can have in flight. */
@@ -13,7 +13,7 @@ const RECENT_MAX = 1024;
 export class SnapshotImport {
   /** Keys that were not written because their slots are moving. */
   readonly skipped: DbKey[] = [];
-  readonly #target: Target;
+  readonly #target: ClusterTarget;
   readonly #shard: ShardView | undefined;
   readonly #parser = new FileParser();
   /** Recent entries that may be unacknowledged, kept for resending. */
@@ -21,7 +21,7 @@ export class SnapshotImport {
   /** The import that the recent entries were sent through. */
   #keys: KeyImport | undefined;
 
-  constructor(target: Target, shard: ShardView | undefined) {
+  constructor(target: ClusterTarget, shard: ShardView | undefined) {
     this.#shard = shard;
     this.#target = target;
   }

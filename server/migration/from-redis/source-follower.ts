@@ -10,7 +10,7 @@ import { Replay, type ReplayStart } from './replay.js';
 import { SnapshotImport } from './snapshot-import.js';
 import { IDLE_TIMEOUT_MS, type LinkEvent, SourceLink } from './source-link.js';
 import { Spool } from './spool.js';
-import type { Target } from './target.js';
+import type { ClusterTarget } from './target.js';
 import { TouchedKeys } from './touched-keys.js';
 import { type ReadValue, ValueReader } from './value-reader.js';
 
@@ -21,7 +21,7 @@ const PERMANENT = /^(?:NOAUTH|WRONGPASS|NOPERM|ERR AUTH|ERR invalid password|ERR
 type SavedPosition = NonNullable<LinkProgress['at']>;
 
 export interface FollowerDeps {
-  readonly target: Target;
+  readonly target: ClusterTarget;
   /** Deletes the data left by an earlier copy. */
   readonly empty: (follower: SourceFollower) => Promise<void>;
   /** State shared by the followers of a source Redis Cluster. Undefined for a single server. */

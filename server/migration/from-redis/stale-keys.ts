@@ -3,7 +3,7 @@
  * stream.
  */
 import type { ShardView } from './cluster-keys.js';
-import type { Target } from './target.js';
+import type { ClusterTarget } from './target.js';
 import { writeLibraries } from './target-contents.js';
 import { type DbKey, FUNCTIONS, keyId, keyOfId } from './touched-keys.js';
 import type { ReadValue, ValueReader } from './value-reader.js';
@@ -16,7 +16,7 @@ const READ_BYTES = 8 * 1024 * 1024;
 export class StaleKeys {
   /** How many values were read. */
   keysRead = 0;
-  readonly #target: Target;
+  readonly #target: ClusterTarget;
   readonly #reader: ValueReader;
   readonly #shard: ShardView | undefined;
   readonly #stale = new Map<string, DbKey>();
@@ -25,7 +25,7 @@ export class StaleKeys {
   /** Keys to read per round. Shrinks after a round of large values. */
   #roundKeys = READ_KEYS_MAX;
 
-  constructor(target: Target, reader: ValueReader, shard: ShardView | undefined) {
+  constructor(target: ClusterTarget, reader: ValueReader, shard: ShardView | undefined) {
     this.#target = target;
     this.#reader = reader;
     this.#shard = shard;

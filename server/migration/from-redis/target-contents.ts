@@ -1,14 +1,14 @@
 /** Lists and deletes the target cluster's data, and replaces its function libraries. */
 import { createHash } from 'node:crypto';
 import type { NodeReply } from '../../client/node-client.js';
-import type { Target } from './target.js';
+import type { ClusterTarget } from './target.js';
 import { type DbKey, FUNCTIONS } from './touched-keys.js';
 
 const SCAN_COUNT = '5000';
 const NO_SUCH_DATABASE = /out of range/;
 
 /** Every key and library, a page at a time. */
-export async function* listContents(target: Target): AsyncGenerator<readonly DbKey[], void> {
+export async function* listContents(target: ClusterTarget): AsyncGenerator<readonly DbKey[], void> {
   yield (await listLibraries(target)).map(({ identity }) => identity);
   yield* listKeys(target);
 }
@@ -17,7 +17,7 @@ export async function* listContents(target: Target): AsyncGenerator<readonly DbK
  * Deletes the data left by an earlier copy. A merge keeps the cluster's pre-existing keys and libraries; otherwise
  * everything is deleted.
  */
-export async function eraseCopy(target: Target): Promise<void> {
+export async function eraseCopy(target: ClusterTarget): Promise<void> {
   const { own } = target;
   if (own === undefined) {
     accepted(await target.call(0, 'FLUSHALL'));
@@ -32,7 +32,7 @@ export async function eraseCopy(target: Target): Promise<void> {
 }
 
 /** Replaces the copied libraries with `payload`, the source's reply to `FUNCTION DUMP`. A refusal is recorded in `target.refused`. */
-export function writeLibraries(target: Target, payload: NodeReply): Promise<void> {
+export function writeLibraries(target: ClusterTarget, payload: NodeReply): Promise<void> {
   return target.refused.rewrite([FUNCTIONS], async () => {
     const merges = target.own !== undefined;
     if (merges && Buffer.isBuffer(payload)) await deleteCopiedLibraries(target);
@@ -42,7 +42,7 @@ export function writeLibraries(target: Target, payload: NodeReply): Promise<void
   });
 }
 
-async function* listKeys(target: Target): AsyncGenerator<readonly DbKey[], void> {
+async function* listKeys(target: ClusterTarget): AsyncGenerator<readonly DbKey[], void> {
   for (let db = 0; ; db++) {
     let cursor = '0';
     do {
@@ -56,7 +56,7 @@ async function* listKeys(target: Target): AsyncGenerator<readonly DbKey[], void>
 }
 
 /** A library is identified by its code, so one that the source has overwritten no longer counts as the cluster's own. */
-async function listLibraries(target: Target): Promise<{ readonly name: Buffer; readonly identity: DbKey }[]> {
+async function listLibraries(target: ClusterTarget): Promise<{ readonly name: Buffer; readonly identity: DbKey }[]> {
   const libraries = accepted(await target.call(0, 'FUNCTION', 'LIST', 'WITHCODE')) as Buffer[][];
   return libraries.map((fields) => {
     const field = (name: string): Buffer => fields[fields.findIndex((each) => String(each) === name) + 1];
@@ -65,7 +65,7 @@ async function listLibraries(target: Target): Promise<{ readonly name: Buffer; r
   });
 }
 
-async function deleteCopiedLibraries(target: Target): Promise<void> {
+async function deleteCopiedLibraries(target: ClusterTarget): Promise<void> {
   for (const { name, identity } of await listLibraries(target)) {
     if (!target.own?.has(identity)) accepted(await target.call(0, 'FUNCTION', 'DELETE', name));
   }

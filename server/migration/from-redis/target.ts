@@ -15,7 +15,7 @@ const PAUSE_MS = 500;
 /** Replayed commands and full values use separate connections. */
 export type ConnectionUse = 'commands' | 'values';
 
-export class Target {
+export class ClusterTarget {
   readonly expiry: ExpiryGuard = new ExpiryGuard();
   readonly refused: RefusedKeys;
   /** The cluster's pre-existing keys. Set only in a merge. */

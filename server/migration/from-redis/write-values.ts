@@ -4,11 +4,11 @@ import { foreignKind } from '../../datatypes/rdb/foreign-values.js';
 import { stripFooter } from '../../datatypes/rdb/payload.js';
 import type { KeyImport } from '../import-export/import-keys.js';
 import { FatalFollowError } from './errors.js';
-import type { Target } from './target.js';
+import type { ClusterTarget } from './target.js';
 import type { ReadValue } from './value-reader.js';
 
 /** Resolves to false if the connection was lost and the outcome is unknown. Keys that the cluster refuses go to `target.refused`. */
-export function writeValues(target: Target, values: readonly ReadValue[]): Promise<boolean> {
+export function writeValues(target: ClusterTarget, values: readonly ReadValue[]): Promise<boolean> {
   return target.exclusively(async () => {
     const keys = await target.keys();
     try {
@@ -26,7 +26,7 @@ export function writeValues(target: Target, values: readonly ReadValue[]): Promi
   });
 }
 
-async function write(target: Target, keys: KeyImport, values: readonly ReadValue[]): Promise<void> {
+async function write(target: ClusterTarget, keys: KeyImport, values: readonly ReadValue[]): Promise<void> {
   target.own?.release(values.flatMap(({ key, payload }) => (payload === undefined ? [] : key)));
   const deleted = new Map<number, Buffer[]>();
   for (const value of values) {
@@ -42,7 +42,11 @@ async function write(target: Target, keys: KeyImport, values: readonly ReadValue
 }
 
 /** Resolves to false if there is no value to write, so that the key has to be deleted. */
-async function writeValue(target: Target, keys: KeyImport, { key, payload, expiryMs }: ReadValue): Promise<boolean> {
+async function writeValue(
+  target: ClusterTarget,
+  keys: KeyImport,
+  { key, payload, expiryMs }: ReadValue,
+): Promise<boolean> {
   if (payload === undefined) return false;
   const body = stripFooter(payload);
   if (body === undefined) {

@@ -3,7 +3,7 @@
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
 import { streamPayload } from '../../datatypes/rdb/collection-payload.js';
-import type { FileKey, Sibling } from '../../datatypes/rdb/file-parser.js';
+import type { BackupSibling, FileKey } from '../../datatypes/rdb/file-parser.js';
 import { appendFooter } from '../../datatypes/rdb/payload.js';
 import { decodeForRestore, type RestoredValue } from '../../datatypes/rdb/restored-value.js';
 import { streamOf } from '../../datatypes/rdb/stream-value.js';
@@ -42,8 +42,8 @@ export function keyDifference(key: FileKey, stored: KeySnapshot, nowMs: number):
   return difference ?? (key.expiryMs === stored.expiryMs ? undefined : { what: 'another TTL', isPart: true });
 }
 
-function stringDifference(all: Sibling[], allFound: Sibling[], nowMs: number): KeyDifference | undefined {
-  const isLive = ({ expiryMs }: Sibling): boolean => expiryMs === 0 || expiryMs > nowMs;
+function stringDifference(all: BackupSibling[], allFound: BackupSibling[], nowMs: number): KeyDifference | undefined {
+  const isLive = ({ expiryMs }: BackupSibling): boolean => expiryMs === 0 || expiryMs > nowMs;
   const [wanted, found] = [all.filter(isLive), allFound.filter(isLive)];
   if (wanted.length !== found.length || wanted.some(({ value }, at) => !value.equals(found[at].value))) {
     return other(Math.max(wanted.length, found.length) > 1 ? 'other siblings' : 'another value');

@@ -2,7 +2,7 @@
 
 import type { NodeClient } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
-import type { Sibling } from '../../datatypes/rdb/file-parser.js';
+import type { BackupSibling } from '../../datatypes/rdb/file-parser.js';
 import type { Loss } from '../../datatypes/rdb/versioned-payload.js';
 
 const OLD_NODE = /^ERR wrong number of arguments/;
@@ -15,7 +15,7 @@ export interface KeySnapshot {
   /** Features of the key that the requested RDB version cannot represent. */
   readonly losses: readonly Loss[];
   /** Older concurrent values, newest first. */
-  readonly siblings: readonly Sibling[];
+  readonly siblings: readonly BackupSibling[];
 }
 
 /**

@@ -9,7 +9,7 @@ import { Aborted, FatalCopyError, firstToOpen, reasonOf } from './errors.js';
 import { FINAL_PASSES_MAX, RECONNECT_PAUSE_MS, TIMEOUTS, type Timeouts } from './limits.js';
 import { reconcile } from './reconcile.js';
 import { Source } from './source.js';
-import { Target } from './target.js';
+import { RedisTarget } from './target.js';
 import { libraryNames, mergeLibraries, replaceLibraries } from './target-libraries.js';
 
 const WATCHDOG_PERIOD_MS = 100;
@@ -34,7 +34,7 @@ export class CopyRun {
   #sourceNodes: readonly NodeAddress[];
   #targetNodes: readonly NodeAddress[];
   #source: Source | undefined;
-  #target: Target | undefined;
+  #target: RedisTarget | undefined;
   /** Whether the target was checked or emptied. Errors before that are not retried. */
   #hasBegun = false;
   #hasEnded = false;
@@ -130,7 +130,7 @@ export class CopyRun {
     const source = await firstToOpen(rotated(this.#sourceNodes, attempt), (node) => Source.open(node, this.#timeouts));
     this.#source = source;
     const target = await firstToOpen(rotated(this.#targetNodes, attempt), (node) =>
-      Target.open(node, this.#timeouts),
+      RedisTarget.open(node, this.#timeouts),
     ).catch((error: unknown) => {
       throw new RemoteServerError(error);
     });
@@ -139,7 +139,7 @@ export class CopyRun {
     if (!this.#hasEnded) await Promise.race([source.lost, target.lost, this.#copy(source, target)]);
   }
 
-  async #copy(source: Source, target: Target): Promise<void> {
+  async #copy(source: Source, target: RedisTarget): Promise<void> {
     const nodes = await source.nodes();
     this.#sourceNodes = namedFirst(
       this.#from,
@@ -166,7 +166,7 @@ export class CopyRun {
     if (source.outage !== undefined) throw new FatalCopyError(source.outage);
   }
 
-  #copyTarget(target: Target): CopyTarget {
+  #copyTarget(target: RedisTarget): CopyTarget {
     return {
       rdbVersion: target.rdbVersion,
       expiresFields: target.hasFieldTtls,
@@ -179,7 +179,7 @@ export class CopyRun {
     };
   }
 
-  async #prepare(target: Target): Promise<void> {
+  async #prepare(target: RedisTarget): Promise<void> {
     if (this.#mode === 'replace') {
       await target.callMasters('FLUSHALL');
       await target.callMasters('FUNCTION', 'FLUSH');

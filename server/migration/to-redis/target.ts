@@ -24,7 +24,7 @@ const BULK_BYTES_DEFAULT = 512 * 1024 * 1024;
 /** Client name prefix shared by all connections of this process. */
 const CLIENT_PREFIX = `cartwheel-follow-${randomUUID()}-`;
 
-export class Target {
+export class RedisTarget {
   readonly #address: NodeAddress;
   readonly #clientName = CLIENT_PREFIX + randomUUID();
   readonly #connections: Connections;
@@ -45,8 +45,8 @@ export class Target {
   }
 
   /** Rejects if a master can't be reached, or the server is a replica. */
-  static async open(address: NodeAddress, timeouts: Timeouts): Promise<Target> {
-    const target = new Target(address, timeouts);
+  static async open(address: NodeAddress, timeouts: Timeouts): Promise<RedisTarget> {
+    const target = new RedisTarget(address, timeouts);
     try {
       await Promise.race([target.#connect(), target.lost]);
       return target;

@@ -1,6 +1,6 @@
 import type { Address } from '../../../cluster/ring/address.js';
 
-export interface KeyState {
+export interface ObservedState {
   readonly type: string;
   readonly expiryMs: number;
 }
@@ -23,6 +23,6 @@ export interface KeyAccess {
   /** The hash fields that were written, if subkey events are on. */
   fields: readonly string[];
   /** The key before and after the access, if it existed and the observer has read it. */
-  before: KeyState | undefined;
-  after: KeyState | undefined;
+  before: ObservedState | undefined;
+  after: ObservedState | undefined;
 }

@@ -21,7 +21,7 @@ import { CHANNEL_LETTERS, type Publish, publishOnChannels, SUBKEY_LETTERS } from
 import { EnabledEvents } from './enabled-events.js';
 import { EventOrder } from './event-order.js';
 import { type EventName, eventsOf, type KeyEvent } from './event-table.js';
-import type { KeyAccess, KeyState } from './key-access.js';
+import type { KeyAccess, ObservedState } from './key-access.js';
 import { type KeyObserver, ObservedKeys } from './observed-keys.js';
 
 /** The classes that depend on a key's previous state: `keymiss`, `new`, `overwritten` and `type_changed`. */
@@ -121,7 +121,7 @@ export class KeyspaceEvents {
     if (number !== undefined) publishOnChannels(classes, { db: number, name, key, fields }, publish);
   }
 
-  #stateOf(address: Address, object: ObjectBytes | undefined, nowMs: number): KeyState | undefined {
+  #stateOf(address: Address, object: ObjectBytes | undefined, nowMs: number): ObservedState | undefined {
     if (object === undefined) return undefined;
     const { node } = this.#parts;
     const read = foldedObject(object, nowMs);

@@ -25,7 +25,7 @@ import type { VersionVector } from '../../../cluster/versioning/object.js';
 import type { KeyPrefetcher } from '../../../cluster/wire/messages.js';
 import { CHANGED, HAS_FACTS, REQUESTED, requestingFacts, splitFacts, WAS_MISSING } from '../../datatypes/key-facts.js';
 import { ALL_ELEMENTS, firstWords } from '../../datatypes/key-function.js';
-import type { KeyAccess, KeyState } from './key-access.js';
+import type { KeyAccess, ObservedState } from './key-access.js';
 
 /** Number of leading arguments needed to determine the event, as in `zadd key NX GT CH INCR`. */
 const LEADING_ARGS = 7;
@@ -45,7 +45,7 @@ export interface KeyObserver {
   /** Whether the command works on a hash, and the observer needs the written fields. */
   readonly needsFields: boolean;
   /** Returns undefined if a plain read of this object would find no value. */
-  readonly stateOf: (address: Address, object: ObjectBytes | undefined, nowMs: number) => KeyState | undefined;
+  readonly stateOf: (address: Address, object: ObjectBytes | undefined, nowMs: number) => ObservedState | undefined;
   beginStep(): Step;
 }
 
@@ -229,7 +229,7 @@ export class ObservedKeys implements Keys {
     return access;
   }
 
-  #readState(address: Address, done: (state: KeyState | undefined) => void): void {
+  #readState(address: Address, done: (state: ObservedState | undefined) => void): void {
     this.#keys.get(address, undefined, (_state, failure, object) => {
       if (failure === undefined) done(this.#observer.stateOf(address, object, this.nowMs()));
     });
@@ -252,7 +252,7 @@ export class ObservedKeys implements Keys {
   /** Records writes that are about to start, checking for missing keys if required. Returns the completion callback. */
   #observeWrites(accesses: readonly KeyAccess[]): (failure: Failure | undefined, isChanged: boolean) => void {
     const step = this.#begin();
-    const states = new Map<string, KeyState | undefined>();
+    const states = new Map<string, ObservedState | undefined>();
     for (const access of accesses) {
       step.accesses.push(access);
       // Whether these writes delete a key or change its expiry depends on its previous state.

@@ -177,7 +177,11 @@ test.serial('a script moves to a worker thread based on CPU time, and later if i
   };
   process.cpuUsage = () => ({ user: 0, system: 0 });
   t.is(await runs('redis.call("get", KEYS[1]) for i = 1, 1e4 do end'), 1);
-  process.cpuUsage = () => ({ user: 21_000, system: 0 });
+  let user = 0;
+  process.cpuUsage = () => {
+    user += 21_000;
+    return { user, system: 0 };
+  };
   t.is(await runs('for i = 1, 1000 do redis.call("incr", KEYS[1]) end'), 1);
   // The script restarts in a worker thread.
   t.is(await runs('redis.call("strlen", KEYS[1]) for i = 1, 1e4 do end'), 2);

@@ -9,7 +9,7 @@ import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { ClusterKeys } from '../../../../../server/migration/from-redis/cluster-keys.js';
 import { Replay } from '../../../../../server/migration/from-redis/replay.js';
 import { type SourceCommand, wordsOf } from '../../../../../server/migration/from-redis/source-parser.js';
-import { Target } from '../../../../../server/migration/from-redis/target.js';
+import { ClusterTarget } from '../../../../../server/migration/from-redis/target.js';
 import { type DbKey, TouchedKeys } from '../../../../../server/migration/from-redis/touched-keys.js';
 import type { ReadValue, ValueReader } from '../../../../../server/migration/from-redis/value-reader.js';
 import type { KeyImport } from '../../../../../server/migration/import-export/import-keys.js';
@@ -58,7 +58,7 @@ class Fixture {
   readonly ours = new Map<string, number>();
   readonly masters: Master[] = [];
   readonly keys = new ClusterKeys(() => this.masters);
-  readonly target: Target;
+  readonly target: ClusterTarget;
   #queue: string[][] | undefined;
 
   constructor() {
@@ -71,7 +71,7 @@ class Fixture {
       take: async ({ name, value }: { name: Buffer; value: Buffer }) => this.ours.set(String(name), value[0]),
       end: async () => undefined,
     } as unknown as KeyImport;
-    this.target = Object.assign(new Target(async () => client), { keys: async () => keys });
+    this.target = Object.assign(new ClusterTarget(async () => client), { keys: async () => keys });
     this.masters.push(new Master(0, this), new Master(1, this));
     for (const key of KEYS) this.keys.slots.assign(slotOfName(key), this.masters[0]);
   }

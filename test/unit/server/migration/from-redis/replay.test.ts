@@ -3,7 +3,7 @@ import type { NodeClient, NodeReply } from '../../../../../server/client/node-cl
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { Replay } from '../../../../../server/migration/from-redis/replay.js';
 import { type SourceCommand, wordsOf } from '../../../../../server/migration/from-redis/source-parser.js';
-import { Target } from '../../../../../server/migration/from-redis/target.js';
+import { ClusterTarget } from '../../../../../server/migration/from-redis/target.js';
 import { TouchedKeys } from '../../../../../server/migration/from-redis/touched-keys.js';
 import type { ValueReader } from '../../../../../server/migration/from-redis/value-reader.js';
 import type { KeyImport } from '../../../../../server/migration/import-export/import-keys.js';
@@ -38,7 +38,7 @@ class Fixture {
       take: async ({ name, value }: { name: Buffer; value: Buffer }) => this.ours.set(String(name), value[0]),
       end: async () => undefined,
     } as unknown as KeyImport;
-    const target = Object.assign(new Target(async () => client), { keys: async () => keys });
+    const target = Object.assign(new ClusterTarget(async () => client), { keys: async () => keys });
     const reader = {
       read: async (key: { readonly db: number; readonly name: Buffer }) => {
         this.reads.push(String(key.name));

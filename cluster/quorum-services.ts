@@ -1,0 +1,143 @@
+/** Wires up what quorum reads and writes depend on: routes, leader selection, hints and the background throttle. */
+
+import { AdaptiveThrottle } from './background/adaptive-throttle.js';
+import type { Counters } from './counters.js';
+import { GossipMembership } from './membership/gossip-membership.js';
+import { PeerLoads } from './membership/peer-loads.js';
+import type { Peers } from './membership/peers.js';
+import type { NodeOptions } from './options.js';
+import type { PathCounts } from './paths.js';
+import { Routes } from './placement/routes.js';
+import type { Store } from './ports/store.js';
+import type { QuorumDependencies } from './quorum/dependencies.js';
+import { LeaderSelection } from './quorum/eligibility/leader-selection.js';
+import type { LeaderWork } from './quorum/eligibility/leadership-transfer.js';
+import { CLAIM } from './quorum/eligibility/limits.js';
+import { HedgeQueue } from './quorum/hedge.js';
+import { SiteView } from './quorum/site-view.js';
+import type { WritesInFlight } from './quorum/writes-in-flight.js';
+import type { HandoffNode } from './repair/handoff/handoff-node.js';
+import { HintedHandoff } from './repair/handoff/hinted-handoff.js';
+import type { Address } from './ring/address.js';
+import type { StartupState } from './startup.js';
+import type { Identity } from './storage/disk/identity.js';
+import type { Replica } from './storage/replica/replica.js';
+import type { Strict } from './strict/strict.js';
+import { THRESHOLDS } from './thresholds.js';
+import { type ActorId, incarnationOf } from './versioning/actor.js';
+
+const OBJECTS_PER_FRAME = 4;
+
+interface QuorumServicesDependencies {
+  readonly store: Store;
+  readonly peers: Peers;
+  readonly replica: Replica;
+  readonly counters: Counters;
+  readonly paths: PathCounts;
+  readonly writes: WritesInFlight;
+  readonly frameBytesMax: number;
+  /** These three are built later, and are not called during construction. */
+  readonly strict: () => Strict;
+  readonly evicts: () => boolean;
+  readonly leaderWork: () => LeaderWork;
+}
+
+export class QuorumServices {
+  readonly leaders: LeaderSelection;
+  readonly throttle: AdaptiveThrottle;
+  readonly handoff: HandoffNode;
+  readonly hints: HintedHandoff;
+  readonly quorum: QuorumDependencies;
+
+  constructor(
+    { world, hybridClock, membership, identity, keyspaces, upgrade }: StartupState,
+    options: NodeOptions,
+    deps: QuorumServicesDependencies,
+  ) {
+    const { store, peers, replica, counters, paths, writes } = deps;
+    const isMember = (actor: ActorId): boolean => isActorOfMember(actor, identity, peers);
+    const routes = new Routes(membership, peers);
+    const members = membership instanceof GossipMembership ? membership : undefined;
+    this.leaders = new LeaderSelection(
+      {
+        world,
+        self: membership.self.id,
+        others: peers,
+        routes,
+        hybridClock,
+        members,
+        placementOf: (address) => routes.placement(address.partition, keyspaces.ofRow(address).n),
+        keyspaces,
+        counters,
+        isUpgraded: () => upgrade.isFinalized,
+        strict: deps.strict,
+        writersMin: Math.min(...keyspaces.rows().map(({ w }) => w)),
+        memberCount: () => membership.members().length,
+        evicts: deps.evicts,
+        hintCountFor: (id) => this.hints.hintCountFor(id),
+        hasHeavyKeys: (prefix) => hasHeavyKeys(replica, prefix),
+      },
+      deps.leaderWork,
+    );
+    membership.onChange(() => this.leaders.membersChanged());
+    this.throttle = new AdaptiveThrottle(
+      world,
+      options.background,
+      options.requestTimeoutMs,
+      new PeerLoads(world.clock, peers),
+      () => replica.stats().dirtyBytes / replica.memoryBytesMax,
+    );
+    this.handoff = {
+      world,
+      hybridClock,
+      store,
+      replica,
+      peers,
+      routes,
+      keyspaces,
+      counters,
+      throttle: this.throttle,
+    };
+    this.hints = new HintedHandoff(this.handoff, { bytesMax: options.hintBytesMax, windowMs: options.hintWindowMs });
+    const site = new SiteView(options.tombstoneGraceMs, keyspaces, isMember);
+    this.quorum = {
+      site,
+      world,
+      replica,
+      identity,
+      hybridClock,
+      routes,
+      keyspaces,
+      counters,
+      hints: this.hints,
+      strayCopyMaxMs: options.tombstoneGraceMs,
+      hedges: new HedgeQueue(world.timers, world.clock, () => peers.values(), options.requestTimeoutMs),
+      leaders: this.leaders,
+      writes,
+      clockEntriesMax: options.clockEntriesMax,
+      paths,
+      thresholds: { ...THRESHOLDS, ...options.thresholds },
+      // A merge may combine siblings accepted by several nodes, and the result must still fit in a frame.
+      objectBytesMax: deps.frameBytesMax / OBJECTS_PER_FRAME,
+      getLatency: this.throttle.wrapRecorder(world.latencies.recorder('coordinator get')),
+      putLatency: this.throttle.wrapRecorder(world.latencies.recorder('coordinator put')),
+      isMember,
+    };
+  }
+}
+
+function hasHeavyKeys({ elements }: Replica, prefix: string): boolean {
+  const isHeavy = (owner: Address): boolean =>
+    (elements.knownSummary(owner)?.count ?? CLAIM.heavyRows) >= CLAIM.heavyRows;
+  return elements.owners().some((owner) => owner.key.startsWith(prefix) && isHeavy(owner));
+}
+
+function isActorOfMember(actor: ActorId, identity: Identity, peers: Peers): boolean {
+  const incarnation = incarnationOf(actor);
+  if (incarnation === incarnationOf(identity.actor)) return true;
+  for (const peer of peers.values()) {
+    const other = peer.actor();
+    if (other !== undefined && incarnationOf(other) === incarnation) return true;
+  }
+  return false;
+}

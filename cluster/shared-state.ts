@@ -1,0 +1,85 @@
+/** Wires up the state that all nodes share besides the keys: databases, scripts, functions, users and settings. */
+
+import type { Counters } from './counters.js';
+import { PortRegistry } from './membership/client-ports.js';
+import type { Peers } from './membership/peers.js';
+import type { NodeOptions } from './options.js';
+import { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement.js';
+import type { Store } from './ports/store.js';
+import { Databases } from './replicated-config/databases/databases.js';
+import { LocalConfig } from './replicated-config/local-config.js';
+import { FOLLOWING, LIBRARIES, ReplicatedConfig, STRICT_RULES, USERS } from './replicated-config/replicated-config.js';
+import { ScriptRegistry } from './replicated-config/script-registry.js';
+import type { StartupState } from './startup.js';
+import type { Replica } from './storage/replica/replica.js';
+import type { Peer } from './wire/peer.js';
+import { QUERY_KIND, type Queries } from './wire/queries.js';
+
+interface SharedStateDependencies {
+  readonly store: Store;
+  readonly peers: Peers;
+  readonly replica: Replica;
+  readonly counters: Counters;
+}
+
+export class SharedState {
+  readonly keyspaceAgreement: KeyspaceAgreement;
+  readonly portRegistry: PortRegistry;
+  readonly databases: Databases;
+  readonly scripts: ScriptRegistry;
+  readonly libraries: ReplicatedConfig;
+  readonly users: ReplicatedConfig;
+  readonly configuredUsers: LocalConfig;
+  readonly following: ReplicatedConfig;
+  readonly strictRules: ReplicatedConfig;
+
+  /** Must be constructed before any other listener for links, so that the database state is each link's first message. */
+  constructor(
+    { world, hybridClock, membership, stored }: StartupState,
+    options: NodeOptions,
+    { store, peers, replica, counters }: SharedStateDependencies,
+  ) {
+    const shared = { world, store, peers, hybridClock, self: membership.self.id };
+    this.keyspaceAgreement = new KeyspaceAgreement(world.log, options.keyspaces);
+    this.portRegistry = new PortRegistry(membership.self, options.clientPorts);
+    this.databases = new Databases({ ...shared, replica, counters }, stored.databases);
+    this.scripts = new ScriptRegistry(peers);
+    this.libraries = new ReplicatedConfig(LIBRARIES, shared, stored.libraries);
+    this.users = new ReplicatedConfig(USERS, shared, stored.users);
+    this.configuredUsers = new LocalConfig(
+      { ...shared, membership, replicated: this.users },
+      stored.configuredUsers,
+      stored.userHistory,
+    );
+    this.following = new ReplicatedConfig(FOLLOWING, shared, stored.following);
+    this.strictRules = new ReplicatedConfig(STRICT_RULES, shared, stored.strictRules);
+    peers.onAdded((peer) => {
+      peer.onReachableChange((reachable) => {
+        if (reachable) this.databases.greet(peer);
+      });
+    });
+  }
+
+  /** Fetches the changes that this node missed while it had no link to the peer. */
+  syncFrom(peer: Peer): void {
+    void this.keyspaceAgreement.compare(peer);
+    void this.portRegistry.fetchPorts(peer);
+    void this.libraries.syncFrom(peer);
+    void this.configuredUsers.syncFrom(peer);
+    void this.following.syncFrom(peer);
+    void this.strictRules.syncFrom(peer);
+  }
+
+  registerQueries(queries: Queries): void {
+    queries.on(QUERY_KIND.databases, this.databases.answer);
+    queries.on(QUERY_KIND.scripts, this.scripts.answer);
+    queries.on(QUERY_KIND.libraries, this.libraries.answer);
+    queries.on(QUERY_KIND.users, this.users.answer);
+    queries.on(QUERY_KIND.configuredUsers, this.configuredUsers.answer);
+    queries.on(QUERY_KIND.userHistory, this.configuredUsers.history.answer);
+    queries.on(QUERY_KIND.following, this.following.answer);
+    queries.on(QUERY_KIND.strictRules, this.strictRules.answer);
+    queries.on(QUERY_KIND.clientPorts, this.portRegistry.respond);
+    queries.on(QUERY_KIND.keyspaces, this.keyspaceAgreement.respond);
+  }
+}
