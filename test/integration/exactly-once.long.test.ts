@@ -1,5 +1,8 @@
-/** One of three nodes with default options fails at a time, under clients that never resend. `TEST_FAULTS` sets the number of faults. */
-import test from 'ava';
+/**
+ * One of three or five nodes with default options fails at a time, under clients that never resend. `TEST_FAULTS` sets
+ * the number of faults for each size.
+ */
+import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { pause, within } from '../../scripts/harness/processes/wait.js';
 import { SEED } from '../run-mode.js';
@@ -8,7 +11,7 @@ import { Ledger } from './exactly-once-ledger.js';
 import { READY_MS, TestCluster, waitUntilCaughtUp } from './processes.js';
 
 const FAULT_COUNT = Number(process.env.TEST_FAULTS ?? 100);
-const NODE_COUNT = 3;
+const NODE_COUNTS = [3, 5];
 const CLIENT_COUNT = 50;
 const CLIENT_PAUSE_MS_MAX = 600;
 /** Clients do not pause just before a fault, so that each has a request in flight. */
@@ -38,8 +41,15 @@ const FAULTS = Object.entries<Fault>({
   },
 });
 
-test('operations take effect once, and clients of healthy nodes get no error, while one node at a time fails', async (t) => {
-  const cluster = await TestCluster.start({ nodeCount: NODE_COUNT, hasDefaultTimeouts: true });
+for (const nodeCount of NODE_COUNTS) {
+  test.serial(
+    `operations take effect once, and clients of healthy nodes get no error, while one of ${nodeCount} nodes fails`,
+    (t) => failInTurn(t, nodeCount),
+  );
+}
+
+async function failInTurn(t: ExecutionContext, nodeCount: number): Promise<void> {
+  const cluster = await TestCluster.start({ nodeCount, hasDefaultTimeouts: true });
   t.teardown(() => cluster.close());
   const prng = new Prng(SEED);
   const rounds: Round[] = [];
@@ -47,7 +57,7 @@ test('operations take effect once, and clients of healthy nodes get no error, wh
   while (rounds.length < FAULT_COUNT) {
     for (const [name, fault] of FAULTS.slice(0, FAULT_COUNT - rounds.length)) {
       t.timeout(FAULT_MS_MAX);
-      const round = new Round(cluster, rounds.length + 1, name, prng.below(NODE_COUNT));
+      const round = new Round(cluster, rounds.length + 1, name, prng.below(nodeCount));
       rounds.push(round);
       await round.run(fault, prng.fork());
       await round.verify();
@@ -60,7 +70,7 @@ test('operations take effect once, and clients of healthy nodes get no error, wh
   );
   const report = rounds.flatMap((round) => round.report());
   t.true(report.length === 0, [`TEST_SEED=${SEED} TEST_FAULTS=${FAULT_COUNT}`, ...report].join('\n'));
-});
+}
 
 /** The load before, during and after one fault. */
 class Round {
@@ -111,7 +121,7 @@ class Round {
   }
 
   async #runClient(client: number, prng: Prng): Promise<void> {
-    const node = client % NODE_COUNT;
+    const node = client % this.cluster.nodes.length;
     let redis = this.#connect(node);
     while (!this.#isOver) {
       if (redis.status === 'end' && this.#phase === 'after') redis = this.#connect(node);
@@ -128,7 +138,7 @@ class Round {
       await this.#ledger.send(redis, operation);
       this.acknowledged++;
     } catch (error) {
-      if (client % NODE_COUNT === this.victim && this.#phase !== 'before') return;
+      if (client % this.cluster.nodes.length === this.victim && this.#phase !== 'before') return;
       const text = `${operation.kind}, sent ${sentIn} the fault: ${error instanceof Error ? error.message : error}`;
       this.#errors.set(text, (this.#errors.get(text) ?? 0) + 1);
     }
@@ -141,7 +151,7 @@ class Round {
   }
 
   async #caughtUp(): Promise<void> {
-    await Promise.all(this.cluster.nodes.map((node) => node.ready(NODE_COUNT - 1, READY_MS)));
+    await Promise.all(this.cluster.nodes.map((node) => node.ready(this.cluster.nodes.length - 1, READY_MS)));
     await waitUntilCaughtUp(this.cluster.ports);
   }
 }
