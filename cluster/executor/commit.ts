@@ -160,6 +160,7 @@ export class Commit implements BatchListener {
         this.#sendLargeRecord(path.route, path.content);
         break;
       case 'no witness':
+        assert(!this.#rows.isAtomic || this.#rows.replicaSets().length === 1, 'an atomic commit is not recoverable');
         deps.quorum.paths['batch, W = 1']++;
         this.#put();
         break;

@@ -164,6 +164,21 @@ history('the witness of a large command dies before it has all steps', { thresho
   assert.equal(await s.run(s.second, 'SCARD', SET), `:${OLD_MEMBERS + NEW_MEMBERS}`);
 });
 
+history(
+  'a large command writes nothing while all primaries are full',
+  { nodes: 5, thresholds: SMALL_STEPS },
+  async (s) => {
+    await s.run(s.leader, 'SADD', SET, ...'abcdef');
+    const primaries = [s.leader, s.second, s.third];
+    for (const machine of primaries) s.scenario.fillDisk(machine, true);
+    const members = Array.from({ length: NEW_MEMBERS }, (_, at) => `${at}`);
+    assert.equal(await s.run(s.leader, 'SADD', SET, ...members), 'StoreFailed');
+    for (const machine of primaries) s.scenario.fillDisk(machine, false);
+    await s.endsWith({});
+    assert.equal(await s.run(s.leader, 'SCARD', SET), `:${OLD_MEMBERS}`);
+  },
+);
+
 history('80 pipelined pops of a kilobyte each get their replies when the leader dies', {}, async (s) => {
   const elements = Array.from({ length: 82 }, (_, at) => `${at}`.padEnd(1_000, '.'));
   await s.run(s.leader, 'RPUSH', SET, ...elements);

@@ -165,7 +165,7 @@ export class BatchReplica {
 
   /** Holds a step of a large record without storing its rows. The last step makes this node accept the record. */
   #addStep(sender: NodeId, batch: BatchMessage, step: Extract<Portion, { kind: 'step' }>): BatchVerdict {
-    const { leaders, routes, world } = this.node;
+    const { leaders, replica, routes, world } = this.node;
     const { id, epoch, storage } = batch;
     if (this.tails.has(sender, id)) return 'stored';
     const name = nameOf(sender, id);
@@ -174,6 +174,7 @@ export class BatchReplica {
     this.#partial.delete(name);
     const rows = tryDecode(() => unpackRows(step.rows, routes.partitionCount));
     if (rows === undefined) return 'declined';
+    if (replica.isDiskShort && rows.some((row) => replica.lacksSpaceFor(row))) return 'disk full';
     record.steps.set(step.at, step.rows);
     if (batch.receipts.length > 0) record.receipts.set(step.at, batch.receipts);
     for (const { address } of rows) record.names.add(address.owner.name);

@@ -103,13 +103,18 @@ export class LargeWrite implements OwnRecord {
 
   /** Gives the record to the first witness that takes it. Resolves to undefined once the commit is decided. */
   async #deposit(): Promise<BatchRefusal | Failure | undefined> {
-    const { leaders, paths } = this.sender.node;
+    const { leaders, paths, replica } = this.sender.node;
     const { stalls } = leaders;
     const { route } = this;
     const isLocal = !this.record.hasRemoteLocks && route.sets.every(({ placement }) => placement.written === 1);
-    const isSoleReplica = isLocal && route.sets.every(({ placement }) => placement.isPrimary);
+    const isOwn = route.sets.every(({ placement }) => placement.isPrimary);
+    const isSoleReplica = isLocal && isOwn;
+    let isFull = false;
     for (const peer of isSoleReplica ? [] : [...route.peers, ...furtherWitnesses(this.sender.node, route)]) {
+      // No primary has space for the rows.
+      if (isFull && !route.peers.includes(peer) && (replica.isDiskShort || !isOwn)) break;
       const verdict = await this.#sendTo(peer);
+      isFull ||= verdict === 'disk full';
       if (verdict === 'declined' || verdict === 'disk full') continue;
       if (verdict === 'ineligible') leaders.writeRejected();
       if (verdict !== 'stored' && verdict !== 'store failed') return verdict;
@@ -117,6 +122,7 @@ export class LargeWrite implements OwnRecord {
       this.#holders.push(peer);
       return undefined;
     }
+    if (isFull && (replica.isDiskShort || !isQuorumAlone(route))) return 'disk full';
     leaders.checkStall();
     if (!isQuorumAlone(route) || (this.#holders.length > 0 && leaders.stalls !== stalls)) return 'declined';
     paths['large record, logged']++;
