@@ -51,6 +51,7 @@ function recordGroups(groups: Group[], isMutated: boolean): Tampering {
         }
         return PENDING;
       };
+      replica.mergeInMemory = (rows, durability, waiter) => replica.writeTogether(rows, true, durability, waiter);
     },
   };
 }
