@@ -1,3 +1,24 @@
+/** The reason for each conflict. Clients see these texts, and other nodes recognize some conflicts by them. */
+const CONFLICT_REASONS = {
+  NotLeader: 'another node leads the key',
+  LeaderGone: 'the nodes that lead its keys keep going away',
+  KeyBusy: 'a large collection is being read',
+  LocksRevoked: 'the transaction took too long, and its keys were given to others',
+  LocksTaken: 'its keys are locked by other transactions',
+  RowsChanged: 'a collection keeps changing while it is read',
+  BatchRefused: 'the replicas have refused a batch',
+  RequestFenced: 'the origin of a request has abandoned it',
+} as const;
+
+/**
+ * The request collided with another one or with a change of leader, and wrote nothing. The request path handles each
+ * code in its own way. A client sees it as `Overloaded`.
+ */
+interface Conflict {
+  readonly code: keyof typeof CONFLICT_REASONS;
+  readonly reason: string;
+}
+
 /** The expected ways in which a request can fail. They are values with a stable code, never exceptions. */
 export type Failure =
   /**
@@ -40,4 +61,18 @@ export type Failure =
   /** A majority of a strict key's replicas is unreachable, or the key is still becoming strict. Nothing was written. */
   | { readonly code: 'Unavailable'; readonly reason: string }
   /** A bounded queue of this node is full. Nothing was written. */
-  | { readonly code: 'Overloaded'; readonly reason: string };
+  | { readonly code: 'Overloaded'; readonly reason: string }
+  | Conflict;
+
+export function conflict(code: Conflict['code']): Conflict {
+  return { code, reason: CONFLICT_REASONS[code] };
+}
+
+export function isConflict(failure: Failure): failure is Conflict {
+  return failure.code in CONFLICT_REASONS;
+}
+
+/** Whether nothing was written, and the same request may succeed a moment later. */
+export function isTransient(failure: Failure | undefined): boolean {
+  return failure !== undefined && (failure.code === 'Overloaded' || isConflict(failure));
+}

@@ -1,7 +1,7 @@
 /** Provides many-row collections to batches, either from the cache or by loading the parts that their commands need. */
 
 import assert from 'node:assert/strict';
-import type { Failure } from '../failure.js';
+import { conflict, type Failure } from '../failure.js';
 import { endOfTick } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
@@ -44,7 +44,7 @@ import { ScansByName } from './scans-by-name.js';
  * Other nodes changed the collection's rows while this node was loading or using them. Nothing was written, and the
  * batch can be retried.
  */
-export const KEEPS_CHANGING: Failure = { code: 'Overloaded', reason: 'a collection keeps changing while it is read' };
+export const KEEPS_CHANGING: Failure = conflict('RowsChanged');
 
 /** A locked key that holds a many-row collection. */
 export interface LargeKey {
@@ -254,7 +254,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     if (!rows.loader.beginByName(own?.count ?? Number.MAX_SAFE_INTEGER)) return undefined;
     rows.onlyServes = own === undefined ? 'lookups' : 'names';
     const failure = await this.#loadNamed(rows, namesIn(needs));
-    return failure === KEEPS_CHANGING ? undefined : (failure ?? this.#trackChanges(rows));
+    return failure?.code === 'RowsChanged' ? undefined : (failure ?? this.#trackChanges(rows));
   }
 
   async #loadVerified(key: LargeKey, needs: readonly Need[]): Promise<ManyRows | Failure> {

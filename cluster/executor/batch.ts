@@ -8,7 +8,7 @@ import { WORK_MS_MAX } from '../collections/limits.js';
 import type { LiveValue } from '../collections/live-value.js';
 import { ManyRows } from '../collections/many-rows.js';
 import { OneRow, type OneRowCache } from '../collections/one-row.js';
-import type { Failure } from '../failure.js';
+import { conflict, type Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import { isReachable, type Target } from '../placement/target.js';
@@ -37,7 +37,7 @@ import { Slot } from './slot.js';
 import type { StrictTransaction } from './strict-keys.js';
 
 /** Another batch holds or awaits one of the keys. */
-export const LOCKS_TAKEN: Failure = { code: 'Overloaded', reason: 'its keys are locked by other transactions' };
+export const LOCKS_TAKEN: Failure = conflict('LocksTaken');
 
 export interface BatchDependencies extends LockDependencies {
   readonly oneRows: OneRowCache;

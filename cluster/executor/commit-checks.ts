@@ -4,7 +4,7 @@
  */
 
 import { chunksByBytes } from '../bytes/chunks.js';
-import type { Failure } from '../failure.js';
+import { conflict, type Failure } from '../failure.js';
 import { type BatchContent, type ReadKey, type ReceiptList, readBytes } from '../quorum/batches/batch-message.js';
 import {
   addReplicaSets,
@@ -26,7 +26,7 @@ import type { Job } from './job.js';
 import { LEADER_GONE, NOT_LEADER } from './locked-key.js';
 
 /** No replica has accepted the batch, and nothing was written. Its jobs run again after a quorum read. */
-export const NOT_ACCEPTED: Failure = { code: 'Overloaded', reason: 'the replicas have refused a batch' };
+export const NOT_ACCEPTED: Failure = conflict('BatchRefused');
 
 export class CommitChecks {
   readonly #tracked: TrackedRequest[] = [];
@@ -127,7 +127,7 @@ export class CommitChecks {
     if (failure === undefined || mayHaveWritten(failure)) {
       for (const list of this.#receipts ?? []) receipts.keep(batches.self, list, failure === undefined);
     }
-    if (failure !== FENCED) return failure;
+    if (failure?.code !== 'RequestFenced') return failure;
     // The replica does not report which request is fenced, so fail all forwarded jobs. Their origins resend those still
     // wanted.
     for (const job of this.jobs) if (job.request !== undefined) job.end(NOT_LEADER);
@@ -135,7 +135,7 @@ export class CommitChecks {
   }
 }
 
-const FENCED: Failure = { code: 'Overloaded', reason: 'the origin of a request has abandoned it' };
+const FENCED: Failure = conflict('RequestFenced');
 
 const FAILURES: Readonly<Record<BatchRefusal, Failure>> = {
   declined: NOT_ACCEPTED,

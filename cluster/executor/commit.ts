@@ -320,7 +320,7 @@ export class Commit implements BatchListener {
       batch.remote?.disown([...batch.leaders.values()]);
     }
     this.#state = 'applied';
-    if (failure === LEADER_GONE && batch.isTooSlow) this.done(TOO_SLOW);
+    if (failure?.code === 'LeaderGone' && batch.isTooSlow) this.done(TOO_SLOW);
     else this.done(failure?.code === 'Unavailable' ? LEADER_GONE : failure);
   }
 

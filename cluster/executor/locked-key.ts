@@ -1,6 +1,6 @@
 /** Lock requests to a key's leader, the leader's grants, and the failures that it may return. */
 
-import type { Failure } from '../failure.js';
+import { conflict, type Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import type { Extent } from '../storage/counts/collection-counts.js';
 import type { Summary } from '../storage/counts/tally.js';
@@ -37,22 +37,13 @@ export function toRead(address: Address): WantedKey {
 }
 
 /** This node is not the key's leader, and has done nothing. */
-export const NOT_LEADER = { code: 'Overloaded', reason: 'another node leads the key' } as const satisfies Failure;
-
-// Other nodes compare the next two reasons as strings.
+export const NOT_LEADER: Failure = conflict('NotLeader');
 
 /** A leader failed or changed before anything was written, so the batch can be retried. */
-export const LEADER_GONE = {
-  code: 'Overloaded',
-  reason: 'the nodes that lead its keys keep going away',
-} as const satisfies Failure;
+export const LEADER_GONE: Failure = conflict('LeaderGone');
 
 /** The key has been locked for too long. The job did not run, and its origin resends it. */
-export const KEY_BUSY = { code: 'Overloaded', reason: 'a large collection is being read' } as const satisfies Failure;
-
-export function hasReason(failure: Failure | undefined, { reason }: { readonly reason: string }): boolean {
-  return failure !== undefined && 'reason' in failure && failure.reason === reason;
-}
+export const KEY_BUSY: Failure = conflict('KeyBusy');
 
 /** A key to lock at its leader. */
 export interface LockRequest extends WantedKey {

@@ -1,17 +1,15 @@
 /** Drives jobs to completion: locks, runs and commits a batch, and retries the unfinished jobs in a new one. */
 
 import { withTimeout } from '../background/deadline.js';
-import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { SYNC_RETRY_MS } from '../collections/limits.js';
-import type { Failure } from '../failure.js';
+import { type Failure, isTransient } from '../failure.js';
 import { endOfTick, sleep } from '../ports/timers.js';
 import { isLeader, isTransientRefusal, leaderOf } from '../quorum/key-placement.js';
 import { beforeWriting, isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import type { BatchDependencies } from './batch.js';
-import { Batch, LOCKS_TAKEN } from './batch.js';
+import { Batch } from './batch.js';
 import { Commit } from './commit.js';
-import { NOT_ACCEPTED } from './commit-checks.js';
 import type { Job } from './job.js';
 import { byClientAndKeys, byKeys } from './job-groups.js';
 import { ProgramJob } from './jobs.js';
@@ -24,7 +22,7 @@ import {
   TRANSACTION_RUNS_MAX,
   TRY_LOCK_MS_MAX,
 } from './limits.js';
-import { dedupeKeys, hasReason, keysOf, LEADER_GONE, NOT_LEADER, toRead, type WantedKey } from './locked-key.js';
+import { dedupeKeys, keysOf, LEADER_GONE, NOT_LEADER, toRead, type WantedKey } from './locked-key.js';
 import { runJobs } from './run-jobs.js';
 import type { StrictKeys } from './strict-keys.js';
 import { IS_STRICT } from './strict-keys.js';
@@ -74,7 +72,7 @@ export class BatchRunner {
     const failure = await batch.lock([toRead(address)], 'wait');
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();
-    return failure === NOT_LEADER ? this.#end(jobs, failure) : this.#fail(jobs, failure);
+    return failure?.code === 'NotLeader' ? this.#end(jobs, failure) : this.#fail(jobs, failure);
   }
 
   async #runPrograms(jobs: readonly Job[]): Promise<readonly Job[]> {
@@ -133,7 +131,7 @@ export class BatchRunner {
     const failure = await batch.lock(needed, 'wait', LOCK_WAIT_MS_MAX);
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();
-    return this.#fail(jobs, failure === NOT_LEADER ? LEADER_GONE : failure, batch);
+    return this.#fail(jobs, failure?.code === 'NotLeader' ? LEADER_GONE : failure, batch);
   }
 
   #haveOneLeader(wanted: readonly WantedKey[]): boolean {
@@ -151,7 +149,7 @@ export class BatchRunner {
           ? jobs
           : [...this.#end([rest[0]], TOO_MANY_RUNS), ...rest.slice(1)];
       // The failed load may concern only one job, so retry the jobs individually.
-      return jobs.length > 1 && loadFailure !== KEEPS_CHANGING
+      return jobs.length > 1 && loadFailure?.code !== 'RowsChanged'
         ? this.#oneByOne(jobs)
         : this.#fail(jobs, loadFailure, batch);
     }
@@ -171,15 +169,15 @@ export class BatchRunner {
       return jobs;
     }
     if (
-      hasReason(failure, LEADER_GONE) ||
-      failure === KEEPS_CHANGING ||
-      failure === LOCKS_TAKEN ||
-      failure === NOT_ACCEPTED
+      failure?.code === 'LeaderGone' ||
+      failure?.code === 'RowsChanged' ||
+      failure?.code === 'LocksTaken' ||
+      failure?.code === 'BatchRefused'
     ) {
-      if (failure !== NOT_ACCEPTED || jobs[0].retries > 0)
-        await sleep(this.deps.quorum.world.timers, failure === KEEPS_CHANGING ? SYNC_RETRY_MS : RETRY_MS);
+      if (failure?.code !== 'BatchRefused' || jobs[0].retries > 0)
+        await sleep(this.deps.quorum.world.timers, failure?.code === 'RowsChanged' ? SYNC_RETRY_MS : RETRY_MS);
       const exhausted = jobs.filter((job) => ++job.retries > RETRIES_MAX);
-      this.#end(exhausted, failure === KEEPS_CHANGING ? failure : LEADER_GONE);
+      this.#end(exhausted, failure?.code === 'RowsChanged' ? failure : LEADER_GONE);
       return jobs;
     }
     // The failure may concern only one job's keys or writes.
@@ -217,7 +215,7 @@ export class BatchRunner {
   #end(jobs: readonly Job[], failure: Failure | undefined): readonly Job[] {
     const { counters } = this.deps.quorum;
     for (const job of jobs) {
-      if (job.address === undefined && failure?.code === 'Overloaded') counters.transactions_given_up++;
+      if (job.address === undefined && isTransient(failure)) counters.transactions_given_up++;
       if (failure?.code === 'Unavailable') counters.write_quorum_failures++;
       job.end(failure);
     }

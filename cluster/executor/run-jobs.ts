@@ -5,7 +5,6 @@
  */
 
 import type { Need } from '../collections/key-command.js';
-import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import type { Failure } from '../failure.js';
 import { noQuorum } from '../quorum/key-placement.js';
 import { isPast } from '../wire/forward-stamp.js';
@@ -122,11 +121,11 @@ async function resolve(
   // in the same way.
   if (!areLocked)
     for (let index = first + 1; index < runs.length; index++) jobs[runs[index].at].addKeys(unlocked[index]);
-  if (tx.failure !== undefined && tx.failure !== KEEPS_CHANGING && more.length === 0) {
+  if (tx.failure !== undefined && tx.failure?.code !== 'RowsChanged' && more.length === 0) {
     job.end(tx.failure);
     return { at, canContinue: true };
   }
-  if (++job.misses >= TRANSACTION_RUNS_MAX || !areLocked || tx.failure === KEEPS_CHANGING)
+  if (++job.misses >= TRANSACTION_RUNS_MAX || !areLocked || tx.failure?.code === 'RowsChanged')
     return { at, canContinue: false };
   const failure = await batch.load(needsOf(runs.slice(first)));
   return { at, canContinue: true, failure };

@@ -1,8 +1,9 @@
 /** Whether a failed request may have written anything. If it has not, it can be retried at another node. */
-import type { Failure } from '../failure.js';
+import { type Failure, isConflict } from '../failure.js';
 
 /** Whether a node may have written something for the request. A retry is safe only if none has. */
 export function mayHaveWritten(failure: Failure): boolean {
+  if (isConflict(failure)) return false;
   switch (failure.code) {
     case 'WriteQuorumNotMet':
       return failure.attempted;
@@ -52,6 +53,7 @@ export function beforeWriting(failure: Failure): Failure {
 /** Converts the failure of one part of a request to show that other parts may have been written. */
 export function asPartialWrite(failure: Failure): Failure {
   if (mayHaveWritten(failure)) return failure;
+  if (isConflict(failure)) return { code: 'OutcomeUnknown', reason: failure.reason };
   switch (failure.code) {
     case 'WriteQuorumNotMet':
       return { ...failure, attempted: true };

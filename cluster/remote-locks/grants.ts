@@ -5,9 +5,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { hiddenBy } from '../collections/element-rows.js';
 import { mayHaveRows } from '../collections/key-state.js';
-import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { type LockDependencies, LockSet } from '../executor/lock-set.js';
-import { type Granted, LEADER_GONE, type LockRequest, NOT_LEADER } from '../executor/locked-key.js';
+import type { Granted, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import type { Peers } from '../membership/peers.js';
 import type { Timer } from '../ports/timers.js';
@@ -87,7 +86,9 @@ export class Grants {
     const granted = await grant.granted;
     grant.isGranting = false;
     if ('code' in granted)
-      return granted === NOT_LEADER || granted === LEADER_GONE || granted === KEEPS_CHANGING ? undefined : granted;
+      return 'code' in granted && ['NotLeader', 'LeaderGone', 'RowsChanged'].includes(granted.code)
+        ? undefined
+        : granted;
     for (const { address, object } of granted.keys)
       if (object !== null && mayHaveRows(object)) grant.headers.set(address.name, object);
     return granted.keys.find(({ readFailure }) => readFailure !== undefined)?.readFailure ?? granted;

@@ -10,7 +10,7 @@
 import { withTimeout } from '../background/deadline.js';
 import { addTo } from '../bytes/add-to.js';
 import { tryDecode } from '../bytes/byte-fields.js';
-import { hasReason, LEADER_GONE } from '../executor/locked-key.js';
+import { LEADER_GONE } from '../executor/locked-key.js';
 import type { CommitPart } from '../executor/remote-leaders.js';
 import type { Failure } from '../failure.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
@@ -19,7 +19,7 @@ import { type FinalRow, type WriteScope, writeAll } from '../quorum/write-all.js
 import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
-import { type LegacyCommits, REVOKED } from './legacy-commits.js';
+import type { LegacyCommits } from './legacy-commits.js';
 import { commitDirectly, ownFirst } from './legacy-direct-commit.js';
 import { COMMIT_BYTES_MAX, COMMIT_LATE_MS, RELEASE_DELAY_MS } from './limits.js';
 import { failureIn, type TransactionQuery } from './lock-messages.js';
@@ -96,7 +96,7 @@ export class LegacyClient {
     if (isLarge || parts.length > 1) this.#unlockAll(id, parts);
     // Another leader may have written its part.
     if (failure !== undefined && writing.length > 1) return asPartialWrite(failure);
-    return hasReason(failure, REVOKED) ? LEADER_GONE : failure;
+    return failure?.code === 'LocksRevoked' ? LEADER_GONE : failure;
   }
 
   async #commitAt(

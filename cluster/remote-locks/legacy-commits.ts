@@ -6,7 +6,7 @@ import { withTimeout } from '../background/deadline.js';
 import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
 import type { LockSet } from '../executor/lock-set.js';
-import type { Failure } from '../failure.js';
+import { conflict, type Failure } from '../failure.js';
 import type { Timer } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { mergeLocally } from '../quorum/merge-locally.js';
@@ -20,11 +20,8 @@ import { QUERY_KIND } from '../wire/queries.js';
 import { COMMIT_LATE_MS, COMMIT_WAIT_MS_MAX, GRANT_MS_MAX, GRANTS_CHECK_MS } from './limits.js';
 import { lockMessages } from './lock-messages.js';
 
-/** The leader had revoked the locks, and has written nothing. Other nodes compare the reason as a string. */
-export const REVOKED = {
-  code: 'Overloaded',
-  reason: 'the transaction took too long, and its keys were given to others',
-} as const satisfies Failure;
+/** The leader had revoked the locks, and has written nothing. */
+export const REVOKED: Failure = conflict('LocksRevoked');
 
 /** A commit that includes other leaders' rows. It is kept until all leaders have it. */
 interface KnownCommit {

@@ -14,7 +14,7 @@ import { tryDecode } from '../bytes/byte-fields.js';
 import type { RowSource } from '../collections/row-source.js';
 import { LOCK_WAIT_MS_MAX } from '../executor/limits.js';
 import { LOCK_TIMEOUT, type LockSet } from '../executor/lock-set.js';
-import { type Granted, hasReason, LEADER_GONE, type LockedKey, type LockRequest } from '../executor/locked-key.js';
+import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
 import type { CommitPart, RemoteLeaders, RemoteLocks } from '../executor/remote-leaders.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
@@ -117,7 +117,7 @@ class BatchLocks implements RemoteLocks {
     const bytes = isReplyHandle(response) ? await fetchReplies(response, peer, client.quorum) : response;
     if (bytes === undefined) return undefined;
     const granted = tryDecode(() => failureIn(bytes) ?? decodeGranted(bytes, wanted)) ?? MALFORMED;
-    if ('code' in granted) return hasReason(granted, LEADER_GONE) ? undefined : granted;
+    if ('code' in granted) return granted.code === 'LeaderGone' ? undefined : granted;
     hybridClock.observe(granted.counter);
     this.#granting.add(peer);
     return granted;

@@ -5,7 +5,6 @@ import { tryDecode } from '../bytes/byte-fields.js';
 import type { CommandRequest } from '../collections/key-command.js';
 import { CommandsJob } from '../executor/jobs.js';
 import type { CommandDone } from '../executor/keys.js';
-import { hasReason, KEY_BUSY } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { isTransientRefusal, noQuorum } from '../quorum/key-placement.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
@@ -84,7 +83,7 @@ export class CommandsRequest extends LeaderRequest {
   }
 
   protected ended({ failure, previous: encoded }: Pick<ForwardedReply, 'failure' | 'previous'>): void {
-    if (hasReason(failure, KEY_BUSY) && this.#tryResend(this.#commands)) return;
+    if (failure?.code === 'KeyBusy' && this.#tryResend(this.#commands)) return;
     if (encoded === undefined) this.#reply(failure, this.#replies);
     else if (this.repliedBy !== undefined && isReplyHandle(encoded)) void this.#fetch(encoded, this.repliedBy);
     else {

@@ -19,7 +19,7 @@
 
 import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { type Codec, decode, FLAG, oneOf, U16, UTF8 } from '../bytes/codecs.js';
-import type { Failure } from '../failure.js';
+import { conflict, type Failure, isConflict } from '../failure.js';
 import type { Ticket } from '../quorum/batches/receipts.js';
 import type { Address } from '../ring/address.js';
 import { readContext, writeContext } from '../updates/context-field.js';
@@ -97,13 +97,19 @@ const WIRE_FAILURE = oneOf('code', {
   WriteZonesNotMet: [9, { answered: U16, needed: U16, attempted: FLAG }],
 });
 
+/** Conflicts travel as `Overloaded`. The receiver acts on these, and recognizes them by their reasons. */
+const REMOTE_CONFLICTS = [conflict('LeaderGone'), conflict('KeyBusy'), conflict('LocksRevoked')];
+
 export const FAILURE: Codec<Failure> = {
-  write: (to, failure) => {
+  write: (to, given) => {
+    const failure = isConflict(given) ? ({ code: 'Overloaded', reason: given.reason } as const) : given;
     const countsZones = failure.code === 'WriteQuorumNotMet' && failure.countsZones === true;
     WIRE_FAILURE.write(to, countsZones ? { ...failure, code: 'WriteZonesNotMet' } : failure);
   },
   read: (from) => {
     const failure = WIRE_FAILURE.read(from);
+    if (failure.code === 'Overloaded')
+      return REMOTE_CONFLICTS.find(({ reason }) => reason === failure.reason) ?? failure;
     return failure.code === 'WriteZonesNotMet' ? { ...failure, code: 'WriteQuorumNotMet', countsZones: true } : failure;
   },
 };

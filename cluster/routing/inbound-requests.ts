@@ -1,7 +1,6 @@
 /** HOT PATH. Serves all requests from peers: replica reads and writes, forwarded requests, and queries. */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
-import { NOT_LEADER } from '../executor/locked-key.js';
 import { IS_STRICT, type StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import { isLeader } from '../quorum/key-placement.js';
@@ -95,7 +94,7 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
       return;
     }
     const respond = (reply: ForwardedReply): void => {
-      if (reply.failure === NOT_LEADER) {
+      if (reply.failure?.code === 'NotLeader') {
         from.decline(requestId);
         return;
       }

@@ -16,7 +16,6 @@
 
 import { copyOf } from '../bytes/short-bytes.js';
 import { RETRY_MS } from '../executor/limits.js';
-import { hasReason, KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { isReachable } from '../placement/target.js';
 import { rejectsCounter } from '../quorum/counter-overflow.js';
@@ -170,8 +169,8 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
 
   protected override answered(reply: ForwardedReply, isHere: boolean): void {
     const { failure } = reply;
-    if (failure === NOT_LEADER && !isLeader(this.node.quorum, this.address)) this.start();
-    else if (failure === NOT_LEADER || (failure && !isHere && wasLate(failure))) this.declined();
+    if (failure?.code === 'NotLeader' && !isLeader(this.node.quorum, this.address)) this.start();
+    else if (failure?.code === 'NotLeader' || (failure && !isHere && wasLate(failure))) this.declined();
     else if (failure && !isHere && isTransientRefusal(this.node.quorum, this.address, failure))
       this.#retryLater(LEADER_WAIT_MS_MAX, failure);
     else super.answered(failure && isDiskFull(failure) ? bareReply(DISK_FULL) : reply, isHere);
@@ -202,7 +201,7 @@ export class UpdateRequest extends LeaderRequest {
   }
 
   protected ended(reply: ForwardedReply): void {
-    const isBusy = hasReason(reply.failure, KEY_BUSY);
+    const isBusy = reply.failure?.code === 'KeyBusy';
     if (!isBusy || !this.tryResend(new UpdateRequest(this.transport, this.address, this.change, this.done)))
       this.done(reply);
   }

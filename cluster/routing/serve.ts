@@ -133,7 +133,7 @@ function commandsJob(
   const job = new CommandsJob(address, commands, (failure, replies, object) => {
     // A request can no longer be declined once its origin waits for a slow reply.
     if (failure !== undefined)
-      return reply(bareReply(failure === NOT_LEADER && reply !== respond ? KEY_BUSY : failure));
+      return reply(bareReply(failure?.code === 'NotLeader' && reply !== respond ? KEY_BUSY : failure));
     const previous = deferredReplies.inlineOrHandle(encodeReplies(quorum.hybridClock.last, replies, REPLY_BUFFER));
     if (previous === undefined) return reply(bareReply({ code: 'OutcomeUnknown', reason: TOO_MANY_LARGE_REPLIES }));
     const isShort =

@@ -5,7 +5,7 @@
 
 import type { CommandRequest } from '../collections/key-command.js';
 import type { CommandDone, Keys, ModifyDone, TransactionBody, WriteDone } from '../executor/keys.js';
-import { LEADER_GONE, type WantedKey } from '../executor/locked-key.js';
+import type { WantedKey } from '../executor/locked-key.js';
 import type { StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
@@ -49,7 +49,7 @@ export class StrictQueue {
     this.#inFlight++;
     this.begin(wanted, run, (failure) => {
       this.#inFlight--;
-      done(failure === LEADER_GONE || failure?.code === 'WriteQuorumNotMet' ? NO_LEADER : failure);
+      done(failure?.code === 'LeaderGone' || failure?.code === 'WriteQuorumNotMet' ? NO_LEADER : failure);
     });
   }
 

@@ -2,6 +2,7 @@
 
 import { binaryText, hasSameBytes, partOf } from '../../cluster/bytes/short-bytes.js';
 import type { Keys } from '../../cluster/executor/keys.js';
+import { isTransient } from '../../cluster/failure.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
 import type { Address } from '../../cluster/ring/address.js';
@@ -286,7 +287,7 @@ class BlockingCommand {
 function canKeepWaiting(result: Exclude<AttemptResult, undefined>, isWaiting: boolean, onlyReads: boolean): boolean {
   if (Buffer.isBuffer(result) || result.failure === undefined) return false;
   // On the first attempt, report every failure to the client except contention on its keys.
-  if (!isWaiting) return result.failure.code === 'Overloaded';
+  if (!isWaiting) return isTransient(result.failure);
   if (onlyReads) return true;
   return !mayHaveWritten(result.failure);
 }

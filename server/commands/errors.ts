@@ -1,4 +1,4 @@
-import type { Failure } from '../../cluster/failure.js';
+import { type Failure, isConflict } from '../../cluster/failure.js';
 import { mayHaveWritten, readQuorumMessage, writeQuorumCounts } from '../../cluster/quorum/outcome.js';
 import type { ReplySlot } from '../net/connection/reply-queue.js';
 import { type Call, finish, refuse } from './command.js';
@@ -11,6 +11,7 @@ import type { Server } from './server.js';
  * after `NOREPLICAS`, `CLUSTERDOWN` and `TRYAGAIN`, so these codes are used only if nothing was written.
  */
 export function failureText(failure: Failure): string {
+  if (isConflict(failure)) return failureText({ code: 'Overloaded', reason: failure.reason });
   const isInDoubt = mayHaveWritten(failure);
   switch (failure.code) {
     case 'WriteQuorumNotMet':

@@ -5,7 +5,7 @@
  * is rebuilt (`cluster/placement/placement.ts`).
  */
 
-import type { Failure } from '../../cluster/failure.js';
+import { type Failure, isTransient } from '../../cluster/failure.js';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { idleCheckPeriodMs } from '../../cluster/wire/limits.js';
 import type { Cluster, ClusterOptions } from './cluster.js';
@@ -50,7 +50,7 @@ export class Availability {
 
   /** Returns a violation if the request should not have failed, otherwise undefined. */
   checkFailure(request: Request, failure: Failure): string | undefined {
-    if (!this.#hasAmpleTimeout || failure.code === 'Refused' || failure.code === 'Overloaded') return undefined;
+    if (!this.#hasAmpleTimeout || failure.code === 'Refused' || isTransient(failure)) return undefined;
     this.#deps.connectivity.poll();
     const serving = this.#serving(request, failure.code === 'OutcomeUnknown');
     const needed = this.#needed(request);

@@ -4,7 +4,7 @@
  */
 
 import type { Keys } from '../../cluster/executor/keys.js';
-import type { Failure } from '../../cluster/failure.js';
+import { type Failure, isTransient } from '../../cluster/failure.js';
 import { isRetryable } from '../../cluster/quorum/outcome.js';
 import type { Session } from '../../cluster/routing/session.js';
 import { runCommand } from './command.js';
@@ -249,7 +249,8 @@ export class LeaderClients {
     const { failure } = result;
     if (failure === undefined) return 'done';
     this.failures.set(failure.code, (this.failures.get(failure.code) ?? 0) + 1);
-    const hadNoEffect = isRetryable(failure) || ['Refused', 'NotApplicable', 'Overloaded'].includes(failure.code);
+    const hadNoEffect =
+      isRetryable(failure) || isTransient(failure) || ['Refused', 'NotApplicable'].includes(failure.code);
     return hadNoEffect ? 'nothing' : 'unknown';
   }
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { Failure } from '../../../../cluster/failure.js';
+import { conflict, type Failure } from '../../../../cluster/failure.js';
 import { asPartialWrite } from '../../../../cluster/quorum/outcome.js';
 import { failureText } from '../../../../server/commands/errors.js';
 
@@ -9,7 +9,7 @@ const COUNTS = { answered: 1, needed: 2 };
 const REASON = { reason: 'something is wrong' };
 
 /** Every variant of every failure. */
-const FAILURES: { readonly [Code in Failure['code']]: readonly Extract<Failure, { readonly code: Code }>[] } = {
+const FAILURES: { readonly [Code in Failure['code']]: readonly Failure[] } = {
   WriteQuorumNotMet: [true, false].map((attempted) => ({ code: 'WriteQuorumNotMet', ...COUNTS, attempted })),
   ReadQuorumNotMet: [{ code: 'ReadQuorumNotMet', ...COUNTS }],
   StoreFailed: [undefined, true, false].map((wroteNothing) => ({
@@ -22,6 +22,14 @@ const FAILURES: { readonly [Code in Failure['code']]: readonly Extract<Failure, 
   NotApplicable: [{ code: 'NotApplicable', ...REASON }],
   Unavailable: [{ code: 'Unavailable', ...REASON }],
   Overloaded: [{ code: 'Overloaded', ...REASON }],
+  NotLeader: [conflict('NotLeader')],
+  LeaderGone: [conflict('LeaderGone')],
+  KeyBusy: [conflict('KeyBusy')],
+  LocksRevoked: [conflict('LocksRevoked')],
+  LocksTaken: [conflict('LocksTaken')],
+  RowsChanged: [conflict('RowsChanged')],
+  BatchRefused: [conflict('BatchRefused')],
+  RequestFenced: [conflict('RequestFenced')],
 };
 const ALL: readonly Failure[] = Object.values(FAILURES).flat();
 
