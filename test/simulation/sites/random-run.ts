@@ -31,7 +31,7 @@ export interface RunOptions {
 }
 
 type RunResult = Clients['counts'] &
-  Faults['counts'] & { violations: string[]; reaped: number[]; reapedUnderLoad: number[] };
+  Faults['counts'] & { violations: string[]; reaped: number[]; reapedUnderLoad: number[]; traceHash: string };
 
 export async function runRandomWrites(options: RunOptions): Promise<RunResult> {
   const { seed, writes, rounds, nodes, pipelineMax, smallElementsMax, converts, onProgress } = options;
@@ -94,7 +94,8 @@ export async function runRandomWrites(options: RunOptions): Promise<RunResult> {
     violations.push(...site.small.violations, ...(await violationsAt(clients, site, models, mayResurrect)));
   }
   if (violations.length === 0) await converge(...sites);
-  return { violations, reapedUnderLoad, ...clients.counts, ...faults.counts, reaped: faults.reaped };
+  const traceHash = sites[0].small.trace.hash;
+  return { violations, traceHash, reapedUnderLoad, ...clients.counts, ...faults.counts, reaped: faults.reaped };
 }
 
 async function violationsAt(

@@ -50,6 +50,12 @@ for (const [at, { name, percent, ...form }] of FORMS.entries()) {
   );
 }
 
+test.serial('sites: a seed determines the whole run', async (t) => {
+  const size: Size = { writes: 400, rounds: 1, nodes: [2, 1, 1], pipelineMax: 3 };
+  const run = () => runRandomWrites({ ...size, smallElementsMax: 8, converts: true, seed: SEED, onProgress });
+  t.is((await run()).traceHash, (await run()).traceHash);
+});
+
 function onProgress(text: string): void {
   const { user, system } = process.cpuUsage();
   const [seconds, mebibytes] = [(user + system) / 1e6, process.memoryUsage.rss() / 2 ** 20].map(Math.round);

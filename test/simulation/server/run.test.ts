@@ -1,0 +1,20 @@
+import test from 'ava';
+import { byMode } from '../../run-mode.js';
+import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { simulateServer } from './run.js';
+
+const REPEATED_SEEDS = byMode(4, 60);
+
+test.serial(`each of ${REPEATED_SEEDS} seeds determines its whole run of the server`, async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const hashes = async (seeds: readonly number[]): Promise<string[]> => {
+    const found: string[] = [];
+    for (const seed of seeds) found.push((await simulateServer({ seed })).traceHash);
+    return found;
+  };
+  const seeds = Array.from({ length: REPEATED_SEEDS }, (_, at) => at + 1);
+  const first = await hashes(seeds);
+  // In another order, so that state which leaks from one run into the next changes a trace.
+  t.deepEqual((await hashes(seeds.toReversed())).toReversed(), first);
+  t.is(new Set(first).size, REPEATED_SEEDS);
+});
