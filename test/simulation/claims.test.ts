@@ -6,7 +6,7 @@ import { CLAIM } from '../../cluster/quorum/eligibility/limits.js';
 import { VERSION_BATCHES, VERSION_MAX } from '../../cluster/wire/versions.js';
 import { longTest } from '../long-test.js';
 import { sampledVariants } from '../run-mode.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
 import { add, Scenario } from './scenario.js';

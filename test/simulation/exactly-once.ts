@@ -6,7 +6,7 @@
 
 import type { Failure } from '../../cluster/failure.js';
 import type { Session } from '../../cluster/routing/session.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import {
   increments,
   ONE_ROW_ELEMENTS_MAX,

@@ -7,7 +7,7 @@ import type { Keys } from '../../cluster/executor/keys.js';
 import { type Failure, isTransient } from '../../cluster/failure.js';
 import { isRetryable } from '../../cluster/quorum/outcome.js';
 import type { Session } from '../../cluster/routing/session.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import {
   checkLocks,
   checkOperations,

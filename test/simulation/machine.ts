@@ -1,5 +1,7 @@
 /** A simulated machine. Its disk and clock persist across restarts of its node process. */
 
+import assert from 'node:assert/strict';
+import type { Keys } from '../../cluster/executor/keys.js';
 import { readU64 } from '../../cluster/bytes/words.js';
 import { nodeIdOf } from '../../cluster/membership/node-id.js';
 import { ClusterNode } from '../../cluster/node.js';
@@ -24,6 +26,16 @@ export const PEER_PORT = 16379;
 const RESTART_US = 1_000_000;
 
 const HEARTBEAT_ROW = storageKey(STORAGE_KIND.meta, 0, 0, 'alive').toString('latin1');
+
+/** A node's sessions and transactions all expose its prefetcher, which therefore identifies the node. */
+const NODES = new WeakMap<Keys['prefetcher'], ClusterNode>();
+
+/** Returns the node to which a session or transaction belongs. */
+export function nodeBehind({ prefetcher }: Keys): ClusterNode {
+  const found = NODES.get(prefetcher);
+  assert(found !== undefined, 'the keys belong to no simulated node');
+  return found;
+}
 
 /** Hooks that modify the world, store or node of a process. Mutation tests use them to inject bugs. */
 export interface Tampering {
@@ -265,6 +277,7 @@ export class Machine {
 
   #opened(incarnation: Incarnation, node: ClusterNode): void {
     node.replica.start();
+    NODES.set(node.replica.prefetcher, node);
     if (!incarnation.alive) return;
     incarnation.node = node;
     incarnation.hasOpened = true;

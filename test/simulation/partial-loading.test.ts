@@ -7,7 +7,7 @@ import type { ActorId } from '../../cluster/versioning/actor.js';
 import { keyFunctions } from '../../server/commands/table.js';
 import { commandSetOf, encodeRequest } from '../../server/datatypes/key-function.js';
 import { byMode } from '../run-mode.js';
-import { runCommand, wordsOf } from './command.js';
+import { runCommand, wordsOf } from './run-handler.js';
 import { recordReads } from './element-reads.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';

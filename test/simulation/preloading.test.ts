@@ -10,7 +10,7 @@ import { Elements } from '../../cluster/storage/replica/elements.js';
 import { BULK_COLLECTION_MIN } from '../../cluster/storage/replica/limits.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import { recordReads } from './element-reads.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';

@@ -4,7 +4,7 @@
  */
 import test from 'ava';
 import type { Keys } from '../../cluster/executor/keys.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import { add, Scenario } from './scenario.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 

@@ -4,7 +4,7 @@
  */
 import test from 'ava';
 import type { Keys } from '../../cluster/executor/keys.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import type { Machine } from './machine.js';
 import { Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';

@@ -4,7 +4,7 @@
  */
 import type { Keys } from '../../cluster/executor/keys.js';
 import { isElastic } from '../../cluster/membership/membership.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
 import { add, put, REFUSED, type Scenario } from './scenario.js';

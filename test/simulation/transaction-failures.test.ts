@@ -3,7 +3,7 @@ import test from 'ava';
 import type { Keys } from '../../cluster/executor/keys.js';
 import { STABLE_MS } from '../../cluster/wire/limits.js';
 import { longTest } from '../long-test.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import { add, put, Scenario } from './scenario.js';
 import { ROW, STRICT_ROW } from './small-cluster.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';

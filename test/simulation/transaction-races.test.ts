@@ -2,7 +2,7 @@
 import test from 'ava';
 import { appendUpdate, GETDEL_UPDATE } from '../../cluster/updates/string-operations.js';
 import type { Update } from '../../cluster/updates/update.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import { add, put, Scenario } from './scenario.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 import { read } from './transaction-workloads.js';

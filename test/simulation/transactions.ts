@@ -4,7 +4,7 @@
  */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import { INJECTORS, type InjectorKind } from './fault-injectors.js';
 import type { Tampering } from './machine.js';
 import { Prng } from './prng.js';

@@ -3,7 +3,7 @@ import type { Failure } from '../../cluster/failure.js';
 import { failureText } from '../../server/commands/errors.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
-import { runCommand } from './command.js';
+import { runCommand } from './run-handler.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
 import { put, Scenario } from './scenario.js';

@@ -1,7 +1,7 @@
 /** Sends the commands of a random run, and records where and when they ran. */
 import type { Session } from '../../../cluster/routing/session.js';
 import { decodeObject } from '../../../cluster/versioning/codec.js';
-import { runCommand } from '../command.js';
+import { runCommand } from '../run-handler.js';
 import type { Prng } from '../prng.js';
 import { DB } from '../row-name.js';
 import type { Scenario } from '../scenario.js';
@@ -81,11 +81,11 @@ export class Clients {
   }
 
   /** `Scenario.command` would poll for a crash, which takes too long while days pass. */
-  #send({ site, session }: Connection, line: string, done: (reply: string | undefined) => void): void {
+  #send({ session }: Connection, line: string, done: (reply: string | undefined) => void): void {
     const onReply = (failure: unknown, reply: string): void => {
       if (failure === undefined && /^-[A-Z]/.test(reply)) this.errors.push(`${line}: ${reply}`);
       done(failure === undefined ? reply : undefined);
     };
-    runCommand(session, line.split(' '), onReply, site.nowMs);
+    runCommand(session, line.split(' '), onReply);
   }
 }

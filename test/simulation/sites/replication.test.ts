@@ -9,7 +9,7 @@ import { Receiver } from '../../../cluster/sites/receiver.js';
 import { Reports } from '../../../cluster/sites/reports.js';
 import { Sender } from '../../../cluster/sites/sender.js';
 import { byMode } from '../../run-mode.js';
-import { runCommand } from '../command.js';
+import { runCommand } from '../run-handler.js';
 import { add, type Scenario } from '../scenario.js';
 import { ROW } from '../small-cluster.js';
 import { stubMethod } from '../stub-method.js';
