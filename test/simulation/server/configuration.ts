@@ -21,9 +21,6 @@ const SMALL_THRESHOLDS: Readonly<Record<keyof Thresholds, readonly number[]>> = 
   replyObjectBytesMax: [1, 64],
 };
 
-/** With a small value for one of these, any write may count as large. */
-const LARGE_WRITE_THRESHOLDS = ['syncEncodeMax', 'batchRowsMax', 'batchBytesMax'] as const;
-
 export interface Configuration {
   readonly nodes: number;
   readonly keyspace: KeyspaceRow;
@@ -77,9 +74,9 @@ export function survivesLeaderChange(configuration: Configuration): boolean {
 }
 
 /** "A command takes effect once": whether a client gets its reply although another node fails. */
-export function recoversReplies({ nodes, keyspace: { n, r, w, sloppy }, thresholds }: Configuration): boolean {
+export function recoversReplies({ nodes, keyspace: { n, r, w, sloppy }, protocolVersionMax }: Configuration): boolean {
   const hasSpareReplica = (sloppy ? nodes : n) > Math.max(r, w);
-  return w > 1 && hasSpareReplica && LARGE_WRITE_THRESHOLDS.every((name) => thresholds[name] === undefined);
+  return w > 1 && hasSpareReplica && protocolVersionMax === VERSION_MAX;
 }
 
 export function describeConfiguration({ keyspace, thresholds, ...rest }: Configuration): string {

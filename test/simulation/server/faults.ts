@@ -2,6 +2,7 @@
  * Injects one fault, and waits until the cluster has recovered from it. Clients send a burst of commands as the fault
  * begins, while it lasts, and as it ends. The fault begins at a random message of the first burst.
  */
+import { VERSION_MAX } from '../../../cluster/wire/versions.js';
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import type { Configuration } from './configuration.js';
@@ -25,12 +26,18 @@ const MOMENTS: readonly (readonly MessageMoment[])[] = [
 const MESSAGE_COUNTS_MAX = [4, 8, 16];
 /** A fault begins after this time even if the victim has not reached the chosen message. */
 const TRIGGER_US_MAX = 20_000;
+/** The count of messages starts up to this long after the first burst. */
+const LEAD_IN_US_MAX = 6_000;
+const BACKLOG_CHANCE = 0.6;
+const BACKLOG_US_MAX = 8_000;
 /** An outage may last this much longer, until the clients that began during it are done. */
 const EXTENSION_US_MAX = 8_000_000;
 const LINK_DOWN_US_MAX = 20_000_000;
 
-export function drawFaults(random: Prng, { nodes }: Configuration): FaultKind[] {
-  const kinds: FaultKind[] = ['crash', 'crash', 'crash', 'pause', 'pause', 'pause', 'restart'];
+export function drawFaults(random: Prng, { nodes, protocolVersionMax }: Configuration): FaultKind[] {
+  // Until an upgrade is finalized, a crash or a pause may apply part of a transaction (`rolling-restart.md`).
+  const kinds: FaultKind[] =
+    protocolVersionMax < VERSION_MAX ? ['restart'] : ['crash', 'crash', 'crash', 'pause', 'pause', 'pause', 'restart'];
   // Between two nodes, a lost link is a network partition.
   if (nodes > 2) kinds.push('link loss');
   return Array.from({ length: random.pick([0, 1, 1, 1, 2, 2, 2, 2, 3, 3]) }, () => random.pick(kinds));
@@ -50,8 +57,11 @@ export async function injectFault(stage: Stage, kind: FaultKind, burst: Burst): 
   const others = stage.origins.filter((origin) => origin !== victim);
   const elsewhere = others.length > 0 ? others : stage.origins;
   const first = burst(random.pick([stage.origins, [victim], [victim], elsewhere]));
-  const end = await atRandomMessage(stage, victim, () => {
+  const hasBacklog = (kind === 'crash' || kind === 'pause') && random.chance(BACKLOG_CHANCE);
+  await stage.sleep(random.below(random.pick([1, LEAD_IN_US_MAX])));
+  const end = await atRandomMessage(stage, victim, async () => {
     stage.faults.push(fault);
+    if (hasBacklog) await holdOutput(stage, fault, durationUs);
     return begin(stage, fault, durationUs);
   });
   const earlyUs = random.below(durationUs);
@@ -72,7 +82,7 @@ export async function injectFault(stage: Stage, kind: FaultKind, burst: Burst): 
 }
 
 /** Calls `action` in the middle of the victim's work, and resolves with its result. */
-function atRandomMessage<T>(stage: Stage, victim: Machine, action: () => T): Promise<T> {
+function atRandomMessage<T>(stage: Stage, victim: Machine, action: () => Promise<T>): Promise<T> {
   const { random, cluster } = stage;
   const process = cluster.serverOn(victim)?.process;
   if (process === undefined) throw new Error(`${victim.host} has not recovered`);
@@ -91,6 +101,22 @@ function atRandomMessage<T>(stage: Stage, victim: Machine, action: () => T): Pro
       if (chosen.includes(moment) && left-- === 0) trigger(moment);
     };
   });
+}
+
+/**
+ * Lets the victim work on for a few milliseconds, while its messages to some nodes wait in its send buffers. A crash
+ * then loses them, and a pause delays them until its end.
+ */
+async function holdOutput(stage: Stage, { kind, victim }: Fault, durationUs: number): Promise<void> {
+  const { random, cluster } = stage;
+  const { network, machines } = cluster.small.cluster;
+  const share = random.pick([0.5, 1]);
+  const peers = machines.filter((machine) => machine !== victim && random.chance(share)).map(({ host }) => host);
+  const heldUs = random.below(BACKLOG_US_MAX);
+  cluster.small.trace.line(victim.host, `holds back its messages to ${peers}`);
+  for (const peer of peers) network.stall(victim.host, peer, heldUs + (kind === 'pause' ? durationUs : 1));
+  await stage.sleep(heldUs);
+  if (kind === 'crash') for (const peer of peers) network.reset(victim.host, peer);
 }
 
 /** Returns the function that ends the fault. */
