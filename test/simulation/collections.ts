@@ -5,11 +5,11 @@
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import { COLLECTION_WORKLOADS, type CollectionWorkload } from './collection-workloads.js';
-import { runCommand } from './run-handler.js';
 import { INJECTORS, type InjectorKind } from './fault-injectors.js';
 import type { Tampering } from './machine.js';
 import { Prng } from './prng.js';
 import { DB } from './row-name.js';
+import { runCommand } from './run-handler.js';
 import { ROW, SmallCluster, STRICT_ROW } from './small-cluster.js';
 
 export interface CollectionsOptions {

@@ -5,9 +5,9 @@ import type { Keys } from '../../cluster/executor/keys.js';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { withoutTrailer } from '../../cluster/versioning/encoded.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
-import { runCommand } from './run-handler.js';
 import { isCaughtUp, leaksAt } from './leaks.js';
 import type { Machine } from './machine.js';
+import { runCommand } from './run-handler.js';
 import { type PendingRequest, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
 

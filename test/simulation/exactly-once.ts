@@ -6,7 +6,6 @@
 
 import type { Failure } from '../../cluster/failure.js';
 import type { Session } from '../../cluster/routing/session.js';
-import { runCommand } from './run-handler.js';
 import {
   increments,
   ONE_ROW_ELEMENTS_MAX,
@@ -21,6 +20,7 @@ import type { Machine } from './machine.js';
 import { MembershipChanges } from './membership-changes.js';
 import { Prng } from './prng.js';
 import { DB } from './row-name.js';
+import { runCommand } from './run-handler.js';
 import { ROW, SmallCluster } from './small-cluster.js';
 
 /**

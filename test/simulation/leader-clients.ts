@@ -7,7 +7,6 @@ import type { Keys } from '../../cluster/executor/keys.js';
 import { type Failure, isTransient } from '../../cluster/failure.js';
 import { isRetryable } from '../../cluster/quorum/outcome.js';
 import type { Session } from '../../cluster/routing/session.js';
-import { runCommand } from './run-handler.js';
 import {
   checkLocks,
   checkOperations,
@@ -21,6 +20,7 @@ import type { Machine } from './machine.js';
 import { pendingConvergence } from './pending-convergence.js';
 import type { Prng } from './prng.js';
 import { DB } from './row-name.js';
+import { runCommand } from './run-handler.js';
 import type { SmallCluster } from './small-cluster.js';
 
 const INITIAL_BALANCE = 1_000;

@@ -1,8 +1,8 @@
 /** A simulated machine. Its disk and clock persist across restarts of its node process. */
 
 import assert from 'node:assert/strict';
-import type { Keys } from '../../cluster/executor/keys.js';
 import { readU64 } from '../../cluster/bytes/words.js';
+import type { Keys } from '../../cluster/executor/keys.js';
 import { nodeIdOf } from '../../cluster/membership/node-id.js';
 import { ClusterNode } from '../../cluster/node.js';
 import type { NodeOptions } from '../../cluster/options.js';

@@ -2,14 +2,15 @@
  * Runs the server's command handlers on a session or transaction, for simulations that drive a node without its
  * dispatcher. `server/` has the simulation of the whole server.
  */
-import { encodeRequest } from '../../server/datatypes/key-function.js';
+
 import assert from 'node:assert/strict';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import { type Call, catching } from '../../server/commands/command.js';
 import { commandRows, keyFunctions } from '../../server/commands/table.js';
 import { completeConfig } from '../../server/config/config.js';
-import { ClientState } from '../../server/net/connection/client-state.js';
+import { encodeRequest } from '../../server/datatypes/key-function.js';
+import { JobContext } from '../../server/net/connection/job-context.js';
 import { ReplySlot } from '../../server/net/connection/reply-queue.js';
 import { ReplyBuffer } from '../../server/protocol/resp/reply-buffer.js';
 import { BufferPool } from '../../server/protocol/resp/reply-memory.js';
@@ -41,7 +42,6 @@ export function runCommand(keys: Keys, words: readonly string[], done: Done): vo
 function runHandler(keys: Keys, name: string, args: readonly Buffer[], done: Done): void {
   const handler = HANDLERS.get(name);
   assert(handler !== undefined, `there is no command ${name}`);
-  const node = nodeBehind(keys);
   let failure: Failure | undefined;
   const out = new ReplyBuffer(POOL);
   const complete = (): void => {
@@ -52,11 +52,10 @@ function runHandler(keys: Keys, name: string, args: readonly Buffer[], done: Don
   const observed = observeFailures(keys, (seen) => {
     failure ??= seen;
   });
-  const connection: ClientState = Reflect.construct(ClientState, [observed]);
-  connection.selected = DB;
-  const server = { node, clock: node.clock, config: CONFIG, statistics: { countLookup: () => undefined } };
-  // The handlers of key commands use no other parts of the server or the connection.
-  handler({ server, connection, slot, args } as unknown as Call);
+  const job: JobContext = Reflect.construct(JobContext, [observed, DB]);
+  const server = { node: nodeBehind(keys), config: CONFIG, statistics: { countLookup: () => undefined } };
+  // The handlers of key commands use no user, no connection and no other parts of the server.
+  handler({ server, job, slot, args } as unknown as Call);
 }
 
 /** Handlers turn failures into error texts, but the callers need them as values. */

@@ -7,11 +7,11 @@ import type { Session } from '../../cluster/routing/session.js';
 import type { Update } from '../../cluster/updates/update.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import type { Sibling } from '../../cluster/versioning/object.js';
-import { runCommand } from './run-handler.js';
 import { EPOCH_MS, type Machine } from './machine.js';
 import { MembershipChanges } from './membership-changes.js';
 import { Prng } from './prng.js';
 import { DB } from './row-name.js';
+import { runCommand } from './run-handler.js';
 import { SmallCluster, type SmallClusterOptions } from './small-cluster.js';
 import { read } from './transaction-workloads.js';
 

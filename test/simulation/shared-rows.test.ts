@@ -4,8 +4,8 @@
  */
 import test from 'ava';
 import type { Keys } from '../../cluster/executor/keys.js';
-import { runCommand } from './run-handler.js';
 import type { Machine } from './machine.js';
+import { runCommand } from './run-handler.js';
 import { Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';

@@ -10,11 +10,11 @@ import type { Session } from '../../cluster/routing/session.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import { newestDot } from '../../cluster/versioning/encoded.js';
 import { foldSiblings } from '../../cluster/versioning/folded.js';
-import { runCommand } from './run-handler.js';
 import { groupBy, type Outcome } from './leader-checks.js';
 import { checkLinearizable, checkSerializable, type ListOp, type RegisterOp, type Timed } from './linearizability.js';
 import type { Prng } from './prng.js';
 import { DB } from './row-name.js';
+import { runCommand } from './run-handler.js';
 import type { SmallCluster } from './small-cluster.js';
 
 const CLIENTS = 8;

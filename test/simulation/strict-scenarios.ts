@@ -4,9 +4,9 @@
  */
 import type { Keys } from '../../cluster/executor/keys.js';
 import { isElastic } from '../../cluster/membership/membership.js';
-import { runCommand } from './run-handler.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
+import { runCommand } from './run-handler.js';
 import { add, put, REFUSED, type Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
 import { STRICT_KEYS } from './strict.js';

@@ -4,10 +4,10 @@
  */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
-import { runCommand } from './run-handler.js';
 import { INJECTORS, type InjectorKind } from './fault-injectors.js';
 import type { Tampering } from './machine.js';
 import { Prng } from './prng.js';
+import { runCommand } from './run-handler.js';
 import type { Transaction } from './serializability.js';
 import { ROW, SmallCluster, STRICT_ROW } from './small-cluster.js';
 import { namesIn, type Plan, read, WORKLOADS } from './transaction-workloads.js';

@@ -48,10 +48,7 @@ export type Burst = (machines?: readonly Machine[]) => Promise<unknown>;
 
 export async function injectFault(stage: Stage, kind: FaultKind, burst: Burst): Promise<void> {
   const { random, cluster } = stage;
-  const victim = random.pick([
-    stage.focus,
-    random.pick(cluster.small.machines),
-  ]);
+  const victim = random.pick([stage.focus, random.pick(cluster.small.machines)]);
   const durationUs = random.pick(DURATIONS_MS[kind]) * 1_000;
   const fault: Fault = { kind, victim, recoveredUs: Number.POSITIVE_INFINITY };
   const others = stage.origins.filter((origin) => origin !== victim);

@@ -3,7 +3,16 @@ import { byMode } from '../../run-mode.js';
 import { TEST_TIMEOUT_MS } from '../test-timeout.js';
 import { simulateServer } from './run.js';
 
-const REPEATED_SEEDS = byMode(4, 60);
+const SEEDS = byMode(12, 1_000);
+const REPEATED_SEEDS = byMode(3, 60);
+
+test.serial(`the server keeps its guarantees under the faults of ${SEEDS} seeds`, async (t) => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    t.timeout(TEST_TIMEOUT_MS);
+    const { violations } = await simulateServer({ seed });
+    t.deepEqual(violations, [], `replay: npm run simulate -- --only server --seed ${seed} --trace`);
+  }
+});
 
 test.serial(`each of ${REPEATED_SEEDS} seeds determines its whole run of the server`, async (t) => {
   t.timeout(TEST_TIMEOUT_MS);

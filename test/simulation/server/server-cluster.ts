@@ -78,8 +78,7 @@ export class ServerCluster {
   /** How often each write path and recovery path has run. */
   get paths(): Record<string, number> {
     const sums: Record<string, number> = {};
-    for (const node of this.#nodes) {
-      const paths: Record<string, number> = Reflect.get(node, 'paths') ?? {};
+    for (const { paths } of this.#nodes) {
       for (const [name, count] of Object.entries(paths)) sums[name] = (sums[name] ?? 0) + count;
     }
     return sums;

@@ -120,7 +120,15 @@ export function collections(stage: Stage): Workload {
     .keys('s', random.between(1, 3))
     .map((key) => new Collection(stage, key, random.pick([SET, SET, HASH, SORTED_SET])));
   // A removal covers only the members that its leader knows.
-  const actions = ['add', 'add', 'add', 'add', 'read', 'sample', ...(stage.isOrdered ? ['remove', 'replace', 'replace'] : [])];
+  const actions = [
+    'add',
+    'add',
+    'add',
+    'add',
+    'read',
+    'sample',
+    ...(stage.isOrdered ? ['remove', 'replace', 'replace'] : []),
+  ];
 
   const read = async (client: Client, collection: Collection): Promise<void> => {
     const sentUs = stage.nowUs;
