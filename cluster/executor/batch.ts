@@ -37,7 +37,7 @@ import { Slot } from './slot.js';
 import type { StrictTransaction } from './strict-keys.js';
 
 /** Another batch holds or awaits one of the keys. */
-export const LOCKS_TAKEN: Failure = conflict('LocksTaken');
+const LOCKS_TAKEN: Failure = conflict('LocksTaken');
 
 export interface BatchDependencies extends LockDependencies {
   readonly oneRows: OneRowCache;

@@ -26,7 +26,7 @@ import type { Job } from './job.js';
 import { LEADER_GONE, NOT_LEADER } from './locked-key.js';
 
 /** No replica has accepted the batch, and nothing was written. Its jobs run again after a quorum read. */
-export const NOT_ACCEPTED: Failure = conflict('BatchRefused');
+const NOT_ACCEPTED: Failure = conflict('BatchRefused');
 
 export class CommitChecks {
   readonly #tracked: TrackedRequest[] = [];

@@ -21,7 +21,7 @@ import { COMMIT_LATE_MS, COMMIT_WAIT_MS_MAX, GRANT_MS_MAX, GRANTS_CHECK_MS } fro
 import { lockMessages } from './lock-messages.js';
 
 /** The leader had revoked the locks, and has written nothing. */
-export const REVOKED: Failure = conflict('LocksRevoked');
+const REVOKED: Failure = conflict('LocksRevoked');
 
 /** A commit that includes other leaders' rows. It is kept until all leaders have it. */
 interface KnownCommit {
