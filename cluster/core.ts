@@ -107,9 +107,8 @@ export class Core<S extends StrictKeys = StrictKeys> {
     };
   }
 
-  /** Completes the large commits that a crash has interrupted. Rejects with `StoreError`. */
-  recover(): Promise<void> {
-    return this.#deps.batches.log.recover();
+  get intentLog(): IntentLog {
+    return this.#deps.batches.log;
   }
 
   openSession(): Session {

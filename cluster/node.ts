@@ -183,6 +183,7 @@ export class ClusterNode {
   static async open(machine: World, store: Store, options: NodeOptions): Promise<ClusterNode> {
     const node = new ClusterNode(await loadStartupState(machine, store, options), store, options);
     await node.replica.restoreCounts();
+    await node.#core.intentLog.load();
     const { preloader } = node.#core.large;
     await preloader.recover(store);
     await node.validator.prepare();
@@ -193,7 +194,7 @@ export class ClusterNode {
     node.#upgrade.watch(node.peers);
     node.peers.start();
     for (const task of node.#tasks) task.start();
-    await node.#core.recover();
+    await node.#core.intentLog.recover();
     return node;
   }
 

@@ -44,12 +44,12 @@ test.serial('a transaction is retried if the leader cannot read its key', async 
   t.deepEqual(await scenario.read(origin, key), ['1']);
 });
 
-test.serial('a transaction is retried if the leader refuses its commit', async (t) => {
+test.serial('a transaction commits although its leader has lost its quorum since the grant', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const { scenario, key, origin, blind, transact } = await open();
   let runs = 0;
   t.is(await transact(() => ++runs === 1 && blind(BLIND_MS)), 'done');
-  t.deepEqual([runs, await scenario.read(origin, key)], [2, ['1']]);
+  t.deepEqual([runs, await scenario.read(origin, key)], [1, ['1']]);
 });
 
 for (const [name, args, reply, length] of [

@@ -25,6 +25,9 @@ const COUNT_BYTES = 4;
 const SCAN_ROWS = 16;
 
 export class IntentLog {
+  /** The records that `load` has found, by id. */
+  readonly #loaded = new Map<number, { readonly count: number; readonly steps: Buffer[] }>();
+
   constructor(
     private readonly node: QuorumDependencies,
     private readonly store: Store,
@@ -55,10 +58,11 @@ export class IntentLog {
     if (isSynced === true) await this.#delete(id, steps);
   }
 
-  /** Completes the records that a crash has interrupted. Rejects with `StoreError`. */
+  /** Completes the records that `load` has found. */
   async recover(): Promise<void> {
     const { hybridClock, paths, routes, world } = this.node;
-    for (const [id, { count, steps }] of await this.#read()) {
+    for (const [id, { count, steps }] of this.#loaded) {
+      this.#loaded.delete(id);
       const isReadable = (step: Buffer): boolean => {
         const rows = tryDecode(() => unpackRows(step, routes.partitionCount));
         for (const { object } of rows ?? []) hybridClock.observe(highestCounter(object));
@@ -76,8 +80,9 @@ export class IntentLog {
     }
   }
 
-  async #read(): Promise<Map<number, { count: number; readonly steps: Buffer[] }>> {
-    const records = new Map<number, { count: number; readonly steps: Buffer[] }>();
+  /** Reads the records that a crash has interrupted. Rejects with `StoreError`. */
+  async load(): Promise<void> {
+    const records = this.#loaded;
     const { from, to } = kindRange(STORAGE_KIND.intent);
     const scan = this.store.scan(from, to);
     try {
@@ -94,7 +99,6 @@ export class IntentLog {
     } finally {
       await scan.close();
     }
-    return records;
   }
 
   async #delete(id: number, steps: number): Promise<void> {

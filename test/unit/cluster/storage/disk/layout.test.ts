@@ -27,6 +27,7 @@ test('on-disk kinds keep their numbers', (t) => {
     expiry: 8,
     strict: 9,
     packed: 10,
+    intent: 11,
   });
 });
 
