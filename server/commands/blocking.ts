@@ -9,6 +9,7 @@ import type { Address } from '../../cluster/ring/address.js';
 import { SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
 import type { Outcome } from '../../cluster/services/blocking/wait-queue.js';
 import type { CollectionType } from '../../cluster/versioning/collection.js';
+import { denialOf } from '../acl/permission.js';
 import type { Block } from '../net/connection/client-state.js';
 import type { ClientConnection } from '../net/connection/connection.js';
 import { accessError } from './access-check.js';
@@ -203,10 +204,8 @@ class BlockingCommand {
     const connection = this.#connection;
     // An attempt is a write, so it must respect `CLIENT PAUSE`.
     if (this.#isEnding || (isWaiting && pause.appliesTo(connection, true))) return 'gone';
-    const { command } = this.#call.slot;
     // As in Redis, permissions are checked again when the client is woken.
-    const denial = isWaiting && command !== undefined ? accessError(this.#call, command) : undefined;
-    const refusal = denial ?? homeErrorOfRequest(this.#server, this.#call.args);
+    const refusal = this.#accessError() ?? homeErrorOfRequest(this.#server, this.#call.args);
     if (refusal !== undefined) {
       this.#call.slot.startedUs = clock.monotonicUs();
       this.#finish(new CommandError(refusal, 'latin1'));
@@ -218,7 +217,7 @@ class BlockingCommand {
     const skipsTransaction = !isWaiting && attempt.addresses.length === 1 && this.#popsAtLeader(attempt.addresses);
     this.#isTrying = true;
     const result = await new Promise<AttemptResult>((resolve) => {
-      const isWanted = (): boolean => !connection.isDisconnected;
+      const isWanted = (): boolean => !connection.isDisconnected && this.#isAllowed();
       attemptInTransaction(
         this.#keys,
         skipsTransaction ? { ...attempt, skipsTransaction } : attempt,
@@ -238,11 +237,27 @@ class BlockingCommand {
       // After a failure, the command is retried when its node next announces the blocked client.
       return this.#isEnding || (onlyReads && isWaiting && result !== undefined) ? 'gone' : 'nothing';
     }
-    if (connection.isDisconnected && Buffer.isBuffer(result)) attempt.putBack?.(this.#keys);
+    // Only a transaction checks the permissions just before it commits.
+    const wasUnchecked = Buffer.isBuffer(result) && (skipsTransaction || attempt.skipsTransaction === true);
+    const denial = wasUnchecked ? this.#accessError() : undefined;
+    if (Buffer.isBuffer(result) && (connection.isDisconnected || denial !== undefined)) attempt.putBack?.(this.#keys);
     // Exclude the time spent blocked from the command's latency.
     if (isWaiting) this.#call.slot.startedUs = beganUs;
-    this.#finish(replyOf(result));
+    this.#finish(denial === undefined ? replyOf(result) : new CommandError(denial, 'latin1'));
     return 'served';
+  }
+
+  /** Unlike `#accessError`, this logs nothing. */
+  #isAllowed(): boolean {
+    const { job, slot, args } = this.#call;
+    return (
+      job.user.isUnrestricted || slot.command === undefined || denialOf(job.user, slot.command, args) === undefined
+    );
+  }
+
+  #accessError(): string | undefined {
+    const { command } = this.#call.slot;
+    return command && accessError(this.#call, command);
   }
 
   #endAt(endUs: number): void {

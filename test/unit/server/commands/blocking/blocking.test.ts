@@ -91,6 +91,32 @@ test.serial('a client that loses access while it is blocked gets NOPERM, and tak
   }
 });
 
+test.serial(
+  'a client that loses access while its first attempt is delayed gets NOPERM, and takes nothing',
+  async (t) => {
+    const key = freshKey();
+    const admin = await at(0).connect();
+    await admin.ask('ACL SETUSER worker on nopass +@all ~*');
+    const worker = await at(0).connect();
+    await worker.ask('AUTH worker any');
+    const session = [...at(0).server.clients].at(-1)?.clusterSession;
+    if (session === undefined) return t.fail();
+    const command = session.command.bind(session);
+    const delayed = new Promise<() => void>((resolve) => {
+      session.command = (...args) => {
+        session.command = command;
+        resolve(() => command(...args));
+      };
+    });
+    const reply = worker.ask(`BLPOP ${key} 0`);
+    const proceed = await delayed;
+    await admin.ask(`ACL SETUSER worker resetkeys\r\nRPUSH ${key} a`);
+    proceed();
+    t.regex(await reply, /^-NOPERM /);
+    t.is(await admin.ask(`BLPOP ${key} 0`), bulks(key, 'a'));
+  },
+);
+
 test.serial('a client blocked on several keys pops from the first non-empty one', async (t) => {
   const [first, second, third] = [freshKey(), freshKey(), freshKey()];
   const { reply } = await block(await at(0).connect(), `BRPOP ${first} ${second} ${third} 0`);
