@@ -32,6 +32,8 @@ const BACKLOG_CHANCE = 0.6;
 const BACKLOG_US_MAX = 8_000;
 /** An outage may last this much longer, until the clients that began during it are done. */
 const EXTENSION_US_MAX = 8_000_000;
+const CATCH_UP_BURSTS = 2;
+const CATCH_UP_STEP_US_MAX = 200_000;
 const LINK_DOWN_US_MAX = 20_000_000;
 
 export function drawFaults(random: Prng, { nodes, protocolVersionMax }: Configuration): FaultKind[] {
@@ -70,6 +72,11 @@ export async function injectFault(stage: Stage, kind: FaultKind, burst: Burst): 
   await stage.until(() => cluster.serverOn(victim) !== undefined);
   await stage.sleep(random.below(random.pick([1, 20_000, 400_000])));
   await Promise.all([first, during, burst()]);
+  // A restarted node leads its keys again before it has received everything that it missed.
+  for (let left = kind === 'restart' ? CATCH_UP_BURSTS : 0; left > 0; left--) {
+    await stage.sleep(random.below(CATCH_UP_STEP_US_MAX));
+    await burst();
+  }
   cluster.isThrottled = false;
   await stage.until(() => cluster.isHealthy);
   await cluster.repair();

@@ -4,6 +4,8 @@ import type { Stage, Workload } from '../stage.js';
 
 export function renames(stage: Stage): Workload {
   const { random } = stage;
+  // A later `RENAME` would hide that a value has both names.
+  const rename = random.pick(['RENAME', 'RENAMENX', 'RENAMENX']);
   const pairs = Array.from({ length: random.between(1, 3) }, () => ({
     names: stage.keys('r', 2),
     /** A list of this many elements, or a string if it is 0. */
@@ -30,8 +32,8 @@ export function renames(stage: Stage): Workload {
     async step(client) {
       const pair = random.pick(pairs);
       const [a, b] = pair.names;
-      await client.call('RENAME', a, b);
-      await client.call('RENAME', b, a);
+      await client.call(rename, a, b);
+      await client.call(rename, b, a);
       if (random.chance(0.3)) for (const violation of await violations(client, pair)) stage.report(violation);
     },
     check: async (client) => (await Promise.all(pairs.map((pair) => violations(client, pair)))).flat(),
