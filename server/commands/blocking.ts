@@ -160,26 +160,36 @@ class BlockingCommand {
     return sources;
   }
 
-  /** Omits the keys for which other clients are blocked, because those clients must be served first. */
+  /**
+   * Omits the keys for which other clients are blocked, because those clients must be served first. The order of the
+   * keys takes precedence, so no key is omitted in favour of a later one.
+   */
   async #uncontested(candidates: Candidates): Promise<Candidates> {
     const { type } = this.#spec;
     // Stream entries are not popped, and the first read also validates the arguments.
     if (type === 'stream' || candidates.length === 0) return candidates;
-    const sources = candidates.map((only) => this.#sources(only));
-    const contested = await this.#server.node.blockedClients.contested(this.#id, type, sources.flat());
+    const sources = candidates.flatMap((only) => this.#sources(only));
+    const contested = await this.#server.node.blockedClients.contested(this.#id, type, sources);
     if (contested.size === 0) return candidates;
-    return sources
-      .map((addresses) => new Set(addresses.map(({ key }) => key).filter((key) => !contested.has(key))))
-      .filter(({ size }) => size > 0);
+    if (sources.every(({ key }) => contested.has(key))) return [];
+    const existing = candidates.includes(undefined) ? await this.#existingKeys(sources) : candidates;
+    const last = existing.findLastIndex((only) => this.#sources(only).some(({ key }) => !contested.has(key)));
+    return existing.slice(0, last + 1);
   }
 
   #candidateKeys(): Promise<Candidates> {
     const { type, attempt } = this.#spec;
     const { addresses } = attempt();
-    let left = addresses.length;
     // Checking for existence does not help with streams, since an existing stream may have no new entries.
-    if (type === 'stream' || left === 1) return Promise.resolve([undefined]);
-    if (left <= LOCK_WITHOUT_READ_MAX && !this.#popsAtLeader(addresses)) return Promise.resolve([undefined]);
+    if (type === 'stream' || addresses.length === 1) return Promise.resolve([undefined]);
+    if (addresses.length <= LOCK_WITHOUT_READ_MAX && !this.#popsAtLeader(addresses))
+      return Promise.resolve([undefined]);
+    return this.#existingKeys(addresses);
+  }
+
+  /** Returns one attempt for each key that may have a value. */
+  #existingKeys(addresses: readonly Address[]): Promise<Candidates> {
+    let left = addresses.length;
     const mayHold: boolean[] = [];
     return new Promise((resolve) => {
       this.#keys.getMany(addresses, (index, failure, object) => {

@@ -61,6 +61,15 @@ test.serial('a blocking pop that is pipelined behind a push queues behind the bl
   }
 });
 
+test.serial('a blocking pop prefers its first key although another client waits for it', async (t) => {
+  const [high, low] = [freshKey(), freshKey()];
+  const { reply } = await block(await at(0).connect(), `BLPOP ${high} 0`);
+  const client = await at(0).connect();
+  await client.ask(`RPUSH ${low} later`);
+  t.regex(await client.ask(`RPUSH ${high} first first\r\nBLPOP ${high} ${low} 0`), /first\r\n$/);
+  t.is(await reply, bulks(high, 'first'));
+});
+
 test.serial('a blocked BLMOVE does not hold up the clients that wait for its destination', async (t) => {
   const [source, target] = [freshKey(), freshKey()];
   const mover = await block(await at(0).connect(), `BLMOVE ${source} ${target} LEFT LEFT 0`);
