@@ -236,12 +236,13 @@ export class CommitRows {
   }
 
   async #encodeLoaded(slot: Slot, rows: ManyRows, dirty: readonly DirtyRow[]): Promise<Failure | undefined> {
-    for (;;) {
+    while (!slot.isFlushed) {
       const result = this.#encodeRows(slot, rows, dirty);
       if (result !== 'slow') return result;
       const failure = await rows.source.load(dirty.map(({ address }) => address));
       if (failure !== undefined) return beforeWriting(failure);
     }
+    return undefined;
   }
 
   /**
@@ -249,6 +250,8 @@ export class CommitRows {
    * sibling of the header, instead of replacing it.
    */
   #encodeHeader(slot: Slot): Failure | undefined {
+    // A header that is dated after a flush would bring the key back.
+    if (slot.isFlushed) return undefined;
     const { object, held } = slot;
     assert(object !== null && held.newest !== undefined, 'rows are written without a header');
     const sinceCounter = slot.nextDot().counter - clockCounter(object, slot.key.actor);

@@ -1,11 +1,13 @@
 /** Scripted histories of records with several replica sets, remote locks or many steps. */
 
 import assert from 'node:assert/strict';
+import { CommitRows } from '../../cluster/executor/commit-rows.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import { history } from './commit-history.js';
 import { COMMIT_MS, type CommitStage, call, LARGE, X } from './commit-stage.js';
 import { leadersAt } from './leaks.js';
 import type { Machine } from './machine.js';
+import { DB } from './row-name.js';
 
 const FAILOVER_MS = 2_500;
 const SMALL_STEPS = { syncEncodeMax: 8, writeRowsPerStep: 4 };
@@ -178,6 +180,26 @@ history(
     assert.equal(await s.run(s.leader, 'SCARD', SET), `:${OLD_MEMBERS}`);
   },
 );
+
+history('a flush during a large command does not bring the key back', { thresholds: SMALL_STEPS }, async (s) => {
+  await s.run(s.leader, 'SADD', SET, ...'abcdef');
+  // The header is rewritten at most once a second.
+  await s.scenario.advance(FAILOVER_MS);
+  const { encodeSlowly } = CommitRows.prototype;
+  CommitRows.prototype.encodeSlowly = function (...args) {
+    CommitRows.prototype.encodeSlowly = encodeSlowly;
+    const encoding = encodeSlowly.apply(this, args);
+    const counter = s.leader.node?.hybridClock.next() ?? 0;
+    for (const { node } of s.scenario.machines) node?.replica.flushUpTo(DB, counter);
+    return encoding;
+  };
+  await s.run(s.leader, 'SADD', SET, ...Array.from({ length: NEW_MEMBERS }, (_, at) => `${at}`));
+  await s.endsWith({});
+  assert.deepEqual(
+    s.scenario.machines.filter((machine) => s.scenario.holds(machine, SET)).map(({ host }) => host),
+    [],
+  );
+});
 
 history('80 pipelined pops of a kilobyte each get their replies when the leader dies', {}, async (s) => {
   const elements = Array.from({ length: 82 }, (_, at) => `${at}`.padEnd(1_000, '.'));
