@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
 import { bytesText } from '../../monitoring/status/format.js';
-import type { KeyDetails, Sibling } from '../api-types.js';
+import type { KeyDetails, ShownSibling } from '../api-types.js';
 import { bytesOfText, escaped, plainText, unescaped } from '../escaping.js';
 import { callApi } from './api-client.js';
 import { Quiet, timeText } from './components.js';
@@ -15,12 +15,12 @@ export function Siblings({ named, view, written }: { named: NamedKey; view: KeyD
   const { siblings, token, copies } = view;
   // Escape either all siblings or none, so that the user can combine text from any of them.
   const hasEscapes = siblings.some(({ bytes }) => plainText(bytes) === undefined);
-  const textOf = ({ bytes }: Sibling): string => (hasEscapes ? escaped(bytes) : (plainText(bytes) ?? ''));
+  const textOf = ({ bytes }: ShownSibling): string => (hasEscapes ? escaped(bytes) : (plainText(bytes) ?? ''));
   const [merged, setMerged] = useState('');
   const [allowsBlank, setAllowsBlank] = useState(false);
   const isBlank = merged.trim() === '';
   const [state, setState] = useState<{ readonly isWriting?: boolean; readonly error?: string }>({});
-  const value = (sibling: Sibling) => (
+  const value = (sibling: ShownSibling) => (
     <>
       <pre class="written">{textOf(sibling)}</pre>
       {sibling.bytes.length < sibling.length && <Quiet>The first {bytesText(sibling.bytes.length)} of it.</Quiet>}
