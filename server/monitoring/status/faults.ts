@@ -49,6 +49,8 @@ function findingsOf(status: BaseStatus): Finding[] {
   if (askedState === 'gone' || askedState === 'forgotten') {
     findings.push([`${asked} is ${askedState}`, 'This node is no longer a member. Stop it, and query another node.']);
   }
+  // It may know only itself so far, and then no other finding shows that the cluster is incomplete.
+  if (askedState === 'joining') findings.push([`${asked} is joining`, 'Wait until it is a member.']);
   findings.push(...nodes.flatMap(findingsOfNode), ...findingsOfReadiness(status), ...findingsOfCopies(status));
   for (const { name } of differingKeyspaces) {
     const remedy = 'Give all nodes the same keyspace options, and restart those that you have changed.';
