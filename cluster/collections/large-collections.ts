@@ -113,10 +113,24 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return live;
   }
 
-  /** Counts and syncs the rows, so that `verifiedSummary` is defined. */
+  /** Whether the clock of the element rows is as complete as a deletion requires. */
+  isCounted(key: LargeKey): boolean {
+    if (this.verifiedSummary(key) !== undefined) return true;
+    return this.#cannotSync(key) && this.#quorum.replica.elements.knownSummary(key.address) !== undefined;
+  }
+
+  /** Counts and syncs the rows, so that `isCounted` becomes true. */
   async count(key: LargeKey): Promise<Failure | undefined> {
-    const summary = await this.verify(key);
+    const { elements } = this.#quorum.replica;
+    const summary = await (this.#cannotSync(key)
+      ? elements.summary(key.address).catch(storeFailure)
+      : this.verify(key));
     return 'code' in summary ? summary : undefined;
+  }
+
+  /** A leader with a nearly full disk cannot store the rows that it lacks, and only a deletion frees space. */
+  #cannotSync({ remoteLeader }: LargeKey): boolean {
+    return remoteLeader === undefined && this.#quorum.replica.isDiskShort;
   }
 
   /**

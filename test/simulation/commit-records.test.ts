@@ -155,6 +155,17 @@ for (const needs of ['completion by a witness', 'the wait for a large record'] a
   });
 }
 
+history(
+  'a large command that loses its write quorum is in doubt, but never visible in part',
+  { nodes: 5, thresholds: SMALL_STEPS, quorum: { w: 3, sloppy: false } },
+  async (s) => {
+    const pending = await halfAdded(s, s.leader);
+    s.third.crash('process');
+    assert.equal(await s.reply(pending), 'WriteQuorumNotMet');
+    assert.equal(await s.run(s.second, 'SCARD', SET), `:${OLD_MEMBERS + NEW_MEMBERS}`);
+  },
+);
+
 history('the witness of a large command dies before it has all steps', { thresholds: SMALL_STEPS }, async (s) => {
   s.hold(s.second);
   await s.run(s.leader, 'SADD', SET, ...'abcdef');
@@ -180,6 +191,16 @@ history(
     assert.equal(await s.run(s.leader, 'SCARD', SET), `:${OLD_MEMBERS}`);
   },
 );
+
+history('a leader with a full disk deletes a large collection of which it lacks a row', {}, async (s) => {
+  await s.run(s.leader, 'SADD', SET, ...'abcdef');
+  s.scenario.fillDisk(s.leader, true);
+  assert.equal(await s.run(s.second, 'SADD', SET, 'x'), ':1');
+  assert.equal(await s.run(s.second, 'del', SET), ':1');
+  s.scenario.fillDisk(s.leader, false);
+  await s.endsWith({});
+  assert.equal(await s.run(s.leader, 'SCARD', SET), ':0');
+});
 
 history('a flush during a large command does not bring the key back', { thresholds: SMALL_STEPS }, async (s) => {
   await s.run(s.leader, 'SADD', SET, ...'abcdef');

@@ -39,10 +39,10 @@ export class CommitStage {
   static async begin(
     nodes = 3,
     durability: KeyspaceRow['durability'] = 'log',
-    options: Parameters<typeof Scenario.begin>[2] = {},
+    { quorum, ...options }: Parameters<typeof Scenario.begin>[2] & { quorum?: Pick<KeyspaceRow, 'w' | 'sloppy'> } = {},
   ): Promise<CommitStage> {
     const stage = new CommitStage(
-      await Scenario.begin([{ ...ROW, durability }], nodes, { smallElementsMax: 4, ...options }),
+      await Scenario.begin([{ ...ROW, ...quorum, durability }], nodes, { smallElementsMax: 4, ...options }),
     );
     const { leader, scenario } = stage;
     await stage.#caughtUp();

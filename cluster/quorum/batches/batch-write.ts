@@ -319,7 +319,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     this.#node.paths['record completed with puts']++;
     this.#state = 'completing';
     const progressed = this.#isMerged ? undefined : (progress: WriteProgress) => this.listener.progressed(progress);
-    const completion = new Completion(this.#node, [this.content.rows], { scope: 'part', progressed });
+    const completion = new Completion(this.#node, () => [this.content.rows], { scope: 'part', progressed });
     this.#completion = completion;
     void completion.outcome.then((failure) => {
       if (failure !== undefined) this.#register();

@@ -28,13 +28,15 @@ export class Completion {
   readonly #inFlight = new Map<Promise<void>, readonly { readonly address: Address }[]>();
   #progressed: CompletionOptions['progressed'];
   #advancedUs: number;
+  #stepCount = 0;
+  #isInDoubt = false;
   /** The steps that the local replica lacks, plus one until all have been started. */
   #unstored = 1;
   #state: 'writing' | 'abandoned' | 'ended' = 'writing';
 
   constructor(
     private readonly node: QuorumDependencies,
-    steps: Iterable<readonly FinalRow[]>,
+    private readonly steps: () => Iterable<readonly FinalRow[]>,
     private readonly options: CompletionOptions,
   ) {
     this.#progressed = options.progressed;
@@ -42,7 +44,7 @@ export class Completion {
     this.outcome = new Promise((resolve) => {
       this.#answer = resolve;
     });
-    this.ended = this.#run(steps);
+    this.ended = this.#run();
   }
 
   /** Resolves when all rows are written, or when waiting for that would block a leader indefinitely. */
@@ -56,11 +58,9 @@ export class Completion {
       await withTimeout(timers, 3 * WRITE_RETRY_MS, this.ended);
   }
 
-  async #run(steps: Iterable<readonly FinalRow[]>): Promise<void> {
-    let isFirst = true;
-    for (const rows of steps) {
-      if (!isFirst) await endOfTick(this.node.world.timers);
-      isFirst = false;
+  async #run(): Promise<void> {
+    for (const rows of this.steps()) {
+      if (this.#stepCount++ > 0) await endOfTick(this.node.world.timers);
       if (this.#inFlight.size >= STEPS_IN_FLIGHT_MAX) await Promise.race(this.#inFlight.keys());
       if (this.node.leaders.isStopped) this.#state = 'abandoned';
       if (this.#state === 'writing') this.#write(rows);
@@ -76,9 +76,7 @@ export class Completion {
   #write(rows: readonly FinalRow[]): void {
     const { scope, around = (write) => write() } = this.options;
     const failed = (failure: Failure | undefined): void => {
-      if (failure === undefined) return;
-      this.#report('elsewhere');
-      this.#answer(failure);
+      if (failure !== undefined && !this.#isInDoubt) void this.#doubt(failure);
     };
     const progressed = (progress: WriteProgress): void => (progress === 'local' ? this.#stored() : undefined);
     this.#unstored++;
@@ -91,6 +89,21 @@ export class Completion {
       else this.#state = 'abandoned';
     });
     this.#inFlight.set(step, rows);
+  }
+
+  /**
+   * The remaining steps may wait for a replica for minutes. Before the keys are unlocked, this node therefore stores all
+   * steps, so that no reader sees only some of them.
+   */
+  async #doubt(failure: Failure): Promise<void> {
+    this.#isInDoubt = true;
+    for (const rows of this.#stepCount > 1 ? this.steps() : []) {
+      if (this.node.leaders.isStopped) break;
+      leaveToHandoff(this.node, rows);
+      await endOfTick(this.node.world.timers);
+    }
+    this.#report('elsewhere');
+    this.#answer(failure);
   }
 
   #stored(): void {

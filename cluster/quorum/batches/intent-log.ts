@@ -74,7 +74,7 @@ export class IntentLog {
       }
       paths['large record completed after a restart']++;
       world.log.info({ steps: count }, 'completing a large write that a crash interrupted');
-      const completion = new Completion(this.node, unpackSteps(steps, routes.partitionCount), { scope: 'step' });
+      const completion = new Completion(this.node, () => unpackSteps(steps, routes.partitionCount), { scope: 'step' });
       void completion.ended.then(() => this.remove(id, count));
       await completion.whenSettled();
     }

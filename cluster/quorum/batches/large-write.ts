@@ -75,7 +75,7 @@ export class LargeWrite implements OwnRecord {
     if (typeof refusal === 'object') return this.listener.failed(refusal);
     if (refusal !== undefined) return this.listener.refused(refusal, this.#holders.length > 0);
     const { steps, storage } = this.content;
-    this.#completion = new Completion(node, unpackSteps(steps, node.routes.partitionCount), {
+    this.#completion = new Completion(node, () => unpackSteps(steps, node.routes.partitionCount), {
       scope: storage === 'whole' ? 'part' : 'step',
       progressed: (progress) => this.listener.progressed(progress),
       around: (write) => this.listener.storeStep(write),

@@ -109,7 +109,7 @@ export class Tails {
     const { leaders, paths, routes } = this.node;
     const { large, rows } = tail;
     paths[large === undefined ? 'record completed by a witness' : 'large record completed by a witness']++;
-    const steps = large === undefined ? [rows] : unpackSteps(large.steps, routes.partitionCount);
+    const steps = () => (large === undefined ? [rows] : unpackSteps(large.steps, routes.partitionCount));
     const completion = new Completion(this.node, steps, { scope: large?.isSeparable === true ? 'step' : 'part' });
     tail.completion = completion;
     void completion.ended.then(() => this.#drop(tail));
