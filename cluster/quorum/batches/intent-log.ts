@@ -15,6 +15,7 @@ import { writeRows } from '../../storage/disk/store-calls.js';
 import { syncStore } from '../../storage/disk/sync-store.js';
 import { highestCounter } from '../../versioning/encoded.js';
 import type { QuorumDependencies } from '../dependencies.js';
+import { placementOf } from '../key-placement.js';
 import { unpackRows, unpackSteps } from './batch-message.js';
 import { Completion } from './completion.js';
 
@@ -76,7 +77,10 @@ export class IntentLog {
       world.log.info({ steps: count }, 'completing a large write that a crash interrupted');
       const completion = new Completion(this.node, () => unpackSteps(steps, routes.partitionCount), { scope: 'step' });
       void completion.ended.then(() => this.remove(id, count));
-      await completion.whenSettled();
+      // Without other replicas there is no peer to wait for, and an early return would expose a part of the record.
+      const [first] = unpackRows(steps[0], routes.partitionCount);
+      const isAlone = first !== undefined && placementOf(this.node, first.address).targets.length === 1;
+      await (isAlone ? completion.ended : completion.whenSettled());
     }
   }
 
