@@ -78,7 +78,10 @@ test('pipelined transactions on different keys do not wait for each other', asyn
   while (cluster[0]?.server.node.counters.transactions === 0) await setImmediate();
   const replies = client?.ask('MULTI\r\nINCR x\r\nEXEC\r\nMULTI\r\nINCR y\r\nGET y\r\nEXEC');
   while ((await other?.ask('GET y')) !== bulk('1')) await setImmediate();
-  while ((await other?.ask('SCRIPT KILL')) !== '+OK\r\n') await setImmediate();
+  // `SCRIPT KILL` affects one node, and the script runs either at its origin or at the key's leader.
+  const killers = await Promise.all(cluster.map((server) => server.connect()));
+  while (!(await Promise.all(killers.map((killer) => killer.ask('SCRIPT KILL')))).includes('+OK\r\n'))
+    await setImmediate();
   await held;
   t.is(await replies, `+OK\r\n+QUEUED\r\n*1\r\n:1\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n${bulk('1')}`);
 });
