@@ -38,7 +38,7 @@ export class Fences {
     await Promise.all([this.#fenceHere(origin, id), ...others.map((peer) => this.#fenceAt(peer, origin, id))]);
   }
 
-  /** Whether a leader has taken back the locks of this node's batch. */
+  /** Whether a leader has revoked the locks of this node's batch. */
   isFenced(id: number): boolean {
     return this.witness.isFenced(this.sender.self, id);
   }

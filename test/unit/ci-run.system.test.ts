@@ -8,7 +8,7 @@ import test, { type ExecutionContext } from 'ava';
 const PASSES = 'echo 5 passed, 0 failed';
 const FAILS = 'echo 3 passed, 2 failed; exit 1';
 
-/** `portable` and `system` are shell commands that stand in for the suites. */
+/** `portable` and `system` are shell commands that replace the suites. */
 function runCi(t: ExecutionContext, portable: string, system: string): { status: number | null; lines: string[] } {
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-ci-'));
   t.teardown(() => rmSync(dir, { recursive: true }));

@@ -379,7 +379,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   }
 }
 
-/** From the weakest. The strongest refusal of any witness decides what becomes of the batch. */
+/** In ascending priority. The highest refusal of any witness decides the outcome of the batch. */
 const REFUSALS: readonly BatchRefusal[] = ['declined', 'disk full', 'stale', 'fenced', 'ineligible'];
 
 function isStronger(refusal: BatchRefusal, other: BatchRefusal): boolean {

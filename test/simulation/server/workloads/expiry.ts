@@ -1,4 +1,4 @@
-/** Time stands still during a script or transaction, so its commands agree on whether a key has expired. */
+/** The clock is frozen during a script or transaction, so its commands agree on whether a key has expired. */
 import { type Client, itemsOf } from '../client.js';
 import type { Stage, Workload } from '../stage.js';
 
