@@ -34,9 +34,10 @@ export class BufferPool {
   /** Returns a block to the pool. Neither the block nor any slice of it may be used afterwards. */
   release(block: PooledBlock): void {
     const { length } = block;
-    if (length > BLOCK_BYTES_MAX || this.#keptBytes + length > KEPT_BYTES_MAX) return;
-    this.#keptBytes += length;
+    if (length > BLOCK_BYTES_MAX) return;
     const sizeClass = sizeClassOf(length);
+    if (this.#keptBytes + length > KEPT_BYTES_MAX && !this.#makeRoom(length, sizeClass)) return;
+    this.#keptBytes += length;
     this.#blocks[sizeClass] ??= [];
     this.#blocks[sizeClass].push(block);
   }
@@ -49,6 +50,18 @@ export class BufferPool {
     if (memory.length >= POOLED_BYTES_MIN && lengthAt(sizeClassOf(memory.length)) === memory.length) {
       this.release(memory as PooledBlock);
     }
+  }
+
+  /** Drops blocks of other size classes. Otherwise a size that is no longer in demand could fill the pool for good. */
+  #makeRoom(bytes: number, keptClass: number): boolean {
+    for (let sizeClass = this.#blocks.length - 1; sizeClass >= 0; sizeClass--) {
+      const blocks = sizeClass === keptClass ? undefined : this.#blocks[sizeClass];
+      for (let block = blocks?.pop(); block !== undefined; block = blocks?.pop()) {
+        this.#keptBytes -= block.length;
+        if (this.#keptBytes + bytes <= KEPT_BYTES_MAX) return true;
+      }
+    }
+    return false;
   }
 }
 

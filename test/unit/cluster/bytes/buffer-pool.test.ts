@@ -41,3 +41,11 @@ test('the pool retains a bounded amount of memory', (t) => {
   const kept = Array.from({ length: 100 }, () => pool.acquire(MIB)).filter((block) => blocks.includes(block));
   t.is(kept.length, 32);
 });
+
+test('a pool that is full of one size still reuses blocks of another', (t) => {
+  const pool = new BufferPool();
+  for (const block of Array.from({ length: 40 }, () => pool.acquire(MIB))) pool.release(block);
+  const block = pool.acquire(100_000);
+  pool.release(block);
+  t.true(pool.acquire(100_000) === block);
+});
