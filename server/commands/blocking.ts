@@ -244,8 +244,10 @@ class BlockingCommand {
       if (connection.isDisconnected) this.#isEnding = true;
       if (this.#isEnding) this.#finishUnserved();
       else this.#retryAfter(attempt.retryAfterMs?.() ?? Number.POSITIVE_INFINITY);
-      // After a failure, the command is retried when its node next announces the blocked client.
-      return this.#isEnding || (onlyReads && isWaiting && result !== undefined) ? 'gone' : 'nothing';
+      // After a failure, the command is retried when its node next announces the blocked client. Only contention lets
+      // it stay at the head of the queue: its destination may be unavailable while other clients could be served.
+      const hasFailed = result instanceof CommandError && (onlyReads || !isTransient(result.failure));
+      return this.#isEnding || (isWaiting && hasFailed) ? 'gone' : 'nothing';
     }
     // Only a transaction checks the permissions just before it commits.
     const wasUnchecked = Buffer.isBuffer(result) && (skipsTransaction || attempt.skipsTransaction === true);
@@ -313,6 +315,7 @@ function canKeepWaiting(result: Exclude<AttemptResult, undefined>, isWaiting: bo
   if (Buffer.isBuffer(result) || result.failure === undefined) return false;
   // On the first attempt, report every failure to the client except contention on its keys.
   if (!isWaiting) return isTransient(result.failure);
-  if (onlyReads) return true;
-  return !mayHaveWritten(result.failure);
+  // No retry can succeed.
+  if (result.failure.code === 'Refused') return false;
+  return onlyReads || !mayHaveWritten(result.failure);
 }

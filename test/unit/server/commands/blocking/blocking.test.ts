@@ -81,6 +81,23 @@ test.serial('a blocked BLMOVE does not hold up the clients that wait for its des
   t.is(await mover.reply, bulk('b'));
 });
 
+test.serial('a blocked BLMOVE that can never succeed fails, and does not hold up the clients behind it', async (t) => {
+  const live = await LiveServer.start({ keyspace: 'lock: strict=yes' });
+  t.teardown(() => live.stop());
+  const pusher = await live.connect();
+  await waitUntil('the keyspace is strict', DEADLINE_MS, async () => {
+    const reply = await pusher.ask('SET lock:up 1');
+    return reply === '+OK\r\n' || reply;
+  });
+  const replies: Promise<string>[] = [];
+  for (const line of ['BLPOP q 0', 'BLMOVE q lock:d LEFT LEFT 0', 'BLPOP q 0'])
+    replies.push((await block(await live.connect(), line, [live])).reply);
+  await pusher.ask('RPUSH q a b');
+  const [first, move, last] = await Promise.all(replies);
+  t.deepEqual([first, last], [bulks('q', 'a'), bulks('q', 'b')]);
+  t.regex(move, /^-ERR strict keys/);
+});
+
 test.serial('a client that loses access while it is blocked gets NOPERM, and takes nothing', async (t) => {
   const admin = await at(0).connect();
   for (const [wait, write, size] of [
