@@ -15,6 +15,8 @@ import type { Script } from './script-host.js';
 const VERDICTS_MAX = 1_000;
 /** Longer sources are not analyzed, so that the first call of a script cannot stall the node. */
 const SOURCE_BYTES_MAX = 32 * 1024;
+/** The analysis of long lists and nested brackets takes quadratic time. */
+const TOKENS_MAX = 2_000;
 /** These give access to `redis` or `KEYS` without naming them. */
 const REFLECTION: readonly string[] = ['_G', 'getfenv', 'setfenv', 'load', 'loadstring'];
 /** These commands use another database, or keys that are not among their arguments. */
@@ -61,6 +63,7 @@ class KeyAnalysis {
 
   usesOnlyDeclared(): boolean {
     const tokens = this.#tokens;
+    if (tokens.length > TOKENS_MAX) return false;
     if (this.script.functionName === undefined) this.#bind('KEYS', 'keys');
     for (const [at, token] of tokens.entries()) {
       if (token === '=') this.#bindAssignment(at);

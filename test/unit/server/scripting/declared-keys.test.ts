@@ -66,3 +66,9 @@ test('a function declares its keys if it takes them from its first parameter', (
   t.false(declares(`local function g${read} redis.register_function('f', function(k, a) g(a) end)`, 'f'));
   t.false(declares("redis.register_function('f', function(keys, args) redis.call('GET', args[1]) end)", 'f'));
 });
+
+test('a script with thousands of tokens is not analyzed, but long comments and strings do not count', (t) => {
+  t.true(declares(`return {${'ARGV[1],'.repeat(100)}}`));
+  t.false(declares(`return {${'ARGV[1],'.repeat(1_000)}}`));
+  t.true(declares(`-- ${'word '.repeat(3_000)}\nreturn '${'word '.repeat(3_000)}'`));
+});
