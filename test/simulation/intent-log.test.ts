@@ -1,5 +1,8 @@
 import test from 'ava';
+import { StoreError } from '../../cluster/ports/store.js';
+import { Completion } from '../../cluster/quorum/batches/completion.js';
 import { IntentLog } from '../../cluster/quorum/batches/intent-log.js';
+import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
 import { STORAGE_KIND } from '../../cluster/storage/disk/layout.js';
 import { Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
@@ -42,4 +45,24 @@ test.serial('without the intent log, a crash leaves part of a large command', as
   t.timeout(TEST_TIMEOUT_MS);
   stubMethod(t, IntentLog.prototype, 'recover', async () => undefined);
   t.true((await sizesAfterCrashes('process')).sizes.length > 2);
+});
+
+test.serial('a single node serves nothing until it has completed its records, however slow that is', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  stubMethod(t, Completion.prototype, 'whenSettled', async () => undefined);
+  t.deepEqual((await sizesAfterCrashes('process')).sizes, [BEFORE, BEFORE + ADDED]);
+});
+
+test('a record whose last step fails is in doubt, unless it can be deleted', async (t) => {
+  const isInDoubt = async (fails: (write: number) => boolean): Promise<boolean> => {
+    let writes = 0;
+    const write = (_rows: unknown, _sync: boolean, done: (error?: StoreError) => void): void =>
+      done(fails(++writes) ? new StoreError('IO error') : undefined);
+    const log = new IntentLog({ leaders: { isStopped: true } } as never, { write } as never);
+    const failure = await log.add(1, [Buffer.of(1), Buffer.of(2)]);
+    return failure !== undefined && mayHaveWritten(failure);
+  };
+  t.false(await isInDoubt(() => true));
+  t.false(await isInDoubt((write) => write === 2));
+  t.true(await isInDoubt((write) => write >= 2));
 });

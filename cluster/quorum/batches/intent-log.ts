@@ -34,20 +34,22 @@ export class IntentLog {
     private readonly store: Store,
   ) {}
 
-  /** Resolves once the record would survive a power loss. After a failure, startup does not complete it. */
+  /** Resolves once the record would survive a power loss. After a failure with `wroteNothing`, startup does not complete it. */
   async add(id: number, steps: readonly Buffer[]): Promise<Failure | undefined> {
     const count = Buffer.alloc(COUNT_BYTES);
     count.writeUInt32LE(steps.length);
+    let isLast = false;
     try {
       for (const [at, rows] of steps.entries()) {
-        const write = { key: keyOf(id, at), value: Buffer.concat([count, rows]) };
-        await writeRows(this.store, [write], at === steps.length - 1);
+        isLast = at === steps.length - 1;
+        await writeRows(this.store, [{ key: keyOf(id, at), value: Buffer.concat([count, rows]) }], isLast);
       }
       return undefined;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      await this.#delete(id, steps.length);
-      return { code: 'StoreFailed', reason: error.message };
+      // A failed write may still have reached the file.
+      const isDeleted = await this.#delete(id, steps.length, isLast);
+      return { code: 'StoreFailed', reason: error.message, wroteNothing: isDeleted || !isLast };
     }
   }
 
@@ -105,9 +107,9 @@ export class IntentLog {
     }
   }
 
-  async #delete(id: number, steps: number): Promise<void> {
+  async #delete(id: number, steps: number, isSynced = false): Promise<boolean> {
     const deletions = Array.from({ length: steps }, (_, at) => ({ key: keyOf(id, at), value: undefined }));
-    await writeRows(this.store, deletions, false).catch(this.#report);
+    return (await writeRows(this.store, deletions, isSynced).then(() => true, this.#report)) === true;
   }
 
   /** A record that stays in the log is only written once more at the next start. */

@@ -6,7 +6,6 @@
 import type { Failure } from '../../failure.js';
 import { BUFFER } from '../../storage/cache/waiters.js';
 import type { Peer } from '../../wire/peer.js';
-import { beforeWriting } from '../outcome.js';
 import {
   type BatchContent,
   type BatchVerdict,
@@ -34,7 +33,7 @@ export interface LargeListener extends Omit<BatchListener, 'store'> {
   storeStep(write: () => void): void;
   /** Whether the batch still has all its locks. */
   holdsLocks(): boolean;
-  /** Nothing was written. */
+  /** No row was written. Unless the failure rules it out, the next start may still complete the record. */
   failed(failure: Failure): void;
 }
 
@@ -128,7 +127,7 @@ export class LargeWrite implements OwnRecord {
     paths['large record, logged']++;
     const failure = await this.sender.log.add(this.record.id, this.content.steps);
     this.#isLogged = failure === undefined;
-    return failure && (this.#holders.length > 0 ? 'declined' : beforeWriting(failure));
+    return failure && (this.#holders.length > 0 ? 'declined' : failure);
   }
 
   /** Each list of receipts is a step of its own, because it may fill a frame. */
