@@ -117,3 +117,8 @@ test('a node that has taken over lost partitions is a fault', (t) => {
   const { faults } = statusFrom(responseFrom(1, [memberLine(1), 'transfer_partitions_lost:3']));
   t.deepEqual(faults, ['10.0.0.1:7001: it has taken over partitions whose copies were all lost']);
 });
+
+test('a node that is still joining is a fault, although it knows of no other problem', (t) => {
+  const { faults } = statusFrom(responseFrom(1, [memberLine(1), 'membership_state:joining']));
+  t.deepEqual(faults, ['10.0.0.1:7001 is joining']);
+});
