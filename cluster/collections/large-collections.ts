@@ -10,6 +10,7 @@ import type { Summary } from '../storage/counts/tally.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { collectionTypeOf } from '../versioning/collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
+import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import type { KeyState } from './data-type.js';
 import type { Need } from './key-command.js';
@@ -59,6 +60,11 @@ export interface LargeKey {
    * The count and checksum verified by the leader. Undefined if this node is the leader and has not verified them yet.
    */
   summary: Summary | undefined;
+}
+
+export interface ClockAtPeers {
+  /** The clock of the element rows on other nodes, if this node could not fetch the rows themselves. */
+  clockAtPeers: VersionVector | undefined;
 }
 
 export class LargeCollections<P extends Preloading = Preloading> {
@@ -114,23 +120,20 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 
   /** Whether the clock of the element rows is as complete as a deletion requires. */
-  isCounted(key: LargeKey): boolean {
+  hasRowClock(key: LargeKey & ClockAtPeers): boolean {
     if (this.verifiedSummary(key) !== undefined) return true;
-    return this.#cannotSync(key) && this.#quorum.replica.elements.knownSummary(key.address) !== undefined;
+    return key.clockAtPeers !== undefined && this.#quorum.replica.elements.knownSummary(key.address) !== undefined;
   }
 
-  /** Counts and syncs the rows, so that `isCounted` becomes true. */
-  async count(key: LargeKey): Promise<Failure | undefined> {
-    const { elements } = this.#quorum.replica;
-    const summary = await (this.#cannotSync(key)
-      ? elements.summary(key.address).catch(storeFailure)
-      : this.verify(key));
+  /**
+   * Makes `hasRowClock` true, normally by syncing the rows. A leader with a nearly full disk cannot store the rows that
+   * it lacks, and only a deletion frees space. It asks for their clock instead.
+   */
+  async completeRowClock(key: LargeKey & ClockAtPeers): Promise<Failure | undefined> {
+    const { elements, isDiskShort } = this.#quorum.replica;
+    if (isDiskShort && key.remoteLeader === undefined) key.clockAtPeers = await this.sync.clockAtPeers(key.address);
+    const summary = await (key.clockAtPeers ? elements.summary(key.address).catch(storeFailure) : this.verify(key));
     return 'code' in summary ? summary : undefined;
-  }
-
-  /** A leader with a nearly full disk cannot store the rows that it lacks, and only a deletion frees space. */
-  #cannotSync({ remoteLeader }: LargeKey): boolean {
-    return remoteLeader === undefined && this.#quorum.replica.isDiskShort;
   }
 
   /**

@@ -15,10 +15,12 @@ import type { Address } from '../ring/address.js';
 import type { Summary } from '../storage/counts/tally.js';
 import { BUFFER } from '../storage/replica/replica.js';
 import { versionFingerprint } from '../versioning/encoded.js';
+import { joinClocks, type VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { getFrom, putTo, queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { hiddenBy } from './element-rows.js';
+import { mayHaveRows } from './key-state.js';
 import {
   EXCHANGE_CONCURRENCY,
   EXCHANGE_FROM_TRY,
@@ -27,8 +29,9 @@ import {
   SYNC_TRIES_MAX,
   SYNCED_MAX,
 } from './limits.js';
+import { fetchFromAll, fetchHintedRows, hasFallbacks, possibleHolders } from './missed-rows.js';
 import { loadRows, storeFailure } from './row-source.js';
-import { MISSED, NAMES, queryCollection, SUMMARY } from './summary-message.js';
+import { JOINED_CLOCK, NAMES, queryCollection, SUMMARY } from './summary-message.js';
 
 export class ReplicaSync {
   readonly #node: QuorumDependencies;
@@ -39,6 +42,8 @@ export class ReplicaSync {
   readonly #comparedIn = new Map<string, number>();
   /** Address names of the collections that were synced while unreachable nodes may have held acknowledged rows. */
   readonly #partial = new Set<string>();
+  /** Address names of the collections whose latest rows may be on none of the R - 1 primaries that are compared first. */
+  readonly #missed = new Set<string>();
 
   constructor(quorum: QuorumDependencies) {
     this.#node = quorum;
@@ -83,9 +88,20 @@ export class ReplicaSync {
     this.#partial.delete(name);
   }
 
+  /** Called on the leader, if these keys may have been written without it. Elements are fetched by the next sync. */
+  async recoverMissedWrites(keys: readonly Address[]): Promise<void> {
+    const sloppy = keys.filter((address) => hasFallbacks(this.#node, address));
+    await fetchFromAll(this.#node, sloppy);
+    if (this.#missed.size >= SYNCED_MAX) this.#missed.clear();
+    for (const address of sloppy) {
+      const object = this.#node.replica.peek(address);
+      if (object === undefined || (object !== null && mayHaveRows(object))) this.#missed.add(address.name);
+    }
+  }
+
   /** Checks whether the other replicas already have the same rows. This is fast, because no rows are exchanged. */
-  confirm(address: Address): Promise<boolean> {
-    return this.syncWithReplicas(address, false);
+  async confirm(address: Address): Promise<boolean> {
+    return !this.#missed.has(address.name) && this.syncWithReplicas(address, false);
   }
 
   /**
@@ -105,18 +121,38 @@ export class ReplicaSync {
       for (const peer of peers.slice(0, needed)) void summaryAt(this.#node, { peer }, address);
     }
     const { count } = await replica.elements.summary(address);
-    const isSmall = count < this.#node.thresholds.comparedWithAllBelow;
-    if (mayExchange && (isSmall || !leaders.areAllCaughtUp)) await this.#catchUp(address);
+    const asksAll = count < this.#node.thresholds.comparedWithAllBelow || this.#missed.has(address.name);
+    if (mayExchange && (asksAll || !leaders.areAllCaughtUp)) await this.#catchUp(address);
     let agreed = 0;
     for (const peer of peers) {
-      if (agreed >= needed && count > 0 && !(isSmall && leaders.isNodeCaughtUp({ id: peer.id, peer }))) break;
+      if (agreed >= needed && count > 0 && !(asksAll && leaders.isNodeCaughtUp({ id: peer.id, peer }))) break;
       if (await this.#compare(peer, address, mayExchange, agreed < needed)) agreed++;
     }
     if (agreed < needed) return false;
-    if (mayExchange && isSmall) await this.#compareWithTransitional(address);
+    if (mayExchange && asksAll) await this.#compareWithTransitional(address);
+    this.#missed.delete(address.name);
     this.markSynced(address, ledSinceUs);
     if (!reachedAllWrites || !this.#reachesAllWrites(address)) this.#partial.add(address.name);
     return true;
+  }
+
+  /**
+   * Joins the clocks of the rows on the other replicas and the fallbacks, without storing anything. Resolves to
+   * undefined if fewer primaries respond than a comparison would need.
+   */
+  async clockAtPeers(address: Address): Promise<VersionVector | undefined> {
+    const { peers, needed } = this.#peersOf(address);
+    const fallbacks = possibleHolders(this.#node, address).filter((peer) => !peers.includes(peer));
+    const clocks = await Promise.all(
+      [...peers, ...fallbacks].map((peer) =>
+        queryCollection(peer, this.#node, { kind: 'clock', owner: address }, JOINED_CLOCK),
+      ),
+    );
+    if (clocks.slice(0, peers.length).filter((clock) => typeof clock !== 'string').length < needed) return undefined;
+    return clocks.reduce<VersionVector>(
+      (all, one) => (typeof one === 'string' ? all : joinClocks(all, one)),
+      new Map(),
+    );
   }
 
   /** During rebalancing, the header may have come from a non-primary replica that keeps no hints for the rows. */
@@ -136,6 +172,7 @@ export class ReplicaSync {
   async syncRows(owner: Address, rows: readonly Address[]): Promise<boolean> {
     const { replica } = this.#node;
     const { peers, needed } = this.#peersOf(owner);
+    if (this.#missed.has(owner.name)) await fetchFromAll(this.#node, rows);
     let agreed = 0;
     for (const peer of peers) {
       if (agreed >= needed) break;
@@ -190,31 +227,17 @@ export class ReplicaSync {
    * there were any.
    */
   async #catchUp(address: Address): Promise<boolean> {
-    const { targets, n } = placementOf(this.#node, address);
     let count = 0;
-    // Include the fallbacks, which may have accepted writes for the primaries.
-    for (const { peer } of targets.slice(0, 2 * n)) {
-      if (peer?.reachable() === true) count += await this.#catchUpWith(peer, address);
-    }
+    for (const peer of possibleHolders(this.#node, address)) count += await this.#catchUpWith(peer, address);
     return count > 0;
   }
 
   async #catchUpWith(peer: Peer, address: Address): Promise<number> {
-    const { hints, replica } = this.#node;
-    const missed = hints.missedElements(peer.id, address);
+    const missed = this.#node.hints.missedElements(peer.id, address);
     for (const chunk of chunksOf(missed, EXCHANGE_CONCURRENCY)) {
       await Promise.all(chunk.map((row) => this.#exchangeRow(peer, row)));
     }
-    let count = missed.length;
-    for (let from = 0; ; ) {
-      const response = await queryCollection(peer, this.#node, { kind: 'missed', owner: address, from }, MISSED);
-      if (typeof response === 'string') return count;
-      const { next, rows } = response;
-      await Promise.all(rows.map(({ name, object }) => mergeRow(replica, address.element(name), object, BUFFER)));
-      count += rows.length;
-      if (next === 0) return count;
-      from = next;
-    }
+    return missed.length + (await fetchHintedRows(this.#node, peer, address));
   }
 
   /** Syncs differing rows in both directions. */

@@ -9,6 +9,7 @@
  *   rest      u8 3 | id u64 | from u64    the next part of a large response (`deferred-replies.ts`)
  *   missed    u8 4 | owner | from u32     next u32 (0 on the last page) | rows whose writes the requester missed
  *   ahead     u8 5 | owner                empty. The receiver would be the key's next leader, and preloads it (`preloader.ts`)
+ *   clock     u8 6 | owner                u8 1 | the joined vector clock of the rows. Since protocol 15
  *
  *   owner            db u8 | slot u16 | key
  *   row              name | length u32 | object
@@ -37,11 +38,12 @@ import type { Summary } from '../storage/counts/tally.js';
 import type { Peer } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { OBJECT, withAddresses } from '../wire/row-fields.js';
+import { CLOCK, OBJECT, withAddresses } from '../wire/row-fields.js';
 
 export const SUMMARY = fieldsOf<Summary>({ count: U32, sum: U32 });
 export const ELEMENT_ROW = fieldsOf({ name: TEXT, object: OBJECT });
 export const NAMES = prefixed(1, restOf(fieldsOf({ name: TEXT, fingerprint: U32 })));
+export const JOINED_CLOCK = prefixed(1, CLOCK);
 export const MISSED = fieldsOf({ next: U32, rows: restOf(ELEMENT_ROW) });
 
 const rest = [3, { id: U64, from: U64 }] as const;
@@ -55,6 +57,7 @@ export const collectionQuery = withAddresses((address) => {
     rest,
     missed: [4, { owner, from: U32 }],
     ahead: [5, { owner }],
+    clock: [6, { owner }],
   });
 });
 

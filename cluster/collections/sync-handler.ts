@@ -13,7 +13,7 @@ import { MISSED_BYTES, MISSED_ROWS, NAMES_PER_PAGE } from './limits.js';
 import type { Preloading } from './preloading.js';
 import { hideByLocalHeader } from './replica-sync.js';
 import { storeFailure } from './row-source.js';
-import { type CollectionQuery, collectionQuery, MISSED, NAMES, SUMMARY } from './summary-message.js';
+import { type CollectionQuery, collectionQuery, JOINED_CLOCK, MISSED, NAMES, SUMMARY } from './summary-message.js';
 
 const EMPTY = Buffer.alloc(0);
 
@@ -27,6 +27,7 @@ export function collectionQueryHandler(
     switch (query?.kind) {
       case 'summary':
       case 'names':
+      case 'clock':
         return serveRows(node, query, respond);
       case 'missed':
         return serveMissed(node, from, query, respond);
@@ -69,13 +70,17 @@ function serveMissed(
 
 function serveRows(
   node: ReadDependencies,
-  query: Extract<CollectionQuery, { kind: 'summary' | 'names' }>,
+  query: Extract<CollectionQuery, { kind: 'summary' | 'names' | 'clock' }>,
   respond: (reply: Buffer) => void,
 ): void {
   const { replica } = node;
   const { owner } = query;
   const read = async (): Promise<Buffer> => {
     if (query.kind === 'summary') return encode(SUMMARY, await replica.elements.summary(owner));
+    if (query.kind === 'clock') {
+      await replica.elements.summary(owner);
+      return encode(JOINED_CLOCK, replica.elements.clock(owner));
+    }
     const page = await replica.elements.read(owner, { from: query.from, visibleOnly: true, limit: NAMES_PER_PAGE });
     const names = page.map(({ name, object }) => ({ name, fingerprint: versionFingerprint(object) }));
     return encode(NAMES, names);

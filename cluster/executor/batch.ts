@@ -198,7 +198,7 @@ export class Batch {
         if (!slot.isManyRows) continue;
         const ofElements = all.filter(({ kind }) => kind !== 'clock');
         const loaded = await (ofElements.length === 0
-          ? large.count(slot)
+          ? large.completeRowClock(slot)
           : large.load(slot, slot.manyRows, ofElements));
         if (loaded instanceof ManyRows) slot.manyRows = loaded;
         else if (loaded !== undefined) return beforeWriting(loaded);
@@ -381,8 +381,10 @@ export class Batch {
       if (isStrict && this.strict === undefined && this.slots.size === 0 && parts.size === 0) this.#beginStrict();
       if (isStrict !== (this.strict !== undefined) || (isStrict && strict.blocker(address))) return LOCKS_TAKEN;
       const isLocal = leader.peer === undefined;
-      // Rows that this node stages on the replicas would not reach a leader behind a relay.
-      const hasRows = isLocal || (isPrimary(quorum, address) && (isStrict || isReachable(leader)));
+      // Rows that this node stages on the replicas would not reach a leader behind a relay. Without disk space, this
+      // node could not store the rows that it lacks.
+      const canSync = isReachable(leader) && !quorum.replica.isDiskShort;
+      const hasRows = isLocal || (isPrimary(quorum, address) && (isStrict || canSync));
       const rows = isLocal && !isStrict ? undefined : hasRows ? 'own' : 'asked';
       const part = parts.get(leader.id) ?? { leader, wanted: [] };
       part.wanted.push({ address, reads: reads || isStrict, rows, isStrict });

@@ -49,6 +49,7 @@ export class Slot implements KeyContext, LargeKey {
   manyRows: ManyRows | undefined;
   summary: Summary | undefined;
   leaderRows: RowSource | undefined;
+  clockAtPeers: VersionVector | undefined;
   /** Whether jobs ran on this slot speculatively, before the key was locked. */
   isAssumed = false;
   /** The wall-clock time of the job that is using the slot. */
@@ -134,7 +135,8 @@ export class Slot implements KeyContext, LargeKey {
 
   /** The combined vector clock of the element rows. It is complete only after the rows have been verified. */
   get rowClock(): VersionVector {
-    return this.leaderRows?.clock() ?? this.quorum.replica.elements.clock(this.address);
+    const clock = this.leaderRows?.clock() ?? this.quorum.replica.elements.clock(this.address);
+    return this.clockAtPeers === undefined ? clock : joinClocks(clock, this.clockAtPeers);
   }
 
   get rowChecksum(): number | undefined {

@@ -361,7 +361,7 @@ export class Tx implements Keys {
    * once they are.
    */
   #hasAllRows(slot: Slot): boolean {
-    if (!slot.isManyRows || this.#batch.deps.large.isCounted(slot)) return true;
+    if (!slot.isManyRows || this.#batch.deps.large.hasRowClock(slot)) return true;
     this.#recordNeed(slot, NEEDS_CLOCK, true);
     return false;
   }

@@ -159,7 +159,7 @@ export class Grants {
   async abandon(owner: NodeId, id: number): Promise<void> {
     const locks = this.locksOf(owner, id);
     this.#grants.delete(nameOf(owner, id));
-    await locks?.abandon();
+    if (locks !== undefined) await this.#abandon(locks);
   }
 
   /** The origin node does not know whether the batch has committed. */
@@ -227,6 +227,12 @@ export class Grants {
     counters.transactions_resolved++;
     paths['locks fenced']++;
     // The rows may have been written without this node. Beyond a network partition, they still can be.
+    await this.#abandon(locks);
+  }
+
+  /** The next holder of the locks must see the rows that were written without this node. */
+  async #abandon(locks: LockSet): Promise<void> {
+    await this.deps.large.sync.recoverMissedWrites(locks.addresses);
     await locks.abandon();
   }
 }

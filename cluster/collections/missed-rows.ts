@@ -1,0 +1,48 @@
+/** Fetches writes that went to a fallback instead of this node, without waiting for hinted handoff. */
+
+import { mergeRow } from '../background/replica-calls.js';
+import { chunksOf } from '../bytes/chunks.js';
+import type { ReadDependencies } from '../quorum/dependencies.js';
+import { placementOf } from '../quorum/key-placement.js';
+import type { Address } from '../ring/address.js';
+import { BUFFER } from '../storage/replica/replica.js';
+import type { Peer } from '../wire/peer.js';
+import { getFrom } from '../wire/peer-calls.js';
+import { EXCHANGE_CONCURRENCY } from './limits.js';
+import { MISSED, queryCollection } from './summary-message.js';
+
+/** The reachable primaries of a key, and the fallbacks that may have accepted writes for them. */
+export function possibleHolders(node: ReadDependencies, address: Address): Peer[] {
+  const { targets, n } = placementOf(node, address);
+  return targets.slice(0, 2 * n).flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
+}
+
+/** Merges the element rows that a peer has hinted for this node, and returns their number. */
+export async function fetchHintedRows(node: ReadDependencies, peer: Peer, owner: Address): Promise<number> {
+  let count = 0;
+  for (let from = 0; ; ) {
+    const response = await queryCollection(peer, node, { kind: 'missed', owner, from }, MISSED);
+    if (typeof response === 'string') return count;
+    const { next, rows } = response;
+    await Promise.all(rows.map(({ name, object }) => mergeRow(node.replica, owner.element(name), object, BUFFER)));
+    count += rows.length;
+    if (next === 0) return count;
+    from = next;
+  }
+}
+
+/** Whether a write may have been acknowledged by a fallback, and so be on none of the R replicas that a read asks. */
+export function hasFallbacks(node: ReadDependencies, address: Address): boolean {
+  const { targets, n } = placementOf(node, address);
+  return targets.length > n && node.keyspaces.ofRow(address).sloppy;
+}
+
+/** Merges the versions that all possible holders have of these rows. */
+export async function fetchFromAll(node: ReadDependencies, rows: readonly Address[]): Promise<void> {
+  const fetch = async (peer: Peer, address: Address): Promise<void> => {
+    const object = await getFrom(peer, address, 0);
+    if (Buffer.isBuffer(object)) await mergeRow(node.replica, address, object, BUFFER);
+  };
+  for (const chunk of chunksOf(rows, EXCHANGE_CONCURRENCY))
+    await Promise.all(chunk.flatMap((address) => possibleHolders(node, address).map((peer) => fetch(peer, address))));
+}

@@ -1,0 +1,31 @@
+import test from 'ava';
+import { call } from './commit-stage.js';
+import { Scenario } from './scenario.js';
+import { ROW } from './small-cluster.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
+
+const FAILOVER_MS = 2_500;
+const OPTIONS = { smallElementsMax: 4, thresholds: { batchRowsMax: 2, comparedWithAllBelow: 1 } };
+
+for (const position of [1, 2]) {
+  const origin = position === 1 ? 'the other primary' : 'a fallback';
+  test.serial(`a leader sees what ${origin} has committed without it, although R = 1`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const scenario = await Scenario.begin([{ ...ROW, n: 2, r: 1, w: 2 }], 4, OPTIONS);
+    const [key, ...holders] = scenario.key();
+    const [leader, client] = [holders[0], holders[position]];
+    const text = scenario.keyLedBy(leader);
+    await scenario.run(leader, 'SADD', key, ...'abcdef');
+    scenario.cut(client, leader);
+    await scenario.advance(FAILOVER_MS);
+    const pending = scenario.transact(client, [key, text], async (within) => {
+      await call(within, 'SADD', key, ...'xyz');
+      await call(within, 'append', text, 'a');
+    });
+    await scenario.until('the transaction', () => pending.answer !== undefined);
+    t.is(pending.answer, 'done');
+    t.is(await scenario.run(leader, 'SADD', key, 'x'), ':0');
+    t.is(await scenario.run(leader, 'SCARD', key), ':9');
+    t.is(await scenario.run(leader, 'append', text, 'b'), '2');
+  });
+}
