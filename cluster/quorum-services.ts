@@ -74,6 +74,8 @@ export class QuorumServices {
         writersMin: Math.min(...keyspaces.rows().map(({ w }) => w)),
         memberCount: () => membership.members().length,
         evicts: deps.evicts,
+        lacksSpace: () =>
+          replica.isDiskShort && keyspaces.rows().every(({ n }) => Math.min(n, membership.members().length) > 1),
         hintCountFor: (id) => this.hints.hintCountFor(id),
         hasHeavyKeys: (prefix) => hasHeavyKeys(replica, prefix),
       },

@@ -23,7 +23,10 @@ export interface Unready {
 }
 
 interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'routes'> {
-  readonly leaders: Pick<LeaderSelection, 'isCaughtUp' | 'isKnownToLag' | 'isLinkExpected' | 'readersNeeded'>;
+  readonly leaders: Pick<
+    LeaderSelection,
+    'isCaughtUp' | 'isKnownToLag' | 'isLinkExpected' | 'readersNeeded' | 'yieldsForSpace'
+  >;
   readonly membership: Membership;
   readonly peers: Pick<PeerSet, 'values'>;
   /** Whether a peer responded during startup, before any link was connected. */
@@ -67,11 +70,11 @@ export class Readiness {
 
   /**
    * A rolling restart should wait until this node has caught up. Waiting is pointless if too many nodes are down for
-   * that, or if all others have restarted too.
+   * that, if all others have restarted too, or if this node has no space for the missed writes.
    */
   #awaitsCatchUp(): boolean {
     const { catchUp, hasGossiped, hasReachedPeers, keyspaces, leaders, peers } = this.deps;
-    if (this.#hasBeenReady) return false;
+    if (this.#hasBeenReady || leaders.yieldsForSpace) return false;
     const others = [...peers.values()];
     const up = others.filter((peer) => peer.reachable() || leaders.isLinkExpected(peer.id));
     // Only gossip tells a node that its data directory is not the one that the cluster knows.

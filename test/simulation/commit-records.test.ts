@@ -192,14 +192,30 @@ history(
   },
 );
 
-history('a leader with a full disk deletes a large collection of which it lacks a row', {}, async (s) => {
+/** Fills the leader's disk, and adds a member that it cannot store. */
+async function leaderLacksRow(s: CommitStage): Promise<void> {
   await s.run(s.leader, 'SADD', SET, ...'abcdef');
   s.scenario.fillDisk(s.leader, true);
   assert.equal(await s.run(s.second, 'SADD', SET, 'x'), ':1');
+}
+
+history('all disks are full, and the leader deletes a large collection of which it lacks a row', {}, async (s) => {
+  await leaderLacksRow(s);
+  for (const machine of s.scenario.machines) s.scenario.fillDisk(machine, true);
   assert.equal(await s.run(s.second, 'del', SET), ':1');
-  s.scenario.fillDisk(s.leader, false);
+  for (const machine of s.scenario.machines) s.scenario.fillDisk(machine, false);
+  await s.run(s.leader, 'SADD', SET, ...'uvwyz');
   await s.endsWith({});
-  assert.equal(await s.run(s.leader, 'SCARD', SET), ':0');
+  assert.equal(await s.run(s.leader, 'SCARD', SET), ':5');
+});
+
+history('a large collection stays available although its leader has no space for one of its rows', {}, async (s) => {
+  await leaderLacksRow(s);
+  for (const [at, machine] of s.scenario.machines.entries()) {
+    assert.equal(await s.run(machine, 'SADD', SET, `y${at}`), ':1');
+    assert.equal(await s.run(machine, 'SCARD', SET), `:${OLD_MEMBERS + 2 + at}`);
+    await s.scenario.advance(2 * FAILOVER_MS);
+  }
 });
 
 history('a flush during a large command does not bring the key back', { thresholds: SMALL_STEPS }, async (s) => {

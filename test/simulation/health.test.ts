@@ -222,6 +222,20 @@ test.serial('nodes can restart in turn if all disks are full, and no replica has
   for (const machine of scenario.machines) t.is(verdictAt(scenario, machine), 'OK');
 });
 
+test.serial('a node that restarts with a full disk becomes ready, although it leads no keys', async (t) => {
+  const scenario = await begin([LOGGED], 3);
+  const [key, full, healthy] = scenario.key('a');
+  scenario.fillDisk(full, true);
+  full.crash('process');
+  await scenario.advance(DETECTED_MS);
+  await scenario.run(healthy, 'set', key, key);
+  full.start();
+  await scenario.advance(8 * DETECTED_MS);
+  t.true(full.node?.isCatchingUp);
+  t.is(full.node?.readiness.check(), undefined);
+  t.is(await scenario.run(full, 'get', key), key);
+});
+
 const FIVE = { ...LOGGED, n: 5, r: 3, w: 3 };
 const TWO = { ...LOGGED, n: 2, r: 1, w: 1 };
 for (const [change, before, after] of [

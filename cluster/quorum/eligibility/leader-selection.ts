@@ -73,6 +73,8 @@ interface SelectionDependencies extends ClaimDependencies {
   readonly memberCount: () => number;
   /** Whether eviction is enabled. A cache that evicts may report any key as missing. */
   readonly evicts: () => boolean;
+  /** Whether the disk is nearly full, while every key has another replica. */
+  readonly lacksSpace: () => boolean;
   /** The number of hints held for a node, or undefined until hints are loaded. */
   readonly hintCountFor: (id: NodeId) => number | undefined;
 }
@@ -140,8 +142,7 @@ export class LeaderSelection implements LeaderView {
       this.checkStall();
       this.#policy.review(this.#checkedUs / 1000);
     });
-    this.#staysIneligible = () =>
-      isUnready() && [...others.values()].every((peer) => peer.reachable() && this.#eligibility.isCaughtUp(peer.id));
+    this.#staysIneligible = () => this.yieldsForSpace || (isUnready() && this.#canPeersLead());
     this.#becomeEligible();
     this.#isIneligibleSinceStart = isUnready() && memberCount() > 1;
     if (this.#isIneligibleSinceStart) this.stepDown();
@@ -305,6 +306,7 @@ export class LeaderSelection implements LeaderView {
 
   checkStall(): void {
     if (this.#timer === undefined) return;
+    if (this.yieldsForSpace) this.stepDown();
     const nowUs = this.deps.world.clock.monotonicUs();
     const isLate = nowUs - this.#checkedUs > STALL_MS * 1000;
     this.#checkedUs = nowUs;
@@ -322,6 +324,11 @@ export class LeaderSelection implements LeaderView {
     if (this.#eligibleTimer !== undefined) return;
     this.#becomeEligibleLater(STEP_DOWN_MS);
     this.#publish({ node: self, revoked: this.#eligibility.of(self).epoch });
+  }
+
+  /** HOT PATH. Whether this node leaves its keys to the others, because it could not store what it writes to them. */
+  get yieldsForSpace(): boolean {
+    return this.deps.lacksSpace() && this.#canPeersLead();
   }
 
   /** Sets the listener for each time this node becomes eligible again, after which it may need to catch up. */
@@ -389,6 +396,10 @@ export class LeaderSelection implements LeaderView {
     const isUnsure = peer.version() === undefined || peer.isOnProbation() || this.#lostLinks.isUnsure(peer.id);
     const isAwaited = isUnsure && this.#eligibility.isEligible(peer.id);
     return peer.reachable() || this.via(peer.id) !== undefined || isAwaited;
+  }
+
+  #canPeersLead(): boolean {
+    return [...this.deps.others.values()].every((peer) => peer.reachable() && this.#eligibility.isCaughtUp(peer.id));
   }
 
   #reachablePeers(): Peer[] {

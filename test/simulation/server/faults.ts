@@ -16,6 +16,7 @@ const DURATIONS_MS: Readonly<Record<FaultKind, readonly number[]>> = {
   restart: [20, 300, 1_200],
   pause: [20, 700, 1_200, 1_800, 3_000, 3_000, 3_000, 3_000],
   'link loss': [20, 1_200, 2_500],
+  'full disk': [20, 1_200, 2_500],
 };
 const MOMENTS: readonly (readonly MessageMoment[])[] = [
   ['before sending'],
@@ -42,6 +43,7 @@ export function drawFaults(random: Prng, { nodes, protocolVersionMax }: Configur
     protocolVersionMax < VERSION_MAX ? ['restart'] : ['crash', 'crash', 'crash', 'pause', 'pause', 'pause', 'restart'];
   // Between two nodes, a lost link is a network partition.
   if (nodes > 2) kinds.push('link loss');
+  if (protocolVersionMax === VERSION_MAX) kinds.push('full disk');
   return Array.from({ length: random.pick([0, 1, 1, 1, 2, 2, 2, 2, 3, 3]) }, () => random.pick(kinds));
 }
 
@@ -52,13 +54,14 @@ export async function injectFault(stage: Stage, kind: FaultKind, burst: Burst): 
   const { random, cluster } = stage;
   const victim = random.pick([stage.focus, random.pick(cluster.small.machines)]);
   const durationUs = random.pick(DURATIONS_MS[kind]) * 1_000;
-  const fault: Fault = { kind, victim, recoveredUs: Number.POSITIVE_INFINITY };
+  const fault: Fault = { kind, victim, beganUs: stage.nowUs, recoveredUs: Number.POSITIVE_INFINITY };
   const others = stage.origins.filter((origin) => origin !== victim);
   const elsewhere = others.length > 0 ? others : stage.origins;
   const first = burst(random.pick([stage.origins, [victim], [victim], elsewhere]));
   const hasBacklog = (kind === 'crash' || kind === 'pause') && random.chance(BACKLOG_CHANCE);
   await stage.sleep(random.below(random.pick([1, LEAD_IN_US_MAX])));
   const end = await atRandomMessage(stage, victim, async () => {
+    fault.beganUs = stage.nowUs;
     stage.faults.push(fault);
     if (hasBacklog) await holdOutput(stage, fault, durationUs);
     return begin(stage, fault, durationUs);
@@ -138,6 +141,11 @@ function begin(stage: Stage, { kind, victim }: Fault, durationUs: number): () =>
     case 'pause':
       victim.freeze(durationUs);
       return () => undefined;
+    case 'full disk':
+      victim.isDiskLow = true;
+      return () => {
+        victim.isDiskLow = false;
+      };
     case 'link loss': {
       const { machines, cluster: hosts, trace } = cluster.small;
       const origins = stage.origins.filter((origin) => origin !== victim);

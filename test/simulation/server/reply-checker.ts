@@ -6,28 +6,40 @@ import { type Configuration, recoversReplies } from './configuration.js';
 /** Errors that the workloads provoke, and check themselves. */
 const PROVOKED = /^(?:NOPERM |NOSCRIPT |ERR no such key)/;
 const CLUSTER_ERROR = /^(?:NOREPLICAS|CLUSTERDOWN|TRYAGAIN|INDOUBT) /;
+const NO_SPACE = /^(?:IOERR|OOM) /;
+/** After this time, a node with a full disk has passed on its keys. */
+const YIELD_US = 200_000;
 
-export type FaultKind = 'crash' | 'restart' | 'pause' | 'link loss';
+export type FaultKind = 'crash' | 'restart' | 'pause' | 'link loss' | 'full disk';
 
 export interface Fault {
   readonly kind: FaultKind;
   readonly victim: Machine;
+  beganUs: number;
   /** Infinite until the cluster has recovered. */
   recoveredUs: number;
 }
 
 /** Returns the kind of violation, if any. `faults` are those that overlapped the request. */
 export function replyViolation(
-  { error, isLost, machine }: Reply,
+  { error, isLost, machine, sentUs }: Reply,
   faults: readonly Fault[],
   configuration: Configuration,
 ): string | undefined {
   if (error === undefined || PROVOKED.test(error)) return undefined;
   // A client may send on a connection long after its node has ended.
   if (isLost) return undefined;
+  const full = faults.find(({ kind }) => kind === 'full disk');
+  const { n, w } = configuration.keyspace;
+  // No fallback replaces a primary that is up.
+  const lacksWriters = full !== undefined && w === n;
+  if (full !== undefined && NO_SPACE.test(error)) {
+    const isUnaffected = full.victim !== machine && sentUs > full.beganUs + YIELD_US;
+    return isUnaffected && !lacksWriters ? 'refused for one full disk' : undefined;
+  }
   if (!CLUSTER_ERROR.test(error)) return 'unexpected error';
   if (faults.length === 0) return 'error without a fault';
   // The promise covers the failure of a node other than the client's, and says nothing about links.
-  const isExcused = faults.some(({ kind, victim }) => victim === machine || kind === 'link loss');
+  const isExcused = lacksWriters || faults.some(({ kind, victim }) => victim === machine || kind === 'link loss');
   return error.startsWith('INDOUBT') && !isExcused && recoversReplies(configuration) ? 'needless INDOUBT' : undefined;
 }

@@ -78,6 +78,7 @@ export class EligibilityNode {
         writersMin: W,
         memberCount: () => nodes,
         evicts: () => false,
+        lacksSpace: () => false,
         hintCountFor: () => 0,
       },
       () => ({
