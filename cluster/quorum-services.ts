@@ -75,7 +75,8 @@ export class QuorumServices {
         memberCount: () => membership.members().length,
         evicts: deps.evicts,
         lacksSpace: () =>
-          replica.isDiskShort && keyspaces.rows().every(({ n }) => Math.min(n, membership.members().length) > 1),
+          replica.isDiskShort &&
+          keyspaces.rows().every(({ n }) => routes.own(n).every((partition) => routes.placement(partition, n).n > 1)),
         hintCountFor: (id) => this.hints.hintCountFor(id),
         hasHeavyKeys: (prefix) => hasHeavyKeys(replica, prefix),
       },

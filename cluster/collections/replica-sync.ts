@@ -33,6 +33,9 @@ import { fetchFromAll, fetchHintedRows, hasFallbacks, possibleHolders } from './
 import { loadRows, storeFailure } from './row-source.js';
 import { JOINED_CLOCK, NAMES, queryCollection, SUMMARY } from './summary-message.js';
 
+/** The result of exchanging rows with a peer. `ahead`: this node has the peer's rows, but the peer did not store some. */
+type Exchange = 'exchanged' | 'ahead' | 'failed';
+
 export class ReplicaSync {
   readonly #node: QuorumDependencies;
   /**
@@ -163,7 +166,7 @@ export class ReplicaSync {
       if (peer?.reachable() === true) await this.#compare(peer, address, true, false);
   }
 
-  /** Exchanges differing rows with one peer, and resolves to whether both now match. Rejects with `StoreError`. */
+  /** Exchanges differing rows with one peer, and resolves to whether this node now has all of the peer's. Rejects with `StoreError`. */
   syncWithPeer(address: Address, peer: Peer): Promise<boolean> {
     return this.#compare(peer, address, true, true);
   }
@@ -184,7 +187,7 @@ export class ReplicaSync {
       const response = await queryPeer(peer, QUERY_KIND.sameVersions, encodeSameVersions(held).subarray(1));
       if (typeof response === 'string' || response.length < rows.length) continue;
       const differing = rows.filter((_, index) => !isSameVersion(response, index));
-      if ((await Promise.all(differing.map((row) => this.#exchangeRow(peer, row)))).every(Boolean)) agreed++;
+      if (!(await Promise.all(differing.map((row) => this.#exchangeRow(peer, row)))).includes('failed')) agreed++;
     }
     return agreed >= needed;
   }
@@ -213,9 +216,11 @@ export class ReplicaSync {
       // The first attempts only wait, because the differing rows may still be in flight.
       if (tries >= EXCHANGE_FROM_TRY) {
         if (!mayExchange || (!isNeeded && tries > EXCHANGE_FROM_TRY)) return false;
-        await this.#exchange(peer, address);
+        const exchange = await this.#exchange(peer, address);
         // A replica that had no rows before the exchange has not yet recorded which rows the header hides.
         hideByLocalHeader(this.#node, address);
+        // A peer with a full disk would never match.
+        if (exchange === 'ahead') return true;
       }
       await sleep(world.timers, SYNC_RETRY_MS);
     }
@@ -241,14 +246,14 @@ export class ReplicaSync {
   }
 
   /** Syncs differing rows in both directions. */
-  async #exchange(peer: Peer, address: Address): Promise<void> {
+  async #exchange(peer: Peer, address: Address): Promise<Exchange> {
     const { replica } = this.#node;
     // Sync the header first, because it determines which elements are visible.
-    await this.#exchangeRow(peer, address);
+    const results = new Set([await this.#exchangeRow(peer, address)]);
     let from = '';
     for (;;) {
       const theirs = await queryCollection(peer, this.#node, { kind: 'names', owner: address, from }, NAMES);
-      if (typeof theirs === 'string') return;
+      if (typeof theirs === 'string') return 'failed';
       const isLast = theirs.length < NAMES_PER_PAGE;
       const to = isLast ? undefined : `${theirs.at(-1)?.name}\0`;
       const range = { from, ...(to !== undefined && { to }), visibleOnly: true, limit: Number.POSITIVE_INFINITY };
@@ -261,28 +266,27 @@ export class ReplicaSync {
       }
       differing.push(...others.keys());
       for (const chunk of chunksOf(differing, EXCHANGE_CONCURRENCY)) {
-        await Promise.all(chunk.map((name) => this.#exchangeRow(peer, address.element(name))));
+        const exchanges = chunk.map((name) => this.#exchangeRow(peer, address.element(name)));
+        for (const result of await Promise.all(exchanges)) results.add(result);
       }
-      if (to === undefined) return;
+      if (to === undefined) return results.has('failed') ? 'failed' : results.has('ahead') ? 'ahead' : 'exchanged';
       from = to;
     }
   }
 
-  /** Syncs one row. Resolves to whether the local row now includes the peer's version. */
-  async #exchangeRow(peer: Peer, row: Address): Promise<boolean> {
+  async #exchangeRow(peer: Peer, row: Address): Promise<Exchange> {
     const { replica } = this.#node;
     if (replica.peek(row) === undefined) await readLocal(replica, row);
     const held = replica.peek(row);
     const copy = await getFrom(peer, row, held ? versionFingerprint(held) : 0);
-    if (copy === 'same') return true;
-    if (copy !== 'nothing' && !Buffer.isBuffer(copy)) return false;
-    if (copy !== 'nothing' && !(await mergeRow(replica, row, copy, BUFFER))) return false;
+    if (copy === 'same') return 'exchanged';
+    if (copy !== 'nothing' && !Buffer.isBuffer(copy)) return 'failed';
+    if (copy !== 'nothing' && !(await mergeRow(replica, row, copy, BUFFER))) return 'failed';
     const joined = replica.peek(row);
-    if (joined === undefined || joined === null) return true;
+    if (joined === undefined || joined === null) return 'exchanged';
     // If only this node was behind, the peer already has the merged row.
     const isTheirs = Buffer.isBuffer(copy) && versionFingerprint(joined) === versionFingerprint(copy);
-    if (!isTheirs) await putTo(peer, row, joined, BUFFER);
-    return true;
+    return isTheirs || (await putTo(peer, row, joined, BUFFER)) ? 'exchanged' : 'ahead';
   }
 }
 

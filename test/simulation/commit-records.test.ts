@@ -218,6 +218,17 @@ history('a large collection stays available although its leader has no space for
   }
 });
 
+history('a leader counts and deletes a large collection of which its full replicas lack a row', {}, async (s) => {
+  await s.run(s.leader, 'SADD', SET, ...'abcdef');
+  const [missing, holding] = [s.second, s.third];
+  s.scenario.fillDisk(missing, true);
+  assert.equal(await s.run(s.leader, 'SADD', SET, 'x'), ':1');
+  holding.crash('process');
+  await s.scenario.advance(FAILOVER_MS);
+  assert.equal(await s.run(s.leader, 'SCARD', SET), `:${OLD_MEMBERS + 1}`);
+  assert.equal(await s.run(s.leader, 'del', SET), ':1');
+});
+
 history('a flush during a large command does not bring the key back', { thresholds: SMALL_STEPS }, async (s) => {
   await s.run(s.leader, 'SADD', SET, ...'abcdef');
   // The header is rewritten at most once a second.

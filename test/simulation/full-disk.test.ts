@@ -188,3 +188,17 @@ for (const [nodes, where] of [
     },
   );
 }
+
+test.serial('a single node with a full disk accepts deletions while a second node joins', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([ROW], 1, { isElastic: true });
+  const full = scenario.node(1);
+  const keys = Array.from({ length: 300 }, (_, at) => `list${at}`);
+  for (const key of keys) await scenario.run(full, 'RPUSH', key, 'a');
+  scenario.fillDisk(full, true);
+  scenario.join();
+  for (const key of keys.slice(0, 40)) {
+    await scenario.advance(100);
+    t.is(await scenario.run(full, 'del', key), ':1');
+  }
+});

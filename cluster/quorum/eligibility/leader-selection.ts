@@ -73,7 +73,7 @@ interface SelectionDependencies extends ClaimDependencies {
   readonly memberCount: () => number;
   /** Whether eviction is enabled. A cache that evicts may report any key as missing. */
   readonly evicts: () => boolean;
-  /** Whether the disk is nearly full, while every key has another replica. */
+  /** Whether the disk is nearly full, while each of this node's keys has another primary. */
   readonly lacksSpace: () => boolean;
   /** The number of hints held for a node, or undefined until hints are loaded. */
   readonly hintCountFor: (id: NodeId) => number | undefined;
