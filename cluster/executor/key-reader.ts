@@ -15,7 +15,7 @@ import { firstReachable } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { ReadDone } from '../quorum/get.js';
 import { GetOperation } from '../quorum/get.js';
-import { placementOf } from '../quorum/key-placement.js';
+import { keyspaceForLeader, placementOf } from '../quorum/key-placement.js';
 import { MultiGet } from '../quorum/multi-get.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
@@ -77,7 +77,7 @@ export class KeyReader {
         // The leader of a strict key has read a majority already.
         if (!isRead || isStrict === true) continue;
         missing++;
-        const keyspace = quorum.keyspaces.ofRow(address);
+        const keyspace = keyspaceForLeader(quorum, address);
         if (multiGet?.tryAdd(address, keyspace, placementOf(quorum, address), at) === true) continue;
         new GetOperation(quorum, address, at, done, keyspace).start();
       }

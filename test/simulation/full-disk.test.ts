@@ -202,3 +202,26 @@ test.serial('a single node with a full disk accepts deletions while a second nod
     t.is(await scenario.run(full, 'del', key), ':1');
   }
 });
+
+for (const quorum of [
+  { r: 2, w: 2 },
+  { r: 1, w: 2 },
+  { r: 1, w: 1 },
+]) {
+  test.serial(
+    `a full leader sees its own writes if a second disk is full: R = ${quorum.r}, W = ${quorum.w}`,
+    async (t) => {
+      t.timeout(TEST_TIMEOUT_MS);
+      const scenario = await Scenario.begin([{ ...ROW, ...quorum }], 5);
+      await scenario.advance(2_000);
+      const [key, leader, second, third] = scenario.key();
+      for (const machine of [second, leader]) {
+        scenario.fillDisk(machine, true);
+        await scenario.advance(500);
+      }
+      const replies: string[] = [];
+      for (const value of 'xyz') replies.push(await scenario.run(third, 'HSETNX', key, 'field', value));
+      t.deepEqual(replies, [':1', ':0', ':0']);
+    },
+  );
+}

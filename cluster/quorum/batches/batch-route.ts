@@ -107,9 +107,13 @@ export function isQuorumAlone({ sets }: Pick<BatchRoute, 'sets'>): boolean {
 }
 
 /** Whether one other primary can validate the versions that a leader has read, in place of a quorum read. */
-export function canCheck({ leaders }: QuorumDependencies, { r, w }: KeyspaceRow, placement: Placement): boolean {
+export function canCheck(
+  { leaders, replica }: QuorumDependencies,
+  { r, w }: KeyspaceRow,
+  placement: Placement,
+): boolean {
   const { isPrimary, n, ownPosition, targets, written } = placement;
-  if (!isPrimary || written > n || Math.min(r, n) !== 2 || w < 2) return false;
+  if (!isPrimary || written > n || Math.min(r, n) !== 2 || w < 2 || replica.isDiskShort) return false;
   return leaders.isNodeCaughtUp(targets[ownPosition]) && countReachable(targets, 0, n) >= Math.min(w, n);
 }
 

@@ -337,8 +337,9 @@ export class BlockedClients {
   }
 
   #mayHold(address: Address): boolean {
+    // A key may have elements that this node had no space for, or that are on disk but not in memory.
+    if (this.node.replica.isDiskShort) return true;
     const object = this.node.replica.peek(address);
-    // A key that is not in memory may still have elements on disk.
     return object === undefined || (object !== null && newestLiveSibling(object, this.node.world.clock.nowMs()) >= 0);
   }
 }
