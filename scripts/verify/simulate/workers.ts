@@ -4,11 +4,16 @@ import { availableParallelism } from 'node:os';
 import type { SimulationOptions, SimulationResult } from '../../../test/simulation/simulation.js';
 
 const WORKER = new URL('./worker.js', import.meta.url);
-/**
- * Simulations allocate many short-lived objects. A larger young generation is collected less often, so fewer of them
- * survive to be copied.
- */
-const YOUNG_SPACE = '--max-semi-space-size=64';
+const V8_FLAGS = [
+  // Simulations allocate many short-lived objects. A larger young generation is collected less often, so fewer of them
+  // survive to be copied.
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=64',
+  // Every core runs a worker, so helper threads would only add overhead.
+  '--single-threaded-gc',
+  // Optimize only the hottest functions. Node 20 counts bytecode, later versions count calls.
+  process.versions.node.startsWith('20.') ? '--interrupt-budget=1000000' : '--invocation-count-for-turbofan=24000',
+];
 
 /**
  * Executes `runs` with one worker per core, up to `concurrencyMax`, and passes each result to `onResult`. Rejects if a
@@ -21,7 +26,7 @@ export async function runAll(
 ): Promise<void> {
   const pending = runs[Symbol.iterator]();
   const count = Math.min(availableParallelism(), concurrencyMax);
-  const workers = Array.from({ length: count }, () => fork(WORKER, { execArgv: [...process.execArgv, YOUNG_SPACE] }));
+  const workers = Array.from({ length: count }, () => fork(WORKER, { execArgv: [...process.execArgv, ...V8_FLAGS] }));
   try {
     await Promise.all(workers.map((worker) => work(worker, pending, onResult)));
   } finally {
