@@ -31,10 +31,11 @@ export async function fetchHintedRows(node: ReadDependencies, peer: Peer, owner:
   }
 }
 
-/** Whether a write may have been acknowledged by a fallback, and so be on none of the R replicas that a read asks. */
-export function hasFallbacks(node: ReadDependencies, address: Address): boolean {
+/** Whether an acknowledged write can be on none of the R replicas that a read asks. */
+export function canReadMissWrites(node: ReadDependencies, address: Address): boolean {
   const { targets, n } = placementOf(node, address);
-  return targets.length > n && node.keyspaces.ofRow(address).sloppy;
+  const { r, w, sloppy } = node.keyspaces.ofRow(address);
+  return r + w <= n || (sloppy && targets.length > n);
 }
 
 /** Merges the versions that all possible holders have of these rows. */

@@ -29,7 +29,7 @@ import {
   SYNC_TRIES_MAX,
   SYNCED_MAX,
 } from './limits.js';
-import { fetchFromAll, fetchHintedRows, hasFallbacks, possibleHolders } from './missed-rows.js';
+import { canReadMissWrites, fetchFromAll, fetchHintedRows, possibleHolders } from './missed-rows.js';
 import { loadRows, storeFailure } from './row-source.js';
 import { JOINED_CLOCK, NAMES, queryCollection, SUMMARY } from './summary-message.js';
 
@@ -93,10 +93,10 @@ export class ReplicaSync {
 
   /** Called on the leader, if these keys may have been written without it. Elements are fetched by the next sync. */
   async recoverMissedWrites(keys: readonly Address[]): Promise<void> {
-    const sloppy = keys.filter((address) => hasFallbacks(this.#node, address));
-    await fetchFromAll(this.#node, sloppy);
+    const missable = keys.filter((address) => canReadMissWrites(this.#node, address));
+    await fetchFromAll(this.#node, missable);
     if (this.#missed.size >= SYNCED_MAX) this.#missed.clear();
-    for (const address of sloppy) {
+    for (const address of missable) {
       const object = this.#node.replica.peek(address);
       if (object === undefined || (object !== null && mayHaveRows(object))) this.#missed.add(address.name);
     }

@@ -11,10 +11,11 @@
  */
 import assert from 'node:assert/strict';
 import type { Failure } from '../failure.js';
-import { type BatchContent, NO_EPOCH } from '../quorum/batches/batch-message.js';
+import { type BatchContent, NO_EPOCH, unpackSteps } from '../quorum/batches/batch-message.js';
 import type { BatchRoute } from '../quorum/batches/batch-route.js';
 import { type BatchListener, type BatchRefusal, BatchWrite, type RecordId } from '../quorum/batches/batch-write.js';
 import { LargeWrite } from '../quorum/batches/large-write.js';
+import { relayRows } from '../quorum/batches/relayed-rows.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { localOnlyDurability, storeLocally } from '../quorum/local-put.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
@@ -114,10 +115,19 @@ export class Commit implements BatchListener {
 
   settled(stored: readonly Peer[]): void {
     if (!this.#owesUnlocks) return;
-    const { leaders, remote } = this.batch;
+    const { deps, leaders, remote } = this.batch;
     const { rows, steps } = this.#rows;
     const holding = [...leaders.values()].filter(({ peer }) => peer !== undefined && !stored.includes(peer));
-    remote?.finish(holding, (leader) => steps.length > 0 || rows.some((row) => row.leader.id === leader.id));
+    remote?.finish(
+      holding,
+      (leader) => steps.length > 0 || rows.some((row) => row.leader.id === leader.id),
+      (peer) =>
+        relayRows(
+          deps.batches,
+          peer,
+          steps.length > 0 ? unpackSteps(steps, deps.quorum.routes.partitionCount) : [rows],
+        ),
+    );
   }
 
   /** With `mustVerify`, the batch writes something that cannot carry version checks. */

@@ -30,8 +30,15 @@ export interface RemoteLocks {
   areHeld(): Promise<boolean>;
   /** False once a leader has restarted, lost its eligibility or fenced the batch. */
   readonly areIntact: boolean;
-  /** After a commit record, releases the locks of the leaders that have not stored it. */
-  finish(leaders: readonly Target[], hasRows: (leader: Target) => boolean): void;
+  /**
+   * After a commit record, releases the locks of the leaders that have not stored it. `relay` must send a leader its
+   * rows, and resolve to whether it responded.
+   */
+  finish(
+    leaders: readonly Target[],
+    hasRows: (leader: Target) => boolean,
+    relay: (peer: Peer) => Promise<boolean>,
+  ): void;
   /** The outcome of the commit is unknown. The leaders must determine it before they release their locks. */
   disown(leaders: readonly Target[]): void;
   /**

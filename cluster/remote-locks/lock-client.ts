@@ -34,6 +34,8 @@ import { decodeGranted, encodeLockQuery, failureIn, type TransactionQuery } from
 
 const MALFORMED: Failure = { code: 'Overloaded', reason: 'a node sent a malformed transaction response' };
 
+type Relay = (peer: Peer) => Promise<boolean>;
+
 export class LockClient implements RemoteLeaders {
   readonly legacy: LegacyClient;
 
@@ -57,10 +59,10 @@ export class LockClient implements RemoteLeaders {
   }
 
   /** Like `RemoteLocks.unlock`. An undefined `peer` means this node. */
-  unlock(peer: Peer | undefined, id: number, mayLackRows: boolean): void {
+  unlock(peer: Peer | undefined, id: number, mayLackRows: boolean, relay?: Relay): void {
     if (peer !== undefined) {
       const written = { kind: 'commit', id, own: 0, changed: [], durability: undefined } as const;
-      void this.deliver(peer, mayLackRows ? written : { kind: 'release', ids: [id] });
+      void (mayLackRows ? this.deliver(peer, written, relay) : this.deliver(peer, { kind: 'release', ids: [id] }));
     } else if (mayLackRows) void this.grants.abandon(this.self, id);
     else this.grants.unlock(this.self, id);
   }
@@ -76,11 +78,16 @@ export class LockClient implements RemoteLeaders {
     }
   }
 
-  /** Repeats a message until the peer has it, or would have revoked the locks anyway. */
-  async deliver(peer: Peer, message: TransactionQuery): Promise<void> {
+  /**
+   * Repeats a message until the peer has it, or would have revoked the locks anyway. If there is no direct link, `relay`
+   * must succeed first.
+   */
+  async deliver(peer: Peer, message: TransactionQuery, relay?: Relay): Promise<void> {
     const { leaders, world } = this.quorum;
     const untilUs = world.clock.monotonicUs() + GRANT_MS_MAX * 1000;
-    while (typeof (await this.send(peer, message)) === 'string') {
+    for (;;) {
+      const maySend = relay === undefined || peer.reachable() || (await relay(peer));
+      if (maySend && typeof (await this.send(peer, message)) !== 'string') return;
       if (world.clock.monotonicUs() > untilUs || leaders.isStopped) return;
       await sleep(world.timers, UNLOCK_RETRY_MS);
     }
@@ -151,8 +158,8 @@ class BatchLocks implements RemoteLocks {
     this.client.unlock(undefined, this.id, false);
   }
 
-  finish(leaders: readonly Target[], hasRows: (leader: Target) => boolean): void {
-    for (const leader of leaders) this.unlock(leader, hasRows(leader));
+  finish(leaders: readonly Target[], hasRows: (leader: Target) => boolean, relay: Relay): void {
+    for (const leader of leaders) this.client.unlock(leader.peer, this.id, hasRows(leader), relay);
     this.client.unlock(undefined, this.id, false);
   }
 

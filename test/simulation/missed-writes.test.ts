@@ -7,11 +7,15 @@ import { TEST_TIMEOUT_MS } from './test-timeout.js';
 const FAILOVER_MS = 2_500;
 const OPTIONS = { smallElementsMax: 4, thresholds: { batchRowsMax: 2, comparedWithAllBelow: 1 } };
 
-for (const position of [1, 2]) {
-  const origin = position === 1 ? 'the other primary' : 'a fallback';
+for (const [nodes, quorum, position, origin] of [
+  [4, { n: 2, r: 1, w: 2 }, 1, 'the other primary'],
+  [4, { n: 2, r: 1, w: 2 }, 2, 'a fallback'],
+  [5, { n: 1, r: 1, w: 1 }, 1, 'the only other holder'],
+  [3, { n: 3, r: 1, w: 2 }, 1, 'one of three primaries'],
+] as const) {
   test.serial(`a leader sees what ${origin} has committed without it, although R = 1`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
-    const scenario = await Scenario.begin([{ ...ROW, n: 2, r: 1, w: 2 }], 4, OPTIONS);
+    const scenario = await Scenario.begin([{ ...ROW, ...quorum }], nodes, OPTIONS);
     const [key, ...holders] = scenario.key();
     const [leader, client] = [holders[0], holders[position]];
     const text = scenario.keyLedBy(leader);

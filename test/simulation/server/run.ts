@@ -49,7 +49,7 @@ export async function simulateServer({ seed, print }: Pick<LeadersOptions, 'seed
   const drawn = [...new Set(Array.from({ length: random.pick([1, 1, 1, 2, 3]) }, () => random.pick(WORKLOADS)))];
   const cluster = new ServerCluster(configuration, random.fork(), print);
   const { scheduler, trace, violations, machines } = cluster.small;
-  const stage = new Stage(cluster, configuration, random.fork(), faults.length > 0);
+  const stage = new Stage(cluster, configuration, random.fork(), faults);
   const names = drawn.map(({ name }) => name).join(', ');
   const summary = `${names}; ${faults.join(', ') || 'no fault'}; ${describeConfiguration(configuration)}`;
   trace.line('run', summary);

@@ -3,7 +3,7 @@ import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import { Client, type Command, type Reply } from './client.js';
 import { type Configuration, survivesLeaderChange } from './configuration.js';
-import { type Fault, replyViolation } from './reply-checker.js';
+import { type Fault, type FaultKind, replyViolation } from './reply-checker.js';
 import type { ServerCluster } from './server-cluster.js';
 
 const POLL_US = { min: 2_000, max: 50_000 };
@@ -36,10 +36,11 @@ export class Stage {
     readonly cluster: ServerCluster,
     readonly configuration: Configuration,
     readonly random: Prng,
-    hasFaults: boolean,
+    faults: readonly FaultKind[],
   ) {
     const { machines } = cluster.small;
-    this.isOrdered = !hasFaults || survivesLeaderChange(configuration);
+    // A lost link changes no leader.
+    this.isOrdered = faults.every((kind) => kind === 'link loss') || survivesLeaderChange(configuration);
     this.focus = random.pick(machines);
     this.origins = machines.slice(0, configuration.origins);
   }
