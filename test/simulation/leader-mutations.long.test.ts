@@ -126,6 +126,28 @@ async function raceWithRevokedLeader(t: ExecutionContext, protocolVersionMax: nu
   return requests.map(({ answer = '' }) => (Number(answer) > 0 ? answer : REFUSED));
 }
 
+/** Whether a leader that was isolated and its successor ever give the same reply to concurrent appends. */
+async function splitsAfterReconnect(): Promise<boolean> {
+  for (let gapMs = 0; gapMs < 1; gapMs += 0.25) {
+    const scenario = await Scenario.begin([LOGGED], 3);
+    const [leader, successor] = scenario.primariesOf(KEY);
+    await scenario.advance(3 * SECOND_MS);
+    // Each node remembers that it leads the key.
+    await scenario.run(leader, 'append', KEY, '-');
+    scenario.cutOff(leader);
+    await scenario.advance(3 * SECOND_MS);
+    await scenario.run(successor, 'append', KEY, '-');
+    scenario.heal();
+    await scenario.advance(5 * SECOND_MS);
+    const requests = [scenario.command(leader, 'append', KEY, 'a')];
+    await scenario.advance(gapMs);
+    requests.push(scenario.command(successor, 'append', KEY, 'b'));
+    await scenario.until('both', () => requests.every(({ answer }) => answer !== undefined));
+    if (requests[0].answer === requests[1].answer) return true;
+  }
+  return false;
+}
+
 const { refusal } = BatchReplica.prototype;
 
 /** Checks a batch as if the epoch of its leader never ended. */
@@ -133,20 +155,9 @@ const refusalInAnyEpoch: typeof refusal = function (this: BatchReplica, leader, 
   return refusal.call(this, leader, { ...batch, epoch: Number.POSITIVE_INFINITY }, checks);
 };
 
-interface DetectOptions {
-  /** The first seed to try. Overrides the seed of the fault case. */
-  readonly seed?: number;
-  /** Other rules to disable, because they would mask the mutation. */
-  readonly alsoBroken?: readonly (
-    | 'rejection of ineligible leaders'
-    | 'epoch check of batches'
-    | 'probation of new links'
-  )[];
-}
-
 /**
  * Defines a test that runs a fault case with one rule disabled and expects a violation. `leader-faults.test.ts` runs
- * the same cases with all rules.
+ * the same cases with all rules. `seed` is the first one to try, in place of the fault case's own.
  */
 function detects<K extends PropertyKey, T extends Record<K, unknown>>(
   title: string,
@@ -154,21 +165,13 @@ function detects<K extends PropertyKey, T extends Record<K, unknown>>(
   prototype: T,
   name: K,
   broken: T[K],
-  { seed, alsoBroken = [] }: DetectOptions = {},
+  { seed }: { readonly seed?: number } = {},
 ): void {
   test.serial(title, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const faultCase = FAULT_CASES[when];
     if (faultCase === undefined) return t.fail(`unknown fault case: ${when}`);
     stubMethod(t, prototype, name, broken);
-    if (alsoBroken.includes('rejection of ineligible leaders'))
-      stubMethod(t, InboundRequests.prototype, 'rejectsLeader', () => false);
-    if (alsoBroken.includes('epoch check of batches'))
-      stubMethod(t, BatchReplica.prototype, 'refusal', refusalInAnyEpoch);
-    if (alsoBroken.includes('probation of new links')) {
-      stubMethod(t, Peer.prototype, 'onProbation', () => undefined);
-      stubMethod(t, Peer.prototype, 'isOnProbation', () => false);
-    }
     const first = seed ?? faultCase.seed ?? 1;
     let violations: readonly string[] = [];
     for (let next = first; next < first + SEEDS_MAX && violations.length === 0; next++) {
@@ -202,17 +205,17 @@ detects(
   { seed: 3 },
 );
 
-detects(
-  'detects a leader that does not notify its peers again after a reconnect',
-  'while a node is cut off from all others, and comes back',
-  LeaderSelection.prototype,
-  'linked',
-  () => undefined,
-  {
-    seed: 72,
-    alsoBroken: ['rejection of ineligible leaders', 'epoch check of batches', 'probation of new links'],
-  },
-);
+test.serial('detects a leader that does not notify its peers again after a reconnect', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  // These rules would mask the mutation.
+  stubMethod(t, InboundRequests.prototype, 'rejectsLeader', () => false);
+  stubMethod(t, BatchReplica.prototype, 'refusal', refusalInAnyEpoch);
+  stubMethod(t, Peer.prototype, 'onProbation', () => undefined);
+  stubMethod(t, Peer.prototype, 'isOnProbation', () => false);
+  t.false(await splitsAfterReconnect());
+  stubMethod(t, LeaderSelection.prototype, 'linked', () => undefined);
+  t.true(await splitsAfterReconnect());
+});
 
 test.serial('detects replicas that accept batches from a revoked leader', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
