@@ -6,6 +6,8 @@ import type { ReadDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/replica/replica.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { joinBytes } from '../versioning/encoded.js';
 import type { Peer } from '../wire/peer.js';
 import { getFrom } from '../wire/peer-calls.js';
 import { EXCHANGE_CONCURRENCY } from './limits.js';
@@ -38,12 +40,18 @@ export function canReadMissWrites(node: ReadDependencies, address: Address): boo
   return r + w <= n || (sloppy && targets.length > n);
 }
 
-/** Merges the versions that all possible holders have of these rows. */
+/** Joins the versions that all possible holders have of a row. Undefined if none has it. */
+export async function readFromAll(node: ReadDependencies, address: Address): Promise<ObjectBytes | undefined> {
+  const copies = await Promise.all(possibleHolders(node, address).map((peer) => getFrom(peer, address, 0)));
+  const objects = copies.filter((copy) => Buffer.isBuffer(copy)) as ObjectBytes[];
+  return objects.length === 0 ? undefined : objects.reduce((all, one) => joinBytes(all, one));
+}
+
+/** Like `readFromAll`, and stores the results. */
 export async function fetchFromAll(node: ReadDependencies, rows: readonly Address[]): Promise<void> {
-  const fetch = async (peer: Peer, address: Address): Promise<void> => {
-    const object = await getFrom(peer, address, 0);
-    if (Buffer.isBuffer(object)) await mergeRow(node.replica, address, object, BUFFER);
+  const fetch = async (address: Address): Promise<void> => {
+    const object = await readFromAll(node, address);
+    if (object !== undefined) await mergeRow(node.replica, address, object, BUFFER);
   };
-  for (const chunk of chunksOf(rows, EXCHANGE_CONCURRENCY))
-    await Promise.all(chunk.flatMap((address) => possibleHolders(node, address).map((peer) => fetch(peer, address))));
+  for (const chunk of chunksOf(rows, EXCHANGE_CONCURRENCY)) await Promise.all(chunk.map(fetch));
 }

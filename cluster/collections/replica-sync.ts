@@ -9,7 +9,7 @@ import { chunksOf } from '../bytes/chunks.js';
 import { countReachable, type Target } from '../placement/target.js';
 import { sleep } from '../ports/timers.js';
 import type { QuorumDependencies, ReadDependencies } from '../quorum/dependencies.js';
-import { keyspaceForLeader, placementOf } from '../quorum/key-placement.js';
+import { placementOf } from '../quorum/key-placement.js';
 import { encodeSameVersions, type HeldVersion, isSame as isSameVersion } from '../quorum/same-versions.js';
 import type { Address } from '../ring/address.js';
 import type { Summary } from '../storage/counts/tally.js';
@@ -194,13 +194,14 @@ export class ReplicaSync {
 
   /** Returns the reachable primaries, caught-up ones first, and how many of them must match. */
   #peersOf(address: Address): { peers: Peer[]; needed: number } {
-    const { leaders } = this.#node;
+    const { keyspaces, leaders, replica } = this.#node;
     const { targets, n } = placementOf(this.#node, address);
     const primaries = targets
       .slice(0, n)
       .sort((a, b) => Number(leaders.isNodeCaughtUp(b)) - Number(leaders.isNodeCaughtUp(a)));
     const peers = primaries.flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
-    return { peers, needed: Math.min(keyspaceForLeader(this.#node, address).r - 1, peers.length) };
+    const r = replica.mayLackOwnWrites ? n : keyspaces.ofRow(address).r;
+    return { peers, needed: Math.min(r - 1, peers.length) };
   }
 
   /** With `isNeeded`, waits for a peer that is still counting its rows. */

@@ -12,11 +12,12 @@ import type { Failure } from '../failure.js';
 import { sleep } from '../ports/timers.js';
 import { type BatchContent, packRows, rowBytes } from '../quorum/batches/batch-message.js';
 import { addReplicaSets, hasWitness, type ReplicaSet } from '../quorum/batches/batch-route.js';
-import { isPrimary, unreachableQuorum } from '../quorum/key-placement.js';
+import { isPrimary, placementOf, unreachableQuorum } from '../quorum/key-placement.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
+import { isElement } from '../ring/address.js';
 import { BULK_ROWS_MIN } from '../storage/replica/limits.js';
-import { DISK_FULL } from '../storage/replica/replica.js';
+import { DISK_FULL, grows } from '../storage/replica/replica.js';
 import { clockIn } from '../versioning/codec.js';
 import { collectionClock, elementCount } from '../versioning/collection.js';
 import { clockCounter, soleValue } from '../versioning/encoded.js';
@@ -144,13 +145,10 @@ export class CommitRows {
   /** Moves the rows from index `from` on into `steps`. Fails if one cannot be stored. */
   pack(from: number): Failure | undefined {
     const { quorum } = this.batch.deps;
-    const { replica, routes, thresholds } = quorum;
-    const failure = this.sizeRefusal(from);
+    const { routes, thresholds } = quorum;
+    const failure = this.sizeRefusal(from) ?? this.spaceRefusal(from);
     const rows = this.rows.splice(from);
     if (failure !== undefined) return failure;
-    // The witness of a large record stores nothing, so it cannot refuse it for lack of space.
-    if (replica.isDiskShort && rows.some((row) => replica.lacksSpaceFor(row) && !this.#hasOtherReplicas(row)))
-      return DISK_FULL;
     addReplicaSets(quorum, this.#packedSets, rows);
     for (const step of chunksByBytes(rows, rowBytes, thresholds.batchBytesMax, thresholds.writeRowsPerStep))
       this.steps.push(packRows(step, routes.partitionCount));
@@ -167,6 +165,25 @@ export class CommitRows {
       return { code: 'Refused', reason };
     }
     return undefined;
+  }
+
+  /**
+   * Fails if a row from index `from` on needs a replica that is known to have no space for it. A witness of the batch's
+   * other rows could still decide the commit, which would then be only partly written.
+   */
+  spaceRefusal(from = 0): Failure | undefined {
+    const { deps, remote, slots } = this.batch;
+    const { replica } = deps.quorum;
+    if (!replica.isDiskShort && remote === undefined) return undefined;
+    const lacksSpace = (row: FinalRow): boolean => {
+      const { address, object } = row;
+      if (replica.lacksSpaceFor(row) && placementOf(deps.quorum, address).isPrimary) return true;
+      const key = slots.get(address.owner.name)?.key;
+      return key?.isLeaderFull === true && grows((isElement(address) ? null : key.object) ?? undefined, object);
+    };
+    return this.rows.some((row, at) => at >= from && this.#needsAllPrimaries(row) && lacksSpace(row))
+      ? DISK_FULL
+      : undefined;
   }
 
   /** Keeps the batch's own rows from being reported as changes. Returns whether there are no other changes. */
@@ -198,11 +215,9 @@ export class CommitRows {
     });
   }
 
-  #hasOtherReplicas({ address }: FinalRow): boolean {
-    const { keyspaces, routes } = this.batch.deps.quorum;
-    const { w, n } = keyspaces.ofRow(address);
-    const placement = routes.placement(address.partition, n);
-    return !placement.isPrimary || placement.n > Math.min(w, placement.n);
+  #needsAllPrimaries({ address }: FinalRow): boolean {
+    const { quorum } = this.batch.deps;
+    return quorum.keyspaces.ofRow(address).w >= placementOf(quorum, address).n;
   }
 
   /**

@@ -154,7 +154,7 @@ export class Commit implements BatchListener {
   }
 
   #write(): void {
-    const failure = this.#rows.sizeRefusal();
+    const failure = this.#rows.sizeRefusal() ?? this.#rows.spaceRefusal();
     if (failure !== undefined) this.#abort(failure);
     else if (this.#rows.isEmpty) this.#endReads();
     else if (!this.#storeAlone()) this.#follow(writePathOf(this.batch, this.#rows, this.#checks));

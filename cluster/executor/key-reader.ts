@@ -9,13 +9,14 @@ import { oneRowSibling } from '../collections/conversion.js';
 import { Growth } from '../collections/growth.js';
 import { hideByHeader, keyStateOf, mayHaveRows } from '../collections/key-state.js';
 import { KEEPS_CHANGING, type LargeCollections } from '../collections/large-collections.js';
+import { readFromAll } from '../collections/missed-rows.js';
 import { loadRows, storeFailure } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import { firstReachable } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { ReadDone } from '../quorum/get.js';
 import { GetOperation } from '../quorum/get.js';
-import { keyspaceForLeader, placementOf } from '../quorum/key-placement.js';
+import { placementOf } from '../quorum/key-placement.js';
 import { MultiGet } from '../quorum/multi-get.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
@@ -59,8 +60,18 @@ export class KeyReader {
 
   async readQuorums(wanted: readonly LockRequest[]): Promise<QuorumRead[]> {
     const reads: QuorumRead[] = [];
-    for (const chunk of chunksOf(wanted, READ_BATCH_SIZE)) reads.push(...(await this.#readChunk(chunk)));
+    for (const chunk of chunksOf(wanted, READ_BATCH_SIZE)) {
+      const ofChunk = await this.#readChunk(chunk);
+      const isEnough = !this.quorum.replica.mayLackOwnWrites;
+      reads.push(...(isEnough ? ofChunk : await Promise.all(chunk.map((each, at) => this.#widen(each, ofChunk[at])))));
+    }
     return reads;
+  }
+
+  /** If the local replica is not up to date, R replicas are too few. */
+  async #widen({ address, reads, isStrict }: LockRequest, read: QuorumRead): Promise<QuorumRead> {
+    const more = reads && isStrict !== true ? await readFromAll(this.quorum, address) : undefined;
+    return more === undefined ? read : { ...read, object: read.object ? joinBytes(read.object, more) : more };
   }
 
   #readChunk(wanted: readonly LockRequest[]): Promise<QuorumRead[]> {
@@ -77,7 +88,7 @@ export class KeyReader {
         // The leader of a strict key has read a majority already.
         if (!isRead || isStrict === true) continue;
         missing++;
-        const keyspace = keyspaceForLeader(quorum, address);
+        const keyspace = quorum.keyspaces.ofRow(address);
         if (multiGet?.tryAdd(address, keyspace, placementOf(quorum, address), at) === true) continue;
         new GetOperation(quorum, address, at, done, keyspace).start();
       }

@@ -67,6 +67,8 @@ export interface LockedKey {
   readonly readFailure?: Failure | undefined;
   readonly summary?: Summary | undefined;
   readonly atLeader?: RowsAtLeader | undefined;
+  /** Set if the leader is another node, whose disk is nearly full. */
+  readonly isLeaderFull?: true;
 }
 
 export interface RowsAtLeader {

@@ -74,14 +74,3 @@ export function noQuorum(node: PlacementNode, address: Address, onlyReads: boole
   if (onlyReads) return { code: 'ReadQuorumNotMet', answered: 0, needed: Math.min(r, n) };
   return { code: 'WriteQuorumNotMet', answered: 0, needed: Math.min(w, n), attempted: false };
 }
-
-/**
- * The keyspace with the R that a leader must read. A leader with a nearly full disk may lack even its own writes, so it
- * reads all reachable primaries.
- */
-export function keyspaceForLeader(node: QuorumDependencies, address: Address): KeyspaceRow {
-  const keyspace = node.keyspaces.ofRow(address);
-  if (!node.replica.isDiskShort) return keyspace;
-  const { targets, n } = placementOf(node, address);
-  return { ...keyspace, r: Math.max(keyspace.r, countReachable(targets, 0, n)) };
-}

@@ -12,7 +12,7 @@
 
 import { tryDecode } from '../bytes/byte-fields.js';
 import type { RowSource } from '../collections/row-source.js';
-import { LOCK_WAIT_MS_MAX } from '../executor/limits.js';
+import { LOCK_WAIT_MS_MAX, RENEW_MS } from '../executor/limits.js';
 import { LOCK_TIMEOUT, type LockSet } from '../executor/lock-set.js';
 import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
 import type { CommitPart, RemoteLeaders, RemoteLocks } from '../executor/remote-leaders.js';
@@ -159,7 +159,13 @@ class BatchLocks implements RemoteLocks {
   }
 
   finish(leaders: readonly Target[], hasRows: (leader: Target) => boolean, relay: Relay): void {
-    for (const leader of leaders) this.client.unlock(leader.peer, this.id, hasRows(leader), relay);
+    // Relaying many steps can take longer than a leader keeps its locks without a renewal.
+    const renewing: Relay = (peer) => {
+      const renew = (): void => void this.client.send(peer, { kind: 'hold', id: this.id });
+      const timer = this.client.quorum.world.timers.every(RENEW_MS, renew);
+      return relay(peer).finally(() => timer.stop());
+    };
+    for (const leader of leaders) this.client.unlock(leader.peer, this.id, hasRows(leader), renewing);
     this.client.unlock(undefined, this.id, false);
   }
 

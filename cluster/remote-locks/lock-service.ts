@@ -48,7 +48,7 @@ export function lockQueryHandler({
     const wantsAllElements = ({ object }: LockedKey, at: number): boolean =>
       wanted[at].reads && wanted[at].rows === undefined && object !== null && mayHaveRows(object);
     if (granted.keys.some(wantsAllElements)) return encode(FAILURE, NO_LINK);
-    const reply = encodeGranted(granted);
+    const reply = encodeGranted(granted, quorum.replica.isDiskShort);
     if (reply.length + FRAME_HEADER_BYTES <= frameBytesMax(valueBytesMax)) return reply;
     return (
       deferredReplies.inlineOrHandle(reply) ?? encode(FAILURE, { code: 'Overloaded', reason: TOO_MANY_LARGE_REPLIES })

@@ -123,7 +123,7 @@ async function readMajority(
   return failures.find((each) => each !== undefined);
 }
 
-/** Syncs the collection's element rows with the peer, and resolves to whether they now match. */
+/** Syncs the collection's element rows with the peer, and resolves to whether this node now has all of the peer's. */
 async function hasSameRows(node: StrictNode, address: Address, peer: Peer): Promise<boolean> {
   hideByLocalHeader(node, address);
   return (await node.large.sync.syncWithPeer(address, peer).catch(storeFailure)) === true;

@@ -221,7 +221,29 @@ for (const quorum of [
       }
       const replies: string[] = [];
       for (const value of 'xyz') replies.push(await scenario.run(third, 'HSETNX', key, 'field', value));
-      t.deepEqual(replies, [':1', ':0', ':0']);
+      scenario.fillDisk(leader, false);
+      replies.push(await scenario.run(third, 'HSETNX', key, 'field', 'after'));
+      t.deepEqual(replies, [':1', ':0', ':0', ':0']);
     },
   );
+}
+
+for (const isAtLeader of [true, false]) {
+  const origin = isAtLeader ? 'that node' : 'another node';
+  test.serial(`a transaction at ${origin} writes nothing if the only replica of one of its keys is full`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const scenario = await Scenario.begin([ROW, { ...ROW, prefix: 'one:', n: 1, r: 1, w: 1 }], 5);
+    const [single, full] = scenario.key('one:');
+    const other = scenario.keyLedBy(scenario.another(full));
+    scenario.fillDisk(full, true);
+    await scenario.advance(1_000);
+    const pending = scenario.transact(isAtLeader ? full : scenario.another(full), [single, other], async (within) => {
+      for (const key of [single, other]) put(within, key, 'new');
+    });
+    await scenario.until('the transaction', () => pending.answer !== undefined);
+    t.is(pending.answer, 'StoreFailed');
+    scenario.fillDisk(full, false);
+    await scenario.advance(15_000);
+    t.deepEqual([await scenario.read(full, single), await scenario.read(full, other)], [[], []]);
+  });
 }

@@ -33,3 +33,20 @@ for (const [nodes, quorum, position, origin] of [
     t.is(await scenario.run(leader, 'append', text, 'b'), '2');
   });
 }
+
+test.serial('a leader keeps its locks for as long as the rows take through a relay', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const slow = { smallElementsMax: 4, delayUs: 30_000, thresholds: { batchRowsMax: 2, writeRowsPerStep: 1 } };
+  const scenario = await Scenario.begin([{ ...ROW, n: 1, r: 1, w: 1 }], 3, slow);
+  const [key, leader, client] = scenario.key();
+  await scenario.run(leader, 'SADD', key, ...'abcdef');
+  scenario.cut(client, leader);
+  await scenario.advance(FAILOVER_MS);
+  const pending = scenario.transact(client, [key, scenario.keyLedBy(client)], async (within) => {
+    await call(within, 'SADD', key, ...Array.from({ length: 150 }, (_, at) => `${at}`));
+  });
+  await scenario.until('the transaction', () => pending.answer !== undefined);
+  const count = scenario.command(leader, 'SCARD', key);
+  await scenario.advance(30_000);
+  t.deepEqual([pending.answer, count.answer], ['done', ':156']);
+});

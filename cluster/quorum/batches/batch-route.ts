@@ -113,7 +113,7 @@ export function canCheck(
   placement: Placement,
 ): boolean {
   const { isPrimary, n, ownPosition, targets, written } = placement;
-  if (!isPrimary || written > n || Math.min(r, n) !== 2 || w < 2 || replica.isDiskShort) return false;
+  if (!isPrimary || written > n || Math.min(r, n) !== 2 || w < 2 || replica.mayLackOwnWrites) return false;
   return leaders.isNodeCaughtUp(targets[ownPosition]) && countReachable(targets, 0, n) >= Math.min(w, n);
 }
 

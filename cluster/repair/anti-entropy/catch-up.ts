@@ -55,10 +55,14 @@ export class CatchUp implements BackgroundTask {
     return this.#resyncing !== undefined;
   }
 
-  /** Call when the local replica rejects a write. Hints do not cover it, because the node is reachable. */
-  missedWrite(): void {
+  /**
+   * Call when the local replica rejects a write. Hints do not cover it, because the node is reachable. Resolves once it
+   * is recovered.
+   */
+  missedWrite(): Promise<void> | undefined {
     this.#missedWrites++;
     if (!this.#isStopped) this.#resyncing ??= this.#resync();
+    return this.#resyncing;
   }
 
   start(): void {

@@ -85,6 +85,7 @@ export class BlockedClients {
       clock,
       timers,
       mayHold: (address) => this.#mayHold(address),
+      missesWrites: () => node.replica.mayLackOwnWrites,
       decodeKeys: (keys) => tryDecode(() => decodeKeys(keys, node.routes.partitionCount)) ?? [],
       wake: (waiter, { key }) => this.#wake(waiter, key),
       listen: (written) => node.replica.onKeyWritten('waiting', written),
@@ -337,9 +338,9 @@ export class BlockedClients {
   }
 
   #mayHold(address: Address): boolean {
-    // A key may have elements that this node had no space for, or that are on disk but not in memory.
-    if (this.node.replica.isDiskShort) return true;
+    if (this.node.replica.mayLackOwnWrites) return true;
     const object = this.node.replica.peek(address);
+    // A key that is not in memory may still have elements on disk.
     return object === undefined || (object !== null && newestLiveSibling(object, this.node.world.clock.nowMs()) >= 0);
   }
 }

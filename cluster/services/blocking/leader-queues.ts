@@ -18,6 +18,8 @@ export interface QueueDependencies {
   readonly timers: Timers;
   /** Whether the key may have elements, judging by the local replica. */
   readonly mayHold: (address: Address) => boolean;
+  /** Whether keys may be written without a call of the listener. Each renewal then counts as a write. */
+  readonly missesWrites: () => boolean;
   readonly decodeKeys: (keys: string) => readonly Address[];
   /** Wakes a blocked client, which retries its command on the key. Never rejects. */
   readonly wake: (waiter: Waiter, address: Address) => Promise<Outcome>;
@@ -72,6 +74,7 @@ export class LeaderQueues {
       const queue = queues.byKind.get(kind) ?? newQueue(entry);
       queues.byKind.set(kind, queue);
       queue.enter({ node, id, renewedUs: nowUs });
+      if (this.deps.missesWrites()) queue.written();
       // An element may have arrived just before the registration, or while this node was not listening.
       if (this.#mayWake(queues, queue)) void this.#wakeNext(queues, queue);
     }

@@ -163,11 +163,13 @@ export class Replica {
   readonly prefetcher: KeyPrefetcher;
   /** Tells write listeners that the row comes from another site. */
   isMergingFromLink = false;
-  /** Called when this replica may have missed a write that other nodes have stored. */
-  onMissedWrite: () => void = () => undefined;
+  /** Called when this replica may have missed a write that other nodes have stored. Resolves once it is recovered. */
+  onMissedWrite: () => Promise<void> | undefined = () => undefined;
   /** A value with a later expiry cannot have expired yet, so reading it needs no clock check. */
   #soonMs = Number.POSITIVE_INFINITY;
   #refusedWrites = 0;
+  /** Whether writes that were rejected for lack of space have yet to be recovered. */
+  #lackedSpace = false;
   #closed = false;
 
   /** `recovered` holds the journal rows found in `disk` after a crash. */
@@ -254,7 +256,7 @@ export class Replica {
       (entry, write) => this.#applyHeld(entry, write),
       this.#watermarks,
       () => identity.requireNewEpoch(),
-      () => this.onMissedWrite(),
+      () => void this.onMissedWrite(),
     );
     this.expired = new ExpiredValues({ ...world, clock: expiryClock }, store, this.#cache, this);
     this.elements = new Elements({
@@ -401,7 +403,7 @@ export class Replica {
     const refused = this.#refusal();
     if (refused !== undefined) return this.#refuse(refused, waiter);
     const entry = this.#known(address);
-    if (this.#store.diskSpace.isLow && grows(entry, object)) return this.#refuse(DISK_FULL, waiter);
+    if (this.#store.diskSpace.isLow && grows(entry?.record, object)) return this.#refuse(DISK_FULL, waiter);
     if (entry === undefined)
       return this.#hold(address, { kind: 'store', bytes: Buffer.from(object), durability, waiter });
     return this.#writer.install(entry, object, object.length, durability, waiter);
@@ -433,7 +435,7 @@ export class Replica {
     const refused = this.#refusal();
     if (refused !== undefined) return this.#refuse(refused, waiter, true);
     const entry = this.#known(address);
-    if (this.#store.diskSpace.isLow && grows(entry, object)) return this.#refuse(DISK_FULL, waiter, true);
+    if (this.#store.diskSpace.isLow && grows(entry?.record, object)) return this.#refuse(DISK_FULL, waiter, true);
     if (entry !== undefined) return this.#writer.merge(entry, object, durability, waiter);
     return this.#hold(address, { kind: 'merge', bytes: Buffer.from(object), durability, waiter });
   }
@@ -474,7 +476,7 @@ export class Replica {
       // Reserve space for the record, because all keys are allocated before any record is written.
       const entry = this.#known(addresses[index], objects[index].length + RECORD_TRAILER_BYTES);
       if (entry === undefined) break;
-      if (this.#store.diskSpace.isLow && grows(entry, objects[index])) hasSpace = false;
+      if (this.#store.diskSpace.isLow && grows(entry?.record, objects[index])) hasSpace = false;
       entries.push(entry.id);
       // Pin the entry, because adding the next one could evict it.
       if (entry.pinned) continue;
@@ -618,9 +620,14 @@ export class Replica {
     return this.#store.diskSpace.isLow;
   }
 
+  /** HOT PATH. Whether this replica may lack even the writes that its node has led, because its disk is or was full. */
+  get mayLackOwnWrites(): boolean {
+    return this.#lackedSpace || this.isDiskShort;
+  }
+
   /** Whether a write of the row would be rejected because the disk is nearly full. */
   lacksSpaceFor({ address, object }: { readonly address: Address; readonly object: ObjectBytes }): boolean {
-    return this.isDiskShort && grows(this.#cache.peek(address), object);
+    return this.isDiskShort && grows(this.#cache.peek(address)?.record, object);
   }
 
   /** Whether some records are only in memory because the store fails to write them. */
@@ -722,7 +729,13 @@ export class Replica {
   /** A merge comes from another node. Other writes begin here, and are not replicated if they are rejected. */
   #refuse(failure: Failure, waiter: WriteWaiter, isMerge = false): typeof REFUSED {
     this.#refusedWrites++;
-    if (isMerge) this.onMissedWrite();
+    const recovered = isMerge ? this.onMissedWrite() : undefined;
+    if (recovered !== undefined && failure === DISK_FULL && !this.#lackedSpace) {
+      this.#lackedSpace = true;
+      void recovered.then(() => {
+        this.#lackedSpace = false;
+      });
+    }
     this.#endOfTick.add(() => waiter.stored(failure));
     return REFUSED;
   }
@@ -742,9 +755,8 @@ export class Replica {
 }
 
 /** Whether writing `object` may need more disk space than the key's current record. */
-function grows(entry: Entry | undefined, object: ObjectBytes): boolean {
+export function grows(held: ObjectBytes | undefined, object: ObjectBytes): boolean {
   if (!isLiveRecord(object)) return false;
-  const held = entry?.record;
   if (held === undefined) return true;
   // A commit that is being completed sends its rows again.
   if (sameObject(held, object)) return false;

@@ -21,6 +21,7 @@ class Leader {
   readonly served: number[] = [];
   readonly queues = new LeaderQueues({
     clock: { nowMs: () => 0, monotonicUs: () => this.nowUs },
+    missesWrites: () => false,
     timers: {
       every: (_ms: number, sweep: () => void) => {
         this.sweep = sweep;

@@ -20,6 +20,7 @@ test('a waiter that arrives while the last one is being served is woken by the n
     timers: { every: () => ({ stop: () => undefined }) } as unknown as QueueDependencies['timers'],
     decodeKeys: () => [],
     mayHold: () => hasElement,
+    missesWrites: () => false,
     wake: ({ id }) => new Promise((end) => wakeUps.push({ id, end })),
     listen(given) {
       written = given;
@@ -39,4 +40,28 @@ test('a waiter that arrives while the last one is being served is woken by the n
     wakeUps.map(({ id }) => id),
     [1, 2],
   );
+});
+
+test('a leader that may miss writes wakes a stream reader at each renewal', async (t) => {
+  let [wakeUps, missesWrites] = [0, false];
+  const queues = new LeaderQueues({
+    clock: { nowMs: () => 0, monotonicUs: () => 0 },
+    timers: { every: () => ({ stop: () => undefined }) } as unknown as QueueDependencies['timers'],
+    decodeKeys: () => [],
+    mayHold: () => true,
+    missesWrites: () => missesWrites,
+    wake: async () => {
+      wakeUps++;
+      return 'nothing';
+    },
+    listen: () => undefined,
+  });
+  const renew = async (): Promise<number> => {
+    queues.enter(NODE, [{ id: 1, type: 'stream', address }]);
+    await flushPromises();
+    return wakeUps;
+  };
+  t.deepEqual([await renew(), await renew()], [1, 1]);
+  missesWrites = true;
+  t.deepEqual([await renew(), await renew()], [2, 3]);
 });
