@@ -20,6 +20,7 @@ import { placementOf } from '../quorum/key-placement.js';
 import { localOnlyDurability, storeLocally } from '../quorum/local-put.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import { type WriteProgress, writeAll } from '../quorum/write-all.js';
+import { STORED } from '../storage/cache/waiters.js';
 import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import { CommitChecks } from './commit-checks.js';
@@ -189,12 +190,30 @@ export class Commit implements BatchListener {
   /** Ends a batch that writes nothing, once a replica has confirmed what it read. */
   #endReads(): void {
     const batch = this.batch;
-    if (batch.unverified.length === 0) this.#abort(undefined);
-    else {
+    if (batch.unverified.length > 0) {
       batch.outlastTick();
       batch.locks.workingSinceUs = undefined;
       void this.#checks.verify().then((stale) => this.#abort(stale));
+    } else if (!this.#awaitsDurability()) this.#abort(undefined);
+    else {
+      batch.abort();
+      this.#state = 'applied';
+      this.unlocked();
     }
+  }
+
+  /**
+   * A write that needs no witness is visible before it is durable. A job that may have read one replies only after it,
+   * or a crash could undo what the job has shown.
+   */
+  #awaitsDurability(): boolean {
+    const { quorum } = this.batch.deps;
+    for (const { address } of this.batch.slots.values()) {
+      const { w, durability } = quorum.keyspaces.ofRow(address);
+      if (durability === 'buffer' || Math.min(w, placementOf(quorum, address).n) > 1) continue;
+      return quorum.replica.afterAwaitedWrites({ stored: () => this.done(undefined) }) !== STORED;
+    }
+    return false;
   }
 
   #sendRecord(route: BatchRoute, content: BatchContent): void {

@@ -4,6 +4,7 @@ import { Completion } from '../../cluster/quorum/batches/completion.js';
 import { IntentLog } from '../../cluster/quorum/batches/intent-log.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
 import { STORAGE_KIND } from '../../cluster/storage/disk/layout.js';
+import { call } from './commit-stage.js';
 import { Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
 import { stubMethod } from './stub-method.js';
@@ -51,6 +52,26 @@ test.serial('a single node serves nothing until it has completed its records, ho
   t.timeout(TEST_TIMEOUT_MS);
   stubMethod(t, Completion.prototype, 'whenSettled', async () => undefined);
   t.deepEqual((await sizesAfterCrashes('process')).sizes, [BEFORE, BEFORE + ADDED]);
+});
+
+test.serial('a transaction on a single node never shows a write that a crash then undoes', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([{ ...ROW, n: 1, r: 1, w: 1, durability: 'fsync' }], 1);
+  const machine = scenario.node(1);
+  await scenario.run(machine, 'incrby', 'count', '1');
+  const writing = scenario.command(machine, 'incrby', 'count', '1');
+  await scenario.advance(0.3);
+  let shown = '';
+  const reading = scenario.transact(machine, ['count'], async (within) => {
+    shown = await call(within, 'get', 'count');
+  });
+  await scenario.advance(0.3);
+  t.deepEqual([shown, writing.answer, reading.answer], ['2', undefined, undefined]);
+  await scenario.until('the reply', () => reading.answer !== undefined);
+  machine.crash('power');
+  machine.start();
+  await scenario.until('the node to start', () => machine.node !== undefined);
+  t.is(await scenario.run(machine, 'get', 'count'), '2');
 });
 
 test('a record whose last step fails is in doubt, unless it can be deleted', async (t) => {

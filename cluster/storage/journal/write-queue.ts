@@ -196,6 +196,14 @@ export class WriteQueue {
     return PENDING;
   }
 
+  /** Returns STORED if no writer is waiting for the store. Otherwise calls `waiter` after the last such writer. */
+  afterAwaitedWrites(waiter: WriteWaiter): StoreResult {
+    const isAwaited = (batch: Batch | undefined): boolean => batch !== undefined && batch.waiters.length > 0;
+    const last = this.#queue.findLast(isAwaited) ?? [this.#gathered, this.#inFlight].find(isAwaited);
+    last?.waiters.push(waiter);
+    return last === undefined ? STORED : PENDING;
+  }
+
   /**
    * Visits once each entry of the partition whose store row may be stale. Skips elements, which `ObjectCache` indexes
    * separately. The entry is valid only during the callback.

@@ -656,6 +656,11 @@ export class Replica {
     return queueFailure ?? bulkFailure;
   }
 
+  /** See `WriteQueue.afterAwaitedWrites`. */
+  afterAwaitedWrites(waiter: WriteWaiter): StoreResult {
+    return this.#queue.afterAwaitedWrites(waiter);
+  }
+
   /** Writes all dirty records and checkpoints the journal. Rejects with `StoreError`. */
   async flush(): Promise<void> {
     await this.#recovered.finish();
