@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { CommitRows } from '../../cluster/executor/commit-rows.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import { history } from './commit-history.js';
-import { COMMIT_MS, type CommitStage, call, LARGE, X } from './commit-stage.js';
+import { COMMIT_MS, type CommitStage, call, LARGE, SMALL, X } from './commit-stage.js';
 import { leadersAt } from './leaks.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
@@ -264,3 +264,22 @@ history('80 pipelined pops of a kilobyte each get their replies when the leader 
   assert.deepEqual(replies.sort(), elements.sort());
   assert.equal(await s.reply(appended), '70002');
 });
+
+history(
+  'with W = N, a leader that returns waits for the record that only its witness has',
+  { quorum: { r: 1, w: 3, sloppy: false } },
+  async (s) => {
+    const { leader, scenario, second, third } = s;
+    await s.acceptedOnlyBy(second, leader, 'RPUSH', SMALL, 'c');
+    leader.crash('process');
+    await scenario.advance(4 * FAILOVER_MS);
+    // The witness hears from the leader before it can reach it.
+    Object.assign(second.node?.peers.get(leader.id) ?? {}, { reachable: () => false });
+    leader.start();
+    await s.until(() => leader.node?.peers.get(third.id)?.reachable() === true);
+    const length = scenario.command(leader, 'RPUSH', SMALL, 'd');
+    await scenario.advance(5 * COMMIT_MS);
+    Reflect.deleteProperty(second.node?.peers.get(leader.id) ?? {}, 'reachable');
+    assert.equal(await s.reply(length), ':4');
+  },
+);

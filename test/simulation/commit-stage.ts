@@ -39,7 +39,7 @@ export class CommitStage {
   static async begin(
     nodes = 3,
     durability: KeyspaceRow['durability'] = 'log',
-    { quorum, ...options }: Parameters<typeof Scenario.begin>[2] & { quorum?: Pick<KeyspaceRow, 'w' | 'sloppy'> } = {},
+    { quorum, ...options }: Parameters<typeof Scenario.begin>[2] & { quorum?: Partial<KeyspaceRow> } = {},
   ): Promise<CommitStage> {
     const stage = new CommitStage(
       await Scenario.begin([{ ...ROW, ...quorum, durability }], nodes, { smallElementsMax: 4, ...options }),

@@ -2,12 +2,9 @@
 import { withTimeout } from '../../background/deadline.js';
 import type { Failure } from '../../failure.js';
 import { endOfTick } from '../../ports/timers.js';
-import type { Address } from '../../ring/address.js';
 import type { QuorumDependencies } from '../dependencies.js';
-import { unreachableQuorum } from '../key-placement.js';
-import { WRITE_RETRY_MS } from '../limits.js';
 import { type FinalRow, leaveToHandoff, type WriteProgress, writeAll } from '../write-all.js';
-import { COMPLETION_STALL_MS, STEPS_IN_FLIGHT_MAX } from './limits.js';
+import { COMPLETION_RETURN_MS, COMPLETION_STALL_MS, STEPS_IN_FLIGHT_MAX } from './limits.js';
 
 export interface CompletionOptions {
   /** `step` lets replicas store the rows individually or in bulk. */
@@ -25,7 +22,7 @@ export class Completion {
   readonly ended: Promise<void>;
   #answer: (failure: Failure | undefined) => void = () => undefined;
   /** The steps that W replicas have not acknowledged yet. */
-  readonly #inFlight = new Map<Promise<void>, readonly { readonly address: Address }[]>();
+  readonly #inFlight = new Set<Promise<void>>();
   #progressed: CompletionOptions['progressed'];
   #advancedUs: number;
   #stepCount = 0;
@@ -52,22 +49,20 @@ export class Completion {
     const { clock, timers } = this.node.world;
     const leftMs = (): number => COMPLETION_STALL_MS - (clock.monotonicUs() - this.#advancedUs) / 1000;
     while (this.#state !== 'ended' && leftMs() > 0) await withTimeout(timers, Math.ceil(leftMs()), this.ended);
-    const rows = [...this.#inFlight.values()].flat();
-    // A missing replica has returned, so the next attempt will succeed.
-    if (rows.length > 0 && rows.every(({ address }) => unreachableQuorum(this.node, address) === undefined))
-      await withTimeout(timers, 3 * WRITE_RETRY_MS, this.ended);
+    // The caller may be the missing replica, which announces itself before this node's link to it is up.
+    if (this.#state !== 'ended') await withTimeout(timers, COMPLETION_RETURN_MS, this.ended);
   }
 
   async #run(): Promise<void> {
     for (const rows of this.steps()) {
       if (this.#stepCount++ > 0) await endOfTick(this.node.world.timers);
-      if (this.#inFlight.size >= STEPS_IN_FLIGHT_MAX) await Promise.race(this.#inFlight.keys());
+      if (this.#inFlight.size >= STEPS_IN_FLIGHT_MAX) await Promise.race(this.#inFlight);
       if (this.node.leaders.isStopped) this.#state = 'abandoned';
       if (this.#state === 'writing') this.#write(rows);
       else leaveToHandoff(this.node, rows);
     }
     this.#stored();
-    await Promise.all(this.#inFlight.keys());
+    await Promise.all(this.#inFlight);
     this.#report('elsewhere');
     this.#answer(this.#state === 'writing' ? undefined : STOPPED);
     this.#state = 'ended';
@@ -88,7 +83,7 @@ export class Completion {
       if (isWritten) this.#advancedUs = this.node.world.clock.monotonicUs();
       else this.#state = 'abandoned';
     });
-    this.#inFlight.set(step, rows);
+    this.#inFlight.add(step);
   }
 
   /**

@@ -12,6 +12,8 @@ export const STEPS_IN_FLIGHT_MAX = 4;
 export const PARTIAL_RECORD_MS_MAX = 15_000;
 /** A new leader stops waiting for the completion of a record that has made no progress for this long. */
 export const COMPLETION_STALL_MS = 2_000;
+/** It then waits for a few more attempts, in case a missing replica is just returning. */
+export const COMPLETION_RETURN_MS = 700;
 
 /**
  * Minimum retention of receipts that the origin node has not confirmed, and of fences (request ids barred from
