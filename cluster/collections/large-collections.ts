@@ -7,6 +7,7 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
 import type { ChangedRows } from '../storage/counts/changed-rows.js';
 import type { Summary } from '../storage/counts/tally.js';
+import { DISK_FULL } from '../storage/replica/replica.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { collectionTypeOf } from '../versioning/collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
@@ -95,7 +96,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 
   localRows(address: Address): LocalRows {
-    return new LocalRows(this.#quorum, address, this.options.oneRowElementsMax, () => this.#completeRows(address));
+    return new LocalRows(this.#quorum, address, this.options.oneRowElementsMax, () => this.#clockAtPeers(address));
   }
 
   /** Creates the in-memory form of a many-row collection, with no elements loaded yet. */
@@ -137,12 +138,15 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 
   /**
-   * Called on the leader before a conversion, whose header must hide the rows of the key's earlier collections. A node
-   * that has missed writes may lack some of them. Rejects with `StoreError`.
+   * Called on the leader before a conversion, whose header must hide the rows of the key's earlier collections. Even a
+   * node that is caught up may lack some, after a lost link or a full disk. Rejects with `StoreError`.
    */
-  async #completeRows(address: Address): Promise<Failure | undefined> {
-    const isComplete = this.#quorum.leaders.areAllCaughtUp || this.sync.isCurrent(address);
-    return isComplete || (await this.sync.syncWithReplicas(address)) ? undefined : KEEPS_CHANGING;
+  async #clockAtPeers(address: Address): Promise<VersionVector | Failure> {
+    const { sync } = this;
+    if (sync.isCurrent(address)) return new Map();
+    if (!this.#quorum.leaders.areAllCaughtUp)
+      return (await sync.syncWithReplicas(address)) ? new Map() : KEEPS_CHANGING;
+    return (await sync.clockAtPeers(address)) ?? KEEPS_CHANGING;
   }
 
   recordGrown({ name }: Address, rowNames: readonly string[]): void {
@@ -226,7 +230,8 @@ export class LargeCollections<P extends Preloading = Preloading> {
       const isAgreed = await (remoteLeader
         ? this.sync.syncWithPeer(address, remoteLeader)
         : this.sync.syncWithReplicas(address));
-      if (!isAgreed) return KEEPS_CHANGING;
+      // A leader without space cannot store the rows that it lacks, so a retry would fail too.
+      if (!isAgreed) return remoteLeader === undefined && this.#quorum.replica.isDiskShort ? DISK_FULL : KEEPS_CHANGING;
       hideByHeader(this.#quorum.replica.elements, address, key.held);
       const own = await this.#quorum.replica.elements.summary(address);
       if (key.summary !== undefined) key.summary = own;

@@ -222,6 +222,7 @@ export class ReplicaSync {
         hideByLocalHeader(this.#node, address);
         // A peer with a full disk would never match.
         if (exchange === 'ahead') return true;
+        if (exchange === 'failed' && replica.isDiskShort) return false;
       }
       await sleep(world.timers, SYNC_RETRY_MS);
     }

@@ -11,7 +11,7 @@ import type { ElementRange, Element as StoredRow } from '../storage/replica/elem
 import type { Replica } from '../storage/replica/replica.js';
 import { whenKnown } from '../storage/replica/when-known.js';
 import type { ObjectBytes } from '../versioning/codec.js';
-import type { VersionVector } from '../versioning/object.js';
+import { joinClocks, type VersionVector } from '../versioning/object.js';
 import { END_SHARE, PARTIAL_LOAD_FACTOR } from './limits.js';
 
 /** Methods return failures and never reject. */
@@ -39,12 +39,12 @@ export class LocalRows implements RowSource {
   readonly #quorum: WriteDependencies;
   readonly #owner: Address;
 
-  /** `complete` fetches any rows that only other replicas have. It may reject with `StoreError`. */
+  /** `atPeers` returns the clock of the rows that only other nodes may have. It may reject with `StoreError`. */
   constructor(
     quorum: WriteDependencies,
     owner: Address,
     oneRowElementsMax: number,
-    private readonly complete: () => Promise<Failure | undefined>,
+    private readonly atPeers: () => Promise<VersionVector | Failure>,
   ) {
     this.#quorum = quorum;
     this.#owner = owner;
@@ -73,8 +73,11 @@ export class LocalRows implements RowSource {
   }
 
   async seen(): Promise<VersionVector | Failure> {
-    const failure = await this.complete().catch(storeFailure);
-    return failure ?? this.#quorum.replica.elements.summary(this.#owner).then(() => this.clock(), storeFailure);
+    const theirs = await this.atPeers().catch(storeFailure);
+    if ('code' in theirs) return theirs;
+    return this.#quorum.replica.elements
+      .summary(this.#owner)
+      .then(() => joinClocks(this.clock(), theirs), storeFailure);
   }
 
   put(rows: readonly RowPut[], bulkDurability: Policy['bulkDurability']): Promise<Failure | undefined> {

@@ -178,8 +178,9 @@ export class CommitRows {
     const lacksSpace = (row: FinalRow): boolean => {
       const { address, object } = row;
       if (replica.lacksSpaceFor(row) && placementOf(deps.quorum, address).isPrimary) return true;
-      const key = slots.get(address.owner.name)?.key;
-      return key?.isLeaderFull === true && grows((isElement(address) ? null : key.object) ?? undefined, object);
+      const slot = slots.get(address.owner.name);
+      if (slot?.key.isLeaderFull !== true) return false;
+      return grows((isElement(address) ? slot.manyRows?.source.peek(address) : slot.key.object) ?? undefined, object);
     };
     return this.rows.some((row, at) => at >= from && this.#needsAllPrimaries(row) && lacksSpace(row))
       ? DISK_FULL

@@ -1,6 +1,7 @@
 /** Scripted scenarios: a node's disk is nearly full, so it rejects writes that need more space. */
 import test from 'ava';
 import { appendUpdate, setRangeUpdate } from '../../cluster/updates/string-operations.js';
+import { call } from './commit-stage.js';
 import type { Machine } from './machine.js';
 import { add, put, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
@@ -247,3 +248,35 @@ for (const isAtLeader of [true, false]) {
     t.deepEqual([await scenario.read(full, single), await scenario.read(full, other)], [[], []]);
   });
 }
+
+test.serial('a transaction at another node pops from a large list whose only replica is full', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([ROW, { ...ROW, prefix: 'one:', n: 1, r: 1, w: 1 }], 5, {
+    smallElementsMax: 4,
+  });
+  const [list, full] = scenario.key('one:');
+  const client = scenario.another(full);
+  await scenario.run(full, 'RPUSH', list, ...'abcdefgh');
+  scenario.fillDisk(full, true);
+  await scenario.advance(1_000);
+  const pending = scenario.transact(client, [list, scenario.keyLedBy(client)], async (within) => {
+    await call(within, 'LPOP', list);
+  });
+  await scenario.until('the transaction', () => pending.answer !== undefined);
+  t.deepEqual([pending.answer, await scenario.run(client, 'LLEN', list)], ['done', ':7']);
+});
+
+test.serial('a full leader that lacks elements refuses commands on their key at once', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([ROW, { ...ROW, prefix: 'one:', n: 1, r: 1, w: 1 }], 5, {
+    smallElementsMax: 4,
+  });
+  const [key, full, client] = scenario.key();
+  await scenario.run(full, 'SADD', key, ...'abcdefgh');
+  scenario.fillDisk(full, true);
+  await scenario.advance(1_000);
+  t.is(await scenario.run(client, 'SADD', key, 'x'), ':1');
+  const pending = scenario.command(client, 'SADD', key, 'y');
+  await scenario.advance(5_000);
+  t.is(pending.answer, 'StoreFailed');
+});

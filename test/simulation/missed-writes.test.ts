@@ -50,3 +50,27 @@ test.serial('a leader keeps its locks for as long as the rows take through a rel
   await scenario.advance(30_000);
   t.deepEqual([pending.answer, count.answer], ['done', ':156']);
 });
+
+for (const nodes of [3, 5]) {
+  test.serial(`a new large set hides the expired members that its leader has missed: ${nodes} nodes`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const scenario = await Scenario.begin([ROW], nodes, { smallElementsMax: 4, thresholds: { batchRowsMax: 8 } });
+    await scenario.advance(2_000);
+    const [key, leader, client] = scenario.key();
+    const members = (prefix: string, length: number) => Array.from({ length }, (_, at) => `${prefix}${at}`);
+    scenario.cut(client, leader);
+    await scenario.advance(FAILOVER_MS);
+    await scenario.run(leader, 'SADD', key, ...members('first', 10));
+    await scenario.run(leader, 'pexpire', key, '200');
+    await scenario.advance(20);
+    const pending = scenario.transact(client, [key, scenario.keyLedBy(client)], async (within) => {
+      await call(within, 'SADD', key, ...members('missed', 20));
+    });
+    await scenario.until('the transaction', () => pending.answer !== undefined);
+    await scenario.advance(250);
+    await scenario.run(leader, 'SADD', key, ...members('new', 10));
+    scenario.heal();
+    await scenario.advance(30_000);
+    t.deepEqual([pending.answer, await scenario.run(leader, 'SCARD', key)], ['done', ':10']);
+  });
+}
