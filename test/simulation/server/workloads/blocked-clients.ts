@@ -64,7 +64,9 @@ export function blockedClients(stage: Stage): Workload {
     const witness = await stage.connect();
     const { value } = await witness.multi([['EXISTS', key]]);
     witness.close();
-    const isAvailable = stage.isOrdered || stage.isHealthySince(startUs);
+    // If a read needs every node, any fault leaves the client's node without a quorum.
+    const { nodes, keyspace } = stage.configuration;
+    const isAvailable = (stage.isOrdered && (keyspace.r < nodes || nodes === 1)) || stage.isHealthySince(startUs);
     if (isAvailable && stringsOf(value)[0] === '1') stage.report(`blocked client asleep: ${key} has elements`);
   };
 
