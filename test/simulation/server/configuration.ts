@@ -63,6 +63,10 @@ export function drawConfiguration(random: Prng): Configuration {
   };
 }
 
+export function buffered(configuration: Configuration): Configuration {
+  return { ...configuration, keyspace: { ...configuration.keyspace, durability: 'buffer' } };
+}
+
 /** "A read sees every write acknowledged before it", while all replicas are up. */
 export function hasFreshReads({ keyspace: { n, r, w } }: Configuration): boolean {
   return r + w > n;

@@ -2,7 +2,7 @@
 import type { LeadersOptions, LeadersResult } from '../leaders.js';
 import type { Machine } from '../machine.js';
 import { Prng } from '../prng.js';
-import { describeConfiguration, drawConfiguration } from './configuration.js';
+import { buffered, describeConfiguration, drawConfiguration } from './configuration.js';
 import { type Burst, drawFaults, injectFault } from './faults.js';
 import type { FaultKind } from './reply-checker.js';
 import { ServerCluster } from './server-cluster.js';
@@ -32,6 +32,7 @@ const WEIGHTS: readonly (readonly [(stage: Stage) => Workload, number])[] = [
   [revokedAccess, 1],
 ];
 const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));
+const BUFFERED_SEED_PERIOD = 3;
 const BURST_US = 6_000;
 const RUN_US_MAX = 180_000_000;
 
@@ -44,8 +45,10 @@ export interface ServerResult extends Omit<LeadersResult, 'done'> {
 
 export async function simulateServer({ seed, print }: Pick<LeadersOptions, 'seed' | 'print'>): Promise<ServerResult> {
   const random = new Prng(seed);
-  const configuration = drawConfiguration(random);
-  const faults = drawFaults(random, configuration);
+  const durable = drawConfiguration(random);
+  const faults = drawFaults(random, durable);
+  // With `durability buffer`, a crash may lose acknowledged writes.
+  const configuration = faults.includes('crash') || seed % BUFFERED_SEED_PERIOD > 0 ? durable : buffered(durable);
   const drawn = [...new Set(Array.from({ length: random.pick([1, 1, 1, 2, 3]) }, () => random.pick(WORKLOADS)))];
   const cluster = new ServerCluster(configuration, random.fork(), print);
   const { scheduler, trace, violations, machines } = cluster.small;
