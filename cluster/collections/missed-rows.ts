@@ -19,16 +19,27 @@ export function possibleHolders(node: ReadDependencies, address: Address): Peer[
   return targets.slice(0, 2 * n).flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
 }
 
-/** Merges the element rows that a peer has hinted for this node, and returns their number. */
-export async function fetchHintedRows(node: ReadDependencies, peer: Peer, owner: Address): Promise<number> {
-  let count = 0;
+export interface HintedRows {
+  count: number;
+  /** This node could not store some of them, as when its disk is full. */
+  areRefused: boolean;
+}
+
+/** Merges the element rows that a peer has hinted for this node, and adds them to `found`. */
+export async function fetchHintedRows(
+  node: ReadDependencies,
+  peer: Peer,
+  owner: Address,
+  found: HintedRows,
+): Promise<void> {
   for (let from = 0; ; ) {
     const response = await queryCollection(peer, node, { kind: 'missed', owner, from }, MISSED);
-    if (typeof response === 'string') return count;
+    if (typeof response === 'string') return;
     const { next, rows } = response;
-    await Promise.all(rows.map(({ name, object }) => mergeRow(node.replica, owner.element(name), object, BUFFER)));
-    count += rows.length;
-    if (next === 0) return count;
+    const merges = rows.map(({ name, object }) => mergeRow(node.replica, owner.element(name), object, BUFFER));
+    if ((await Promise.all(merges)).includes(false)) found.areRefused = true;
+    found.count += rows.length;
+    if (next === 0) return;
     from = next;
   }
 }

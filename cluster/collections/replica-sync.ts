@@ -29,7 +29,7 @@ import {
   SYNC_TRIES_MAX,
   SYNCED_MAX,
 } from './limits.js';
-import { canReadMissWrites, fetchFromAll, fetchHintedRows, possibleHolders } from './missed-rows.js';
+import { canReadMissWrites, fetchFromAll, fetchHintedRows, type HintedRows, possibleHolders } from './missed-rows.js';
 import { loadRows, storeFailure } from './row-source.js';
 import { JOINED_CLOCK, NAMES, queryCollection, SUMMARY } from './summary-message.js';
 
@@ -43,7 +43,7 @@ export class ReplicaSync {
    * all writes go through this node.
    */
   readonly #comparedIn = new Map<string, number>();
-  /** Address names of the collections that were synced while unreachable nodes may have held acknowledged rows. */
+  /** Address names of the collections that were synced without some nodes that may hold acknowledged rows. */
   readonly #partial = new Set<string>();
   /** Address names of the collections whose latest rows may be on none of the R - 1 primaries that are compared first. */
   readonly #missed = new Set<string>();
@@ -89,6 +89,8 @@ export class ReplicaSync {
   invalidate({ name }: Address): void {
     this.#comparedIn.delete(name);
     this.#partial.delete(name);
+    // A fallback may have stored a write in place of this node.
+    if (this.#node.replica.isDiskShort && this.#missed.size < SYNCED_MAX) this.#missed.add(name);
   }
 
   /** Called on the leader, if these keys may have been written without it. Elements are fetched by the next sync. */
@@ -115,7 +117,7 @@ export class ReplicaSync {
    * Resolves to false if a required replica failed or kept changing. Rejects with `StoreError`.
    */
   async syncWithReplicas(address: Address, mayExchange = true): Promise<boolean> {
-    const { replica, leaders } = this.#node;
+    const { keyspaces, replica, leaders } = this.#node;
     const { ledSinceUs } = placementOf(this.#node, address);
     const { peers, needed } = this.#peersOf(address);
     const reachedAllWrites = this.#reachesAllWrites(address);
@@ -125,17 +127,21 @@ export class ReplicaSync {
     }
     const { count } = await replica.elements.summary(address);
     const asksAll = count < this.#node.thresholds.comparedWithAllBelow || this.#missed.has(address.name);
-    if (mayExchange && (asksAll || !leaders.areAllCaughtUp)) await this.#catchUp(address);
+    const fetchesHints = mayExchange && (asksAll || !leaders.areAllCaughtUp);
+    const lacksHinted = fetchesHints && (await this.#catchUp(address)).areRefused;
+    // Any W primaries may be the only ones with a row. That matters if R + W <= N, or if this node is not a primary.
+    const wanted = Math.max(needed, peers.length + 1 - keyspaces.ofRow(address).w);
     let agreed = 0;
     for (const peer of peers) {
-      if (agreed >= needed && count > 0 && !(asksAll && leaders.isNodeCaughtUp({ id: peer.id, peer }))) break;
+      if (agreed >= wanted && count > 0 && !(asksAll && leaders.isNodeCaughtUp({ id: peer.id, peer }))) break;
       if (await this.#compare(peer, address, mayExchange, agreed < needed)) agreed++;
     }
-    if (agreed < needed) return false;
+    if (agreed < (mayExchange ? needed : wanted)) return false;
     if (mayExchange && asksAll) await this.#compareWithTransitional(address);
-    this.#missed.delete(address.name);
+    if (!lacksHinted) this.#missed.delete(address.name);
     this.markSynced(address, ledSinceUs);
-    if (!reachedAllWrites || !this.#reachesAllWrites(address)) this.#partial.add(address.name);
+    const isComplete = agreed >= wanted && !lacksHinted && reachedAllWrites && this.#reachesAllWrites(address);
+    if (!isComplete) this.#partial.add(address.name);
     return true;
   }
 
@@ -213,7 +219,7 @@ export class ReplicaSync {
       if (theirs === undefined || theirs === 'late') return false;
       if (isSameSummary(theirs, await replica.elements.summary(address))) return true;
       // If this node was down recently, its peers hold hints for the rows that it missed.
-      if (mayExchange && tries === 0 && (await this.#catchUp(address))) continue;
+      if (mayExchange && tries === 0 && (await this.#catchUp(address)).count > 0) continue;
       // The first attempts only wait, because the differing rows may still be in flight.
       if (tries >= EXCHANGE_FROM_TRY) {
         if (!mayExchange || (!isNeeded && tries > EXCHANGE_FROM_TRY)) return false;
@@ -229,22 +235,18 @@ export class ReplicaSync {
     return false;
   }
 
-  /**
-   * Fetches the rows that peers have hinted for this node, and sends them the rows hinted for them. Returns whether
-   * there were any.
-   */
-  async #catchUp(address: Address): Promise<boolean> {
-    let count = 0;
-    for (const peer of possibleHolders(this.#node, address)) count += await this.#catchUpWith(peer, address);
-    return count > 0;
-  }
-
-  async #catchUpWith(peer: Peer, address: Address): Promise<number> {
-    const missed = this.#node.hints.missedElements(peer.id, address);
-    for (const chunk of chunksOf(missed, EXCHANGE_CONCURRENCY)) {
-      await Promise.all(chunk.map((row) => this.#exchangeRow(peer, row)));
+  /** Fetches the rows that peers have hinted for this node, and sends them the rows hinted for them. */
+  async #catchUp(address: Address): Promise<HintedRows> {
+    const found = { count: 0, areRefused: false };
+    for (const peer of possibleHolders(this.#node, address)) {
+      const missed = this.#node.hints.missedElements(peer.id, address);
+      for (const chunk of chunksOf(missed, EXCHANGE_CONCURRENCY)) {
+        await Promise.all(chunk.map((row) => this.#exchangeRow(peer, row)));
+      }
+      found.count += missed.length;
+      await fetchHintedRows(this.#node, peer, address, found);
     }
-    return missed.length + (await fetchHintedRows(this.#node, peer, address));
+    return found;
   }
 
   /** Syncs differing rows in both directions. */

@@ -175,7 +175,7 @@ export class KeyReader {
     if (sibling === undefined) {
       const atLeader =
         rows === 'asked' ? { clock: source.clock(), extent: source.extent(held.flushedUpTo) } : undefined;
-      return { ...key, summary, atLeader };
+      return { ...key, summary, atLeader, ...(this.large.sync.mayLackRows(address) && { mayLackRows: true }) };
     }
     const header = await new Growth(quorum, source, source).absorb(address, decodeHeader(held.newest.value), sibling);
     if ('code' in header) return header;

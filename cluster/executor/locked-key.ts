@@ -69,6 +69,8 @@ export interface LockedKey {
   readonly atLeader?: RowsAtLeader | undefined;
   /** Set if the leader is another node, whose disk is nearly full. */
   readonly isLeaderFull?: true;
+  /** Set if other nodes may hold elements that the leader lacks. */
+  readonly mayLackRows?: true;
 }
 
 export interface RowsAtLeader {

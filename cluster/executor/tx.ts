@@ -289,7 +289,8 @@ export class Tx implements Keys {
       if (staysLive) slot.oneRow = live;
       else if (live.isChanged) failure = batch.replace(slot, live.encode(), live.lastDot.counter);
     } else if (!staysLive && live instanceof ManyRows) {
-      if (batch.strict === undefined && batch.deps.large.sync.mayLackRows(slot.address)) return reply;
+      const mayLackRows = slot.key.mayLackRows === true || batch.deps.large.sync.mayLackRows(slot.address);
+      if (batch.strict === undefined && mayLackRows) return reply;
       if (slot.awaitsRemoteRows() || batch.deps.quorum.site.writeRefusal(slot.address) !== undefined) return reply;
       // Delete the empty collection. This can also follow a read, if all elements have expired or a concurrent deletion
       // has hidden them.

@@ -8,6 +8,7 @@
  *                  3: also, the origin will fetch the rows that it needs; + 8: the key is strict
  *   response  u8 0 | counter u64 | count × (actor 8 | flags u8 | epoch: actor 8, counter u64 | exists u8, object | summary: count u64, sum u32)
  *                  flags 1: has the epoch; 2: has the summary of a large collection; 16: the leader's disk is nearly full;
+ *                  32: the leader may lack elements, so the collection must not be deleted as empty;
  *                  4: followed by length u32 | row clock; 8: followed by rows u64 | elements u64 | length u32 | reach, in decimal
  *                  after strict keys: length u32 | epoch configuration (`../strict/queries.ts`)
  *                  if too large for a frame: a handle for fetching it (`../routing/deferred-replies.ts`)
@@ -66,6 +67,7 @@ const HAS_SUMMARY = 2;
 const HAS_CLOCK = 4;
 const HAS_EXTENT = 8;
 const IS_LEADER_FULL = 16;
+const MAY_LACK_ROWS = 32;
 const IS_STRICT = 8;
 const WITH_VERSIONS = 64;
 
@@ -135,10 +137,10 @@ export function failureIn(response: Buffer): Failure | undefined {
 
 export function encodeGranted({ counter, keys, epochConfig }: Granted, isDiskShort = false): Buffer {
   const writer = new FieldWriter().u8(0).u64(counter);
-  for (const { object, actor, absentEpoch, summary, atLeader } of keys) {
+  for (const { object, actor, absentEpoch, summary, atLeader, mayLackRows } of keys) {
     const ofRows = (atLeader === undefined ? 0 : HAS_CLOCK) + (atLeader?.extent === undefined ? 0 : HAS_EXTENT);
     const ofKey = (absentEpoch === undefined ? 0 : HAS_EPOCH) + (summary === undefined ? 0 : HAS_SUMMARY);
-    writer.raw(actor).u8(ofKey + ofRows + (isDiskShort ? IS_LEADER_FULL : 0));
+    writer.raw(actor).u8(ofKey + ofRows + (isDiskShort ? IS_LEADER_FULL : 0) + (mayLackRows ? MAY_LACK_ROWS : 0));
     if (absentEpoch !== undefined) writer.hex(absentEpoch.actor, ACTOR_BYTES).u64(absentEpoch.counter);
     writer.optionalBytes(object === null ? undefined : withoutTrailer(object));
     if (summary !== undefined) writer.u64(summary.count).u32(summary.sum);
@@ -165,7 +167,12 @@ export function decodeGranted(response: Buffer, wanted: readonly LockRequest[]):
     const clock = (flags & HAS_CLOCK) === 0 ? undefined : CLOCK.read(reader);
     const extent = (flags & HAS_EXTENT) === 0 ? undefined : readExtent(reader);
     const key = { address, actor, absentEpoch, object, summary, atLeader: clock && { clock, extent } };
-    return (flags & IS_LEADER_FULL) === 0 ? key : { ...key, isLeaderFull: true };
+    if ((flags & (IS_LEADER_FULL | MAY_LACK_ROWS)) === 0) return key;
+    return {
+      ...key,
+      ...((flags & IS_LEADER_FULL) !== 0 && { isLeaderFull: true }),
+      ...((flags & MAY_LACK_ROWS) !== 0 && { mayLackRows: true }),
+    };
   });
   const epochConfig = wanted[0]?.isStrict === true ? reader.bytes() : undefined;
   reader.end();

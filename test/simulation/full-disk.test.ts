@@ -280,3 +280,32 @@ test.serial('a full leader that lacks elements refuses commands on their key at 
   await scenario.advance(5_000);
   t.is(pending.answer, 'StoreFailed');
 });
+
+for (const origin of ['that node', 'another node']) {
+  test.serial(`pops at ${origin} lose no element that a fallback has stored for a full leader`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const single = { ...ROW, prefix: 'one:', n: 1, r: 1, w: 1, durability: 'log' } as const;
+    const thresholds = { syncEncodeMax: 1, writeRowsPerStep: 1 };
+    const scenario = await Scenario.begin([ROW, single], 4, { smallElementsMax: 4, thresholds });
+    let hinted = 0;
+    for (let delayMs = 0; delayMs < 3; delayMs += 0.5) {
+      const [list, full] = scenario.key('one:');
+      const client = origin === 'that node' ? full : scenario.another(full);
+      await scenario.run(full, 'RPUSH', list, ...'abcdefgh');
+      const push = scenario.command(full, 'RPUSH', list, 'x', 'y');
+      await scenario.advance(delayMs);
+      scenario.fillDisk(full, true);
+      await scenario.until('the push', () => push.answer !== undefined);
+      if (scenario.machines.some(({ node }) => node?.hints.count !== 0)) hinted++;
+      const pop = scenario.transact(client, [list, scenario.keyLedBy(client)], async (within) => {
+        await call(within, 'LPOP', list, '8');
+      });
+      await scenario.until('the pop', () => pop.answer !== undefined);
+      scenario.fillDisk(full, false);
+      await scenario.advance(15_000);
+      const left = await scenario.run(full, 'LRANGE', list, '0', '-1');
+      t.deepEqual([pop.answer, left], ['done', push.answer === ':10' ? 'x y' : '*0']);
+    }
+    t.true(hinted > 0);
+  });
+}
