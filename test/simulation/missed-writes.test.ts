@@ -1,7 +1,9 @@
 import test from 'ava';
+import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { call } from './commit-stage.js';
 import { Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
+import { stubMethod } from './stub-method.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const FAILOVER_MS = 2_500;
@@ -74,3 +76,25 @@ for (const nodes of [3, 5]) {
     t.deepEqual([pending.answer, await scenario.run(leader, 'SCARD', key)], ['done', ':10']);
   });
 }
+
+test.serial('a leader that has not caught up wakes a blocked client, although it lacks the key', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([ROW], 3);
+  const [key, { node }] = scenario.key();
+  if (node === undefined) throw new Error('the leader is down');
+  const address = scenario.small.cluster.addressOf(key);
+  await scenario.run(scenario.leaderOf(key), 'LLEN', key);
+  let attempts = 0;
+  const attempt = async () => {
+    attempts++;
+    return 'nothing' as const;
+  };
+  await scenario.waitFor(node.blockedClients.begin({ id: 1, type: 'list', addresses: () => [address], attempt }));
+  await scenario.advance(3_000);
+  attempts = 0;
+  await scenario.advance(2_000);
+  t.is(attempts, 0);
+  stubMethod(t, LeaderSelection.prototype, 'isNodeCaughtUp', () => false);
+  await scenario.advance(2_000);
+  t.true(attempts > 0);
+});

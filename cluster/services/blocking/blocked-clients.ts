@@ -85,7 +85,7 @@ export class BlockedClients {
       clock,
       timers,
       mayHold: (address) => this.#mayHold(address),
-      missesWrites: () => node.replica.mayLackOwnWrites,
+      missesWrites: () => this.#missesWrites,
       decodeKeys: (keys) => tryDecode(() => decodeKeys(keys, node.routes.partitionCount)) ?? [],
       wake: (waiter, { key }) => this.#wake(waiter, key),
       listen: (written) => node.replica.onKeyWritten('waiting', written),
@@ -337,8 +337,13 @@ export class BlockedClients {
     return Buffer.from(entries.map((entry) => Number(this.#awaitedKeys.hasWaiters(entry) && !holdsOtherType(entry))));
   }
 
+  /** A node that has returned leads its keys before it has received the writes that it missed. */
+  get #missesWrites(): boolean {
+    return this.node.replica.mayLackOwnWrites || !this.node.leaders.isNodeCaughtUp({ id: this.self, peer: undefined });
+  }
+
   #mayHold(address: Address): boolean {
-    if (this.node.replica.mayLackOwnWrites) return true;
+    if (this.#missesWrites) return true;
     const object = this.node.replica.peek(address);
     // A key that is not in memory may still have elements on disk.
     return object === undefined || (object !== null && newestLiveSibling(object, this.node.world.clock.nowMs()) >= 0);
