@@ -66,7 +66,11 @@ export function blockedClients(stage: Stage): Workload {
     witness.close();
     // If a read needs every node, any fault leaves the client's node without a quorum.
     const { nodes, keyspace } = stage.configuration;
-    const isAvailable = (stage.isOrdered && (keyspace.r < nodes || nodes === 1)) || stage.isHealthySince(startUs);
+    const canRead = keyspace.r < nodes || nodes === 1;
+    // With W = N, a full disk may refuse the write of `BLMOVE`, and the client then keeps waiting.
+    const wasFull = stage.faults.some(({ kind, recoveredUs }) => kind === 'full disk' && recoveredUs > startUs);
+    const canWrite = keyspace.w < keyspace.n || !wasFull;
+    const isAvailable = (stage.isOrdered && canRead && canWrite) || stage.isHealthySince(startUs);
     if (isAvailable && stringsOf(value)[0] === '1') stage.report(`blocked client asleep: ${key} has elements`);
   };
 
