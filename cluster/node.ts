@@ -191,7 +191,7 @@ export class ClusterNode {
     if (options.listen !== undefined) await node.#service.listen(options.listen);
     if (node.sites !== undefined) await node.sites.listen();
     node.#leaders.start(() => preloader.isRecovering);
-    node.#upgrade.watch(node.peers);
+    node.#upgrade.watch(node.peers, node.sites?.onUpgraded);
     node.peers.start();
     for (const task of node.#tasks) task.start();
     await node.#core.intentLog.recover();
@@ -546,6 +546,7 @@ export class ClusterNode {
         membership,
         forest,
         options: site,
+        upgrade: this.#upgrade,
         queries: this.queries,
         throttle: this.#throttle,
         // Merges must not count as client writes, whose latency throttles background work.

@@ -14,6 +14,7 @@ import { LeaderSelection } from './quorum/eligibility/leader-selection.js';
 import type { LeaderWork } from './quorum/eligibility/leadership-transfer.js';
 import { CLAIM } from './quorum/eligibility/limits.js';
 import { HedgeQueue } from './quorum/hedge.js';
+import { Horizon } from './quorum/horizon.js';
 import { SiteView } from './quorum/site-view.js';
 import type { WritesInFlight } from './quorum/writes-in-flight.js';
 import type { HandoffNode } from './repair/handoff/handoff-node.js';
@@ -58,6 +59,7 @@ export class QuorumServices {
     const isMember = (actor: ActorId): boolean => isActorOfMember(actor, identity, peers);
     const routes = new Routes(membership, peers);
     const members = membership instanceof GossipMembership ? membership : undefined;
+    const writersMin = Math.min(...keyspaces.rows().map(({ w }) => w));
     this.leaders = new LeaderSelection(
       {
         world,
@@ -71,7 +73,7 @@ export class QuorumServices {
         counters,
         isUpgraded: () => upgrade.isFinalized,
         strict: deps.strict,
-        writersMin: Math.min(...keyspaces.rows().map(({ w }) => w)),
+        writersMin,
         memberCount: () => membership.members().length,
         evicts: deps.evicts,
         lacksSpace: () =>
@@ -103,8 +105,21 @@ export class QuorumServices {
     };
     this.hints = new HintedHandoff(this.handoff, { bytesMax: options.hintBytesMax, windowMs: options.hintWindowMs });
     const site = new SiteView(options.tombstoneGraceMs, keyspaces, isMember);
+    const horizon = new Horizon({
+      clock: world.clock,
+      hybridClock,
+      peers,
+      leaders: this.leaders,
+      site,
+      writersMin,
+      format: upgrade,
+    });
+    // Beyond half of the limit, a renewal is given up so that kept values do not get a site removed.
+    replica.expiry.renewable = (row) =>
+      site.isShortOfSpace ? Number.POSITIVE_INFINITY : horizon.settling(row, hybridClock.nowUs()).renewable;
     this.quorum = {
       site,
+      horizon,
       world,
       replica,
       identity,

@@ -161,6 +161,11 @@ export class FieldReader {
     return this.#bytes.subarray(start, start + count);
   }
 
+  /** Decodes the next `count` bytes in place. */
+  fixed<T>(count: number, read: (bytes: Buffer, at: number) => T): T {
+    return read(this.#bytes, this.#take(count));
+  }
+
   /** Returns the next `count` bytes as a hex string. */
   hex(count: number): string {
     const start = this.#take(count);

@@ -7,13 +7,14 @@
 import type { ObjectBytes } from '../versioning/codec.js';
 import { decodeObject, encodeObject, siblingsIn } from '../versioning/codec.js';
 import type { Collection, Element } from '../versioning/collection.js';
-import { decodeCollection, mergeCollections } from '../versioning/collection.js';
+import { decodeCollection } from '../versioning/collection.js';
 import { siblingCount } from '../versioning/encoded.js';
+import { mergeCollections } from '../versioning/format-10/collection-fold.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
-import type { Sibling, VersionVector } from '../versioning/object.js';
+import type { Dot, Sibling, VersionVector } from '../versioning/object.js';
 import { hasSeen, isLive, joinClocks, newerDotFirst } from '../versioning/object.js';
 import { stagingActorsOf } from '../versioning/staged-rows.js';
 import type { KeyState } from './data-type.js';
@@ -54,7 +55,7 @@ export function supersededRows(key: VersionVector, collection: VersionVector, st
 }
 
 /** Lowers `superseded` just enough that it hides none of the `kept` elements. */
-export function hiddenExcept(superseded: VersionVector, kept: readonly Element[]): VersionVector {
+export function hiddenExcept(superseded: VersionVector, kept: readonly { readonly dot: Dot }[]): VersionVector {
   const hidden = new Map(superseded);
   for (const { dot } of kept) if (hasSeen(hidden, dot)) hidden.set(dot.actor, dot.counter - 1);
   return hidden;

@@ -3,21 +3,21 @@
  * any commands.
  */
 
+import type { Written } from '../versioning/codec.js';
 import type { CollectionType, Element } from '../versioning/collection.js';
-import { collectionClock } from '../versioning/collection.js';
-import type { FoldedSibling } from '../versioning/counter-fold.js';
-import type { Written } from '../versioning/encoded.js';
-import { COLLECTION } from '../versioning/kinds.js';
-import type { Dot, VersionVector } from '../versioning/object.js';
+import type { Sibling, VersionVector } from '../versioning/object.js';
 import type { PackedElements } from './packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from './rollback-log.js';
 
 /** The stored state of a key, from which its `LiveValue` is decoded. */
 export interface KeyState {
   /** The newest value, if it is live. */
-  readonly newest: FoldedSibling | undefined;
+  readonly newest: Sibling | undefined;
   /** Live siblings of `newest`. */
-  readonly siblings: readonly FoldedSibling[];
+  readonly siblings: readonly Sibling[];
+  /** All merged values, including deleted and expired ones, and the siblings as they are stored. */
+  readonly values: readonly Sibling[];
+  readonly stored: readonly Sibling[];
   /** The clock of earlier deleted collections under this key. A new collection starts from it. */
   readonly seen: VersionVector;
   /** Writes with a counter up to this value were deleted by FLUSHDB or FLUSHALL. */
@@ -55,8 +55,8 @@ export interface DataType<T = unknown> {
   readonly replaces?: boolean;
   /** Decodes the value. A many-row collection starts empty. Returns undefined if the key holds another type. */
   open(held: KeyState, log: RollbackLog): T | undefined;
-  /** Encodes a changed value as one row. `dot` is its last write. */
-  close(value: T, held: KeyState, dot: Dot): Written;
+  /** Encodes a changed value as one row. */
+  close(value: T, held: KeyState, log: RollbackLog): Written;
   isMissing(value: T): boolean;
   /**
    * Whether an element has this type's layout. Element rows do not record their type, so a concurrent large collection
@@ -79,14 +79,6 @@ export interface DataType<T = unknown> {
   setGap?(value: T, gap: Gap | undefined): void;
   /** The off-heap form of a hash, a set or a sorted set. */
   packed?(value: T): PackedElements | undefined;
-}
-
-/** The clock of a one-row collection after a write with `dot`. */
-export function clockAfter({ newest, seen }: KeyState, dot: Dot): VersionVector {
-  return (newest?.kind === COLLECTION ? collectionClock(newest.value) : new Map(seen.size > 0 ? seen : undefined)).set(
-    dot.actor,
-    dot.counter,
-  );
 }
 
 /** One step of a scan: the names from `from` up to `to`, and the cursor that follows. */

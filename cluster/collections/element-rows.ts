@@ -7,32 +7,26 @@ import {
   decodeObject,
   type ObjectBytes,
   siblingExpiryMs,
+  siblingHasHistory,
   siblingKind,
   siblingsIn,
   siblingValueBytes,
-} from '../versioning/codec.js';
-import {
-  type CollectionType,
-  collectionTypeOf,
-  decodeCollection,
-  type Element,
-  mergeElements,
-} from '../versioning/collection.js';
-import type { FoldedSibling } from '../versioning/counter-fold.js';
-import {
-  dotAt,
-  newestLiveSibling,
-  siblingCount,
-  siblingsOffset,
-  storedValue,
   type Written,
-} from '../versioning/encoded.js';
+} from '../versioning/codec.js';
+import { type CollectionType, collectionTypeOf, type Element } from '../versioning/collection.js';
+import { dotAt, newestLiveSibling, siblingCount, siblingsOffset, storedValue } from '../versioning/encoded.js';
 import { foldSiblings } from '../versioning/folded.js';
+import { mergeElements } from '../versioning/format-10/collection-fold.js';
+import { decodeSummed, encodeSummed } from '../versioning/format-10/sums.js';
 import { COLLECTION, LARGE, SUMMED } from '../versioning/kinds.js';
 import { decodeHeader, type LargeHeader } from '../versioning/large-collection.js';
-import { isLive, type Sibling, type VersionVector } from '../versioning/object.js';
-import { isHidden } from '../versioning/staged-rows.js';
-import { decodeSummed, encodeSummed } from '../versioning/sums.js';
+import type { ElementSet } from '../versioning/merging/element-sets.js';
+import { ElementVersions, elementSetOf, NO_HISTORIES } from '../versioning/merging/element-sets.js';
+import { historyOf, isRowHistory } from '../versioning/merging/history.js';
+import { NO_MARKS } from '../versioning/merging/idle-actors.js';
+import { DELETED, elementOfRow } from '../versioning/merging/row-entries.js';
+import { isLive, joinClocks, type Sibling, type VersionVector } from '../versioning/object.js';
+import { EVERY_ACTOR, isHidden, withoutCutoff } from '../versioning/staged-rows.js';
 import type { RowRead } from './element-runs.js';
 
 const EMPTY = Buffer.alloc(0);
@@ -50,7 +44,7 @@ export function elementsIn(
   const { type, hidden } = header;
   const at = siblingsOffset(row);
   // Fast path: nearly all rows have a single plain sibling.
-  if (siblingCount(row) === 1 && siblingKind(row, at) === undefined) {
+  if (siblingCount(row) === 1 && siblingKind(row, at) === undefined && !siblingHasHistory(row, at)) {
     const dot = dotAt(row, at);
     if (newestLiveSibling(row, nowMs) < 0 || isHidden(hidden, dot)) return NO_ELEMENTS;
     const value = siblingValueBytes(row, at) === 0 ? EMPTY : storedValue(row, at);
@@ -61,6 +55,10 @@ export function elementsIn(
   // A replaced collection may have left a hidden run (a multi-element row) under the same name as a single element.
   if (siblings.some(({ kind, dot }) => kind === COLLECTION && !isHidden(hidden, dot)))
     return runIn(siblings, header, nowMs);
+  if (siblings.some(({ history }) => history !== undefined && isRowHistory(history))) {
+    const element = elementOfRow(type, name, siblings, hidden, nowMs);
+    return element !== undefined && isOfType(element, type, canDecode) ? { elements: [element] } : NO_ELEMENTS;
+  }
   const visible = siblings
     .filter((sibling) => isLive(sibling, nowMs) && !isHidden(hidden, sibling.dot))
     .map(({ kind, value, dot, expiryMs }): Element => {
@@ -77,12 +75,21 @@ function isOfType(element: Element, type: CollectionType, canDecode: (element: E
   return (element.expiryMs === 0 || type === 'hash') && canDecode(element);
 }
 
-function runIn(siblings: readonly Sibling[], { hidden }: LargeHeader, nowMs: number): RowRead {
-  const seen = siblings.filter(({ dot, tombstone }) => tombstone || !isHidden(hidden, dot));
-  const run = foldSiblings(seen, nowMs).find(({ kind }) => kind === COLLECTION);
-  if (run === undefined) return { elements: [] };
-  const { clock, elements } = decodeCollection(run.value);
-  return { clock, elements: elements.filter(({ dot }) => !isHidden(hidden, dot)) };
+/** Merges the versions of a run. */
+export function runIn(siblings: readonly Sibling[], { type, hidden }: LargeHeader, nowMs: number): ElementSet {
+  const sets = siblings
+    .filter(({ dot, kind, tombstone, value }) =>
+      tombstone ? value.length > 0 : kind === COLLECTION && !isHidden(hidden, dot),
+    )
+    .map((sibling) => elementSetOf(sibling, historyOf(sibling)?.elements));
+  const clock = sets.map((set) => set.clock).reduce(joinClocks, NO_MARKS);
+  const isPlain = sets.length === 1 && sets[0].histories.size === 0;
+  const deleted = { clock: withoutCutoff(hidden), elements: [], histories: NO_HISTORIES };
+  const cutoff = (hidden.get(EVERY_ACTOR) ?? -1) + 1;
+  const { elements, histories } = isPlain
+    ? sets[0]
+    : new ElementVersions(type, [...sets, deleted]).merge(cutoff, nowMs);
+  return { clock, histories, elements: elements.filter(({ dot }) => !isHidden(hidden, dot)) };
 }
 
 /**
@@ -101,7 +108,7 @@ export function valueOwningRows(
   object: ObjectBytes | null,
   nowMs: number,
   keepsSiblings: boolean,
-): FoldedSibling | undefined {
+): Sibling | undefined {
   const values = object === null ? [] : foldSiblings(decodeObject(object).siblings, nowMs);
   return values.find((value) => keepsSiblings && value.kind === LARGE && isLive(value, nowMs)) ?? values[0];
 }
@@ -109,8 +116,6 @@ export function valueOwningRows(
 export function writtenSingle(element: Element | undefined): Written {
   return element === undefined ? DELETED : writtenOf(element);
 }
-
-export const DELETED: Written = { tombstone: true, expiryMs: 0, value: Buffer.alloc(0) };
 
 export function writtenOf({ value, expiryMs, sums }: Element): Written & { readonly value: Buffer } {
   // The encoding with per-actor sums has a one-byte length. A longer number is stored as a plain value, as if it had

@@ -8,6 +8,7 @@
 
 import { allocBytes, textOf } from '../bytes/short-bytes.js';
 import type { ActorId } from '../versioning/actor.js';
+import type { Written } from '../versioning/codec.js';
 import {
   type CollectionType,
   decodeCollection,
@@ -17,9 +18,9 @@ import {
   LIST_POSITION_BYTES,
   STREAM_ENTRY,
 } from '../versioning/collection.js';
-import type { Written } from '../versioning/encoded.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import type { VersionVector } from '../versioning/object.js';
+import { observeDot } from '../versioning/object.js';
 import { RUN_BYTES_MAX, RUN_ELEMENT_BYTES, UNPACKED_RUNS_MAX } from './limits.js';
 import { UNPACKED_MAX } from './packed/packed-elements.js';
 import { PackedMap, type Packing } from './packed/packed-map.js';
@@ -149,7 +150,7 @@ export class ElementRuns {
     for (const before of run.elements) {
       const element = changes.has(before.name) ? changes.get(before.name) : before;
       if (element !== undefined) elements.push(element);
-      if (element !== undefined && element !== before) observeDot(run.clock, element);
+      if (element !== undefined && element !== before) observeDot(run.clock, element.dot);
     }
     run.elements = elements;
     if (elements.length === 0) this.#runs.delete(row);
@@ -168,15 +169,11 @@ export class ElementRuns {
     const run: Run = { elements, clock: new Map(clock), bytes: undefined };
     for (const element of elements) {
       this.#rows.set(element.name, row);
-      observeDot(run.clock, element);
+      observeDot(run.clock, element.dot);
     }
     this.#runs.set(row, run);
     return run;
   }
-}
-
-function observeDot(clock: Map<ActorId, number>, { dot }: Element): void {
-  if ((clock.get(dot.actor) ?? 0) < dot.counter) clock.set(dot.actor, dot.counter);
 }
 
 /** Encodes a run. An empty run becomes a tombstone that keeps the run's clock. */

@@ -19,10 +19,13 @@ import type { FinalRow } from '../quorum/write-all.js';
 import { type Address, elementName } from '../ring/address.js';
 import { BULK_COLLECTION_MIN } from '../storage/replica/limits.js';
 import { actorBytes } from '../versioning/actor.js';
+import type { Written } from '../versioning/codec.js';
 import type { Collection, CollectionType, Element } from '../versioning/collection.js';
-import type { Written } from '../versioning/encoded.js';
 import { encodeReplacing } from '../versioning/encoded.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
+import type { BaseElement } from '../versioning/merging/base.js';
+import { isMarker } from '../versioning/merging/entries.js';
+import type { HiddenRows } from '../versioning/merging/revision.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
 import { hasSeen, joinClocks } from '../versioning/object.js';
 import { stagingActor } from '../versioning/staged-rows.js';
@@ -40,6 +43,7 @@ import {
 } from './limits.js';
 import { sortByRowName } from './row-order.js';
 import type { RowSource } from './row-source.js';
+import { forEachVisibleRow } from './row-source.js';
 import { sweepCounters, withoutObsolete } from './row-tombstones.js';
 
 const WRITE_TIMEOUT: Failure = {
@@ -66,12 +70,18 @@ export interface Growing {
   elements(): Iterable<Element>;
   /** Elements that the batch added without decoding them into the value (`OneRow.defer`). */
   readonly deferred: Iterable<Element>;
+  /** The elements that are more than one assignment, including absent ones. Their rows commit with the header. */
+  readonly withEntries: readonly BaseElement[];
+  /** What the deletion of an earlier large collection hides. While it awaits rows, `keyClock` must hide no others. */
+  readonly removed: HiddenRows | undefined;
   /** Maximum rows that a replica can store atomically with the header. */
   readonly rowsWithHeaderMax: number;
 }
 
 export interface Grown {
   readonly header: LargeHeader;
+  /** The previously committed elements that have kept their dots, except those `withEntries`. */
+  readonly kept: readonly Element[];
   /** Rows to commit with the header. They may include tombstones for elements that the uncommitted batch removed. */
   readonly rows: readonly FinalRow[];
   /** The row names, or undefined if there are more than `GROWN_ELEMENTS_MAX`. */
@@ -92,60 +102,83 @@ export class Growth {
    * must be a fresh dot for the key.
    */
   async grow(growing: Growing, dot: Dot): Promise<Grown | Failure> {
-    const { address, type, clock, committed } = growing;
+    const { address, type, clock } = growing;
     const stored = await this.target.seen();
     if ('code' in stored) return beforeWriting(stored);
-    const superseded = supersededRows(growing.keyClock, clock, stored);
-    const kept = await this.#keptElements(growing, superseded);
+    const { keyClock, removed } = growing;
+    const own = removed?.isAwaiting ? clock : supersededRows(keyClock, clock, stored);
+    const superseded = removed === undefined ? own : joinClocks(own, removed.clock);
+    const special = new Set(growing.withEntries.map(({ name }) => name));
+    const kept = await this.#keptElements(growing, special, superseded);
     if ('code' in kept) return beforeWriting(kept);
+    const keptDots = [
+      ...kept,
+      ...growing.withEntries.flatMap(({ entries }) => entries.filter((entry) => !isMarker(entry))),
+    ];
     const staged = { actor: stagingActor(dot.actor, growing.hiddenBefore), counter: dot.counter };
-    const hidden = new Map(hiddenExcept(superseded, kept)).set(staged.actor, staged.counter - 1);
-    const keptNames = new Set(kept.map(({ name }) => name));
+    const hidden = new Map(hiddenExcept(superseded, keptDots)).set(staged.actor, staged.counter - 1);
+    const keptNames = new Set([...kept.map(({ name }) => name), ...special]);
     // An interrupted conversion may have left rows for elements that have since been removed. The header cannot hide
     // them, so they must be deleted.
-    const hasLeftovers = kept.some(({ dot: { actor } }) => (stored.get(actor) ?? 0) > (hidden.get(actor) ?? 0));
+    const hasLeftovers = keptDots.some(({ dot: { actor } }) => (stored.get(actor) ?? 0) > (hidden.get(actor) ?? 0));
     const deletions = hasLeftovers ? await this.#deletions(address, superseded, keptNames) : [];
     if ('code' in deletions) return deletions;
 
-    const added = addedElements(growing, committed.size === 0 ? undefined : keptNames);
+    const added = addedElements(growing, keptNames.size === 0 ? undefined : keptNames);
     // Lists and streams are already sorted by name.
     const ordered = ElementRuns.of(type) === undefined ? await sortByRowName(added, () => this.#pause()) : added;
-    const withHeader = kept.length + deletions.length <= growing.rowsWithHeaderMax ? kept.splice(0) : [];
+    const [withHeader, ahead] = kept.length + deletions.length <= growing.rowsWithHeaderMax ? [kept, []] : [[], kept];
     const converted = withHeader.map((each) => ({
       address: address.element(each.name),
       object: rowOfElement(each, clock),
     }));
-    let rowNames: string[] | undefined = withHeader.map(({ name }) => name);
+    let rowNames: string[] | undefined = [...withHeader.map(({ name }) => name), ...special];
     const steps = function* (): Generator<RowPut[], void> {
-      for (const chunk of chunksOf(kept, GROWTH_ROWS_PER_STEP)) yield convertedRows(address, chunk, clock);
+      for (const chunk of chunksOf(ahead, GROWTH_ROWS_PER_STEP)) yield convertedRows(address, chunk, clock);
       yield* stagedRows(address, type, ordered, staged);
     };
     const unwritten = await this.#putAll(steps(), (rows) => {
       if (rowNames === undefined || rowNames.length + rows.length > GROWN_ELEMENTS_MAX) rowNames = undefined;
       else for (const row of rows) rowNames.push(elementName(row.address));
     });
-    return unwritten ?? { header: { type, hidden, grownFrom: clock }, rows: [...converted, ...deletions], rowNames };
+    return (
+      unwritten ?? { header: { type, hidden, grownFrom: clock }, kept, rows: [...converted, ...deletions], rowNames }
+    );
   }
 
-  /** Joins a one-row sibling with the stored rows. Resolves to the header that replaces both siblings. */
+  /** Joins a one-row sibling of format 10 with the stored rows. Resolves to the header that replaces both siblings. */
   async absorb(address: Address, header: LargeHeader, sibling: Collection): Promise<LargeHeader | Failure> {
     const { clock, elements } = sibling;
     const deletions = await this.#deletions(address, clock, new Set(elements.map(({ name }) => name)));
     if ('code' in deletions) return deletions;
-    const rows = deletions.map((row) => finalRow(row.address, row.object));
-    const failure = await this.#putAll(
-      chunksOf([...rows, ...convertedRows(address, unseenElements(header, sibling), clock)], GROWTH_ROWS_PER_STEP),
-    );
+    const failure =
+      (await this.putRows(deletions)) ??
+      (await this.#putAll(
+        chunksOf(convertedRows(address, unseenElements(header, sibling), clock), GROWTH_ROWS_PER_STEP),
+      ));
     return failure ?? { ...header, grownFrom: joinClocks(header.grownFrom, clock) };
   }
 
+  putRows(rows: readonly FinalRow[]): Promise<Failure | undefined> {
+    return this.#putAll(
+      chunksOf(
+        rows.map(({ address, object }) => finalRow(address, object)),
+        GROWTH_ROWS_PER_STEP,
+      ),
+    );
+  }
+
   /** Returns the previously committed elements that can keep their original dots in the conversion. */
-  async #keptElements(growing: Growing, superseded: VersionVector): Promise<Element[] | Failure> {
+  async #keptElements(
+    growing: Growing,
+    special: ReadonlySet<string>,
+    superseded: VersionVector,
+  ): Promise<Element[] | Failure> {
     const { address, committed } = growing;
     if (committed.size === 0) return [];
     const old: Element[] = [];
     for (const chunk of chunksOf(growing.elements(), LOAD_BATCH_SIZE)) {
-      for (const element of chunk) if (hasSeen(committed, element.dot)) old.push(element);
+      for (const element of chunk) if (hasSeen(committed, element.dot) && !special.has(element.name)) old.push(element);
       if (chunk.length === LOAD_BATCH_SIZE) await this.#pause();
     }
     const rows = old.map(({ name }) => address.element(name));
@@ -161,20 +194,13 @@ export class Growth {
   async #deletions(address: Address, clock: VersionVector, kept: ReadonlySet<string>): Promise<FinalRow[] | Failure> {
     const mint = sweepCounters(this.quorum.hybridClock);
     const deletions: FinalRow[] = [];
-    for (let from: string | undefined = ''; from !== undefined; this.keepAlive()) {
-      const rows: Awaited<ReturnType<RowSource['read']>> = await this.source.read({
-        from,
-        limit: LOAD_BATCH_SIZE,
-        visibleOnly: true,
-      });
-      if ('code' in rows) return beforeWriting(rows);
-      for (const { name, object } of rows) {
-        const left = kept.has(name) ? undefined : withoutObsolete((dot) => hasSeen(clock, dot), object, mint);
-        if (left !== undefined) deletions.push({ address: address.element(name), object: left });
-      }
-      from = rows.length < LOAD_BATCH_SIZE ? undefined : `${rows[rows.length - 1].name}\0`;
-    }
-    return deletions;
+    const failure = await forEachVisibleRow(this.source, (name, object) => {
+      const left = kept.has(name) ? undefined : withoutObsolete((dot) => hasSeen(clock, dot), object, mint);
+      if (left !== undefined) deletions.push({ address: address.element(name), object: left });
+      this.keepAlive();
+      return undefined;
+    });
+    return failure === undefined ? deletions : beforeWriting(failure);
   }
 
   /**

@@ -19,6 +19,8 @@ export interface ScanRequest {
 export type Need =
   /** Only the combined clock of all rows, and no elements. */
   | { readonly kind: 'clock' }
+  /** The rows that a deletion removes singly (`row-removal.ts`). The clock must be known already. */
+  | { readonly kind: 'removal' }
   /**
    * The named elements, or only the count if `names` is empty. `isLookup`: the command neither writes nor depends on
    * the count.

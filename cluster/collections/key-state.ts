@@ -5,17 +5,17 @@ import type { Address } from '../ring/address.js';
 import type { Elements } from '../storage/replica/elements.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { siblingsIn } from '../versioning/codec.js';
-import { tombstoneClock } from '../versioning/collection-fold.js';
-import type { FoldedSibling } from '../versioning/counter-fold.js';
-import { hasKind } from '../versioning/encoded.js';
+import { tombstoneClock } from '../versioning/collection.js';
+import { hasKind, siblingCount, someHistory } from '../versioning/encoded.js';
 import { foldSiblings } from '../versioning/folded.js';
 import { LARGE } from '../versioning/kinds.js';
 import { decodeHeader } from '../versioning/large-collection.js';
-import type { VersionVector } from '../versioning/object.js';
+import { keepsHeader } from '../versioning/merging/history.js';
+import type { Sibling, VersionVector } from '../versioning/object.js';
 import { isLive } from '../versioning/object.js';
 import type { KeyState } from './data-type.js';
 
-const NO_SIBLINGS: readonly FoldedSibling[] = [];
+const NO_SIBLINGS: readonly Sibling[] = [];
 const EMPTY_CLOCK: VersionVector = new Map();
 
 /** The values of the result are slices of `object`. */
@@ -26,15 +26,14 @@ export function keyStateOf(
   nowMs: number,
 ): KeyState {
   const flushedUpTo = replica.flushedUpTo(address.db);
-  if (object === null) return { newest: undefined, siblings: NO_SIBLINGS, seen: EMPTY_CLOCK, flushedUpTo, nowMs };
-  const values = foldSiblings(siblingsIn(object), nowMs);
-  if (values.length === 1 && isLive(values[0], nowMs)) {
-    return { newest: values[0], siblings: NO_SIBLINGS, seen: EMPTY_CLOCK, flushedUpTo, nowMs };
-  }
+  const stored = object === null ? NO_SIBLINGS : siblingsIn(object);
+  const values = object === null ? NO_SIBLINGS : foldSiblings(stored, nowMs);
+  if (values.length === 0 || (values.length === 1 && isLive(values[0], nowMs)))
+    return { newest: values[0], siblings: NO_SIBLINGS, values, stored, seen: EMPTY_CLOCK, flushedUpTo, nowMs };
   const visible = keyspaces.ofRow(address).reconcile === 'newest' ? values.slice(0, 1) : values;
   const newest = visible.find((value) => isLive(value, nowMs));
   const siblings = values.filter((value) => value !== newest && isLive(value, nowMs));
-  return { newest, siblings, seen: tombstoneClock(values), flushedUpTo, nowMs };
+  return { newest, siblings, values, stored, seen: tombstoneClock(values), flushedUpTo, nowMs };
 }
 
 /**
@@ -45,7 +44,7 @@ export function hideByHeader(elements: Elements, address: Address, { newest }: K
   if (newest?.kind === LARGE) elements.hide(address, decodeHeader(newest.value).hidden);
 }
 
-/** Whether any sibling is the header of a large collection, visible or not. */
+/** Whether any sibling is the header of a large collection, visible or not. Another sibling can renew an expired one. */
 export function mayHaveRows(object: ObjectBytes): boolean {
-  return hasKind(object, LARGE);
+  return hasKind(object, LARGE) || (siblingCount(object) > 1 && someHistory(object, keepsHeader));
 }

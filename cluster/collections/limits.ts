@@ -101,3 +101,6 @@ export const CACHE_TRIMMED_SHARE = 0.9;
 export const CACHED_ROW_BYTES_MIN = 256;
 export const CACHED_ROW_OVERHEAD_BYTES = 8 * 1024;
 export const CACHED_ROW_COMMITS_MAX = 64;
+
+/** Beyond this many rows, a deletion writes only a clock (`row-removal.ts`). */
+export const REMOVED_ROWS_MAX = SMALL_ELEMENTS_MAX * PARTIAL_LOAD_FACTOR;

@@ -8,10 +8,11 @@ import { hasSameBytes } from '../bytes/short-bytes.js';
 import type { Address } from '../ring/address.js';
 import { ChangedRows } from '../storage/counts/changed-rows.js';
 import type { Elements } from '../storage/replica/elements.js';
+import type { Written } from '../versioning/codec.js';
 import type { Element } from '../versioning/collection.js';
-import type { Written } from '../versioning/encoded.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
+import type { ElementWrite } from '../versioning/merging/element-entries.js';
 import type { DataType, Gap, KeyState } from './data-type.js';
 import { ElementExpiries } from './element-expiries.js';
 import { elementsIn, writtenSingle } from './element-rows.js';
@@ -19,7 +20,7 @@ import { ElementRuns } from './element-runs.js';
 import type { CommandSet, Need } from './key-command.js';
 import { APPLIED_PER_STEP, BY_NAME_FACTOR, GAP_LOAD_FACTOR } from './limits.js';
 import { LiveValue } from './live-value.js';
-import type { ElementChanges } from './rollback-log.js';
+import type { Drained, ElementChanges } from './rollback-log.js';
 import { NO_DOTS, RollbackLog } from './rollback-log.js';
 import type { LoaderOptions } from './row-loader.js';
 import { RowLoader } from './row-loader.js';
@@ -31,15 +32,17 @@ import type { RowSource } from './row-source.js';
  */
 export type Coverage = 'yes' | 'guess' | 'no';
 
-/**
- * A row to write. `counter` comes from the element's dot. It is undefined for a tombstone, or for a row that packs
- * several elements (a run).
- */
+/** A row to write. `written` has no history yet (`row-writes.ts`). */
 export interface DirtyRow {
   readonly address: Address;
   readonly name: string;
   readonly written: Written;
-  readonly counter: number | undefined;
+  /** Undefined for a tombstone, or for a row that packs several elements (a run). */
+  readonly element: Element | undefined;
+  /** See `Drained.writes`. */
+  readonly writes: readonly ElementWrite[] | undefined;
+  /** For a run: the changes of which some are in this row. */
+  readonly changes: ElementChanges | undefined;
 }
 
 export class ManyRows extends LiveValue {
@@ -161,16 +164,26 @@ export class ManyRows extends LiveValue {
   }
 
   /** Returns the rows to write for these changes. The collection then assumes that they are written. */
-  dirtyRows(changes: ElementChanges): DirtyRow[] {
+  dirtyRows({ changes, writes }: Drained): DirtyRow[] {
     const { address, runs } = this;
     if (this.log.hasExpiries) this.expiries.add(changes.values());
     const rows: DirtyRow[] = [];
-    const add = (name: string, written: Written, element?: Element): void => {
-      rows.push({ address: address.element(name), name, written, counter: element?.dot.counter });
+    const addRun = (name: string, written: Written): void => {
+      rows.push({ address: address.element(name), name, written, element: undefined, writes: undefined, changes });
     };
-    const addSingle = (element: Element | undefined, name: string): void => add(name, writtenSingle(element), element);
+    const addSingle = (element: Element | undefined, name: string): void => {
+      const written = writtenSingle(element);
+      rows.push({
+        address: address.element(name),
+        name,
+        written,
+        element,
+        writes: writes.get(name),
+        changes: undefined,
+      });
+    };
     if (runs === undefined) changes.forEach(addSingle);
-    else runs.writeChanges(changes, addSingle, add);
+    else runs.writeChanges(changes, addSingle, addRun);
     return rows;
   }
 }

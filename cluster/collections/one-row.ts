@@ -3,9 +3,8 @@
 import { chunksOf } from '../bytes/chunks.js';
 import { hasSameBytes } from '../bytes/short-bytes.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../versioning/codec.js';
+import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { Element } from '../versioning/collection.js';
-import type { Written } from '../versioning/encoded.js';
 import { siblingCount } from '../versioning/encoded.js';
 import type { Dot } from '../versioning/object.js';
 import type { DataType, KeyState } from './data-type.js';
@@ -53,7 +52,7 @@ export class OneRow extends LiveValue {
   }
 
   encode(): Written {
-    return this.type.close(this.value, this.held, this.lastDot);
+    return this.type.close(this.value, this.held, this.log);
   }
 
   /** Adds elements without decoding them into the value. Their source must not change until the commit. */

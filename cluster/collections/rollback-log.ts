@@ -4,29 +4,35 @@
  * entire jobs.
  */
 
+import { addTo } from '../bytes/add-to.js';
 import { copyOf } from '../bytes/short-bytes.js';
-import type { Element } from '../versioning/collection.js';
+import type { SiteId } from '../versioning/actor.js';
+import type { CollectionType, Element } from '../versioning/collection.js';
+import type { Sums } from '../versioning/format-10/sums.js';
+import { addToSums } from '../versioning/format-10/sums.js';
+import type { ElementWrite, Intent } from '../versioning/merging/element-entries.js';
+import type { Revision } from '../versioning/merging/revision.js';
 import type { Dot } from '../versioning/object.js';
-import type { SiteId } from '../versioning/site-groups.js';
-import type { Sums } from '../versioning/sums.js';
 
 export interface DotSource {
   /** Set if the site has links. */
   readonly siteId?: SiteId | undefined;
+  /** False while the key is written in format 10. */
+  readonly writesHistories: boolean;
+  /** Whether assigning an unchanged value must be a write, because a concurrent removal may exist (rule 5). */
+  readonly rewritesUnchanged?: boolean;
   nextDot(): Dot;
+  /** The circumstances of a write with this dot. `nowMs` is the time at which it has read the key. */
+  revision(dot: Dot, nowMs?: number): Revision;
 }
 
-export const NO_DOTS: DotSource = {
-  nextDot() {
-    throw new Error('a value was written outside a job');
-  },
-};
-
-interface Entry {
-  readonly name: string;
-  readonly before: Element | undefined;
-  readonly after: Element | undefined;
+function outsideJob(): never {
+  throw new Error('a value was written outside a job');
 }
+
+export const NO_DOTS: DotSource = { writesHistories: true, nextDot: outsideJob, revision: outsideJob };
+
+const NO_ELEMENTS: readonly Element[] = [];
 
 export class RollbackLog {
   /** The dot of the latest write. */
@@ -39,8 +45,13 @@ export class RollbackLog {
   hasDeleted = false;
   /** Whether an element with its own expiry was written. */
   hasExpiries = false;
+  /** How many writes of the running command have left their element as it was. */
+  unchanged = 0;
+  /** See `CollectionWrite.lapsed`. */
+  lapsed = NO_ELEMENTS;
+  #hasIntents = false;
   #dot: Dot | undefined;
-  #entries: Entry[] = [];
+  #entries: ElementWrite[] = [];
 
   constructor(
     public source: DotSource,
@@ -59,31 +70,50 @@ export class RollbackLog {
     return this.#entries.length;
   }
 
+  get writes(): readonly ElementWrite[] {
+    return this.#entries;
+  }
+
   beginCommand(): void {
     this.#dot = undefined;
     this.eventFlags = 0;
     this.hasDeleted = false;
+    this.unchanged = 0;
   }
 
   /** Logs a write, and returns the new element. `before` is the element that it replaces. */
-  element(name: string, given: Buffer, expiryMs = 0, sums?: Sums, before?: Element): Element {
+  element(name: string, given: Buffer, before?: Element, expiryMs = 0, intent?: Intent, sums?: Sums): Element {
     const value = this.copiesValues && given.length > 0 ? copyOf(given) : given;
     const { dot } = this;
     const after: Element = sums === undefined ? { name, value, dot, expiryMs } : { name, value, dot, expiryMs, sums };
     if (expiryMs !== 0) this.hasExpiries = true;
-    this.#append({ name, before, after });
+    if (intent !== undefined) this.#hasIntents = true;
+    this.#append({ name, dot, before, after, intent });
     return after;
+  }
+
+  /** Like `element`, for a number to which `by` was added. It keeps its expiry. */
+  incremented(type: CollectionType, name: string, value: Buffer, before: Element | undefined, by: string): Element {
+    const { writesHistories, siteId } = this.source;
+    const sums = writesHistories ? undefined : addToSums(type, before, by, this.dot, siteId);
+    return this.element(name, value, before, before?.expiryMs, { kind: 'increment', by }, sums);
+  }
+
+  /** Logs an assignment of the value that the element has. Only if `DotSource.rewritesUnchanged`. */
+  reassigned(before: Element): Element {
+    this.unchanged++;
+    return this.element(before.name, before.value, before);
   }
 
   deleted(before: Element): void {
     this.lastDot = this.dot;
     this.hasDeleted = true;
-    this.#append({ name: before.name, before, after: undefined });
+    this.#append({ name: before.name, dot: this.dot, before, after: undefined, intent: undefined });
   }
 
   /** Logs that the whole value is replaced, and returns the dot of that write. Only for types that are not kept decoded. */
   replaced(): Dot {
-    this.#append({ name: '', before: undefined, after: undefined });
+    this.#append({ name: '', dot: this.dot, before: undefined, after: undefined, intent: undefined });
     return this.dot;
   }
 
@@ -100,19 +130,23 @@ export class RollbackLog {
     return restored;
   }
 
-  /** The final state of each written element. Empties the log. */
-  drain(): ElementChanges {
+  /** Empties the log. */
+  drain(): Drained {
     const changes = new Map<string, Element | undefined>();
     for (const { name, after } of this.#entries) changes.set(name, after);
+    const writes = new Map<string, ElementWrite[]>();
+    if (this.#hasIntents) for (const write of this.#entries) addTo(writes, write.name, write);
     this.clear();
-    return changes;
+    return { changes, writes };
   }
 
   clear(): void {
     this.#entries = [];
+    this.#hasIntents = false;
+    this.lapsed = NO_ELEMENTS;
   }
 
-  #append(entry: Entry): void {
+  #append(entry: ElementWrite): void {
     this.#entries.push(entry);
     this.version++;
   }
@@ -120,3 +154,10 @@ export class RollbackLog {
 
 /** New states of elements, by name. Undefined means deleted. */
 export type ElementChanges = ReadonlyMap<string, Element | undefined>;
+
+export interface Drained {
+  /** The final state of each written element. */
+  readonly changes: ElementChanges;
+  /** The writes to each element. Empty if all were plain assignments or removals. */
+  readonly writes: ReadonlyMap<string, readonly ElementWrite[]>;
+}

@@ -12,12 +12,12 @@ import assert from 'node:assert/strict';
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import { isLiveRecord } from '../storage/cache/record.js';
+import { countedDot } from '../storage/counts/counted-dot.js';
 import { nameBeyond } from '../storage/counts/runs.js';
 import type { ElementRange } from '../storage/replica/elements.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import type { Element } from '../versioning/collection.js';
 import { STREAM_ENTRY } from '../versioning/collection.js';
-import { newestDot } from '../versioning/encoded.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import type { VersionVector } from '../versioning/object.js';
 import { awaitsHeader, isHidden } from '../versioning/staged-rows.js';
@@ -299,5 +299,5 @@ function hasStagedRows(clock: VersionVector, { hidden }: LargeHeader): boolean {
 
 /** Whether a `Summary` counts this row. */
 export function isCounted(row: ObjectBytes, { hidden }: LargeHeader): boolean {
-  return isLiveRecord(row) && !isHidden(hidden, newestDot(row));
+  return isLiveRecord(row) && !isHidden(hidden, countedDot(row, hidden));
 }

@@ -12,7 +12,7 @@ import type { Replica } from '../storage/replica/replica.js';
 import { whenKnown } from '../storage/replica/when-known.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { joinClocks, type VersionVector } from '../versioning/object.js';
-import { END_SHARE, PARTIAL_LOAD_FACTOR } from './limits.js';
+import { END_SHARE, LOAD_BATCH_SIZE, PARTIAL_LOAD_FACTOR } from './limits.js';
 
 /** Methods return failures and never reject. */
 export interface RowSource extends RowsToWrite {
@@ -95,4 +95,21 @@ export function loadRows(replica: Replica, rows: readonly Address[]): Promise<Fa
 export function storeFailure(error: unknown): Failure {
   if (!(error instanceof StoreError)) throw error;
   return { code: 'StoreFailed', reason: error.message };
+}
+
+/** Visits the visible rows in order, until `visit` returns a failure. Never rejects. */
+export async function forEachVisibleRow(
+  source: RowSource,
+  visit: (name: string, object: ObjectBytes) => Failure | undefined,
+): Promise<Failure | undefined> {
+  for (let from = ''; ; ) {
+    const rows = await source.read({ from, limit: LOAD_BATCH_SIZE, visibleOnly: true });
+    if ('code' in rows) return rows;
+    for (const { name, object } of rows) {
+      const failure = visit(name, object);
+      if (failure !== undefined) return failure;
+    }
+    if (rows.length < LOAD_BATCH_SIZE) return undefined;
+    from = `${rows[rows.length - 1].name}\0`;
+  }
 }

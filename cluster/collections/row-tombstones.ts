@@ -1,18 +1,25 @@
 /** Pure functions that remove obsolete versions from element rows, for the sweep (`element-sweep.ts`). */
 
-import { isLiveRecord } from '../storage/cache/record.js';
-import { type ActorId, actorBytes } from '../versioning/actor.js';
-import { decodeObject, encodeObject, type ObjectBytes } from '../versioning/codec.js';
-import { encodeReplacing, highestCounter, newestDot, siblingCount } from '../versioning/encoded.js';
+import { actorBytes } from '../versioning/actor.js';
+import type { Written } from '../versioning/codec.js';
+import { decodeObject, encodeObject, type ObjectBytes, siblingsIn } from '../versioning/codec.js';
+import {
+  encodeReplacing,
+  hasHistory,
+  highestCounter,
+  newestDot,
+  newestLiveSibling,
+  siblingCount,
+} from '../versioning/encoded.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
+import { readElement } from '../versioning/merging/element-entries.js';
+import { isMarker } from '../versioning/merging/entries.js';
+import { rowHistoryOf } from '../versioning/merging/history.js';
+import { NO_MARKED_ENTRIES } from '../versioning/merging/idle-actors.js';
+import { absentRow, DELETED, entriesOfRow, SWEEPER } from '../versioning/merging/row-entries.js';
+import { isSubtotal } from '../versioning/merging/subtotals.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
-import { DELETED } from './element-rows.js';
 
-/**
- * The actor for sweep tombstones, shared by all nodes. It writes nothing else, so its dots never supersede an element
- * that the sweep has not seen. The row therefore need not be in memory, and may have changed since it was read.
- */
-const SWEEPER = 'fffffffe00000000' as ActorId;
 const SWEEPER_BYTES = actorBytes(SWEEPER);
 
 /**
@@ -24,13 +31,43 @@ export function withoutObsolete(
   object: ObjectBytes,
   mint: (seen: number) => number,
 ): ObjectBytes | undefined {
-  if (!isLiveRecord(object)) return undefined;
+  if (newestLiveSibling(object, 0) < 0) return undefined;
   const deleted = (): ObjectBytes => encodeReplacing(object, SWEEPER_BYTES, mint(highestCounter(object)), DELETED);
-  if (siblingCount(object) === 1) return isObsolete(newestDot(object)) ? deleted() : undefined;
+  if (siblingCount(object) === 1 && !hasHistory(object)) return isObsolete(newestDot(object)) ? deleted() : undefined;
   const { clock, siblings } = decodeObject(object);
-  const left = siblings.filter(({ dot }) => !isObsolete(dot));
+  // A tombstone's history or clock removes entries from the other siblings, and no header hides markers.
+  const left = siblings.filter(
+    ({ dot, tombstone, value, history }) =>
+      !isObsolete(dot) || (tombstone && (history !== undefined || value.length > 0)),
+  );
   if (left.length === siblings.length) return undefined;
-  return left.every(({ tombstone }) => tombstone) ? deleted() : encodeObject({ clock, siblings: left });
+  const markers = siblings.flatMap((sibling) =>
+    left.includes(sibling) ? [] : (rowHistoryOf(sibling)?.entries.filter(isMarker) ?? []),
+  );
+  if (
+    markers.length === 0 &&
+    left.every(({ tombstone, value, history }) => tombstone && history === undefined && value.length === 0)
+  )
+    return deleted();
+  if (markers.length === 0) return encodeObject({ clock, siblings: left });
+  const dot = { actor: SWEEPER, counter: mint(highestCounter(object)) };
+  const kept = { dot, ...absentRow({ ...NO_MARKED_ENTRIES, entries: markers }) };
+  return encodeObject({ clock: new Map(clock).set(SWEEPER, dot.counter), siblings: [kept, ...left] });
+}
+
+/**
+ * Returns the tombstone for a hash field's row, or undefined unless the field has expired. It keeps the entries if a
+ * concurrent renewal could bring them back, or if a later write needs them for its markers.
+ */
+export function expiredField(object: ObjectBytes, nowMs: number, renewable: number): Written | undefined {
+  if (newestLiveSibling(object, 0) < 0) return undefined;
+  if (!hasHistory(object) && newestLiveSibling(object, nowMs) >= 0) return undefined;
+  const set = entriesOfRow('hash', siblingsIn(object));
+  if (hasHistory(object) && readElement('hash', '', set.entries, nowMs) !== undefined) return undefined;
+  if (renewable === Number.POSITIVE_INFINITY) return DELETED;
+  const isKept =
+    highestCounter(object) >= renewable || set.entries.some((entry) => isMarker(entry) || isSubtotal(entry));
+  return absentRow(isKept ? set : NO_MARKED_ENTRIES);
 }
 
 /** Returns a `mint` function for `withoutObsolete`. It reuses one counter for as long as that is high enough. */

@@ -12,8 +12,8 @@ import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { actorBytes, incarnationOf, readActor } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
-import { epochOfFlush } from '../versioning/counter.js';
 import { highestCounter, newestDot, siblingCount, withoutTrailer } from '../versioning/encoded.js';
+import { originAfterFlush } from '../versioning/object.js';
 import type { LockedKey } from './locked-key.js';
 import { Slot } from './slot.js';
 
@@ -37,22 +37,22 @@ export class Assumptions {
     if (leader === undefined || actor === undefined || (held !== null && mayHaveRows(held))) return undefined;
     const object = held && Buffer.from(withoutTrailer(held));
     if (object !== null) hybridClock.observe(highestCounter(object));
-    const absentEpoch = epochOfFlush(replica.flushedUpTo(address.db));
-    const slot = new Slot(this.quorum, { address, object, actor, absentEpoch }, leader, true);
+    const absentOrigin = originAfterFlush(replica.flushedUpTo(address.db));
+    const slot = new Slot(this.quorum, { address, object, actor, absentOrigin }, leader, true);
     slot.isAssumed = true;
     this.#slots.set(address.name, slot);
     return slot;
   }
 
   /** Returns the speculative slot of a newly locked key if it matches the lock grant. */
-  confirm({ address, object, actor, absentEpoch, readFailure }: LockedKey, leader: Target): Slot | undefined {
+  confirm({ address, object, actor, absentOrigin, readFailure }: LockedKey, leader: Target): Slot | undefined {
     const slot = this.#slots.get(address.name);
     if (slot === undefined || slot.leader.id !== leader.id || readFailure !== undefined) return undefined;
     const assumed = slot.key;
     const isSame =
       object === null || assumed.object === null ? object === assumed.object : object.equals(assumed.object);
     const isSameEpoch =
-      absentEpoch?.actor === assumed.absentEpoch?.actor && absentEpoch?.counter === assumed.absentEpoch?.counter;
+      absentOrigin?.actor === assumed.absentOrigin?.actor && absentOrigin?.counter === assumed.absentOrigin?.counter;
     return isSame && isSameEpoch && actor.equals(assumed.actor) ? slot : undefined;
   }
 

@@ -8,6 +8,7 @@ import { WORK_MS_MAX } from '../collections/limits.js';
 import type { LiveValue } from '../collections/live-value.js';
 import { ManyRows } from '../collections/many-rows.js';
 import { OneRow, type OneRowCache } from '../collections/one-row.js';
+import { listRemoval } from '../collections/row-removal.js';
 import { conflict, type Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
@@ -22,8 +23,7 @@ import { backdatedCounter } from '../quorum/successor.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import type { ObjectBytes } from '../versioning/codec.js';
-import type { Written } from '../versioning/encoded.js';
+import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { Assumptions } from './assumptions.js';
@@ -196,12 +196,20 @@ export class Batch {
     try {
       for (const [slot, all] of needs) {
         if (!slot.isManyRows) continue;
-        const ofElements = all.filter(({ kind }) => kind !== 'clock');
+        const ofElements = all.filter(({ kind }) => kind !== 'clock' && kind !== 'removal');
         const loaded = await (ofElements.length === 0
           ? large.completeRowClock(slot)
           : large.load(slot, slot.manyRows, ofElements));
         if (loaded instanceof ManyRows) slot.manyRows = loaded;
         else if (loaded !== undefined) return beforeWriting(loaded);
+        if (slot.removal !== undefined || !all.some(({ kind }) => kind === 'removal')) continue;
+        const removal = await listRemoval(
+          slot,
+          quorum.horizon.of(slot.address),
+          slot.leaderRows ?? large.localRows(slot.address),
+        );
+        if ('code' in removal) return beforeWriting(removal);
+        slot.removal = removal;
       }
       return undefined;
     } finally {

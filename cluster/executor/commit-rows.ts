@@ -1,34 +1,33 @@
 /** HOT PATH. The rows that a batch writes: each changed row is encoded once, as a final object under its leader's actor. */
+
 import assert from 'node:assert/strict';
 import { chunksByBytes, chunksOf } from '../bytes/chunks.js';
-import { clockAfter } from '../collections/data-type.js';
-import { hiddenBy } from '../collections/element-rows.js';
-import { type Growing, Growth } from '../collections/growth.js';
-import { keyStateOf, mayHaveRows } from '../collections/key-state.js';
+import { mayHaveRows } from '../collections/key-state.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { HEADER_REFRESH_MS } from '../collections/limits.js';
 import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
+import { writtenOver } from '../collections/row-writes.js';
 import type { Failure } from '../failure.js';
 import { sleep } from '../ports/timers.js';
 import { type BatchContent, packRows, rowBytes } from '../quorum/batches/batch-message.js';
 import { addReplicaSets, hasWitness, type ReplicaSet } from '../quorum/batches/batch-route.js';
-import { isPrimary, placementOf, unreachableQuorum } from '../quorum/key-placement.js';
+import { isPrimary, placementOf } from '../quorum/key-placement.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { isElement } from '../ring/address.js';
 import { BULK_ROWS_MIN } from '../storage/replica/limits.js';
 import { DISK_FULL, grows } from '../storage/replica/replica.js';
-import { clockIn } from '../versioning/codec.js';
-import { collectionClock, elementCount } from '../versioning/collection.js';
-import { clockCounter, soleValue } from '../versioning/encoded.js';
+import { siblingContentBytes } from '../versioning/codec.js';
+import { collectionTypeOf, elementCount } from '../versioning/collection.js';
+import { clockCounter, siblingsOffset, soleValue } from '../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
-import { keyExpiryMs } from '../versioning/key-expiry.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import { refreshHeader } from '../versioning/merging/header-write.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
 import type { Batch } from './batch.js';
+import { convert } from './convert.js';
 import type { Job } from './job.js';
 import { PREFETCHED_ROWS } from './limits.js';
-import { LEADER_GONE } from './locked-key.js';
 import type { Slot } from './slot.js';
 
 /** A final row, with the leader of its key. */
@@ -115,10 +114,12 @@ export class CommitRows {
     if (object === key.object || object === null) return undefined;
     if ('code' in object) return object;
     const value = commands && soleValue(object, COLLECTION);
-    if (value && (value.length > quorum.thresholds.smallBytesMax || elementCount(value) > oneRowElementsMax))
-      return 'slow';
+    const bytes = value === undefined ? 0 : siblingContentBytes(object, siblingsOffset(object));
+    if (value && (bytes > quorum.thresholds.smallBytesMax || elementCount(value) > oneRowElementsMax)) return 'slow';
     slot.object = object;
     this.rows.push({ address: slot.address, object, leader: slot.leader });
+    for (const row of slot.removedRows) this.rows.push({ ...row, leader: slot.leader });
+    this.#hasConversion ||= slot.removedRows.length > 0;
     return undefined;
   }
 
@@ -130,10 +131,11 @@ export class CommitRows {
     if (drained !== undefined) return (await this.#encodeLoaded(slot, manyRows, drained)) ?? this.#encodeHeader(slot);
     const { thresholds, world } = this.batch.deps.quorum;
     this.#isUntracked = this.#hasSpreadWrite = true;
-    for (const chunk of chunksOf(manyRows.log.drain(), thresholds.writeRowsPerStep)) {
+    const { changes, writes } = manyRows.log.drain();
+    for (const chunk of chunksOf(changes, thresholds.writeRowsPerStep)) {
       const from = this.rows.length;
       const failure =
-        (await this.#encodeLoaded(slot, manyRows, manyRows.dirtyRows(new Map(chunk)))) ??
+        (await this.#encodeLoaded(slot, manyRows, manyRows.dirtyRows({ changes: new Map(chunk), writes }))) ??
         (mayPack ? this.pack(from) : undefined);
       if (failure !== undefined) return failure;
       this.batch.keepAlive();
@@ -229,13 +231,16 @@ export class CommitRows {
     const { changed, source } = rows;
     if (changed.size > 0 && dirty.some(({ name }) => changed.has(name))) return KEEPS_CHANGING;
     const before = this.rows.length;
-    const { counter: fresh } = slot.nextDot();
+    const fresh = slot.nextDot();
     for (let at = 0; at < dirty.length; at++) {
       if (at % PREFETCHED_ROWS === 0 && dirty.length - at >= PREFETCHED_ROWS / 8)
         this.#prefetch(dirty.slice(at, at + PREFETCHED_ROWS));
-      const { address, written, counter } = dirty[at];
-      const stored = source.peek(address);
-      const object = stored === undefined ? undefined : slot.successor(stored, undefined, [written], counter ?? fresh);
+      const { address, element } = dirty[at];
+      const [stored, dot] = [source.peek(address), element?.dot ?? fresh];
+      const object =
+        stored === undefined
+          ? undefined
+          : slot.successor(stored, undefined, [writtenOver(stored, dirty[at], rows.header, dot, slot)], dot.counter);
       if (object === undefined || 'code' in object) {
         this.rows.length = before;
         return object ?? 'slow';
@@ -270,11 +275,15 @@ export class CommitRows {
     if (slot.isFlushed) return undefined;
     const { object, held } = slot;
     assert(object !== null && held.newest !== undefined, 'rows are written without a header');
-    const sinceCounter = slot.nextDot().counter - clockCounter(object, slot.key.actor);
-    // With links, every commit rewrites the header, because any deletion at another site may be concurrent.
-    if (slot.siteId !== undefined || sinceCounter > HEADER_REFRESH_MS * COUNTERS_PER_MS) {
+    const dot = slot.nextDot();
+    const isStale = dot.counter - clockCounter(object, slot.key.actor) > HEADER_REFRESH_MS * COUNTERS_PER_MS;
+    // If the key may be written elsewhere, every commit rewrites the header, because any deletion may be concurrent.
+    if (isStale || held.stored.length > 1 || this.batch.deps.quorum.horizon.mayConflict(slot.address)) {
       const { expiryMs, value } = held.newest;
-      const failure = this.batch.replace(slot, { tombstone: false, kind: LARGE, expiryMs, value });
+      const header = slot.writesHistories
+        ? refreshHeader(collectionTypeOf(value), held.stored, slot.revision(dot))
+        : { tombstone: false, kind: LARGE, expiryMs, value };
+      const failure = this.batch.replace(slot, header, dot.counter);
       if (failure !== undefined) return failure;
     }
     if (slot.object === slot.key.object || slot.object === null) return undefined;
@@ -285,46 +294,11 @@ export class CommitRows {
 
   /** Writes the rows of a collection that has outgrown one row, and adds its header. */
   async #grow(slot: Slot): Promise<Failure | undefined> {
-    const batch = this.batch;
-    const { large, quorum, reader } = batch.deps;
-    const { address, key, object } = slot;
-    const unreachable = batch.strict === undefined ? unreachableQuorum(quorum, address) : undefined;
-    if (unreachable !== undefined || !(await batch.holdsLocks())) return unreachable ?? LEADER_GONE;
-    const live = slot.oneRow ?? large.decode(slot.held, slot);
-    const { held, type } = live;
-    assert(type.name !== undefined, 'only collections can be converted to many rows');
-    const before = keyStateOf(quorum, address, key.object, slot.nowMs).newest;
-    // Strict keys get new dots: their replicas store only committed values, and have no concurrent writes to merge.
-    const keepsDots = batch.strict === undefined && before?.kind === COLLECTION;
-    const source = slot.leaderRows ?? large.localRows(address);
-    const growth = new Growth(quorum, source, batch.strict?.stagedRows(address) ?? source, () => batch.keepAlive());
-    const growing: Growing = {
-      address,
-      type: type.name,
-      clock: clockAfter(held, slot.nextDot()),
-      committed: keepsDots ? collectionClock(before.value) : new Map(),
-      keyClock: object === null ? new Map() : clockIn(object),
-      hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? new Map(),
-      elements: () => live.each(),
-      deferred: live.deferred ?? [],
-      rowsWithHeaderMax: this.#rowsWithHeaderMax(slot),
-    };
-    const grown = await growth.grow(growing, slot.nextDot());
-    if ('code' in grown || slot.isFlushed) return 'code' in grown ? grown : undefined;
-    const expiryMs = held.newest === undefined ? 0 : keyExpiryMs(held.newest);
-    const failure = batch.replace(slot, {
-      tombstone: false,
-      kind: LARGE,
-      expiryMs,
-      value: reader.encodeHeader(grown.header),
-    });
-    if (failure !== undefined || slot.object === null) return failure;
-    if (grown.rowNames !== undefined && source.isLocal) large.recordGrown(address, grown.rowNames);
-    if (slot.remoteLeader === undefined) large.sync.markSynced(address);
-    this.#hasConversion ||= grown.rows.length > 0;
-    quorum.paths.conversion++;
-    for (const row of grown.rows) this.rows.push({ ...row, leader: slot.leader });
-    this.rows.push({ address, object: slot.object, leader: slot.leader });
+    const rows = await convert(this.batch, slot, this.#rowsWithHeaderMax(slot));
+    if ('code' in rows || slot.isFlushed || slot.object === null) return 'code' in rows ? rows : undefined;
+    this.#hasConversion ||= rows.length > 0;
+    for (const row of [...rows, { address: slot.address, object: slot.object }])
+      this.rows.push({ ...row, leader: slot.leader });
     return undefined;
   }
 

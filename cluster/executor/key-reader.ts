@@ -5,6 +5,7 @@
 
 import { chunksOf } from '../bytes/chunks.js';
 import { copyOf } from '../bytes/short-bytes.js';
+import { Absorber } from '../collections/absorber.js';
 import { oneRowSibling } from '../collections/conversion.js';
 import { Growth } from '../collections/growth.js';
 import { hideByHeader, keyStateOf, mayHaveRows } from '../collections/key-state.js';
@@ -24,11 +25,20 @@ import { finalRow } from '../quorum/row-put.js';
 import { backdatedCounter, successorOf } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../versioning/codec.js';
-import { epochOfFlush } from '../versioning/counter.js';
-import { highestCounter, joinBytes, objectLength, siblingCount, withoutTrailer } from '../versioning/encoded.js';
+import {
+  hasHistory,
+  highestCounter,
+  joinBytes,
+  objectLength,
+  siblingCount,
+  someHistory,
+  withoutTrailer,
+} from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader, encodeHeader } from '../versioning/large-collection.js';
+import { refersToRows } from '../versioning/merging/history.js';
+import { originAfterFlush } from '../versioning/object.js';
 import { READ_BATCH_SIZE } from './limits.js';
 import type { LockedKey, LockRequest } from './locked-key.js';
 
@@ -41,11 +51,15 @@ export interface QuorumRead {
 const NOT_READ: QuorumRead = { failure: undefined, object: undefined };
 
 export class KeyReader {
+  readonly #absorber: Absorber;
+
   constructor(
     private readonly quorum: QuorumDependencies,
     private readonly large: LargeCollections,
     private readonly mayWriteFormat9: () => boolean,
-  ) {}
+  ) {
+    this.#absorber = new Absorber(quorum, large);
+  }
 
   /**
    * HOT PATH. Reads the key from the local replica only. Returns undefined if it is not in memory or has siblings to
@@ -54,7 +68,8 @@ export class KeyReader {
   readNow(address: Address): LockedKey | undefined {
     const { replica } = this.quorum;
     const local = replica.serves(address.partition) ? replica.peek(address) : undefined;
-    if (local === undefined || (local !== null && siblingCount(local) > 1)) return undefined;
+    if (local === undefined) return undefined;
+    if (local !== null && (siblingCount(local) > 1 || !this.#absorber.isAbsorbed(address, local))) return undefined;
     return this.#locked(address, local, NOT_READ);
   }
 
@@ -112,7 +127,17 @@ export class KeyReader {
         local = replica.peek(address);
       }
       if (local === undefined) return KEEPS_CHANGING;
-      const key = this.#locked(address, local, reads[at]);
+      let key = this.#locked(address, local, reads[at]);
+      if (
+        request.reads &&
+        key.object !== null &&
+        hasHistory(key.object) &&
+        !this.#absorber.isAbsorbed(address, key.object)
+      ) {
+        const absorbed = await this.#absorber.absorb({ address, object: key.object, actor: key.actor });
+        if ('code' in absorbed) return beforeWriting(absorbed);
+        key = { ...key, object: absorbed };
+      }
       const { object } = key;
       const mayBeLarge = request.reads && object !== null && mayHaveRows(object);
       const resolved =
@@ -137,14 +162,15 @@ export class KeyReader {
     const joined = local === null || survivors === undefined ? (local ?? survivors) : joinBytes(local, survivors);
     // A collection with element rows must use this node's current actor, the only one that is also valid for those
     // rows.
-    const minting = replica.mintingActor(joined !== undefined && mayHaveRows(joined) ? null : local);
+    const hasRows = joined !== undefined && (mayHaveRows(joined) || someHistory(joined, refersToRows));
+    const minting = replica.mintingActor(hasRows ? null : local);
     // Copy the bytes, because later writes reuse the replica's memory.
     const actor = minting === identity.actorBytes ? minting : Buffer.from(minting);
     const object = joined === undefined ? null : copyOf(joined, 0, objectLength(joined));
     if (object !== null) hybridClock.observe(highestCounter(object));
     const isBlind = local === null && read === undefined && (failure !== undefined || this.#hasNoPrimary(address));
-    const absentEpoch = isBlind ? undefined : epochOfFlush(replica.flushedUpTo(address.db));
-    return { address, object, actor, absentEpoch, readFailure: failure };
+    const absentOrigin = isBlind ? undefined : originAfterFlush(replica.flushedUpTo(address.db));
+    return { address, object, actor, absentOrigin, readFailure: failure };
   }
 
   #hasNoPrimary(address: Address): boolean {
@@ -152,7 +178,7 @@ export class KeyReader {
     return !isPrimary && firstReachable(targets, n) === undefined;
   }
 
-  /** Merges a one-row sibling into a many-row collection, and adds the row metadata that the lock request asks for. */
+  /** Merges a one-row sibling of format 10 into a many-row collection, and adds the row metadata that the lock request asks for. */
   async #resolveRows(
     { address, isStrict, rows }: LockRequest,
     key: LockedKey,
@@ -160,7 +186,7 @@ export class KeyReader {
   ): Promise<LockedKey | Failure> {
     const quorum = this.quorum;
     const held = keyStateOf(quorum, address, object, quorum.world.clock.nowMs());
-    const sibling = oneRowSibling(object, held);
+    const sibling = hasHistory(object) ? undefined : oneRowSibling(object, held);
     if (held.newest?.kind !== LARGE || (sibling === undefined && rows === undefined)) return key;
     const { elements } = quorum.replica;
     hideByHeader(elements, address, held);

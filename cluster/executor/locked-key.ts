@@ -62,7 +62,7 @@ export interface LockedKey {
   /** 8 bytes: the leader's actor for the key. Only the holder of the lock may use it. */
   readonly actor: Buffer;
   /** The epoch of a missing key. Undefined if the leader cannot know that the key is missing. */
-  readonly absentEpoch: Dot | undefined;
+  readonly absentOrigin: Dot | undefined;
   /** Set if the quorum read failed. `object` is then only the leader's local version. */
   readonly readFailure?: Failure | undefined;
   readonly summary?: Summary | undefined;

@@ -3,12 +3,14 @@
  * it, its decoded value.
  */
 
+import assert from 'node:assert/strict';
 import type { KeyState } from '../collections/data-type.js';
 import type { KeyContext } from '../collections/key-command.js';
 import { keyStateOf, mayHaveRows } from '../collections/key-state.js';
 import type { LargeKey } from '../collections/large-collections.js';
 import type { ManyRows } from '../collections/many-rows.js';
 import type { OneRow } from '../collections/one-row.js';
+import type { Removal, RemovedKey } from '../collections/row-removal.js';
 import type { RowSource } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
@@ -17,26 +19,33 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
 import { highestSeen, siblingsRefusal, successorOf } from '../quorum/successor.js';
+import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { Summary } from '../storage/counts/tally.js';
 import type { UpdateEnv } from '../updates/update-kind.js';
-import type { ActorId } from '../versioning/actor.js';
+import type { ActorId, SiteId } from '../versioning/actor.js';
 import { readActor } from '../versioning/actor.js';
-import type { ObjectBytes } from '../versioning/codec.js';
+import type { ObjectBytes, Written } from '../versioning/codec.js';
 import { clockIn } from '../versioning/codec.js';
-import type { Written } from '../versioning/encoded.js';
+import { hasHistory } from '../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
 import { LARGE } from '../versioning/kinds.js';
+import type { LargeHeader } from '../versioning/large-collection.js';
+import { decodeHeader } from '../versioning/large-collection.js';
+import { NO_MARKS } from '../versioning/merging/idle-actors.js';
+import type { HiddenRows, RevisedKey, Revision } from '../versioning/merging/revision.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
 import { joinClocks } from '../versioning/object.js';
-import type { SiteId } from '../versioning/site-groups.js';
 import type { Peer } from '../wire/peer.js';
 import type { LockedKey } from './locked-key.js';
 
 const POSITIONS_PER_SITE = 4096;
+const NO_ROWS: readonly FinalRow[] = [];
 
-export class Slot implements KeyContext, LargeKey {
+export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   readonly address: Address;
+  /** A key that has a history was written by a node that knew that all sites can read one. */
+  readonly writesHistories: boolean;
   readonly flushedUpTo: number;
   /** The key's object, including the batch's writes except those still in a decoded value's log. */
   object: ObjectBytes | null;
@@ -50,6 +59,8 @@ export class Slot implements KeyContext, LargeKey {
   summary: Summary | undefined;
   leaderRows: RowSource | undefined;
   clockAtPeers: VersionVector | undefined;
+  /** What a deletion of the many-row collection removes. Set only if the key may be written elsewhere. */
+  removal: Removal | undefined;
   /** Whether jobs ran on this slot speculatively, before the key was locked. */
   isAssumed = false;
   /** The wall-clock time of the job that is using the slot. */
@@ -71,6 +82,7 @@ export class Slot implements KeyContext, LargeKey {
     this.address = key.address;
     this.object = key.object;
     this.summary = key.summary;
+    this.writesHistories = quorum.horizon.writesHistories || (key.object !== null && hasHistory(key.object));
     this.flushedUpTo = quorum.replica.flushedUpTo(key.address.db);
   }
 
@@ -85,6 +97,29 @@ export class Slot implements KeyContext, LargeKey {
 
   get siteId(): SiteId | undefined {
     return this.quorum.site.id;
+  }
+
+  get rewritesUnchanged(): boolean {
+    const { horizon, site } = this.quorum;
+    return horizon.mayConflict(this.address) && !site.hasHome(this.address);
+  }
+
+  get absentOrigin(): Dot | undefined {
+    return this.key.absentOrigin;
+  }
+
+  get reapedBefore(): number | undefined {
+    const { hybridClock, site } = this.quorum;
+    return site.id && Math.max(1, hybridClock.nowUs() - site.tombstoneGraceMs * COUNTERS_PER_MS);
+  }
+
+  get hiddenRows(): HiddenRows {
+    return this.removal ?? { clock: joinClocks(this.keyClock, this.rowClock), isAwaiting: false };
+  }
+
+  /** The tombstones to commit, if the many-row collection has been deleted or replaced. */
+  get removedRows(): readonly FinalRow[] {
+    return this.removal === undefined || this.isManyRows ? NO_ROWS : this.removal.rows;
   }
 
   get random(): Random {
@@ -133,6 +168,16 @@ export class Slot implements KeyContext, LargeKey {
     return object !== null && mayHaveRows(object) && this.held.newest?.kind === LARGE;
   }
 
+  /** Only if `isManyRows`. */
+  get header(): LargeHeader {
+    assert(this.held.newest !== undefined, 'a collection has no header');
+    return decodeHeader(this.held.newest.value);
+  }
+
+  get keyClock(): VersionVector {
+    return this.object === null ? NO_MARKS : clockIn(this.object);
+  }
+
   /** The combined vector clock of the element rows. It is complete only after the rows have been verified. */
   get rowClock(): VersionVector {
     const clock = this.leaderRows?.clock() ?? this.quorum.replica.elements.clock(this.address);
@@ -154,15 +199,16 @@ export class Slot implements KeyContext, LargeKey {
   /** Whether the header or the rows show recent writes by another site, of which some may not have arrived. */
   awaitsRemoteRows(): boolean {
     const { site } = this.quorum;
-    return (
-      site.isShared(this.address) &&
-      this.object !== null &&
-      site.mayLackRows(joinClocks(clockIn(this.object), this.rowClock))
-    );
+    return site.isShared(this.address) && site.mayLackRows(joinClocks(this.keyClock, this.rowClock));
   }
 
   nextDot(): Dot {
     return { actor: this.actorId, counter: this.quorum.hybridClock.next() };
+  }
+
+  revision(dot: Dot, nowMs = this.nowMs): Revision {
+    const { settled, prunable, renewable, aheadMs } = this.quorum.horizon.settling(this.address, dot.counter);
+    return { settled, prunable, renewable, aheadMs, dot, nowMs, key: this };
   }
 
   /** Returns the object with all of the batch's writes applied. The decoded value is kept. */
@@ -194,16 +240,14 @@ export class Slot implements KeyContext, LargeKey {
   }
 
   updateContext(): UpdateEnv {
-    const { hybridClock, keyspaces, site } = this.quorum;
+    const { keyspaces, site } = this.quorum;
     return {
       nowMs: this.nowMs,
       newestDecides: keyspaces.ofRow(this.address).reconcile === 'newest',
+      revise: this.writesHistories ? () => this.revision(this.nextDot()) : undefined,
       actor: this.actorId,
-      absentEpoch: this.key.absentEpoch,
-      site: site.id && {
-        id: site.id,
-        reapedBefore: Math.max(1, hybridClock.nowUs() - site.tombstoneGraceMs * COUNTERS_PER_MS),
-      },
+      absentOrigin: this.absentOrigin,
+      site: site.id && { id: site.id, reapedBefore: this.reapedBefore ?? 1 },
       elementsSeen: () => this.rowClock,
     };
   }

@@ -7,8 +7,7 @@ import type { Target } from '../placement/target.js';
 import type { RowsToWrite } from '../quorum/row-put.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../versioning/codec.js';
-import type { Written } from '../versioning/encoded.js';
+import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { Slot } from './slot.js';
 
 /** `object` is null if the key is missing, or undefined if it must be read in a transaction. */

@@ -13,10 +13,11 @@ import { NotLoaded } from '../collections/data-type.js';
 import type { CommandRequest, KeyCommand, Need, Work } from '../collections/key-command.js';
 import { runToCompletion } from '../collections/key-command.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
-import { CACHED_ROW_BYTES_MIN } from '../collections/limits.js';
+import { CACHED_ROW_BYTES_MIN, REMOVED_ROWS_MAX } from '../collections/limits.js';
 import type { LiveValue } from '../collections/live-value.js';
 import { ManyRows } from '../collections/many-rows.js';
 import { OneRow } from '../collections/one-row.js';
+import { removalByClock } from '../collections/row-removal.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
@@ -26,12 +27,15 @@ import { tryFastIncrement } from '../updates/increment.js';
 import type { Update } from '../updates/update.js';
 import { applyRetry, applyUpdate } from '../updates/update.js';
 import type { UpdateOutcome } from '../updates/update-kind.js';
-import { deletionClock } from '../updates/update-kind.js';
-import { type CollectionType, collectionTypeOf, encodeSeen } from '../versioning/collection.js';
-import type { Written } from '../versioning/encoded.js';
+import { tombstoneOf } from '../updates/update-kind.js';
+import type { Written } from '../versioning/codec.js';
+import { type CollectionType, collectionTypeOf } from '../versioning/collection.js';
 import { keyExpiryMs } from '../versioning/key-expiry.js';
 import { COLLECTION } from '../versioning/kinds.js';
+import { deletionClock } from '../versioning/large-collection.js';
 import type { VersionVector } from '../versioning/object.js';
+import { joinClocks } from '../versioning/object.js';
+import { stagingActorsOf } from '../versioning/staged-rows.js';
 import type { KeyPrefetcher } from '../wire/messages.js';
 import type { Batch } from './batch.js';
 import type {
@@ -55,6 +59,7 @@ const PREVIOUS_UNKNOWN: Failure = {
   reason: 'the coordinator became unreachable, and its update can not be distinguished from the previous value',
 };
 const NEEDS_CLOCK: Need = { kind: 'clock' };
+const NEEDS_REMOVAL: Need = { kind: 'removal' };
 const NEEDS_ALL: Need = { kind: 'all' };
 const NO_KEYS: readonly Address[] = [];
 
@@ -173,12 +178,11 @@ export class Tx implements Keys {
     if (slot === undefined || (change.kind !== 'increment' && !this.#hasAllRows(slot))) return STUCK;
     const failure = this.#batch.materialize(slot);
     if (failure !== undefined) return failure;
-    const { object } = slot;
-    let outcome: UpdateOutcome | undefined;
-    if (ranSince !== undefined) outcome = applyRetry(object, change, slot.updateContext(), ranSince);
-    else if (change.kind === 'increment' && (object !== null || slot.siteId === undefined))
-      outcome = tryFastIncrement(object, change, slot.key.actor, this.#nowMs, slot.key.absentEpoch);
-    if (ranSince === undefined) outcome ??= applyUpdate(object, change, slot.updateContext());
+    let outcome = this.#apply(slot, change, ranSince);
+    if (outcome?.written?.[0].tombstone === true && slot.isManyRows && slot.removal === undefined) {
+      if (!this.#mayRemove(slot)) return STUCK;
+      if (slot.removal !== undefined) outcome = this.#apply(slot, change, ranSince);
+    }
     if (outcome === undefined) return PREVIOUS_UNKNOWN;
     const { refusal, written, context, backdateUs } = outcome;
     if (refusal !== undefined) return { code: 'NotApplicable', reason: refusal };
@@ -256,6 +260,16 @@ export class Tx implements Keys {
     run(this, () => done(undefined));
   }
 
+  #apply(slot: Slot, change: Update, ranSince: number | undefined): UpdateOutcome | undefined {
+    // A TTL for a collection without elements would later hide the concurrent writes of others.
+    const object = change.kind === 'expire' && this.#isOnlyHeader(slot) ? null : slot.object;
+    if (ranSince !== undefined) return applyRetry(object, change, slot.updateContext(), ranSince);
+    const { hybridClock } = this.#batch.deps.quorum;
+    const isFast = change.kind === 'increment' && object !== null;
+    const fast = isFast ? tryFastIncrement(object, change, slot.actorId, this.#nowMs, hybridClock.nowUs()) : undefined;
+    return fast ?? applyUpdate(object, change, slot.updateContext());
+  }
+
   *#runInSteps(slot: Slot, live: LiveValue | undefined, length: number, work: Work<Buffer>): Work<Buffer | undefined> {
     // Add the undo entry first, because the job may be abandoned at any yield.
     if (live !== undefined) this.#batch.logWrite(slot, live, length);
@@ -291,14 +305,15 @@ export class Tx implements Keys {
     } else if (!staysLive && live instanceof ManyRows) {
       const mayLackRows = slot.key.mayLackRows === true || batch.deps.large.sync.mayLackRows(slot.address);
       if (batch.strict === undefined && mayLackRows) return reply;
-      if (slot.awaitsRemoteRows() || batch.deps.quorum.site.writeRefusal(slot.address) !== undefined) return reply;
+      // A read leaves the header until the rows of other sites have arrived. So does a write in format 10.
+      const mayWait = !slot.writesHistories || live.log.length === length || this.#isHuge(slot);
+      if ((mayWait && slot.awaitsRemoteRows()) || batch.deps.quorum.site.writeRefusal(slot.address) !== undefined)
+        return reply;
       // Delete the empty collection. This can also follow a read, if all elements have expired or a concurrent deletion
       // has hidden them.
-      failure = batch.replace(slot, {
-        tombstone: true,
-        expiryMs: 0,
-        value: encodeSeen(deletionClock(live.header, slot.rowClock)),
-      });
+      if (!this.#mayRemove(slot)) return undefined;
+      const { stored, values } = slot.held;
+      failure = batch.replace(slot, tombstoneOf({ siblings: stored, values }, slot.updateContext()));
     }
     return failure === undefined ? reply : this.#fail(failure);
   }
@@ -308,7 +323,10 @@ export class Tx implements Keys {
     const { type } = command;
     if (type?.replaces === true) {
       const failure = this.#batch.materialize(slot);
-      return failure === undefined ? OneRow.open(type, slot.held, slot) : this.#fail(failure);
+      if (failure !== undefined) return this.#fail(failure);
+      if (!slot.isManyRows) return OneRow.open(type, slot.held, slot);
+      if (!this.#hasAllRows(slot) || !this.#mayRemove(slot)) return undefined;
+      return OneRow.open(type, { ...slot.held, seen: deletionClock(slot.header, slot.rowClock) }, slot);
     }
     if (!slot.isManyRows) return this.#oneRow(slot, type);
     const { manyRows, held } = slot;
@@ -331,8 +349,9 @@ export class Tx implements Keys {
     const { newest } = held;
     if (object === null) {
       // With eviction enabled, tombstones are reaped early. Rows of an evicted collection may remain, and must stay
-      // hidden.
-      const seen = type?.name !== undefined && isCache() ? new Map(slot.rowClock) : held.seen;
+      // hidden. The staging actor keeps this clock from being pruned.
+      const rows = type?.name !== undefined && isCache() ? slot.rowClock : undefined;
+      const seen = rows?.size ? joinClocks(rows, new Map([[stagingActorsOf(slot.actorId)[0], 1]])) : held.seen;
       return type && OneRow.open(type, seen === held.seen ? held : { ...held, seen }, slot);
     }
     if (newest?.kind !== COLLECTION) return type && OneRow.open(type, held, slot);
@@ -365,6 +384,27 @@ export class Tx implements Keys {
     if (!slot.isManyRows || this.#batch.deps.large.hasRowClock(slot)) return true;
     this.#recordNeed(slot, NEEDS_CLOCK, true);
     return false;
+  }
+
+  /** Whether it is known what a deletion of the many-row collection removes. If not, the job must be rerun once it is. */
+  #mayRemove(slot: Slot): boolean {
+    const { deps, strict } = this.#batch;
+    const { horizon } = deps.quorum;
+    if (!slot.writesHistories || strict !== undefined || !horizon.mayConflict(slot.address)) return true;
+    slot.removal ??= removalByClock(slot, horizon.of(slot.address), this.#isHuge(slot));
+    if (slot.removal === undefined) this.#recordNeed(slot, NEEDS_REMOVAL, true);
+    return slot.removal !== undefined;
+  }
+
+  #isOnlyHeader(slot: Slot): boolean {
+    if (!slot.isManyRows) return false;
+    return (slot.manyRows?.size ?? this.#batch.deps.large.verifiedSummary(slot)?.count) === 0;
+  }
+
+  /** Whether a deletion cannot remove rows singly, because they are too many or this node lacks some. */
+  #isHuge(slot: Slot): boolean {
+    const { large } = this.#batch.deps;
+    return (large.verifiedSummary(slot)?.count ?? Number.POSITIVE_INFINITY) > REMOVED_ROWS_MAX;
   }
 
   /**

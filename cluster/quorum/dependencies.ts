@@ -17,6 +17,7 @@ import type { ActorId } from '../versioning/actor.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
 import type { LeaderView } from './eligibility/leader-view.js';
 import type { HedgeQueue } from './hedge.js';
+import type { Horizon } from './horizon.js';
 import type { SiteView } from './site-view.js';
 import type { WritesInFlight } from './writes-in-flight.js';
 
@@ -80,4 +81,4 @@ export interface WriteDependencies extends PlacementDependencies, VersioningDepe
 }
 
 /** For the layers that both read and write, as the leader of keys. */
-export type QuorumDependencies = ReadDependencies & WriteDependencies;
+export type QuorumDependencies = ReadDependencies & WriteDependencies & { readonly horizon: Horizon };

@@ -1,8 +1,7 @@
 /** The arguments and the result of `replicate`. */
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
-import type { ObjectBytes } from '../versioning/codec.js';
-import type { Written } from '../versioning/encoded.js';
+import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
 
 /** One row of a write. */

@@ -4,9 +4,8 @@ import type { Failure } from '../failure.js';
 import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
 import type { Address, KeyCursor } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import type { ActorId } from '../versioning/actor.js';
+import type { ActorId, SiteId } from '../versioning/actor.js';
 import type { VersionVector } from '../versioning/object.js';
-import type { SiteId } from '../versioning/site-groups.js';
 export interface HomeRule {
   readonly prefix: string;
   /** Undefined if this site may write the keys. */
@@ -30,12 +29,17 @@ export class SiteView {
   homes: readonly HomeRule[] = [];
   /** Every site has all writes that any site acknowledged before this hybrid time. */
   horizon = Number.POSITIVE_INFINITY;
+  /** Every site has all writes that are concurrent with a write before this hybrid time. */
+  settled = 0;
   /** This site may reap tombstones that were written before this hybrid time. */
   reapableBefore = Number.POSITIVE_INFINITY;
   /** Estimated bytes that this node would have freed by now if all sites had its writes. */
   readonly retained = { tombstoneBytes: 0, elementBytes: 0 };
+  /** Whether `retained` exceeds half of `link-retain-bytes`. */
+  isShortOfSpace = false;
   /** Called when a replica has not stored a write that this node coordinated. */
   onMissed: (id: NodeId) => void = () => undefined;
+  #passed = { horizon: 0, at: 0 };
 
   constructor(
     readonly tombstoneGraceMs: number,
@@ -52,6 +56,16 @@ export class SiteView {
     return this.id !== undefined && !this.keyspaces.ofRow(row).isLocal;
   }
 
+  /** `now` is the hybrid time. A time is settled once the horizon has passed it, and then the moment when it did. */
+  advanceHorizon(horizon: number, now: number): void {
+    this.horizon = horizon;
+    if (!this.isLinked) this.#passed = { horizon: 0, at: 0 };
+    else if (horizon > this.#passed.at) {
+      this.settled = this.#passed.horizon;
+      this.#passed = { horizon, at: now };
+    }
+  }
+
   horizonOf(row: KeyCursor): number {
     return this.isShared(row) ? this.horizon : Number.POSITIVE_INFINITY;
   }
@@ -59,6 +73,11 @@ export class SiteView {
   /** HOT PATH. Returns a failure if the key has a home, and this site may not write it. */
   writeRefusal({ key }: Pick<Address, 'key'>): Failure | undefined {
     return this.homes.length === 0 ? undefined : this.#homeOf(key)?.refusal;
+  }
+
+  /** Whether only one site writes the key. */
+  hasHome({ key }: Pick<Address, 'key'>): boolean {
+    return this.homes.length > 0 && this.#homeOf(key) !== undefined;
   }
 
   /** Only the home of a strict key may read or write it. */

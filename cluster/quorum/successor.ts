@@ -3,7 +3,7 @@
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import { readActor } from '../versioning/actor.js';
-import { decodeObject, encodeObject, type ObjectBytes } from '../versioning/codec.js';
+import { decodeObject, encodeObject, type ObjectBytes, type Written } from '../versioning/codec.js';
 import {
   clockEntryCount,
   clockHasActor,
@@ -12,7 +12,6 @@ import {
   joinBytes,
   objectLength,
   siblingCount,
-  type Written,
 } from '../versioning/encoded.js';
 import { put, truncateClock, type VersionedObject, type VersionVector } from '../versioning/object.js';
 import type { VersioningDependencies } from './dependencies.js';

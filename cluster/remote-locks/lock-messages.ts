@@ -137,11 +137,11 @@ export function failureIn(response: Buffer): Failure | undefined {
 
 export function encodeGranted({ counter, keys, epochConfig }: Granted, isDiskShort = false): Buffer {
   const writer = new FieldWriter().u8(0).u64(counter);
-  for (const { object, actor, absentEpoch, summary, atLeader, mayLackRows } of keys) {
+  for (const { object, actor, absentOrigin, summary, atLeader, mayLackRows } of keys) {
     const ofRows = (atLeader === undefined ? 0 : HAS_CLOCK) + (atLeader?.extent === undefined ? 0 : HAS_EXTENT);
-    const ofKey = (absentEpoch === undefined ? 0 : HAS_EPOCH) + (summary === undefined ? 0 : HAS_SUMMARY);
+    const ofKey = (absentOrigin === undefined ? 0 : HAS_EPOCH) + (summary === undefined ? 0 : HAS_SUMMARY);
     writer.raw(actor).u8(ofKey + ofRows + (isDiskShort ? IS_LEADER_FULL : 0) + (mayLackRows ? MAY_LACK_ROWS : 0));
-    if (absentEpoch !== undefined) writer.hex(absentEpoch.actor, ACTOR_BYTES).u64(absentEpoch.counter);
+    if (absentOrigin !== undefined) writer.hex(absentOrigin.actor, ACTOR_BYTES).u64(absentOrigin.counter);
     writer.optionalBytes(object === null ? undefined : withoutTrailer(object));
     if (summary !== undefined) writer.u64(summary.count).u32(summary.sum);
     if (atLeader !== undefined) CLOCK.write(writer, atLeader.clock);
@@ -160,13 +160,13 @@ export function decodeGranted(response: Buffer, wanted: readonly LockRequest[]):
   const keys = wanted.map(({ address }): LockedKey => {
     const actor = reader.raw(ACTOR_BYTES);
     const flags = reader.u8();
-    const absentEpoch =
+    const absentOrigin =
       (flags & HAS_EPOCH) === 0 ? undefined : { actor: reader.hex(ACTOR_BYTES) as ActorId, counter: reader.u64() };
     const object = checked(reader.optionalBytes()) ?? null;
     const summary = (flags & HAS_SUMMARY) === 0 ? undefined : { count: reader.u64(), sum: reader.u32() };
     const clock = (flags & HAS_CLOCK) === 0 ? undefined : CLOCK.read(reader);
     const extent = (flags & HAS_EXTENT) === 0 ? undefined : readExtent(reader);
-    const key = { address, actor, absentEpoch, object, summary, atLeader: clock && { clock, extent } };
+    const key = { address, actor, absentOrigin, object, summary, atLeader: clock && { clock, extent } };
     if ((flags & (IS_LEADER_FULL | MAY_LACK_ROWS)) === 0) return key;
     return {
       ...key,

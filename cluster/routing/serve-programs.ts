@@ -2,6 +2,7 @@
 
 import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
+import { mayHaveRows } from '../collections/key-state.js';
 import type { Batch } from '../executor/batch.js';
 import type { QueuePosition } from '../executor/executor.js';
 import { Job, type JobClient } from '../executor/job.js';
@@ -14,7 +15,7 @@ import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { hasKind } from '../versioning/encoded.js';
-import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import { COLLECTION } from '../versioning/kinds.js';
 import { decodeStamp, isPast, STAMP_BYTES } from '../wire/forward-stamp.js';
 import type { QueryResponder } from '../wire/queries.js';
 import type { RoutingDependencies } from './dependencies.js';
@@ -87,7 +88,7 @@ class ReceivedJob extends Job implements ProgramResult {
         object.length > this.node.quorum.thresholds.replyObjectBytesMax
       )
         continue;
-      if (!hasKind(object, COLLECTION) && !hasKind(object, LARGE) && rows.size < FRAME_REQUESTS_MAX)
+      if (!hasKind(object, COLLECTION) && !mayHaveRows(object) && rows.size < FRAME_REQUESTS_MAX)
         rows.set(address.name, { address, object });
     }
   }

@@ -11,8 +11,7 @@ import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
 import type { Update } from '../updates/update.js';
-import type { ObjectBytes } from '../versioning/codec.js';
-import type { Written } from '../versioning/encoded.js';
+import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
 
 const NO_LEADER: Failure = { code: 'Unavailable', reason: 'no node that has a majority leads the key' };

@@ -1,4 +1,5 @@
 /** Links a new site. One node of the lowest-numbered site decides, after it has surveyed every node of every site. */
+
 import type { ValueOf } from '../bytes/codecs.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { MerkleForest } from '../repair/anti-entropy/merkle-forest.js';
@@ -7,21 +8,25 @@ import { joinStates } from '../replicated-config/databases/database-state.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
 import type { ReplicatedConfig } from '../replicated-config/replicated-config.js';
 import type { Partition } from '../ring/slots.js';
+import type { SiteId } from '../versioning/actor.js';
 import { ACTOR_BYTES, readActor } from '../versioning/actor.js';
-import type { SiteId } from '../versioning/site-groups.js';
 import type { Greeting, SiteCalls, SiteSummary, Survey } from './calls.js';
+import type { FormatUpgrade } from './format-switch.js';
 import type { Greetings } from './greetings.js';
 import { lostLibrary, withDigests } from './libraries.js';
 import { SITES_MAX } from './limits.js';
 import type { Mesh } from './mesh.js';
-import { invoke, LinkError } from './rpc.js';
+import { asLinkError, invoke, LinkError } from './rpc.js';
 import { strictPrefixes } from './settings.js';
 import type { SiteNode } from './site-node.js';
 import { type Home, NO_SITE, type SiteEntry, UNLINKED } from './site-state.js';
 
 type JoinRequest = ValueOf<SiteCalls['join']['request']>;
 
+const OTHERS_ARE_OLDER = 'the linked sites must finish their upgrade to this release first';
+
 export interface AdmissionDependencies {
+  readonly upgrade: FormatUpgrade;
   readonly databases: Databases;
   readonly forest: MerkleForest;
   readonly libraries: ReplicatedConfig;
@@ -40,21 +45,20 @@ export class Admission {
   ) {
     const { calls, membership, registry, rpc } = node;
     rpc.on(calls.survey, () => this.#surveyNode());
-    rpc.on(calls.join, (request) => this.#exclusively(() => this.#admit(request)));
     mesh.on(calls.survey, () => this.survey());
-    mesh.handlers.on(calls.join, (request) => {
-      // Checked first, because a node of an older release would only fail to answer.
-      this.#surveyNode();
-      if (registry.lowestSite !== registry.state.id) return mesh.call(registry.lowestSite, calls.join, request);
-      return rpc.call(
-        membership
+    for (const join of [calls.join, calls.joinSwitched]) {
+      rpc.on(join, (request) => this.#exclusively(() => this.#admit(request, join === calls.joinSwitched)));
+      mesh.handlers.on(join, (request) => {
+        // Checked first, because a node of an older release would only fail to answer.
+        this.#surveyNode();
+        if (registry.lowestSite !== registry.state.id) return mesh.call(registry.lowestSite, join, request);
+        const [first] = membership
           .nodes()
           .map(({ id }) => id)
-          .sort()[0],
-        calls.join,
-        request,
-      );
-    });
+          .sort();
+        return rpc.call(first, join, request);
+      });
+    }
   }
 
   /** Links this site to the one at `address`. Rejects with `LinkError`. */
@@ -66,9 +70,12 @@ export class Admission {
         throw new LinkError(`this site already has links, to ${linked}: add another link at the new site`);
       const survey = await this.survey();
       const connection = await this.mesh.dial(address);
-      const { greeting, sites } = await invoke(connection.send, calls.join, { survey, merges }).finally(() =>
-        connection.close('done'),
-      );
+      const join = this.deps.upgrade.writesHistories ? calls.joinSwitched : calls.join;
+      const { greeting, sites } = await invoke(connection.send, join, { survey, merges })
+        .catch((error: unknown) => {
+          throw asLinkError(error).message === `unknown call ${join.code}` ? new LinkError(OTHERS_ARE_OLDER) : error;
+        })
+        .finally(() => connection.close('done'));
       hybridClock.observe(registry.state.since);
       await registry.update({
         ...UNLINKED,
@@ -150,9 +157,15 @@ export class Admission {
     };
   }
 
-  async #admit(request: JoinRequest): Promise<{ greeting: Greeting; sites: SiteSummary[] }> {
+  async #admit(request: JoinRequest, hasSwitched: boolean): Promise<{ greeting: Greeting; sites: SiteSummary[] }> {
     const { calls, registry } = this.node;
     const { name } = request.survey;
+    if (hasSwitched !== this.deps.upgrade.writesHistories)
+      throw new LinkError(
+        hasSwitched
+          ? OTHERS_ARE_OLDER
+          : `${name} runs an older release or has not finished its upgrade: upgrade it first`,
+      );
     if ([...registry.links.values()].some((site) => site.name === name))
       throw new LinkError(
         `a site is already named ${name}: to replace it, first run link remove ${name} --lost at a linked site`,

@@ -34,9 +34,9 @@ import type { DatabaseState } from '../replicated-config/databases/database-stat
 import { Address, DB_COUNT, nameAt, ownerKey } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { partitionOf, SLOT_COUNT, type Slot, slotOf } from '../ring/slots.js';
+import type { SiteId } from '../versioning/actor.js';
 import { highestCounter } from '../versioning/encoded.js';
 import { COUNTER_MAX } from '../versioning/hybrid-clock.js';
-import type { SiteId } from '../versioning/site-groups.js';
 import { keyError } from '../wire/limits.js';
 import { OBJECT, PARTITION } from '../wire/row-fields.js';
 import type { Call } from './rpc.js';
@@ -132,6 +132,8 @@ const GREETING = fieldsOf<Greeting>({
   databases: DATABASES,
   time: BYTES,
 });
+const JOIN_REQUEST = fieldsOf({ survey: SURVEY, merges: FLAG });
+const JOIN_RESPONSE = fieldsOf({ greeting: GREETING, sites: listOf(fieldsOf<SiteSummary>(SUMMARY_FIELDS)) });
 const REPORT = fieldsOf<NodeReport>({
   process: U32,
   stamp: U64,
@@ -184,6 +186,10 @@ export interface LostLinkNotice {
   readonly knownAs: string;
 }
 
+/** Indexes are sent on the wire, so only append. */
+const UPGRADE_STAGES = ['upgrading', 'finalized', 'switched'] as const;
+export type UpgradeStage = (typeof UPGRADE_STAGES)[number];
+
 export type SiteCalls = ReturnType<typeof siteCalls>;
 
 /** A node that receives a call over a link answers for its site, often by repeating the call at other nodes. */
@@ -201,11 +207,11 @@ export function siteCalls(partitionCount: number) {
   return {
     /** An empty response means that the caller's site was removed. */
     greet: call(1, GREETING, maybe(GREETING)),
-    join: call(
-      2,
-      fieldsOf({ survey: SURVEY, merges: FLAG }),
-      fieldsOf({ greeting: GREETING, sites: listOf(fieldsOf<SiteSummary>(SUMMARY_FIELDS)) }),
-    ),
+    /** From a site that writes format 10. */
+    join: call(2, JOIN_REQUEST, JOIN_RESPONSE),
+    /** From a site that writes histories (`format-switch.ts`). */
+    joinSwitched: call(19, JOIN_REQUEST, JOIN_RESPONSE),
+    upgradeStage: call(20, NO_FIELDS, enumOf<UpgradeStage>(UPGRADE_STAGES)),
     survey: call(3, NO_FIELDS, SURVEY),
     /** Responds with digests of the greeting and of the function libraries. */
     marker: call(

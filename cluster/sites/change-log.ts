@@ -11,7 +11,7 @@ import { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { KeyWritten } from '../storage/replica/record-writer.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import { STANDBY_BYTES_MAX, STANDBY_MARGIN_US } from './limits.js';
 import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';

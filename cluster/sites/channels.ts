@@ -5,7 +5,7 @@ import type { ValueOf } from '../bytes/codecs.js';
 import { GROUP_BYTES_MAX } from '../quorum/limits.js';
 import type { ClusterPubSub } from '../services/pubsub/cluster-pubsub.js';
 import type { ChannelKind } from '../services/pubsub/topics.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import type { SiteCalls } from './calls.js';
 import { LOG_ENTRY_BYTES, WINDOW_BYTES } from './limits.js';
 import type { Mesh } from './mesh.js';

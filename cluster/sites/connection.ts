@@ -8,7 +8,7 @@ import { FieldWriter, tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode, fieldsOf, listOf, maybe, rawOf, U8, UTF8, type ValueOf } from '../bytes/codecs.js';
 import type { Link, LinkEvents } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import { FRAME_HEADER_BYTES, FrameDecoder, type FrameHandler } from '../wire/frames.js';
 import { NONCE_BYTES } from '../wire/handshake.js';
 import { CLOSING_TEXT_BYTES_MAX, HANDSHAKE_FRAME_BYTES_MAX } from '../wire/limits.js';

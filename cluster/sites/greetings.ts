@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { decodeTime, encodeTime } from '../membership/clocks/clock-message.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import type { Greeting } from './calls.js';
 import { LinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';

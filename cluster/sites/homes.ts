@@ -3,7 +3,7 @@
 import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
 import type { HomeRule } from '../quorum/site-view.js';
 import type { Strict } from '../strict/strict.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import type { Mesh } from './mesh.js';
 import { asLinkError, type Call, LinkError } from './rpc.js';
 import { boundaries } from './settings.js';

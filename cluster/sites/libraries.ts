@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { type ConfigState, joinConfig } from '../replicated-config/config-state.js';
 import type { ReplicatedConfig } from '../replicated-config/replicated-config.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import type { Mesh } from './mesh.js';
 import type { SiteNode } from './site-node.js';
 

@@ -4,7 +4,7 @@ import { audit } from '../ports/log.js';
 import type { Timer } from '../ports/timers.js';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../ports/transport.js';
 import type { NodeId } from '../ring/ring.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import { UNAUTHENTICATED_LINKS_MAX } from '../wire/limits.js';
 import { LINK_REFUSED, RateLimitedLog } from '../wire/rate-limited-log.js';
 import type { Greeting } from './calls.js';

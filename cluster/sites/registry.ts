@@ -9,7 +9,7 @@ import {
   ReplicatedState,
   type ReplicationDependencies,
 } from '../replicated-config/replicated-state.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 import { LinkError } from './rpc.js';

@@ -1,7 +1,7 @@
 /** Runs a sender and an exchange for each link, sends markers, and keeps the node's `SiteView` up to date. */
 
 import { encodeTime } from '../membership/clocks/clock-message.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import { type ChangeLog, heldPartitions } from './change-log.js';
 import type { Greetings } from './greetings.js';
 import { homeRules } from './homes.js';
@@ -108,11 +108,14 @@ export class Replication {
   }
 
   #updateView(): void {
-    const { registry, site } = this.node;
+    const { hybridClock, registry, site } = this.node;
     const { id, checkpoint } = registry.state;
     site.id = registry.links.size > 0 ? id : undefined;
     site.number = site.isLinked ? registry.number : 0;
-    site.horizon = Math.min(this.#lowest('sent'), this.#lowest('spread')) - HORIZON_MARGIN_US;
+    site.advanceHorizon(
+      Math.min(this.#lowest('sent'), this.#lowest('spread')) - HORIZON_MARGIN_US,
+      hybridClock.nowUs(),
+    );
     if (site.isLinked) site.reapableBefore = registry.lowestSite === id ? checkpoint.reapableBefore : 0;
     else site.reapableBefore = Number.POSITIVE_INFINITY;
   }

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import type { NodeId } from '../ring/ring.js';
 import type { Strict } from '../strict/strict.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import type { LinkReport, NodeReport } from './calls.js';
 import type { ChangeLog } from './change-log.js';
 import { HURRIED_PERIODS, PERIODS_PER_REPORT, REPORT_LIFETIME } from './limits.js';
@@ -106,6 +106,7 @@ export class Reports {
       round: this.#round,
     };
     this.#reports.set(membership.self.id, own);
+    this.node.site.isShortOfSpace = own.retainedBytes > own.retainBytesMax / 2;
     own.view = this.#updateView();
     for (const [site, sender] of this.log.senders) {
       links.set(site, {

@@ -17,8 +17,8 @@ import {
 } from '../bytes/codecs.js';
 import type { PeerAddress } from '../ports/transport.js';
 import { partitionCountError } from '../ring/slots.js';
+import type { SiteId } from '../versioning/actor.js';
 import { ACTOR_BYTES } from '../versioning/actor.js';
-import type { SiteId } from '../versioning/site-groups.js';
 import { SITES_MAX } from './limits.js';
 
 export interface SiteEntry {

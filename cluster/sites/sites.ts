@@ -10,13 +10,14 @@ import type { PeerAddress } from '../ports/transport.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { LocalReaping } from '../repair/tombstones/local-reaping.js';
 import type { ClusterPubSub } from '../services/pubsub/cluster-pubsub.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import { frameBytesMax } from '../wire/limits.js';
 import { QUERY_KIND, type Queries } from '../wire/queries.js';
 import { Admission, type AdmissionDependencies } from './admission.js';
 import { type SiteSummary, siteCalls } from './calls.js';
 import { ChangeLog } from './change-log.js';
 import { SiteChannels } from './channels.js';
+import { FormatSwitch } from './format-switch.js';
 import { Greetings } from './greetings.js';
 import { Homes, type HomesDependencies } from './homes.js';
 import { SiteLibraries } from './libraries.js';
@@ -63,7 +64,9 @@ export class Sites implements BackgroundTask {
   readonly #homes: Homes;
   readonly #upkeep: Upkeep;
   readonly #replication: Replication;
+  readonly #format: FormatSwitch;
   #running: Promise<unknown> = Promise.resolve();
+  #switching: Promise<void> = Promise.resolve();
 
   constructor(deps: SitesDependencies, loaded: SiteState) {
     const { databases, membership, options, peers, queries, quorum, store, valueBytesMax } = deps;
@@ -87,6 +90,7 @@ export class Sites implements BackgroundTask {
     this.#reports = new Reports(node, this.#log, (site) => mesh.isConnected(site), deps.strict);
     this.#upkeep = new Upkeep(node, mesh, this.#reports, this.#log.senders);
     this.#admission = new Admission(node, mesh, greetings, deps);
+    this.#format = new FormatSwitch(node, mesh, deps.upgrade, () => this.syncWithPeers());
     this.#replication = new Replication(
       node,
       mesh,
@@ -128,6 +132,11 @@ export class Sites implements BackgroundTask {
     await Promise.all(Array.from(peers.values(), (peer) => peer.reachable() && registry.syncWith(peer)));
   }
 
+  /** Call once this site has finalized the latest protocol version. */
+  readonly onUpgraded = (): void => {
+    this.#switching = this.#format.run();
+  };
+
   listen(): Promise<void> {
     return this.#mesh.listen();
   }
@@ -139,7 +148,7 @@ export class Sites implements BackgroundTask {
   async stop(): Promise<void> {
     this.#node.pause.stop();
     this.#mesh.stop();
-    await Promise.all([this.#running, this.#node.registry.stop()]);
+    await Promise.all([this.#running, this.#switching, this.#node.registry.stop()]);
   }
 
   /** Links this site to the one at `address`, and to all that it is linked to. Resolves to all these sites as they were before, or to the reason for a refusal. */
@@ -206,7 +215,7 @@ export class Sites implements BackgroundTask {
 
   status(): LinkStatus[] {
     return Array.from(this.#log.senders.values(), (sender) =>
-      linkStatus(this.#node, this.#mesh, this.#reports, sender),
+      linkStatus(this.#node, this.#mesh, this.#reports, sender, this.#format.awaits(sender.site)),
     );
   }
 

@@ -1,6 +1,6 @@
 /** The state of the links, as shown to operators. */
 
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import { currentHomes } from './homes.js';
 import { SILENCE_MS } from './limits.js';
 import type { LostLink } from './lost-link-text.js';
@@ -21,6 +21,8 @@ export interface LinkStatus extends Readonly<SenderStats> {
   /** How far the other site's wall clock is ahead, at least. Negative if it is behind. */
   readonly skewMs: number | undefined;
   readonly dirtyPartitions: number;
+  /** Whether concurrent writes still merge as in the previous release, because this site has not confirmed its upgrade. */
+  readonly delaysUpgrade: boolean;
 }
 
 export interface SiteOverview {
@@ -43,6 +45,7 @@ export function linkStatus(
   mesh: Mesh,
   reports: Reports,
   { dirty, progress, site, skewMs, stats }: Sender,
+  delaysUpgrade: boolean,
 ): LinkStatus {
   const ageMs = (time: number): number | undefined =>
     time === 0 ? undefined : Math.max(0, Math.round(hybridClock.ageMs(time)));
@@ -56,6 +59,7 @@ export function linkStatus(
     verifiedAgoMs: ageMs(reports.verifiedAt(site)),
     skewMs,
     dirtyPartitions: dirty.size,
+    delaysUpgrade,
   };
   if (mesh.reaches(site)) return { ...common, state: isLive ? 'live' : 'catching-up' };
   return { ...common, state: 'down', ...mesh.failures.get(site) };

@@ -1,7 +1,7 @@
 /** Periodic changes to the site's state: link tokens, progress, the site's addresses, and removals that bound its disk use. */
 
 import { encode } from '../bytes/codecs.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import type { SiteId } from '../versioning/actor.js';
 import { RETENTION_WARNINGS, TOKEN_BYTES, TOKEN_PERIOD_MS } from './limits.js';
 import type { Mesh } from './mesh.js';
 import type { Reports } from './reports.js';

@@ -68,12 +68,11 @@ export const BOUNDED_INCREMENT: Operation = {
     reader.end();
     return 0;
   },
-  apply({ live, values }, args, env): UpdateOutcome {
+  apply(state, args, env): UpdateOutcome {
     const { by, isFloat, min, max, saturates, expiry, expiryMs } = read(new FieldReader(args));
-    const current = live[0] ?? values[0];
     const zero: Decimal = { units: 0n, scale: 0 };
     // Adding zero reads the current value and checks that it is numeric.
-    const before = applyIncrement(current, { by: zero, isFloat }, env);
+    const before = applyIncrement(state, { by: zero, isFloat }, env);
     if (before.refusal !== undefined) return before;
     const oldValue = parseDecimal(before.previous ?? Buffer.alloc(0));
     if (oldValue === undefined || oldValue === 'infinite') throw new Error('counter value is not a finite number');
@@ -82,8 +81,8 @@ export const BOUNDED_INCREMENT: Operation = {
     if (clamped !== wanted && !saturates) return unchanged(Buffer.from(`${decimalText(oldValue)} 0`));
     const added = sum(clamped, { units: -oldValue.units, scale: oldValue.scale });
     if (!isFloat && !isInt64(added.units / 10n ** BigInt(SCALE))) return refused('applied increment would overflow');
-    const keeps = expiry === 'kept' || (expiry === 'given if none' && (live[0]?.expiryMs ?? 0) !== 0);
-    const outcome = applyIncrement(current, { by: added, isFloat }, env, keeps ? undefined : expiryMs);
+    const keeps = expiry === 'kept' || (expiry === 'given if none' && (state.live[0]?.expiryMs ?? 0) !== 0);
+    const outcome = applyIncrement(state, { by: added, isFloat }, env, keeps ? undefined : expiryMs);
     if (outcome.refusal !== undefined) return outcome;
     return { ...outcome, previous: Buffer.from(`${outcome.previous?.toString('latin1')} ${decimalText(added)}`) };
   },

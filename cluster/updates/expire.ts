@@ -1,8 +1,14 @@
 /** The update behind `EXPIRE`, `PERSIST` and related commands. */
-import type { Written } from '../versioning/encoded.js';
+
+import type { Written } from '../versioning/codec.js';
+import { collectionTypeOf } from '../versioning/collection.js';
 import { keyExpiryMs } from '../versioning/key-expiry.js';
-import { COUNTER } from '../versioning/kinds.js';
-import { withExpiry } from './increment.js';
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import { expireCollection } from '../versioning/merging/collection-write.js';
+import { expireHeader } from '../versioning/merging/header-write.js';
+import { writeString } from '../versioning/merging/string-write.js';
+import type { Sibling } from '../versioning/object.js';
+import { rewriteWithExpiry } from './format-10/counters.js';
 import {
   changed,
   refused,
@@ -61,18 +67,18 @@ function isPast({ expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): boolean {
   return expiryMs !== 0 && expiryMs <= nowMs;
 }
 
-/** Rewrites every live sibling with the new expiry, oldest first, to preserve their order. */
-function setExpiry({ live }: UpdatedKey, { expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): UpdateOutcome {
-  const written: Written[] = [];
-  for (const sibling of live.toReversed()) {
-    const next = withExpiry(sibling, expiryMs, nowMs);
-    // A counter is ordered by its epoch, so it would fall behind an older value that gets a new dot.
-    const isOvertaken = next.kind === COUNTER && written.some(({ kind }) => kind !== COUNTER);
-    written.push(isOvertaken ? { tombstone: false, expiryMs, value: sibling.value } : next);
-  }
-  const outcome = changed(live[0]?.value, written);
-  // Backdate the write, so that changing the expiry does not make the value win over a concurrent write.
-  return written.length === 1 ? { ...outcome, backdateUs: Number.POSITIVE_INFINITY } : outcome;
+/** Rewrites every live value with the new expiry. Each keeps its place, so a concurrent `SET` still wins. */
+function setExpiry(state: UpdatedKey, { expiryMs }: ExpireUpdate, env: UpdateEnv): UpdateOutcome {
+  const { revise } = env;
+  if (revise === undefined) return rewriteWithExpiry(state, expiryMs, env);
+  const { live, siblings } = state;
+  const expire = (before: Sibling): Written => {
+    const { kind, value } = before;
+    if (kind === COLLECTION) return expireCollection(siblings, before, expiryMs, revise());
+    if (kind === LARGE) return expireHeader(collectionTypeOf(value), siblings, expiryMs, revise());
+    return writeString(siblings, { before, value, intent: { kind: 'expire' }, expiryMs }, revise());
+  };
+  return changed(live[0]?.value, live.toReversed().map(expire));
 }
 
 /** Evaluates NX, XX, GT and LT as documented for `EXPIRE`. A key without an expiry has an infinite TTL. */

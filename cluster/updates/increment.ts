@@ -1,26 +1,32 @@
-/** The update behind `INCR` and related commands, and expiry changes on counters. */
+/** The update behind `INCR` and related commands. */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
-import { sharedCopyOf } from '../bytes/short-bytes.js';
-import { type ActorId, readActor } from '../versioning/actor.js';
-import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingExpiryMs, siblingKind } from '../versioning/codec.js';
-import { decodeCollection } from '../versioning/collection.js';
-import { encodeWithExpiry } from '../versioning/collection-expiry.js';
+import { bytesOfText } from '../bytes/short-bytes.js';
+import type { ActorId } from '../versioning/actor.js';
 import {
-  type Counter,
-  counterValue,
-  encodeCounter,
-  epochCounterIn,
-  increment,
-  TOTALS_MAX,
-} from '../versioning/counter.js';
-import { addToCounter, safeInteger } from '../versioning/counter-add.js';
-import { asCounter, type FoldedSibling, startingAt } from '../versioning/counter-fold.js';
-import { type Decimal, decimalText, isInt64, parseDecimal, parseInteger, unitsAt } from '../versioning/decimal.js';
-import { siblingCount, siblingEnd, siblingsOffset, type Written } from '../versioning/encoded.js';
-import { COLLECTION, COUNTER } from '../versioning/kinds.js';
-import { type Dot, isLive } from '../versioning/object.js';
-import { ENCODABLE_TOTALS_MAX } from '../versioning/site-groups.js';
+  type ObjectBytes,
+  SIBLING_HEADER_BYTES,
+  siblingExpiryMs,
+  siblingHistory,
+  siblingValueBytes,
+} from '../versioning/codec.js';
+import {
+  addDecimals,
+  type Decimal,
+  decimalText,
+  isInt64,
+  isModerate,
+  parseDecimal,
+  parseInteger,
+  SAFE_MAX,
+  safeInteger,
+} from '../versioning/decimal.js';
+import { dotAt, newestLiveSibling, siblingCount, siblingsOffset } from '../versioning/encoded.js';
+import { addToOwnSubtotal } from '../versioning/merging/history.js';
+import { writeString } from '../versioning/merging/string-write.js';
+import { SUBTOTAL_IDLE } from '../versioning/merging/subtotals.js';
+import { incrementCounter } from './format-10/counters.js';
+import type { UpdatedKey } from './update-kind.js';
 import { changed, refused, type UpdateEnv, type UpdateKind, type UpdateOutcome, WRONG_TYPE } from './update-kind.js';
 
 const NOT_AN_INTEGER = 'value is not an integer or out of range';
@@ -28,7 +34,9 @@ const NOT_A_FLOAT = 'value is not a valid float';
 const WOULD_OVERFLOW = 'increment or decrement would overflow';
 /** Redis returns this error when a long double overflows. Cartwheel's limit is lower, 10^200. */
 const WOULD_BE_INFINITE = 'increment would produce NaN or Infinity';
-const MAGNITUDE_MAX = 10n ** 200n;
+const ZERO: Decimal = { units: 0n, scale: 0 };
+/** The fast path leaves a subtotal alone this long before it closes, because the write's dot is issued later. */
+const CLOSING_US = 3_600_000_000;
 
 /** Adds to a number and replies with the new value. Concurrent increments on different nodes are summed. */
 export interface Increment {
@@ -50,134 +58,64 @@ export const INCREMENT: UpdateKind<Increment> = {
     return { kind: 'increment', by, isFloat };
   },
   bytesMax: () => 0,
-  apply: ({ live, values }, update, env) => applyIncrement(live[0] ?? values[0], update, env),
+  apply: applyIncrement,
   // Not retryable: there is no way to know whether the value already includes the increment.
   applyRetry: () => undefined,
 };
 
-/**
- * Increments `current`, the key's newest value, which may be deleted, expired or missing. If given, `expiryMs` replaces
- * the expiry.
- */
+/** Increments the key's newest value, which may be deleted, expired or missing. If given, `expiryMs` sets the TTL. */
 export function applyIncrement(
-  current: FoldedSibling | undefined,
+  { siblings, live: [live], values }: UpdatedKey,
   { by, isFloat }: Omit<Increment, 'kind'>,
-  { nowMs, actor, absentEpoch, site }: UpdateEnv,
+  env: UpdateEnv,
   expiryMs?: number,
 ): UpdateOutcome {
-  const exists = current !== undefined && isLive(current, nowMs);
-  if (exists && current.kind !== undefined) return refused(WRONG_TYPE);
-  if (exists && !isCountedInteger(current)) {
-    if (!isFloat && parseInteger(current.value) === undefined) return refused(NOT_AN_INTEGER);
-    const number = parseDecimal(current.value);
-    if (number === undefined) return refused(NOT_A_FLOAT);
-    if (number === 'infinite') return refused(WOULD_BE_INFINITE);
+  if (live?.kind !== undefined) return refused(WRONG_TYPE);
+  const number = live === undefined ? ZERO : numberIn(live.value, isFloat);
+  if (typeof number === 'string') return refused(number);
+  const sum = addDecimals(number, by);
+  if (!isFloat && !isInt64(sum.scale === 0 ? sum.units : BigInt(decimalText(sum)))) return refused(WOULD_OVERFLOW);
+  if (isFloat && ![number, by, sum].every(isModerate)) return refused(WOULD_BE_INFINITE);
+  const [before, value] = [live ?? values[0], bytesOfText(decimalText(sum))];
+  if (env.revise === undefined) return changed(value, [incrementCounter(before, by, env, expiryMs)]);
+  const intent = { kind: 'increment', by: decimalText(by) } as const;
+  // Removing a TTL that does not exist is not a write.
+  const setsTtl = expiryMs !== 0 || (live?.expiryMs ?? 0) !== 0;
+  return changed(value, [
+    writeString(siblings, { before, value, intent, expiryMs: setsTtl ? expiryMs : undefined }, env.revise()),
+  ]);
+}
+
+/** Returns the number, or an error message. */
+function numberIn(value: Buffer, isFloat: boolean): Decimal | string {
+  if (!isFloat) {
+    const units = parseInteger(value);
+    return units === undefined ? NOT_AN_INTEGER : { units, scale: 0 };
   }
-  const counter = (current && asCounter(current, nowMs)?.counter) ?? {
-    ...startingAt(absentEpoch),
-    reapedBefore: absentEpoch && site?.reapedBefore,
-  };
-  const after = increment(counter, actor, by, site?.id);
-  const value = counterValue(after);
-  if (!isFloat && !isInt64(toInteger(value))) return refused(WOULD_OVERFLOW);
-  if (isFloat && !isWithinBounds(after)) return refused(WOULD_BE_INFINITE);
-  const oldExpiryMs = exists ? current.expiryMs : 0;
-  const isNew = expiryMs !== undefined && expiryMs !== oldExpiryMs;
-  const written = isNew ? asWritten(stampExpiry(after, nowMs), expiryMs) : asWritten(after, oldExpiryMs);
-  return changed(Buffer.from(decimalText(value), 'latin1'), [written]);
+  const number = parseDecimal(value);
+  return number === 'infinite' ? WOULD_BE_INFINITE : (number ?? NOT_A_FLOAT);
 }
 
 /**
- * Returns the value with a new expiry. A counter keeps its epoch, so that concurrent increments on other nodes are not
- * lost.
- */
-export function withExpiry(folded: FoldedSibling, expiryMs: number, nowMs: number): Written {
-  const { value, kind } = folded;
-  if (kind === COLLECTION) return { tombstone: false, kind, ...encodeWithExpiry(decodeCollection(value), expiryMs) };
-  if (kind !== undefined) return { tombstone: false, kind, expiryMs, value };
-  const number = folded.counter === undefined ? parseDecimal(value) : undefined;
-  const isNumber = number !== undefined && number !== 'infinite' && decimalText(number) === value.toString('latin1');
-  const counter = folded.counter ?? (isNumber ? asCounter(folded, nowMs)?.counter : undefined);
-  if (counter === undefined) return { tombstone: false, expiryMs, value };
-  return asWritten(stampExpiry(counter, nowMs), expiryMs);
-}
-
-/** Records that the counter's expiry was set now, so that it wins over earlier expiries in a merge. */
-function stampExpiry(counter: Counter, nowMs: number): Counter {
-  return { ...counter, expirySetAt: Math.max(counter.expirySetAt + 1, nowMs * 1000) };
-}
-
-/**
- * Encodes the counter. With too many actors or digits, it is written as a plain string instead, which starts a new
- * epoch.
- */
-function asWritten(counter: Counter, expiryMs: number): Written {
-  const totalsMax = counter.groups === undefined ? TOTALS_MAX : ENCODABLE_TOTALS_MAX;
-  if (counter.totals.size <= totalsMax && isWithinBounds(counter)) {
-    return { tombstone: false, kind: COUNTER, expiryMs, value: encodeCounter(counter) };
-  }
-  return { tombstone: false, expiryMs, value: Buffer.from(decimalText(counterValue(counter)), 'latin1') };
-}
-
-/** Returns true if the value is a counter known to hold an int64. Avoids parsing the text. */
-function isCountedInteger({ counter }: FoldedSibling): boolean {
-  return counter?.scale === 0 && isInt64(counterValue(counter).units);
-}
-
-function toInteger(value: Decimal): bigint {
-  return value.scale === 0 ? value.units : BigInt(decimalText(value));
-}
-
-/** Whether the counter's base and totals are small enough that any merge result can still be encoded. */
-function isWithinBounds({ base, totals, scale }: Counter): boolean {
-  const bound = unitsAt({ units: MAGNITUDE_MAX, scale: 0 }, scale);
-  const isSmall = (units: bigint): boolean => units < bound && units > -bound;
-  return isSmall(base) && [...totals.values()].every(({ added, subtracted }) => isSmall(added) && isSmall(subtracted));
-}
-
-/**
- * Whether the object's only sibling is an unexpired counter with a known epoch. The epoch is needed to distinguish it
- * from other counters.
- */
-function isCounter(object: ObjectBytes, nowMs: number): boolean {
-  const at = siblingsOffset(object);
-  if (siblingCount(object) !== 1 || siblingKind(object, at) !== COUNTER) return false;
-  const expiryMs = siblingExpiryMs(object, at);
-  if (expiryMs !== 0 && expiryMs <= nowMs) return false;
-  return epochCounterIn(object, at + SIBLING_HEADER_BYTES) !== Number.POSITIVE_INFINITY;
-}
-
-/** Caches the encoded zero counter last used to increment a missing key. */
-let zero: { readonly actor: ActorId; readonly epoch: Dot; readonly bytes: Buffer } | undefined;
-
-function zeroCounter(actor: ActorId, epoch: Dot): Buffer {
-  if (zero?.actor !== actor || zero.epoch.counter !== epoch.counter || zero.epoch.actor !== epoch.actor) {
-    zero = { actor, epoch, bytes: encodeCounter(increment(startingAt(epoch), actor, { units: 0n, scale: 0 })) };
-  }
-  return zero.bytes;
-}
-
-/**
- * Fast path: increments a counter on behalf of `actor` without decoding it. Returns undefined if the caller must fall
- * back to `applyUpdate`.
+ * HOT PATH. Increments a small integer that `actor` has incremented last, without decoding its history. `now` is the
+ * hybrid time. Returns undefined if the caller must fall back to `applyUpdate`.
  */
 export function tryFastIncrement(
-  local: ObjectBytes | null,
+  local: ObjectBytes,
   { by }: Increment,
-  actor: Buffer,
+  actor: ActorId,
   nowMs: number,
-  absentEpoch?: Dot,
+  now: number,
 ): UpdateOutcome | undefined {
-  if (by.scale !== 0) return undefined;
-  let value: Buffer | undefined;
-  let expiryMs = 0;
-  if (local !== null && isCounter(local, nowMs)) {
-    const at = siblingsOffset(local);
-    value = addToCounter(local, at + SIBLING_HEADER_BYTES, siblingEnd(local, at), actor, Number(by.units));
-    expiryMs = siblingExpiryMs(local, at);
-  } else if (local === null && absentEpoch !== undefined) {
-    const start = zeroCounter(readActor(actor, 0), absentEpoch);
-    value = addToCounter(start, 0, start.length, actor, Number(by.units));
-  }
-  return value && changed(sharedCopyOf(value, 1, 1 + value[0]), [{ tombstone: false, kind: COUNTER, expiryMs, value }]);
+  const at = siblingsOffset(local);
+  if (by.scale !== 0 || siblingCount(local) !== 1 || newestLiveSibling(local, nowMs) < 0) return undefined;
+  const [dot, stored, amount] = [dotAt(local, at), siblingHistory(local, at), Number(by.units)];
+  if (stored === undefined || dot.actor !== actor || now - dot.counter > SUBTOTAL_IDLE - CLOSING_US) return undefined;
+  const start = at + SIBLING_HEADER_BYTES;
+  const sum = (safeInteger(local, start, start + siblingValueBytes(local, at)) ?? Number.NaN) + amount;
+  const history =
+    Math.abs(amount) <= SAFE_MAX && Math.abs(sum) <= SAFE_MAX ? addToOwnSubtotal(stored, amount) : undefined;
+  if (history === undefined) return undefined;
+  const value = bytesOfText(`${sum}`);
+  return changed(value, [{ tombstone: false, expiryMs: siblingExpiryMs(local, at), value, history }]);
 }

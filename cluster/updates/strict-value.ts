@@ -4,8 +4,8 @@
  * commands run and again before it commits.
  */
 
-import { decodeObject, type ObjectBytes, siblingExpiryMs } from '../versioning/codec.js';
-import { siblingCount, siblingsOffset, type Written } from '../versioning/encoded.js';
+import { decodeObject, type ObjectBytes, siblingExpiryMs, type Written } from '../versioning/codec.js';
+import { siblingCount, siblingsOffset } from '../versioning/encoded.js';
 import { foldSiblings } from '../versioning/folded.js';
 import { isLive } from '../versioning/object.js';
 import { TOMBSTONE } from './update-kind.js';

@@ -1,23 +1,22 @@
 /** The interface that every kind of update implements, with its input and outcome types. */
 
 import type { FieldReader, FieldWriter } from '../bytes/byte-fields.js';
-import type { ActorId } from '../versioning/actor.js';
+import type { ActorId, SiteId } from '../versioning/actor.js';
+import type { Written } from '../versioning/codec.js';
 import { collectionClock, encodeSeen } from '../versioning/collection.js';
-import type { FoldedSibling } from '../versioning/counter-fold.js';
-import type { Written } from '../versioning/encoded.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
-import type { LargeHeader } from '../versioning/large-collection.js';
-import { decodeHeader } from '../versioning/large-collection.js';
-import { type Dot, isLive, joinClocks, type Sibling, type VersionVector } from '../versioning/object.js';
-import type { SiteId } from '../versioning/site-groups.js';
+import { decodeHeader, deletionClock } from '../versioning/large-collection.js';
+import { deleteCollections } from '../versioning/merging/collection-write.js';
+import type { Revision } from '../versioning/merging/revision.js';
+import { type Dot, isLive, type Sibling, type VersionVector } from '../versioning/object.js';
 
 /** The current contents of a key. All lists are ordered newest first. */
 export interface UpdatedKey {
   readonly siblings: readonly Sibling[];
   /** The siblings after merging counters and collections, including deleted and expired values. */
-  readonly values: readonly FoldedSibling[];
+  readonly values: readonly Sibling[];
   /** The values that are visible to a read. */
-  readonly live: readonly FoldedSibling[];
+  readonly live: readonly Sibling[];
 }
 
 /** The state of the local node that an update depends on. */
@@ -25,13 +24,13 @@ export interface UpdateEnv {
   readonly nowMs: number;
   /** If set, only the newest value can be visible (see `visibleSibling`). A context still covers all siblings. */
   readonly newestDecides: boolean;
-  /** The actor that increments are attributed to, which also issues the key's next dot. */
+  /** Returns the circumstances of a new write. Undefined while the node writes format 10. */
+  readonly revise?: (() => Revision) | undefined;
+  /** The remaining fields are only for format 10. The actor issues the key's next dot. */
   readonly actor: ActorId;
-  /**
-   * The epoch for a counter created on a missing key. Undefined if this node cannot be sure that the key is missing.
-   */
-  readonly absentEpoch: Dot | undefined;
-  /** Set if other sites replicate the key. Tombstones older than the hybrid time `reapedBefore` may have been reaped. */
+  /** See `RevisedKey.absentOrigin`. */
+  readonly absentOrigin: Dot | undefined;
+  /** Set if other sites replicate the key. See `RevisedKey.reapedBefore`. */
   readonly site?: { readonly id: SiteId; readonly reapedBefore: number } | undefined;
   /** For a large collection, returns each actor's latest element write. */
   readonly elementsSeen?: () => VersionVector;
@@ -79,21 +78,17 @@ export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong k
  * Returns the tombstone that replaces all of a key's values. For a collection, it carries the clock of the element
  * writes that the delete observed.
  */
-export function tombstoneOf({ values }: UpdatedKey, { elementsSeen }: UpdateEnv): Written {
+export function tombstoneOf(
+  { siblings, values }: Omit<UpdatedKey, 'live'>,
+  { revise, elementsSeen }: UpdateEnv,
+): Written {
   const collection = values.find(({ kind, tombstone }) => !tombstone && (kind === COLLECTION || kind === LARGE));
   if (collection === undefined) return TOMBSTONE;
+  if (revise !== undefined) return deleteCollections(siblings, revise());
   const { kind, value } = collection;
   const seen =
     kind === COLLECTION ? collectionClock(value) : deletionClock(decodeHeader(value), elementsSeen?.() ?? new Map());
   return { tombstone: true, expiryMs: 0, value: encodeSeen(seen) };
-}
-
-/**
- * Returns the clock of all writes observed by the deletion of a large collection. `rows` is the clock of its element
- * rows.
- */
-export function deletionClock({ hidden, grownFrom }: LargeHeader, rows: VersionVector): VersionVector {
-  return joinClocks(joinClocks(hidden, grownFrom), rows);
 }
 
 export function unchanged(previous: Buffer | undefined): UpdateOutcome {

@@ -1,9 +1,10 @@
 /**
- * Tracks which releases may open this data directory and which may connect to this node. Uses two u16 metadata rows:
+ * Tracks which releases may open this data directory and which may connect to this node. Uses three u16 metadata rows:
  *
  * - `format`: the store layout (see `../storage/disk/layout.ts`). Releases that do not support it refuse to open the
  *   directory.
  * - `spoken`: the peer protocol version of the last finalized upgrade, if any. Lower versions are refused.
+ * - `histories`: present once the node writes siblings with histories, which no linked site may be too old for.
  *
  * A new directory starts with the latest format. A directory written by an older release keeps its format number until
  * the cluster upgrade is finalized, so a downgrade is possible until then.
@@ -17,6 +18,7 @@ import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN, VERSION_SITES } from '../wir
 
 const FORMAT_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'format');
 const FINALIZED_VERSION_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'spoken');
+const HISTORIES_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'histories');
 /** The protocol versions at which an upgrade can be finalized, with the disk format that each enables. */
 const FORMAT_BY_VERSION: ReadonlyMap<number, number> = new Map([
   [VERSION_BATCHES, 9],
@@ -33,6 +35,8 @@ export class Upgrade {
   #finalizedVersion: number;
   /** Value of the `spoken` row, which follows `#finalizedVersion`. */
   #storedVersion: number;
+  #writesHistories = false;
+  #onLatest: (() => void) | undefined;
 
   private constructor(store: Store, log: Log, format: number, spoken: number, versionMax: number) {
     this.#store = store;
@@ -48,13 +52,16 @@ export class Upgrade {
    * `StoreError` if the store fails or the directory needs a different release.
    */
   static async open(store: Store, log: Log, versionMax: number): Promise<Upgrade> {
-    const rows = await Promise.all([readRow(store, FORMAT_KEY), readRow(store, FINALIZED_VERSION_KEY)]);
-    const [format, spoken = 0] = rows.map((row) => row?.readUInt16LE(0));
+    const rows = await Promise.all(
+      [FORMAT_KEY, FINALIZED_VERSION_KEY, HISTORIES_KEY].map((key) => readRow(store, key)),
+    );
+    const [format, spoken = 0, histories] = rows.map((row) => row?.readUInt16LE(0));
     const error = compatibilityError(format ?? DISK_FORMAT, spoken);
     if (error !== undefined) throw new StoreError(error);
     // Write the format before any other row, so that an older release cannot misread the data.
     if (format === undefined) await writeRows(store, [{ key: FORMAT_KEY, value: u16(DISK_FORMAT) }], false);
     const upgrade = new Upgrade(store, log, format ?? DISK_FORMAT, spoken, versionMax);
+    upgrade.#writesHistories = histories !== undefined;
     const fields = { asked: versionMax, spoken: upgrade.#versionMax };
     if (versionMax < upgrade.versionMin) {
       const effect =
@@ -91,8 +98,27 @@ export class Upgrade {
     return this.#finalizedVersion >= VERSION_MAX;
   }
 
-  /** Finalizes the highest version that all other nodes use, once they are reachable or one has finalized it. */
-  watch(peers: PeerSet): void {
+  /** Whether writes record their history and merge by it. Until then, they are written and merged as in format 10. */
+  get writesHistories(): boolean {
+    return this.#writesHistories;
+  }
+
+  /** Call once every node of every site speaks protocol 15. It cannot be undone. */
+  beginHistories(): void {
+    if (this.#writesHistories) return;
+    this.#writesHistories = true;
+    this.#store.write([{ key: HISTORIES_KEY, value: u16(1) }], true, (error) => {
+      if (error !== undefined) this.#log.warn({ reason: error.message }, 'could not persist the change of format');
+    });
+  }
+
+  /**
+   * Finalizes the highest version that all other nodes use, once they are reachable or one has finalized it. Calls
+   * `onLatest` once that is the latest version.
+   */
+  watch(peers: PeerSet, onLatest: () => void = () => this.beginHistories()): void {
+    if (this.hasCommitRecords) onLatest();
+    else this.#onLatest = onLatest;
     const check = (): void => {
       if (this.#finalizedVersion === this.#versionMax) return;
       let [common, finalizedByPeer] = [this.#versionMax, 0];
@@ -122,6 +148,7 @@ export class Upgrade {
     });
     const name = version === VERSION_MAX ? 'the latest version' : `version ${version}`;
     this.#log.info({ version }, `all nodes speak ${name}: older ones are refused from now on`);
+    if (version === VERSION_MAX) this.#onLatest?.();
   }
 }
 

@@ -7,7 +7,11 @@ import { copyShort, readU32 } from '../bytes/words.js';
  */
 export type ActorId = string & { readonly brand: 'ActorId' };
 
+/** A site's random id. It has the form of an actor, because format 10 names a site's compacted total by it. */
+export type SiteId = ActorId;
+
 export const ACTOR_BYTES = 8;
+export const NO_ACTOR = '0'.repeat(2 * ACTOR_BYTES) as ActorId;
 export const INCARNATION_BYTES = 6;
 const EPOCH_MAX = 0xffff;
 
@@ -37,15 +41,20 @@ export function readActor(bytes: Buffer, offset: number): ActorId {
 /** Caches the encoding of recently written actors. */
 const bytesCache = new Map<ActorId, Buffer>();
 
-/** Writes the 8-byte actor at `offset` and returns the end offset. */
-export function writeActor(bytes: Buffer, offset: number, actor: ActorId): number {
+/** Like `actorBytes`, but the result is shared and must not be modified. */
+export function sharedActorBytes(actor: ActorId): Buffer {
   let cached = bytesCache.get(actor);
   if (cached === undefined) {
     if (bytesCache.size >= CACHE_SIZE) bytesCache.clear();
     cached = actorBytes(actor);
     bytesCache.set(actor, cached);
   }
-  copyShort(cached, 0, bytes, offset, ACTOR_BYTES);
+  return cached;
+}
+
+/** Writes the 8-byte actor at `offset` and returns the end offset. */
+export function writeActor(bytes: Buffer, offset: number, actor: ActorId): number {
+  copyShort(sharedActorBytes(actor), 0, bytes, offset, ACTOR_BYTES);
   return offset + ACTOR_BYTES;
 }
 

@@ -10,16 +10,18 @@
  *   sibling:      actor 8 bytes | counter u64 | flags u8 | expiry u64 ms | length u32 | value    newest first
  *   flags:        0 what a client has written, 1 tombstone, or the kind of the value (kinds.ts)
  *                 a tombstone with an expiry is a value that has expired (expired.ts)
+ *                 plus 128 if the value is followed by:  history | its length u32      (merging/history.ts)
  * ```
  *
  * The ordering makes the encoding canonical: once expired values are stripped, two replicas hold the same object if and
  * only if they hold the same bytes.
  */
+
 import assert from 'node:assert';
-import { partOf } from '../bytes/short-bytes.js';
+import { copyBytes, partOf } from '../bytes/short-bytes.js';
 import { copyShort, readU16, readU32, readU64, readWord, writeU32, writeU64 } from '../bytes/words.js';
-import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
-import { VALUE_KINDS } from './kinds.js';
+import { ACTOR_BYTES, type ActorId, readActor, sharedActorBytes } from './actor.js';
+import { VALIDATORS } from './kinds.js';
 import { newerDotFirst, type Sibling, type VersionedObject, type VersionVector } from './object.js';
 
 /** An encoded object starting at offset 0. Other bytes, such as record metadata, may follow it. */
@@ -30,6 +32,8 @@ export const OBJECT_HEADER_BYTES = 4;
 export const CLOCK_ENTRY_BYTES = 16;
 export const SIBLING_HEADER_BYTES = 29;
 export const FLAG_TOMBSTONE = 1;
+const HAS_HISTORY = 128;
+const HISTORY_LENGTH_BYTES = 4;
 const CLOCK_ENTRIES_MAX = 255;
 const SIBLINGS_MAX = 65_535;
 
@@ -39,39 +43,61 @@ const LENGTH_OFFSET = 25;
 /** The high 32 bits of `Number.MAX_SAFE_INTEGER`. */
 const SAFE_HIGH_WORD_MAX = 2 ** 21 - 1;
 
-/** Writes the header of a sibling at `offset`. The value must follow it directly. */
-export function writeSiblingHeader(
+/** What a sibling stores besides its dot. */
+export interface Written {
+  readonly tombstone: boolean;
+  /** The value kind (see `kinds.ts`), or undefined for a plain string. */
+  readonly kind?: number;
+  /** Unix time in ms, or 0 for no expiry. */
+  readonly expiryMs: number;
+  readonly value: Uint8Array;
+  readonly history?: Buffer | undefined;
+}
+
+/** The size of a sibling after its header. */
+export function contentBytes({ value, history }: Written): number {
+  return history === undefined ? value.length : value.length + history.length + HISTORY_LENGTH_BYTES;
+}
+
+/** Writes all of a sibling at `offset` except its value, which the caller must copy first. */
+export function writeSiblingFields(
   bytes: Buffer,
   offset: number,
   actor: Buffer,
   counter: number,
-  flags: number,
-  expiryMs: number,
-  valueBytes: number,
+  written: Written,
 ): void {
+  const { value, history } = written;
+  if (history !== undefined) {
+    const at = offset + SIBLING_HEADER_BYTES + value.length;
+    writeU32(bytes, copyBytes(history, 0, history.length, bytes, at), history.length);
+  }
   copyShort(actor, 0, bytes, offset, ACTOR_BYTES);
   writeU64(bytes, offset + ACTOR_BYTES, counter);
-  bytes[offset + FLAGS_OFFSET] = flags;
-  writeU64(bytes, offset + EXPIRY_OFFSET, expiryMs);
-  writeU32(bytes, offset + LENGTH_OFFSET, valueBytes);
+  bytes[offset + FLAGS_OFFSET] = flagsOf(written) + (history === undefined ? 0 : HAS_HISTORY);
+  writeU64(bytes, offset + EXPIRY_OFFSET, written.expiryMs);
+  writeU32(bytes, offset + LENGTH_OFFSET, contentBytes(written));
 }
 
 export function siblingIsTombstone(bytes: Buffer, offset: number): boolean {
-  return bytes[offset + FLAGS_OFFSET] === FLAG_TOMBSTONE;
+  return (bytes[offset + FLAGS_OFFSET] & ~HAS_HISTORY) === FLAG_TOMBSTONE;
 }
 
 /** Returns the sibling's value kind (see `kinds.ts`), or undefined for a plain string or tombstone. */
 export function siblingKind(bytes: Buffer, offset: number): number | undefined {
-  const flags = bytes[offset + FLAGS_OFFSET];
+  const flags = bytes[offset + FLAGS_OFFSET] & ~HAS_HISTORY;
   return flags > FLAG_TOMBSTONE ? flags : undefined;
 }
 
-/** Returns an empty tombstone with the same dot and expiry as the sibling at `offset`. */
-export function tombstoneOf(bytes: Buffer, offset: number): Buffer {
-  const header = Buffer.from(bytes.subarray(offset, offset + SIBLING_HEADER_BYTES));
-  header[FLAGS_OFFSET] = FLAG_TOMBSTONE;
-  writeU32(header, LENGTH_OFFSET, 0);
-  return header;
+export function siblingHasHistory(bytes: Buffer, offset: number): boolean {
+  return bytes[offset + FLAGS_OFFSET] >= HAS_HISTORY;
+}
+
+/** Returns the history of the sibling at `offset`, as a slice of the object. */
+export function siblingHistory(bytes: Buffer, offset: number): Buffer | undefined {
+  if (!siblingHasHistory(bytes, offset)) return undefined;
+  const end = offset + SIBLING_HEADER_BYTES + siblingContentBytes(bytes, offset) - HISTORY_LENGTH_BYTES;
+  return partOf(bytes, end - readU32(bytes, end), end);
 }
 
 /** Encodes a sibling's flags byte. */
@@ -86,8 +112,8 @@ export function decodeFlags(flags: number): { readonly tombstone: boolean; reado
 /** Validates a value against the kind in `flags`. Returns an error message, or undefined if it is valid. */
 export function valueError(flags: number, value: Buffer): string | undefined {
   if (flags <= FLAG_TOMBSTONE) return undefined;
-  const kind = VALUE_KINDS.get(flags);
-  return kind === undefined ? `unknown value kind ${flags}` : kind.validate(value);
+  const validate = VALIDATORS.get(flags);
+  return validate === undefined ? `unknown value kind ${flags}` : validate(value);
 }
 
 /** Returns the expiry of the sibling at `offset` as Unix time in ms, or 0 if it has none. */
@@ -95,16 +121,24 @@ export function siblingExpiryMs(bytes: Buffer, offset: number): number {
   return readU64(bytes, offset + EXPIRY_OFFSET);
 }
 
+/** Returns the size of the sibling after its header. */
+export function siblingContentBytes(bytes: Buffer, offset: number): number {
+  return readU32(bytes, offset + LENGTH_OFFSET);
+}
+
 /** Returns the stored length of the sibling's value. */
 export function siblingValueBytes(bytes: Buffer, offset: number): number {
-  return readU32(bytes, offset + LENGTH_OFFSET);
+  const length = siblingContentBytes(bytes, offset);
+  if (!siblingHasHistory(bytes, offset)) return length;
+  const rest = length - HISTORY_LENGTH_BYTES;
+  return rest - readU32(bytes, offset + SIBLING_HEADER_BYTES + rest);
 }
 
 export function encodeObject(object: VersionedObject): ObjectBytes {
   assert(object.clock.size <= CLOCK_ENTRIES_MAX, 'too many clock entries to encode');
   assert(object.siblings.length <= SIBLINGS_MAX, 'too many siblings to encode');
   let size = OBJECT_HEADER_BYTES + object.clock.size * CLOCK_ENTRY_BYTES;
-  for (const sibling of object.siblings) size += SIBLING_HEADER_BYTES + sibling.value.length;
+  for (const sibling of object.siblings) size += SIBLING_HEADER_BYTES + contentBytes(sibling);
   const bytes = Buffer.alloc(size);
   bytes[0] = FORMAT;
   bytes[1] = object.clock.size;
@@ -116,11 +150,10 @@ export function encodeObject(object: VersionedObject): ObjectBytes {
     at += CLOCK_ENTRY_BYTES;
   }
   for (const sibling of object.siblings) {
-    const { dot, expiryMs, value } = sibling;
-    const actor = Buffer.from(dot.actor, 'hex');
-    writeSiblingHeader(bytes, at, actor, dot.counter, flagsOf(sibling), expiryMs, value.length);
+    const { dot, value } = sibling;
     bytes.set(value, at + SIBLING_HEADER_BYTES);
-    at += SIBLING_HEADER_BYTES + value.length;
+    writeSiblingFields(bytes, at, sharedActorBytes(dot.actor), dot.counter, sibling);
+    at += SIBLING_HEADER_BYTES + contentBytes(sibling);
   }
   return bytes;
 }
@@ -145,14 +178,19 @@ export function siblingsIn(bytes: ObjectBytes): Sibling[] {
   let at = OBJECT_HEADER_BYTES + bytes[1] * CLOCK_ENTRY_BYTES;
   for (let left = readU16(bytes, 2); left > 0; left--) {
     const valueAt = at + SIBLING_HEADER_BYTES;
-    const valueEnd = valueAt + siblingValueBytes(bytes, at);
     const dot = { actor: readActor(bytes, at), counter: readU64(bytes, at + ACTOR_BYTES) };
     const tombstone = siblingIsTombstone(bytes, at);
     const kind = siblingKind(bytes, at);
     const expiryMs = siblingExpiryMs(bytes, at);
-    const value = partOf(bytes, valueAt, valueEnd);
-    siblings.push(kind === undefined ? { dot, tombstone, expiryMs, value } : { dot, tombstone, kind, expiryMs, value });
-    at = valueEnd;
+    const value = partOf(bytes, valueAt, valueAt + siblingValueBytes(bytes, at));
+    const history = siblingHistory(bytes, at);
+    if (kind === undefined)
+      siblings.push(history ? { dot, tombstone, expiryMs, value, history } : { dot, tombstone, expiryMs, value });
+    else
+      siblings.push(
+        history ? { dot, tombstone, kind, expiryMs, value, history } : { dot, tombstone, kind, expiryMs, value },
+      );
+    at = valueAt + siblingContentBytes(bytes, at);
   }
   return siblings;
 }
@@ -196,20 +234,29 @@ export function objectError(bytes: Buffer, length = bytes.length): string | unde
   for (let i = 0; i < siblings; i++) {
     if (length < at + SIBLING_HEADER_BYTES) return 'sibling is truncated';
     if (!clockHasSeen(bytes, clockEnd, at)) return 'sibling is not in the clock';
-    const flags = bytes[at + FLAGS_OFFSET];
     if (readU32(bytes, at + EXPIRY_OFFSET + 4) > SAFE_HIGH_WORD_MAX) return 'expiry is too large';
     if (siblings > 1) {
       const dot = { actor: readActor(bytes, at), counter: readU64(bytes, at + ACTOR_BYTES) };
       if (previous !== undefined && newerDotFirst(previous, dot) >= 0) return 'siblings are out of order';
       previous = dot;
     }
-    const valueAt = at + SIBLING_HEADER_BYTES;
-    at = valueAt + siblingValueBytes(bytes, at);
-    if (length < at) return 'value is truncated';
-    const error = flags > FLAG_TOMBSTONE ? valueError(flags, partOf(bytes, valueAt, at)) : undefined;
+    const end = at + SIBLING_HEADER_BYTES + siblingContentBytes(bytes, at);
+    if (length < end) return 'value is truncated';
+    const error = bytes[at + FLAGS_OFFSET] > FLAG_TOMBSTONE ? contentError(bytes, at) : undefined;
     if (error !== undefined) return error;
+    at = end;
   }
   return at === length ? undefined : 'trailing bytes after the object';
+}
+
+/** A history is not decoded here. One that is malformed counts as empty (`merging/history.ts`). */
+function contentError(bytes: Buffer, at: number): string | undefined {
+  const hasLength = !siblingHasHistory(bytes, at) || siblingContentBytes(bytes, at) >= HISTORY_LENGTH_BYTES;
+  const valueBytes = hasLength ? siblingValueBytes(bytes, at) : -1;
+  if (valueBytes < 0) return 'history is truncated';
+  const kind = siblingKind(bytes, at);
+  const valueAt = at + SIBLING_HEADER_BYTES;
+  return kind === undefined ? undefined : valueError(kind, partOf(bytes, valueAt, valueAt + valueBytes));
 }
 
 function actorsAscend(bytes: Buffer, at: number, next: number): boolean {

@@ -10,7 +10,7 @@
  *                   key expiry u64, if the elements expire first (`collection-expiry.ts`)
  *   element:        actor's index in the clock u8 | counter u64 | flags u8
  *                   expiry u64 if flags & 1 | length, name | length, value
- *                   length, sums if flags & 2 (`sums.ts`) | length, row if flags & 4
+ *                   length, sums if flags & 2 (`format-10/sums.ts`) | length, row if flags & 4
  *   length:         unsigned LEB128 varint
  * ```
  *
@@ -18,11 +18,13 @@
  * stores only the clock, in the same encoding, because a concurrent write on another node may still contain the deleted
  * elements.
  */
+
 import { allocBytes, binaryText, copyBytes, copyOf, partOf, textOf, writeText } from '../bytes/short-bytes.js';
 import { readU32, readU64, writeU32, writeU64 } from '../bytes/words.js';
 import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
-import { type Dot, hasSeen, joinClocks, newerDotFirst, type VersionVector } from './object.js';
-import { decodeSums, mergeSums, type Sums, sumsBytes, withoutRemoved, writeSums } from './sums.js';
+import { decodeSums, type Sums, sumsBytes, writeSums } from './format-10/sums.js';
+import type { Sibling } from './object.js';
+import { type Dot, joinClocks, type VersionVector } from './object.js';
 
 /** Indexes are stored and sent on the wire, so only append. */
 export const TYPES = ['hash', 'set', 'zset', 'list', 'stream', 'array'] as const;
@@ -48,7 +50,7 @@ export interface Element {
   readonly dot: Dot;
   /** Unix time in ms, or 0 if the element has no expiry of its own. */
   readonly expiryMs: number;
-  /** Increments applied to the element's numeric value. */
+  /** The increments of the element's value, if it was written in format 10. */
   readonly sums?: Sums;
   /** Name of the row that this element shares with other elements. Only set if the collection has `hasRows`. */
   readonly row?: string;
@@ -242,41 +244,18 @@ export function decodeSeen(value: Buffer): VersionVector {
   return new Map(new Reader(value).clock());
 }
 
-/**
- * Returns the union of the elements, minus those that either side removed. If both wrote an element, the newer write
- * wins and their increments are combined. Associative and idempotent. Also commutative, except for the element order of
- * hashes and sets, which is insignificant.
- */
-export function mergeCollections(a: Collection, b: Collection): Collection {
-  const others = new Map(b.elements.map((element) => [element.name, element]));
-  const elements: Element[] = [];
-  for (const ours of a.elements) {
-    const theirs = others.get(ours.name);
-    others.delete(ours.name);
-    if (theirs !== undefined) {
-      const [left, right] = [
-        withoutRemoved(a.type, ours, theirs, b.clock),
-        withoutRemoved(a.type, theirs, ours, a.clock),
-      ];
-      elements.push(mergeElements(a.type, left, right));
-    } else if (!hasSeen(b.clock, ours.dot)) elements.push(ours);
+/** An array with only its cursor counts as empty. This happens when two replicas each delete part of it. */
+export function isEmptyCollection({ type, elements }: Pick<Collection, 'type' | 'elements'>): boolean {
+  return elements.every(({ name }) => type === 'array' && name === ARRAY_CURSOR);
+}
+
+/** Returns the joined clocks of all collection tombstones in `values`. */
+export function tombstoneClock(values: readonly Sibling[]): VersionVector {
+  let seen: VersionVector = new Map();
+  for (const { tombstone, value } of values) {
+    if (tombstone && value.length > 0) seen = joinClocks(seen, decodeSeen(value));
   }
-  for (const theirs of others.values()) if (!hasSeen(a.clock, theirs.dot)) elements.push(theirs);
-  // List elements are ordered by name.
-  if (a.type === 'list') elements.sort((x, y) => (x.name < y.name ? -1 : 1));
-  return { type: a.type, clock: joinClocks(a.clock, b.clock), elements };
-}
-
-/** Returns the newer version of an element, with the increments of both versions combined. */
-export function mergeElements(type: CollectionType, a: Element, b: Element): Element {
-  return newerDotFirst(a.dot, b.dot) <= 0 ? mergeSums(type, a, b) : mergeSums(type, b, a);
-}
-
-/** Returns the collection without the elements covered by `seen`, the clock of a delete. */
-export function withoutSeen(collection: Collection, seen: VersionVector): Collection {
-  if (seen.size === 0) return collection;
-  const { type, clock, elements } = collection;
-  return { type, clock: joinClocks(clock, seen), elements: elements.filter(({ dot }) => !hasSeen(seen, dot)) };
+  return seen;
 }
 
 class Reader {

@@ -3,7 +3,6 @@
  * point, as many as `INCRBYFLOAT` prints.
  */
 import { binaryText } from '../bytes/short-bytes.js';
-import { safeInteger } from './counter-add.js';
 
 /** Digits after the point; 0 for integers. */
 export type Scale = 0 | 17;
@@ -16,8 +15,13 @@ export interface Decimal {
 
 const FRACTION_DIGITS = 17;
 const ONE = 10n ** 17n;
+const MAGNITUDE_MAX = 10n ** 200n;
 const INT64_MAX = 2n ** 63n - 1n;
 const DIGIT_ZERO = 0x30;
+const MINUS = 0x2d;
+/** Integers of up to this many digits, and the sum of two of them, are safe integers. */
+const SAFE_DIGITS = 15;
+export const SAFE_MAX = 10 ** SAFE_DIGITS - 1;
 const INT64_MIN = -(2n ** 63n);
 /** Larger exponents are rejected before the number is expanded. */
 const EXPONENT_MAX = 400;
@@ -37,6 +41,19 @@ export function parseInteger(text: Buffer): bigint | undefined {
   if (!/^(?:0|-?[1-9]\d*)$/.test(digits)) return undefined;
   const value = BigInt(digits);
   return isInt64(value) ? value : undefined;
+}
+
+/** Parses a decimal integer. Returns undefined if the text is not an integer or has too many digits. */
+export function safeInteger(bytes: Buffer, start = 0, end = bytes.length): number | undefined {
+  const first = bytes[start] === MINUS ? start + 1 : start;
+  if (end <= first || end - first > SAFE_DIGITS) return undefined;
+  let value = 0;
+  for (let at = first; at < end; at++) {
+    const digit = bytes[at] - DIGIT_ZERO;
+    if (digit < 0 || digit > 9) return undefined;
+    value = value * 10 + digit;
+  }
+  return first === start ? value : -value;
 }
 
 export function isInt64(value: bigint): boolean {
@@ -98,4 +115,15 @@ export function decimalText({ units, scale }: Decimal): string {
 /** Builds a decimal from scale-17 units, using scale 0 if it is an integer. */
 function reduced(units: bigint): Decimal {
   return units % ONE === 0n ? { units: units / ONE, scale: 0 } : { units, scale: FRACTION_DIGITS };
+}
+
+export function addDecimals(a: Decimal, b: Decimal): Decimal {
+  const scale = a.scale === 0 ? b.scale : a.scale;
+  return { units: unitsAt(a, scale) + unitsAt(b, scale), scale };
+}
+
+/** Whether the magnitude is below 10^200, the limit of `INCRBYFLOAT`. */
+export function isModerate({ units, scale }: Decimal): boolean {
+  const bound = scale === 0 ? MAGNITUDE_MAX : MAGNITUDE_MAX * ONE;
+  return units < bound && units > -bound;
 }

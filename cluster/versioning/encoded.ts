@@ -6,32 +6,26 @@
 import { allocBytes, partOf } from '../bytes/short-bytes.js';
 import { copyShort, readU64, readWord, writeU64 } from '../bytes/words.js';
 import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
+import type { Written } from './codec.js';
 import {
   CLOCK_ENTRY_BYTES,
+  contentBytes,
   decodeObject,
   encodeObject,
   FORMAT,
-  flagsOf,
   OBJECT_HEADER_BYTES,
   type ObjectBytes,
   SIBLING_HEADER_BYTES,
+  siblingContentBytes,
   siblingExpiryMs,
+  siblingHasHistory,
+  siblingHistory,
   siblingIsTombstone,
   siblingKind,
   siblingValueBytes,
-  writeSiblingHeader,
+  writeSiblingFields,
 } from './codec.js';
 import { type Dot, join } from './object.js';
-
-/** A value for a coordinator to write, before it is assigned a dot. */
-export interface Written {
-  readonly tombstone: boolean;
-  /** The value kind (see `kinds.ts`), or undefined for a plain string. */
-  readonly kind?: number;
-  /** Unix time in ms, or 0 for no expiry. */
-  readonly expiryMs: number;
-  readonly value: Uint8Array;
-}
 
 /** Offset of the first sibling. */
 export function siblingsOffset(object: ObjectBytes): number {
@@ -45,7 +39,7 @@ export function siblingCount(object: ObjectBytes): number {
 /** Returns the object's length, excluding trailing bytes. */
 export function objectLength(object: ObjectBytes): number {
   let at = siblingsOffset(object);
-  for (let left = siblingCount(object); left > 0; left--) at += SIBLING_HEADER_BYTES + siblingValueBytes(object, at);
+  for (let left = siblingCount(object); left > 0; left--) at += SIBLING_HEADER_BYTES + siblingContentBytes(object, at);
   return at;
 }
 
@@ -63,14 +57,14 @@ export function newestLiveSibling(object: ObjectBytes, nowMs: number): number {
       const expiryMs = siblingExpiryMs(object, at);
       if (expiryMs === 0 || expiryMs > nowMs) return at;
     }
-    at += SIBLING_HEADER_BYTES + siblingValueBytes(object, at);
+    at += SIBLING_HEADER_BYTES + siblingContentBytes(object, at);
   }
   return -1;
 }
 
 /** The offset of the sibling after the one at `offset`. */
 export function siblingEnd(object: ObjectBytes, offset: number): number {
-  return offset + SIBLING_HEADER_BYTES + siblingValueBytes(object, offset);
+  return offset + SIBLING_HEADER_BYTES + siblingContentBytes(object, offset);
 }
 
 /** Returns the start of the client-visible value of the sibling at `offset`. */
@@ -96,7 +90,8 @@ export function siblingValue(object: ObjectBytes, offset: number): Buffer {
 
 /** Returns the full stored value of the sibling at `offset`, as a slice of the object. */
 export function storedValue(object: ObjectBytes, offset: number): Buffer {
-  return partOf(object, offset + SIBLING_HEADER_BYTES, siblingEnd(object, offset));
+  const start = offset + SIBLING_HEADER_BYTES;
+  return partOf(object, start, start + siblingValueBytes(object, offset));
 }
 
 /** Returns the newest sibling's dot, or a zero dot if there are no siblings. */
@@ -115,6 +110,21 @@ export function hasKind(object: ObjectBytes, kind: number): boolean {
   for (let left = siblingCount(object); left > 0; left--) {
     if (siblingKind(object, at) === kind) return true;
     if (left > 1) at = siblingEnd(object, at);
+  }
+  return false;
+}
+
+export function hasHistory(object: ObjectBytes): boolean {
+  for (let left = siblingCount(object), at = siblingsOffset(object); left > 0; left--, at = siblingEnd(object, at)) {
+    if (siblingHasHistory(object, at)) return true;
+  }
+  return false;
+}
+
+export function someHistory(object: ObjectBytes, test: (history: Buffer) => boolean): boolean {
+  for (let left = siblingCount(object), at = siblingsOffset(object); left > 0; left--, at = siblingEnd(object, at)) {
+    const history = siblingHistory(object, at);
+    if (history !== undefined && test(history)) return true;
   }
   return false;
 }
@@ -154,7 +164,7 @@ export function clockHasActor(object: ObjectBytes, actor: Buffer): boolean {
 /** Returns the length of the object that `encodeReplacing` would produce. */
 export function replacingBytes(current: ObjectBytes | undefined, actor: Buffer, written: Written): number {
   const actorAt = current === undefined ? -1 : findActor(current, actor);
-  return newSiblingOffset(current, actorAt) + SIBLING_HEADER_BYTES + written.value.length;
+  return newSiblingOffset(current, actorAt) + SIBLING_HEADER_BYTES + contentBytes(written);
 }
 
 /**
@@ -207,7 +217,7 @@ export function writeReplacing(
     writeU64(bytes, at + ACTOR_BYTES, counter);
     copyShort(current, at, bytes, at + CLOCK_ENTRY_BYTES, siblingAt - CLOCK_ENTRY_BYTES - at);
   }
-  writeSiblingHeader(bytes, siblingAt, actor, counter, flagsOf(written), written.expiryMs, value.length);
+  writeSiblingFields(bytes, siblingAt, actor, counter, written);
 }
 
 /**
@@ -220,7 +230,10 @@ export function joinBytes(local: ObjectBytes, incoming: ObjectBytes): ObjectByte
     const incomingAt = siblingsOffset(incoming);
     const sameDot = dotsEqual(local, localAt, incoming, incomingAt);
     // The same dot can be a value on one side and an expiry tombstone on the other. That case needs the full join.
-    const isSameForm = !sameDot || siblingIsTombstone(local, localAt) === siblingIsTombstone(incoming, incomingAt);
+    const isSameForm =
+      !sameDot ||
+      (siblingIsTombstone(local, localAt) === siblingIsTombstone(incoming, incomingAt) &&
+        siblingContentBytes(local, localAt) === siblingContentBytes(incoming, incomingAt));
     if (isSameForm && clockCovers(incoming, local) && (sameDot || !hasSeenDot(local, incoming, incomingAt))) {
       return sameDot && clockCovers(local, incoming) ? local : incoming;
     }
@@ -237,7 +250,7 @@ export function joinBytes(local: ObjectBytes, incoming: ObjectBytes): ObjectByte
 export function hasSeenSiblings(object: ObjectBytes, other: ObjectBytes): boolean {
   for (let left = siblingCount(other), at = siblingsOffset(other); left > 0; left--) {
     if (!hasSeenDot(object, other, at)) return false;
-    at += SIBLING_HEADER_BYTES + siblingValueBytes(other, at);
+    at += SIBLING_HEADER_BYTES + siblingContentBytes(other, at);
   }
   return true;
 }
@@ -262,7 +275,7 @@ export function versionFingerprint(object: ObjectBytes): number {
     hash = mixWord(hash, readWord(object, at + 4));
     hash = mixWord(hash, readWord(object, at + 8));
     hash = mixWord(hash, readWord(object, at + 12));
-    at += SIBLING_HEADER_BYTES + siblingValueBytes(object, at);
+    at += SIBLING_HEADER_BYTES + siblingContentBytes(object, at);
   }
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);

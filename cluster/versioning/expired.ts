@@ -3,41 +3,80 @@
  * independently, by its own clock, since dots, version vector and fingerprint do not change. A merge prefers the value
  * over its tombstone, so a node with a fast clock cannot remove data from other nodes.
  *
- * An expired counter may still be merged with its siblings, so it is stripped only when the whole object has expired.
+ * A value that merges with its siblings is stripped only when the whole object has expired. Its tombstone keeps the
+ * origin, TTLs and clocks. While another site may have renewed the key, it keeps the data too.
  */
-import { type ObjectBytes, siblingExpiryMs, siblingIsTombstone, siblingKind, tombstoneOf } from './codec.js';
-import { newestLiveSibling, siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
+import {
+  decodeObject,
+  encodeObject,
+  type ObjectBytes,
+  siblingExpiryMs,
+  siblingHistory,
+  siblingIsTombstone,
+} from './codec.js';
+import { decodeCollection, encodeCollection } from './collection.js';
+import { hasHistory, highestCounter, siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
+import { foldSiblings } from './folded.js';
+import { COLLECTION } from './kinds.js';
+import { decodeExpired, encodeExpired, encodeHistory, historyOf, keptSinceMs, NO_HISTORY } from './merging/history.js';
+import { isLive, type Sibling } from './object.js';
 
-/** Returns the earliest expiry among the object's values as Unix time in ms, or 0 if none expires. */
+/** How long after its expiry a replica first checks whether kept data can be freed. */
+const KEPT_MS_MIN = 30_000;
+const EMPTY = Buffer.alloc(0);
+
+/** Returns when `withoutExpired` may first have something to do, as Unix time in ms, or 0 for never. */
 export function firstExpiryMs(object: ObjectBytes): number {
   let firstMs = 0;
   let at = siblingsOffset(object);
   for (let left = siblingCount(object); left > 0; left--) {
-    const expiryMs = siblingIsTombstone(object, at) ? 0 : siblingExpiryMs(object, at);
+    const expiryMs = siblingIsTombstone(object, at) ? freeableAtMs(object, at) : siblingExpiryMs(object, at);
     if (expiryMs !== 0 && (firstMs === 0 || expiryMs < firstMs)) firstMs = expiryMs;
     at = siblingEnd(object, at);
   }
   return firstMs;
 }
 
+function freeableAtMs(object: ObjectBytes, at: number): number {
+  const history = siblingHistory(object, at);
+  const sinceMs = history && keptSinceMs(history);
+  return sinceMs === undefined ? 0 : sinceMs + KEPT_MS_MIN;
+}
+
 /**
  * Strips the values that have expired by `nowMs`. Returns the same buffer if nothing changes, and otherwise a copy
- * without trailing bytes.
+ * without trailing bytes. See `Settling` for `renewable`.
  */
-export function withoutExpired(object: ObjectBytes, nowMs: number): ObjectBytes {
+export function withoutExpired(object: ObjectBytes, nowMs: number, renewable = Number.POSITIVE_INFINITY): ObjectBytes {
   const firstMs = firstExpiryMs(object);
   if (firstMs === 0 || firstMs > nowMs) return object;
-  const isDead = newestLiveSibling(object, nowMs) < 0;
-  let at = siblingsOffset(object);
-  const parts = [object.subarray(0, at)];
-  let isSame = true;
-  for (let left = siblingCount(object); left > 0; left--) {
-    const end = siblingEnd(object, at);
-    const expiryMs = siblingIsTombstone(object, at) ? 0 : siblingExpiryMs(object, at);
-    const shouldStrip = expiryMs !== 0 && expiryMs <= nowMs && (isDead || siblingKind(object, at) === undefined);
-    parts.push(shouldStrip ? tombstoneOf(object, at) : object.subarray(at, end));
-    isSame &&= !shouldStrip;
-    at = end;
-  }
-  return isSame ? object : Buffer.concat(parts);
+  const { clock, siblings } = decodeObject(object);
+  const values = siblings.length > 1 && hasHistory(object) ? foldSiblings(siblings, nowMs) : siblings;
+  const isDead = !values.some((value) => isLive(value, nowMs));
+  const isKept = highestCounter(object) >= renewable;
+  const left = siblings.map((sibling): Sibling => {
+    const { dot, tombstone, kind, expiryMs, history } = sibling;
+    if (history !== undefined) return isDead ? expiredForm(sibling, isKept, firstMs) : sibling;
+    const isDue = !tombstone && !isLive(sibling, nowMs) && (isDead || kind === undefined);
+    return isDue ? { dot, tombstone: true, expiryMs, value: EMPTY } : sibling;
+  });
+  return left.every((sibling, at) => sibling === siblings[at]) ? object : encodeObject({ clock, siblings: left });
+}
+
+function expiredForm(stored: Sibling, isWhole: boolean, endedMs: number): Sibling {
+  const before = decodeExpired(stored);
+  if (stored.tombstone && (isWhole || before?.isWhole !== true)) return stored;
+  const sibling = before?.sibling ?? stored;
+  const expired = isWhole ? { sibling, isWhole, endedMs } : { sibling: withoutData(sibling), isWhole, endedMs: 0 };
+  return { dot: stored.dot, tombstone: true, expiryMs: stored.expiryMs, value: EMPTY, history: encodeExpired(expired) };
+}
+
+/** A string keeps its subtotals, for which the next write leaves markers. */
+function withoutData(sibling: Sibling): Sibling {
+  const { dot, kind, value } = sibling;
+  const { own, ...rest } = historyOf(sibling) ?? NO_HISTORY;
+  const entries = own.entries.filter((entry) => entry.kind !== 'assignment');
+  const history = encodeHistory({ ...rest, own: { ...own, entries }, elements: undefined, base: undefined }, dot);
+  if (kind !== COLLECTION) return { ...sibling, value: kind === undefined ? EMPTY : value, history };
+  return { ...sibling, value: encodeCollection({ ...decodeCollection(value), elements: [] }), history };
 }

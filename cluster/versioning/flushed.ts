@@ -6,16 +6,18 @@
  * object with no survivors therefore refers only to flushed writes, and removing it loses nothing that a merge needs.
  * This makes flushing commute with `join`, as a property test checks.
  *
- * A PN-counter is flushed together with its epoch. Otherwise an increment on a node unaware of the flush would
- * resurrect the flushed value. Such an increment cannot have superseded a survivor, because its epoch is the newest
- * write it saw.
+ * A modified value is flushed together with its origin. Otherwise an increment or `EXPIRE` on a node unaware of the
+ * flush would resurrect the flushed value. Such a write cannot have superseded a survivor, because its origin is the
+ * newest write it saw.
  */
 
 import { readU64 } from '../bytes/words.js';
 import { ACTOR_BYTES } from './actor.js';
-import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingKind } from './codec.js';
+import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingHistory, siblingKind } from './codec.js';
 import { objectLength, siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
-import { VALUE_KINDS } from './kinds.js';
+import { epochCounterIn } from './format-10/counter.js';
+import { COUNTER } from './kinds.js';
+import { originCounterIn } from './merging/history.js';
 
 /** Whether the whole object was written before the flush: no sibling is above the watermark `upTo`. */
 export function isFlushed(object: ObjectBytes, upTo: number): boolean {
@@ -63,10 +65,10 @@ function copySurvivors(object: ObjectBytes, upTo: number, kept: number): ObjectB
 
 function isSiblingFlushed(object: ObjectBytes, sibling: number, upTo: number): boolean {
   if (counterAt(object, sibling) <= upTo) return true;
-  const kind = siblingKind(object, sibling);
-  if (kind === undefined) return false;
-  const basis = VALUE_KINDS.get(kind)?.baseCounter(object, sibling + SIBLING_HEADER_BYTES);
-  return basis !== undefined && basis < upTo;
+  if (upTo === 0) return false;
+  if (siblingKind(object, sibling) === COUNTER) return epochCounterIn(object, sibling + SIBLING_HEADER_BYTES) < upTo;
+  const history = siblingHistory(object, sibling);
+  return history !== undefined && originCounterIn(history) < upTo;
 }
 
 function counterAt(object: ObjectBytes, sibling: number): number {

@@ -1,8 +1,17 @@
-/** Folding: merges an object's counter and collection siblings into the values that a reader sees. */
-import { decodeObject, encodeObject, type ObjectBytes, siblingKind } from './codec.js';
-import type { FoldedSibling } from './counter-fold.js';
+/** Folding: merges an object's siblings into the values that a reader sees (`merging/README.md`). */
+import {
+  decodeObject,
+  encodeObject,
+  type ObjectBytes,
+  SIBLING_HEADER_BYTES,
+  siblingHasHistory,
+  siblingKind,
+} from './codec.js';
 import { newestLiveSibling, siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
-import { COLLECTION, LARGE, VALUE_KINDS } from './kinds.js';
+import { foldFormat10 } from './format-10/fold.js';
+import { isSketch, startsLikeSketch, uniteSketches } from './hyperloglog/sketch.js';
+import { COLLECTION, LARGE } from './kinds.js';
+import { foldHistories } from './merging/fold.js';
 import { isLive, type Sibling } from './object.js';
 
 /**
@@ -12,20 +21,29 @@ import { isLive, type Sibling } from './object.js';
 export type FoldedObject = ObjectBytes & { readonly brand: 'FoldedObject' };
 
 /** Returns the merged values as of `nowMs`, newest first. Pure. */
-export function foldSiblings(siblings: readonly Sibling[], nowMs: number): readonly FoldedSibling[] {
+export function foldSiblings(siblings: readonly Sibling[], nowMs: number): readonly Sibling[] {
   // Nearly all collections have one sibling, so there is nothing to merge.
   const kind = siblings.length === 1 ? siblings[0].kind : undefined;
   if ((kind === COLLECTION || kind === LARGE) && isLive(siblings[0], nowMs)) return siblings;
-  return siblings.every((sibling) => sibling.kind === undefined) ? siblings : foldByKind(siblings, nowMs);
+  if (siblings.some(({ history }) => history !== undefined))
+    return withUnitedSketches(foldHistories(siblings, nowMs), nowMs);
+  return withUnitedSketches(
+    siblings.some((each) => each.kind !== undefined) ? foldFormat10(siblings, nowMs) : siblings,
+    nowMs,
+  );
 }
 
-function foldByKind(siblings: readonly Sibling[], nowMs: number): readonly FoldedSibling[] {
-  let values: readonly FoldedSibling[] = siblings.filter(({ kind }) => kind === undefined);
-  for (const [code, { fold }] of VALUE_KINDS) {
-    const ofKind = siblings.filter(({ kind }) => kind === code);
-    if (ofKind.length > 0) values = fold(ofKind, values, nowMs);
-  }
-  return values;
+/** If the newest live value is a HyperLogLog, the other live ones become part of it, whatever their origin. */
+function withUnitedSketches(values: readonly Sibling[], nowMs: number): readonly Sibling[] {
+  if (values.length < 2) return values;
+  const live = values.filter((value) => isLive(value, nowMs));
+  const [newest, ...others] = live.filter(({ kind, value }) => kind === undefined && isSketch(value));
+  if (others.length === 0 || newest !== live[0]) return values;
+  const value = uniteSketches(
+    newest.value,
+    others.map((other) => other.value),
+  );
+  return values.flatMap((each) => (each === newest ? [{ ...newest, value }] : others.includes(each) ? [] : [each]));
 }
 
 /** Returns the object with its siblings folded, or the same buffer if there is nothing to merge. */
@@ -43,7 +61,8 @@ export function isFolded(object: ObjectBytes): object is FoldedObject {
   const count = siblingCount(object);
   if (count <= 1) return true;
   for (let left = count, at = siblingsOffset(object); left > 0; left--, at = siblingEnd(object, at)) {
-    if (siblingKind(object, at) !== undefined) return false;
+    if (siblingKind(object, at) !== undefined || siblingHasHistory(object, at)) return false;
+    if (startsLikeSketch(object, at + SIBLING_HEADER_BYTES)) return false;
   }
   return true;
 }

@@ -1,11 +1,11 @@
 import { keyExpiryOf } from './collection-expiry.js';
-import type { FoldedSibling } from './counter-fold.js';
 import { COLLECTION } from './kinds.js';
+import type { Sibling } from './object.js';
 
 /**
  * Returns the expiry that clients set on the key, as Unix time in ms, or 0 for none. A collection disappears earlier if
  * all its elements expire.
  */
-export function keyExpiryMs(value: Pick<FoldedSibling, 'kind' | 'value' | 'expiryMs'>): number {
+export function keyExpiryMs(value: Pick<Sibling, 'kind' | 'value' | 'expiryMs'>): number {
   return value.kind === COLLECTION ? keyExpiryOf(value) : value.expiryMs;
 }

@@ -11,11 +11,9 @@
  */
 
 import type { ActorId } from './actor.js';
-import { type CollectionType, collectionTypeOf, decodeSeen, encodeSeen, TYPES } from './collection.js';
-import { keyExpiryOf } from './collection-expiry.js';
-import { tombstoneClock } from './collection-fold.js';
-import type { FoldedSibling } from './counter-fold.js';
-import { covers, isLive, joinClocks, newerDotFirst, type Sibling, type VersionVector } from './object.js';
+import { type CollectionType, decodeSeen, encodeSeen, TYPES } from './collection.js';
+import { covers, joinClocks, type VersionVector } from './object.js';
+import { withoutCutoff } from './staged-rows.js';
 
 export interface LargeHeader {
   readonly type: CollectionType;
@@ -68,37 +66,9 @@ export function headerError(value: Buffer): string | undefined {
 }
 
 /**
- * Merges headers of the same type into the newest, which then hides every row hidden by any of them or by a tombstone
- * in `others`. The header wins over a concurrent delete or a concurrent small collection of the same type (of kind
- * `smallKind`), because those writes have not seen all elements. Pure.
+ * Returns the clock of all writes observed by the deletion of a large collection. `rows` is the clock of its element
+ * rows.
  */
-export function foldHeaders(
-  siblings: readonly Sibling[],
-  others: readonly FoldedSibling[],
-  nowMs: number,
-  smallKind: number,
-): readonly FoldedSibling[] {
-  const [newest] = siblings;
-  if (newest === undefined) return others;
-  const { type } = decodeHeader(newest.value);
-  let [hidden, grownFrom] = [tombstoneClock(others), EMPTY_CLOCK];
-  let isMixed = false;
-  for (const sibling of siblings) {
-    const header = decodeHeader(sibling.value);
-    isMixed ||= header.type !== type || header.isMixed === true;
-    if (header.type !== type || !isLive(sibling, nowMs)) continue;
-    hidden = joinClocks(hidden, header.hidden);
-    grownFrom = joinClocks(grownFrom, header.grownFrom);
-  }
-  const isPart = ({ kind, tombstone, value }: FoldedSibling): boolean =>
-    tombstone ? value.length > 0 : kind === smallKind && collectionTypeOf(value) === type;
-  // A string or a small collection may have replaced a large one whose rows are not yet swept.
-  isMixed ||= others.some((other) => !other.tombstone && !isPart(other));
-  const parts = isLive(newest, nowMs) ? others.filter(isPart) : [];
-  const { dot } = [newest, ...parts].reduce((a, b) => (newerDotFirst(a.dot, b.dot) <= 0 ? a : b));
-  // As between one-row siblings, the latest write decides when the key expires.
-  const later = parts.find((part) => isLive(part, nowMs) && newerDotFirst(part.dot, newest.dot) < 0);
-  const expiryMs = later === undefined ? newest.expiryMs : keyExpiryOf(later);
-  const folded: FoldedSibling = { ...newest, dot, expiryMs, value: encodeHeader({ type, hidden, grownFrom, isMixed }) };
-  return [...others.filter((other) => !parts.includes(other)), folded].sort((a, b) => newerDotFirst(a.dot, b.dot));
+export function deletionClock({ hidden, grownFrom }: LargeHeader, rows: VersionVector): VersionVector {
+  return joinClocks(joinClocks(withoutCutoff(hidden), grownFrom), rows);
 }

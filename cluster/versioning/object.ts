@@ -2,12 +2,22 @@
  * The reference model of a versioned object, as pure functions on decoded objects. `encoded.ts` implements the common
  * cases directly on bytes, and a property test checks that the two agree.
  */
-import type { ActorId } from './actor.js';
+import { type ActorId, NO_ACTOR } from './actor.js';
+
+const EMPTY = Buffer.alloc(0);
 
 /** Identifies one write. `counter` is a hybrid logical time. */
 export interface Dot {
   readonly actor: ActorId;
   readonly counter: number;
+}
+
+/** The origin of a string whose key was never written, as far as its replicas know. */
+export const NEVER_WRITTEN: Dot = { actor: NO_ACTOR, counter: 0 };
+
+/** The origin of a string whose key was not written since its database was flushed up to the counter `upTo`. */
+export function originAfterFlush(upTo: number): Dot {
+  return { actor: NO_ACTOR, counter: upTo };
 }
 
 /** For each actor the highest counter seen: the causal history of an object. */
@@ -26,6 +36,8 @@ export interface Sibling {
   /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
   readonly value: Buffer;
+  /** What merging needs besides the value (`merging/history.ts`). A plain `SET` or `DEL` of a string has none. */
+  readonly history?: Buffer | undefined;
 }
 
 /** The stored and replicated state of a key. Siblings are ordered newest first. */
@@ -38,6 +50,10 @@ export interface VersionedObject {
 export function newerDotFirst(a: Dot, b: Dot): number {
   if (a.counter !== b.counter) return b.counter - a.counter;
   return a.actor < b.actor ? 1 : a.actor > b.actor ? -1 : 0;
+}
+
+export function isSameDot(a: Dot, b: Dot): boolean {
+  return a.counter === b.counter && a.actor === b.actor;
 }
 
 /** Whether the history `clock` includes the write `dot`. */
@@ -58,6 +74,11 @@ export function joinClocks(a: VersionVector, b: VersionVector): Map<ActorId, num
   return joined;
 }
 
+/** Adds a write to a history. */
+export function observeDot(clock: Map<ActorId, number>, { actor, counter }: Dot): void {
+  if ((clock.get(actor) ?? 0) < counter) clock.set(actor, counter);
+}
+
 /**
  * Merges two replicas. Keeps the siblings of both, except those that one side has seen and superseded. If only one side
  * has stripped an expired value, the value is kept. Commutative, associative and idempotent.
@@ -66,7 +87,7 @@ export function join(a: VersionedObject, b: VersionedObject): VersionedObject {
   const siblings: Sibling[] = [];
   for (const sibling of a.siblings) {
     const same = findSibling(b, sibling.dot);
-    if (same !== undefined) siblings.push(sibling.tombstone ? same : sibling);
+    if (same !== undefined) siblings.push(fullerForm(sibling, same));
     else if (!hasSeen(b.clock, sibling.dot)) siblings.push(sibling);
   }
   for (const sibling of b.siblings) {
@@ -135,6 +156,13 @@ export function truncateClock(
 /** Whether a read at `nowMs` shows this sibling to a client. */
 export function isLive(sibling: Sibling, nowMs: number): boolean {
   return !sibling.tombstone && (sibling.expiryMs === 0 || sibling.expiryMs > nowMs);
+}
+
+/** Chooses between two forms of one sibling: the value, or else the tombstone that has kept more of it. */
+function fullerForm(a: Sibling, b: Sibling): Sibling {
+  if (!a.tombstone || !b.tombstone) return a.tombstone ? b : a;
+  const [ours = EMPTY, theirs = EMPTY] = [a.history, b.history];
+  return (ours.length - theirs.length || ours.compare(theirs)) >= 0 ? a : b;
 }
 
 function findSibling(object: VersionedObject, dot: Dot): Sibling | undefined {

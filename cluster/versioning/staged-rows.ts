@@ -14,6 +14,8 @@ import { type Dot, hasSeen, type VersionVector } from './object.js';
 
 /** Prefix of staging actors. No node's random incarnation starts with it. */
 const STAGING_PREFIX = 'ffffffff';
+/** In a merged header, this entry of `hidden` covers the rows of all actors before a passed deadline. Never stored. */
+export const EVERY_ACTOR = 'fffffffe00000002' as ActorId;
 
 /**
  * Returns the actor under which `actor` stages rows, given the current header's `hidden` clock. It alternates between
@@ -33,10 +35,24 @@ export function stagingActorsOf(actor: ActorId): ActorId[] {
 
 /** Whether a row last written at `dot` is invisible under a header with this `hidden` clock. */
 export function isHidden(hidden: VersionVector, dot: Dot): boolean {
-  return hasSeen(hidden, dot) || awaitsHeader(hidden, dot);
+  return isObsolete(hidden, dot) || awaitsHeader(hidden, dot);
+}
+
+/** Whether the header hides a row last written at `dot` because it was deleted or has expired. */
+export function isObsolete(hidden: VersionVector, dot: Dot): boolean {
+  return hasSeen(hidden, dot) || dot.counter <= (hidden.get(EVERY_ACTOR) ?? 0);
+}
+
+/** Returns `hidden` without what only a passed deadline hides, which a renewal could still bring back. */
+export function withoutCutoff(hidden: VersionVector): VersionVector {
+  return hidden.has(EVERY_ACTOR) ? new Map([...hidden].filter(([actor]) => actor !== EVERY_ACTOR)) : hidden;
+}
+
+export function isStagingActor(actor: ActorId): boolean {
+  return actor[0] === STAGING_PREFIX[0] && actor.startsWith(STAGING_PREFIX);
 }
 
 /** Whether the row is staged and its header has not been written yet. */
 export function awaitsHeader(hidden: VersionVector, { actor, counter }: Dot): boolean {
-  return actor[0] === STAGING_PREFIX[0] && actor.startsWith(STAGING_PREFIX) && (hidden.get(actor) ?? 0) < counter - 1;
+  return isStagingActor(actor) && (hidden.get(actor) ?? 0) < counter - 1;
 }

@@ -33,21 +33,21 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'list',
     'lists',
-    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. `LMOVE` and `LMPOP` are atomic. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
+    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. `LMOVE` and `LMPOP` are atomic. [Concurrent changes merge](conflicts.md)',
   ],
-  ['hash', 'hashes', '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once)'],
-  ['set', 'sets', '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once)'],
+  ['hash', 'hashes', '[Concurrent changes merge](conflicts.md)'],
+  ['set', 'sets', '[Concurrent changes merge](conflicts.md)'],
   [
     'sorted-set',
     'sorted sets',
-    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. Commands on several sorted sets are atomic. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
+    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. Commands on several sorted sets are atomic. [Concurrent changes merge](conflicts.md)',
   ],
   [
     'stream',
     'streams',
-    '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once): `XREAD` can miss entries that arrive late, but a consumer group never does',
+    '[Concurrent changes merge](conflicts.md): `XREAD` can miss entries that arrive late, but a consumer group never does',
   ],
-  ['array', 'arrays', '[As in Redis 8.8](#arrays). [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)'],
+  ['array', 'arrays', '[As in Redis 8.8](#arrays). [Concurrent changes merge](conflicts.md)'],
   [
     'pubsub',
     'pub/sub',

@@ -49,13 +49,13 @@ export class Gather<T> implements Schedulable {
 
   /** Like `send`, but `parts` is called with a range of indexes [from, end). */
   sendRanges(parts: (from: number, end: number) => void, bytesEach = 0, keysEach = 1): void {
-    const { requests } = this.#call.connection;
     const fitting = Math.ceil(BATCH_BYTES_MAX / Math.max(1, bytesEach));
     // Never batch in a transaction or script, which already holds its keys and needs a synchronous reply.
     if (this.#call.job.holdsLocks || this.#count <= Math.max(1, Math.min(UNBATCHED_KEYS_MAX / keysEach, fitting))) {
       parts(0, this.#count);
       return;
     }
+    const { requests } = this.#call.connection;
     this.#parts = parts;
     this.#batchSize = Math.max(1, Math.min(Math.floor(KEYS_PER_BATCH / keysEach), fitting));
     this.#next = 0;

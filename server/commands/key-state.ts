@@ -1,6 +1,6 @@
 /** Detects whether a key has changed since it was read. */
 
-import { keyStateOf } from '../../cluster/collections/key-state.js';
+import { keyStateOf, mayHaveRows } from '../../cluster/collections/key-state.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { clockIn, encodeClock, type ObjectBytes } from '../../cluster/versioning/codec.js';
@@ -44,7 +44,7 @@ export interface KeySnapshot {
 export function* snapshotKey(server: Server, keys: Keys, address: Address): Steps<KeySnapshot> {
   const object = yield* readRow(keys, address);
   const state = stateOf(server, address, object, keys.nowMs());
-  if (object === undefined || !hasKind(object, LARGE)) return { state };
+  if (object === undefined || !mayHaveRows(object)) return { state };
   const key = mergedKey(server, address, object, keys.nowMs());
   if (!key.isLarge) return { state };
   const hasSmallSibling = hasKind(object, COLLECTION);

@@ -9,12 +9,10 @@ import { NO_DOTS, RollbackLog } from '../../cluster/collections/rollback-log.js'
 import type { Address } from '../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../cluster/versioning/codec.js';
 import { type CollectionType, collectionTypeOf } from '../../cluster/versioning/collection.js';
-import type { FoldedSibling } from '../../cluster/versioning/counter-fold.js';
 import { highestCounter } from '../../cluster/versioning/encoded.js';
 import { keyExpiryMs } from '../../cluster/versioning/key-expiry.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
 import type { StoredValue } from '../datatypes/rdb/stored-value.js';
-import { Sketch } from './hyperloglog/sketch.js';
 import type { Server } from './server.js';
 
 export type MergedKey = CompleteKey | LargeKey;
@@ -79,17 +77,9 @@ export function decodeAs<T>({ held }: CompleteKey, type: DataType<T>): T | undef
   return type.open(held, new RollbackLog(NO_DOTS));
 }
 
-/** Returns undefined if the key is missing. Concurrent HyperLogLogs are united, as for `PFCOUNT`. */
-export function visibleValueOf({ held: { newest, siblings }, writtenUs }: CompleteKey): VisibleValue | undefined {
-  if (newest === undefined) return undefined;
-  const isCollection = newest.kind === COLLECTION;
-  return { value: isCollection ? newest.value : mergedString(newest, siblings), isCollection, writtenUs };
-}
-
-/** Returns the bytes that represent `newest` and its live `siblings` where only one string can be kept. */
-export function mergedString(newest: FoldedSibling, siblings: readonly FoldedSibling[]): Buffer {
-  const strings = siblings.filter(({ kind }) => kind === undefined).map(({ value }) => value);
-  return Sketch.united(newest.value, strings);
+/** Returns undefined if the key is missing. */
+export function visibleValueOf({ held: { newest }, writtenUs }: CompleteKey): VisibleValue | undefined {
+  return newest && { value: newest.value, isCollection: newest.kind === COLLECTION, writtenUs };
 }
 
 /** Returns the key's expiry as Unix time in ms, or 0 for none. */

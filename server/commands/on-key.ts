@@ -8,7 +8,9 @@ import { NO_DOTS } from '../../cluster/collections/rollback-log.js';
 import type { Keys, LargeRead } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
+import { someHistory } from '../../cluster/versioning/encoded.js';
 import { LARGE } from '../../cluster/versioning/kinds.js';
+import { refersToRows } from '../../cluster/versioning/merging/history.js';
 import type { NamedFunction } from '../datatypes/key-function.js';
 import { KeyRequest, namedFunction } from '../datatypes/key-function.js';
 import type { KeyFunction } from '../datatypes/key-type.js';
@@ -110,10 +112,10 @@ function readHandler(called: NamedFunction, isShared: boolean): Handler {
       if (replyIfFailed(server, slot, failure)) return;
       const held = keyStateOf(server.node, address, object ?? null, job.nowMs());
       server.statistics.countLookup(held.newest !== undefined);
-      if (held.newest?.kind === LARGE)
+      if (held.newest?.kind === LARGE || (object !== undefined && someHistory(object, refersToRows)))
         return runAtLeader(server, slot, keys, address, request, { isContinuation: true, isShared });
       const { random } = server;
-      const context = { nextDot: NO_DOTS.nextDot, nowMs: held.nowMs, random, position: 0, isManyRows: false };
+      const context = { ...NO_DOTS, nowMs: held.nowMs, random, position: 0, isManyRows: false };
       const response = request.run(OneRow.open(called.type, held, NO_DOTS), context);
       reply(server, slot, undefined, Buffer.isBuffer(response) ? response : runToCompletion(response));
     });

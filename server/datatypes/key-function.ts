@@ -165,7 +165,7 @@ export class KeyRequest implements KeyCommand {
     }
     if (this.requested !== REQUESTED.nothing) {
       const missing = (wasMissing ? WAS_MISSING : 0) | (live.isMissing ? IS_MISSING : 0);
-      const changed = (log.length > length ? CHANGED : 0) | (log.hasDeleted ? REMOVED : 0);
+      const changed = (log.length > length + log.unchanged ? CHANGED : 0) | (log.hasDeleted ? REMOVED : 0);
       if (this.requested === REQUESTED.fields) out.raw(encodeFields(log.namesSince(length), out.length));
       out.raw(Buffer.of(HAS_FACTS | missing | changed | log.eventFlags));
     }

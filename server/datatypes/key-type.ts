@@ -1,7 +1,7 @@
 /** The value types that command functions operate on. */
 
+import { closeCollection, closeString } from '../../cluster/collections/closing.js';
 import type { DataType, Gap, KeyState, ScanStep } from '../../cluster/collections/data-type.js';
-import { clockAfter } from '../../cluster/collections/data-type.js';
 import type { ScanRequest, Work } from '../../cluster/collections/key-command.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
@@ -11,10 +11,7 @@ import {
   collectionTypeOf,
   decodeCollection,
   type Element,
-  encodeSeen,
 } from '../../cluster/versioning/collection.js';
-import { encodeWithExpiry } from '../../cluster/versioning/collection-expiry.js';
-import { keyExpiryMs } from '../../cluster/versioning/key-expiry.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
 import { decodeHeader } from '../../cluster/versioning/large-collection.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
@@ -78,7 +75,7 @@ export function collectionType<T extends LoadedCollection>(
       if (newest === undefined) return make([], log);
       if (newest.kind === LARGE) return decodeHeader(newest.value).type === name ? make([], log) : undefined;
       if (newest.kind !== COLLECTION || collectionTypeOf(newest.value) !== name) return undefined;
-      return make(liveElements(decodeCollection(newest.value).elements, held), log);
+      return make(liveElements(decodeCollection(newest.value).elements, held, log), log);
     },
     isMissing: ({ size }) => size === 0,
     size: ({ size }) => size,
@@ -88,34 +85,30 @@ export function collectionType<T extends LoadedCollection>(
     applyChanges: (open, changes) => open.applyChanges(changes),
     setGap: (open, gap) => open.setGap?.(gap),
     packed: (open) => open.packed?.(),
-    close(open, held, dot) {
-      const clock = clockAfter(held, dot);
-      const elements = open.elements();
-      if (elements.length === 0) return { tombstone: true, expiryMs: 0, value: encodeSeen(clock) };
-      const expiryMs = held.newest === undefined ? 0 : keyExpiryMs(held.newest);
-      const timed = encodeWithExpiry({ type: name, clock, elements }, expiryMs);
-      return { tombstone: false, kind: COLLECTION, expiryMs: timed.expiryMs, value: timed.value };
-    },
+    close: (open, held, log) => closeCollection(name, open.elements(), held, log),
   };
 }
 
 /** Filters out expired elements, and flushed elements that survived on a node that missed the flush. */
-function liveElements(elements: readonly Element[], { nowMs, flushedUpTo }: KeyState): readonly Element[] {
+function liveElements(
+  elements: readonly Element[],
+  { nowMs, flushedUpTo }: KeyState,
+  log: RollbackLog,
+): readonly Element[] {
   const isLive = ({ expiryMs, dot }: Element): boolean =>
     (expiryMs === 0 || expiryMs > nowMs) && dot.counter > flushedUpTo;
-  return elements.every(isLive) ? elements : elements.filter(isLive);
+  if (elements.every(isLive)) return elements;
+  log.lapsed = elements.filter((element) => !isLive(element));
+  return elements.filter(isLive);
 }
 
 /** A string value, for read-modify-write commands. */
 export class Text {
   readonly #log: RollbackLog;
   #value: Buffer | undefined;
-  /** Concurrently written string values. `set` supersedes them too. */
-  readonly siblings: readonly Buffer[];
 
-  constructor({ newest, siblings }: KeyState, log: RollbackLog) {
+  constructor({ newest }: KeyState, log: RollbackLog) {
     this.#value = newest?.value;
-    this.siblings = siblings.filter(({ kind }) => kind === undefined).map(({ value }) => value);
     this.#log = log;
   }
 
@@ -133,5 +126,5 @@ export class Text {
 export const STRING: DataType<Text> = {
   open: (held, log) => (held.newest?.kind === undefined ? new Text(held, log) : undefined),
   isMissing: ({ value }) => value === undefined,
-  close: ({ value = Buffer.alloc(0) }, { newest }) => ({ tombstone: false, expiryMs: newest?.expiryMs ?? 0, value }),
+  close: ({ value = Buffer.alloc(0) }, held, log) => closeString(value, held, log),
 };

@@ -4,11 +4,13 @@ import type { Gap } from '../../cluster/collections/data-type.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
-import { addToSums } from '../../cluster/versioning/sums.js';
+import type { Intent } from '../../cluster/versioning/merging/element-entries.js';
 import { ElementMap } from './element-map.js';
 import { collectionType, type LoadedCollection } from './key-type.js';
 
 const EMPTY = Buffer.alloc(0);
+const EXPIRES: Intent = { kind: 'expire' };
+const KEEPS_TTL: Intent = { kind: 'assign' };
 
 /**
  * A collection of elements keyed by name, used for hashes and sets. Names are binary strings. Set members have an empty
@@ -42,25 +44,31 @@ export class Keyed implements LoadedCollection {
     return this.byName.get(name)?.expiryMs ?? 0;
   }
 
-  /** Returns whether the name is new. */
-  set(name: string, value: Buffer = EMPTY, expiryMs = 0): boolean {
+  /** Returns whether the name is new. With `keepsTtl`, an existing field keeps its expiry. */
+  set(name: string, value: Buffer = EMPTY, keepsTtl = false): boolean {
     const existing = this.byName.get(name);
-    this.byName.put(this.#log.element(name, value, expiryMs, undefined, existing));
+    const expiryMs = keepsTtl ? (existing?.expiryMs ?? 0) : 0;
+    this.byName.put(this.#log.element(name, value, existing, expiryMs, expiryMs === 0 ? undefined : KEEPS_TTL));
     return existing === undefined;
+  }
+
+  /** Call when a command adds a member that exists. */
+  protected reassign(name: string): void {
+    const existing = this.#log.source.rewritesUnchanged === true ? this.byName.get(name) : undefined;
+    if (existing !== undefined) this.byName.put(this.#log.reassigned(existing));
   }
 
   /** Stores `value`, the result of incrementing the field by `by`. Keeps the field's expiry. */
   increase(name: string, value: Buffer, by: string): void {
-    const existing = this.byName.get(name);
-    const sums = addToSums('hash', existing, by, this.#log.dot, this.#log.source.siteId);
-    this.byName.put(this.#log.element(name, value, existing?.expiryMs, sums, existing));
+    this.byName.put(this.#log.incremented('hash', name, value, this.byName.get(name), by));
   }
 
-  /** Sets an existing field's expiry; 0 removes it. Concurrent increments of the field still merge. */
+  /** Sets an existing field's expiry; 0 removes it. */
   expire(name: string, expiryMs: number): void {
     const existing = this.byName.get(name);
-    if (existing !== undefined)
-      this.byName.put(this.#log.element(name, existing.value, expiryMs, existing.sums, existing));
+    if (existing === undefined) return;
+    const sums = this.#log.source.writesHistories ? undefined : existing.sums;
+    this.byName.put(this.#log.element(name, existing.value, existing, expiryMs, EXPIRES, sums));
   }
 
   /** Returns whether the element existed. */
@@ -101,7 +109,7 @@ export class Keyed implements LoadedCollection {
 
   copy(elements: readonly Element[]): void {
     for (const { name, value, expiryMs } of elements) {
-      this.byName.put(this.#log.element(name, value, expiryMs, undefined, this.byName.get(name)));
+      this.byName.put(this.#log.element(name, value, this.byName.get(name), expiryMs));
     }
   }
 }

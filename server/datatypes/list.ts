@@ -65,7 +65,7 @@ export class List implements LoadedCollection {
   /** Replaces the value at an existing index. */
   set(index: number, value: Buffer): void {
     const existing = this.#elements.at(index);
-    if (existing !== undefined) this.#elements.put(this.#log.element(existing.name, value, 0, undefined, existing));
+    if (existing !== undefined) this.#elements.put(this.#log.element(existing.name, value, existing));
   }
 
   /** Inserts a value before the one at `index`. */

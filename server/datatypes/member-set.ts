@@ -13,7 +13,9 @@ const SHORT_CHARACTERS = 18;
 export class MemberSet extends Keyed {
   /** Returns whether the member is new. */
   add(member: string): boolean {
-    return !this.has(member) && this.set(member);
+    if (!this.has(member)) return this.set(member);
+    this.reassign(member);
+    return false;
   }
 
   /** Small sets of integers are returned in ascending order, as in Redis. */

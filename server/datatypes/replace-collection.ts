@@ -1,11 +1,9 @@
 /** Replaces a key's value with an entire collection, for `RESTORE`, `RENAME`, `COPY` and `MOVE`. */
 
+import { closeCollection } from '../../cluster/collections/closing.js';
 import type { DataType } from '../../cluster/collections/data-type.js';
-import { clockAfter } from '../../cluster/collections/data-type.js';
 import type { RollbackLog } from '../../cluster/collections/rollback-log.js';
 import { type Collection, decodeCollection, type Element } from '../../cluster/versioning/collection.js';
-import { encodeWithExpiry } from '../../cluster/versioning/collection-expiry.js';
-import { COLLECTION } from '../../cluster/versioning/kinds.js';
 import type { KeyFunction } from './key-type.js';
 import { List } from './list.js';
 
@@ -44,11 +42,9 @@ const ANY_TYPE: DataType<Replaceable> = {
   open: ({ newest }, log) => new Replaceable(newest === undefined, log),
   replaces: true,
   isMissing: ({ isMissing, written }) => isMissing && written === undefined,
-  close({ written }, held, dot) {
+  close({ written }, held, log) {
     if (written === undefined) throw new Error('nothing was written');
-    const { expiryMs, ...collection } = written;
-    const clock = clockAfter(held, dot);
-    return { tombstone: false, kind: COLLECTION, ...encodeWithExpiry({ ...collection, clock }, expiryMs) };
+    return closeCollection(written.type, written.elements, held, log, written);
   },
 };
 

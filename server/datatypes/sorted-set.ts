@@ -8,7 +8,6 @@ import type { Work } from '../../cluster/collections/key-command.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
-import { addToSums, type Sums } from '../../cluster/versioning/sums.js';
 import { ElementMap } from './element-map.js';
 import { collectionType, type LoadedCollection } from './key-type.js';
 import { ITEMS_PER_STEP } from './work.js';
@@ -53,13 +52,18 @@ export class SortedSet implements LoadedCollection {
 
   /** Adds a member or updates its score. -0 is stored as 0. */
   set(name: string, given: number): void {
-    this.#set(name, given, this.byName.get(name));
+    this.#put(this.#log.element(name, bytesOf(given + 0), this.byName.get(name)));
+  }
+
+  /** Call when a command gives a member the score that it has. */
+  reassign(name: string): void {
+    const existing = this.#log.source.rewritesUnchanged === true ? this.byName.get(name) : undefined;
+    if (existing !== undefined) this.#put(this.#log.reassigned(existing));
   }
 
   /** Stores `score`, the result of incrementing the member by `by`. */
   increase(name: string, score: number, by: number): void {
-    const existing = this.byName.get(name);
-    this.#set(name, score, existing, addToSums('zset', existing, String(by), this.#log.dot, this.#log.source.siteId));
+    this.#put(this.#log.incremented('zset', name, bytesOf(score + 0), this.byName.get(name), String(by)));
   }
 
   /** Returns whether the member existed. */
@@ -158,10 +162,6 @@ export class SortedSet implements LoadedCollection {
 
   copy(elements: readonly Element[]): void {
     for (const { name, value } of elements) this.set(name, scoreOf(value));
-  }
-
-  #set(name: string, given: number, existing: Element | undefined, sums?: Sums): void {
-    this.#put(this.#log.element(name, bytesOf(given + 0), 0, sums, existing));
   }
 
   #put(element: Element): void {

@@ -39,7 +39,7 @@ export class SparseArray implements LoadedCollection {
 
   /** Moves the insert cursor. As in Redis, this is a write even if the position is unchanged. */
   seek(next: bigint): void {
-    this.#cursor = this.#log.element(ARRAY_CURSOR, indexBytes(next), 0, undefined, this.#cursor);
+    this.#cursor = this.#log.element(ARRAY_CURSOR, indexBytes(next), this.#cursor);
   }
 
   get(index: bigint): Buffer | undefined {
@@ -108,7 +108,7 @@ export class SparseArray implements LoadedCollection {
   }
 
   #put(name: string, value: Buffer): void {
-    this.#elements.put(this.#log.element(name, value, 0, undefined, this.#elements.get(name)));
+    this.#elements.put(this.#log.element(name, value, this.#elements.get(name)));
   }
 
   #ranksOf(start: bigint, end: bigint): readonly [first: number, behind: number] {

@@ -142,7 +142,7 @@ export class StreamParts {
 
   put(name: string, value: Buffer): void {
     const elements = this.#mapFor(name);
-    elements.set(name, this.log.element(name, value, 0, undefined, elements.get(name)));
+    elements.set(name, this.log.element(name, value, elements.get(name)));
   }
 
   delete(name: string): void {

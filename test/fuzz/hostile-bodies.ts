@@ -18,7 +18,7 @@ import type { OperationUpdate } from '../../cluster/updates/operation.js';
 import { appendUpdate, GETDEL_UPDATE, setBitUpdate, setRangeUpdate } from '../../cluster/updates/string-operations.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import { encodeObject } from '../../cluster/versioning/codec.js';
-import { encodeCounter } from '../../cluster/versioning/counter.js';
+import { encodeCounter } from '../../cluster/versioning/format-10/counter.js';
 import { COUNTER } from '../../cluster/versioning/kinds.js';
 import type { Sibling } from '../../cluster/versioning/object.js';
 import { encodeStamp } from '../../cluster/wire/forward-stamp.js';

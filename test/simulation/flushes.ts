@@ -9,9 +9,12 @@
  * Writes accepted by unreachable nodes are ordered against the flush by those nodes' clocks. The checks excuse the loss
  * of any write up to the watermark.
  */
+
 import type { ClusterNode } from '../../cluster/node.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
-import { VALUE_KINDS } from '../../cluster/versioning/kinds.js';
+import { epochCounterIn } from '../../cluster/versioning/format-10/counter.js';
+import { COUNTER } from '../../cluster/versioning/kinds.js';
+import { originCounterIn } from '../../cluster/versioning/merging/history.js';
 import type { Cluster } from './cluster.js';
 import type { History, Request } from './history.js';
 import { type DotName, dotName, type Ledger } from './ledger.js';
@@ -127,8 +130,8 @@ export class Flushes {
     const upTo = this.#finalWatermark();
     const names = new Set<DotName>();
     for (const { name, sibling } of this.#deps.ledger.mintedOf(key)) {
-      const { dot, kind, value } = sibling;
-      const addsTo = kind === undefined ? undefined : VALUE_KINDS.get(kind)?.baseCounter(value, 0);
+      const { dot, kind, value, history } = sibling;
+      const addsTo = kind === COUNTER ? epochCounterIn(value, 0) : history && originCounterIn(history);
       if (dot.counter <= upTo || (addsTo !== undefined && addsTo < upTo)) names.add(name);
     }
     return names;

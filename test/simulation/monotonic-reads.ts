@@ -6,8 +6,8 @@
 
 import type { Failure } from '../../cluster/failure.js';
 import type { Session } from '../../cluster/routing/session.js';
+import type { Written } from '../../cluster/versioning/codec.js';
 import { decodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
-import type { Written } from '../../cluster/versioning/encoded.js';
 import { isLive } from '../../cluster/versioning/object.js';
 import { kills, pauses, wrongClocks } from './fault-injectors.js';
 import { EPOCH_MS, type Tampering } from './machine.js';

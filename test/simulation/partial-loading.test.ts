@@ -1,7 +1,9 @@
 /** Tests lists and streams of which the leader has loaded only the head and the tail. */
+
 import test from 'ava';
 import { runToCompletion } from '../../cluster/collections/key-command.js';
 import { OneRow } from '../../cluster/collections/one-row.js';
+import { NO_DOTS } from '../../cluster/collections/rollback-log.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import { keyFunctions } from '../../server/commands/table.js';
@@ -32,7 +34,7 @@ const named = (name: string, count: number): string[] =>
 function referenceKey(): (words: Words) => string {
   let counter = 0;
   const nextDot = () => ({ actor: '0a'.repeat(8) as ActorId, counter: ++counter });
-  const key = { nextDot, nowMs: 1, random: new Prng(1), position: 0, isManyRows: false };
+  const key = { ...NO_DOTS, nextDot, nowMs: 1, random: new Prng(1), position: 0, isManyRows: false };
   const commands = commandSetOf(keyFunctions);
   let live: OneRow | undefined;
   return (words) => {
@@ -44,7 +46,11 @@ function referenceKey(): (words: Words) => string {
     );
     live ??=
       command.type &&
-      OneRow.open(command.type, { newest: undefined, siblings: [], seen: new Map(), flushedUpTo: 0, nowMs: 1 }, key);
+      OneRow.open(
+        command.type,
+        { newest: undefined, siblings: [], values: [], stored: [], seen: new Map(), flushedUpTo: 0, nowMs: 1 },
+        key,
+      );
     live?.log.beginCommand();
     const reply = command.run(live, key);
     return wordsOf((Buffer.isBuffer(reply) ? reply : runToCompletion(reply)).toString());

@@ -20,6 +20,7 @@ import { DB } from './row-name.js';
 const HANDLERS = new Map(commandRows.map(({ name, run }) => [name, catching(run)]));
 const CONFIG = completeConfig({});
 const POOL = new BufferPool();
+const NO_PAUSES = { clock: { monotonicUs: () => 0 }, timers: { endOfTick: (resume: () => void) => resume() } };
 /** Commands whose reply is passed on as a bare value, without its RESP type. */
 const BARE_REPLIES = ['get', 'incrby', 'append', 'setrange', 'setbit'];
 
@@ -53,7 +54,7 @@ function runHandler(keys: Keys, name: string, args: readonly Buffer[], done: Don
     failure ??= seen;
   });
   const job: JobContext = Reflect.construct(JobContext, [observed, DB]);
-  const server = { node: nodeBehind(keys), config: CONFIG, statistics: { countLookup: () => undefined } };
+  const server = { ...NO_PAUSES, node: nodeBehind(keys), config: CONFIG, statistics: { countLookup: () => undefined } };
   // The handlers of key commands use no user, no connection and no other parts of the server.
   handler({ server, job, slot, args } as unknown as Call);
 }

@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { Failure } from '../../cluster/failure.js';
-import type { Written } from '../../cluster/versioning/encoded.js';
+import type { Written } from '../../cluster/versioning/codec.js';
 import { Prng } from './prng.js';
 import { DB } from './row-name.js';
 import { SmallCluster } from './small-cluster.js';

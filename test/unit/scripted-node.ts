@@ -10,6 +10,7 @@ import { Routes } from '../../cluster/placement/routes.js';
 import type { World } from '../../cluster/ports/world.js';
 import type { HintKeeper, QuorumDependencies } from '../../cluster/quorum/dependencies.js';
 import { HedgeQueue } from '../../cluster/quorum/hedge.js';
+import { Horizon } from '../../cluster/quorum/horizon.js';
 import { SiteView } from '../../cluster/quorum/site-view.js';
 import { WritesInFlight } from '../../cluster/quorum/writes-in-flight.js';
 import type { Address } from '../../cluster/ring/address.js';
@@ -151,19 +152,31 @@ export class ScriptedNode {
     const membership = membershipOf(members);
     const { replica, identity } = opened;
     const hints = new FakeHints();
+    const hybridClock = new HybridClock(world.clock, { floor: identity.counterFloor });
+    const [leaders, site] = [new FakeLeaders(), new SiteView(0, new Keyspaces([DEFAULT_KEYSPACE]), () => true)];
+    const format = { writesHistories: true };
     const quorum: QuorumDependencies = {
+      horizon: new Horizon({
+        clock: world.clock,
+        hybridClock,
+        peers: new FakePeers(peers),
+        leaders,
+        site,
+        writersMin: 2,
+        format,
+      }),
       // The cast is safe: only peers use the transport, never the coordinator.
       world: world as unknown as World,
       replica,
       identity,
-      hybridClock: new HybridClock(world.clock, { floor: identity.counterFloor }),
+      hybridClock,
       routes: new Routes(membership, new FakePeers(peers)),
       keyspaces: new Keyspaces([{ ...DEFAULT_KEYSPACE, ...keyspace }]),
       counters: new Counters(),
       hints,
       strayCopyMaxMs: options.strayCopyMaxMs ?? Number.POSITIVE_INFINITY,
       hedges: new HedgeQueue(world.timers, world.clock, () => peers.map((peer) => peer.asPeer()), 1000),
-      leaders: new FakeLeaders(),
+      leaders,
       writes: new WritesInFlight(replica, 1000),
       clockEntriesMax,
       objectBytesMax: 1_000_000,
@@ -172,7 +185,7 @@ export class ScriptedNode {
       getLatency: world.latencies.recorder('coordinator get'),
       putLatency: world.latencies.recorder('coordinator put'),
       isMember: () => true,
-      site: new SiteView(0, new Keyspaces([DEFAULT_KEYSPACE]), () => true),
+      site,
     };
     const coreOptions: CoreOptions = {
       self: membership.self.id,

@@ -11,7 +11,7 @@ import { type FieldReader, FieldWriter, MalformedFields, readEach } from '../../
 import { copyBytes, textOf, writeText } from '../../bytes/short-bytes.js';
 import type { ActorId } from '../../versioning/actor.js';
 import type { Element } from '../../versioning/collection.js';
-import { decodeSums, encodeSums } from '../../versioning/sums.js';
+import { decodeSums, encodeSums } from '../../versioning/format-10/sums.js';
 
 const SLAB_BYTES = 32 * 1024;
 /** A record larger than this gets its own slab. */

@@ -8,12 +8,13 @@ import { BackgroundLoop } from '../../background/loop.js';
 import type { Throttle } from '../../background/throttle.js';
 import { addTo } from '../../bytes/add-to.js';
 import { supersededRows } from '../../collections/conversion.js';
-import { DELETED, hiddenBy, valueOwningRows } from '../../collections/element-rows.js';
+import { hiddenBy, valueOwningRows } from '../../collections/element-rows.js';
 import type { KeyCommand } from '../../collections/key-command.js';
+import { mayHaveRows } from '../../collections/key-state.js';
 import type { LargeCollections } from '../../collections/large-collections.js';
 import { GROWTH_ROWS_PER_STEP, STAGED_MS_MAX } from '../../collections/limits.js';
 import { storeFailure } from '../../collections/row-source.js';
-import { newestClientWrite, sweepCounters, withoutObsolete } from '../../collections/row-tombstones.js';
+import { expiredField, newestClientWrite, sweepCounters, withoutObsolete } from '../../collections/row-tombstones.js';
 import type { Executor } from '../../executor/executor.js';
 import { CommandsJob } from '../../executor/jobs.js';
 import type { LockDependencies } from '../../executor/lock-set.js';
@@ -25,17 +26,17 @@ import { isLeader } from '../../quorum/key-placement.js';
 import { replicate } from '../../quorum/replicate.js';
 import { finalRow, type RowPut } from '../../quorum/row-put.js';
 import type { Address } from '../../ring/address.js';
-import { isLiveRecord } from '../../storage/cache/record.js';
 import { normalizedValue } from '../../updates/strict-value.js';
 import { clockIn, decodeObject, type ObjectBytes } from '../../versioning/codec.js';
 import { decodeCollection, decodeSeen } from '../../versioning/collection.js';
-import type { FoldedSibling } from '../../versioning/counter-fold.js';
-import { hasKind, newestLiveSibling } from '../../versioning/encoded.js';
+import { hasKind, someHistory } from '../../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import { decodeHeader } from '../../versioning/large-collection.js';
+import { refersToRows } from '../../versioning/merging/history.js';
+import type { Sibling } from '../../versioning/object.js';
 import { type Dot, hasSeen, isLive, type VersionVector } from '../../versioning/object.js';
-import { awaitsHeader } from '../../versioning/staged-rows.js';
+import { awaitsHeader, withoutCutoff } from '../../versioning/staged-rows.js';
 import {
   DELETED_POLL_MS,
   LOW_MEMORY_SHARE,
@@ -120,13 +121,15 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   async #deleteExpired(elements: readonly Address[]): Promise<void> {
-    const { replica, world } = this.node;
+    const { horizon, hybridClock, replica, world } = this.node;
     const nowMs = world.clock.nowMs();
+    const { renewable } = horizon.settling(elements[0], hybridClock.nowUs());
     const rows = elements.flatMap((address): RowPut[] => {
       const object = replica.peek(address);
-      if (!object || !isLiveRecord(object) || newestLiveSibling(object, nowMs) >= 0) return [];
+      const written =
+        object && expiredField(object, nowMs, horizon.writesHistories ? renewable : Number.POSITIVE_INFINITY);
       // The context covers only the expired version, so concurrent writes survive.
-      return [{ address, context: decodeObject(object).clock, written: [DELETED] }];
+      return object && written ? [{ address, context: decodeObject(object).clock, written: [written] }] : [];
     });
     if (rows.length > 0) await new Promise((resolve) => replicate(this.node, rows, {}, resolve));
   }
@@ -206,6 +209,8 @@ export class ElementSweep extends BackgroundLoop {
   async #sweep(owner: Address): Promise<void> {
     const { replica, world } = this.node;
     const { space } = replica;
+    // Opening the key restores the header of rows that have arrived after a deletion.
+    if (await this.#awaitsRows(owner)) await this.#deleteIfEmpty(owner);
     let pauseMs = SWEEP_PAUSE_MS;
     for (let step: Step | undefined = FIRST_STEP; step !== undefined; ) {
       const isMemoryLow = space.bytes > space.bytesMax * LOW_MEMORY_SHARE;
@@ -224,7 +229,16 @@ export class ElementSweep extends BackgroundLoop {
     }
   }
 
-  #valueOwningRows(owner: Address, header: ObjectBytes | null, nowMs: number): FoldedSibling | undefined {
+  #awaitsRows(owner: Address): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.node.replica.readWithoutCaching(owner, {
+        loaded: (_failure, object) =>
+          resolve(object !== undefined && !mayHaveRows(object) && someHistory(object, refersToRows)),
+      });
+    });
+  }
+
+  #valueOwningRows(owner: Address, header: ObjectBytes | null, nowMs: number): Sibling | undefined {
     return valueOwningRows(header, nowMs, this.node.keyspaces.ofRow(owner).reconcile !== 'newest');
   }
 
@@ -278,7 +292,7 @@ export class ElementSweep extends BackgroundLoop {
       header = await this.#read(owner, { ...keyspace, r: keyspace.n, sloppy: false });
     // The header could not be determined.
     if (header === undefined) return this.#abort(owner);
-    const hidden = hiddenBy(header, node.world.clock.nowMs()) ?? NOTHING;
+    const hidden = withoutCutoff(hiddenBy(header, node.world.clock.nowMs()) ?? NOTHING);
     const isObsolete = this.#obsoleteFilter(owner, header, hidden, from === '');
     if (isObsolete === undefined) return undefined;
     // Read only one page: commands are waiting for the lock, and an earlier sweep may have left a million tombstones

@@ -1,6 +1,7 @@
 /**
  * A header and its rows cross a link in any order, so rows that look obsolete may only be waiting for their header. A
- * key is *settled* if it has not changed while all earlier writes of other sites arrived.
+ * key is *settled* if it has not changed while all earlier writes of other sites, or of the other side of a network
+ * partition, arrived.
  */
 
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
@@ -18,17 +19,19 @@ interface Observation {
 export class SettledKeys {
   readonly #observed = new Map<string, Observation>();
 
-  constructor(private readonly node: Pick<QuorumDependencies, 'hybridClock' | 'replica' | 'site' | 'world'>) {}
+  constructor(
+    private readonly node: Pick<QuorumDependencies, 'horizon' | 'hybridClock' | 'replica' | 'site' | 'world'>,
+  ) {}
 
   /** With `isSweeping`, changes to the rows are ignored, because the sweep itself causes them. */
   isSettled(owner: Address, object: ObjectBytes | null, isSweeping: boolean): boolean {
-    const { hybridClock, replica, site, world } = this.node;
-    if (!site.isShared(owner)) return true;
+    const { horizon, hybridClock, replica, world } = this.node;
+    if (!horizon.mayConflict(owner)) return true;
     const header =
       object === null ? '' : `${versionFingerprint(object)} ${newestLiveSibling(object, world.clock.nowMs())}`;
     const checksum = replica.elements.knownSummary(owner)?.sum;
     const before = this.#observed.get(owner.name);
-    if (before?.header === header && (isSweeping || before.checksum === checksum)) return before.at < site.horizon;
+    if (before?.header === header && (isSweeping || before.checksum === checksum)) return before.at < horizon.of(owner);
     this.#observed.set(owner.name, { owner, header, checksum, at: hybridClock.nowUs() });
     return false;
   }

@@ -12,11 +12,14 @@
 
 import { copyShort, readWord } from '../../bytes/words.js';
 import { ACTOR_BYTES } from '../../versioning/actor.js';
-import { objectError, siblingExpiryMs } from '../../versioning/codec.js';
-import { hasKind, newestLiveSibling, siblingCount } from '../../versioning/encoded.js';
+import { objectError, siblingExpiryMs, siblingsIn } from '../../versioning/codec.js';
+import { hasKind, newestLiveSibling, siblingCount, someHistory } from '../../versioning/encoded.js';
 import { firstExpiryMs } from '../../versioning/expired.js';
 import { foldedObject } from '../../versioning/folded.js';
 import { SUMMED } from '../../versioning/kinds.js';
+import { isData } from '../../versioning/merging/entries.js';
+import { isRowHistory } from '../../versioning/merging/history.js';
+import { entriesOfRow } from '../../versioning/merging/row-entries.js';
 
 export const RECORD_TRAILER_BYTES = ACTOR_BYTES;
 
@@ -81,15 +84,25 @@ export function livenessOf(record: Buffer): Liveness {
 /** The expiry of the newest merged value, even if it has passed; 0 if it has none. */
 export function recordExpiryMs(record: Buffer): number {
   if (firstExpiryMs(record) === 0) return 0;
-  // The sums of an element are not merged by folding, and its newest sibling sets its expiry.
-  const merged = hasKind(record, SUMMED) ? record : foldedObject(record, 0);
+  // The entries of an element are not merged by folding, and its newest sibling sets its expiry.
+  const isAsStored = siblingCount(record) === 1 || hasKind(record, SUMMED) || hasRowHistory(record);
+  const merged = isAsStored ? record : foldedObject(record, 0);
   const at = newestLiveSibling(merged, 0);
   return at < 0 ? 0 : siblingExpiryMs(merged, at);
 }
 
-/** Whether the key counts as live: some sibling is not a tombstone. */
+/**
+ * Whether the row counts as live: some sibling is not a tombstone. A field does not, if that sibling has only changed the
+ * TTL of a value that another has removed.
+ */
 export function isLiveRecord(record: Buffer): boolean {
-  return newestLiveSibling(record, 0) >= 0;
+  if (newestLiveSibling(record, 0) < 0) return false;
+  if (siblingCount(record) === 1 || !hasRowHistory(record)) return true;
+  return entriesOfRow('hash', siblingsIn(record)).entries.some(isData);
+}
+
+function hasRowHistory(record: Buffer): boolean {
+  return someHistory(record, isRowHistory);
 }
 
 /** Returns why a stored record is invalid, or undefined if it is valid. */

@@ -10,6 +10,7 @@
  * sweep, but excluded from the summary that replicas compare. Rows written ahead of their header
  * (`cluster/versioning/staged-rows.ts`) are counted separately, so that no rescan is needed when the header arrives.
  */
+
 import {
   Address,
   addressName,
@@ -26,9 +27,11 @@ import {
 import type { Partition } from '../../ring/slots.js';
 import type { ActorId } from '../../versioning/actor.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
-import { covers, type Dot, hasSeen, type VersionVector } from '../../versioning/object.js';
-import { awaitsHeader, isHidden } from '../../versioning/staged-rows.js';
+import { newestDot, siblingCount } from '../../versioning/encoded.js';
+import { covers, type Dot, isSameDot, type VersionVector } from '../../versioning/object.js';
+import { awaitsHeader, isHidden, isObsolete } from '../../versioning/staged-rows.js';
 import type { ChangedRows } from './changed-rows.js';
+import { countedDot, liveDots } from './counted-dot.js';
 import { SAVED_COLLECTIONS_MAX, SAVED_ROWS_MIN } from './limits.js';
 import { isPlain, RunStats } from './runs.js';
 import type { SavedCollectionCount } from './saved-collection-counts.js';
@@ -186,7 +189,7 @@ export class CollectionCounts {
     this.#hiding.set(collection, owner.db);
     const flushes = this.#flushesOf(owner);
     const known = visible.counted(flushes);
-    const hidesNoOther = [...oldest].every(([actor, counter]) => !hasSeen(hidden, { actor, counter }));
+    const hidesNoOther = [...oldest].every(([actor, counter]) => !isObsolete(hidden, { actor, counter }));
     const awaited = [...clock].filter(([actor, counter]) => {
       const dot = { actor, counter };
       return awaitsHeader(before, dot) && !awaitsHeader(hidden, dot);
@@ -293,6 +296,25 @@ export class CollectionCounts {
    */
   clock(owner: Address): VersionVector {
     return this.#collections[owner.partition]?.get(owner.name)?.clock ?? new Map();
+  }
+
+  /** HOT PATH. Like `wrote`, for all versions in a row. */
+  wroteRow(element: RowCursor, row: ObjectBytes, isLive: boolean, bytes = 0): void {
+    this.wrote(element, newestDot(row), isLive, bytes);
+    if (!isLive || siblingCount(row) === 1) return;
+    const collection = this.#collectionOf(element.partition, this.#ownerOf(element));
+    const counted = countedDot(row, collection.hidden);
+    for (const dot of liveDots(row)) {
+      this.wrote(element, dot, true);
+      // The tally of the staged rows will lack this one.
+      if (awaitsHeader(collection.hidden, dot) && !isSameDot(dot, counted)) collection.ahead = undefined;
+    }
+  }
+
+  /** HOT PATH. The dot by which a live row is counted. */
+  dotOf(element: RowCursor, row: ObjectBytes): Dot {
+    if (siblingCount(row) === 1) return newestDot(row);
+    return countedDot(row, this.#collectionOf(element.partition, this.#ownerOf(element)).hidden);
   }
 
   /** Records a write to an element. `isLive` is false for a deletion. `bytes` is the row size, if the row is new. */

@@ -2,8 +2,10 @@ import type { Store } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import { type Address, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
+import { siblingCount } from '../../versioning/encoded.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
+import { DEAD } from '../cache/record.js';
 import type { LoadWaiter } from '../cache/waiters.js';
 import type { ExpiryKey } from '../disk/layout.js';
 import { ExpiryIndex } from './expiry-index.js';
@@ -42,7 +44,11 @@ export class ExpiredValues {
     this.#clock = clock;
     this.#cache = cache;
     this.#replica = replica;
-    cache.onExpiringRemoved = (entry) => this.stored.add(entry.address, entry.expiresMs);
+    cache.onExpiringRemoved = ({ address, expiresMs, liveness, record }) => {
+      // Data that is kept for a renewal, or that a sibling has renewed, stays due. It is checked at doubling intervals.
+      const staysDue = liveness === DEAD || (record !== undefined && siblingCount(record) > 1);
+      this.stored.add(address, staysDue ? Math.max(expiresMs, 2 * clock.nowMs() - expiresMs) : expiresMs);
+    };
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { Address } from '../../ring/address.js';
+import type { Address, KeyCursor } from '../../ring/address.js';
 import type { Entry } from '../cache/entry.js';
 import { EXPIRING, recordExpiryMs } from '../cache/record.js';
 import { EXPIRY_SAMPLE_STEPS } from './limits.js';
@@ -17,6 +17,8 @@ export class ExpiryStats {
   expiredBySweep = 0;
   /** Called for each expired key, during the write that replaces or removes it. */
   onExpired: ((address: Address, expiryMs: number) => void) | undefined = undefined;
+  /** Returns the counter from which the row's expired data is kept (see `Settling.renewable`). */
+  renewable: (row: KeyCursor) => number = () => 0;
   readonly #averagesMs = new Map<number, number>();
   readonly #walks = new Map<number, Iterator<Entry>>();
 

@@ -37,8 +37,8 @@ import type { Partition } from '../../ring/slots.js';
  * version 7 may lack checksums and may have journal rows in RocksDB. Version 8 only locks out commit 89bfc78, which
  * accepts any version 7 directory and drops its collections. In version 9, a collection header may have a second clock
  * (`cluster/versioning/large-collection.ts`). Version 10 adds the site table, and counters and sums that are grouped by
- * site (`cluster/versioning/site-groups.ts`). Version 11 adds the intent log
- * (`cluster/quorum/batches/intent-log.ts`).
+ * site (`cluster/versioning/format-10/site-groups.ts`). Version 11 adds the intent log
+ * (`cluster/quorum/batches/intent-log.ts`), and siblings with histories (`cluster/versioning/merging/README.md`).
  */
 export const DISK_FORMAT = 11;
 /** The oldest disk format that this code can read. */

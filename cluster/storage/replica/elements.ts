@@ -5,8 +5,16 @@ import { type Store, StoreError, type StoreWrite } from '../../ports/store.js';
 import { type Address, compareCursors, elementName, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
-import { dotAt, newestDot, newestLiveSibling, siblingsOffset, versionFingerprint } from '../../versioning/encoded.js';
-import { withoutExpired } from '../../versioning/expired.js';
+import {
+  dotAt,
+  hasHistory,
+  newestDot,
+  newestLiveSibling,
+  siblingCount,
+  siblingsOffset,
+  versionFingerprint,
+  withoutTrailer,
+} from '../../versioning/encoded.js';
 import type { Dot, VersionVector } from '../../versioning/object.js';
 import { isHidden } from '../../versioning/staged-rows.js';
 import type { Entry } from '../cache/entry.js';
@@ -16,6 +24,7 @@ import { isLiveRecord, recordError } from '../cache/record.js';
 import type { RecordObserver } from '../cache/record-observer.js';
 import type { ChangedRows } from '../counts/changed-rows.js';
 import { type CollectionCounts, checksumTerm, type Extent, type HiddenRows } from '../counts/collection-counts.js';
+import { countedDot } from '../counts/counted-dot.js';
 import { extraElementsIn, isPlain } from '../counts/runs.js';
 import type { Summary } from '../counts/tally.js';
 import type { Watermarks } from '../counts/watermarks.js';
@@ -90,7 +99,7 @@ export class Elements {
     while (rest !== undefined && elements.length < range.limit) {
       const next: ElementRange = { ...rest, limit: range.limit - elements.length };
       rest = await this.#walk(owner, next, nowMs, Buffer.from, (name, record) => {
-        elements.push({ name, object: withoutExpired(record, nowMs) });
+        elements.push({ name, object: withoutTrailer(record) });
         return elements.length < range.limit;
       });
     }
@@ -103,7 +112,7 @@ export class Elements {
     await this.#deps.whenRestored(owner.partition);
     const nowMs = this.#deps.clock.nowMs();
     const take = (name: string, record: Buffer): boolean =>
-      elements.push({ name, object: withoutExpired(record, nowMs) }) < limit;
+      elements.push({ name, object: withoutTrailer(record) }) < limit;
     const rest = await this.#walk(owner, { from, limit }, nowMs, Buffer.from, take, PAGE_ROWS_MAX);
     return { elements, next: elements.length < limit ? rest?.from : `${elements[limit - 1].name}\0` };
   }
@@ -210,7 +219,7 @@ export class Elements {
         if (!isElement(address)) return;
         const live = this.#liveRecord(address.db, record);
         const bytes = ENTRY_OVERHEAD_BYTES + address.key.length + record.length;
-        collections.wrote(address, newestDot(record), live !== undefined, bytes);
+        collections.wroteRow(address, record, live !== undefined, bytes);
         if (live === undefined) return;
         collections.noteRun(address, newestDot(live), live);
         collections.found(address, versionFingerprint(live), extraElementsIn(live));
@@ -277,10 +286,10 @@ export class Elements {
           if (record === undefined) continue;
           const address = storedAddress(key);
           const name = elementName(address);
-          const dot = isStub ? dotAt(record, FINGERPRINT_BYTES) : newestDot(record);
+          const dot = isStub ? dotAt(record, FINGERPRINT_BYTES) : countedDot(record, read.hidden);
           if (!isCounted) {
             const term = checksumTerm(address, isStub ? record.readUInt32LE(0) : versionFingerprint(record));
-            if (!isStub) collections.wrote(address, dot, true);
+            if (!isStub) collections.wroteRow(address, record, true);
             if (!isStub) collections.noteRun(address, dot, record);
             const extra = isStub ? 0 : extraElementsIn(record);
             countIn(all, term, extra);
@@ -288,7 +297,7 @@ export class Elements {
           }
           nearest ??= name;
           farthest = name;
-          const isWanted = wants(dot) && (isStub || newestLiveSibling(record, nowMs) >= 0);
+          const isWanted = wants(dot) && (isStub || mayBeUnexpired(record, nowMs));
           if (isWanted && !take(name, record)) return undefined;
         }
         isRead = found.length < size;
@@ -340,9 +349,10 @@ export class Elements {
       const key = storageKey(STORAGE_KIND.data, partition, db, rowKey);
       writes.push({ key, value: live && copy(live) });
       if (live !== undefined) {
-        const dot = newestDot(live);
-        collections.wrote({ partition, db, key: rowKey }, dot, true);
-        if (wants(dot) && newestLiveSibling(live, nowMs) >= 0 && --left === 0) return { writes, end: key };
+        const element = { partition, db, key: rowKey };
+        collections.wroteRow(element, live, true);
+        if (wants(collections.dotOf(element, live)) && mayBeUnexpired(live, nowMs) && --left === 0)
+          return { writes, end: key };
       }
       if (writes.length === PENDING_ELEMENTS_MAX && limit < Number.POSITIVE_INFINITY) {
         return { writes, end: key, cutAt: elementName(storedAddress(key)) };
@@ -363,6 +373,11 @@ function checkedRecord(key: Buffer, record: Buffer): Buffer {
   const error = recordError(record);
   if (error === undefined) return record;
   throw new StoreError(`the row ${key.toString('hex')} is damaged: ${error}`);
+}
+
+/** The history of a concurrent version may have removed the TTL of a field. */
+function mayBeUnexpired(record: Buffer, nowMs: number): boolean {
+  return newestLiveSibling(record, nowMs) >= 0 || (siblingCount(record) > 1 && hasHistory(record));
 }
 
 function countIn(counted: { count: number; sum: number; extra: number }, term: number, extra: number): void {

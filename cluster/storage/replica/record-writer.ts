@@ -3,21 +3,19 @@
 import { copyBytes } from '../../bytes/short-bytes.js';
 import type { Clock } from '../../ports/clock.js';
 import { type Address, isElement, type KeyCursor, type RowCursor } from '../../ring/address.js';
-import { siblingsIn, siblingValueBytes } from '../../versioning/codec.js';
-import { tombstoneClock } from '../../versioning/collection-fold.js';
+import { siblingsIn, siblingValueBytes, type Written } from '../../versioning/codec.js';
+import { tombstoneClock } from '../../versioning/collection.js';
 import {
   clockHasActor,
   encodeReplacing,
   hasKind,
   joinBytes,
-  newestDot,
   objectLength,
   replacingBytes,
   siblingCount,
   siblingsOffset,
   storedValue,
   versionFingerprint,
-  type Written,
   writeReplacing,
 } from '../../versioning/encoded.js';
 import { firstExpiryMs, withoutExpired } from '../../versioning/expired.js';
@@ -284,9 +282,14 @@ export class RecordWriter {
     if (survivors === undefined) return undefined;
     // A replica that is behind must not bring back an expired value that this one has removed.
     const skipsExpiry = isElement(entry) || firstExpiryMs(survivors) === 0;
-    const incoming = skipsExpiry ? survivors : withoutExpired(survivors, this.#clock.nowMs());
+    const incoming = skipsExpiry ? survivors : this.#withoutExpired(entry, survivors);
     const local = record && this.#watermarks.survivorsOf(db, record);
     return local === undefined ? incoming : joinBytes(local, incoming);
+  }
+
+  #withoutExpired(row: KeyCursor, object: Buffer): Buffer {
+    const nowMs = this.#clock.nowMs();
+    return firstExpiryMs(object) > nowMs ? object : withoutExpired(object, nowMs, this.#expiry.renewable(row));
   }
 
   /**
@@ -301,7 +304,7 @@ export class RecordWriter {
       entry.expiresMs = 0;
       return;
     }
-    const left = isElement(entry) ? record : withoutExpired(record, this.#clock.nowMs());
+    const left = isElement(entry) ? record : this.#withoutExpired(entry, record);
     if (left !== record) this.install(entry, left, objectLength(left), BUFFER, NO_WAITER);
   }
 
@@ -350,10 +353,10 @@ export class RecordWriter {
   #countElement(row: Address, record: Buffer | undefined, change: 1 | -1, bytes: number, fingerprint = 0): void {
     const left = record && this.#watermarks.survivorsOf(row.db, record);
     if (left === undefined) return;
-    const dot = newestDot(left);
     const isLive = isLiveRecord(left);
-    if (change === 1) this.#collections.wrote(row, dot, isLive, bytes);
+    if (change === 1) this.#collections.wroteRow(row, left, isLive, bytes);
     if (!isLive) return;
+    const dot = this.#collections.dotOf(row, left);
     if (change === 1) this.#collections.noteRun(row, dot, left);
     this.#collections.add(
       row,

@@ -11,16 +11,15 @@ import { type Store, StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
-import { CLOCK_ENTRY_BYTES, type ObjectBytes } from '../../versioning/codec.js';
+import { type ObjectBytes, SIBLING_HEADER_BYTES, type Written } from '../../versioning/codec.js';
 import { clockBytes } from '../../versioning/collection.js';
 import {
-  clockEntryCount,
   hasKind,
   objectLength,
   sameObject,
+  siblingsOffset,
   soleValue,
   versionFingerprint,
-  type Written,
 } from '../../versioning/encoded.js';
 import { firstExpiryMs } from '../../versioning/expired.js';
 import { COLLECTION } from '../../versioning/kinds.js';
@@ -771,9 +770,9 @@ export function grows(held: ObjectBytes | undefined, object: ObjectBytes): boole
   return growth > 0 || (objectLength(object) > JOURNALED_RECORD_MAX && !isRemoval);
 }
 
-/** The object's size without version vectors, which can grow even when a write only removes elements. */
+/** The object's size without version vectors and a collection's history, which can grow even when a write only removes elements. */
 function payloadBytes(object: ObjectBytes): number {
-  const bytes = objectLength(object) - clockEntryCount(object) * CLOCK_ENTRY_BYTES;
+  const bytes = objectLength(object) - siblingsOffset(object);
   const collection = soleValue(object, COLLECTION);
-  return collection === undefined ? bytes : bytes - clockBytes(collection);
+  return collection === undefined ? bytes : SIBLING_HEADER_BYTES + collection.length - clockBytes(collection);
 }

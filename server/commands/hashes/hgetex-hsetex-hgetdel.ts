@@ -147,7 +147,7 @@ export const fieldOptionCommands: readonly CommandRow[] = [
       yield* eachOf(words.keys(), (at) => {
         if (at % 2 === 1) return;
         const field = words[at].toString('latin1');
-        hash.set(field, words[at + 1], expiryMs === undefined ? hash.expiryMs(field) : NEVER);
+        hash.set(field, words[at + 1], expiryMs === undefined);
         if (expiryMs !== undefined) expire(hash, field, expiryMs, nowMs);
       });
       return undefined;

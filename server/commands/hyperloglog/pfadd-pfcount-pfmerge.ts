@@ -3,7 +3,9 @@
 import type { Address } from '../../../cluster/ring/address.js';
 import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
-import { REGISTERS } from '../../datatypes/hyperloglog/registers.js';
+import { estimatedCount } from '../../../cluster/versioning/hyperloglog/estimate.js';
+import { REGISTERS } from '../../../cluster/versioning/hyperloglog/registers.js';
+import { Sketch } from '../../../cluster/versioning/hyperloglog/sketch.js';
 import { STRING } from '../../datatypes/key-type.js';
 import { checkKeys, keysAt } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
@@ -16,8 +18,6 @@ import { onKey } from '../on-key.js';
 import { runAtomically } from '../program.js';
 import { encoded } from '../reply.js';
 import type { Server } from '../server.js';
-import { estimatedCount } from './estimate.js';
-import { Sketch } from './sketch.js';
 
 /** Returns the key's sketch, an error message, or undefined if the key is missing. */
 function sketchIn(
@@ -28,7 +28,7 @@ function sketchIn(
 ): Sketch | string | undefined {
   const key = mergedKey(server, address, object, nowMs);
   const text = key.isLarge ? undefined : decodeAs(key, STRING);
-  return text === undefined ? WRONG_TYPE : text.value && Sketch.of(text.value, text.siblings);
+  return text === undefined ? WRONG_TYPE : text.value && Sketch.of(text.value);
 }
 
 const count: Handler = (call) => {
@@ -79,7 +79,7 @@ export const hyperloglogCommands: readonly CommandRow[] = [
     summary: 'Add elements to a HyperLogLog',
     takesMany: true,
     run(text, { args, out }) {
-      const sketch = text.value === undefined ? Sketch.empty() : Sketch.of(text.value, text.siblings);
+      const sketch = text.value === undefined ? Sketch.empty() : Sketch.of(text.value);
       if (typeof sketch === 'string') return sketch;
       let isChanged = text.value === undefined;
       for (const element of args.slice(2)) isChanged = sketch.add(element) || isChanged;
@@ -109,7 +109,7 @@ export const hyperloglogCommands: readonly CommandRow[] = [
       summary: 'Atomically merge HyperLogLogs into one',
       // Runs on the target key, with the registers and encoding computed by `merge` as arguments.
       run(text, { args: [, , registers, form], out }) {
-        const sketch = text.value === undefined ? Sketch.empty() : Sketch.of(text.value, text.siblings);
+        const sketch = text.value === undefined ? Sketch.empty() : Sketch.of(text.value);
         if (typeof sketch === 'string') return sketch;
         sketch.merge(registers, form.toString() === 'dense');
         text.set(sketch.serialize());

@@ -10,7 +10,6 @@ import { keyword } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { fail, NO_SUCH_KEY, SYNTAX_ERROR } from '../command-error.js';
 import { DELETE, putString, readRow, update } from '../key-access.js';
-import { mergedString } from '../merged-key.js';
 import { runAtomically, type Steps } from '../program.js';
 import { OK, type Reply } from '../reply.js';
 import type { Server } from '../server.js';
@@ -65,7 +64,7 @@ function* transferString(server: Server, tx: Keys, transfer: Transfer): Steps<Ou
   if (newest === undefined || newest.kind !== undefined) return 'no source';
   const [oldest, ...others] = keepsSiblings(server, source)
     ? [newest, ...siblings].filter(({ kind }) => kind === undefined).reverse()
-    : [{ ...newest, value: mergedString(newest, siblings) }];
+    : [newest];
   const clock = clockIn(object);
   if (replaces) yield* putString(tx, target, contextOfPlainPut(server, target), oldest.value, oldest.expiryMs);
   else if (!(yield* update(tx, target, setIfAbsent(server, target, oldest.value, oldest.expiryMs)))) return 'not free';

@@ -69,6 +69,7 @@ export function zaddRow(
         const current = members.score(name);
         last = newScore(current, score, options);
         if (Number.isNaN(last)) return NOT_A_NUMBER;
+        if (last === current && last !== undefined && !options.has('INCR')) members.reassign(name);
         if (last === undefined || last === current) continue;
         if (options.has('INCR')) members.increase(name, last, score);
         else members.set(name, last);

@@ -1,7 +1,6 @@
 /** `INCR`, `DECR`, `INCRBY`, `DECRBY` and `INCRBYFLOAT`. Concurrent increments on different nodes are all counted. */
 
-import { safeInteger } from '../../../cluster/versioning/counter-add.js';
-import { type Decimal, parseDecimal } from '../../../cluster/versioning/decimal.js';
+import { type Decimal, parseDecimal, safeInteger } from '../../../cluster/versioning/decimal.js';
 import { checkKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';

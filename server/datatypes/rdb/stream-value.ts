@@ -16,7 +16,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { RollbackLog } from '../../../cluster/collections/rollback-log.js';
+import { NO_DOTS, RollbackLog } from '../../../cluster/collections/rollback-log.js';
 import { readActor } from '../../../cluster/versioning/actor.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
 import type { Pending } from '../pending-entry.js';
@@ -171,7 +171,7 @@ function skipLengths(reader: RdbReader, count: number): void {
 /** Uses a random writer ID, so that groups can't confuse these entries with those of another writer. */
 function newLog(): RollbackLog {
   const dot = { actor: readActor(randomBytes(8), 0), counter: 1 };
-  return new RollbackLog({ nextDot: () => dot });
+  return new RollbackLog({ ...NO_DOTS, nextDot: () => dot });
 }
 
 /** The input can be any u64, so clamp it to a safe integer. */

@@ -22,14 +22,19 @@ export interface Site {
 }
 
 /** Starts a single node without peer options. */
-export async function startSite(t: ExecutionContext, name: string, more: readonly string[] = []): Promise<Site> {
+export async function startSite(
+  t: ExecutionContext,
+  name: string,
+  more: readonly string[] = [],
+  program = NODE_PROGRAM,
+): Promise<Site> {
   const [port, linkPort] = await freePorts(2);
   const dir = temporaryDir();
   const secretFile = join(dir, 'secret');
   writeFileSync(secretFile, SECRET);
   const link = ['--site-name', name, '--link-port', `${linkPort}`, '--link-secret-file', secretFile];
   const args = ['--dir', dir, '--partitions', '16', ...LONG_TIMEOUTS, ...link, ...more];
-  const node = new NodeProcess({ port, args, environment: {}, logPath: join(dir, 'log') });
+  const node = new NodeProcess({ port, program, args, environment: {}, logPath: join(dir, 'log') });
   t.teardown(() => node.kill().then(() => removeDir(dir)));
   await launchNode(node);
   return { node, port, linkPort, dir, secretFile };

@@ -26,9 +26,9 @@ import {
   SINGLE,
   send,
   sitesOf,
-  testHistories,
   tryLink,
 } from './linked-sites.js';
+import { testHistories } from './test-histories.js';
 
 const linkNames = (site: Scenario) =>
   sitesOf(site)

@@ -17,9 +17,9 @@ import {
   SINGLE,
   send,
   sitesOf,
-  testHistories,
   tryLink,
 } from './linked-sites.js';
+import { testHistories } from './test-histories.js';
 
 const READ_ONLY = 'NotApplicable';
 const STRICT = {

@@ -1,7 +1,6 @@
 /** Builds and inspects linked sites in the simulator. Checks throw, so that a mutation test can expect them to fail. */
 
 import assert from 'node:assert/strict';
-import test, { type ExecutionContext } from 'ava';
 import type { Failure } from '../../../cluster/failure.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Address } from '../../../cluster/ring/address.js';
@@ -9,7 +8,6 @@ import type { Partition } from '../../../cluster/ring/slots.js';
 import { Receiver } from '../../../cluster/sites/receiver.js';
 import type { Sites } from '../../../cluster/sites/sites.js';
 import { joinBytes, versionFingerprint, withoutTrailer } from '../../../cluster/versioning/encoded.js';
-import { byMode } from '../../run-mode.js';
 import { LINK_PORT } from '../cluster.js';
 import type { Machine } from '../machine.js';
 import { DB } from '../row-name.js';
@@ -22,14 +20,6 @@ export const DAY_MS = 24 * HOUR_MS;
 export const FOREVER_MS = 30 * DAY_MS;
 export const SINGLE = { nodes: 1 };
 export const LOGGED = { keyspaces: [{ ...ROW, durability: 'log' }] } as const;
-
-export interface History {
-  run(): Promise<void>;
-  /** Set if the history is too slow for the short run. */
-  readonly isLong?: true;
-  /** Bugs that the history must detect, by description. */
-  readonly mutations?: Record<string, (t: ExecutionContext) => void>;
-}
 
 export function nodeOf(site: Scenario): ClusterNode {
   const node = site.machines.find((machine) => machine.node)?.node;
@@ -143,20 +133,6 @@ export function holdBack(matches: (address: Address) => boolean): () => void {
   return () => {
     Receiver.prototype.merge = original;
   };
-}
-
-/** Declares a test for each history and, in the long run, for each of its mutations. */
-export function testHistories(histories: Record<string, History>): void {
-  for (const [name, { run, isLong, mutations = {} }] of Object.entries(histories)) {
-    if (byMode(isLong, false)) continue;
-    test.serial(`sites: ${name}`, (t) => t.notThrowsAsync(run));
-    for (const [bug, inject] of byMode([], Object.entries(mutations))) {
-      test.serial(`sites: a history fails if ${bug}`, async (t) => {
-        inject(t);
-        t.log((await t.throwsAsync(run, { instanceOf: assert.AssertionError })).message.slice(0, 80));
-      });
-    }
-  }
 }
 
 export async function passDays(area: WideArea, site: Scenario, days: number): Promise<void> {

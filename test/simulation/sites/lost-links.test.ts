@@ -4,7 +4,8 @@ import assert from 'node:assert/strict';
 import { LOST_LINK_MS, PING_MS } from '../../../cluster/sites/limits.js';
 import type { LostLink } from '../../../cluster/sites/lost-link-text.js';
 import type { Scenario } from '../scenario.js';
-import { linkedSites, restartAll, SINGLE, sitesOf, testHistories, tryLink } from './linked-sites.js';
+import { linkedSites, restartAll, SINGLE, sitesOf, tryLink } from './linked-sites.js';
+import { testHistories } from './test-histories.js';
 
 function lostLinksAt(site: Scenario): LostLink[] {
   return site.machines.flatMap(({ node }) => node?.sites?.overview().lostLinks ?? []);

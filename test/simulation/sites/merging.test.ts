@@ -27,8 +27,8 @@ import {
   rowsAt,
   SINGLE,
   send,
-  testHistories,
 } from './linked-sites.js';
+import { testHistories } from './test-histories.js';
 
 const LARGE_SITE = { ...SINGLE, smallElementsMax: 2 };
 /** Long enough for two sweeps and the margin of the horizon. */
@@ -47,7 +47,12 @@ async function partialList(isLate: (address: Address) => boolean, line: string, 
   const [area, a, b] = await linkedSites([LARGE_SITE, LARGE_SITE]);
   const release = holdBack(isLate);
   try {
-    for (const element of ['p', 'q', 'r', 's']) await send(a, `rpush list ${element}`);
+    // Converting an empty list leaves nothing in the header's base, from which site b could take late rows.
+    for (const elements of ['x y z', 'p', 'q', 'r', 's']) {
+      await send(a, `rpush list ${elements}`);
+      await a.advance(500);
+    }
+    await send(a, 'lpop list 3');
     await a.advance(1_000);
     await area.skip(HOUR_MS);
     await send(b, line);
@@ -192,10 +197,10 @@ testHistories({
 
   'popping the only element that has arrived hides no older one': {
     run() {
-      const firstThree = new Set<string>();
+      const firstFour = new Set<string>();
       const isLate = (address: Address): boolean => {
-        if (isElement(address) && firstThree.size < 3) firstThree.add(address.name);
-        return firstThree.has(address.name);
+        if (isElement(address) && firstFour.size < 4) firstFour.add(address.name);
+        return firstFour.has(address.name);
       };
       return partialList(isLate, 'lpop list', 'p q r');
     },

@@ -11,17 +11,8 @@ import type { Server } from '../../../server/commands/server.js';
 import { DB } from '../row-name.js';
 import type { Scenario } from '../scenario.js';
 import { stubGetter, stubMethod } from '../stub-method.js';
-import {
-  caughtUp,
-  converge,
-  holdBack,
-  linkedSites,
-  nodeOf,
-  SINGLE,
-  send,
-  testHistories,
-  tryLink,
-} from './linked-sites.js';
+import { caughtUp, converge, holdBack, linkedSites, nodeOf, SINGLE, send, tryLink } from './linked-sites.js';
+import { testHistories } from './test-histories.js';
 
 function load(site: Scenario, name: string, code: string | undefined, flushes = false) {
   return site.waitFor(

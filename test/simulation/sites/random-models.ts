@@ -2,8 +2,9 @@
  * The keys of a random run. Each model writes one key, and checks it against `server/docs/guarantees.md`. In a command,
  * K stands for the key, E for a unique element, N for its number, and R for the reply to its insertion.
  */
+
 import assert from 'node:assert/strict';
-import { Sketch } from '../../../server/commands/hyperloglog/sketch.js';
+import { Sketch, uniteSketches } from '../../../cluster/versioning/hyperloglog/sketch.js';
 import { DAY_MS } from './linked-sites.js';
 import { type Clients, type Connection, isAcknowledged, type Request } from './random-clients.js';
 
@@ -195,7 +196,10 @@ class HyperLogLog extends Model<undefined> {
 
   async violationsAt(via: Connection): Promise<string[]> {
     const [newest, ...older] = await this.clients.siblings(this.key, via);
-    const [sketch, all] = [newest === undefined ? Sketch.empty() : Sketch.of(newest, older), Sketch.empty()];
+    const [sketch, all] = [
+      newest === undefined ? Sketch.empty() : Sketch.of(uniteSketches(newest, older)),
+      Sketch.empty(),
+    ];
     if (typeof sketch === 'string') return [sketch];
     const lost = this.inserts.flatMap((insert, at) => {
       all.add(Buffer.from(`e${at}`));
@@ -219,27 +223,24 @@ const COLLECTIONS: Record<string, ElementCommands> = {
 
 interface Kind {
   readonly name: string;
-  readonly isCollection: boolean;
   create(clients: Clients, key: string): Model;
 }
 
 function kinds<C>(
   model: new (clients: Clients, key: string, commands: C) => Model,
   rows: Record<string, NoInfer<C>>,
-  isCollection = false,
 ): Kind[] {
   return Object.entries(rows).map(([name, row]) => ({
     name,
-    isCollection,
     create: (clients, key) => new model(clients, key, row),
   }));
 }
 
 export const KINDS: readonly Kind[] = [
   ...Object.entries(COLLECTIONS).flatMap(([name, row]) =>
-    kinds(Elements, { [name]: row, [`deleted-${name}`]: { ...row, deletesKey: true } }, true),
+    kinds(Elements, { [name]: row, [`deleted-${name}`]: { ...row, deletesKey: true } }),
   ),
-  ...kinds(Elements, { 'field-ttl': { ...COLLECTIONS.hash, remove: `hpexpire K ${SHORT_TTL_MS} fields 1 E` } }, true),
+  ...kinds(Elements, { 'field-ttl': { ...COLLECTIONS.hash, remove: `hpexpire K ${SHORT_TTL_MS} fields 1 E` } }),
   ...kinds(Elements, {
     strings: { insert: 'set K:E E', remove: 'del K:E', list: 'get K:E' },
     'string-ttl': { insert: 'set K:E E', remove: `pexpire K:E ${SHORT_TTL_MS}`, list: 'get K:E' },

@@ -25,8 +25,6 @@ export interface RunOptions {
   /** A client sends up to this many writes to one key at once. */
   readonly pipelineMax: number;
   readonly smallElementsMax: number;
-  /** Removed elements can reappear if two sites convert a collection. */
-  readonly converts?: boolean;
   onProgress(text: string): void;
 }
 
@@ -34,7 +32,7 @@ type RunResult = Clients['counts'] &
   Faults['counts'] & { violations: string[]; reaped: number[]; reapedUnderLoad: number[]; traceHash: string };
 
 export async function runRandomWrites(options: RunOptions): Promise<RunResult> {
-  const { seed, writes, rounds, nodes, pipelineMax, smallElementsMax, converts, onProgress } = options;
+  const { seed, writes, rounds, nodes, pipelineMax, smallElementsMax, onProgress } = options;
   const steps = rounds * STEPS_PER_ROUND;
   const pipelinesPerStep = Math.ceil((2 * writes) / steps / (1 + pipelineMax));
   const [a, b, c] = nodes.map((count) => ({
@@ -52,12 +50,10 @@ export async function runRandomWrites(options: RunOptions): Promise<RunResult> {
   const clients = new Clients(random, sites);
   const faults = new Faults(area, clients);
   const models: Model[] = [];
-  const mayResurrect = new Set<Model>();
   const newModel = (): Model => {
-    const { name, create, isCollection } = KINDS[models.length % KINDS.length];
+    const { name, create } = KINDS[models.length % KINDS.length];
     const model = create(clients, `${name}:${models.length}`);
     models.push(model);
-    if (converts && isCollection) mayResurrect.add(model);
     return model;
   };
   const active = Array.from({ length: Math.max(KINDS.length, pipelinesPerStep) }, newModel);
@@ -91,26 +87,20 @@ export async function runRandomWrites(options: RunOptions): Promise<RunResult> {
   const violations = [...clients.errors];
   for (const site of sites) {
     onProgress(`checking ${models.length} keys at ${site.node(1).host}`);
-    violations.push(...site.small.violations, ...(await violationsAt(clients, site, models, mayResurrect)));
+    violations.push(...site.small.violations, ...(await violationsAt(clients, site, models)));
   }
   if (violations.length === 0) await converge(...sites);
   const traceHash = sites[0].small.trace.hash;
   return { violations, traceHash, reapedUnderLoad, ...clients.counts, ...faults.counts, reaped: faults.reaped };
 }
 
-async function violationsAt(
-  clients: Clients,
-  site: Scenario,
-  models: readonly Model[],
-  mayResurrect: ReadonlySet<Model>,
-): Promise<string[]> {
+async function violationsAt(clients: Clients, site: Scenario, models: readonly Model[]): Promise<string[]> {
   const found: string[] = [];
   const queue = models.values();
   const workers = Array.from({ length: KEYS_CHECKED_AT_ONCE }, async () => {
     for (const model of queue) {
       for (const text of await model.violationsAt(clients.connect(site))) {
-        if (!(mayResurrect.has(model) && text.endsWith('resurrected')))
-          found.push(`${model.key} at ${site.node(1).host}: ${text}`);
+        found.push(`${model.key} at ${site.node(1).host}: ${text}`);
       }
     }
   });

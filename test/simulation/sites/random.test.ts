@@ -23,7 +23,7 @@ if (!(SIZE.writes >= 1_000)) throw new RangeError('SITE_WRITES must be a number 
 const FORMS = [
   { name: 'have one row', percent: 70, smallElementsMax: 512 },
   { name: 'have a row per element', percent: 20, smallElementsMax: 0 },
-  { name: 'outgrow one row', percent: 10, smallElementsMax: 8, converts: true },
+  { name: 'outgrow one row', percent: 10, smallElementsMax: 8 },
 ];
 
 for (const [at, { name, percent, ...form }] of FORMS.entries()) {
@@ -52,7 +52,7 @@ for (const [at, { name, percent, ...form }] of FORMS.entries()) {
 
 test.serial('sites: a seed determines the whole run', async (t) => {
   const size: Size = { writes: 400, rounds: 1, nodes: [2, 1, 1], pipelineMax: 3 };
-  const run = () => runRandomWrites({ ...size, smallElementsMax: 8, converts: true, seed: SEED, onProgress });
+  const run = () => runRandomWrites({ ...size, smallElementsMax: 8, seed: SEED, onProgress });
   t.is((await run()).traceHash, (await run()).traceHash);
 });
 

@@ -32,9 +32,9 @@ import {
   SINGLE,
   send,
   sitesOf,
-  testHistories,
   tryLink,
 } from './linked-sites.js';
+import { testHistories } from './test-histories.js';
 
 async function fill(site: Scenario, prefix: string, count: number): Promise<void> {
   for (let at = 0; at < count; at++) assert.equal(await send(site, `set ${prefix}${at} value`), '+OK');

@@ -7,7 +7,8 @@ import type { Machine } from '../machine.js';
 import type { Scenario } from '../scenario.js';
 import { stubGetter } from '../stub-method.js';
 import { WideArea } from '../wide-area.js';
-import { converge, expectAt, LOGGED, SINGLE, send, testHistories, tryLink } from './linked-sites.js';
+import { converge, expectAt, LOGGED, SINGLE, send, tryLink } from './linked-sites.js';
+import { testHistories } from './test-histories.js';
 
 const OLD = { ...LOGGED, protocolVersionMax: VERSION_BATCHES };
 const [FEW, MANY] = byMode([8, 32], [256, 1_024]);

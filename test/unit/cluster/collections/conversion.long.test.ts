@@ -10,12 +10,8 @@ import { Growth } from '../../../../cluster/collections/growth.js';
 import type { Failure } from '../../../../cluster/failure.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { clockIn } from '../../../../cluster/versioning/codec.js';
-import {
-  type Collection,
-  decodeCollection,
-  type Element,
-  mergeCollections,
-} from '../../../../cluster/versioning/collection.js';
+import { type Collection, decodeCollection, type Element } from '../../../../cluster/versioning/collection.js';
+import { mergeCollections } from '../../../../cluster/versioning/format-10/collection-fold.js';
 import { COLLECTION } from '../../../../cluster/versioning/kinds.js';
 import { decodeHeader, encodeHeader, type LargeHeader } from '../../../../cluster/versioning/large-collection.js';
 import { byMode } from '../../../run-mode.js';
@@ -80,6 +76,8 @@ async function growAndJoin(side: Side, sibling: Collection): Promise<{ grown: El
     hiddenBefore: new Map(),
     elements: () => elements,
     deferred: [],
+    withEntries: [],
+    removed: undefined,
   };
   const { header: head } = succeeded(await world.timers.until(growth.grow(growing, side.nextDot())));
   const header = decodeHeader(encodeHeader(head));

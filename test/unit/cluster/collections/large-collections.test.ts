@@ -4,6 +4,7 @@ import type { DataType } from '../../../../cluster/collections/data-type.js';
 import { dataTypeOf, type Need } from '../../../../cluster/collections/key-command.js';
 import { APPLIED_PER_STEP, LOAD_BATCH_SIZE } from '../../../../cluster/collections/limits.js';
 import type { ManyRows } from '../../../../cluster/collections/many-rows.js';
+import { NO_DOTS } from '../../../../cluster/collections/rollback-log.js';
 import { nodeRandom } from '../../../../cluster/ports/node-random.js';
 import { BUFFER } from '../../../../cluster/storage/replica/replica.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
@@ -72,6 +73,7 @@ for (const { type, value, length, perRow } of KINDS) {
       remoteLeader: undefined,
       leaderRows: undefined,
       summary: undefined,
+      ...NO_DOTS,
       nextDot,
     };
     const load = async (need: Need): Promise<ManyRows> => {
@@ -86,6 +88,7 @@ for (const { type, value, length, perRow } of KINDS) {
           random: nodeRandom,
           position: 0,
           isManyRows: true,
+          ...NO_DOTS,
           nextDot,
         }),
       );

@@ -5,6 +5,7 @@ import test from 'ava';
 import { dataTypeOf, type KeyContext } from '../../../../cluster/collections/key-command.js';
 import type { LiveValue } from '../../../../cluster/collections/live-value.js';
 import { OneRow } from '../../../../cluster/collections/one-row.js';
+import { NO_DOTS } from '../../../../cluster/collections/rollback-log.js';
 import { nodeRandom } from '../../../../cluster/ports/node-random.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { CollectionType, Element } from '../../../../cluster/versioning/collection.js';
@@ -15,7 +16,7 @@ import { COMMANDS, heldOf, requestOf } from './partition-side.js';
 
 const SIZE = 4 * ITEMS_PER_STEP;
 const dot = { actor: '0a'.repeat(8) as ActorId, counter: 1 };
-const KEY: KeyContext = { nowMs: 1, random: nodeRandom, position: 0, isManyRows: true, nextDot: () => dot };
+const KEY: KeyContext = { nowMs: 1, random: nodeRandom, position: 0, isManyRows: true, ...NO_DOTS, nextDot: () => dot };
 
 function emptyValue(type: CollectionType, held = heldOf(null)): LiveValue {
   const live = OneRow.open(dataTypeOf(COMMANDS, type), held, KEY);
@@ -108,7 +109,7 @@ for (const [type, name, words, left] of CASES) {
     if (name === 'spop' || name === 'hrandfield') t.is(answer.length, expected.length);
     else t.true(answer.equals(expected));
     t.is([...inSteps.each()].length, left);
-    t.is(inSteps.log.drain().size, uninterrupted.log.drain().size);
+    t.is(inSteps.log.drain().changes.size, uninterrupted.log.drain().changes.size);
   });
 }
 

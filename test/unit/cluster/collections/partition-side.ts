@@ -9,9 +9,10 @@ import { nodeRandom } from '../../../../cluster/ports/node-random.js';
 import type { PlacementDependencies } from '../../../../cluster/quorum/dependencies.js';
 import { applyUpdate, type Update } from '../../../../cluster/updates/update.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
-import { decodeObject, encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
-import { joinBytes, type Written } from '../../../../cluster/versioning/encoded.js';
-import { type Dot, put, type VersionVector } from '../../../../cluster/versioning/object.js';
+import { decodeObject, encodeObject, type ObjectBytes, type Written } from '../../../../cluster/versioning/codec.js';
+import { joinBytes } from '../../../../cluster/versioning/encoded.js';
+import type { Revision } from '../../../../cluster/versioning/merging/revision.js';
+import { type Dot, NEVER_WRITTEN, put, type VersionVector } from '../../../../cluster/versioning/object.js';
 import { keyFunctions } from '../../../../server/commands/table.js';
 import { commandSetOf, encodeRequest } from '../../../../server/datatypes/key-function.js';
 import { addressAt } from '../../address-at.js';
@@ -41,6 +42,7 @@ export class Side implements KeyContext {
   readonly nowMs = 1;
   readonly random = nodeRandom;
   readonly isManyRows = false;
+  readonly writesHistories = true;
   object: ObjectBytes | null = null;
 
   /** `position` is the index of this side's leader in the key's preference list. */
@@ -51,6 +53,16 @@ export class Side implements KeyContext {
 
   nextDot(): Dot {
     return { actor: this.actor, counter: Side.#counter++ };
+  }
+
+  revision(dot: Dot): Revision {
+    const key = {
+      absentOrigin: NEVER_WRITTEN,
+      reapedBefore: undefined,
+      isManyRows: false,
+      hiddenRows: { clock: new Map(), isAwaiting: false },
+    };
+    return { dot, nowMs: this.nowMs, key, settled: 0, prunable: 0, renewable: 0, aheadMs: 0 };
   }
 
   /** Runs a command on the key. Returns the strings and numbers of its reply. */
@@ -70,7 +82,13 @@ export class Side implements KeyContext {
   }
 
   #delete(): string {
-    const applying = { nowMs: this.nowMs, newestDecides: true, actor: this.actor, absentEpoch: undefined };
+    const applying = {
+      nowMs: this.nowMs,
+      newestDecides: true,
+      actor: this.actor,
+      absentOrigin: undefined,
+      revise: () => this.revision(this.nextDot()),
+    };
     const { written = [], context } = applyUpdate(this.object, DELETE, applying);
     for (const value of written) this.#put(context, value, this.nextDot());
     return '';

@@ -1,10 +1,10 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
-import { encodeCounter, increment } from '../../../../cluster/versioning/counter.js';
-import { startingAt } from '../../../../cluster/versioning/counter-fold.js';
 import { joinBytes } from '../../../../cluster/versioning/encoded.js';
 import { foldSiblings } from '../../../../cluster/versioning/folded.js';
+import { encodeCounter, increment } from '../../../../cluster/versioning/format-10/counter.js';
+import { startingAt } from '../../../../cluster/versioning/format-10/counter-fold.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
 import type { Sibling } from '../../../../cluster/versioning/object.js';
 import { byMode } from '../../../run-mode.js';

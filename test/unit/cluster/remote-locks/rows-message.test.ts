@@ -62,7 +62,7 @@ test('rows responses have a stable encoding', (t) => {
 
 test('a lock grant carries the leader’s row metadata', (t) => {
   const atLeader = { clock, extent: { rows: 3, elements: 7, reach: 2 ** 70 } };
-  const key = { address: owner, object, actor: Buffer.alloc(8, 1), absentEpoch: undefined, summary, atLeader };
+  const key = { address: owner, object, actor: Buffer.alloc(8, 1), absentOrigin: undefined, summary, atLeader };
   const granted = { counter: 6, keys: [key] };
   t.deepEqual(decodeGranted(encodeGranted(granted), [{ address: owner, reads: true }]), granted);
 });

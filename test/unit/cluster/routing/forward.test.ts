@@ -2,7 +2,7 @@ import test from 'ava';
 import { decodeRequest, encodeReply, type ForwardedRequest } from '../../../../cluster/routing/forward-message.js';
 import { LEADER_CHECK_MS, NO_QUORUM_WAIT_MS, RUNS_MAX } from '../../../../cluster/routing/limits.js';
 import type { Update } from '../../../../cluster/updates/update.js';
-import { encodeCounter } from '../../../../cluster/versioning/counter.js';
+import { encodeCounter } from '../../../../cluster/versioning/format-10/counter.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
 import { addressAt } from '../../address-at.js';
 import {

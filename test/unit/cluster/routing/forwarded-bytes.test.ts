@@ -11,7 +11,7 @@ import {
 import type { Update } from '../../../../cluster/updates/update.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { decodeObject, encodeObject } from '../../../../cluster/versioning/codec.js';
-import { encodeCounter } from '../../../../cluster/versioning/counter.js';
+import { encodeCounter } from '../../../../cluster/versioning/format-10/counter.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
 import { addressAt } from '../../address-at.js';
 

@@ -5,9 +5,9 @@ import { FRAME_BYTES_FULL, FRAME_REQUESTS_MAX } from '../../../../cluster/routin
 import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
 import type { Update } from '../../../../cluster/updates/update.js';
 import { encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
-import { encodeCounter, increment } from '../../../../cluster/versioning/counter.js';
-import { startingAt } from '../../../../cluster/versioning/counter-fold.js';
 import { siblingsOffset, siblingValue } from '../../../../cluster/versioning/encoded.js';
+import { encodeCounter, increment } from '../../../../cluster/versioning/format-10/counter.js';
+import { startingAt } from '../../../../cluster/versioning/format-10/counter-fold.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
 import type { FakePeer } from '../../fake-peer.js';
 import { actorNamed, counterAt, RETRY_AFTER_MS, ScriptedNode, SLOT_OF_PEER } from '../../scripted-node.js';

@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { decode, encode } from '../../../../cluster/bytes/codecs.js';
 import { joinSiteStates, linksOf, SITE_STATE, UNLINKED } from '../../../../cluster/sites/site-state.js';
-import type { SiteId } from '../../../../cluster/versioning/site-groups.js';
+import type { SiteId } from '../../../../cluster/versioning/actor.js';
 
 const small = fc.nat(2);
 const id = small.map((digit) => `${digit}`.repeat(16) as SiteId);

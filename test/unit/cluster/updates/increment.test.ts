@@ -1,18 +1,23 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { boundedIncrement } from '../../../../cluster/updates/bounded-increment.js';
-import { tryFastIncrement } from '../../../../cluster/updates/increment.js';
 import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
 import { applyUpdate, type Update } from '../../../../cluster/updates/update.js';
 import type { UpdateEnv } from '../../../../cluster/updates/update-kind.js';
-import { type ActorId, actorBytes } from '../../../../cluster/versioning/actor.js';
+import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
-import { encodeCounter, epochOfFlush, NEVER_WRITTEN, TOTALS_MAX } from '../../../../cluster/versioning/counter.js';
-import { startingAt } from '../../../../cluster/versioning/counter-fold.js';
 import { survivorsOf } from '../../../../cluster/versioning/flushed.js';
 import { foldSiblings } from '../../../../cluster/versioning/folded.js';
+import { encodeCounter, TOTALS_MAX } from '../../../../cluster/versioning/format-10/counter.js';
+import { startingAt } from '../../../../cluster/versioning/format-10/counter-fold.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
-import { join, put, type VersionedObject } from '../../../../cluster/versioning/object.js';
+import {
+  join,
+  NEVER_WRITTEN,
+  originAfterFlush,
+  put,
+  type VersionedObject,
+} from '../../../../cluster/versioning/object.js';
 
 const NOW_MS = 1_000_000;
 const LATER_MS = 2_000_000;
@@ -28,7 +33,7 @@ class Replicas {
   change(replica: number, change: Update, overrides: Partial<UpdateEnv> = {}): string {
     const object = this.objects[replica];
     const actor = ACTORS[replica] ?? ('' as never);
-    const env = { nowMs: this.nowMs, newestDecides: true, actor, absentEpoch: NEVER_WRITTEN, ...overrides };
+    const env = { nowMs: this.nowMs, newestDecides: true, actor, absentOrigin: NEVER_WRITTEN, ...overrides };
     const outcome = applyUpdate(object === undefined ? null : encodeObject(object), change, env);
     if (outcome.refusal !== undefined) return outcome.refusal;
     for (const written of outcome.written ?? []) {
@@ -64,7 +69,7 @@ class Replicas {
     const object = this.objects[replica];
     const left = object && survivorsOf(encodeObject(object), upTo);
     this.objects[replica] = left && decodeObject(left);
-    return { absentEpoch: epochOfFlush(upTo) };
+    return { absentOrigin: originAfterFlush(upTo) };
   }
 
   /** Returns a flush watermark above all writes so far. */
@@ -184,7 +189,7 @@ test('increments after a value expires start from zero on all replicas and add u
 });
 
 test('increments made without knowing the value are added to it on merge', (t) => {
-  const blind = { absentEpoch: undefined };
+  const blind = { absentOrigin: undefined };
   for (const [before, after] of [
     ['100', '107'],
     ['text', 'text'],
@@ -312,17 +317,4 @@ test('concurrent INCREX increments add up, and the last expiry wins', (t) => {
   t.is(replicas.incr(2), '11');
   replicas.mergeAll();
   for (const replica of ACTORS.keys()) t.is(replicas.read(replica), `36@${LATER_MS + 1}`);
-});
-
-test('the fast path writes the same first increment of a missing key as the general one', (t) => {
-  fc.assert(
-    fc.property(fc.integer(), fc.constantFrom(...ACTORS), fc.nat(2), (by, actor, flushed) => {
-      const change = { kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false } as const;
-      const absentEpoch = epochOfFlush(flushed);
-      t.deepEqual(
-        tryFastIncrement(null, change, actorBytes(actor), NOW_MS, absentEpoch),
-        applyUpdate(null, change, { nowMs: NOW_MS, newestDecides: true, actor, absentEpoch }),
-      );
-    }),
-  );
 });

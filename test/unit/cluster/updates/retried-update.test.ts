@@ -9,8 +9,8 @@ import {
 import { applyRetry as applyAgainSince, applyUpdate, type Update } from '../../../../cluster/updates/update.js';
 import type { UpdateEnv } from '../../../../cluster/updates/update-kind.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
-import { NEVER_WRITTEN } from '../../../../cluster/versioning/counter.js';
-import type { Written } from '../../../../cluster/versioning/encoded.js';
+import type { Written } from '../../../../cluster/versioning/codec.js';
+import { NEVER_WRITTEN } from '../../../../cluster/versioning/object.js';
 import { actorNamed, objectWith } from '../../scripted-node.js';
 
 const NOW_MS = 1_000_000;
@@ -18,7 +18,7 @@ const envOf = (newestDecides: boolean): UpdateEnv => ({
   nowMs: NOW_MS,
   newestDecides,
   actor: 'f'.repeat(16) as ActorId,
-  absentEpoch: NEVER_WRITTEN,
+  absentOrigin: NEVER_WRITTEN,
 });
 /** The dot counter of the stored version in these tests. */
 const COUNTER = 5;

@@ -11,15 +11,20 @@ import { applyUpdate, type Update } from '../../../../cluster/updates/update.js'
 import type { UpdateEnv } from '../../../../cluster/updates/update-kind.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
-import { NEVER_WRITTEN } from '../../../../cluster/versioning/counter.js';
-import { isLive, newerDotFirst, type Sibling, type VersionVector } from '../../../../cluster/versioning/object.js';
+import {
+  isLive,
+  NEVER_WRITTEN,
+  newerDotFirst,
+  type Sibling,
+  type VersionVector,
+} from '../../../../cluster/versioning/object.js';
 
 const NOW_MS = 1_000_000;
 const envOf = (newestDecides: boolean): UpdateEnv => ({
   nowMs: NOW_MS,
   newestDecides,
   actor: 'f'.repeat(16) as ActorId,
-  absentEpoch: NEVER_WRITTEN,
+  absentOrigin: NEVER_WRITTEN,
 });
 const ACTORS = ['a', 'b', 'c'].map((digit) => digit.repeat(16) as ActorId);
 const EMPTY_CONTEXT: VersionVector = new Map();

@@ -9,11 +9,10 @@ import {
   type Element,
   encodeCollection,
   encodeSeen,
-  mergeCollections,
-  withoutSeen,
 } from '../../../../cluster/versioning/collection.js';
+import { mergeCollections, withoutSeen } from '../../../../cluster/versioning/format-10/collection-fold.js';
+import { addToSums } from '../../../../cluster/versioning/format-10/sums.js';
 import type { Dot } from '../../../../cluster/versioning/object.js';
-import { addToSums } from '../../../../cluster/versioning/sums.js';
 import { ACTORS, anyClock, inOrder } from './objects.js';
 
 const [A = '' as ActorId, B = '' as ActorId, C = '' as ActorId] = ACTORS;

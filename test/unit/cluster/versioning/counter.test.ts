@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { actorBytes } from '../../../../cluster/versioning/actor.js';
+import { type Decimal, decimalText, parseDecimal, parseInteger } from '../../../../cluster/versioning/decimal.js';
 import {
   type Counter,
   counterError,
@@ -9,9 +9,7 @@ import {
   encodeCounter,
   increment,
   mergeCounters,
-} from '../../../../cluster/versioning/counter.js';
-import { addToCounter } from '../../../../cluster/versioning/counter-add.js';
-import { type Decimal, decimalText, parseDecimal, parseInteger } from '../../../../cluster/versioning/decimal.js';
+} from '../../../../cluster/versioning/format-10/counter.js';
 import { ACTORS } from './objects.js';
 
 const anyDecimal: fc.Arbitrary<Decimal> = fc.oneof(
@@ -49,34 +47,6 @@ test('a counter round-trips, and its encoding starts with its decimal text', (t)
       t.is(bytes.toString('latin1', 1, 1 + bytes.readUInt8(0)), textOf(counter));
     }),
   );
-});
-
-test('incrementing an encoded counter matches incrementing the decoded one', (t) => {
-  const small = fc.bigInt({ min: 0n, max: 2n ** 49n });
-  const anySmall = fc
-    .uniqueArray(fc.record({ actor: fc.constantFrom(...ACTORS), added: small, taken: small }), {
-      selector: ({ actor }) => actor,
-      minLength: 1,
-    })
-    .map((all) => new Map(all.map(({ actor, added, taken: subtracted }) => [actor, { added, subtracted }])));
-  const counters = fc.oneof(
-    anyCounter,
-    anySmall.map((totals) => ({ epoch: EPOCH, scale: 0 as const, base: 7n, totals, expirySetAt: 5 })),
-  );
-  let done = 0;
-  fc.assert(
-    fc.property(counters, fc.constantFrom(...ACTORS), fc.maxSafeInteger(), (counter, actor, by) => {
-      const held = Buffer.concat([Buffer.of(1, 2, 3), encodeCounter(counter), Buffer.of(4)]);
-      for (const added of [by, by % 1000]) {
-        const after = addToCounter(held, 3, held.length - 1, actorBytes(actor), added);
-        if (after === undefined) continue;
-        done++;
-        t.deepEqual(after, encodeCounter(increment(counter, actor, { units: BigInt(added), scale: 0 })));
-      }
-    }),
-    { numRuns: 1000 },
-  );
-  t.true(done > 100, `the fast path ran ${done} times`);
 });
 
 test('a truncated or corrupt counter is rejected, or is another canonical counter', (t) => {

@@ -9,8 +9,8 @@
 import fc from 'fast-check';
 import { type ActorId, makeActor } from '../../../../cluster/versioning/actor.js';
 import { decodeObject, encodeObject } from '../../../../cluster/versioning/codec.js';
-import { encodeCounter } from '../../../../cluster/versioning/counter.js';
 import { withoutExpired } from '../../../../cluster/versioning/expired.js';
+import { encodeCounter } from '../../../../cluster/versioning/format-10/counter.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
 import {
   type Dot,

@@ -1,14 +1,20 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { applyIncrement, tryFastIncrement } from '../../../../cluster/updates/increment.js';
-import { type ActorId, actorBytes } from '../../../../cluster/versioning/actor.js';
+import { incrementCounter } from '../../../../cluster/updates/format-10/counters.js';
+import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { decodeCollection, encodeCollection } from '../../../../cluster/versioning/collection.js';
-import { counterError, NEVER_WRITTEN } from '../../../../cluster/versioning/counter.js';
 import { foldSiblings } from '../../../../cluster/versioning/folded.js';
+import { counterError } from '../../../../cluster/versioning/format-10/counter.js';
+import { addToSums } from '../../../../cluster/versioning/format-10/sums.js';
 import { COLLECTION } from '../../../../cluster/versioning/kinds.js';
-import { join, put, truncateClock, type VersionedObject } from '../../../../cluster/versioning/object.js';
-import { addToSums } from '../../../../cluster/versioning/sums.js';
+import {
+  join,
+  NEVER_WRITTEN,
+  put,
+  truncateClock,
+  type VersionedObject,
+} from '../../../../cluster/versioning/object.js';
 import { byMode } from '../../../run-mode.js';
 
 const KINDS = ['INCRBY', 'HINCRBY', 'ZINCRBY'] as const;
@@ -46,13 +52,9 @@ class Site {
     const dot = { actor: this.actor, counter: ++now };
     const site = this.id === null ? undefined : { id: this.id, reapedBefore: now - GRACE };
     if (this.kind === 'INCRBY') {
-      const env = { nowMs: 0, newestDecides: true, actor: this.actor, absentEpoch: NEVER_WRITTEN, site };
-      const { written = [] } = applyIncrement(
-        this.newest,
-        { by: { units: BigInt(by), scale: 0 }, isFloat: false },
-        env,
-      );
-      this.object = put(this.object, undefined, { ...written[0], value: Buffer.from(written[0].value), dot });
+      const env = { nowMs: 0, newestDecides: true, actor: this.actor, absentOrigin: NEVER_WRITTEN, site };
+      const written = incrementCounter(this.newest, { units: BigInt(by), scale: 0 }, env);
+      this.object = put(this.object, undefined, { ...written, value: Buffer.from(written.value), dot });
       return;
     }
     const type = this.kind === 'ZINCRBY' ? 'zset' : 'hash';
@@ -195,14 +197,11 @@ test('a deleted count does not return after a cut that outlasts the grace period
   t.true(a.receive(b).newest?.tombstone);
 });
 
-test('the fast increment keeps the site fields, and truncated site fields are rejected', (t) => {
+test('truncated site fields are rejected', (t) => {
   const site = new Site();
   site.restart(30);
-  const change = { kind: 'increment', by: { units: 300n, scale: 0 }, isFloat: false } as const;
-  const fast = tryFastIncrement(encodeObject(site.object), change, actorBytes(site.actor), 0);
   site.add(300);
   const [{ value }] = site.object.siblings;
-  t.deepEqual(fast?.written?.[0].value, value);
   t.is(counterError(value), undefined);
   t.is(counterError(value.subarray(0, -1)), 'trailing bytes after the counter');
 });

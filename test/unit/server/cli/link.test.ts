@@ -13,6 +13,7 @@ const LIVE = {
   lagInMs: 140,
   verifiedAgoMs: 240_000,
   skewMs: 0,
+  delaysUpgrade: false,
 } as const;
 const HEALTHY: LinkReport = {
   name: 'fra',
@@ -50,6 +51,7 @@ test('link status shows the links, the homes and the reason for an outage', (t) 
 test('each warning of link status makes the site unhealthy', (t) => {
   const cases: [Partial<LinkReport>, RegExp][] = [
     [{ links: [{ ...LIVE, skewMs: -5000 }] }, /clock of nyc differs by 5s/],
+    [{ links: [{ ...LIVE, delaysUpgrade: true }] }, /nyc has not finished its upgrade/],
     [{ silentNodes: ['127.0.0.1:7003'] }, /7003 is silent/],
     [{ links: [], lostLinks: [{ site: 'sin', knownAs: 'fra' }] }, /link remove fra --lost` at sin/],
     [{ removedBy: ['sin'] }, /sin has removed this site/],

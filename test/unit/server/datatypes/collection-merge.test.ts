@@ -1,4 +1,4 @@
-/** Tests how concurrent changes to a collection on two nodes are merged, as documented in server/docs/commands.md. */
+/** Tests how concurrent changes to a collection on two nodes are merged, as documented in server/docs/conflicts.md. */
 import test, { type ExecutionContext } from 'ava';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { Prng } from '../../../simulation/prng.js';
@@ -68,11 +68,7 @@ test('no increment is lost or counted twice in any merge order', (t) => {
 test('increments made before a deletion do not reappear', (t) => {
   t.is(merged(t, ['HINCRBY n 9'], ['HSET o x'], ['HDEL n', 'HINCRBY n 5'], 'HGET n'), '5');
   t.is(merged(t, ['HINCRBY n 9'], ['HSET o x'], ['DEL', 'HINCRBY n 5'], 'HGET n'), '5');
-  t.is(
-    merged(t, ['HINCRBY n 9'], ['HINCRBY n 1'], ['HDEL n', 'HINCRBY n 5'], 'HGET n'),
-    '15',
-    'a concurrent increment keeps the old total',
-  );
+  t.is(merged(t, ['HINCRBY n 9'], ['HINCRBY n 1'], ['HDEL n', 'HINCRBY n 5'], 'HGET n'), '6');
   t.is(merged(t, ['ZINCRBY 9 n'], ['ZADD 1 o'], ['ZREM n', 'ZINCRBY 5 n'], 'ZSCORE n'), '5');
 });
 

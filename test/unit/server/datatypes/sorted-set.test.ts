@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { runToCompletion } from '../../../../cluster/collections/key-command.js';
-import { RollbackLog } from '../../../../cluster/collections/rollback-log.js';
+import { NO_DOTS, RollbackLog } from '../../../../cluster/collections/rollback-log.js';
 import type { Dot } from '../../../../cluster/versioning/object.js';
 import { compareMembers, type Member, SortedSet } from '../../../../server/datatypes/sorted-set.js';
 import { byMode } from '../../../run-mode.js';
@@ -18,7 +18,7 @@ const change = fc.record({
 });
 
 function filled(): SortedSet {
-  const members = new SortedSet([], new RollbackLog({ nextDot: () => DOT }));
+  const members = new SortedSet([], new RollbackLog({ ...NO_DOTS, nextDot: () => DOT }));
   for (let index = 0; index < MEMBERS; index++) members.set(`m${index}`, index % 97);
   return members;
 }
@@ -69,13 +69,16 @@ test('a sorted set that has built its rank index is serialised in rank order', (
     members.elements().map(({ name }) => name),
     names,
   );
-  t.deepEqual([...new SortedSet(members.elements(), new RollbackLog({ nextDot: () => DOT })).names()], names);
+  t.deepEqual(
+    [...new SortedSet(members.elements(), new RollbackLog({ ...NO_DOTS, nextDot: () => DOT })).names()],
+    names,
+  );
 });
 
 test('a member takes little more memory than its name and a map entry', (t) => {
   const count = 100_000;
   const before = heapBytes();
-  const members = new SortedSet([], new RollbackLog({ nextDot: () => DOT }));
+  const members = new SortedSet([], new RollbackLog({ ...NO_DOTS, nextDot: () => DOT }));
   for (let index = 0; index < count; index++) {
     const name = `member:${index}`;
     members.applyChanges(new Map([[name, { name, value: Buffer.alloc(8), dot: DOT, expiryMs: 0 }]]));

@@ -2,10 +2,11 @@
  * Tests idempotent producers (`XADD IDMP`) and released entries (`XNACK`), with concurrent changes on two nodes and in
  * mixed-version clusters.
  */
+
 import test from 'ava';
 import fc from 'fast-check';
 import { runToCompletion } from '../../../../cluster/collections/key-command.js';
-import { RollbackLog } from '../../../../cluster/collections/rollback-log.js';
+import { NO_DOTS, RollbackLog } from '../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../cluster/versioning/collection.js';
 import { Stream } from '../../../../server/datatypes/stream.js';
@@ -28,7 +29,7 @@ let counter = 1;
 function loadStream(elements: readonly Element[]): Stream {
   return new Stream(
     elements,
-    new RollbackLog({ nextDot: () => ({ actor: 'a'.repeat(16) as ActorId, counter: counter++ }) }),
+    new RollbackLog({ ...NO_DOTS, nextDot: () => ({ actor: 'a'.repeat(16) as ActorId, counter: counter++ }) }),
   );
 }
 

@@ -1,7 +1,8 @@
 /** Tests streams that are stored as one row per element, whose rows reach a node individually. */
+
 import test from 'ava';
 import fc from 'fast-check';
-import { RollbackLog } from '../../../../cluster/collections/rollback-log.js';
+import { NO_DOTS, RollbackLog } from '../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../cluster/versioning/collection.js';
 import { Stream } from '../../../../server/datatypes/stream.js';
@@ -16,7 +17,7 @@ let counter = 1_000;
 function loadStream(elements: readonly Element[], actor: string): Stream {
   return new Stream(
     elements,
-    new RollbackLog({ nextDot: () => ({ actor: actor.repeat(16) as ActorId, counter: counter++ }) }),
+    new RollbackLog({ ...NO_DOTS, nextDot: () => ({ actor: actor.repeat(16) as ActorId, counter: counter++ }) }),
   );
 }
 
@@ -107,7 +108,10 @@ test('a stream built incrementally equals one loaded from all its elements at on
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 50 }), fc.integer({ min: 1, max: 7 }), (steps, batchSize) => {
-      const writing = new RollbackLog({ nextDot: () => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }) });
+      const writing = new RollbackLog({
+        ...NO_DOTS,
+        nextDot: () => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }),
+      });
       const stream = new Stream([], writing);
       const follower = loadStream([], '2');
       let ms = 1;
@@ -127,7 +131,7 @@ test('a stream built incrementally equals one loaded from all its elements at on
           else if (group !== undefined)
             for (const entry of read(stream, at, name)) group.assign(entry, consumer, ms, 1);
         } else if (what === 'meet') {
-          follower.applyChanges(writing.drain());
+          follower.applyChanges(writing.drain().changes);
           writing.beginCommand();
           t.deepEqual(visibleState(follower), visibleState(loadStream(stream.elements(), '2')));
         }

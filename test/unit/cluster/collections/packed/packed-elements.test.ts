@@ -5,7 +5,7 @@ import { PackedElements } from '../../../../../cluster/collections/packed/packed
 import { PackedMap } from '../../../../../cluster/collections/packed/packed-map.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../../cluster/versioning/collection.js';
-import { addToSums } from '../../../../../cluster/versioning/sums.js';
+import { addToSums } from '../../../../../cluster/versioning/format-10/sums.js';
 import { longTest } from '../../../../long-test.js';
 import { byMode } from '../../../../run-mode.js';
 

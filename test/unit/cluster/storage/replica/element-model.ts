@@ -1,4 +1,5 @@
 /** Runs random element writes and reads on one replica and checks them against an in-memory model. */
+
 import type { ExecutionContext } from 'ava';
 import type { Address } from '../../../../../cluster/ring/address.js';
 import { isLiveRecord } from '../../../../../cluster/storage/cache/record.js';
@@ -18,6 +19,7 @@ import {
   siblingValue,
   versionFingerprint,
 } from '../../../../../cluster/versioning/encoded.js';
+import { withoutExpired } from '../../../../../cluster/versioning/expired.js';
 import type { Prng } from '../../../../simulation/prng.js';
 import { addressAt } from '../../../address-at.js';
 import { partitionOfKey } from './opened-replica.js';
@@ -183,12 +185,13 @@ export class ElementModel {
       limit: this.#random.pick([1, 2, 3, 10, 1_000]),
     };
     const { from = '', to } = range;
-    const inRange = this.#liveElements(owner, this.#nowMs()).filter(
+    const nowMs = this.#nowMs();
+    const inRange = this.#liveElements(owner, nowMs).filter(
       ([name]) => name >= from && (to === undefined || name < to),
     );
     const expected = (range.isReverse ? inRange.reverse() : inRange).slice(0, range.limit);
     const read = this.#replica.elements.read(owner, range).then((elements) => {
-      const found = elements.map(({ name, object }) => [name, textOf(object)]);
+      const found = elements.map(({ name, object }) => [name, textOf(withoutExpired(object, nowMs))]);
       this.#t.deepEqual(found, expected, `${JSON.stringify(range)} of ${owner.db} ${owner.key}`);
     });
     this.#reads.push(this.#until(read));

@@ -22,6 +22,7 @@ const LINK: LinkStatus = {
   verifiedAgoMs: 4000,
   skewMs: -3,
   dirtyPartitions: 1,
+  delaysUpgrade: false,
   logBytes: 2,
   rowsSent: 3,
   bytesSent: 4,

@@ -1,7 +1,7 @@
 /** Tests a stream dumped by Redis 8.8.0 that has idempotency IDs and entries released by `XNACK`. */
 
 import test from 'ava';
-import { RollbackLog } from '../../../../../cluster/collections/rollback-log.js';
+import { NO_DOTS, RollbackLog } from '../../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import { dumped, restored } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { Stream } from '../../../../../server/datatypes/stream.js';
@@ -18,7 +18,7 @@ function streamOf(payload: Buffer): Stream {
   const elements = value.words.flatMap((word, at) =>
     at % 2 === 0 ? [{ name: word.toString('latin1'), value: value.words[at + 1] as Buffer, dot, expiryMs: 0 }] : [],
   );
-  return new Stream(elements, new RollbackLog({ nextDot: () => dot }));
+  return new Stream(elements, new RollbackLog({ ...NO_DOTS, nextDot: () => dot }));
 }
 
 test('released entries and never-active consumers are restored', (t) => {

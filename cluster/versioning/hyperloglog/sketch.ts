@@ -9,10 +9,10 @@
  * If the highest bit of the cached count is set, the count is stale.
  */
 
-import { DENSE_BYTES, packDense, raiseDense, unpackDense } from '../../datatypes/hyperloglog/registers.js';
-import { EMPTY_SPARSE, raisedSparse, unpackSparse } from '../../datatypes/hyperloglog/sparse-runs.js';
 import { hashElement } from './element-hash.js';
 import { estimatedCount } from './estimate.js';
+import { DENSE_BYTES, packDense, raiseDense, unpackDense } from './registers.js';
+import { EMPTY_SPARSE, raisedSparse, unpackSparse } from './sparse-runs.js';
 
 const MAGIC = Buffer.from('HYLL');
 const FORM_AT = 4;
@@ -27,6 +27,23 @@ const SPARSE_BYTES_MAX = 3_000;
 
 const NOT_VALID = 'WRONGTYPE Key is not a valid HyperLogLog string value.';
 const CORRUPTED = 'INVALIDOBJ Corrupted HLL object detected';
+
+/** HOT PATH. A quick test that rules out nearly all other strings. */
+export function startsLikeSketch(bytes: Buffer, at: number): boolean {
+  return bytes[at] === MAGIC[0] && MAGIC.equals(bytes.subarray(at, at + MAGIC.length));
+}
+
+export function isSketch(value: Buffer): boolean {
+  return startsLikeSketch(value, 0) && Sketch.of(value) instanceof Sketch;
+}
+
+/** Returns the union of `value` and the HyperLogLogs among `others`, or `value` itself if it is another kind of string. */
+export function uniteSketches(value: Buffer, others: readonly Buffer[]): Buffer {
+  const sketch = others.length === 0 ? undefined : Sketch.of(value);
+  if (!(sketch instanceof Sketch)) return value;
+  for (const other of others.map(Sketch.of)) if (other instanceof Sketch) sketch.join(other);
+  return sketch.serialize();
+}
 
 export class Sketch {
   readonly #header: Buffer;
@@ -44,28 +61,8 @@ export class Sketch {
     return new Sketch(header, EMPTY_SPARSE);
   }
 
-  /**
-   * Decodes `value` and merges in the concurrent `siblings` that are valid HyperLogLogs. Returns an error message if
-   * `value` is invalid.
-   */
-  static of(value: Buffer, siblings: readonly Buffer[]): Sketch | string {
-    const sketch = Sketch.#from(value);
-    if (typeof sketch === 'string') return sketch;
-    for (const each of siblings) {
-      const other = Sketch.#from(each);
-      if (typeof other !== 'string') sketch.#join(other);
-    }
-    return sketch;
-  }
-
-  /** Returns the union of concurrent HyperLogLogs, or `value` itself if it is another kind of string. */
-  static united(value: Buffer, siblings: readonly Buffer[]): Buffer {
-    const sketch = siblings.length === 0 ? undefined : Sketch.of(value, siblings);
-    return sketch instanceof Sketch ? Buffer.concat([sketch.#header, sketch.#registers]) : value;
-  }
-
   /** Decodes a copy of `value`, or returns an error message. */
-  static #from(value: Buffer): Sketch | string {
+  static of(value: Buffer): Sketch | string {
     if (value.length < HEADER_BYTES || !MAGIC.equals(value.subarray(0, MAGIC.length))) return NOT_VALID;
     const form = value[FORM_AT];
     if (form > SPARSE || (form === DENSE && value.length !== HEADER_BYTES + DENSE_BYTES)) return NOT_VALID;
@@ -97,9 +94,8 @@ export class Sketch {
     for (const [register, value] of registers.entries()) if (value > 0) this.#raiseOne(register, value);
   }
 
-  #join(other: Sketch): void {
+  join(other: Sketch): void {
     this.merge(other.#unpacked(), other.isDense);
-    this.#header[COUNT_END - 1] |= OUT_OF_DATE;
   }
 
   count(): bigint {

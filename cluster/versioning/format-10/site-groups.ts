@@ -10,11 +10,10 @@
  * Sites never compact each other's totals, so no cut between sites loses an increment. A network partition within a
  * site can lose the increments of an actor that the other side compacts meanwhile.
  */
-import { type Codec, fieldsOf, hexOf, mapOf, U64 } from '../bytes/codecs.js';
-import { ACTOR_BYTES, type ActorId } from './actor.js';
 
-/** A site's random id. It has the form of an actor, because it names the site's compacted total. */
-export type SiteId = ActorId;
+import { type Codec, fieldsOf, hexOf, mapOf, U64 } from '../../bytes/codecs.js';
+import type { SiteId } from '../actor.js';
+import { ACTOR_BYTES, type ActorId } from '../actor.js';
 
 interface SiteGroup {
   /** The totals of actors up to this rank are part of the site's compacted total. */

@@ -2,9 +2,10 @@
  * Merges the counters among an object's siblings. Concurrent increments are summed. Against other writes, a counter is
  * ordered by its epoch, because increments belong to the value they were applied to.
  */
-import { type Counter, counterValue, decodeCounter, epochOfExpiry, mergeCounters, NEVER_WRITTEN } from './counter.js';
-import { decimalText, parseDecimal } from './decimal.js';
-import { type Dot, isLive, newerDotFirst, type Sibling } from './object.js';
+
+import { decimalText, parseDecimal } from '../decimal.js';
+import { type Dot, isLive, NEVER_WRITTEN, newerDotFirst, type Sibling } from '../object.js';
+import { type Counter, counterValue, decodeCounter, epochOfExpiry, mergeCounters } from './counter.js';
 
 /**
  * A value that a read may return: one sibling, or the merge of all counters with the same epoch. `value` is in

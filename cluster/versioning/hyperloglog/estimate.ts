@@ -2,7 +2,7 @@
  * Estimates cardinality as in Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (2017).
  * Operations follow Redis's order, so that rounding matches.
  */
-import { REGISTERS } from '../../datatypes/hyperloglog/registers.js';
+import { REGISTERS } from './registers.js';
 
 /** The largest register value is `RANK_MAX + 1`. */
 const RANK_MAX = 50;

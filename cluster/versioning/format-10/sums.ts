@@ -8,14 +8,13 @@
  * ```
  */
 
-import { tryDecode } from '../bytes/byte-fields.js';
-import { decode, encode } from '../bytes/codecs.js';
-import { allocBytes, binaryText, writeText } from '../bytes/short-bytes.js';
-import { readU64, writeU64 } from '../bytes/words.js';
-import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
-import { NEVER_WRITTEN } from './counter.js';
-import { decimalText, parseDecimal, unitsAt } from './decimal.js';
-import { type Dot, hasSeen, newerDotFirst, type VersionVector } from './object.js';
+import { tryDecode } from '../../bytes/byte-fields.js';
+import { decode, encode } from '../../bytes/codecs.js';
+import { allocBytes, binaryText, writeText } from '../../bytes/short-bytes.js';
+import { readU64, writeU64 } from '../../bytes/words.js';
+import { ACTOR_BYTES, type ActorId, readActor, type SiteId, writeActor } from '../actor.js';
+import { arithmeticOf } from '../arithmetic.js';
+import { type Dot, hasSeen, NEVER_WRITTEN, newerDotFirst, type VersionVector } from '../object.js';
 import {
   actorsSinceCompaction,
   admitActor,
@@ -24,7 +23,6 @@ import {
   joinGroups,
   SITE_GROUPS,
   type SiteGroups,
-  type SiteId,
 } from './site-groups.js';
 
 /** `counter` is the timestamp of the actor's latest increment. */
@@ -46,52 +44,9 @@ export interface Summed {
   readonly sums?: Sums;
 }
 
-/** Number parsing, addition and formatting for one collection type. */
-interface Arithmetic {
-  readonly read: (value: Buffer) => string;
-  readonly write: (amount: string) => Buffer;
-  readonly add: (a: string, b: string) => string;
-  readonly negate: (amount: string) => string;
-}
-
 const EPOCH_BYTES = ACTOR_BYTES + 8;
 const ACTORS_MAX = 64;
 const AMOUNT_BYTES_MAX = 255;
-/** Matches integers small enough that the sum of two is exact as a double. */
-const SHORT_INTEGER = /^-?\d{1,15}$/;
-
-const DOUBLES: Arithmetic = {
-  read: (value) => String(value.readDoubleLE(0)),
-  write(amount) {
-    const value = Buffer.alloc(8);
-    value.writeDoubleLE(Number(amount), 0);
-    return value;
-  },
-  // +inf plus -inf is 0, as in `ZUNION`.
-  add: (a, b) => String(Number(a) + Number(b) || 0),
-  negate: (amount) => String(-Number(amount)),
-};
-
-const DECIMALS: Arithmetic = {
-  read: (value) => value.toString('latin1'),
-  write: (amount) => Buffer.from(amount, 'latin1'),
-  add(a, b) {
-    if (SHORT_INTEGER.test(a) && SHORT_INTEGER.test(b)) return String(Number(a) + Number(b));
-    const [x, y] = [decimal(a), decimal(b)];
-    const scale = x.scale === 0 ? y.scale : x.scale;
-    return decimalText({ units: unitsAt(x, scale) + unitsAt(y, scale), scale });
-  },
-  negate: (amount) => (amount.startsWith('-') ? amount.slice(1) : amount === '0' ? amount : `-${amount}`),
-};
-
-function decimal(text: string): { units: bigint; scale: 0 | 17 } {
-  const number = parseDecimal(Buffer.from(text, 'latin1'));
-  return number === undefined || number === 'infinite' ? { units: 0n, scale: 0 } : number;
-}
-
-function arithmeticOf(type: string): Arithmetic {
-  return type === 'zset' ? DOUBLES : DECIMALS;
-}
 
 /**
  * Returns the sums after `dot.actor` adds `by`. Returns undefined if there are too many actors or digits, in which case

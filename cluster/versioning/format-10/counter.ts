@@ -17,13 +17,13 @@
  * ```
  */
 
-import { tryDecode } from '../bytes/byte-fields.js';
-import { decode, encode, fieldsOf, maybe, U64 } from '../bytes/codecs.js';
-import { readU64, writeU64 } from '../bytes/words.js';
-import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
-import { type Decimal, decimalText, type Scale, unitsAt } from './decimal.js';
-import type { Dot } from './object.js';
-import { admitActor, currentTotals, joinGroups, SITE_GROUPS, type SiteGroups, type SiteId } from './site-groups.js';
+import { tryDecode } from '../../bytes/byte-fields.js';
+import { decode, encode, fieldsOf, maybe, U64 } from '../../bytes/codecs.js';
+import { readU64, writeU64 } from '../../bytes/words.js';
+import { ACTOR_BYTES, type ActorId, NO_ACTOR, readActor, type SiteId, writeActor } from '../actor.js';
+import { type Decimal, decimalText, type Scale, unitsAt } from '../decimal.js';
+import type { Dot } from '../object.js';
+import { admitActor, currentTotals, joinGroups, SITE_GROUPS, type SiteGroups } from './site-groups.js';
 import {
   isCanonicalUnits,
   isNegative,
@@ -65,10 +65,6 @@ type SiteFields = Pick<Counter, 'reapedBefore' | 'groups'>;
 
 const SITE_FIELDS = fieldsOf<SiteFields>({ reapedBefore: maybe(U64), groups: maybe(SITE_GROUPS) });
 
-const NO_ACTOR = '0'.repeat(2 * ACTOR_BYTES) as ActorId;
-/** The epoch of a key that was never written, as far as its replicas know. */
-export const NEVER_WRITTEN: Dot = { actor: NO_ACTOR, counter: 0 };
-
 /** Maximum actors per counter. Beyond this, the coordinator writes a plain value, which starts a new epoch. */
 export const TOTALS_MAX = 64;
 /** Longer values are refused, because their length must fit a byte. */
@@ -95,11 +91,6 @@ const ZERO_TOTALS: Totals = { added: 0n, subtracted: 0n };
  */
 export function epochOfExpiry(writtenAt: number, expiryMs: number): Dot {
   return { actor: NO_ACTOR, counter: Math.min(Math.max(expiryMs * 1000, writtenAt + 1), Number.MAX_SAFE_INTEGER) };
-}
-
-/** The epoch of a key that was not written since its database was flushed up to the counter `upTo` (0: never). */
-export function epochOfFlush(upTo: number): Dot {
-  return { actor: NO_ACTOR, counter: upTo };
 }
 
 export function counterValue({ base, totals, scale }: Counter): Decimal {

@@ -1,16 +1,10 @@
 /** Merges the collections among an object's siblings. */
-import {
-  ARRAY_CURSOR,
-  type Collection,
-  decodeCollection,
-  decodeSeen,
-  encodeSeen,
-  mergeCollections,
-  withoutSeen,
-} from './collection.js';
-import { encodeWithExpiry, keyExpiryOf } from './collection-expiry.js';
+import type { CollectionType, Element } from '../collection.js';
+import { type Collection, decodeCollection, encodeSeen, isEmptyCollection, tombstoneClock } from '../collection.js';
+import { encodeWithExpiry, keyExpiryOf } from '../collection-expiry.js';
+import { hasSeen, isLive, joinClocks, newerDotFirst, type Sibling, type VersionVector } from '../object.js';
 import type { FoldedSibling } from './counter-fold.js';
-import { isLive, joinClocks, newerDotFirst, type Sibling, type VersionVector } from './object.js';
+import { mergeSums, withoutRemoved } from './sums.js';
 
 /**
  * Merges collections of the same type into one value, dropping elements observed by tombstones in `others`. The result
@@ -51,18 +45,40 @@ export function foldCollections(
   return sortNewestFirst([...remaining, folded, ...otherTypes]);
 }
 
-/** An array with only its cursor counts as empty. This happens when two replicas each delete part of it. */
-function isEmptyCollection({ type, elements }: Collection): boolean {
-  return elements.every(({ name }) => type === 'array' && name === ARRAY_CURSOR);
+/**
+ * Returns the union of the elements, minus those that either side removed. If both wrote an element, the newer write
+ * wins and their increments are combined. Not associative, because the older write is forgotten.
+ */
+export function mergeCollections(a: Collection, b: Collection): Collection {
+  const others = new Map(b.elements.map((element) => [element.name, element]));
+  const elements: Element[] = [];
+  for (const ours of a.elements) {
+    const theirs = others.get(ours.name);
+    others.delete(ours.name);
+    if (theirs !== undefined) {
+      const [left, right] = [
+        withoutRemoved(a.type, ours, theirs, b.clock),
+        withoutRemoved(a.type, theirs, ours, a.clock),
+      ];
+      elements.push(mergeElements(a.type, left, right));
+    } else if (!hasSeen(b.clock, ours.dot)) elements.push(ours);
+  }
+  for (const theirs of others.values()) if (!hasSeen(a.clock, theirs.dot)) elements.push(theirs);
+  // List elements are ordered by name.
+  if (a.type === 'list') elements.sort((x, y) => (x.name < y.name ? -1 : 1));
+  return { type: a.type, clock: joinClocks(a.clock, b.clock), elements };
 }
 
-/** Returns the joined clocks of all collection tombstones in `values`. */
-export function tombstoneClock(values: readonly FoldedSibling[]): VersionVector {
-  let seen: VersionVector = new Map();
-  for (const { tombstone, value } of values) {
-    if (tombstone && value.length > 0) seen = joinClocks(seen, decodeSeen(value));
-  }
-  return seen;
+/** Returns the newer version of an element, with the increments of both versions combined. */
+export function mergeElements(type: CollectionType, a: Element, b: Element): Element {
+  return newerDotFirst(a.dot, b.dot) <= 0 ? mergeSums(type, a, b) : mergeSums(type, b, a);
+}
+
+/** Returns the collection without the elements covered by `seen`, the clock of a delete. */
+export function withoutSeen(collection: Collection, seen: VersionVector): Collection {
+  if (seen.size === 0) return collection;
+  const { type, clock, elements } = collection;
+  return { type, clock: joinClocks(clock, seen), elements: elements.filter(({ dot }) => !hasSeen(seen, dot)) };
 }
 
 function sortNewestFirst(values: FoldedSibling[]): readonly FoldedSibling[] {

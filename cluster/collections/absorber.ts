@@ -1,0 +1,170 @@
+/**
+ * Before a leader runs commands on a large collection, its rows must show what the key's siblings say: a small version
+ * that was written elsewhere, a second conversion, or rows that a deletion has not seen.
+ */
+
+import type { Failure } from '../failure.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
+import { finalRow } from '../quorum/row-put.js';
+import { successorOf } from '../quorum/successor.js';
+import type { Address } from '../ring/address.js';
+import { readActor } from '../versioning/actor.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { collectionTypeOf } from '../versioning/collection.js';
+import { siblingCount, someHistory } from '../versioning/encoded.js';
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import { BaseVersions } from '../versioning/merging/base.js';
+import { MergedCollection } from '../versioning/merging/collection-parts.js';
+import { withAwaitedHeader, writeHeader } from '../versioning/merging/header-write.js';
+import { refersToRows } from '../versioning/merging/history.js';
+import { NO_MARKS } from '../versioning/merging/idle-actors.js';
+import { asPart } from '../versioning/merging/parts.js';
+import type { Revision } from '../versioning/merging/revision.js';
+import { isLive } from '../versioning/object.js';
+import { withoutCutoff } from '../versioning/staged-rows.js';
+import type { KeyState } from './data-type.js';
+import { elementsIn } from './element-rows.js';
+import { Growth } from './growth.js';
+import { joinedRows, removedElements } from './joined-rows.js';
+import { hideByHeader, keyStateOf, mayHaveRows } from './key-state.js';
+import type { LargeCollections } from './large-collections.js';
+import { SAMPLE_ROWS, SYNCED_MAX } from './limits.js';
+import type { RowSource } from './row-source.js';
+
+const NOT_MERGED: Failure = { code: 'Overloaded', reason: 'the two forms of a collection could not be merged' };
+
+interface Locked {
+  readonly address: Address;
+  readonly object: ObjectBytes;
+  readonly actor: Buffer;
+}
+
+export class Absorber {
+  /** The signature of the versions that each collection's rows have absorbed, by address name. */
+  readonly #absorbed = new Map<string, string>();
+
+  constructor(
+    private readonly quorum: QuorumDependencies,
+    private readonly large: LargeCollections,
+  ) {}
+
+  /** HOT PATH. Whether `absorb` certainly has nothing to do. */
+  isAbsorbed(address: Address, object: ObjectBytes): boolean {
+    if (!someHistory(object, refersToRows) && (siblingCount(object) === 1 || !mayHaveRows(object))) return true;
+    const held = this.#stateOf(address, object);
+    const merged = largeIn(held);
+    return merged === undefined ? awaitingIn(held) === undefined : this.#isKnown(address, new BaseVersions(merged));
+  }
+
+  /** Resolves to the key's object, which changes only if late rows need a header. Never rejects. */
+  async absorb(key: Locked): Promise<ObjectBytes | Failure> {
+    const { address, object } = key;
+    const held = this.#stateOf(address, object);
+    const merged = largeIn(held);
+    if (merged !== undefined) return (await this.#absorbVersions(key, held, merged)) ?? object;
+    const awaiting = awaitingIn(held);
+    const source = this.large.localRows(address);
+    const hasRows = awaiting !== undefined && (await this.#hasVisibleRows(address, awaiting, source));
+    if (hasRows !== true || awaiting === undefined) return typeof hasRows === 'object' ? hasRows : object;
+    const failure = await this.#absorbVersions(key, { ...held, newest: awaiting.fold() }, awaiting);
+    if (failure !== undefined) return failure;
+    const revision = this.#revision(key);
+    const written = writeHeader(awaiting, revision, awaiting.dot);
+    const revived = successorOf(this.quorum, object, undefined, [written], key.actor, undefined, revision.dot.counter);
+    if (revived === undefined) return TOO_MANY_ACTORS;
+    return (await source.put([finalRow(address, revived)], undefined)) === undefined ? revived : NOT_MERGED;
+  }
+
+  #stateOf(address: Address, object: ObjectBytes): KeyState {
+    return keyStateOf(this.quorum, address, object, this.quorum.world.clock.nowMs());
+  }
+
+  /** A header can cross a link before the rows of its base. They are then taken from the base. */
+  #mayLackRows(address: Address, { at }: BaseVersions): boolean {
+    return at > 0 && at >= this.quorum.site.horizonOf(address);
+  }
+
+  #isKnown(address: Address, versions: BaseVersions): boolean {
+    const isNeeded = versions.areConcurrent || this.#mayLackRows(address, versions);
+    return !isNeeded || this.#absorbed.get(address.name) === versions.signature;
+  }
+
+  async #absorbVersions(key: Locked, held: KeyState, merged: MergedCollection): Promise<Failure | undefined> {
+    const { large, quorum } = this;
+    const { address } = key;
+    const versions = new BaseVersions(merged);
+    if (this.#isKnown(address, versions)) return undefined;
+    // Another node has written the collection, so the cached state is stale.
+    if (versions.areConcurrent) large.invalidate(address);
+    hideByHeader(quorum.replica.elements, address, held);
+    const summary = await large.verify({
+      address,
+      held,
+      remoteLeader: undefined,
+      leaderRows: undefined,
+      summary: undefined,
+    });
+    if ('code' in summary) return summary;
+    const source = large.localRows(address);
+    const growth = new Growth(quorum, source, source);
+    const base = versions.elements(this.#mayLackRows(address, versions));
+    const removed = versions.areConcurrent ? await removedElements(source, merged.type, base) : [];
+    if ('code' in removed) return removed;
+    const { converted } = versions;
+    const hidden = withoutCutoff(merged.header().hidden);
+    const join = {
+      owner: address,
+      type: merged.type,
+      clock: base.clock,
+      hidden,
+      converted: converted ?? NO_MARKS,
+      revision: this.#revision(key),
+    };
+    const rows = await joinedRows(quorum, source, join, [...base.elements, ...removed]);
+    const failure = 'code' in rows ? rows : await growth.putRows(rows);
+    if (failure !== undefined) return failure;
+    if (this.#absorbed.size >= SYNCED_MAX) this.#absorbed.clear();
+    this.#absorbed.set(address.name, versions.signature);
+    return undefined;
+  }
+
+  async #hasVisibleRows(address: Address, merged: MergedCollection, source: RowSource): Promise<boolean | Failure> {
+    const { elements } = this.quorum.replica;
+    const header = merged.header();
+    elements.hide(address, header.hidden);
+    for (let from = ''; elements.knownSummary(address)?.count !== 0; ) {
+      const rows = await source.read({ from, limit: SAMPLE_ROWS, visibleOnly: true });
+      if ('code' in rows) return rows;
+      if (rows.some(({ name, object }) => elementsIn(name, object, header, merged.nowMs).elements.length > 0))
+        return true;
+      if (rows.length < SAMPLE_ROWS) break;
+      from = `${rows[rows.length - 1].name}\0`;
+    }
+    return false;
+  }
+
+  #revision({ address, actor }: Locked): Revision {
+    const { horizon, hybridClock, replica, world } = this.quorum;
+    const dot = { actor: readActor(actor, 0), counter: hybridClock.next() };
+    const hiddenRows = { clock: replica.elements.clock(address), isAwaiting: false };
+    const key = { absentOrigin: undefined, reapedBefore: undefined, hiddenRows, isManyRows: true };
+    return { ...horizon.settling(address, dot.counter), dot, nowMs: world.clock.nowMs(), key };
+  }
+}
+
+function largeIn({ newest, stored, nowMs }: KeyState): MergedCollection | undefined {
+  return newest?.kind === LARGE
+    ? new MergedCollection(collectionTypeOf(newest.value), stored.map(asPart), nowMs)
+    : undefined;
+}
+
+/** The large collection that the key holds if rows have arrived since its deletion. A newer value of another type wins. */
+function awaitingIn({ values: [newest], stored, nowMs }: KeyState): MergedCollection | undefined {
+  const merged = withAwaitedHeader(stored.map(asPart), nowMs);
+  if (merged === undefined || !isLive(merged.fold(), nowMs)) return undefined;
+  const isSame = newest.tombstone
+    ? newest.value.length > 0
+    : newest.kind === COLLECTION && collectionTypeOf(newest.value) === merged.type;
+  return isSame ? merged : undefined;
+}

@@ -1,0 +1,159 @@
+/** Merges the entries of a small collection's elements into their rows. */
+
+import { chunksOf } from '../bytes/chunks.js';
+import type { Failure } from '../failure.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
+import { successorOf } from '../quorum/successor.js';
+import type { FinalRow } from '../quorum/write-all.js';
+import type { Address } from '../ring/address.js';
+import { actorBytes } from '../versioning/actor.js';
+import { clockIn, encodeObject, type ObjectBytes, siblingsIn } from '../versioning/codec.js';
+import type { CollectionType } from '../versioning/collection.js';
+import { joinBytes } from '../versioning/encoded.js';
+import type { BaseElement, MergedBase } from '../versioning/merging/base.js';
+import { arePlain, carriesEntries, readElement, survivingValueEntries } from '../versioning/merging/element-entries.js';
+import {
+  areSameEntries,
+  clockWith,
+  type Entry,
+  includesEntry,
+  isMarker,
+  NO_ENTRIES,
+} from '../versioning/merging/entries.js';
+import { NO_MARKS } from '../versioning/merging/idle-actors.js';
+import type { Revision } from '../versioning/merging/revision.js';
+import { entriesOfRow, SWEEPER, writtenRow } from '../versioning/merging/row-entries.js';
+import {
+  covers,
+  type Dot,
+  hasSeen,
+  joinClocks,
+  newerDotFirst,
+  type Sibling,
+  type VersionVector,
+} from '../versioning/object.js';
+import { isHidden } from '../versioning/staged-rows.js';
+import { rowOfElement } from './conversion.js';
+import { KEEPS_CHANGING } from './large-collections.js';
+import { LOAD_BATCH_SIZE } from './limits.js';
+import type { RowSource } from './row-source.js';
+import { forEachVisibleRow } from './row-source.js';
+
+const EMPTY = Buffer.alloc(0);
+
+export interface RowJoin {
+  readonly owner: Address;
+  readonly type: CollectionType;
+  /** The clock of the small collection. It removes the entries of a row that the collection lacks. */
+  readonly clock: VersionVector;
+  readonly hidden: VersionVector;
+  /** Entries that this clock covers are in the rows already, or were removed from them. */
+  readonly converted: VersionVector;
+  /** Rows that the same commit writes, by address name. */
+  readonly pending?: ReadonlyMap<string, ObjectBytes>;
+  /** Its dot must be newer than all entries. */
+  readonly revision: Revision;
+}
+
+/** Returns the rows that change. Never rejects. */
+export async function joinedRows(
+  quorum: QuorumDependencies,
+  source: RowSource,
+  join: RowJoin,
+  elements: readonly BaseElement[],
+): Promise<FinalRow[] | Failure> {
+  const rows: FinalRow[] = [];
+  for (const chunk of chunksOf(elements, LOAD_BATCH_SIZE)) {
+    const addresses = chunk.map(({ name }) => join.owner.element(name));
+    const failure = await source.load(addresses);
+    if (failure !== undefined) return failure;
+    for (const [at, address] of addresses.entries()) {
+      const stored = join.pending?.get(address.name) ?? source.peek(address);
+      if (stored === undefined) return KEEPS_CHANGING;
+      const object = carriesEntries(join.type)
+        ? rewritten(quorum, stored, chunk[at], join)
+        : asSiblings(stored, chunk[at], join);
+      if (object !== undefined && 'code' in object) return object;
+      if (object !== undefined) rows.push({ address, object });
+    }
+  }
+  return rows;
+}
+
+/**
+ * Finds the elements that the small versions have removed although none of them names them any more: the rows may have
+ * absorbed an earlier version, or the header may have dropped its base. Never rejects.
+ */
+export async function removedElements(
+  source: RowSource,
+  type: CollectionType,
+  { clock, names }: MergedBase,
+): Promise<BaseElement[] | Failure> {
+  const removed: BaseElement[] = [];
+  const failure = await forEachVisibleRow(source, (name, object) => {
+    const { entries } = names.has(name) ? NO_ENTRIES : entriesOfRow(type, siblingsIn(object));
+    const seen = entries.filter((entry) => !isMarker(entry) && hasSeen(clock, entry.dot));
+    if (seen.length > 0) removed.push({ name, entries: [], seen: clockWith(NO_MARKS, seen) });
+    return undefined;
+  });
+  return failure ?? removed;
+}
+
+/** Each assignment keeps its dot, so the result overrides no concurrent write. */
+function asSiblings(
+  stored: ObjectBytes | null,
+  { entries, seen }: BaseElement,
+  { converted, revision }: RowJoin,
+): ObjectBytes | undefined {
+  const isConverted = ({ dot }: Entry): boolean => hasSeen(converted, dot);
+  const siblings = entries.flatMap((entry): Sibling[] =>
+    entry.kind === 'assignment' && !isConverted(entry)
+      ? [{ dot: entry.dot, tombstone: false, expiryMs: 0, value: entry.value }]
+      : [],
+  );
+  const clock = new Map(seen);
+  for (const { dot } of entries.filter(isConverted)) clock.set(dot.actor, dot.counter - 1);
+  const isRemoval = siblings.length === 0;
+  if (
+    isRemoval &&
+    stored !== null &&
+    covers(clockIn(stored), clock) &&
+    !siblingsIn(stored).some(({ dot }) => hasSeen(clock, dot))
+  )
+    return undefined;
+  if (isRemoval) {
+    const dot: Dot = { actor: SWEEPER, counter: revision.dot.counter };
+    siblings.push({ dot, tombstone: true, expiryMs: 0, value: EMPTY });
+    clock.set(dot.actor, dot.counter);
+  }
+  const object = encodeObject({ clock, siblings: siblings.sort((a, b) => newerDotFirst(a.dot, b.dot)) });
+  return stored !== null && joinBytes(stored, object) === stored ? undefined : object;
+}
+
+function rewritten(
+  quorum: QuorumDependencies,
+  stored: ObjectBytes | null,
+  base: BaseElement,
+  join: RowJoin,
+): ObjectBytes | Failure | undefined {
+  const { type, clock, hidden, converted, revision } = join;
+  const row = entriesOfRow(type, stored === null ? [] : siblingsIn(stored), hidden);
+  const rowClock = joinClocks(joinClocks(row.clock, converted), stored === null ? NO_MARKS : clockIn(stored));
+  const visible = row.entries.filter((entry) => isMarker(entry) || !isHidden(hidden, entry.dot));
+  const entries = survivingValueEntries(type, { clock: rowClock, entries: visible }, { clock, entries: base.entries });
+  entries.push(...visible.filter((entry) => isMarker(entry) && !includesEntry(entries, entry)));
+  if (areSameEntries(entries, visible) && covers(rowClock, base.seen)) return undefined;
+  const element = readElement(type, base.name, entries, revision.nowMs);
+  if (stored === null && element !== undefined && arePlain(type, entries, element) && base.seen.size === 1)
+    return rowOfElement(element, base.seen);
+  const written = writtenRow(
+    type,
+    { clock: joinClocks(row.clock, base.seen), idleSince: NO_MARKS },
+    entries,
+    element,
+    revision,
+  );
+  const { actor, counter } = revision.dot;
+  return successorOf(quorum, stored, undefined, [written], actorBytes(actor), undefined, counter) ?? TOO_MANY_ACTORS;
+}

@@ -1,0 +1,116 @@
+/**
+ * Decides what the deletion of a large collection hides (rule 1). A clock cannot express that only some of a writer's
+ * rows have arrived, nor remove part of a subtotal. If the key may be written elsewhere, the clock therefore covers other
+ * writers only up to the horizon, and the rows that need more get tombstones in the same commit.
+ */
+
+import type { Failure } from '../failure.js';
+import type { FinalRow } from '../quorum/write-all.js';
+import type { Address } from '../ring/address.js';
+import type { ActorId } from '../versioning/actor.js';
+import { decodeObject, type ObjectBytes, type Written } from '../versioning/codec.js';
+import { COLLECTION } from '../versioning/kinds.js';
+import { deletionClock, type LargeHeader } from '../versioning/large-collection.js';
+import { carriesEntries } from '../versioning/merging/element-entries.js';
+import { NO_MARKS } from '../versioning/merging/idle-actors.js';
+import type { HiddenRows, Revision } from '../versioning/merging/revision.js';
+import { DELETED, entriesOfRow, SWEEPER, writtenRow } from '../versioning/merging/row-entries.js';
+import { isSubtotal, keepOnly, SUBTOTAL_IDLE, withoutSpentMarkers } from '../versioning/merging/subtotals.js';
+import { covers, joinClocks, type VersionVector } from '../versioning/object.js';
+import { EVERY_ACTOR, stagingActorsOf } from '../versioning/staged-rows.js';
+import { runIn } from './element-rows.js';
+import { writtenRun } from './element-runs.js';
+import type { DotSource } from './rollback-log.js';
+import type { RowSource } from './row-source.js';
+import { forEachVisibleRow } from './row-source.js';
+
+export interface Removal extends HiddenRows {
+  /** The tombstones of the rows that are removed singly. */
+  readonly rows: readonly FinalRow[];
+}
+
+/** A locked large collection. */
+export interface RemovedKey extends DotSource {
+  readonly address: Address;
+  readonly actorId: ActorId;
+  readonly header: LargeHeader;
+  /** The clocks of the key's own row, and of its element rows. */
+  readonly keyClock: VersionVector;
+  readonly rowClock: VersionVector;
+  successor(
+    before: ObjectBytes,
+    context: undefined,
+    written: readonly Written[],
+    counter: number,
+  ): ObjectBytes | Failure;
+}
+
+/** Returns undefined if the rows must be read (`listRemoval`). With `isHuge`, there are too many for that. */
+export function removalByClock(key: RemovedKey, horizon: number, isHuge: boolean): Removal | undefined {
+  const { clock, isAwaiting } = upToHorizon(key, horizon);
+  if (isHuge) return { clock: joinClocks(clock, key.rowClock), isAwaiting, rows: [] };
+  return isAwaiting || carriesEntries(key.header.type) ? undefined : { clock, isAwaiting, rows: [] };
+}
+
+/** Never rejects. */
+export async function listRemoval(key: RemovedKey, horizon: number, source: RowSource): Promise<Removal | Failure> {
+  const { clock, isAwaiting } = upToHorizon(key, horizon);
+  const revision = key.revision(key.nextDot());
+  const hidden = new Map(deletionClock(key.header, clock)).set(SWEEPER, Number.POSITIVE_INFINITY);
+  const rows: FinalRow[] = [];
+  const failure = await forEachVisibleRow(source, (name, stored) => {
+    const written = tombstoneFor(stored, key.header, hidden, revision);
+    const object = written && key.successor(stored, undefined, [written], revision.dot.counter);
+    if (object === undefined || 'code' in object) return object;
+    rows.push({ address: key.address.element(name), object });
+    return undefined;
+  });
+  return failure ?? { clock, isAwaiting, rows };
+}
+
+function upToHorizon({ actorId, header, keyClock, rowClock }: RemovedKey, horizon: number): HiddenRows {
+  // Rule 4: the rows that a passed deadline hides go too. They are not listed, because they are not visible.
+  const othersUpTo = Math.max(horizon - 1, header.hidden.get(EVERY_ACTOR) ?? 0);
+  const own = [actorId, SWEEPER, ...stagingActorsOf(actorId)];
+  const clock = new Map<ActorId, number>();
+  let isAwaiting = false;
+  for (const [actor, counter] of joinClocks(keyClock, rowClock)) {
+    const upTo = own.includes(actor) ? counter : Math.min(counter, othersUpTo);
+    isAwaiting ||= upTo < counter;
+    if (upTo > 0) clock.set(actor, upTo);
+  }
+  return { clock, isAwaiting };
+}
+
+/** Returns undefined if `hidden` removes all that the row holds. */
+function tombstoneFor(
+  stored: ObjectBytes,
+  header: LargeHeader,
+  hidden: VersionVector,
+  revision: Revision,
+): Written | undefined {
+  const { type } = header;
+  const { dot } = revision;
+  const { clock, siblings } = decodeObject(stored);
+  if (!carriesEntries(type)) {
+    const run = siblings.some(({ kind }) => kind === COLLECTION) ? runIn(siblings, header, 0).clock : undefined;
+    if (covers(hidden, clock) && covers(hidden, run ?? NO_MARKS)) return undefined;
+    return run === undefined ? DELETED : writtenRun(type, [], run);
+  }
+  const before = entriesOfRow(type, siblings);
+  const mayGrow = before.entries.some(
+    (entry) =>
+      isSubtotal(entry) && entry.dot.actor !== dot.actor && entry.dot.counter + SUBTOTAL_IDLE >= revision.settled,
+  );
+  if (!mayGrow && covers(hidden, clock) && covers(hidden, before.clock)) return undefined;
+  return writtenRow(
+    type,
+    before,
+    withoutSpentMarkers(
+      keepOnly(before.entries, () => false, dot),
+      revision,
+    ),
+    undefined,
+    revision,
+  );
+}

@@ -1,0 +1,132 @@
+/** Converts a batch's collection that has outgrown one row (`cluster/collections/growth.ts`). */
+import assert from 'node:assert/strict';
+import { clockAfter, loggedWrite } from '../collections/closing.js';
+import { hiddenBy } from '../collections/element-rows.js';
+import { type Growing, type Grown, Growth } from '../collections/growth.js';
+import { joinedRows } from '../collections/joined-rows.js';
+import { keyStateOf } from '../collections/key-state.js';
+import type { OneRow } from '../collections/one-row.js';
+import type { Failure } from '../failure.js';
+import { unreachableQuorum } from '../quorum/key-placement.js';
+import { beforeWriting } from '../quorum/outcome.js';
+import type { FinalRow } from '../quorum/write-all.js';
+import type { Written } from '../versioning/codec.js';
+import { type CollectionType, collectionClock, type Element } from '../versioning/collection.js';
+import { clockCounter, joinBytes } from '../versioning/encoded.js';
+import { keyExpiryMs } from '../versioning/key-expiry.js';
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import { type BaseElement, encodeBase } from '../versioning/merging/base.js';
+import { type RevisedCollection, reviseCollection } from '../versioning/merging/collection-write.js';
+import { entriesOf } from '../versioning/merging/element-sets.js';
+import { clockWith } from '../versioning/merging/entries.js';
+import { grownHeader } from '../versioning/merging/header-write.js';
+import { NO_MARKS } from '../versioning/merging/idle-actors.js';
+import type { Batch } from './batch.js';
+import { LEADER_GONE } from './locked-key.js';
+import type { Slot } from './slot.js';
+
+/**
+ * Writes the staged rows, and makes the header the slot's object. Resolves to the rows that must commit with it. Never
+ * rejects.
+ */
+export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: number): Promise<FinalRow[] | Failure> {
+  const { large, quorum } = batch.deps;
+  const { address, key } = slot;
+  const unreachable = batch.strict === undefined ? unreachableQuorum(quorum, address) : undefined;
+  if (unreachable !== undefined || !(await batch.holdsLocks())) return unreachable ?? LEADER_GONE;
+  const live = slot.oneRow ?? large.decode(slot.held, slot);
+  const { held, log } = live;
+  const type = live.type.name;
+  assert(type !== undefined, 'only collections can be converted to many rows');
+  const dot = slot.nextDot();
+  const revised = slot.writesHistories
+    ? reviseCollection(held.stored, loggedWrite(type, held, log), slot.revision(dot, held.nowMs))
+    : undefined;
+  const before = keyStateOf(quorum, address, key.object, slot.nowMs).newest;
+  // Strict keys get new dots: their replicas store only committed values, and have no concurrent writes to merge.
+  const merges = batch.strict === undefined;
+  const source = slot.leaderRows ?? large.localRows(address);
+  const replaced = revised?.history.replaced;
+  const growing: Growing = {
+    address,
+    type,
+    clock: revised?.clock ?? clockAfter(held, dot),
+    committed: merges && before?.kind === COLLECTION ? collectionClock(before.value) : NO_MARKS,
+    keyClock: slot.keyClock,
+    hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? NO_MARKS,
+    elements: () => live.each(),
+    deferred: live.deferred ?? [],
+    withEntries: merges && revised !== undefined ? elementsWithEntries(type, live, revised) : [],
+    removed: replaced && { clock: replaced.header.hidden, isAwaiting: replaced.isAwaiting },
+    rowsWithHeaderMax,
+  };
+  const growth = new Growth(quorum, source, batch.strict?.stagedRows(address) ?? source, () => batch.keepAlive());
+  const grown = await growth.grow(growing, slot.nextDot());
+  if ('code' in grown || slot.isFlushed) return 'code' in grown ? grown : [];
+  const { removedRows } = slot;
+  const removed = new Map(removedRows.map((row) => [row.address.name, row.object]));
+  const join = { owner: address, type, clock: growing.clock, hidden: grown.header.hidden, converted: NO_MARKS };
+  const joined = await joinedRows(
+    quorum,
+    source,
+    { ...join, pending: removed, revision: slot.revision(slot.nextDot()) },
+    growing.withEntries,
+  );
+  if ('code' in joined || slot.isFlushed) return 'code' in joined ? beforeWriting(joined) : [];
+  const failure = batch.replace(
+    slot,
+    revised ? headerOf(slot, growing, grown, revised, merges) : format10Header(batch, live, grown),
+  );
+  if (failure !== undefined) return failure;
+  if (grown.rowNames !== undefined && source.isLocal) large.recordGrown(address, grown.rowNames);
+  if (slot.remoteLeader === undefined) large.sync.markSynced(address);
+  quorum.paths.conversion++;
+  return withoutDuplicates([...removedRows, ...grown.rows, ...joined]);
+}
+
+function elementsWithEntries(
+  type: CollectionType,
+  live: OneRow,
+  { history: { elements } }: RevisedCollection,
+): BaseElement[] {
+  if (elements === undefined || elements.size === 0) return [];
+  const visible = new Map<string, Element>();
+  for (const element of live.each()) if (elements.has(element.name)) visible.set(element.name, element);
+  return Array.from(elements, ([name, history]) => {
+    const entries = entriesOf(type, visible.get(name), history);
+    return { name, entries, seen: clockWith(NO_MARKS, entries) };
+  });
+}
+
+/** The base leaves out the batch's own writes, which may be millions, and which no other version can hold. */
+function headerOf(
+  slot: Slot,
+  { type, withEntries }: Growing,
+  { header, kept }: Grown,
+  revised: RevisedCollection,
+  merges: boolean,
+): Written {
+  const { dot, settled } = slot.revision(slot.nextDot());
+  if (!merges || dot.counter < settled) return grownHeader(header, revised, undefined, dot);
+  const { object, actor } = slot.key;
+  const clock = new Map(revised.clock).set(dot.actor, object === null ? 0 : clockCounter(object, actor));
+  return grownHeader(header, revised, { at: dot.counter, bytes: encodeBase(type, clock, kept, withEntries) }, dot);
+}
+
+function format10Header({ deps }: Batch, { held: { newest } }: OneRow, { header }: Grown): Written {
+  return {
+    tombstone: false,
+    kind: LARGE,
+    expiryMs: newest === undefined ? 0 : keyExpiryMs(newest),
+    value: deps.reader.encodeHeader(header),
+  };
+}
+
+function withoutDuplicates(rows: readonly FinalRow[]): FinalRow[] {
+  const byName = new Map<string, FinalRow>();
+  for (const { address, object } of rows) {
+    const other = byName.get(address.name);
+    byName.set(address.name, { address, object: other === undefined ? object : joinBytes(other.object, object) });
+  }
+  return [...byName.values()];
+}

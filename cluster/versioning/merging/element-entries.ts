@@ -1,0 +1,135 @@
+/** Reads an element or a string from its entries (rule 2), and applies writes to them. Pure. */
+import { arithmeticOf } from '../arithmetic.js';
+import type { CollectionType, Element } from '../collection.js';
+import { encodeSums } from '../format-10/sums.js';
+import { uniteSketches } from '../hyperloglog/sketch.js';
+import { type Dot, isSameDot, newerDotFirst } from '../object.js';
+import { type Entry, type EntrySet, isData, isMarker, isTtl, RANK, survivingEntries } from './entries.js';
+import { withCombinedTotals } from './format-10-totals.js';
+import { expiryMsOf, lifetimeOf, ttlOf, ttlsAfterWrite } from './lifetime.js';
+import type { Revision } from './revision.js';
+import { amountOf, isSubtotal, keepOnly, withIncrement, withoutSpentMarkers } from './subtotals.js';
+
+export type ValueType = CollectionType | 'string';
+
+/** What a write does, unless it simply assigns the element or removes it. */
+export type Intent =
+  | { readonly kind: 'increment'; readonly by: string }
+  /** Changes only the TTL. */
+  | { readonly kind: 'expire' }
+  /** Changes only the value. */
+  | { readonly kind: 'assign' };
+
+export interface ElementWrite {
+  readonly name: string;
+  readonly dot: Dot;
+  readonly before: Element | undefined;
+  readonly after: Element | undefined;
+  readonly intent: Intent | undefined;
+}
+
+/** Whether a write can leave some of an element's entries in place. In other types, a row's siblings are its entries. */
+export function carriesEntries(type: CollectionType): boolean {
+  return type === 'hash' || type === 'zset';
+}
+
+/** The entries of an element that is stored without any. */
+export function plainEntries(type: CollectionType, { dot, value, expiryMs, sums }: Omit<Element, 'name'>): Entry[] {
+  const assignment = { kind: 'assignment', dot, value, totals: sums && encodeSums(sums) } as const;
+  return type === 'hash' ? [assignment, ttlOf(dot, RANK.inherited, expiryMs, 0, dot.counter)] : [assignment];
+}
+
+/** Whether `plainEntries` can restore the entries from the element. */
+export function arePlain(type: CollectionType, entries: readonly Entry[], { dot }: Element): boolean {
+  const isPlain = (entry: Entry): boolean =>
+    isTtl(entry)
+      ? entry.rank === RANK.inherited && entry.born === dot.counter
+      : entry.kind === 'assignment' && entry.totals === undefined;
+  return (
+    entries.length === (type === 'hash' ? 2 : 1) && entries.every((each) => isSameDot(each.dot, dot) && isPlain(each))
+  );
+}
+
+/** `survivingEntries`, for sets that may hold numbers of format 10. */
+export function survivingValueEntries(type: ValueType, a: EntrySet, b: EntrySet): Entry[] {
+  return survivingEntries(...withCombinedTotals(type, a, b));
+}
+
+/** The newest assignment plus all increments, of the entries from the counter `cutoff` on. Undefined if there are none. */
+export function mergedValue(type: ValueType, entries: readonly Entry[], cutoff: number): Buffer | undefined {
+  const data = entries.filter(isData).filter(({ dot }) => dot.counter >= cutoff);
+  if (data.length === 0) return undefined;
+  data.sort((a, b) => newerDotFirst(a.dot, b.dot));
+  const [newest, ...older] = data.flatMap((entry) => (entry.kind === 'assignment' ? [entry.value] : []));
+  const [subtotals, numbers] = [data.filter(isSubtotal), arithmeticOf(type)];
+  if (newest !== undefined && (subtotals.length === 0 || !numbers.isNumber(newest)))
+    return type === 'string' ? uniteSketches(newest, older) : newest;
+  const start = newest === undefined ? '0' : numbers.read(newest);
+  return numbers.write(subtotals.reduceRight((sum, each) => numbers.add(sum, amountOf(entries, each, numbers)), start));
+}
+
+/** Returns undefined if the element is absent or has expired. */
+export function readElement(
+  type: CollectionType,
+  name: string,
+  entries: readonly Entry[],
+  nowMs: number,
+): Element | undefined {
+  const lifetime = lifetimeOf(entries.filter(isTtl), nowMs);
+  const value = mergedValue(type, entries, lifetime.cutoff);
+  if (value === undefined) return undefined;
+  const { dot } = entries
+    .filter((entry) => !isMarker(entry))
+    .reduce((a, b) => (newerDotFirst(a.dot, b.dot) <= 0 ? a : b));
+  return { name, value, dot, expiryMs: expiryMsOf(lifetime) };
+}
+
+/**
+ * Applies a write to the data among `entries`, and drops their TTLs. Data from before `cutoff` is removed. `value` is
+ * the result that the client has seen.
+ */
+export function dataAfterWrite(
+  type: ValueType,
+  entries: readonly Entry[],
+  cutoff: number,
+  { dot, intent, value }: { readonly dot: Dot; readonly intent: Intent | undefined; readonly value: Buffer },
+  settled: number,
+): Entry[] {
+  if (intent !== undefined && intent.kind !== 'assign') {
+    const kept = keepOnly(entries, (entry) => isData(entry) && entry.dot.counter >= cutoff, dot);
+    const next = intent.kind === 'expire' ? kept : withIncrement(kept, intent.by, dot, settled, arithmeticOf(type));
+    if (next !== undefined) return next;
+  }
+  return [...keepOnly(entries, () => false, dot), { kind: 'assignment', dot, value }];
+}
+
+export function applyWrites(
+  type: CollectionType,
+  entries: readonly Entry[],
+  writes: readonly ElementWrite[],
+  revision: Revision,
+): readonly Entry[] {
+  return writes.reduce(
+    (before, write) => withoutSpentMarkers(applyWrite(type, before, write, revision), revision),
+    entries,
+  );
+}
+
+function applyWrite(type: CollectionType, entries: readonly Entry[], write: ElementWrite, revision: Revision): Entry[] {
+  const { dot, before, after, intent } = write;
+  if (after === undefined) return keepOnly(entries, () => false, dot);
+  if (intent === undefined) return [...keepOnly(entries, () => false, dot), ...plainEntries(type, after)];
+  // The command saw the element, even if it has expired by the time of the commit.
+  const nowMs = before?.expiryMs ? Math.min(revision.nowMs, before.expiryMs - 1) : revision.nowMs;
+  const lifetime = before && lifetimeOf(entries.filter(isTtl), nowMs);
+  const cutoff = lifetime?.cutoff ?? Number.POSITIVE_INFINITY;
+  const data = dataAfterWrite(type, entries, cutoff, { dot, intent, value: after.value }, revision.settled);
+  if (type !== 'hash') return data;
+  const { inherited, set } = ttlsAfterWrite(
+    lifetime,
+    dot,
+    revision.aheadMs,
+    intent.kind === 'expire' ? after.expiryMs : undefined,
+  );
+  return [...data, inherited, ...set];
+}
