@@ -1,0 +1,102 @@
+/** Scripted histories of what the random ones leave out: rows that arrive singly, and sites of an earlier release. */
+import assert from 'node:assert/strict';
+import { isElement } from '../../../cluster/ring/address.js';
+import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
+import { hasHistory } from '../../../cluster/versioning/encoded.js';
+import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import type { Scenario } from '../scenario.js';
+import {
+  caughtUp,
+  converge,
+  expectAt,
+  FOREVER_MS,
+  holdBack,
+  LOGGED,
+  linkedSites,
+  restartAll,
+  rowsAt,
+  SINGLE,
+  send,
+  sitesOf,
+  tryLink,
+} from '../sites/linked-sites.js';
+import { testHistories } from '../sites/test-histories.js';
+import { stubGetter } from '../stub-method.js';
+
+const LARGE = { ...SINGLE, ...LOGGED, smallElementsMax: 2 };
+const OLD = { ...LARGE, protocolVersionMax: VERSION_MAX - 1 };
+const SWITCH_MS = 10_000;
+
+async function upgrade(site: Scenario): Promise<void> {
+  await restartAll(site, (machine) => {
+    machine.options = { ...machine.options, protocolVersionMax: VERSION_MAX };
+  });
+  await site.advance(SWITCH_MS);
+}
+
+async function hasHistories(site: Scenario): Promise<boolean> {
+  return [...(await rowsAt(site)).values()].some(hasHistory);
+}
+
+testHistories({
+  'a deletion spares the members that have not arrived, although later ones have': {
+    async run() {
+      const [, a, b] = await linkedSites([LARGE, LARGE]);
+      await send(a, 'sadd set a b c');
+      await caughtUp(a, b);
+      const release = holdBack((address) => isElement(address) && address.key.endsWith('late'));
+      try {
+        for (const member of ['late', 'early']) await send(b, `sadd set ${member}`);
+        await a.advance(1_000);
+        await expectAt([a], 'scard set', ':4');
+        await expectAt([a], 'del set', ':1');
+        await a.advance(1_000);
+      } finally {
+        release();
+      }
+      await caughtUp(a, b);
+      await expectAt([a, b], 'smembers set', 'late');
+    },
+  },
+  'no site writes the new format until all are upgraded, and increments add up across the change': {
+    async run() {
+      const [area, a, b] = await linkedSites([OLD, OLD]);
+      let count = 0;
+      const writeConcurrently = async (): Promise<void> => {
+        area.cut(a, b, FOREVER_MS);
+        for (const site of [a, b]) {
+          count++;
+          for (const line of ['incr count', 'hincrby hash sum 1', 'zincrby scores 1 sum', `zadd scores 0 m${count}`])
+            await send(site, line);
+        }
+        a.heal();
+      };
+      const check = async (): Promise<void> => {
+        await caughtUp(a, b);
+        for (const line of ['get count', 'hget hash sum', 'zscore scores sum'])
+          await expectAt([a, b], line, `${count}`);
+        await expectAt([a, b], 'zcard scores', `:${count + 1}`);
+      };
+      await writeConcurrently();
+      await upgrade(a);
+      await writeConcurrently();
+      await check();
+      assert(sitesOf(a).status()[0].delaysUpgrade);
+      assert(!(await hasHistories(a)));
+      await writeConcurrently();
+      await upgrade(b);
+      assert(!sitesOf(a).status()[0].delaysUpgrade);
+      for (let round = 0; round < 2; round++) {
+        await writeConcurrently();
+        await check();
+      }
+      assert(await hasHistories(a));
+      await converge(a, b);
+      const c = await area.add('c', OLD);
+      assert.match((await tryLink(c, a)) ?? 'linked', /older release/);
+    },
+    mutations: {
+      'an upgraded site does not wait for the others': (t) => stubGetter(t, Upgrade.prototype, 'writesHistories', true),
+    },
+  },
+});
