@@ -186,6 +186,8 @@ export class CollectionCounts {
     const isSuperset = covers(hidden, before);
     if (isSuperset && covers(before, hidden)) return;
     collection.hidden = hidden;
+    // A renewal reveals rows whose changes were not tracked.
+    if (!isSuperset) collection.changed = collection.changedForPreload = undefined;
     this.#hiding.set(collection, owner.db);
     const flushes = this.#flushesOf(owner);
     const known = visible.counted(flushes);
