@@ -108,17 +108,19 @@ export class Absorber {
     if ('code' in summary) return summary;
     const source = large.localRows(address);
     const growth = new Growth(quorum, source, source);
-    const base = versions.elements(this.#mayLackRows(address, versions));
+    const mayLackRows = this.#mayLackRows(address, versions);
+    const base = versions.elements(mayLackRows);
     const removed = versions.areConcurrent ? await removedElements(source, merged.type, base) : [];
     if ('code' in removed) return removed;
-    const { converted } = versions;
-    const hidden = withoutCutoff(merged.header().hidden);
+    const header = merged.header();
+    // An element of a base has a row. If that row is missing, its tombstone has been reaped.
+    const converted = mayLackRows ? (versions.converted ?? NO_MARKS) : header.grownFrom;
     const join = {
       owner: address,
       type: merged.type,
       clock: base.clock,
-      hidden,
-      converted: converted ?? NO_MARKS,
+      hidden: withoutCutoff(header.hidden),
+      converted,
       revision: this.#revision(key),
     };
     const rows = await joinedRows(quorum, source, join, [...base.elements, ...removed]);

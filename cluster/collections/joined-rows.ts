@@ -7,6 +7,7 @@ import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
 import { successorOf } from '../quorum/successor.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
+import type { ActorId } from '../versioning/actor.js';
 import { actorBytes } from '../versioning/actor.js';
 import { clockIn, encodeObject, type ObjectBytes, siblingsIn } from '../versioning/codec.js';
 import type { CollectionType } from '../versioning/collection.js';
@@ -112,8 +113,7 @@ function asSiblings(
       ? [{ dot: entry.dot, tombstone: false, expiryMs: 0, value: entry.value }]
       : [],
   );
-  const clock = new Map(seen);
-  for (const { dot } of entries.filter(isConverted)) clock.set(dot.actor, dot.counter - 1);
+  const clock = without(seen, entries.filter(isConverted));
   const isRemoval = siblings.length === 0;
   if (
     isRemoval &&
@@ -143,17 +143,29 @@ function rewritten(
   const visible = row.entries.filter((entry) => isMarker(entry) || !isHidden(hidden, entry.dot));
   const entries = survivingValueEntries(type, { clock: rowClock, entries: visible }, { clock, entries: base.entries });
   entries.push(...visible.filter((entry) => isMarker(entry) && !includesEntry(entries, entry)));
-  if (areSameEntries(entries, visible) && covers(rowClock, base.seen)) return undefined;
+  // A converted entry that the row lacks may still be on its way.
+  const seen = without(
+    base.seen,
+    base.entries.filter((entry) => !includesEntry(entries, entry)),
+  );
+  if (areSameEntries(entries, visible) && covers(rowClock, seen)) return undefined;
   const element = readElement(type, base.name, entries, revision.nowMs);
-  if (stored === null && element !== undefined && arePlain(type, entries, element) && base.seen.size === 1)
-    return rowOfElement(element, base.seen);
+  if (stored === null && element !== undefined && arePlain(type, entries, element) && seen.size === 1)
+    return rowOfElement(element, seen);
   const written = writtenRow(
     type,
-    { clock: joinClocks(row.clock, base.seen), idleSince: NO_MARKS },
+    { clock: joinClocks(row.clock, seen), idleSince: NO_MARKS },
     entries,
     element,
     revision,
   );
   const { actor, counter } = revision.dot;
   return successorOf(quorum, stored, undefined, [written], actorBytes(actor), undefined, counter) ?? TOO_MANY_ACTORS;
+}
+
+/** Lowers a clock so that it covers none of the entries. */
+function without(clock: VersionVector, entries: readonly Entry[]): Map<ActorId, number> {
+  const lowered = new Map(clock);
+  for (const { dot } of entries) lowered.set(dot.actor, Math.min(lowered.get(dot.actor) ?? 0, dot.counter - 1));
+  return lowered;
 }

@@ -16,8 +16,8 @@ import { NO_MARKS } from '../versioning/merging/idle-actors.js';
 import type { HiddenRows, Revision } from '../versioning/merging/revision.js';
 import { DELETED, entriesOfRow, SWEEPER, writtenRow } from '../versioning/merging/row-entries.js';
 import { isSubtotal, keepOnly, SUBTOTAL_IDLE, withoutSpentMarkers } from '../versioning/merging/subtotals.js';
-import { covers, joinClocks, type VersionVector } from '../versioning/object.js';
-import { EVERY_ACTOR, stagingActorsOf } from '../versioning/staged-rows.js';
+import { covers, joinClocks, observeDot, type VersionVector } from '../versioning/object.js';
+import { EVERY_ACTOR, stagedDots, stagingActorsOf } from '../versioning/staged-rows.js';
 import { runIn } from './element-rows.js';
 import { writtenRun } from './element-runs.js';
 import type { DotSource } from './rollback-log.js';
@@ -79,6 +79,8 @@ function upToHorizon({ actorId, header, keyClock, rowClock }: RemovedKey, horizo
     isAwaiting ||= upTo < counter;
     if (upTo > 0) clock.set(actor, upTo);
   }
+  for (const [actor, counter] of stagedDots(header.hidden))
+    if (counter <= othersUpTo) observeDot(clock, { actor, counter });
   return { clock, isAwaiting };
 }
 

@@ -19,6 +19,7 @@ import { NO_MARKED_ENTRIES } from '../versioning/merging/idle-actors.js';
 import { absentRow, DELETED, entriesOfRow, SWEEPER } from '../versioning/merging/row-entries.js';
 import { isSubtotal } from '../versioning/merging/subtotals.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
+import { hasSeen } from '../versioning/object.js';
 
 const SWEEPER_BYTES = actorBytes(SWEEPER);
 
@@ -59,11 +60,18 @@ export function withoutObsolete(
  * Returns the tombstone for a hash field's row, or undefined unless the field has expired. It keeps the entries if a
  * concurrent renewal could bring them back, or if a later write needs them for its markers.
  */
-export function expiredField(object: ObjectBytes, nowMs: number, renewable: number): Written | undefined {
+export function expiredField(
+  object: ObjectBytes,
+  hidden: VersionVector,
+  nowMs: number,
+  renewable: number,
+): Written | undefined {
   if (newestLiveSibling(object, 0) < 0) return undefined;
   if (!hasHistory(object) && newestLiveSibling(object, nowMs) >= 0) return undefined;
   const set = entriesOfRow('hash', siblingsIn(object));
-  if (hasHistory(object) && readElement('hash', '', set.entries, nowMs) !== undefined) return undefined;
+  // A deletion of the key may have removed the TTL, and not the value.
+  const left = set.entries.filter((entry) => isMarker(entry) || !hasSeen(hidden, entry.dot));
+  if (hasHistory(object) && readElement('hash', '', left, nowMs) !== undefined) return undefined;
   if (renewable === Number.POSITIVE_INFINITY) return DELETED;
   const isKept =
     highestCounter(object) >= renewable || set.entries.some((entry) => isMarker(entry) || isSubtotal(entry));

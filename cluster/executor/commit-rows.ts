@@ -33,6 +33,9 @@ import type { Slot } from './slot.js';
 /** A final row, with the leader of its key. */
 export type LedRow = FinalRow & Pick<Slot, 'leader'>;
 
+/** With its history, a small collection may be this many times as large as its elements alone. */
+const HISTORY_SIZE_FACTOR = 4;
+
 export class CommitRows {
   /** The rows that are not packed into `steps`. */
   readonly rows: LedRow[] = [];
@@ -114,7 +117,8 @@ export class CommitRows {
     if (object === key.object || object === null) return undefined;
     if ('code' in object) return object;
     const value = commands && soleValue(object, COLLECTION);
-    const bytes = value === undefined ? 0 : siblingContentBytes(object, siblingsOffset(object));
+    const withHistory = value === undefined ? 0 : siblingContentBytes(object, siblingsOffset(object));
+    const bytes = Math.max(value?.length ?? 0, withHistory / HISTORY_SIZE_FACTOR);
     if (value && (bytes > quorum.thresholds.smallBytesMax || elementCount(value) > oneRowElementsMax)) return 'slow';
     slot.object = object;
     this.rows.push({ address: slot.address, object, leader: slot.leader });

@@ -48,6 +48,11 @@ export function withoutCutoff(hidden: VersionVector): VersionVector {
   return hidden.has(EVERY_ACTOR) ? new Map([...hidden].filter(([actor]) => actor !== EVERY_ACTOR)) : hidden;
 }
 
+/** The dots of the staged rows that a header shows. An element keeps such a dot when its row is rewritten. */
+export function stagedDots(hidden: VersionVector): VersionVector {
+  return new Map([...hidden].flatMap(([actor, counter]) => (isStagingActor(actor) ? [[actor, counter + 1]] : [])));
+}
+
 export function isStagingActor(actor: ActorId): boolean {
   return actor[0] === STAGING_PREFIX[0] && actor.startsWith(STAGING_PREFIX);
 }

@@ -124,10 +124,11 @@ export class ElementSweep extends BackgroundLoop {
     const { horizon, hybridClock, replica, world } = this.node;
     const nowMs = world.clock.nowMs();
     const { renewable } = horizon.settling(elements[0], hybridClock.nowUs());
+    const hidden = hiddenBy(replica.peek(elements[0].owner) ?? null, nowMs) ?? NOTHING;
     const rows = elements.flatMap((address): RowPut[] => {
       const object = replica.peek(address);
       const written =
-        object && expiredField(object, nowMs, horizon.writesHistories ? renewable : Number.POSITIVE_INFINITY);
+        object && expiredField(object, hidden, nowMs, horizon.writesHistories ? renewable : Number.POSITIVE_INFINITY);
       // The context covers only the expired version, so concurrent writes survive.
       return object && written ? [{ address, context: decodeObject(object).clock, written: [written] }] : [];
     });

@@ -1,14 +1,17 @@
 /** Merges the siblings of one collection: small versions, headers of large ones, and tombstones. Pure. */
+
 import { type CollectionType, collectionTypeOf, decodeSeen, encodeSeen, isEmptyCollection } from '../collection.js';
 import { encodeWithExpiry } from '../collection-expiry.js';
+import { foldFormat10 } from '../format-10/fold.js';
 import { COLLECTION, LARGE } from '../kinds.js';
 import { decodeHeader, encodeHeader, type LargeHeader } from '../large-collection.js';
 import { type Dot, isLive, joinClocks, newerDotFirst, type Sibling, type VersionVector } from '../object.js';
 import { EVERY_ACTOR } from '../staged-rows.js';
 import { type ElementSet, ElementVersions, elementSetOf } from './element-sets.js';
+import { NO_ENTRIES } from './entries.js';
 import type { MarkedEntries } from './idle-actors.js';
 import { expiryMsOf, type Lifetime, NEVER } from './lifetime.js';
-import { absentValue, hasData, keyLifetime, mergeOwnEntries, type Part, wasFoundExpired } from './parts.js';
+import { absentValue, asPart, hasData, keyLifetime, mergeOwnEntries, type Part, wasFoundExpired } from './parts.js';
 
 export function isCollectionPart({ sibling: { kind, tombstone, value } }: Part): boolean {
   return tombstone ? value.length > 0 : kind === COLLECTION || kind === LARGE;
@@ -41,7 +44,7 @@ export class MergedCollection {
       isCollectionPart(part) && (part.sibling.tombstone || collectionTypeOf(part.sibling.value) === type);
     this.parts = all.filter(isOwn);
     this.own = mergeOwnEntries(this.parts);
-    this.lifetime = keyLifetime(this.parts, this.own, nowMs);
+    this.lifetime = format10Lifetime(this.parts, nowMs) ?? keyLifetime(this.parts, this.own, nowMs);
     // A string or a small collection may have replaced a large one whose rows are not yet swept.
     this.#isMixed = all.some((part) => !isOwn(part) && !part.sibling.tombstone && part.form === 'stored');
   }
@@ -101,6 +104,17 @@ export class MergedCollection {
   get #endedMs(): number {
     return this.lifetime.endedMs || Math.max(...this.parts.map(({ sibling }) => sibling.expiryMs));
   }
+}
+
+/** If no sibling has a history, a write continues the TTL that readers have seen (`../folded.ts`). */
+function format10Lifetime(parts: readonly Part[], nowMs: number): Lifetime | undefined {
+  if (parts.length < 2 || parts.some(({ sibling }) => sibling.history !== undefined)) return undefined;
+  const values = foldFormat10(
+    parts.map(({ sibling }) => sibling),
+    nowMs,
+  );
+  const live = values.find((value) => isLive(value, nowMs));
+  return live && keyLifetime([asPart(live)], NO_ENTRIES, nowMs);
 }
 
 /** Returns one value for each type. Deleted and expired collections are returned only if there is no other. */

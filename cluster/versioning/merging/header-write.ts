@@ -1,10 +1,11 @@
 /** Encodes the header of a large collection after a write, together with its history. Pure. */
+
 import type { Written } from '../codec.js';
 import { type CollectionType, collectionClock } from '../collection.js';
 import { LARGE } from '../kinds.js';
 import { encodeHeader, type LargeHeader } from '../large-collection.js';
 import { type Dot, joinClocks, observeDot, type Sibling, type VersionVector } from '../object.js';
-import { EVERY_ACTOR, isStagingActor, withoutCutoff } from '../staged-rows.js';
+import { EVERY_ACTOR, isStagingActor, stagedDots, withoutCutoff } from '../staged-rows.js';
 import { BaseVersions, encodeBase } from './base.js';
 import { MergedCollection } from './collection-parts.js';
 import type { RevisedCollection } from './collection-write.js';
@@ -90,7 +91,7 @@ function withoutExpiredRows(hidden: VersionVector, { key }: Revision): VersionVe
   const upTo = hidden.get(EVERY_ACTOR);
   if (upTo === undefined) return hidden;
   const purged = new Map(withoutCutoff(hidden));
-  for (const [actor, counter] of key.hiddenRows.clock) {
+  for (const [actor, counter] of joinClocks(key.hiddenRows.clock, stagedDots(hidden))) {
     if (counter <= upTo || !isStagingActor(actor)) observeDot(purged, { actor, counter: Math.min(counter, upTo) });
   }
   return purged;

@@ -1,8 +1,9 @@
 /** Rule 6: each `SET` or `DEL` of a string starts an origin, and the siblings of one origin merge into one value. Pure. */
+
 import { encodeCounter } from '../format-10/counter.js';
 import { type FoldedSibling, foldCounters } from '../format-10/counter-fold.js';
 import { COUNTER } from '../kinds.js';
-import { type Dot, isSameDot, joinClocks, NEVER_WRITTEN, newerDotFirst, type Sibling } from '../object.js';
+import { type Dot, isLive, isSameDot, joinClocks, NEVER_WRITTEN, newerDotFirst, type Sibling } from '../object.js';
 import { mergedValue, survivingValueEntries } from './element-entries.js';
 import { areSameEntries, clockWith, type Entry, isTtl, RANK } from './entries.js';
 import { NO_HISTORY } from './history.js';
@@ -41,10 +42,16 @@ export function originsOf(strings: readonly Part[], nowMs: number, deleted?: Dot
   }
   if (origins.length <= 1) return origins;
   const [newest, ...older] = origins.sort((a, b) => newerDotFirst(a.dot ?? UNKNOWN, b.dot ?? UNKNOWN));
-  const counter = newest.dot?.counter ?? 0;
+  const counter = isNeverReaped(newest, nowMs) ? Number.POSITIVE_INFINITY : (newest.dot?.counter ?? 0);
   const belongs = ({ dot, reapedBefore = 0 }: Origin): boolean => dot === undefined || counter < reapedBefore;
   const guessed = older.filter(belongs).flatMap(({ parts }) => parts.map((part) => ({ ...part, rank: RANK.guessed })));
   return [{ ...newest, parts: [...newest.parts, ...guessed] }, ...older.filter((origin) => !belongs(origin))];
+}
+
+/** Whether the value of the origin's `SET` is still live. */
+function isNeverReaped({ dot = UNKNOWN, parts }: Origin, nowMs: number): boolean {
+  const isSet = (entry: Entry): boolean => entry.kind === 'assignment' && isSameDot(entry.dot, dot);
+  return parts.some(({ sibling, history }) => isLive(sibling, nowMs) && history.own.entries.some(isSet));
 }
 
 export interface MergedString {

@@ -1,4 +1,5 @@
 /** Scripted histories of what the random ones leave out: rows that arrive singly, and sites of an earlier release. */
+
 import assert from 'node:assert/strict';
 import { isElement } from '../../../cluster/ring/address.js';
 import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
@@ -13,6 +14,8 @@ import {
   holdBack,
   LOGGED,
   linkedSites,
+  passDays,
+  reap,
   restartAll,
   rowsAt,
   SINGLE,
@@ -56,6 +59,36 @@ testHistories({
       }
       await caughtUp(a, b);
       await expectAt([a, b], 'smembers set', 'late');
+    },
+  },
+  'a removed member stays removed after its tombstone is reaped, although a base still has it': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      area.cut(a, b, FOREVER_MS);
+      for (const line of ['sadd set x', 'sadd set y z', 'srem set x']) await send(a, line);
+      for (const line of ['sadd set p', 'sadd set q r']) await send(b, line);
+      a.heal();
+      await caughtUp(a, b);
+      await passDays(area, a, 3);
+      await reap(a);
+      assert(!(await rowsAt(a)).has(a.small.cluster.addressOf('set').element('x').name));
+      await restartAll(a);
+      await expectAt([a, b], 'scard set', ':5');
+    },
+  },
+  'the first write after an upgrade keeps the TTL that old siblings showed': {
+    async run() {
+      const [area, a, b] = await linkedSites([OLD, OLD]);
+      area.cut(a, b, FOREVER_MS);
+      await send(a, 'hset hash g 1');
+      for (const line of ['hset hash f 1', 'expire hash 900', 'hset hash f 2']) await send(b, line);
+      a.heal();
+      await caughtUp(a, b);
+      const deadline = await send(a, 'pexpiretime hash');
+      assert.notEqual(deadline, ':-1');
+      for (const site of [a, b]) await upgrade(site);
+      await send(a, 'hset hash g 2');
+      await expectAt([a], 'pexpiretime hash', deadline);
     },
   },
   'no site writes the new format until all are upgraded, and increments add up across the change': {
