@@ -114,9 +114,11 @@ export class QuorumServices {
       writersMin,
       format: upgrade,
     });
-    // Beyond half of the limit, a renewal is given up so that kept values do not get a site removed.
+    // Kept values must not cost live ones their space, nor get a site removed.
     replica.expiry.renewable = (row) =>
-      site.isShortOfSpace ? Number.POSITIVE_INFINITY : horizon.settling(row, hybridClock.nowUs()).renewable;
+      site.isShortOfSpace || replica.isDiskShort || deps.evicts()
+        ? Number.POSITIVE_INFINITY
+        : horizon.settling(row, hybridClock.nowUs()).renewable;
     this.quorum = {
       site,
       horizon,

@@ -22,7 +22,6 @@ import { NO_MARKS } from '../versioning/merging/idle-actors.js';
 import { asPart } from '../versioning/merging/parts.js';
 import type { Revision } from '../versioning/merging/revision.js';
 import { isLive } from '../versioning/object.js';
-import { withoutCutoff } from '../versioning/staged-rows.js';
 import type { KeyState } from './data-type.js';
 import { elementsIn } from './element-rows.js';
 import { Growth } from './growth.js';
@@ -119,7 +118,7 @@ export class Absorber {
       owner: address,
       type: merged.type,
       clock: base.clock,
-      hidden: withoutCutoff(header.hidden),
+      hidden: header.hidden,
       converted,
       revision: this.#revision(key),
     };

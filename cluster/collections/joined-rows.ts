@@ -34,7 +34,7 @@ import {
   type Sibling,
   type VersionVector,
 } from '../versioning/object.js';
-import { isHidden } from '../versioning/staged-rows.js';
+import { isHidden, isObsolete, withoutCutoff } from '../versioning/staged-rows.js';
 import { rowOfElement } from './conversion.js';
 import { KEEPS_CHANGING } from './large-collections.js';
 import { LOAD_BATCH_SIZE } from './limits.js';
@@ -137,7 +137,8 @@ function rewritten(
   base: BaseElement,
   join: RowJoin,
 ): ObjectBytes | Failure | undefined {
-  const { type, clock, hidden, converted, revision } = join;
+  const { type, clock, converted, revision } = join;
+  const hidden = withoutCutoff(join.hidden);
   const row = entriesOfRow(type, stored === null ? [] : siblingsIn(stored), hidden);
   const rowClock = joinClocks(joinClocks(row.clock, converted), stored === null ? NO_MARKS : clockIn(stored));
   const visible = row.entries.filter((entry) => isMarker(entry) || !isHidden(hidden, entry.dot));
@@ -149,7 +150,9 @@ function rewritten(
     base.entries.filter((entry) => !includesEntry(entries, entry)),
   );
   if (areSameEntries(entries, visible) && covers(rowClock, seen)) return undefined;
-  const element = readElement(type, base.name, entries, revision.nowMs);
+  const read = (some: readonly Entry[]) => readElement(type, base.name, some, revision.nowMs);
+  // The row must stay live if a deadline of the key hides the TTL that has ended the field.
+  const element = read(entries) ?? read(entries.filter((each) => isMarker(each) || !isObsolete(join.hidden, each.dot)));
   if (stored === null && element !== undefined && arePlain(type, entries, element) && seen.size === 1)
     return rowOfElement(element, seen);
   const written = writtenRow(

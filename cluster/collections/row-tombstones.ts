@@ -19,7 +19,7 @@ import { NO_MARKED_ENTRIES } from '../versioning/merging/idle-actors.js';
 import { absentRow, DELETED, entriesOfRow, SWEEPER } from '../versioning/merging/row-entries.js';
 import { isSubtotal } from '../versioning/merging/subtotals.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
-import { hasSeen } from '../versioning/object.js';
+import { isObsolete } from '../versioning/staged-rows.js';
 
 const SWEEPER_BYTES = actorBytes(SWEEPER);
 
@@ -28,18 +28,17 @@ const SWEEPER_BYTES = actorBytes(SWEEPER);
  * its argument.
  */
 export function withoutObsolete(
-  isObsolete: (dot: Dot) => boolean,
+  isSwept: (dot: Dot) => boolean,
   object: ObjectBytes,
   mint: (seen: number) => number,
 ): ObjectBytes | undefined {
   if (newestLiveSibling(object, 0) < 0) return undefined;
   const deleted = (): ObjectBytes => encodeReplacing(object, SWEEPER_BYTES, mint(highestCounter(object)), DELETED);
-  if (siblingCount(object) === 1 && !hasHistory(object)) return isObsolete(newestDot(object)) ? deleted() : undefined;
+  if (siblingCount(object) === 1 && !hasHistory(object)) return isSwept(newestDot(object)) ? deleted() : undefined;
   const { clock, siblings } = decodeObject(object);
   // A tombstone's history or clock removes entries from the other siblings, and no header hides markers.
   const left = siblings.filter(
-    ({ dot, tombstone, value, history }) =>
-      !isObsolete(dot) || (tombstone && (history !== undefined || value.length > 0)),
+    ({ dot, tombstone, value, history }) => !isSwept(dot) || (tombstone && (history !== undefined || value.length > 0)),
   );
   if (left.length === siblings.length) return undefined;
   const markers = siblings.flatMap((sibling) =>
@@ -69,8 +68,8 @@ export function expiredField(
   if (newestLiveSibling(object, 0) < 0) return undefined;
   if (!hasHistory(object) && newestLiveSibling(object, nowMs) >= 0) return undefined;
   const set = entriesOfRow('hash', siblingsIn(object));
-  // A deletion of the key may have removed the TTL, and not the value.
-  const left = set.entries.filter((entry) => isMarker(entry) || !hasSeen(hidden, entry.dot));
+  // A deletion or expiry of the key may have removed the TTL, and not the value.
+  const left = set.entries.filter((entry) => isMarker(entry) || !isObsolete(hidden, entry.dot));
   if (hasHistory(object) && readElement('hash', '', left, nowMs) !== undefined) return undefined;
   if (renewable === Number.POSITIVE_INFINITY) return DELETED;
   const isKept =

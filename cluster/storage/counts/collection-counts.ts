@@ -29,7 +29,7 @@ import type { ActorId } from '../../versioning/actor.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
 import { newestDot, siblingCount } from '../../versioning/encoded.js';
 import { covers, type Dot, isSameDot, type VersionVector } from '../../versioning/object.js';
-import { awaitsHeader, isHidden, isObsolete } from '../../versioning/staged-rows.js';
+import { awaitsHeader, EVERY_ACTOR, isHidden, isObsolete } from '../../versioning/staged-rows.js';
 import type { ChangedRows } from './changed-rows.js';
 import { countedDot, liveDots } from './counted-dot.js';
 import { SAVED_COLLECTIONS_MAX, SAVED_ROWS_MIN } from './limits.js';
@@ -186,8 +186,8 @@ export class CollectionCounts {
     const isSuperset = covers(hidden, before);
     if (isSuperset && covers(before, hidden)) return;
     collection.hidden = hidden;
-    // A renewal reveals rows whose changes were not tracked.
-    if (!isSuperset) collection.changed = collection.changedForPreload = undefined;
+    // Changes of hidden rows are not tracked, and a renewal can reveal those that a deadline hides.
+    if (hidden.has(EVERY_ACTOR) || !isSuperset) collection.changed = collection.changedForPreload = undefined;
     this.#hiding.set(collection, owner.db);
     const flushes = this.#flushesOf(owner);
     const known = visible.counted(flushes);

@@ -5,7 +5,7 @@ import { isElement } from '../../../cluster/ring/address.js';
 import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
 import { hasHistory } from '../../../cluster/versioning/encoded.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
-import type { Scenario } from '../scenario.js';
+import { Scenario } from '../scenario.js';
 import {
   caughtUp,
   converge,
@@ -14,6 +14,7 @@ import {
   holdBack,
   LOGGED,
   linkedSites,
+  nodeOf,
   passDays,
   reap,
   restartAll,
@@ -74,6 +75,23 @@ testHistories({
       assert(!(await rowsAt(a)).has(a.small.cluster.addressOf('set').element('x').name));
       await restartAll(a);
       await expectAt([a, b], 'scard set', ':5');
+    },
+  },
+  'while W nodes are down, expired data is kept for a renewal unless the nodes evict': {
+    async run() {
+      for (const evictionPolicy of ['noeviction', 'allkeys-lru'] as const) {
+        const cluster = await Scenario.begin(LOGGED.keyspaces, 5);
+        await restartAll(cluster, (machine) => {
+          machine.options = { ...machine.options, evictionPolicy };
+        });
+        for (const machine of cluster.machines.slice(3)) machine.crash('process');
+        await cluster.advance(5_000);
+        const key = cluster.keyLedBy(cluster.node(1));
+        for (const line of [`hset ${key} field ${'x'.repeat(2_000)}`, `pexpire ${key} 500`]) await send(cluster, line);
+        await cluster.advance(12_000);
+        const row = nodeOf(cluster).replica.peek(cluster.small.cluster.addressOf(key));
+        assert.equal((row?.length ?? 0) > 2_000, evictionPolicy === 'noeviction');
+      }
     },
   },
   'the first write after an upgrade keeps the TTL that old siblings showed': {
