@@ -11,6 +11,7 @@ import { successorOf } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
 import { readActor } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
+import type { Element } from '../versioning/collection.js';
 import { collectionTypeOf } from '../versioning/collection.js';
 import { siblingCount, someHistory } from '../versioning/encoded.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
@@ -63,11 +64,15 @@ export class Absorber {
     const merged = largeIn(held);
     if (merged !== undefined) return (await this.#absorbVersions(key, held, merged)) ?? object;
     const awaiting = awaitingIn(held);
+    if (awaiting === undefined) return object;
     const source = this.large.localRows(address);
-    const hasRows = awaiting !== undefined && (await this.#hasVisibleRows(address, awaiting, source));
-    if (hasRows !== true || awaiting === undefined) return typeof hasRows === 'object' ? hasRows : object;
-    const failure = await this.#absorbVersions(key, { ...held, newest: awaiting.fold() }, awaiting);
-    if (failure !== undefined) return failure;
+    let hasRows = await this.#hasLateRows(address, awaiting, source);
+    if (hasRows === true) {
+      const failure = await this.#absorbVersions(key, { ...held, newest: awaiting.fold() }, awaiting);
+      // The other replicas may have had tombstones for those rows.
+      hasRows = failure ?? (await this.#hasLateRows(address, awaiting, source));
+    }
+    if (hasRows !== true) return hasRows === false ? object : hasRows;
     const revision = this.#revision(key);
     const written = writeHeader(awaiting, revision, awaiting.dot);
     const revived = successorOf(this.quorum, object, undefined, [written], key.actor, undefined, revision.dot.counter);
@@ -130,14 +135,21 @@ export class Absorber {
     return undefined;
   }
 
-  async #hasVisibleRows(address: Address, merged: MergedCollection, source: RowSource): Promise<boolean | Failure> {
-    const { elements } = this.quorum.replica;
+  /** Whether there are elements that the deletion has not seen. */
+  async #hasLateRows(address: Address, merged: MergedCollection, source: RowSource): Promise<boolean | Failure> {
+    const { replica, site } = this.quorum;
+    const { elements } = replica;
     const header = merged.header();
+    // While the row tombstones of another site's deletion may be on their way, only a newer element is certainly unseen.
+    const inFlight = merged.parts.flatMap(({ history: { replaced } }) =>
+      replaced && !site.isLocalActor(replaced.by) && replaced.at >= site.horizonOf(address) ? replaced.at : [],
+    );
+    const isUnseen = ({ dot }: Element): boolean => inFlight.every((at) => dot.counter > at);
     elements.hide(address, header.hidden);
     for (let from = ''; elements.knownSummary(address)?.count !== 0; ) {
       const rows = await source.read({ from, limit: SAMPLE_ROWS, visibleOnly: true });
       if ('code' in rows) return rows;
-      if (rows.some(({ name, object }) => elementsIn(name, object, header, merged.nowMs).elements.length > 0))
+      if (rows.some(({ name, object }) => elementsIn(name, object, header, merged.nowMs).elements.some(isUnseen)))
         return true;
       if (rows.length < SAMPLE_ROWS) break;
       from = `${rows[rows.length - 1].name}\0`;

@@ -44,7 +44,7 @@ export class SiteView {
   constructor(
     readonly tombstoneGraceMs: number,
     private readonly keyspaces: Pick<Keyspaces, 'of' | 'ofRow'>,
-    private readonly isLocalActor: (actor: ActorId) => boolean,
+    readonly isLocalActor: (actor: ActorId) => boolean,
   ) {}
 
   get isLinked(): boolean {

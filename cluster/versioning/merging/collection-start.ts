@@ -113,7 +113,7 @@ function replacedHeaders(headers: readonly Part[], { dot, key }: Revision): Repl
     if (isStagingActor(actor) && hidden.get(actor) === counter) hidden.set(actor, counter + 1);
   }
   const header = { type: decoded[0].type, hidden, grownFrom: NO_MARKS };
-  return { at: dot.counter, header, expiryMs: headers[0].sibling.expiryMs, isAwaiting };
+  return { at: dot.counter, by: dot.actor, header, expiryMs: headers[0].sibling.expiryMs, isAwaiting };
 }
 
 /** Joins `added` with the unsettled replacements of the parts. */

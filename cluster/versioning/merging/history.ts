@@ -8,7 +8,7 @@
  *   expired:  one of the above | the former value | its length u32 | its kind u8 | is whole u8 | ended u64
  *
  *   elements:         count u32 | count × (name | is absent u8 | entries, as bytes)
- *   replaced header:  at u64 | expiry u64 | is awaiting u8 | header, as bytes
+ *   replaced header:  dot | expiry u64 | is awaiting u8 | header, as bytes
  *   own subtotal:     start u64 | total f64            has the sibling's dot, so that `INCR` only changes the total
  * ```
  *
@@ -19,6 +19,7 @@ import assert from 'node:assert/strict';
 import { FieldReader, FieldWriter, MalformedFields, tryDecode } from '../../bytes/byte-fields.js';
 import { copyOf } from '../../bytes/short-bytes.js';
 import { readU16, readU32, readU64 } from '../../bytes/words.js';
+import type { ActorId } from '../actor.js';
 import { ACTOR_BYTES } from '../actor.js';
 import { valueError } from '../codec.js';
 import { SAFE_MAX } from '../decimal.js';
@@ -57,6 +58,7 @@ export interface Base {
 /** The large collection that a deletion at the counter `at` has replaced. Dropped once that is settled. */
 export interface Replaced {
   readonly at: number;
+  readonly by: ActorId;
   readonly header: LargeHeader;
   readonly expiryMs: number;
   /** See `HiddenRows.isAwaiting`. */
@@ -138,7 +140,10 @@ export function encodeHistory(history: History, dot: Dot, visible?: Buffer): Buf
   if (elements?.size) writeElementHistories(to, elements);
   if (base) to.u64(base.at).bytes(base.bytes);
   if (replaced)
-    to.u64(replaced.at).u64(replaced.expiryMs).u8(Number(replaced.isAwaiting)).bytes(encodeHeader(replaced.header));
+    writeDot(to, { actor: replaced.by, counter: replaced.at })
+      .u64(replaced.expiryMs)
+      .u8(Number(replaced.isAwaiting))
+      .bytes(encodeHeader(replaced.header));
   if (subtotal) writeDouble(to.u64(subtotal.start), Number(subtotal.total));
   return to.finish();
 }
@@ -285,8 +290,8 @@ function withSubtotal({ clock, idleSince, entries }: MarkedEntries, dot: Dot, fr
 }
 
 function readReplaced(from: FieldReader): Replaced {
-  const [at, expiryMs, isAwaiting, header] = [from.u64(), from.u64(), from.u8() === 1, from.bytes()];
+  const [dot, expiryMs, isAwaiting, header] = [readDot(from), from.u64(), from.u8() === 1, from.bytes()];
   const error = headerError(header);
   if (error !== undefined) throw new MalformedFields(error);
-  return { at, expiryMs, isAwaiting, header: decodeHeader(header) };
+  return { at: dot.counter, by: dot.actor, expiryMs, isAwaiting, header: decodeHeader(header) };
 }

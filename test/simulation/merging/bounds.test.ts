@@ -14,7 +14,7 @@ const STEP_MS = 200;
 const UPDATE_OF: Record<string, (at: number) => string[]> = {
   limiter: () => ['incr limiter', 'pexpire limiter 1000 NX'],
   'hash-limiter': (at) => [`hincrby hash-limiter user:${at % 3} 1`, 'pexpire hash-limiter 1000 NX'],
-  session: (at) => [`hset session seen ${1_000_000 + at}`, 'hincrby session views 1', 'expire session 1800'],
+  session: (at) => [`hset session seen ${1_000_000 + at}`, `hset session page ${at % 10}`, 'expire session 1800'],
   cart: (at) => [at % 7 === 6 ? `hdel cart item:${at % 5}` : `hincrby cart item:${at % 5} 1`],
 };
 

@@ -59,7 +59,26 @@ testHistories({
         release();
       }
       await caughtUp(a, b);
-      await expectAt([a, b], 'smembers set', 'late');
+      await expectAt([a], 'smembers set', 'late');
+      await caughtUp(a, b);
+      await expectAt([b], 'smembers set', 'late');
+    },
+  },
+  'a read does not revive a deleted collection whose row tombstones are still on their way': {
+    async run() {
+      const [, a, b] = await linkedSites([LARGE, LARGE]);
+      for (const line of ['sadd set a b c', 'sadd set d', 'expire set 900']) await send(a, line);
+      await caughtUp(a, b);
+      const release = holdBack(isElement);
+      try {
+        await send(b, 'del set');
+        await a.advance(1_000);
+        await expectAt([a], 'scard set', ':0');
+      } finally {
+        release();
+      }
+      await caughtUp(a, b);
+      await expectAt([a, b], 'exists set', ':0');
     },
   },
   'a removed member stays removed after its tombstone is reaped, although a base still has it': {
