@@ -11,6 +11,7 @@ import { successorOf } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
 import { readActor } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
+import { clockIn } from '../versioning/codec.js';
 import type { Element } from '../versioning/collection.js';
 import { collectionTypeOf } from '../versioning/collection.js';
 import { siblingCount, someHistory } from '../versioning/encoded.js';
@@ -20,13 +21,15 @@ import { MergedCollection } from '../versioning/merging/collection-parts.js';
 import { withAwaitedHeader, writeHeader } from '../versioning/merging/header-write.js';
 import { refersToRows } from '../versioning/merging/history.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
+import type { Part } from '../versioning/merging/parts.js';
 import { asPart } from '../versioning/merging/parts.js';
 import type { Revision } from '../versioning/merging/revision.js';
-import { isLive } from '../versioning/object.js';
+import { hasSeen, isLive } from '../versioning/object.js';
+import { isStagingActor } from '../versioning/staged-rows.js';
 import type { KeyState } from './data-type.js';
 import { elementsIn } from './element-rows.js';
 import { Growth } from './growth.js';
-import { joinedRows, removedElements } from './joined-rows.js';
+import { joinedRows, withRemovedEntries } from './joined-rows.js';
 import { hideByHeader, keyStateOf, mayHaveRows } from './key-state.js';
 import type { LargeCollections } from './large-collections.js';
 import { SAMPLE_ROWS, SYNCED_MAX } from './limits.js';
@@ -66,11 +69,11 @@ export class Absorber {
     const awaiting = awaitingIn(held);
     if (awaiting === undefined) return object;
     const source = this.large.localRows(address);
-    let hasRows = await this.#hasLateRows(address, awaiting, source);
+    let hasRows = await this.#hasLateRows(key, awaiting, source);
     if (hasRows === true) {
       const failure = await this.#absorbVersions(key, { ...held, newest: awaiting.fold() }, awaiting);
       // The other replicas may have had tombstones for those rows.
-      hasRows = failure ?? (await this.#hasLateRows(address, awaiting, source));
+      hasRows = failure ?? (await this.#hasLateRows(key, awaiting, source));
     }
     if (hasRows !== true) return hasRows === false ? object : hasRows;
     const revision = this.#revision(key);
@@ -114,8 +117,8 @@ export class Absorber {
     const growth = new Growth(quorum, source, source);
     const mayLackRows = this.#mayLackRows(address, versions);
     const base = versions.elements(mayLackRows);
-    const removed = versions.areConcurrent ? await removedElements(source, merged.type, base) : [];
-    if ('code' in removed) return removed;
+    const elements = versions.areConcurrent ? await withRemovedEntries(source, merged.type, base) : base.elements;
+    if ('code' in elements) return elements;
     const header = merged.header();
     // An element of a base has a row. If that row is missing, its tombstone has been reaped.
     const converted = mayLackRows ? (versions.converted ?? NO_MARKS) : header.grownFrom;
@@ -127,7 +130,7 @@ export class Absorber {
       converted,
       revision: this.#revision(key),
     };
-    const rows = await joinedRows(quorum, source, join, [...base.elements, ...removed]);
+    const rows = await joinedRows(quorum, source, join, elements);
     const failure = 'code' in rows ? rows : await growth.putRows(rows);
     if (failure !== undefined) return failure;
     if (this.#absorbed.size >= SYNCED_MAX) this.#absorbed.clear();
@@ -135,21 +138,28 @@ export class Absorber {
     return undefined;
   }
 
-  /** Whether there are elements that the deletion has not seen. */
-  async #hasLateRows(address: Address, merged: MergedCollection, source: RowSource): Promise<boolean | Failure> {
+  /** Whether there are elements that the deletion has not seen, although it has replaced their header. */
+  async #hasLateRows(
+    { address, object }: Locked,
+    merged: MergedCollection,
+    source: RowSource,
+  ): Promise<boolean | Failure> {
     const { replica, site } = this.quorum;
     const { elements } = replica;
     const header = merged.header();
-    // While the row tombstones of another site's deletion may be on their way, only a newer element is certainly unseen.
-    const inFlight = merged.parts.flatMap(({ history: { replaced } }) =>
-      replaced && !site.isLocalActor(replaced.by) && replaced.at >= site.horizonOf(address) ? replaced.at : [],
-    );
-    const isUnseen = ({ dot }: Element): boolean => inFlight.every((at) => dot.counter > at);
+    const horizon = site.horizonOf(address);
+    // The row tombstones of another site's deletion may be on their way. So may the header of a newer row, with its TTL.
+    const isInFlight = ({ history: { replaced } }: Part): boolean =>
+      replaced !== undefined && replaced.at >= horizon && !site.isLocalActor(replaced.by);
+    if (merged.parts.some(isInFlight)) return false;
+    const keyClock = clockIn(object);
+    const isLate = ({ dot }: Element): boolean =>
+      dot.counter < horizon || hasSeen(keyClock, dot) || isStagingActor(dot.actor);
     elements.hide(address, header.hidden);
     for (let from = ''; elements.knownSummary(address)?.count !== 0; ) {
       const rows = await source.read({ from, limit: SAMPLE_ROWS, visibleOnly: true });
       if ('code' in rows) return rows;
-      if (rows.some(({ name, object }) => elementsIn(name, object, header, merged.nowMs).elements.some(isUnseen)))
+      if (rows.some(({ name, object }) => elementsIn(name, object, header, merged.nowMs).elements.some(isLate)))
         return true;
       if (rows.length < SAMPLE_ROWS) break;
       from = `${rows[rows.length - 1].name}\0`;

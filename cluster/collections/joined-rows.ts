@@ -14,14 +14,7 @@ import type { CollectionType } from '../versioning/collection.js';
 import { joinBytes } from '../versioning/encoded.js';
 import type { BaseElement, MergedBase } from '../versioning/merging/base.js';
 import { arePlain, carriesEntries, readElement, survivingValueEntries } from '../versioning/merging/element-entries.js';
-import {
-  areSameEntries,
-  clockWith,
-  type Entry,
-  includesEntry,
-  isMarker,
-  NO_ENTRIES,
-} from '../versioning/merging/entries.js';
+import { areSameEntries, clockWith, type Entry, includesEntry, isMarker } from '../versioning/merging/entries.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
 import type { Revision } from '../versioning/merging/revision.js';
 import { entriesOfRow, SWEEPER, writtenRow } from '../versioning/merging/row-entries.js';
@@ -83,22 +76,24 @@ export async function joinedRows(
 }
 
 /**
- * Finds the elements that the small versions have removed although none of them names them any more: the rows may have
- * absorbed an earlier version, or the header may have dropped its base. Never rejects.
+ * Adds the removals that the small versions imply although none of them has the removed entry any more: the rows may
+ * have absorbed an earlier version, or the header may have dropped its base. Never rejects.
  */
-export async function removedElements(
+export async function withRemovedEntries(
   source: RowSource,
   type: CollectionType,
-  { clock, names }: MergedBase,
+  base: MergedBase,
 ): Promise<BaseElement[] | Failure> {
-  const removed: BaseElement[] = [];
+  const byName = new Map(base.elements.map((element) => [element.name, element]));
   const failure = await forEachVisibleRow(source, (name, object) => {
-    const { entries } = names.has(name) ? NO_ENTRIES : entriesOfRow(type, siblingsIn(object));
-    const seen = entries.filter((entry) => !isMarker(entry) && hasSeen(clock, entry.dot));
-    if (seen.length > 0) removed.push({ name, entries: [], seen: clockWith(NO_MARKS, seen) });
+    const { entries } = entriesOfRow(type, siblingsIn(object));
+    const covered = entries.filter((entry) => !isMarker(entry) && hasSeen(base.clock, entry.dot));
+    const element = covered.length === 0 ? undefined : base.elementOf(name);
+    if (element !== undefined && covered.some((entry) => !includesEntry(element.entries, entry)))
+      byName.set(name, { ...element, seen: clockWith(element.seen, covered) });
     return undefined;
   });
-  return failure ?? removed;
+  return failure ?? [...byName.values()];
 }
 
 /** Each assignment keeps its dot, so the result overrides no concurrent write. */

@@ -22,6 +22,7 @@ import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { beforeWriting } from '../quorum/outcome.js';
+import { highestSeen } from '../quorum/successor.js';
 import { Address } from '../ring/address.js';
 import { tryFastIncrement } from '../updates/increment.js';
 import type { Update } from '../updates/update.js';
@@ -305,10 +306,10 @@ export class Tx implements Keys {
     } else if (!staysLive && live instanceof ManyRows) {
       const mayLackRows = slot.key.mayLackRows === true || batch.deps.large.sync.mayLackRows(slot.address);
       if (batch.strict === undefined && mayLackRows) return reply;
-      // A read leaves the header until the rows of other sites have arrived. So does a write in format 10.
-      const mayWait = !slot.writesHistories || live.log.length === length || this.#isHuge(slot);
-      if ((mayWait && slot.awaitsRemoteRows()) || batch.deps.quorum.site.writeRefusal(slot.address) !== undefined)
-        return reply;
+      // A deletion that cannot list its rows waits for those of other sites.
+      if ((!slot.writesHistories || this.#isHuge(slot)) && slot.awaitsRemoteRows()) return reply;
+      if (slot.writesHistories && live.log.length === length && this.#mayBeRefilled(slot)) return reply;
+      if (batch.deps.quorum.site.writeRefusal(slot.address) !== undefined) return reply;
       // Delete the empty collection. This can also follow a read, if all elements have expired or a concurrent deletion
       // has hidden them.
       if (!this.#mayRemove(slot)) return undefined;
@@ -394,6 +395,15 @@ export class Tx implements Keys {
     slot.removal ??= removalByClock(slot, horizon.of(slot.address), this.#isHuge(slot));
     if (slot.removal === undefined) this.#recordNeed(slot, NEEDS_REMOVAL, true);
     return slot.removal !== undefined;
+  }
+
+  /** Whether further rows, or renewals of expired fields, may be on their way. A read must then delete nothing. */
+  #mayBeRefilled(slot: Slot): boolean {
+    const { large, quorum } = this.#batch.deps;
+    if (this.#batch.strict !== undefined || !quorum.horizon.mayConflict(slot.address)) return false;
+    // The sweep replaces expired fields with tombstones, which are dated after their deadlines.
+    if (large.verifiedSummary(slot)?.count !== 0) return true;
+    return !quorum.horizon.hasPassed(slot.address, highestSeen(joinClocks(slot.keyClock, slot.rowClock)));
   }
 
   #isOnlyHeader(slot: Slot): boolean {

@@ -16,6 +16,7 @@ import type { SiteView } from './site-view.js';
 const LAG_US = 10_000_000;
 /** The horizon must pass a time, and then the moment when it did. */
 const SETTLING_US = 2 * LAG_US;
+const STALLED_US = 3 * SETTLING_US;
 /** Smaller differences between the hybrid clock and the wall clock are not recorded. */
 const AHEAD_STEP_MS = 1_000;
 const ALWAYS = Number.POSITIVE_INFINITY;
@@ -66,6 +67,11 @@ export class Horizon {
   /** All writes to the row from before this time have arrived. Infinity unless `mayConflict`. */
   of(row: KeyCursor): number {
     return Math.min(this.#deps.site.horizonOf(row), this.#isPartitioned ? this.#settled : ALWAYS);
+  }
+
+  /** Whether the horizon has passed `time`, and is not far behind. */
+  hasPassed(row: KeyCursor, time: number): boolean {
+    return this.of(row) > Math.max(time, this.#deps.hybridClock.nowUs() - STALLED_US);
   }
 
   /** HOT PATH. `now` is a recent counter. */

@@ -11,12 +11,13 @@ import { type Store, StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
-import { type ObjectBytes, SIBLING_HEADER_BYTES, type Written } from '../../versioning/codec.js';
+import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingValueBytes, type Written } from '../../versioning/codec.js';
 import { clockBytes } from '../../versioning/collection.js';
 import {
   hasKind,
   objectLength,
   sameObject,
+  siblingCount,
   siblingsOffset,
   soleValue,
   versionFingerprint,
@@ -770,9 +771,10 @@ export function grows(held: ObjectBytes | undefined, object: ObjectBytes): boole
   return growth > 0 || (objectLength(object) > JOURNALED_RECORD_MAX && !isRemoval);
 }
 
-/** The object's size without version vectors and a collection's history, which can grow even when a write only removes elements. */
+/** The object's size without version vectors and its history, which can grow even when a write only removes or expires data. */
 function payloadBytes(object: ObjectBytes): number {
-  const bytes = objectLength(object) - siblingsOffset(object);
+  const at = siblingsOffset(object);
+  if (siblingCount(object) !== 1) return objectLength(object) - at;
   const collection = soleValue(object, COLLECTION);
-  return collection === undefined ? bytes : SIBLING_HEADER_BYTES + collection.length - clockBytes(collection);
+  return SIBLING_HEADER_BYTES + siblingValueBytes(object, at) - (collection === undefined ? 0 : clockBytes(collection));
 }

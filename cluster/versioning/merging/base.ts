@@ -36,9 +36,9 @@ export interface BaseElement {
 
 export interface MergedBase {
   readonly clock: VersionVector;
-  /** The names that any version has. */
-  readonly names: ReadonlySet<string>;
   readonly elements: readonly BaseElement[];
+  /** Also for a name that no version has. */
+  elementOf(name: string): BaseElement;
 }
 
 /** Keeps the entries that `clock` covers. `plain` must all be covered. */
@@ -64,7 +64,7 @@ export class BaseVersions {
   /** The distinct bases of the headers. */
   readonly #bases: Base[] = [];
   readonly #small: readonly Part[];
-  /** What the headers without a base have converted. Those elements have rows, or were removed. */
+  /** What the headers without a whole base have converted. Those elements have rows, or were removed. */
   readonly converted: VersionVector | undefined;
 
   constructor(private readonly merged: MergedCollection) {
@@ -72,9 +72,10 @@ export class BaseVersions {
       sibling,
       history: { base },
     } of merged.headers) {
-      if (base === undefined)
+      if (base === undefined || base.isPartial)
         this.converted = joinClocks(this.converted ?? NO_MARKS, decodeHeader(sibling.value).grownFrom);
-      else if (!this.#bases.some(({ at, bytes }) => at === base.at && bytes.equals(base.bytes))) this.#bases.push(base);
+      if (base !== undefined && !this.#bases.some(({ at, bytes }) => at === base.at && bytes.equals(base.bytes)))
+        this.#bases.push(base);
     }
     this.#small = merged.smallParts;
   }
@@ -86,7 +87,8 @@ export class BaseVersions {
 
   /** Whether the rows may differ from the merged versions, even if all of them have arrived. */
   get areConcurrent(): boolean {
-    return this.#small.length > 0 || this.#bases.length > 1 || (this.#bases.length > 0 && this.converted !== undefined);
+    const lacksBase = this.merged.headers.some(({ history }) => history.base === undefined);
+    return this.#small.length > 0 || this.#bases.length > (lacksBase ? 0 : 1);
   }
 
   /** Equal for objects with the same versions. */
@@ -97,10 +99,11 @@ export class BaseVersions {
   /** The base for the next header. */
   joined(settled: number): Base | undefined {
     const { at } = this;
-    if (this.converted !== undefined || at < settled) return undefined;
+    if (at === 0 || at < settled) return undefined;
     if (!this.areConcurrent) return this.#bases[0];
     const { type } = this.merged;
-    return { at, bytes: encodeSet(type, new ElementVersions(type, this.#sets()).merge(0, 0)) };
+    const bytes = encodeSet(type, new ElementVersions(type, this.#sets()).merge(0, 0));
+    return { at, isPartial: this.converted !== undefined, bytes };
   }
 
   /** Returns the merged elements that differ from a base, or with `isAll` all of them. */
@@ -109,17 +112,17 @@ export class BaseVersions {
     const visible = (entries: readonly Entry[]): Entry[] =>
       entries.filter((entry) => isMarker(entry) || !isObsolete(hidden, entry.dot));
     const all = new ElementVersions(this.merged.type, this.#sets());
-    const elements: BaseElement[] = [];
-    for (const name of all.names) {
+    const elementOf = (name: string): BaseElement => {
       const versions = all.entriesIn(name);
-      const [entries, seen] = [visible(all.merged(versions)), clockWith(NO_MARKS, visible(versions.flat()))];
-      const isInRows =
-        !isAll &&
-        this.converted === undefined &&
-        this.#bases.every((_, at) => areSameEntries(visible(versions[at]), entries));
-      if (!isInRows && seen.size > 0) elements.push({ name, entries, seen });
-    }
-    return { clock: all.clock, names: all.names, elements };
+      return { name, entries: visible(all.merged(versions)), seen: clockWith(NO_MARKS, visible(versions.flat())) };
+    };
+    const isInRows = ({ name, entries }: BaseElement): boolean => {
+      if (isAll || this.converted !== undefined) return false;
+      const inBases = all.entriesIn(name).slice(0, this.#bases.length);
+      return inBases.every((version) => areSameEntries(visible(version), entries));
+    };
+    const elements = Array.from(all.names, elementOf).filter((each) => each.seen.size > 0 && !isInRows(each));
+    return { clock: all.clock, elements, elementOf };
   }
 
   /** The bases come first. */

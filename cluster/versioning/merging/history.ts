@@ -3,7 +3,7 @@
  *
  * ```
  *   key:      flags u16 | origin: dot | born u64 | ahead f64 | reaped before u64 | entries with clock
- *             | idle actors of the collection | elements | base: at u64, bytes | replaced header | own subtotal
+ *             | idle actors of the collection | elements | base: at u64, is partial u8, bytes | replaced header | own subtotal
  *   row:      flags u16 | entries with clock                                  (`entry-codec.ts`)
  *   expired:  one of the above | the former value | its length u32 | its kind u8 | is whole u8 | ended u64
  *
@@ -52,6 +52,8 @@ export type ElementHistories = ReadonlyMap<string, ElementHistory>;
 /** The small collection from which a large one has grown (`base.ts`). Dropped once `at` is settled. */
 export interface Base {
   readonly at: number;
+  /** It has only small versions that were absorbed after the original base had been dropped. */
+  readonly isPartial?: boolean;
   readonly bytes: Buffer;
 }
 
@@ -138,7 +140,10 @@ export function encodeHistory(history: History, dot: Dot, visible?: Buffer): Buf
   if ((flags & HAS.entries) !== 0) writeMarkedEntries(to, own, subtotal ? undefined : visible);
   if (idleSince?.size) writeClock(to, idleSince);
   if (elements?.size) writeElementHistories(to, elements);
-  if (base) to.u64(base.at).bytes(base.bytes);
+  if (base)
+    to.u64(base.at)
+      .u8(Number(base.isPartial === true))
+      .bytes(base.bytes);
   if (replaced)
     writeDot(to, { actor: replaced.by, counter: replaced.at })
       .u64(replaced.expiryMs)
@@ -161,7 +166,8 @@ export function historyOf({ dot, value, history }: Sibling): History | undefined
     const stored = (flags & HAS.entries) === 0 ? NO_MARKED_ENTRIES : readMarkedEntries(from, value);
     const idleSince = (flags & HAS.idleSince) === 0 ? undefined : readClock(from);
     const elements = (flags & HAS.elements) === 0 ? undefined : readElementHistories(from);
-    const base = (flags & HAS.base) === 0 ? undefined : { at: from.u64(), bytes: from.bytes() };
+    const base =
+      (flags & HAS.base) === 0 ? undefined : { at: from.u64(), isPartial: from.u8() === 1, bytes: from.bytes() };
     const replaced = (flags & HAS.replaced) === 0 ? undefined : readReplaced(from);
     const own = (flags & HAS.ownSubtotal) === 0 ? stored : withSubtotal(stored, dot, from);
     from.end();

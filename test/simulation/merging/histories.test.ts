@@ -113,6 +113,31 @@ testHistories({
       }
     },
   },
+  'a read of a large hash whose fields have all expired does not defeat their renewal elsewhere': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      for (const line of ['hset hash p 1 q 2 r 3', 'hexpire hash 40 FIELDS 3 p q r']) await send(a, line);
+      await a.advance(30_000);
+      area.cut(a, b, FOREVER_MS);
+      await send(a, 'hexpire hash 900 FIELDS 3 p q r');
+      for (const waitMs of [10_100, 15_000]) {
+        await a.advance(waitMs);
+        await expectAt([b], 'hgetall hash', '*0');
+      }
+      a.heal();
+      await caughtUp(a, b);
+      await expectAt([a, b], 'hmget hash p q r', '1 2 3');
+    },
+  },
+  'a full disk accepts removals and TTLs, although they add a history': {
+    async run() {
+      const site = await Scenario.begin(LOGGED.keyspaces, 1, OLD);
+      for (const line of ['sadd set a b c d', 'set text value']) await send(site, line);
+      await upgrade(site);
+      site.fillDisk(site.node(1), true);
+      for (const line of ['srem set a', 'expire set 9', 'expire text 9']) await expectAt([site], line, ':1');
+    },
+  },
   'the first write after an upgrade keeps the TTL that old siblings showed': {
     async run() {
       const [area, a, b] = await linkedSites([OLD, OLD]);
