@@ -56,11 +56,17 @@ export function withoutExpired(object: ObjectBytes, nowMs: number, renewable = N
   const isKept = highestCounter(object) >= renewable;
   const left = siblings.map((sibling): Sibling => {
     const { dot, tombstone, kind, expiryMs, history } = sibling;
-    if (history !== undefined) return isDead ? expiredForm(sibling, isKept, firstMs) : sibling;
+    if (history !== undefined) return isDead ? expiredForm(sibling, isKept, firstMs) : restored(sibling, nowMs);
     const isDue = !tombstone && !isLive(sibling, nowMs) && (isDead || kind === undefined);
     return isDue ? { dot, tombstone: true, expiryMs, value: EMPTY } : sibling;
   });
   return left.every((sibling, at) => sibling === siblings[at]) ? object : encodeObject({ clock, siblings: left });
+}
+
+/** Restores a kept value that has no passed deadline of its own, so that the key counts as live again. */
+function restored(stored: Sibling, nowMs: number): Sibling {
+  const kept = stored.tombstone ? decodeExpired(stored) : undefined;
+  return kept?.isWhole && isLive(kept.sibling, nowMs) ? kept.sibling : stored;
 }
 
 function expiredForm(stored: Sibling, isWhole: boolean, endedMs: number): Sibling {

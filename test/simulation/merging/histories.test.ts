@@ -26,6 +26,7 @@ import {
 } from '../sites/linked-sites.js';
 import { testHistories } from '../sites/test-histories.js';
 import { stubGetter } from '../stub-method.js';
+import { deliver, rowsByKey } from './sides.js';
 
 const LARGE = { ...SINGLE, ...LOGGED, smallElementsMax: 2 };
 const OLD = { ...LARGE, protocolVersionMax: VERSION_MAX - 1 };
@@ -136,6 +137,27 @@ testHistories({
       await upgrade(site);
       site.fillDisk(site.node(1), true);
       for (const line of ['srem set a', 'expire set 9', 'expire text 9']) await expectAt([site], line, ':1');
+    },
+  },
+  'a member that a deadline has hidden returns when a deletion removes that TTL': {
+    async run() {
+      const small = { ...SINGLE, ...LOGGED };
+      const [area, a, b] = await linkedSites([small, small]);
+      area.cut(a, b, FOREVER_MS);
+      await send(a, 'sadd set kept');
+      for (const line of ['sadd set other', 'expire set 5']) await send(b, line);
+      deliver(
+        { scenario: a, machines: a.machines },
+        (await rowsByKey({ scenario: b, machines: b.machines })).get('set') ?? [],
+      );
+      await send(b, 'del set');
+      await a.advance(12_000);
+      await expectAt([a], 'scard set', ':0');
+      a.heal();
+      await caughtUp(a, b);
+      await expectAt([a, b], 'smembers set', 'kept');
+      await a.advance(60_000);
+      for (const site of [a, b]) assert(site.holds(site.node(1), 'set'));
     },
   },
   'the first write after an upgrade keeps the TTL that old siblings showed': {
