@@ -21,7 +21,7 @@ import { BULK_COLLECTION_MIN } from '../storage/replica/limits.js';
 import { actorBytes } from '../versioning/actor.js';
 import type { Written } from '../versioning/codec.js';
 import type { Collection, CollectionType, Element } from '../versioning/collection.js';
-import { encodeReplacing } from '../versioning/encoded.js';
+import { encodeReplacing, hasHistory } from '../versioning/encoded.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import type { BaseElement } from '../versioning/merging/base.js';
 import { isMarker } from '../versioning/merging/entries.js';
@@ -82,6 +82,8 @@ export interface Grown {
   readonly header: LargeHeader;
   /** The previously committed elements that have kept their dots, except those `withEntries`. */
   readonly kept: readonly Element[];
+  /** Those of `kept` whose rows may hold the markers of an earlier deletion. The caller must merge them into those rows. */
+  readonly overMarkers: readonly Element[];
   /** Rows to commit with the header. They may include tombstones for elements that the uncommitted batch removed. */
   readonly rows: readonly FinalRow[];
   /** The row names, or undefined if there are more than `GROWN_ELEMENTS_MAX`. */
@@ -111,6 +113,11 @@ export class Growth {
     const special = new Set(growing.withEntries.map(({ name }) => name));
     const kept = await this.#keptElements(growing, special, superseded);
     if ('code' in kept) return beforeWriting(kept);
+    const overMarkers = kept.filter(({ name }) => {
+      const row = this.source.peek(address.element(name));
+      return Boolean(row && hasHistory(row));
+    });
+    const plain = kept.filter((element) => !overMarkers.includes(element));
     const keptDots = [
       ...kept,
       ...growing.withEntries.flatMap(({ entries }) => entries.filter((entry) => !isMarker(entry))),
@@ -127,12 +134,13 @@ export class Growth {
     const added = addedElements(growing, keptNames.size === 0 ? undefined : keptNames);
     // Lists and streams are already sorted by name.
     const ordered = ElementRuns.of(type) === undefined ? await sortByRowName(added, () => this.#pause()) : added;
-    const [withHeader, ahead] = kept.length + deletions.length <= growing.rowsWithHeaderMax ? [kept, []] : [[], kept];
+    const [withHeader, ahead] =
+      plain.length + deletions.length <= growing.rowsWithHeaderMax ? [plain, []] : [[], plain];
     const converted = withHeader.map((each) => ({
       address: address.element(each.name),
       object: rowOfElement(each, clock),
     }));
-    let rowNames: string[] | undefined = [...withHeader.map(({ name }) => name), ...special];
+    let rowNames: string[] | undefined = [...[...withHeader, ...overMarkers].map(({ name }) => name), ...special];
     const steps = function* (): Generator<RowPut[], void> {
       for (const chunk of chunksOf(ahead, GROWTH_ROWS_PER_STEP)) yield convertedRows(address, chunk, clock);
       yield* stagedRows(address, type, ordered, staged);
@@ -141,9 +149,8 @@ export class Growth {
       if (rowNames === undefined || rowNames.length + rows.length > GROWN_ELEMENTS_MAX) rowNames = undefined;
       else for (const row of rows) rowNames.push(elementName(row.address));
     });
-    return (
-      unwritten ?? { header: { type, hidden, grownFrom: clock }, kept, rows: [...converted, ...deletions], rowNames }
-    );
+    const header = { type, hidden, grownFrom: clock };
+    return unwritten ?? { header, kept, overMarkers, rows: [...converted, ...deletions], rowNames };
   }
 
   /** Joins a one-row sibling of format 10 with the stored rows. Resolves to the header that replaces both siblings. */

@@ -1,4 +1,5 @@
 /** Converts a batch's collection that has outgrown one row (`cluster/collections/growth.ts`). */
+
 import assert from 'node:assert/strict';
 import { clockAfter, loggedWrite } from '../collections/closing.js';
 import { hiddenBy } from '../collections/element-rows.js';
@@ -17,7 +18,9 @@ import { keyExpiryMs } from '../versioning/key-expiry.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { type BaseElement, encodeBase } from '../versioning/merging/base.js';
 import { type RevisedCollection, reviseCollection } from '../versioning/merging/collection-write.js';
+import { plainEntries } from '../versioning/merging/element-entries.js';
 import { entriesOf } from '../versioning/merging/element-sets.js';
+import type { Entry } from '../versioning/merging/entries.js';
 import { clockWith } from '../versioning/merging/entries.js';
 import { grownHeader } from '../versioning/merging/header-write.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
@@ -70,7 +73,10 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
     quorum,
     source,
     { ...join, pending: removed, revision: slot.revision(slot.nextDot()) },
-    growing.withEntries,
+    [
+      ...growing.withEntries,
+      ...grown.overMarkers.map((element) => baseElement(element.name, plainEntries(type, element))),
+    ],
   );
   if ('code' in joined || slot.isFlushed) return 'code' in joined ? beforeWriting(joined) : [];
   const failure = batch.replace(
@@ -92,10 +98,11 @@ function elementsWithEntries(
   if (elements === undefined || elements.size === 0) return [];
   const visible = new Map<string, Element>();
   for (const element of live.each()) if (elements.has(element.name)) visible.set(element.name, element);
-  return Array.from(elements, ([name, history]) => {
-    const entries = entriesOf(type, visible.get(name), history);
-    return { name, entries, seen: clockWith(NO_MARKS, entries) };
-  });
+  return Array.from(elements, ([name, history]) => baseElement(name, entriesOf(type, visible.get(name), history)));
+}
+
+function baseElement(name: string, entries: readonly Entry[]): BaseElement {
+  return { name, entries, seen: clockWith(NO_MARKS, entries) };
 }
 
 /** The base leaves out the batch's own writes, which may be millions, and which no other version can hold. */

@@ -160,6 +160,19 @@ testHistories({
       for (const site of [a, b]) assert(site.holds(site.node(1), 'set'));
     },
   },
+  'a deleted count stays deleted when the collection grows large again': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      for (const line of ['hset hash p 1 q 2 r 3', 'hincrby hash n 30']) await send(b, line);
+      await caughtUp(a, b);
+      area.cut(a, b, FOREVER_MS);
+      for (const line of ['del hash', 'hset hash n 100', 'hset hash s 1 t 2']) await send(a, line);
+      await send(b, 'hincrby hash n 5');
+      a.heal();
+      await caughtUp(a, b);
+      await expectAt([a, b], 'hget hash n', '105');
+    },
+  },
   'the first write after an upgrade keeps the TTL that old siblings showed': {
     async run() {
       const [area, a, b] = await linkedSites([OLD, OLD]);
