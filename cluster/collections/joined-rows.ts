@@ -135,7 +135,7 @@ function rewritten(
   const { type, clock, converted, revision } = join;
   const hidden = withoutCutoff(join.hidden);
   const row = entriesOfRow(type, stored === null ? [] : siblingsIn(stored), hidden);
-  const rowClock = joinClocks(joinClocks(row.clock, converted), stored === null ? NO_MARKS : clockIn(stored));
+  const rowClock = joinClocks(joinClocks(row.clock, converted), stored === null ? NO_MARKS : impliedClock(stored));
   const visible = row.entries.filter((entry) => isMarker(entry) || !isHidden(hidden, entry.dot));
   const entries = survivingValueEntries(type, { clock: rowClock, entries: visible }, { clock, entries: base.entries });
   entries.push(...visible.filter((entry) => isMarker(entry) && !includesEntry(entries, entry)));
@@ -159,6 +159,13 @@ function rewritten(
   );
   const { actor, counter } = revision.dot;
   return successorOf(quorum, stored, undefined, [written], actorBytes(actor), undefined, counter) ?? TOO_MANY_ACTORS;
+}
+
+/** What the siblings without a history have replaced. The dot of one with a history removes no entries. */
+function impliedClock(row: ObjectBytes): VersionVector {
+  const [clock, siblings] = [new Map(clockIn(row)), siblingsIn(row)];
+  for (const { dot, history } of siblings) if (history !== undefined) clock.delete(dot.actor);
+  return siblings.every(({ history }) => history !== undefined) ? NO_MARKS : clock;
 }
 
 /** Lowers a clock so that it covers none of the entries. */

@@ -57,13 +57,14 @@ export function withoutObsolete(
 
 /**
  * Returns the tombstone for a hash field's row, or undefined unless the field has expired. It keeps the entries if a
- * concurrent renewal could bring them back, or if a later write needs them for its markers.
+ * concurrent renewal could bring them back, or if a later write needs them for its markers. `renewable` is undefined
+ * for format 10.
  */
 export function expiredField(
   object: ObjectBytes,
   hidden: VersionVector,
   nowMs: number,
-  renewable: number,
+  renewable: number | undefined,
 ): Written | undefined {
   if (newestLiveSibling(object, 0) < 0) return undefined;
   if (!hasHistory(object) && newestLiveSibling(object, nowMs) >= 0) return undefined;
@@ -71,7 +72,9 @@ export function expiredField(
   // A deletion or expiry of the key may have removed the TTL, and not the value.
   const left = set.entries.filter((entry) => isMarker(entry) || !isObsolete(hidden, entry.dot));
   if (hasHistory(object) && readElement('hash', '', left, nowMs) !== undefined) return undefined;
-  if (renewable === Number.POSITIVE_INFINITY) return DELETED;
+  if (renewable === undefined) return DELETED;
+  // A plain tombstone would also remove what this node has written to a small version that is not yet absorbed.
+  if (renewable === Number.POSITIVE_INFINITY) return absentRow(NO_MARKED_ENTRIES);
   const isKept =
     highestCounter(object) >= renewable || set.entries.some((entry) => isMarker(entry) || isSubtotal(entry));
   return absentRow(isKept ? set : NO_MARKED_ENTRIES);

@@ -403,7 +403,9 @@ export class Tx implements Keys {
     if (this.#batch.strict !== undefined || !quorum.horizon.mayConflict(slot.address)) return false;
     // The sweep replaces expired fields with tombstones, which are dated after their deadlines.
     if (large.verifiedSummary(slot)?.count !== 0) return true;
-    return !quorum.horizon.hasPassed(slot.address, highestSeen(joinClocks(slot.keyClock, slot.rowClock)));
+    // The header's clock includes a passed deadline of the key.
+    const clocks = [slot.keyClock, slot.rowClock, slot.header.hidden];
+    return !quorum.horizon.hasPassed(slot.address, Math.max(...clocks.map(highestSeen)));
   }
 
   #isOnlyHeader(slot: Slot): boolean {

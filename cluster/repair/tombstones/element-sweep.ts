@@ -36,7 +36,7 @@ import { decodeHeader } from '../../versioning/large-collection.js';
 import { refersToRows } from '../../versioning/merging/history.js';
 import type { Sibling } from '../../versioning/object.js';
 import { type Dot, hasSeen, isLive, type VersionVector } from '../../versioning/object.js';
-import { awaitsHeader, withoutCutoff } from '../../versioning/staged-rows.js';
+import { awaitsHeader, EVERY_ACTOR, withoutCutoff } from '../../versioning/staged-rows.js';
 import {
   DELETED_POLL_MS,
   LOW_MEMORY_SHARE,
@@ -127,8 +127,7 @@ export class ElementSweep extends BackgroundLoop {
     const hidden = hiddenBy(replica.peek(elements[0].owner) ?? null, nowMs) ?? NOTHING;
     const rows = elements.flatMap((address): RowPut[] => {
       const object = replica.peek(address);
-      const written =
-        object && expiredField(object, hidden, nowMs, horizon.writesHistories ? renewable : Number.POSITIVE_INFINITY);
+      const written = object && expiredField(object, hidden, nowMs, horizon.writesHistories ? renewable : undefined);
       // The context covers only the expired version, so concurrent writes survive.
       return object && written ? [{ address, context: decodeObject(object).clock, written: [written] }] : [];
     });
@@ -210,8 +209,8 @@ export class ElementSweep extends BackgroundLoop {
   async #sweep(owner: Address): Promise<void> {
     const { replica, world } = this.node;
     const { space } = replica;
-    // Opening the key restores the header of rows that have arrived after a deletion.
-    if (await this.#awaitsRows(owner)) await this.#deleteIfEmpty(owner);
+    // Opening the key restores the header of rows that have arrived after a deletion, or deletes it if it is empty.
+    if (await this.#needsOpening(owner)) await this.#deleteIfEmpty(owner);
     let pauseMs = SWEEP_PAUSE_MS;
     for (let step: Step | undefined = FIRST_STEP; step !== undefined; ) {
       const isMemoryLow = space.bytes > space.bytesMax * LOW_MEMORY_SHARE;
@@ -230,11 +229,17 @@ export class ElementSweep extends BackgroundLoop {
     }
   }
 
-  #awaitsRows(owner: Address): Promise<boolean> {
+  /** Whether a deletion awaits rows, or a concurrent TTL may have hidden all of them. */
+  #needsOpening(owner: Address): Promise<boolean> {
+    const { replica, world } = this.node;
+    const isNeeded = (object: ObjectBytes): boolean =>
+      mayHaveRows(object)
+        ? hiddenBy(object, world.clock.nowMs())?.has(EVERY_ACTOR) === true &&
+          !replica.elements.knownSummary(owner)?.count
+        : someHistory(object, refersToRows);
     return new Promise((resolve) => {
-      this.node.replica.readWithoutCaching(owner, {
-        loaded: (_failure, object) =>
-          resolve(object !== undefined && !mayHaveRows(object) && someHistory(object, refersToRows)),
+      replica.readWithoutCaching(owner, {
+        loaded: (_failure, object) => resolve(object !== undefined && isNeeded(object)),
       });
     });
   }

@@ -1,6 +1,6 @@
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
-import { siblingCount } from '../../versioning/encoded.js';
+import { hasHistory, siblingCount } from '../../versioning/encoded.js';
 import { firstExpiryMs } from '../../versioning/expired.js';
 import type { Entry } from './entry.js';
 import { EntryTable, NO_ENTRY } from './entry-table.js';
@@ -15,7 +15,7 @@ import {
   WARM_SHARE_MAX,
 } from './limits.js';
 import { PendingElements } from './pending-elements.js';
-import { EXPIRING, livenessOf } from './record.js';
+import { DEAD, EXPIRING, livenessOf } from './record.js';
 import { Usage } from './usage.js';
 
 /** Cache stamps must be unique across the process, because simulated nodes share `Address` objects. */
@@ -114,7 +114,9 @@ export class ObjectCache {
     const liveness = livenessOf(record);
     entry.liveness = liveness;
     // Liveness reflects only the newest sibling, but an older one may also have an expiry.
-    if (liveness === EXPIRING || siblingCount(record) > 1) this.#updateExpiry(entry, record);
+    // A tombstone's history may keep an expired value, which must be freed later.
+    if (liveness === EXPIRING || siblingCount(record) > 1 || (liveness === DEAD && hasHistory(record)))
+      this.#updateExpiry(entry, record);
     else entry.expiresMs = 0;
     this.#resized(entry, bytesBefore);
   }

@@ -7,7 +7,7 @@ import { encodeHeader, type LargeHeader } from '../large-collection.js';
 import { type Dot, joinClocks, observeDot, type Sibling, type VersionVector } from '../object.js';
 import { EVERY_ACTOR, isStagingActor, stagedDots, withoutCutoff } from '../staged-rows.js';
 import { BaseVersions, encodeBase } from './base.js';
-import { MergedCollection } from './collection-parts.js';
+import { isHeader, MergedCollection } from './collection-parts.js';
 import type { RevisedCollection } from './collection-write.js';
 import { type Base, encodeHistory, holdsOnlyTtls, NO_HISTORY } from './history.js';
 import { NO_MARKS, withEntries } from './idle-actors.js';
@@ -56,7 +56,8 @@ export function grownHeader(
  */
 export function withAwaitedHeader(parts: readonly Part[], nowMs: number): MergedCollection | undefined {
   const awaiting = parts.find(({ form, history }) => form === 'stored' && history.replaced?.isAwaiting);
-  if (awaiting?.history.replaced === undefined) return undefined;
+  // A concurrent header, even an expired one, already decides about the rows.
+  if (awaiting?.history.replaced === undefined || parts.some(isHeader)) return undefined;
   const { at, header, expiryMs } = awaiting.history.replaced;
   const sibling = { dot: awaiting.sibling.dot, tombstone: false, kind: LARGE, expiryMs, value: encodeHeader(header) };
   const history = { ...NO_HISTORY, born: at, base: { at, bytes: encodeBase(header.type, NO_MARKS, [], []) } };

@@ -30,6 +30,7 @@ import { deliver, rowsByKey } from './sides.js';
 
 const LARGE = { ...SINGLE, ...LOGGED, smallElementsMax: 2 };
 const OLD = { ...LARGE, protocolVersionMax: VERSION_MAX - 1 };
+const FREED_MS = 150_000;
 const SWITCH_MS = 10_000;
 
 async function upgrade(site: Scenario): Promise<void> {
@@ -171,6 +172,38 @@ testHistories({
       a.heal();
       await caughtUp(a, b);
       await expectAt([a, b], 'hget hash n', '105');
+    },
+  },
+  'expired keys are freed without being read, also if their first TTL was concurrent with a write': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      for (const line of ['sadd set p q r', `hset hash field ${'x'.repeat(2_000)}`, 'expire hash 2'])
+        await send(a, line);
+      await caughtUp(a, b);
+      area.cut(a, b, FOREVER_MS);
+      await send(a, 'expire set 10');
+      await send(b, 'sadd set s');
+      a.heal();
+      await a.advance(FREED_MS);
+      assert(((await rowsAt(a)).get('hash')?.length ?? 0) < 500);
+      await expectAt([a, b], 'exists set', ':0');
+    },
+  },
+  'the sweep of an expired field does not remove what a small version has since written to it': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      await send(a, 'hset hash p 1 q 2 r 3');
+      await caughtUp(a, b);
+      area.cut(a, b, FOREVER_MS);
+      await send(b, 'hexpire hash 1 FIELDS 1 p');
+      const rows = await rowsByKey({ scenario: b, machines: b.machines });
+      await a.advance(30_000);
+      for (const line of ['del hash', 'hset hash p new']) await send(a, line);
+      deliver({ scenario: a, machines: a.machines }, rows.get('hash') ?? []);
+      await a.advance(8_000);
+      a.heal();
+      await caughtUp(a, b);
+      await expectAt([a, b], 'hgetall hash', 'p new');
     },
   },
   'the first write after an upgrade keeps the TTL that old siblings showed': {
