@@ -7,6 +7,7 @@ import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
 import { successorOf } from '../quorum/successor.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
+import { isLiveRecord } from '../storage/cache/record.js';
 import type { ActorId } from '../versioning/actor.js';
 import { actorBytes } from '../versioning/actor.js';
 import { clockIn, encodeObject, type ObjectBytes, siblingsIn } from '../versioning/codec.js';
@@ -144,10 +145,11 @@ function rewritten(
     base.seen,
     base.entries.filter((entry) => !includesEntry(entries, entry)),
   );
-  if (areSameEntries(entries, visible) && covers(rowClock, seen)) return undefined;
   const read = (some: readonly Entry[]) => readElement(type, base.name, some, revision.nowMs);
   // The row must stay live if a deadline of the key hides the TTL that has ended the field.
   const element = read(entries) ?? read(entries.filter((each) => isMarker(each) || !isObsolete(join.hidden, each.dot)));
+  const isRevived = element !== undefined && stored !== null && !isLiveRecord(stored);
+  if (!isRevived && areSameEntries(entries, visible) && covers(rowClock, seen)) return undefined;
   if (stored === null && element !== undefined && arePlain(type, entries, element) && seen.size === 1)
     return rowOfElement(element, seen);
   const written = writtenRow(

@@ -71,7 +71,8 @@ export function expiredField(
   const set = entriesOfRow('hash', siblingsIn(object));
   // A deletion or expiry of the key may have removed the TTL, and not the value.
   const left = set.entries.filter((entry) => isMarker(entry) || !isObsolete(hidden, entry.dot));
-  if (hasHistory(object) && readElement('hash', '', left, nowMs) !== undefined) return undefined;
+  if (hasHistory(object) && [set.entries, left].some((entries) => readElement('hash', '', entries, nowMs)))
+    return undefined;
   if (renewable === undefined) return DELETED;
   // A plain tombstone would also remove what this node has written to a small version that is not yet absorbed.
   if (renewable === Number.POSITIVE_INFINITY) return absentRow(NO_MARKED_ENTRIES);

@@ -67,7 +67,7 @@ export class MergedCollection {
   /** A header wins over a concurrent deletion or small version, because those have not seen all elements. */
   fold(): Sibling {
     const { dot, lifetime, type } = this;
-    if (lifetime.cutoff === NEVER || wasFoundExpired(this.parts, lifetime)) return absentValue(dot, this.#endedMs);
+    if (lifetime.cutoff === NEVER || wasFoundExpired(this.parts)) return absentValue(dot, this.#endedMs);
     const expiryMs = expiryMsOf(lifetime);
     if (this.headers.length > 0)
       return { dot, tombstone: false, kind: LARGE, expiryMs, value: encodeHeader(this.header()) };

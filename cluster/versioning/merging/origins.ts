@@ -69,7 +69,7 @@ export function mergeOrigin({ parts }: Origin, nowMs: number): MergedString {
     }));
   const all = merge(parts);
   const lifetime = keyLifetime(parts, all, nowMs, true);
-  if (wasFoundExpired(parts, lifetime)) return { own: all, lifetime, value: undefined };
+  if (wasFoundExpired(parts)) return { own: all, lifetime, value: undefined };
   // A stripped part has lost its data, but has not removed it.
   const own = parts.every(hasData) ? all : merge(parts.filter(hasData));
   // The stored value spares the arithmetic, and keeps its exact text.

@@ -5,7 +5,7 @@ import type { Dot, Sibling } from '../object.js';
 import { type EntrySet, isTtl, mergeEntries, RANK, type Ttl } from './entries.js';
 import { decodeExpired, type History, historyOf, NO_HISTORY } from './history.js';
 import { joinMarks, type MarkedEntries, NO_MARKED_ENTRIES } from './idle-actors.js';
-import { type Lifetime, lifetimeOf, NEVER, ttlOf } from './lifetime.js';
+import { type Lifetime, lifetimeOf, ttlOf } from './lifetime.js';
 
 const EMPTY = Buffer.alloc(0);
 
@@ -48,13 +48,9 @@ export function keyLifetime(parts: readonly Part[], own: EntrySet, nowMs: number
   return lifetimeOf(ttls, nowMs, resets);
 }
 
-/**
- * Whether the replica has found the value expired. It then stays so, whatever the time, until another value arrives or
- * a deletion removes the TTL.
- */
-export function wasFoundExpired(parts: readonly Part[], { endedMs, winner }: Lifetime): boolean {
-  const isPersistent = endedMs === 0 && winner?.deadlineMs === NEVER && parts.some(({ form }) => form === 'stored');
-  return !isPersistent && parts.every(({ form, sibling }) => form !== 'stored' || sibling.tombstone);
+/** Whether the replica has found the value expired. It then stays so until another version arrives, whatever the time. */
+export function wasFoundExpired(parts: readonly Part[]): boolean {
+  return parts.length === 1 && parts[0].form !== 'stored';
 }
 
 /** The merged value of a key that was deleted, or has expired at `endedMs`. */

@@ -10,7 +10,7 @@ import { asPart } from '../../../cluster/versioning/merging/parts.js';
 import { newerDotFirst } from '../../../cluster/versioning/object.js';
 import type { Prng } from '../prng.js';
 import { runCommand } from '../run-handler.js';
-import { NEVER, Oracle, type Write } from './oracle.js';
+import { KEY, NEVER, Oracle, type Write } from './oracle.js';
 import type { Side } from './sides.js';
 import { type Contents, contentsOf, drawCommand, type Send, type ValueType } from './value-types.js';
 
@@ -18,6 +18,7 @@ export const STEP_MS = 400;
 /** Deadlines lie between steps. Most pass during the next few, and the others during a cut or after it. */
 const TTL_STEPS = [1, 1, 2, 3, 5, 8, 40, 10_000, NEVER];
 
+const CUT_MS_MAX = 12_000;
 const EMPTY_HEADER = 'a command changed or left an empty large collection';
 
 export class KeyHistory {
@@ -58,6 +59,8 @@ export class KeyHistory {
     for (const [index, action] of command.actions.entries()) {
       const write = this.#oracleAt(at, startMs + index / 2).apply(action, this.#writerAt(at));
       if (write !== undefined) this.seen[at].add(write);
+      if (write !== undefined && this.#deletesFieldTtl(write, oracle.view === undefined))
+        this.limit ??= 'a field may be swept before its TTL is deleted';
       if ('deadline' in action) this.#deadlines.push(action.deadline);
     }
     if (this.#emptyHeaderAt(at) !== emptyHeader) this.limit ??= EMPTY_HEADER;
@@ -114,6 +117,13 @@ export class KeyHistory {
     return this.#deadlines.some((deadline) => deadline >= startMs && deadline <= this.#nowMs + 1);
   }
 
+  /** Whether the write deletes a hash that is large somewhere, and with it a field TTL that ends during the cut. */
+  #deletesFieldTtl({ removes, adds }: Write, isAbsent: boolean): boolean {
+    const endsSoon = removes.some(({ name, ttl }) => name !== KEY && ttl && ttl.deadline < this.#nowMs + CUT_MS_MAX);
+    const isLarge = this.sides.some((_, at) => this.#copiesAt(at).some(({ held }) => hasRows(held)));
+    return endsSoon && (isAbsent || adds.length === 0) && isLarge;
+  }
+
   /** Identifies the version of the key, if that is a large collection without elements. */
   #emptyHeaderAt(at: number): number | undefined {
     const header = this.#copiesAt(at).find(({ held }) => held.newest?.kind === LARGE);
@@ -167,6 +177,10 @@ export class KeyHistory {
 
 function hasHeader({ stored }: KeyState): boolean {
   return stored.map(asPart).some(isHeader);
+}
+
+function hasRows(held: KeyState): boolean {
+  return hasHeader(held) || held.stored.some((sibling) => asPart(sibling).history.replaced !== undefined);
 }
 
 async function describe(contents: Contents, deadline: () => Promise<number | undefined>): Promise<object> {
