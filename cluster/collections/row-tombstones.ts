@@ -10,15 +10,16 @@ import {
   newestDot,
   newestLiveSibling,
   siblingCount,
+  someHistory,
 } from '../versioning/encoded.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
 import { readElement } from '../versioning/merging/element-entries.js';
-import { isMarker } from '../versioning/merging/entries.js';
-import { rowHistoryOf } from '../versioning/merging/history.js';
+import { isData, isMarker } from '../versioning/merging/entries.js';
+import { keepsField, rowHistoryOf } from '../versioning/merging/history.js';
 import { NO_MARKED_ENTRIES } from '../versioning/merging/idle-actors.js';
 import { absentRow, DELETED, entriesOfRow, SWEEPER } from '../versioning/merging/row-entries.js';
 import { isSubtotal } from '../versioning/merging/subtotals.js';
-import type { Dot, VersionVector } from '../versioning/object.js';
+import type { Dot, Sibling, VersionVector } from '../versioning/object.js';
 import { isObsolete } from '../versioning/staged-rows.js';
 
 const SWEEPER_BYTES = actorBytes(SWEEPER);
@@ -37,27 +38,38 @@ export function withoutObsolete(
   if (siblingCount(object) === 1 && !hasHistory(object)) return isSwept(newestDot(object)) ? deleted() : undefined;
   const { clock, siblings } = decodeObject(object);
   // A tombstone's history or clock removes entries from the other siblings, and no header hides markers.
-  const left = siblings.filter(
-    ({ dot, tombstone, value, history }) => !isSwept(dot) || (tombstone && (history !== undefined || value.length > 0)),
-  );
+  const isLeft = (sibling: Sibling): boolean => {
+    const { dot, tombstone, value, history } = sibling;
+    if (tombstone) return !isSwept(dot) || history !== undefined || value.length > 0;
+    // A write that has changed only the TTL leaves nothing if the value is obsolete.
+    return (
+      !isSwept(dot) && (rowHistoryOf(sibling)?.entries.some((entry) => isData(entry) && !isSwept(entry.dot)) ?? true)
+    );
+  };
+  const left = siblings.filter(isLeft);
   if (left.length === siblings.length) return undefined;
-  const markers = siblings.flatMap((sibling) =>
-    left.includes(sibling) ? [] : (rowHistoryOf(sibling)?.entries.filter(isMarker) ?? []),
+  const rest = siblings.flatMap((sibling) =>
+    left.includes(sibling)
+      ? []
+      : (rowHistoryOf(sibling)?.entries.filter(
+          (entry) => isMarker(entry) || (!isSwept(sibling.dot) && !isSwept(entry.dot)),
+        ) ?? []),
   );
   if (
-    markers.length === 0 &&
+    rest.length === 0 &&
     left.every(({ tombstone, value, history }) => tombstone && history === undefined && value.length === 0)
   )
     return deleted();
-  if (markers.length === 0) return encodeObject({ clock, siblings: left });
+  if (rest.length === 0) return encodeObject({ clock, siblings: left });
   const dot = { actor: SWEEPER, counter: mint(highestCounter(object)) };
-  const kept = { dot, ...absentRow({ ...NO_MARKED_ENTRIES, entries: markers }) };
+  const kept = { dot, ...absentRow({ ...NO_MARKED_ENTRIES, entries: rest }) };
   return encodeObject({ clock: new Map(clock).set(SWEEPER, dot.counter), siblings: [kept, ...left] });
 }
 
 /**
  * Returns the tombstone for a hash field's row, or undefined unless the field has expired. It keeps the entries if a
- * concurrent renewal could bring them back, or if a later write needs them for its markers. `renewable` is undefined
+ * concurrent renewal could bring them back, or if a later write needs them for its markers. Once that tombstone is settled,
+ * returns one without them. `renewable` is undefined
  * for format 10.
  */
 export function expiredField(
@@ -66,7 +78,10 @@ export function expiredField(
   nowMs: number,
   renewable: number | undefined,
 ): Written | undefined {
-  if (newestLiveSibling(object, 0) < 0) return undefined;
+  if (newestLiveSibling(object, 0) < 0) {
+    const isFreed = someHistory(object, keepsField) && highestCounter(object) < (renewable ?? 0);
+    return isFreed ? absentRow(NO_MARKED_ENTRIES) : undefined;
+  }
   if (!hasHistory(object) && newestLiveSibling(object, nowMs) >= 0) return undefined;
   const set = entriesOfRow('hash', siblingsIn(object));
   // A deletion or expiry of the key may have removed the TTL, and not the value.

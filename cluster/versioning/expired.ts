@@ -6,6 +6,7 @@
  * A value that merges with its siblings is stripped only when the whole object has expired. Its tombstone keeps the
  * origin, TTLs and clocks. While another site may have renewed the key, it keeps the data too.
  */
+
 import {
   decodeObject,
   encodeObject,
@@ -15,10 +16,19 @@ import {
   siblingIsTombstone,
 } from './codec.js';
 import { decodeCollection, encodeCollection } from './collection.js';
-import { hasHistory, highestCounter, siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
+import { dotAt, hasHistory, highestCounter, siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
 import { foldSiblings } from './folded.js';
+import { COUNTERS_PER_MS } from './hybrid-clock.js';
 import { COLLECTION } from './kinds.js';
-import { decodeExpired, encodeExpired, encodeHistory, historyOf, keptSinceMs, NO_HISTORY } from './merging/history.js';
+import {
+  decodeExpired,
+  encodeExpired,
+  encodeHistory,
+  historyOf,
+  keepsField,
+  keptSinceMs,
+  NO_HISTORY,
+} from './merging/history.js';
 import { isLive, type Sibling } from './object.js';
 
 /** How long after its expiry a replica first checks whether kept data can be freed. */
@@ -39,7 +49,8 @@ export function firstExpiryMs(object: ObjectBytes): number {
 
 function freeableAtMs(object: ObjectBytes, at: number): number {
   const history = siblingHistory(object, at);
-  const sinceMs = history && keptSinceMs(history);
+  if (history === undefined) return 0;
+  const sinceMs = keepsField(history) ? Math.floor(dotAt(object, at).counter / COUNTERS_PER_MS) : keptSinceMs(history);
   return sinceMs === undefined ? 0 : sinceMs + KEPT_MS_MIN;
 }
 

@@ -121,9 +121,9 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   async #deleteExpired(elements: readonly Address[]): Promise<void> {
-    const { horizon, hybridClock, replica, world } = this.node;
+    const { horizon, replica, world } = this.node;
     const nowMs = world.clock.nowMs();
-    const { renewable } = horizon.settling(elements[0], hybridClock.nowUs());
+    const renewable = replica.expiry.renewable(elements[0]);
     const hidden = hiddenBy(replica.peek(elements[0].owner) ?? null, nowMs) ?? NOTHING;
     const rows = elements.flatMap((address): RowPut[] => {
       const object = replica.peek(address);

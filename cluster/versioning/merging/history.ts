@@ -26,7 +26,7 @@ import { SAFE_MAX } from '../decimal.js';
 import { LARGE } from '../kinds.js';
 import { decodeHeader, encodeHeader, headerError, type LargeHeader } from '../large-collection.js';
 import { type Dot, isSameDot, type Sibling, type VersionVector } from '../object.js';
-import { clockWith, type Subtotal } from './entries.js';
+import { clockWith, isData, type Subtotal } from './entries.js';
 import {
   DOUBLE_BYTES,
   readClock,
@@ -108,6 +108,8 @@ const HAS = {
 } as const;
 const IS_ROW = 512;
 const IS_EXPIRED = 1024;
+/** The tombstone of a row still has the data of its expired field. */
+const KEEPS_FIELD = 2048;
 const FLAGS_BYTES = 2;
 const EXPIRED_BYTES = 4 + 1 + 1 + 8;
 const EXPECTED_BYTES = 128;
@@ -176,7 +178,8 @@ export function historyOf({ dot, value, history }: Sibling): History | undefined
 }
 
 export function encodeRowHistory(entries: MarkedEntries, visible: Buffer | undefined): Buffer {
-  const to = new FieldWriter(EXPECTED_BYTES).u16(IS_ROW);
+  const keepsData = visible === undefined && entries.entries.some(isData);
+  const to = new FieldWriter(EXPECTED_BYTES).u16(IS_ROW | (keepsData ? KEEPS_FIELD : 0));
   writeMarkedEntries(to, entries, visible);
   return to.finish();
 }
@@ -202,6 +205,10 @@ export function readElementHistories(from: FieldReader): ElementHistories {
 
 export function isRowHistory(history: Buffer): boolean {
   return (flagsIn(history) & IS_ROW) !== 0;
+}
+
+export function keepsField(history: Buffer): boolean {
+  return (flagsIn(history) & KEEPS_FIELD) !== 0;
 }
 
 /** Whether the history has a base or a replaced header, which the key's leader must compare with the rows. */

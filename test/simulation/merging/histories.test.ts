@@ -1,7 +1,10 @@
 /** Scripted histories of what the random ones leave out: rows that arrive singly, and sites of an earlier release. */
 
 import assert from 'node:assert/strict';
+import { ROUND_DROP } from '../../../cluster/repair/tombstones/reap-request.js';
 import { isElement } from '../../../cluster/ring/address.js';
+import { EXCHANGE_PERIOD_MS } from '../../../cluster/sites/limits.js';
+import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
 import { hasHistory } from '../../../cluster/versioning/encoded.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
@@ -204,6 +207,64 @@ testHistories({
       a.heal();
       await caughtUp(a, b);
       await expectAt([a, b], 'hgetall hash', 'p new');
+    },
+  },
+  'the expired fields of a large hash are freed': {
+    async run() {
+      const [, a, b] = await linkedSites([LARGE, LARGE]);
+      for (const line of ['hset hash p 1 q 2 r 3', `hset hash big ${'x'.repeat(2_000)}`, 'hexpire hash 2 FIELDS 1 big'])
+        await send(a, line);
+      await a.advance(FREED_MS);
+      for (const site of [a, b]) for (const row of (await rowsAt(site)).values()) assert(row.length < 1_000);
+    },
+  },
+  'a large hash disappears although a field TTL was set concurrently with its deletion': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      await send(a, 'hset hash p 1 q 2 r 3');
+      await a.advance(30_000);
+      area.cut(a, b, FOREVER_MS);
+      await send(a, 'del hash');
+      await send(b, 'hexpire hash 9000 FIELDS 1 p');
+      a.heal();
+      await a.advance(FREED_MS);
+      await expectAt([a, b], 'exists hash', ':0');
+    },
+  },
+  'a comparison in the middle of reaping leaves extra tombstones at the other sites, until the next scan': {
+    isLong: true,
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      for (const line of ['zadd scores 1 p 2 q 3 r', 'del scores']) await send(a, line);
+      await a.advance(30_000);
+      const counts = async () => [(await rowsAt(a)).size, (await rowsAt(b)).size];
+      // The other sites drop the tombstones first. Hold the reaping site until the periodic comparison has run.
+      const { agreed } = SiteReaping.prototype;
+      const held: (() => void)[] = [];
+      SiteReaping.prototype.agreed = async function (round, candidates) {
+        const result = await agreed.call(this, round, candidates);
+        if (round === ROUND_DROP && result.length > 0) await new Promise<void>((resume) => held.push(resume));
+        return result;
+      };
+      try {
+        for (let day = 0; day < 4 && held.length === 0; day++) {
+          await passDays(area, a, 1);
+          if (held.length === 0) void nodeOf(a).reaper.scan();
+          await a.advance(2_000);
+        }
+      } finally {
+        SiteReaping.prototype.agreed = agreed;
+      }
+      assert(held.length > 0, 'nothing was reaped');
+      const compare = () => area.skip(EXCHANGE_PERIOD_MS).then(() => a.advance(15_000));
+      await compare();
+      for (const resume of held) resume();
+      await a.advance(1_000);
+      assert.deepEqual(await counts(), [0, 4]);
+      await expectAt([a, b], 'zcard scores', ':0');
+      await compare();
+      await reap(a);
+      assert.deepEqual(await counts(), [0, 0]);
     },
   },
   'the first write after an upgrade keeps the TTL that old siblings showed': {
