@@ -7,7 +7,9 @@ import type { Address } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { Receiver } from '../../../cluster/sites/receiver.js';
 import type { Sites } from '../../../cluster/sites/sites.js';
+import { siblingsIn } from '../../../cluster/versioning/codec.js';
 import { joinBytes, versionFingerprint, withoutTrailer } from '../../../cluster/versioning/encoded.js';
+import { COUNTERS_PER_MS } from '../../../cluster/versioning/hybrid-clock.js';
 import { LINK_PORT } from '../cluster.js';
 import type { Machine } from '../machine.js';
 import { DB } from '../row-name.js';
@@ -90,12 +92,40 @@ export async function rowsAt(site: Scenario): Promise<Map<string, Buffer>> {
 }
 
 /** Once the sites report that they have caught up, their rows must be equal without any further wait. */
-export async function converge(...sites: readonly Scenario[]): Promise<void> {
+export function converge(...sites: readonly Scenario[]): Promise<void> {
+  return compareRows(sites, () => false);
+}
+
+/** Like `converge`, after reaping. A comparison may have copied some tombstones back (`cluster/sites/README.md`). */
+export function convergeExceptReaped(...sites: readonly Scenario[]): Promise<void> {
+  const isReapable = (row: Buffer): boolean =>
+    siblingsIn(row).every(({ tombstone, dot }) => tombstone && dot.counter / COUNTERS_PER_MS < sites[0].nowMs - DAY_MS);
+  return compareRows(sites, isReapable);
+}
+
+async function compareRows(sites: readonly Scenario[], mayBeMissing: (row: Buffer) => boolean): Promise<void> {
   await caughtUp(...sites);
-  const versions = async (site: Scenario) =>
-    new Map(Array.from(await rowsAt(site), ([name, row]) => [name, versionFingerprint(row)]));
-  const expected = await versions(sites[0]);
-  for (const site of sites.slice(1)) assert.deepEqual(await versions(site), expected);
+  const first = await rowsAt(sites[0]);
+  for (const site of sites.slice(1)) {
+    const rows = await rowsAt(site);
+    const differing = [...new Set([...first.keys(), ...rows.keys()])].flatMap((name) => {
+      const [ours, theirs] = [first.get(name), rows.get(name)];
+      const isSame =
+        ours && theirs
+          ? versionFingerprint(ours) === versionFingerprint(theirs)
+          : [ours, theirs].some((row) => row && mayBeMissing(row));
+      return isSame ? [] : `${JSON.stringify(name)}: ${describeRow(ours)} and ${describeRow(theirs)}`;
+    });
+    assert(
+      differing.length === 0,
+      `at ${site.nowMs}, ${site.node(1).host} differs in\n${differing.slice(0, 20).join('\n')}`,
+    );
+  }
+}
+
+function describeRow(row: Buffer | undefined): string {
+  const siblings = row === undefined ? [] : siblingsIn(row);
+  return `[${siblings.map(({ dot, tombstone }) => `${tombstone ? 'tombstone' : 'value'} ${dot.actor}:${dot.counter}`)}]`;
 }
 
 export async function restartAll(

@@ -1,7 +1,7 @@
 /** Three sites write to the same keys during faults. Afterwards every key is checked at every site. */
 import { Prng } from '../prng.js';
 import type { Scenario } from '../scenario.js';
-import { caughtUp, converge, DAY_MS, HOUR_MS, LOGGED, linkedSites } from './linked-sites.js';
+import { caughtUp, convergeExceptReaped, DAY_MS, HOUR_MS, LOGGED, linkedSites } from './linked-sites.js';
 import { Clients } from './random-clients.js';
 import { Faults, STEP_MS, STEPS_PER_ROUND } from './random-faults.js';
 import { KINDS, type Model, SHORT_TTL_MS } from './random-models.js';
@@ -89,7 +89,7 @@ export async function runRandomWrites(options: RunOptions): Promise<RunResult> {
     onProgress(`checking ${models.length} keys at ${site.node(1).host}`);
     violations.push(...site.small.violations, ...(await violationsAt(clients, site, models)));
   }
-  if (violations.length === 0) await converge(...sites);
+  if (violations.length === 0) await convergeExceptReaped(...sites);
   const traceHash = sites[0].small.trace.hash;
   return { violations, traceHash, reapedUnderLoad, ...clients.counts, ...faults.counts, reaped: faults.reaped };
 }
