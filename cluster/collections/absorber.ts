@@ -21,7 +21,6 @@ import { MergedCollection } from '../versioning/merging/collection-parts.js';
 import { withAwaitedHeader, writeHeader } from '../versioning/merging/header-write.js';
 import { refersToRows } from '../versioning/merging/history.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
-import type { Part } from '../versioning/merging/parts.js';
 import { asPart } from '../versioning/merging/parts.js';
 import type { Revision } from '../versioning/merging/revision.js';
 import { hasSeen, isLive } from '../versioning/object.js';
@@ -33,6 +32,7 @@ import { joinedRows, withRemovedEntries } from './joined-rows.js';
 import { hideByHeader, keyStateOf, mayHaveRows } from './key-state.js';
 import type { LargeCollections } from './large-collections.js';
 import { SAMPLE_ROWS, SYNCED_MAX } from './limits.js';
+import { isInFlight } from './row-removal.js';
 import type { RowSource } from './row-source.js';
 
 const NOT_MERGED: Failure = { code: 'Overloaded', reason: 'the two forms of a collection could not be merged' };
@@ -116,7 +116,7 @@ export class Absorber {
     const source = large.localRows(address);
     const growth = new Growth(quorum, source, source);
     const mayLackRows = this.#mayLackRows(address, versions);
-    const base = versions.elements(mayLackRows);
+    const base = versions.elements(mayLackRows, held.flushedUpTo);
     const elements = versions.areConcurrent ? await withRemovedEntries(source, merged.type, base) : base.elements;
     if ('code' in elements) return elements;
     const header = merged.header();
@@ -148,10 +148,9 @@ export class Absorber {
     const { elements } = replica;
     const header = merged.header();
     const horizon = site.horizonOf(address);
-    // The row tombstones of another site's deletion may be on their way. So may the header of a newer row, with its TTL.
-    const isInFlight = ({ history: { replaced } }: Part): boolean =>
-      replaced !== undefined && replaced.at >= horizon && !site.isLocalActor(replaced.by);
-    if (merged.parts.some(isInFlight)) return false;
+    if (merged.parts.some(({ history }) => history.replaced && isInFlight(site, address, history.replaced)))
+      return false;
+    // The header of a newer row is on its way, with its TTL.
     const keyClock = clockIn(object);
     const isLate = ({ dot }: Element): boolean =>
       dot.counter < horizon || hasSeen(keyClock, dot) || isStagingActor(dot.actor);

@@ -5,6 +5,7 @@
  */
 
 import type { Failure } from '../failure.js';
+import type { SiteView } from '../quorum/site-view.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { ActorId } from '../versioning/actor.js';
@@ -12,6 +13,7 @@ import { decodeObject, type ObjectBytes, type Written } from '../versioning/code
 import { COLLECTION } from '../versioning/kinds.js';
 import { deletionClock, type LargeHeader } from '../versioning/large-collection.js';
 import { carriesEntries } from '../versioning/merging/element-entries.js';
+import type { Replaced } from '../versioning/merging/history.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
 import type { HiddenRows, Revision } from '../versioning/merging/revision.js';
 import { DELETED, entriesOfRow, SWEEPER, writtenRow } from '../versioning/merging/row-entries.js';
@@ -115,4 +117,9 @@ function tombstoneFor(
     undefined,
     revision,
   );
+}
+
+/** Whether the row tombstones of another site's deletion may still be on their way. */
+export function isInFlight(site: SiteView, address: Address, { at, by }: Replaced): boolean {
+  return at >= site.horizonOf(address) && !site.isLocalActor(by);
 }

@@ -7,9 +7,11 @@ import { type Growing, type Grown, Growth } from '../collections/growth.js';
 import { joinedRows } from '../collections/joined-rows.js';
 import { keyStateOf } from '../collections/key-state.js';
 import type { OneRow } from '../collections/one-row.js';
+import { isInFlight } from '../collections/row-removal.js';
 import type { Failure } from '../failure.js';
 import { unreachableQuorum } from '../quorum/key-placement.js';
 import { beforeWriting } from '../quorum/outcome.js';
+import type { SiteView } from '../quorum/site-view.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Written } from '../versioning/codec.js';
 import { type CollectionType, collectionClock, type Element } from '../versioning/collection.js';
@@ -23,7 +25,11 @@ import { entriesOf } from '../versioning/merging/element-sets.js';
 import type { Entry } from '../versioning/merging/entries.js';
 import { clockWith } from '../versioning/merging/entries.js';
 import { grownHeader } from '../versioning/merging/header-write.js';
+import type { Replaced } from '../versioning/merging/history.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
+import type { HiddenRows } from '../versioning/merging/revision.js';
+import { joinClocks } from '../versioning/object.js';
+import { stagedDots } from '../versioning/staged-rows.js';
 import type { Batch } from './batch.js';
 import { LEADER_GONE } from './locked-key.js';
 import type { Slot } from './slot.js';
@@ -60,7 +66,7 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
     elements: () => live.each(),
     deferred: live.deferred ?? [],
     withEntries: merges && revised !== undefined ? elementsWithEntries(type, live, revised) : [],
-    removed: replaced && { clock: replaced.header.hidden, isAwaiting: replaced.isAwaiting },
+    removed: replaced && removedRowsOf(quorum.site, slot, replaced),
     rowsWithHeaderMax,
   };
   const growth = new Growth(quorum, source, batch.strict?.stagedRows(address) ?? source, () => batch.keepAlive());
@@ -88,6 +94,13 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
   if (slot.remoteLeader === undefined) large.sync.markSynced(address);
   quorum.paths.conversion++;
   return withoutDuplicates([...removedRows, ...grown.rows, ...joined]);
+}
+
+/** A new header must not show the rows of an earlier deletion whose tombstones have not arrived yet. */
+function removedRowsOf(site: SiteView, slot: Slot, replaced: Replaced): HiddenRows {
+  const { header, isAwaiting } = replaced;
+  if (!isAwaiting || !isInFlight(site, slot.address, replaced)) return { clock: header.hidden, isAwaiting };
+  return { clock: [slot.keyClock, stagedDots(header.hidden)].reduce(joinClocks, header.hidden), isAwaiting };
 }
 
 function elementsWithEntries(

@@ -107,10 +107,10 @@ export class BaseVersions {
   }
 
   /** Returns the merged elements that differ from a base, or with `isAll` all of them. */
-  elements(isAll: boolean): MergedBase {
+  elements(isAll: boolean, flushedUpTo: number): MergedBase {
     const hidden = withoutCutoff(this.merged.header().hidden);
     const visible = (entries: readonly Entry[]): Entry[] =>
-      entries.filter((entry) => isMarker(entry) || !isObsolete(hidden, entry.dot));
+      entries.filter((entry) => isMarker(entry) || (!isObsolete(hidden, entry.dot) && entry.dot.counter > flushedUpTo));
     const all = new ElementVersions(this.merged.type, this.#sets());
     const elementOf = (name: string): BaseElement => {
       const versions = all.entriesIn(name);

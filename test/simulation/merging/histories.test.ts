@@ -8,6 +8,7 @@ import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
 import { hasHistory } from '../../../cluster/versioning/encoded.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import { DB } from '../row-name.js';
 import { Scenario } from '../scenario.js';
 import {
   caughtUp,
@@ -265,6 +266,38 @@ testHistories({
       await compare();
       await reap(a);
       assert.deepEqual(await counts(), [0, 0]);
+    },
+  },
+  'a key that is refilled before the row tombstones of its deletion arrive shows only the new members': {
+    async run() {
+      const [, a, b, c] = await linkedSites([LARGE, LARGE, LARGE]);
+      for (const line of ['sadd set p q r', 'sadd set s']) await send(c, line);
+      await caughtUp(a, b, c);
+      const release = holdBack(isElement);
+      try {
+        await send(b, 'del set');
+        await a.advance(1_000);
+        await send(a, 'sadd set x y z');
+        await expectAt([a], 'scard set', ':3');
+      } finally {
+        release();
+      }
+    },
+  },
+  'a base does not restore flushed counters': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      for (const field of 'pqr') await send(a, `hincrby hash ${field} 1`);
+      await caughtUp(a, b);
+      area.cut(a, b, FOREVER_MS);
+      await a.advance(100);
+      await a.waitFor(nodeOf(a).databases.flush([DB]));
+      await a.advance(2_000);
+      await send(b, 'hset hash g 1');
+      const rows = await rowsByKey({ scenario: b, machines: b.machines });
+      deliver({ scenario: a, machines: a.machines }, rows.get('hash') ?? []);
+      await a.advance(10);
+      await expectAt([a], 'hgetall hash', 'g 1');
     },
   },
   'the first write after an upgrade keeps the TTL that old siblings showed': {
