@@ -339,7 +339,7 @@ history('a leader that has the header of a grown list but no rows does not delet
   await s.endsWith({ [SMALL]: 'a b c d e f' });
 });
 
-history('a leader that pops all elements it has does not delete one that it has missed', { nodes: 5 }, async (s) => {
+history('a leader that pops all elements it has does not delete one that it has missed', LACKS_ROWS, async (s) => {
   s.scenario.cut(s.leader, s.third);
   assert.equal(await s.run(s.leader, 'RPUSH', LARGE, 'g'), ':7');
   await separateThird(s);

@@ -10,6 +10,7 @@ import { RECEIPT_MS } from '../../cluster/quorum/batches/limits.js';
 import { Receipts } from '../../cluster/quorum/batches/receipts.js';
 import { Tails } from '../../cluster/quorum/batches/tails.js';
 import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
+import { Horizon } from '../../cluster/quorum/horizon.js';
 import { OpenRequests } from '../../cluster/routing/open-requests.js';
 import { LOG } from '../../cluster/storage/cache/waiters.js';
 import { Replica } from '../../cluster/storage/replica/replica.js';
@@ -72,5 +73,8 @@ export const MUTATIONS = {
   'the fence of a batch': (t) => stubMethod(t, BatchReplica.prototype, 'isFenced', () => false),
   'the check for a restarted leader': (t) => stubMethod(t, LeaderSelection.prototype, 'termOf', () => 0),
   'the wait for a large record': (t) => stubMethod(t, Completion.prototype, 'whenSettled', async () => undefined),
-  'the check for unreachable rows': (t) => stubMethod(t, ReplicaSync.prototype, 'mayLackRows', () => false),
+  'the check for unreachable rows': (t) => {
+    stubMethod(t, ReplicaSync.prototype, 'mayLackRows', () => false);
+    stubMethod(t, Horizon.prototype, 'mayConflict', () => false);
+  },
 } satisfies Record<string, (t: ExecutionContext) => void>;
