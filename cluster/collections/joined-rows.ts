@@ -139,7 +139,10 @@ function rewritten(
   const rowClock = joinClocks(joinClocks(row.clock, converted), stored === null ? NO_MARKS : impliedClock(stored));
   const visible = row.entries.filter((entry) => isMarker(entry) || !isHidden(hidden, entry.dot));
   const entries = survivingValueEntries(type, { clock: rowClock, entries: visible }, { clock, entries: base.entries });
-  entries.push(...visible.filter((entry) => isMarker(entry) && !includesEntry(entries, entry)));
+  // A sibling that the header hides has not removed the entries that it still holds.
+  const unremoved = stored === null ? [] : entriesOfRow(type, siblingsIn(stored)).entries;
+  const kept = [...visible.filter(isMarker), ...base.entries.filter((entry) => includesEntry(unremoved, entry))];
+  for (const entry of kept) if (!includesEntry(entries, entry)) entries.push(entry);
   // A converted entry that the row lacks may still be on its way.
   const seen = without(
     base.seen,
