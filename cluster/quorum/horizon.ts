@@ -27,7 +27,7 @@ export interface HorizonDependencies {
   readonly peers: Pick<PeerSet, 'onAdded' | 'onRemoved' | 'values'>;
   readonly leaders: Pick<LeaderView, 'areAllCaughtUp'>;
   readonly site: SiteView;
-  /** The lowest W of any keyspace. So many unreachable nodes could acknowledge writes without this one. */
+  /** The lowest W of any keyspace. If at least this many nodes are unreachable, they can form a write quorum. */
   readonly writersMin: number;
   /** See `Upgrade.writesHistories`. */
   readonly format: { readonly writesHistories: boolean };

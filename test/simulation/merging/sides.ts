@@ -1,4 +1,4 @@
-/** The places at which a key can be written concurrently: linked sites, or the sides of a partitioned cluster. */
+/** Sets up concurrent writers: linked sites, or the two sides of a network partition. */
 import { addTo } from '../../../cluster/bytes/add-to.js';
 import type { FinalRow } from '../../../cluster/quorum/write-all.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
