@@ -32,6 +32,7 @@ import { type WritePath, writePathOf } from './write-path.js';
 
 const TOO_SLOW: Failure = { code: 'Overloaded', reason: 'the transaction took too long' };
 const UNDECIDED: Failure = { code: 'OutcomeUnknown', reason: 'the replicas became unreachable during the commit' };
+const NOT_STORED: Failure = { code: 'StoreFailed', reason: 'an earlier write to this key could not be stored' };
 
 type Done = (failure: Failure | undefined) => void;
 
@@ -190,7 +191,8 @@ export class Commit implements BatchListener {
   /** Ends a batch that writes nothing, once a replica has confirmed what it read. */
   #endReads(): void {
     const batch = this.batch;
-    if (batch.unverified.length > 0) {
+    if (this.#readsRejectedWrites) this.#abort(NOT_STORED);
+    else if (batch.unverified.length > 0) {
       batch.outlastTick();
       batch.locks.workingSinceUs = undefined;
       void this.#checks.verify().then((stale) => this.#abort(stale));
@@ -202,6 +204,15 @@ export class Commit implements BatchListener {
     }
   }
 
+  /** A retry would otherwise find nothing to do, and acknowledge a write that is only in memory. */
+  get #readsRejectedWrites(): boolean {
+    const { keyspaces, replica } = this.batch.deps.quorum;
+    if (!replica.isStoreFailing) return false;
+    return [...this.batch.slots.values()].some(
+      ({ address }) => keyspaces.ofRow(address).durability !== 'buffer' && replica.hasRejectedWrites(address),
+    );
+  }
+
   /**
    * A write that needs no witness is visible before it is durable. A job that may have read one replies only after it,
    * or a crash could undo what the job has shown.
@@ -211,7 +222,7 @@ export class Commit implements BatchListener {
     for (const { address } of this.batch.slots.values()) {
       const { w, durability } = quorum.keyspaces.ofRow(address);
       if (durability === 'buffer' || Math.min(w, placementOf(quorum, address).n) > 1) continue;
-      return quorum.replica.afterAwaitedWrites({ stored: () => this.done(undefined) }) !== STORED;
+      return quorum.replica.afterAwaitedWrites({ stored: this.done }) !== STORED;
     }
     return false;
   }

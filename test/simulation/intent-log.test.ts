@@ -74,6 +74,26 @@ test.serial('a transaction on a single node never shows a write that a crash the
   t.is(await scenario.run(machine, 'get', 'count'), '2');
 });
 
+test.serial('a retry is not acknowledged while the write that it repeats is only in memory', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([{ ...ROW, n: 1, r: 1, w: 1, durability: 'log' }], 1, { smallElementsMax: 2 });
+  const machine = scenario.node(1);
+  for (const key of ['large', 'other']) await scenario.run(machine, 'sadd', key, 'a', 'b', 'c');
+  const store = machine.incarnation?.store ?? t.fail('the node is down');
+  store.failWrites = 'the disk is broken';
+  const attempt = async (...words: string[]) => {
+    const request = scenario.command(machine, ...words);
+    await scenario.until('the reply', () => request.answer !== undefined);
+    return request.answer ?? '';
+  };
+  for (const key of ['small', 'small', 'large', 'large'])
+    t.regex(await attempt('sadd', key, 'new'), /StoreFailed|IOERR/);
+  t.is(await attempt('scard', 'other'), ':3');
+  store.failWrites = undefined;
+  await scenario.advance(10_000);
+  for (const key of ['small', 'large']) t.is(await attempt('sadd', key, 'new'), ':0');
+});
+
 test('a record whose last step fails is in doubt, unless it can be deleted', async (t) => {
   const isInDoubt = async (fails: (write: number) => boolean): Promise<boolean> => {
     let writes = 0;

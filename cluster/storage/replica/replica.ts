@@ -43,6 +43,7 @@ import { type RecordObserver, UNOBSERVED } from '../cache/record-observer.js';
 import { resizeCache } from '../cache/resize-cache.js';
 import { Space } from '../cache/space.js';
 import {
+  BUFFER,
   type Durability,
   type HeldWrite,
   LOG,
@@ -654,6 +655,17 @@ export class Replica {
   async writeDirty(): Promise<Failure | undefined> {
     const [queueFailure, bulkFailure] = await Promise.all([this.#queue.writeDirty(), this.#store.whenWritten()]);
     return queueFailure ?? bulkFailure;
+  }
+
+  /** Whether the store has failed to write the key's row or one of its element rows, so that a crash would undo that. */
+  hasRejectedWrites(owner: Address): boolean {
+    if (!this.isStoreFailing) return false;
+    if (this.#cache.find(owner)?.durable === BUFFER) return true;
+    for (const id of this.#cache.elements.of(owner.partition)) {
+      const { address, durable } = this.#cache.table.at(id);
+      if (durable === BUFFER && address.owner.name === owner.name) return true;
+    }
+    return false;
   }
 
   /** See `WriteQueue.afterAwaitedWrites`. */
