@@ -52,6 +52,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
   readonly strict: S;
   readonly large: LargeCollections<Preloader>;
   readonly routing: SessionDependencies;
+  readonly reader: KeyReader;
   readonly leading: LeaderWork;
   decodeProgram: ProgramDecoder | undefined;
   readonly #deps: BatchDependencies;
@@ -91,6 +92,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
     this.#grants = grants;
     this.strict = strict;
     this.large = large;
+    this.reader = locking.reader;
     this.routing = { ...routing, batcher: new RequestBatcher(routing), strict, databases };
     this.leading = {
       writes: quorum.writes,

@@ -617,7 +617,9 @@ export class ClusterNode {
       this.leadership,
       this.strict,
       // Without a command set there are no collections, so element rows need no special sweep.
-      ...(options.commands === undefined ? [] : [new ElementSweep(quorum, core.large, core.routing, this.#throttle)]),
+      ...(options.commands === undefined
+        ? []
+        : [new ElementSweep(quorum, core.large, { ...core.routing, reader: core.reader }, this.#throttle)]),
       catchUp,
       new DiskHeartbeat(world.timers, this.#identity, options.tombstoneGraceMs),
       new StampRounds(world, this.peers, forwarding),

@@ -23,7 +23,7 @@ import { refersToRows } from '../versioning/merging/history.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
 import { asPart } from '../versioning/merging/parts.js';
 import type { Revision } from '../versioning/merging/revision.js';
-import { hasSeen, isLive } from '../versioning/object.js';
+import { hasSeen, isLive, joinClocks } from '../versioning/object.js';
 import { isStagingActor } from '../versioning/staged-rows.js';
 import type { KeyState } from './data-type.js';
 import { elementsIn } from './element-rows.js';
@@ -76,20 +76,45 @@ export class Absorber {
       hasRows = failure ?? (await this.#hasLateRows(key, awaiting, source));
     }
     if (hasRows !== true) return hasRows === false ? object : hasRows;
+    return this.#writeHeader(key, awaiting, this.#revision(key));
+  }
+
+  /**
+   * Replaces the absorbed versions of a key with one header, once they are settled. Resolves to whether the rows are now
+   * the only version.
+   */
+  async consolidate(key: Locked): Promise<boolean> {
+    const merged = largeIn(this.#stateOf(key.address, key.object));
+    const versions = merged && new BaseVersions(merged);
+    if (merged === undefined || !versions?.areConcurrent) return true;
     const revision = this.#revision(key);
-    const written = writeHeader(awaiting, revision, awaiting.dot);
-    const revived = successorOf(this.quorum, object, undefined, [written], key.actor, undefined, revision.dot.counter);
-    if (revived === undefined) return TOO_MANY_ACTORS;
-    return (await source.put([finalRow(address, revived)], undefined)) === undefined ? revived : NOT_MERGED;
+    if (Math.max(versions.at, merged.lifetime.cutoff) >= revision.settled) return false;
+    return !('code' in (await this.#writeHeader(key, merged, revision)));
+  }
+
+  async #writeHeader(
+    { address, object, actor }: Locked,
+    merged: MergedCollection,
+    revision: Revision,
+  ): Promise<ObjectBytes | Failure> {
+    const written = writeHeader(merged, revision, merged.dot);
+    const next = successorOf(this.quorum, object, undefined, [written], actor, undefined, revision.dot.counter);
+    if (next === undefined) return TOO_MANY_ACTORS;
+    const failure = await this.large.localRows(address).put([finalRow(address, next)], undefined);
+    return failure === undefined ? next : NOT_MERGED;
   }
 
   #stateOf(address: Address, object: ObjectBytes): KeyState {
     return keyStateOf(this.quorum, address, object, this.quorum.world.clock.nowMs());
   }
 
-  /** A header can cross a link before the rows of its base. They are then taken from the base. */
+  /**
+   * A header can cross a link before the rows of its base. They are then taken from the base, unless that is so old that
+   * a missing row may be a reaped tombstone: a new link sets the horizon back.
+   */
   #mayLackRows(address: Address, { at }: BaseVersions): boolean {
-    return at > 0 && at >= this.quorum.site.horizonOf(address);
+    const { hybridClock, site } = this.quorum;
+    return at > 0 && at >= site.horizonOf(address) && hybridClock.ageMs(at) < site.tombstoneGraceMs;
   }
 
   #isKnown(address: Address, versions: BaseVersions): boolean {
@@ -166,10 +191,10 @@ export class Absorber {
     return false;
   }
 
-  #revision({ address, actor }: Locked): Revision {
+  #revision({ address, object, actor }: Locked): Revision {
     const { horizon, hybridClock, replica, world } = this.quorum;
     const dot = { actor: readActor(actor, 0), counter: hybridClock.next() };
-    const hiddenRows = { clock: replica.elements.clock(address), isAwaiting: false };
+    const hiddenRows = { clock: joinClocks(clockIn(object), replica.elements.clock(address)), isAwaiting: false };
     const key = { absentOrigin: undefined, reapedBefore: undefined, hiddenRows, isManyRows: true };
     return { ...horizon.settling(address, dot.counter), dot, nowMs: world.clock.nowMs(), key };
   }

@@ -11,10 +11,16 @@ import { isLiveRecord } from '../storage/cache/record.js';
 import type { ActorId } from '../versioning/actor.js';
 import { actorBytes } from '../versioning/actor.js';
 import { clockIn, encodeObject, type ObjectBytes, siblingsIn } from '../versioning/codec.js';
-import type { CollectionType } from '../versioning/collection.js';
+import type { CollectionType, Element } from '../versioning/collection.js';
 import { joinBytes } from '../versioning/encoded.js';
 import type { BaseElement, MergedBase } from '../versioning/merging/base.js';
-import { arePlain, carriesEntries, readElement, survivingValueEntries } from '../versioning/merging/element-entries.js';
+import {
+  arePlain,
+  carriesEntries,
+  hasRunningTtl,
+  readElement,
+  survivingValueEntries,
+} from '../versioning/merging/element-entries.js';
 import { areSameEntries, clockWith, type Entry, includesEntry, isMarker } from '../versioning/merging/entries.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
 import type { Revision } from '../versioning/merging/revision.js';
@@ -148,9 +154,7 @@ function rewritten(
     base.seen,
     base.entries.filter((entry) => !includesEntry(entries, entry)),
   );
-  const read = (some: readonly Entry[]) => readElement(type, base.name, some, revision.nowMs);
-  // The row must stay live if a deadline of the key hides the TTL that has ended the field.
-  const element = read(entries) ?? read(entries.filter((each) => isMarker(each) || !isObsolete(join.hidden, each.dot)));
+  const element = storedElement(base.name, entries, join);
   const isRevived = element !== undefined && stored !== null && !isLiveRecord(stored);
   if (!isRevived && areSameEntries(entries, visible) && covers(rowClock, seen)) return undefined;
   if (stored === null && element !== undefined && arePlain(type, entries, element) && seen.size === 1)
@@ -164,6 +168,20 @@ function rewritten(
   );
   const { actor, counter } = revision.dot;
   return successorOf(quorum, stored, undefined, [written], actorBytes(actor), undefined, counter) ?? TOO_MANY_ACTORS;
+}
+
+/** The row of an expired field stays live if a deadline or a deletion of the key can hide the TTL that has ended it. */
+function storedElement(
+  name: string,
+  entries: readonly Entry[],
+  { type, hidden, revision }: RowJoin,
+): Element | undefined {
+  const { nowMs } = revision;
+  const unexpired = entries.filter((each) => isMarker(each) || !isObsolete(hidden, each.dot));
+  const element = readElement(type, name, entries, nowMs) ?? readElement(type, name, unexpired, nowMs);
+  if (element !== undefined || !hasRunningTtl(entries, nowMs)) return element;
+  const expired = readElement(type, name, entries, 0);
+  return expired && { ...expired, expiryMs: Math.min(expired.expiryMs || nowMs, nowMs) };
 }
 
 /** What the siblings without a history have replaced. The dot of one with a history removes no entries. */

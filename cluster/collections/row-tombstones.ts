@@ -13,11 +13,11 @@ import {
   someHistory,
 } from '../versioning/encoded.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
-import { readElement } from '../versioning/merging/element-entries.js';
+import { hasRunningTtl, readElement } from '../versioning/merging/element-entries.js';
 import { isData, isMarker } from '../versioning/merging/entries.js';
 import { keepsField, rowHistoryOf } from '../versioning/merging/history.js';
 import { NO_MARKED_ENTRIES } from '../versioning/merging/idle-actors.js';
-import { absentRow, DELETED, entriesOfRow, SWEEPER } from '../versioning/merging/row-entries.js';
+import { absentRow, DELETED, entriesOfRow, freedRow, SWEEPER } from '../versioning/merging/row-entries.js';
 import { isSubtotal } from '../versioning/merging/subtotals.js';
 import type { Dot, Sibling, VersionVector } from '../versioning/object.js';
 import { isObsolete } from '../versioning/staged-rows.js';
@@ -67,9 +67,8 @@ export function withoutObsolete(
 }
 
 /**
- * Returns the tombstone for a hash field's row, or undefined unless the field has expired. It keeps the entries if a
- * concurrent renewal could bring them back, or if a later write needs them for its markers. Once that tombstone is settled,
- * returns one without them. `renewable` is undefined
+ * Returns the tombstone for a hash field's row, or undefined unless the field has expired. It keeps the entries while a
+ * concurrent renewal could bring them back, or a later write needs them for its markers. `renewable` is undefined
  * for format 10.
  */
 export function expiredField(
@@ -78,22 +77,22 @@ export function expiredField(
   nowMs: number,
   renewable: number | undefined,
 ): Written | undefined {
-  if (newestLiveSibling(object, 0) < 0) {
-    const isFreed = someHistory(object, keepsField) && highestCounter(object) < (renewable ?? 0);
-    return isFreed ? absentRow(NO_MARKED_ENTRIES) : undefined;
-  }
-  if (!hasHistory(object) && newestLiveSibling(object, nowMs) >= 0) return undefined;
+  const isSwept = newestLiveSibling(object, 0) < 0;
+  if (isSwept ? !someHistory(object, keepsField) : !hasHistory(object) && newestLiveSibling(object, nowMs) >= 0)
+    return undefined;
   const set = entriesOfRow('hash', siblingsIn(object));
+  const isSettled = highestCounter(object) < (renewable ?? 0);
+  const freed = freedRow(set);
+  if (isSwept) return isSettled ? freed : undefined;
   // A deletion or expiry of the key may have removed the TTL, and not the value.
   const left = set.entries.filter((entry) => isMarker(entry) || !isObsolete(hidden, entry.dot));
   if (hasHistory(object) && [set.entries, left].some((entries) => readElement('hash', '', entries, nowMs)))
     return undefined;
   if (renewable === undefined) return DELETED;
-  // A plain tombstone would also remove what this node has written to a small version that is not yet absorbed.
-  if (renewable === Number.POSITIVE_INFINITY) return absentRow(NO_MARKED_ENTRIES);
-  const isKept =
-    highestCounter(object) >= renewable || set.entries.some((entry) => isMarker(entry) || isSubtotal(entry));
-  return absentRow(isKept ? set : NO_MARKED_ENTRIES);
+  if (renewable === Number.POSITIVE_INFINITY) return freed;
+  // A deletion of the key only hides rows, and could not show a tombstone again.
+  if (!isSettled && hasRunningTtl(set.entries, nowMs)) return undefined;
+  return isSettled && !set.entries.some((entry) => isMarker(entry) || isSubtotal(entry)) ? freed : absentRow(set);
 }
 
 /** Returns a `mint` function for `withoutObsolete`. It reuses one counter for as long as that is high enough. */

@@ -19,10 +19,11 @@ import { BULK_ROWS_MIN } from '../storage/replica/limits.js';
 import { DISK_FULL, grows } from '../storage/replica/replica.js';
 import { siblingContentBytes } from '../versioning/codec.js';
 import { collectionTypeOf, elementCount } from '../versioning/collection.js';
-import { clockCounter, siblingsOffset, soleValue } from '../versioning/encoded.js';
+import { clockCounter, siblingsOffset, soleValue, someHistory } from '../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
-import { refreshHeader } from '../versioning/merging/header-write.js';
+import { refreshHeader, vacantHeader } from '../versioning/merging/header-write.js';
+import { isVacant } from '../versioning/merging/history.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
 import type { Batch } from './batch.js';
 import { convert } from './convert.js';
@@ -282,10 +283,12 @@ export class CommitRows {
     const dot = slot.nextDot();
     const isStale = dot.counter - clockCounter(object, slot.key.actor) > HEADER_REFRESH_MS * COUNTERS_PER_MS;
     // If the key may be written elsewhere, every commit rewrites the header, because any deletion may be concurrent.
-    if (isStale || held.stored.length > 1 || this.batch.deps.quorum.horizon.mayConflict(slot.address)) {
+    const mayConflict = held.stored.length > 1 || this.batch.deps.quorum.horizon.mayConflict(slot.address);
+    if (isStale || mayConflict || (someHistory(object, isVacant) && slot.manyRows?.isMissing === false)) {
       const { expiryMs, value } = held.newest;
+      const refresh = slot.manyRows?.isMissing === true ? vacantHeader : refreshHeader;
       const header = slot.writesHistories
-        ? refreshHeader(collectionTypeOf(value), held.stored, slot.revision(dot))
+        ? refresh(collectionTypeOf(value), held.stored, slot.revision(dot))
         : { tombstone: false, kind: LARGE, expiryMs, value };
       const failure = this.batch.replace(slot, header, dot.counter);
       if (failure !== undefined) return failure;

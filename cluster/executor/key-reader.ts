@@ -150,6 +150,19 @@ export class KeyReader {
     return keys;
   }
 
+  /** See `Absorber.consolidate`. The key must be locked. */
+  async consolidate(address: Address): Promise<boolean> {
+    const failure = await loadRows(this.quorum.replica, [address]);
+    const local = this.quorum.replica.peek(address);
+    if (failure !== undefined || local === undefined) return false;
+    if (local === null || siblingCount(local) === 1 || !hasHistory(local)) return true;
+    const { actor, object } = this.#locked(address, local, NOT_READ);
+    const absorbed = object && (await this.#absorber.absorb({ address, object, actor }));
+    return (
+      absorbed !== null && !('code' in absorbed) && this.#absorber.consolidate({ address, object: absorbed, actor })
+    );
+  }
+
   /** Encodes a header, omitting `grownFrom` during a rolling upgrade because protocol 11 nodes reject it. */
   encodeHeader(header: LargeHeader): Buffer {
     return encodeHeader(this.mayWriteFormat9() ? header : { ...header, grownFrom: new Map() });

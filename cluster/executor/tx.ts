@@ -13,7 +13,7 @@ import { NotLoaded } from '../collections/data-type.js';
 import type { CommandRequest, KeyCommand, Need, Work } from '../collections/key-command.js';
 import { runToCompletion } from '../collections/key-command.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
-import { CACHED_ROW_BYTES_MIN, REMOVED_ROWS_MAX } from '../collections/limits.js';
+import { CACHED_ROW_BYTES_MIN } from '../collections/limits.js';
 import type { LiveValue } from '../collections/live-value.js';
 import { ManyRows } from '../collections/many-rows.js';
 import { OneRow } from '../collections/one-row.js';
@@ -22,7 +22,6 @@ import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { beforeWriting } from '../quorum/outcome.js';
-import { highestSeen } from '../quorum/successor.js';
 import { Address } from '../ring/address.js';
 import { tryFastIncrement } from '../updates/increment.js';
 import type { Update } from '../updates/update.js';
@@ -34,11 +33,13 @@ import { type CollectionType, collectionTypeOf } from '../versioning/collection.
 import { keyExpiryMs } from '../versioning/key-expiry.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import { deletionClock } from '../versioning/large-collection.js';
+import { vacantHeader } from '../versioning/merging/header-write.js';
 import type { VersionVector } from '../versioning/object.js';
 import { joinClocks } from '../versioning/object.js';
 import { stagingActorsOf } from '../versioning/staged-rows.js';
 import type { KeyPrefetcher } from '../wire/messages.js';
 import type { Batch } from './batch.js';
+import { isHuge, isKnownEmpty, isOnlyHeader, mayBeEmpty, mayDelete, mayDeleteAfterRead } from './empty-collections.js';
 import type {
   ClientPut,
   CommandDone,
@@ -61,6 +62,7 @@ const PREVIOUS_UNKNOWN: Failure = {
 };
 const NEEDS_CLOCK: Need = { kind: 'clock' };
 const NEEDS_REMOVAL: Need = { kind: 'removal' };
+const NEEDS_COUNT: Need = { kind: 'names', names: [], isLookup: false };
 const NEEDS_ALL: Need = { kind: 'all' };
 const NO_KEYS: readonly Address[] = [];
 
@@ -177,6 +179,7 @@ export class Tx implements Keys {
   update(address: Address, change: Update, ranSince: number | undefined): UpdateOutcome | Failure {
     const slot = this.#slot(address, change);
     if (slot === undefined || (change.kind !== 'increment' && !this.#hasAllRows(slot))) return STUCK;
+    if (change.kind === 'expire' && mayBeEmpty(this.#batch, slot) && !this.#manyRows(slot, NEEDS_COUNT)) return STUCK;
     const failure = this.#batch.materialize(slot);
     if (failure !== undefined) return failure;
     let outcome = this.#apply(slot, change, ranSince);
@@ -244,6 +247,13 @@ export class Tx implements Keys {
     if (slot === undefined) return undefined;
     const live = this.#open(slot, command);
     if (this.isStuck) return undefined;
+    const isEmpty = live instanceof ManyRows && live.isMissing && command.type !== undefined;
+    return isEmpty && isKnownEmpty(this.#batch, slot)
+      ? this.#runOnEmpty(slot, live, command)
+      : this.#run(slot, live, command);
+  }
+
+  #run(slot: Slot, live: LiveValue | undefined, command: KeyCommand): Buffer | Work<Buffer | undefined> | undefined {
     const length = live?.log.length ?? 0;
     live?.log.beginCommand();
     try {
@@ -256,6 +266,37 @@ export class Tx implements Keys {
     }
   }
 
+  /** A write to an empty many-row collection creates a new key, so the old one is removed first. */
+  #runOnEmpty(slot: Slot, rows: ManyRows, command: KeyCommand): Buffer | undefined {
+    const isKeptByReads = !mayDeleteAfterRead(this.#batch, slot);
+    const undo = this.savepoint();
+    if (!this.#removeEmpty(slot)) return undefined;
+    const [object, length] = [slot.object, rows.log.length];
+    const running = this.#run(slot, this.#open(slot, command), command);
+    const reply = running === undefined || Buffer.isBuffer(running) ? running : runToCompletion(running);
+    const hasWritten = slot.object !== object || rows.log.length > length || slot.oneRow?.isChanged === true;
+    if (isKeptByReads && !hasWritten) undo();
+    return reply;
+  }
+
+  /** Deletes an empty many-row collection or, if its header must stay, its TTL. Returns false if the run is stuck. */
+  #removeEmpty(slot: Slot): boolean {
+    const batch = this.#batch;
+    const isDeleted = mayDelete(batch, slot);
+    if (isDeleted ? !this.#mayRemove(slot) : !slot.writesHistories) return !isDeleted;
+    const { stored, values } = slot.held;
+    const revision = slot.revision(slot.nextDot());
+    const failure = isDeleted
+      ? batch.replace(slot, tombstoneOf({ siblings: stored, values }, slot.updateContext()))
+      : batch.replace(
+          slot,
+          vacantHeader(slot.header.type, stored, revision, slot.rowClock.get(slot.actorId)),
+          revision.dot.counter,
+        );
+    if (failure !== undefined) this.#fail(failure);
+    return failure === undefined;
+  }
+
   /** A nested transaction runs inline. Its keys are either locked already or recorded as misses. */
   transact(_wanted: readonly WantedKey[], run: TransactionBody, done: (failure: Failure | undefined) => void): void {
     run(this, () => done(undefined));
@@ -263,7 +304,7 @@ export class Tx implements Keys {
 
   #apply(slot: Slot, change: Update, ranSince: number | undefined): UpdateOutcome | undefined {
     // A TTL for a collection without elements would later hide the concurrent writes of others.
-    const object = change.kind === 'expire' && this.#isOnlyHeader(slot) ? null : slot.object;
+    const object = change.kind === 'expire' && isOnlyHeader(this.#batch, slot) ? null : slot.object;
     if (ranSince !== undefined) return applyRetry(object, change, slot.updateContext(), ranSince);
     const { hybridClock } = this.#batch.deps.quorum;
     const isFast = change.kind === 'increment' && object !== null;
@@ -304,17 +345,9 @@ export class Tx implements Keys {
       if (staysLive) slot.oneRow = live;
       else if (live.isChanged) failure = batch.replace(slot, live.encode(), live.lastDot.counter);
     } else if (!staysLive && live instanceof ManyRows) {
-      const mayLackRows = slot.key.mayLackRows === true || batch.deps.large.sync.mayLackRows(slot.address);
-      if (batch.strict === undefined && mayLackRows) return reply;
-      // A deletion that cannot list its rows waits for those of other sites.
-      if ((!slot.writesHistories || this.#isHuge(slot)) && slot.awaitsRemoteRows()) return reply;
-      if (slot.writesHistories && live.log.length === length && this.#mayBeRefilled(slot)) return reply;
-      if (batch.deps.quorum.site.writeRefusal(slot.address) !== undefined) return reply;
-      // Delete the empty collection. This can also follow a read, if all elements have expired or a concurrent deletion
-      // has hidden them.
-      if (!this.#mayRemove(slot)) return undefined;
-      const { stored, values } = slot.held;
-      failure = batch.replace(slot, tombstoneOf({ siblings: stored, values }, slot.updateContext()));
+      // This can also follow a read, if all elements have expired or a concurrent deletion has hidden them.
+      const isRemoved = live.log.length > length || mayDeleteAfterRead(batch, slot);
+      if (isRemoved && !this.#removeEmpty(slot)) return undefined;
     }
     return failure === undefined ? reply : this.#fail(failure);
   }
@@ -392,31 +425,9 @@ export class Tx implements Keys {
     const { deps, strict } = this.#batch;
     const { horizon } = deps.quorum;
     if (!slot.writesHistories || strict !== undefined || !horizon.mayConflict(slot.address)) return true;
-    slot.removal ??= removalByClock(slot, horizon.of(slot.address), this.#isHuge(slot));
+    slot.removal ??= removalByClock(slot, horizon.of(slot.address), isHuge(this.#batch, slot));
     if (slot.removal === undefined) this.#recordNeed(slot, NEEDS_REMOVAL, true);
     return slot.removal !== undefined;
-  }
-
-  /** Whether further rows, or renewals of expired fields, may be on their way. A read must then delete nothing. */
-  #mayBeRefilled(slot: Slot): boolean {
-    const { large, quorum } = this.#batch.deps;
-    if (this.#batch.strict !== undefined || !quorum.horizon.mayConflict(slot.address)) return false;
-    // The sweep replaces expired fields with tombstones, which are dated after their deadlines.
-    if (large.verifiedSummary(slot)?.count !== 0) return true;
-    // The header's clock includes a passed deadline of the key.
-    const clocks = [slot.keyClock, slot.rowClock, slot.header.hidden];
-    return !quorum.horizon.hasPassed(slot.address, Math.max(...clocks.map(highestSeen)));
-  }
-
-  #isOnlyHeader(slot: Slot): boolean {
-    if (!slot.isManyRows) return false;
-    return (slot.manyRows?.size ?? this.#batch.deps.large.verifiedSummary(slot)?.count) === 0;
-  }
-
-  /** Whether a deletion cannot remove rows singly, because they are too many or this node lacks some. */
-  #isHuge(slot: Slot): boolean {
-    const { large } = this.#batch.deps;
-    return (large.verifiedSummary(slot)?.count ?? Number.POSITIVE_INFINITY) > REMOVED_ROWS_MAX;
   }
 
   /**

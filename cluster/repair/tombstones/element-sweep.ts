@@ -69,7 +69,7 @@ const OPEN_ONLY: KeyCommand = {
 };
 
 /** The dependencies that the sweep needs to serialise its work with client jobs on the same key. */
-interface SweepLocks extends Pick<LockDependencies, 'strict' | 'table'> {
+interface SweepLocks extends Pick<LockDependencies, 'reader' | 'strict' | 'table'> {
   readonly executor: Executor;
 }
 
@@ -122,9 +122,12 @@ export class ElementSweep extends BackgroundLoop {
 
   async #deleteExpired(elements: readonly Address[]): Promise<void> {
     const { horizon, replica, world } = this.node;
+    const [{ owner }] = elements;
+    // The TTL of a field also ends its versions in a small sibling, so it must be kept for as long as that is.
+    const isOnlyVersion = this.locks.strict.covers(owner) || (await this.locks.reader.consolidate(owner));
+    const renewable = isOnlyVersion ? replica.expiry.renewable(elements[0]) : 0;
     const nowMs = world.clock.nowMs();
-    const renewable = replica.expiry.renewable(elements[0]);
-    const hidden = hiddenBy(replica.peek(elements[0].owner) ?? null, nowMs) ?? NOTHING;
+    const hidden = hiddenBy(replica.peek(owner) ?? null, nowMs) ?? NOTHING;
     const rows = elements.flatMap((address): RowPut[] => {
       const object = replica.peek(address);
       const written = object && expiredField(object, hidden, nowMs, horizon.writesHistories ? renewable : undefined);

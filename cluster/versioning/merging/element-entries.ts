@@ -84,6 +84,11 @@ export function readElement(
   return { name, value, dot, expiryMs: expiryMsOf(lifetime) };
 }
 
+/** Whether an expired field has a TTL that has not passed. It then returns if a deletion removes the other TTLs. */
+export function hasRunningTtl(entries: readonly Entry[], nowMs: number): boolean {
+  return entries.some((entry) => isTtl(entry) && entry.deadlineMs > nowMs);
+}
+
 /**
  * Applies a write to the data among `entries`, and drops their TTLs. Data from before `cutoff` is removed. `value` is
  * the result that the client has seen.

@@ -9,9 +9,9 @@ import { EVERY_ACTOR, isStagingActor, stagedDots, withoutCutoff } from '../stage
 import { BaseVersions, encodeBase } from './base.js';
 import { isHeader, MergedCollection } from './collection-parts.js';
 import type { RevisedCollection } from './collection-write.js';
-import { type Base, encodeHistory, holdsOnlyTtls, NO_HISTORY } from './history.js';
+import { type Base, encodeHistory, type History, holdsOnlyTtls, NO_HISTORY } from './history.js';
 import { NO_MARKS, withEntries } from './idle-actors.js';
-import { storedExpiryMs, ttlsAfterWrite } from './lifetime.js';
+import { storedExpiryMs, type TtlsAfterWrite, ttlsAfterWrite } from './lifetime.js';
 import { asPart, type Part } from './parts.js';
 import type { Revision } from './revision.js';
 
@@ -71,7 +71,35 @@ export function writeHeader(
   origin: Dot | undefined,
   expiryMs?: number,
 ): Written {
+  const ttls = ttlsAfterWrite(merged.lifetime, revision.dot, revision.aheadMs, expiryMs);
+  return headerWith(merged, merged.header(), ttls, { origin }, revision);
+}
+
+/**
+ * Rule 1, for an empty collection that cannot be deleted: removes the key's TTLs. A hash also hides its writer's rows up
+ * to `ownUpTo`, since they can hold the TTLs of expired fields.
+ */
+export function vacantHeader(
+  type: CollectionType,
+  siblings: readonly Sibling[],
+  revision: Revision,
+  ownUpTo = 0,
+): Written {
+  const { aheadMs, dot, nowMs } = revision;
+  const merged = new MergedCollection(type, siblings.map(asPart), nowMs);
   const header = merged.header();
+  const own = type === 'hash' && ownUpTo > 0 ? new Map([[dot.actor, ownUpTo]]) : NO_MARKS;
+  const emptied = { ...header, hidden: joinClocks(header.hidden, own) };
+  return headerWith(merged, emptied, ttlsAfterWrite(undefined, dot, aheadMs), { isVacant: true }, revision);
+}
+
+function headerWith(
+  merged: MergedCollection,
+  header: LargeHeader,
+  { inherited, set }: TtlsAfterWrite,
+  marks: Pick<History, 'isVacant' | 'origin'>,
+  revision: Revision,
+): Written {
   const clocks = merged.smallParts.flatMap(({ sibling }) =>
     sibling.tombstone ? [] : [collectionClock(sibling.value)],
   );
@@ -80,10 +108,9 @@ export function writeHeader(
     hidden: withoutExpiredRows(header.hidden, revision),
     grownFrom: clocks.reduce<VersionVector>(joinClocks, header.grownFrom),
   });
-  const { inherited, set } = ttlsAfterWrite(merged.lifetime, revision.dot, revision.aheadMs, expiryMs);
   const { born, aheadMs } = inherited;
   const [own, base] = [withEntries(merged.own, set, revision), new BaseVersions(merged).joined(revision.settled)];
-  const history = encodeHistory({ origin, born, aheadMs, own, base }, revision.dot);
+  const history = encodeHistory({ ...marks, born, aheadMs, own, base }, revision.dot);
   return { tombstone: false, kind: LARGE, expiryMs: storedExpiryMs(inherited), value, history };
 }
 

@@ -85,6 +85,8 @@ export interface History {
   readonly elements?: ElementHistories | undefined;
   readonly base?: Base | undefined;
   readonly replaced?: Replaced | undefined;
+  /** The header of a collection whose last element was removed, and which could not be deleted. It has no TTL to pass on. */
+  readonly isVacant?: boolean | undefined;
 }
 
 /** A sibling as it was before it expired. Unless it `isWhole`, its data is gone. */
@@ -110,6 +112,9 @@ const IS_ROW = 512;
 const IS_EXPIRED = 1024;
 /** The tombstone of a row still has the data of its expired field. */
 const KEEPS_FIELD = 2048;
+const IS_VACANT = 4096;
+/** The tombstone of a row has only the clock of its expired field. */
+const IS_FREED = 8192;
 const FLAGS_BYTES = 2;
 const EXPIRED_BYTES = 4 + 1 + 1 + 8;
 const EXPECTED_BYTES = 128;
@@ -132,7 +137,8 @@ export function encodeHistory(history: History, dot: Dot, visible?: Buffer): Buf
     (elements?.size ? HAS.elements : 0) |
     (base ? HAS.base : 0) |
     (replaced ? HAS.replaced : 0) |
-    (subtotal ? HAS.ownSubtotal : 0);
+    (subtotal ? HAS.ownSubtotal : 0) |
+    (history.isVacant ? IS_VACANT : 0);
   const to = new FieldWriter(EXPECTED_BYTES).u16(flags);
   if (origin) writeDot(to, origin);
   to.u64(born);
@@ -173,13 +179,24 @@ export function historyOf({ dot, value, history }: Sibling): History | undefined
     const replaced = (flags & HAS.replaced) === 0 ? undefined : readReplaced(from);
     const own = (flags & HAS.ownSubtotal) === 0 ? stored : withSubtotal(stored, dot, from);
     from.end();
-    return { origin, born, aheadMs, reapedBefore, own, idleSince, elements, base, replaced };
+    return {
+      origin,
+      born,
+      aheadMs,
+      reapedBefore,
+      own,
+      idleSince,
+      elements,
+      base,
+      replaced,
+      isVacant: isVacant(history),
+    };
   });
 }
 
-export function encodeRowHistory(entries: MarkedEntries, visible: Buffer | undefined): Buffer {
+export function encodeRowHistory(entries: MarkedEntries, visible: Buffer | undefined, isFreed = false): Buffer {
   const keepsData = visible === undefined && entries.entries.some(isData);
-  const to = new FieldWriter(EXPECTED_BYTES).u16(IS_ROW | (keepsData ? KEEPS_FIELD : 0));
+  const to = new FieldWriter(EXPECTED_BYTES).u16(IS_ROW | (keepsData ? KEEPS_FIELD : 0) | (isFreed ? IS_FREED : 0));
   writeMarkedEntries(to, entries, visible);
   return to.finish();
 }
@@ -209,6 +226,14 @@ export function isRowHistory(history: Buffer): boolean {
 
 export function keepsField(history: Buffer): boolean {
   return (flagsIn(history) & KEEPS_FIELD) !== 0;
+}
+
+export function isFreed(history: Buffer): boolean {
+  return (flagsIn(history) & IS_FREED) !== 0;
+}
+
+export function isVacant(history: Buffer): boolean {
+  return (flagsIn(history) & IS_VACANT) !== 0;
 }
 
 /** Whether the history has a base or a replaced header, which the key's leader must compare with the rows. */

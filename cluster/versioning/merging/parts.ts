@@ -43,7 +43,8 @@ export function mergeOwnEntries(
 export function keyLifetime(parts: readonly Part[], own: EntrySet, nowMs: number, resets = false): Lifetime {
   const ttls: Ttl[] = own.entries.filter(isTtl);
   for (const { sibling, history, rank } of parts) {
-    if (!sibling.tombstone) ttls.push(ttlOf(sibling.dot, rank, keyExpiryMs(sibling), history.aheadMs, history.born));
+    if (sibling.tombstone || history.isVacant) continue;
+    ttls.push(ttlOf(sibling.dot, rank, keyExpiryMs(sibling), history.aheadMs, history.born));
   }
   return lifetimeOf(ttls, nowMs, resets);
 }

@@ -2,6 +2,7 @@
  * The entries of an element that has a row of its own. A row with one assignment needs no history, and a row without a
  * visible value is a tombstone that carries its entries. Pure.
  */
+
 import type { ActorId } from '../actor.js';
 import type { Written } from '../codec.js';
 import type { CollectionType, Element } from '../collection.js';
@@ -11,7 +12,7 @@ import { isSameDot, joinClocks, type Sibling, type VersionVector } from '../obje
 import { isHidden } from '../staged-rows.js';
 import { arePlain, plainEntries, readElement, survivingValueEntries } from './element-entries.js';
 import { type Entry, type EntrySet, isMarker } from './entries.js';
-import { encodeRowHistory, rowHistoryOf } from './history.js';
+import { encodeRowHistory, isFreed, rowHistoryOf } from './history.js';
 import {
   joinMarks,
   type MarkedClock,
@@ -49,7 +50,9 @@ export function entriesOfRow(
     clock: joinClocks(a.clock, b.clock),
     entries: survivingValueEntries(type, a, b),
   });
-  return { ...sets.reduce<EntrySet>(merge, NO_MARKED_ENTRIES), idleSince: joinMarks(sets) };
+  const removing = sets.filter((_, at) => !isFreedRow(siblings[at]));
+  const { entries } = removing.reduce<EntrySet>(merge, NO_MARKED_ENTRIES);
+  return { clock: sets.map(({ clock }) => clock).reduce(joinClocks), entries, idleSince: joinMarks(sets) };
 }
 
 export function elementOfRow(
@@ -87,6 +90,18 @@ export function writtenRow(
 
 export function absentRow(entries: MarkedEntries): Written & { readonly value: Buffer } {
   return { tombstone: true, expiryMs: 0, value: EMPTY, history: encodeRowHistory(entries, undefined) };
+}
+
+/**
+ * The tombstone of an expired field. Its clock keeps the field from returning out of the collection's base, but removes
+ * nothing from a concurrent renewal.
+ */
+export function freedRow(before: MarkedClock): Written {
+  return { ...DELETED, history: encodeRowHistory({ ...before, entries: [] }, undefined, true) };
+}
+
+function isFreedRow({ history }: Sibling): boolean {
+  return history !== undefined && isFreed(history);
 }
 
 function withoutHistory(type: CollectionType, sibling: Sibling): MarkedEntries {

@@ -8,6 +8,7 @@ import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
 import { hasHistory } from '../../../cluster/versioning/encoded.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import { isCaughtUp } from '../leaks.js';
 import { DB } from '../row-name.js';
 import { Scenario } from '../scenario.js';
 import {
@@ -208,6 +209,75 @@ testHistories({
       a.heal();
       await caughtUp(a, b);
       await expectAt([a, b], 'hgetall hash', 'p new');
+    },
+  },
+  'a new link does not bring back what was removed from a collection soon after it grew': {
+    async run() {
+      const [area, a] = await linkedSites([{ ...LOGGED, smallElementsMax: 2 }]);
+      const grow = async (key: string): Promise<void> => {
+        for (const line of ['x 1 y 2', 'p 3 q 4']) await send(a, `hset ${key} ${line}`);
+        for (const line of [`hdel ${key} x`, `hpexpire ${key} 300 FIELDS 1 y`]) await send(a, line);
+      };
+      await grow('old');
+      await passDays(area, a, 3);
+      await reap(a);
+      await grow('recent');
+      await a.advance(5_000);
+      const b = await area.add('b', LARGE);
+      const release = holdBack(isElement);
+      try {
+        assert.equal(await tryLink(b, a), undefined);
+        await a.advance(1_000);
+        for (const key of ['old', 'recent']) await expectAt([a], `hlen ${key}`, ':2');
+        await send(b, 'hlen old');
+      } finally {
+        release();
+      }
+      await caughtUp(a, b);
+      for (const key of ['old', 'recent']) await expectAt([a, b], `hgetall ${key}`, 'p 3 q 4');
+    },
+  },
+  'the TTL of a field ends its concurrent version in a small hash, although no command has merged them': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      area.cut(a, b, FOREVER_MS);
+      await send(a, 'hset hash f small');
+      for (const line of ['hset hash f large p 1 q 2', 'hexpire hash 10 FIELDS 1 f']) await send(b, line);
+      a.heal();
+      await a.advance(FREED_MS);
+      for (const site of [a, b]) await restartAll(site);
+      await expectAt([a, b], 'hgetall hash', 'p 1 q 2');
+    },
+  },
+  'a field of a large hash returns when a deletion removes the TTL that has ended it': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      await send(a, 'hset hash f old p 1 q 2');
+      await a.advance(30_000);
+      area.cut(a, b, FOREVER_MS);
+      await send(a, 'hset hash f new');
+      await send(b, 'hexpire hash 2 FIELDS 1 f');
+      const rows = await rowsByKey({ scenario: b, machines: b.machines });
+      deliver({ scenario: a, machines: a.machines }, rows.get('hash') ?? []);
+      await send(b, 'del hash');
+      await a.advance(12_000);
+      await expectAt([a], 'hexists hash f', ':0');
+      a.heal();
+      await caughtUp(a, b);
+      await expectAt([a, b], 'hgetall hash', 'f new');
+    },
+  },
+  'a large set that is emptied while W nodes are down does not pass its TTL on': {
+    async run() {
+      const cluster = await Scenario.begin(LOGGED.keyspaces, 5, { smallElementsMax: 2 });
+      await cluster.until('all nodes to catch up', () => cluster.machines.every(isCaughtUp));
+      const key = cluster.keyLedBy(cluster.node(1));
+      const others = cluster.machines.filter((machine) => !cluster.primariesOf(key).includes(machine));
+      for (const line of [`sadd ${key} a b c`, `expire ${key} 900`]) await send(cluster, line);
+      for (const machine of others) machine.crash('process');
+      await cluster.advance(5_000);
+      for (const line of [`srem ${key} a b c`, `sadd ${key} d`]) await send(cluster, line);
+      await expectAt([cluster], `ttl ${key}`, ':-1');
     },
   },
   'the expired fields of a large hash are freed': {

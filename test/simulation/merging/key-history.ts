@@ -3,23 +3,20 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KeyState } from '../../../cluster/collections/data-type.js';
 import { keyStateOf } from '../../../cluster/collections/key-state.js';
-import { newestDot, versionFingerprint } from '../../../cluster/versioning/encoded.js';
+import { newestDot } from '../../../cluster/versioning/encoded.js';
 import { LARGE } from '../../../cluster/versioning/kinds.js';
 import { isHeader } from '../../../cluster/versioning/merging/collection-parts.js';
 import { asPart } from '../../../cluster/versioning/merging/parts.js';
 import { newerDotFirst } from '../../../cluster/versioning/object.js';
 import type { Prng } from '../prng.js';
 import { runCommand } from '../run-handler.js';
-import { KEY, NEVER, Oracle, type Write } from './oracle.js';
+import { NEVER, Oracle, type Write } from './oracle.js';
 import type { Side } from './sides.js';
 import { type Contents, contentsOf, drawCommand, type Send, type ValueType } from './value-types.js';
 
 export const STEP_MS = 400;
 /** Deadlines lie between steps. Most pass during the next few, and the others during a cut or after it. */
 const TTL_STEPS = [1, 1, 2, 3, 5, 8, 40, 10_000, NEVER];
-
-const CUT_MS_MAX = 12_000;
-const EMPTY_HEADER = 'a command changed or left an empty large collection';
 
 export class KeyHistory {
   /** The writes that each side has seen. */
@@ -30,8 +27,6 @@ export class KeyHistory {
   comparisons = 0;
   readonly #log: string[] = [];
   readonly #deadlines: number[] = [];
-  /** Whether every write has long reached every side. */
-  #isSettled = false;
 
   constructor(
     readonly key: string,
@@ -46,24 +41,20 @@ export class KeyHistory {
     const { key, random, type } = this;
     const startMs = this.#nowMs;
     const oracle = this.#oracleAt(at, startMs);
-    this.#isSettled = false;
     const deadline = (): number => Math.floor(startMs / STEP_MS) * STEP_MS + (random.pick(TTL_STEPS) - 0.25) * STEP_MS;
     const command = drawCommand(type, { random, key, view: oracle.view, serial, deadline });
     if (command === undefined) return;
-    const emptyHeader = this.#emptyHeaderAt(at);
+    const wasLarge = this.#copiesAt(at).some(({ held }) => held.newest?.kind === LARGE);
     if (oracle.expired.some(({ by }) => by !== undefined) && this.#copiesAt(at).some(({ held }) => hasHeader(held)))
       this.limit ??= 'a write removed the expired increments of a large collection';
     const reply = await command.run(this.#sender(at, true));
     if (reply.startsWith('failed')) this.limit ??= `a command ${reply}`;
     if (this.#spansDeadline(startMs)) this.limit ??= 'a deadline passed during a command';
     for (const [index, action] of command.actions.entries()) {
-      const write = this.#oracleAt(at, startMs + index / 2).apply(action, this.#writerAt(at));
+      const write = this.#oracleAt(at, startMs + index / 2).apply(action, this.#writerAt(at), wasLarge);
       if (write !== undefined) this.seen[at].add(write);
-      if (write !== undefined && this.#deletesFieldTtl(write, oracle.view === undefined))
-        this.limit ??= 'a field may be swept before its TTL is deleted';
       if ('deadline' in action) this.#deadlines.push(action.deadline);
     }
-    if (this.#emptyHeaderAt(at) !== emptyHeader) this.limit ??= EMPTY_HEADER;
   }
 
   received(at: number, writes: Iterable<Write>, from: string): void {
@@ -75,19 +66,16 @@ export class KeyHistory {
     const all = this.seen.flatMap((writes) => [...writes]);
     for (const writes of this.seen) for (const write of all) writes.add(write);
     this.#log.push(`${this.#nowMs} all sides have all writes${isSettled ? ', which are settled' : ''}`);
-    this.#isSettled = isSettled;
   }
 
   /** Resolves to what the side shows, or to undefined if that may have changed during the read. */
   async check(at: number): Promise<object | undefined> {
     const startMs = this.#nowMs;
     const oracle = this.#oracleAt(at, startMs);
-    const emptyHeader = this.#emptyHeaderAt(at);
     const send = this.#sender(at, false);
     const contents = await this.type.read(send, this.key);
     const shown = await describe(contents, async () => Number((await send('pexpiretime', this.key)).slice(1)));
     if (this.#spansDeadline(startMs)) return undefined;
-    if (!this.#isSettled && this.#emptyHeaderAt(at) !== emptyHeader) this.limit ??= EMPTY_HEADER;
     if (this.limit !== undefined) return shown;
     const deadline = oracle.view?.deadline;
     this.comparisons++;
@@ -115,19 +103,6 @@ export class KeyHistory {
 
   #spansDeadline(startMs: number): boolean {
     return this.#deadlines.some((deadline) => deadline >= startMs && deadline <= this.#nowMs + 1);
-  }
-
-  /** Whether the write deletes a hash that is large somewhere, and with it a field TTL that ends during the cut. */
-  #deletesFieldTtl({ removes, adds }: Write, isAbsent: boolean): boolean {
-    const endsSoon = removes.some(({ name, ttl }) => name !== KEY && ttl && ttl.deadline < this.#nowMs + CUT_MS_MAX);
-    const isLarge = this.sides.some((_, at) => this.#copiesAt(at).some(({ held }) => hasRows(held)));
-    return endsSoon && (isAbsent || adds.length === 0) && isLarge;
-  }
-
-  /** Identifies the version of the key, if that is a large collection without elements. */
-  #emptyHeaderAt(at: number): number | undefined {
-    const header = this.#copiesAt(at).find(({ held }) => held.newest?.kind === LARGE);
-    return header && !this.#oracleAt(at, this.#nowMs).view ? versionFingerprint(header.object) : undefined;
   }
 
   #copiesAt(at: number) {
@@ -177,10 +152,6 @@ export class KeyHistory {
 
 function hasHeader({ stored }: KeyState): boolean {
   return stored.map(asPart).some(isHeader);
-}
-
-function hasRows(held: KeyState): boolean {
-  return hasHeader(held) || held.stored.some((sibling) => asPart(sibling).history.replaced !== undefined);
 }
 
 async function describe(contents: Contents, deadline: () => Promise<number | undefined>): Promise<object> {

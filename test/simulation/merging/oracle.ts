@@ -104,10 +104,14 @@ export class Oracle {
     return this.#facts.filter((fact) => fact.ttl === undefined && !shown.includes(fact));
   }
 
-  /** Rule 5: returns undefined for a command that changes nothing because it finds nothing. */
-  apply(action: Action, writer: string): Write | undefined {
+  /**
+   * Rule 5: returns undefined for a command that changes nothing because it finds nothing. `DEL` does find a large
+   * collection without elements, and so is a write to an expired key.
+   */
+  apply(action: Action, writer: string, isLarge: boolean): Write | undefined {
+    if (this.#findsNothing(action) && !(isLarge && action.kind === 'delete')) return undefined;
     const effect = this.#effectOf(action, writer);
-    return effect && { ...effect, saw: this.#seen };
+    return { ...effect, saw: this.#seen };
   }
 
   /** Rule 2. An older origin lives on in the writes that no other has seen. */
@@ -123,14 +127,13 @@ export class Oracle {
     return [...new Set(values.flat().map(String))];
   }
 
-  #effectOf(action: Action, writer: string): Omit<Write, 'saw'> | undefined {
+  #effectOf(action: Action, writer: string): Omit<Write, 'saw'> {
     const { now: time, view } = this;
     const fact = (name: string, rest: Partial<Fact>): Fact => ({ name, time, writer, ...rest });
     if (action.kind === 'set') {
       const ttl = { deadline: action.deadline, born: time, isSet: false };
       return { origin: time, removes: [], adds: [fact(TEXT, { value: action.value }), fact(KEY, { ttl })] };
     }
-    if (this.#findsNothing(action)) return undefined;
     if (action.kind === 'delete' && this.isString) return { origin: time, removes: [], adds: [] };
     if (action.kind === 'delete' || (action.kind === 'remove' && Object.keys(view?.fields ?? {}).length === 1))
       return { origin: this.#origin, removes: this.#facts, adds: [] };

@@ -32,7 +32,11 @@ async function withOrphanedRows(
     const object = encodeObject({ clock: new Map([[ACTOR, dot.counter]]), siblings: [sibling] });
     node.replica.merge(address, object, BUFFER, { stored: () => undefined });
   }
-  return { scripted, owner, sweep: new ElementSweep(node, core.large, core.routing, THROTTLE) };
+  return {
+    scripted,
+    owner,
+    sweep: new ElementSweep(node, core.large, { ...core.routing, reader: core.reader }, THROTTLE),
+  };
 }
 
 test('the rows of a replaced collection are deleted though counters are a year ahead of the time of day', async (t) => {
