@@ -322,7 +322,7 @@ export class ClusterNode {
     this.sites = options.site && this.#createSites(startup, options, options.site, repair);
     repair.rounds.otherSites = this.sites?.reaping;
     const catchUp = this.#createCatchUp();
-    replica.onMissedWrite = () => catchUp.missedWrite();
+    replica.onMissedWrite = (isInDoubt) => catchUp.missedWrite(isInDoubt);
     const view = { catchUp, keyspaces, routes, leaders: this.#leaders, membership };
     this.copies = new Copies({ ...view, replica, hints: this.hints, strict: this.strict });
     this.readiness = new Readiness({

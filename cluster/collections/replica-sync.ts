@@ -73,7 +73,7 @@ export class ReplicaSync {
     const { targets, n, written } = placementOf(this.#node, address);
     const { w, sloppy } = this.#node.keyspaces.ofRow(address);
     const holders = Math.min(targets.length, sloppy ? written + n : written);
-    return holders - countReachable(targets, 0, holders) < w;
+    return holders - countReachable(targets, 0, holders) < (this.#node.replica.mayLackOwnWrites ? 1 : w);
   }
 
   /** Records that the leader has compared the rows, or has just written all of them itself. */
@@ -128,7 +128,7 @@ export class ReplicaSync {
     const { count } = await replica.elements.summary(address);
     const asksAll = count < this.#node.thresholds.comparedWithAllBelow || this.#missed.has(address.name);
     const fetchesHints = mayExchange && (asksAll || !leaders.areAllCaughtUp);
-    const lacksHinted = fetchesHints && (await this.#catchUp(address)).areRefused;
+    if (fetchesHints && (await this.#catchUp(address)).areRefused) return false;
     // Any W primaries may be the only ones with a row. That matters if R + W <= N, or if this node is not a primary.
     const wanted = Math.max(needed, peers.length + 1 - keyspaces.ofRow(address).w);
     let agreed = 0;
@@ -138,9 +138,9 @@ export class ReplicaSync {
     }
     if (agreed < (mayExchange ? needed : wanted)) return false;
     if (mayExchange && asksAll) await this.#compareWithTransitional(address);
-    if (!lacksHinted) this.#missed.delete(address.name);
+    this.#missed.delete(address.name);
     this.markSynced(address, ledSinceUs);
-    const isComplete = agreed >= wanted && !lacksHinted && reachedAllWrites && this.#reachesAllWrites(address);
+    const isComplete = agreed >= wanted && reachedAllWrites && this.#reachesAllWrites(address);
     if (!isComplete) this.#partial.add(address.name);
     return true;
   }

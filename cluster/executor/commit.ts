@@ -79,7 +79,11 @@ export class Commit implements BatchListener {
     const { deps, unverified } = this.batch;
     this.#owesUnlocks = false;
     this.#mayBeApplied = mayBeApplied;
-    if (mayBeApplied) unverified.length = 0;
+    if (mayBeApplied) {
+      unverified.length = 0;
+      // A witness that restarts keeps its rows, but no longer completes the record.
+      deps.quorum.replica.noteCommitInDoubt();
+    }
     const mayPut = refusal === 'declined' && unverified.length === 0 && !deps.batches.features.hasCommitRecords;
     if (mayPut) void this.#putLegacy();
     else this.#abort(this.#checks.failureOf(refusal));

@@ -296,7 +296,8 @@ for (const origin of ['that node', 'another node']) {
       await scenario.advance(delayMs);
       scenario.fillDisk(full, true);
       await scenario.until('the push', () => push.answer !== undefined);
-      if (scenario.machines.some(({ node }) => node?.hints.count !== 0)) hinted++;
+      const isHinted = scenario.machines.some(({ node }) => node?.hints.count !== 0);
+      if (isHinted) hinted++;
       const pop = scenario.transact(client, [list, scenario.keyLedBy(client)], async (within) => {
         await call(within, 'LPOP', list, '8');
       });
@@ -304,7 +305,8 @@ for (const origin of ['that node', 'another node']) {
       scenario.fillDisk(full, false);
       await scenario.advance(15_000);
       const left = await scenario.run(full, 'LRANGE', list, '0', '-1');
-      t.deepEqual([pop.answer, left], ['done', push.answer === ':10' ? 'x y' : '*0']);
+      const popped = ['done', push.answer === ':10' ? 'x y' : '*0'];
+      t.deepEqual([pop.answer, left], isHinted ? ['StoreFailed', 'a b c d e f g h x y'] : popped);
     }
     t.true(hinted > 0);
   });

@@ -40,6 +40,8 @@ export class CatchUp implements BackgroundTask {
   #unsynced = new Set<NodeId>();
   #missedWrites = 0;
   #resyncing: Promise<void> | undefined;
+  /** Whether a missed write may be on a single node, so that the current resync must cover all of them. */
+  #isInDoubt = false;
 
   constructor(private readonly deps: CatchUpDependencies) {
     this.#pause = new Pause(deps.timers);
@@ -56,10 +58,11 @@ export class CatchUp implements BackgroundTask {
   }
 
   /**
-   * Call when the local replica rejects a write. Hints do not cover it, because the node is reachable. Resolves once it
-   * is recovered.
+   * Call when the local replica rejects a write, or lacks one of its own that `isInDoubt`. Hints do not cover it, because
+   * the node is reachable. Resolves once it is recovered.
    */
-  missedWrite(): Promise<void> | undefined {
+  missedWrite(isInDoubt = false): Promise<void> | undefined {
+    this.#isInDoubt ||= isInDoubt;
     this.#missedWrites++;
     if (!this.#isStopped) this.#resyncing ??= this.#resync();
     return this.#resyncing;
@@ -137,6 +140,7 @@ export class CatchUp implements BackgroundTask {
       waitMs = Math.min(2 * waitMs, RESYNC_WAIT_MS_MAX);
     }
     this.#resyncing = undefined;
+    this.#isInDoubt = false;
   }
 
   /** Returns whether enough peers were synced. Gives up at the first rejection beyond the `missed` ones. */
@@ -147,7 +151,7 @@ export class CatchUp implements BackgroundTask {
       if (this.#isStopped || missed !== this.#missedWrites) return false;
       if (peer.reachable() && (await this.#syncWith(peer))) synced++;
     }
-    return synced >= memberCount() - (needsAllPeers ? 1 : writersMin);
+    return synced >= memberCount() - (needsAllPeers || this.#isInDoubt ? 1 : writersMin);
   }
 
   async #syncWith(peer: Peer): Promise<boolean> {

@@ -33,6 +33,7 @@ import { hasKind, someHistory } from '../../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import { decodeHeader } from '../../versioning/large-collection.js';
+import { withoutSettledBase } from '../../versioning/merging/base.js';
 import { refersToRows } from '../../versioning/merging/history.js';
 import type { Sibling } from '../../versioning/object.js';
 import { type Dot, hasSeen, isLive, type VersionVector } from '../../versioning/object.js';
@@ -151,7 +152,8 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   async #sweepAll(): Promise<void> {
-    const { elements, space } = this.node.replica;
+    const { horizon, hybridClock, replica } = this.node;
+    const { elements, space } = replica;
     for (let waitedMs = 0; await this.pause.sleep(SWEEP_FULL_PERIOD_MS); ) {
       waitedMs += SWEEP_FULL_PERIOD_MS;
       const isDue = waitedMs >= SWEEP_PERIOD_MS;
@@ -162,6 +164,8 @@ export class ElementSweep extends BackgroundLoop {
       this.#sweptHeaders = new Map([...this.#sweptHeaders].filter(([name]) => names.has(name)));
       this.#settled.retain(names);
       for (const owner of owners) {
+        const { settled } = horizon.settling(owner, hybridClock.nowUs());
+        replica.shrink(owner, (header) => withoutSettledBase(header, settled));
         if (this.#isLeader(owner) && !(await this.#isCleanLocally(owner))) await this.#sweep(owner);
         if (this.pause.isStopped) return;
       }

@@ -3,6 +3,7 @@
 import { copyBytes } from '../../bytes/short-bytes.js';
 import type { Clock } from '../../ports/clock.js';
 import { type Address, isElement, type KeyCursor, type RowCursor } from '../../ring/address.js';
+import type { ObjectBytes } from '../../versioning/codec.js';
 import { siblingsIn, siblingValueBytes, type Written } from '../../versioning/codec.js';
 import { tombstoneClock } from '../../versioning/collection.js';
 import {
@@ -305,6 +306,14 @@ export class RecordWriter {
       return;
     }
     const left = isElement(entry) ? record : this.#withoutExpired(entry, record);
+    if (left !== record) this.install(entry, left, objectLength(left), BUFFER, NO_WAITER);
+  }
+
+  /** See `Replica.shrink`. */
+  shrink(entry: Entry, shrunk: (object: ObjectBytes) => ObjectBytes): void {
+    const { record } = entry;
+    if (record === undefined || entry.loading || this.#watermarks.isFlushed(entry.db, record)) return;
+    const left = shrunk(record);
     if (left !== record) this.install(entry, left, objectLength(left), BUFFER, NO_WAITER);
   }
 

@@ -165,12 +165,12 @@ export class Replica {
   /** Tells write listeners that the row comes from another site. */
   isMergingFromLink = false;
   /** Called when this replica may have missed a write that other nodes have stored. Resolves once it is recovered. */
-  onMissedWrite: () => Promise<void> | undefined = () => undefined;
+  onMissedWrite: (isInDoubt?: boolean) => Promise<void> | undefined = () => undefined;
   /** A value with a later expiry cannot have expired yet, so reading it needs no clock check. */
   #soonMs = Number.POSITIVE_INFINITY;
   #refusedWrites = 0;
-  /** Whether writes that were rejected for lack of space have yet to be recovered. */
-  #lackedSpace = false;
+  /** Whether writes that this node may have led have yet to be recovered. */
+  #lacksOwnWrites = false;
   #closed = false;
 
   /** `recovered` holds the journal rows found in `disk` after a crash. */
@@ -348,6 +348,12 @@ export class Replica {
   /** Drops the entry's expired values. */
   dropExpired(entry: Entry): void {
     if (!this.#closed) this.#writer.dropExpired(entry);
+  }
+
+  /** Replaces a cached object with a smaller form of the same version. */
+  shrink(address: Address, shrunk: (object: ObjectBytes) => ObjectBytes): void {
+    const entry = this.#closed ? undefined : this.#cache.peek(address);
+    if (entry !== undefined) this.#writer.shrink(entry, shrunk);
   }
 
   /** Call several times per second. The cached time lets most reads of expiring keys skip the clock. */
@@ -621,9 +627,14 @@ export class Replica {
     return this.#store.diskSpace.isLow;
   }
 
-  /** HOT PATH. Whether this replica may lack even the writes that its node has led, because its disk is or was full. */
+  /** HOT PATH. Whether this replica may lack even the writes that its node has led, after a full disk or a commit in doubt. */
   get mayLackOwnWrites(): boolean {
-    return this.#lackedSpace || this.isDiskShort;
+    return this.#lacksOwnWrites || this.isDiskShort;
+  }
+
+  /** Call when this node has not stored its own commit, which another node may have accepted. */
+  noteCommitInDoubt(): void {
+    this.#lackOwnWritesUntil(this.onMissedWrite(true));
   }
 
   /** Whether a write of the row would be rejected because the disk is nearly full. */
@@ -743,16 +754,19 @@ export class Replica {
     return this.#queue.isFailing ? CAN_NOT_WRITE : TOO_MUCH_DIRTY;
   }
 
+  #lackOwnWritesUntil(recovered: Promise<void> | undefined): void {
+    if (recovered === undefined || this.#lacksOwnWrites) return;
+    this.#lacksOwnWrites = true;
+    void recovered.then(() => {
+      this.#lacksOwnWrites = false;
+    });
+  }
+
   /** A merge comes from another node. Other writes begin here, and are not replicated if they are rejected. */
   #refuse(failure: Failure, waiter: WriteWaiter, isMerge = false): typeof REFUSED {
     this.#refusedWrites++;
     const recovered = isMerge ? this.onMissedWrite() : undefined;
-    if (recovered !== undefined && failure === DISK_FULL && !this.#lackedSpace) {
-      this.#lackedSpace = true;
-      void recovered.then(() => {
-        this.#lackedSpace = false;
-      });
-    }
+    if (failure === DISK_FULL) this.#lackOwnWritesUntil(recovered);
     this.#endOfTick.add(() => waiter.stored(failure));
     return REFUSED;
   }

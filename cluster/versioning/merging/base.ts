@@ -7,7 +7,10 @@
  *   base:  collection, as bytes (`../collection.ts`) | element histories (`history.ts`)
  * ```
  */
+
 import { FieldReader, FieldWriter, MalformedFields, tryDecode } from '../../bytes/byte-fields.js';
+import type { ObjectBytes } from '../codec.js';
+import { decodeObject, encodeObject } from '../codec.js';
 import {
   type CollectionType,
   collectionError,
@@ -15,6 +18,7 @@ import {
   type Element,
   encodeCollection,
 } from '../collection.js';
+import { siblingCount, someHistory } from '../encoded.js';
 import { decodeHeader } from '../large-collection.js';
 import { hasSeen, joinClocks, type VersionVector } from '../object.js';
 import { isObsolete, withoutCutoff } from '../staged-rows.js';
@@ -22,7 +26,15 @@ import type { MergedCollection } from './collection-parts.js';
 import { readElement } from './element-entries.js';
 import { type ElementSet, ElementVersions, elementSetOf, historyFor } from './element-sets.js';
 import { areSameEntries, clockWith, type Entry, isMarker } from './entries.js';
-import { type Base, type ElementHistory, readElementHistories, writeElementHistories } from './history.js';
+import {
+  type Base,
+  type ElementHistory,
+  encodeHistory,
+  historyOf,
+  readElementHistories,
+  refersToRows,
+  writeElementHistories,
+} from './history.js';
 import { NO_MARKS } from './idle-actors.js';
 import type { Part } from './parts.js';
 
@@ -150,4 +162,20 @@ export function decodeSet({ bytes }: Base): ElementSet {
     return { ...decodeCollection(collection), histories: readElementHistories(from) };
   });
   return set ?? { clock: NO_MARKS, elements: [], histories: new Map() };
+}
+
+/**
+ * Drops a header's base once it is settled. The version stays the same, so each replica does this by itself, and `WATCH`
+ * sees no change. Returns the same buffer if there is nothing to drop.
+ */
+export function withoutSettledBase(object: ObjectBytes, settled: number): ObjectBytes {
+  if (siblingCount(object) !== 1 || !someHistory(object, refersToRows)) return object;
+  const { clock, siblings } = decodeObject(object);
+  const [header] = siblings;
+  const history = header.tombstone ? undefined : historyOf(header);
+  if (history?.base === undefined || history.base.at >= settled) return object;
+  return encodeObject({
+    clock,
+    siblings: [{ ...header, history: encodeHistory({ ...history, base: undefined }, header.dot) }],
+  });
 }
