@@ -81,24 +81,6 @@ test.serial('--can-stop exits with 3 if there is no copy to spare, and with 1 if
   t.regex(refused.errorOutput, /NOPERM .*dynamo\|canstop/);
 });
 
-test.serial('the first node of a grown cluster does not serve as an empty cluster after losing its disk', async (t) => {
-  const cluster = await TestCluster.start({
-    nodeCount: 1,
-    args: ['--partitions', '8', '--transfer-settle-ms', '1000'],
-  });
-  t.teardown(() => cluster.close());
-  const first = cluster.node(0);
-  await sendCommand(first.port, 'SET', 'key', 'value');
-  await waitForExitCode(0, (await cluster.join()).port);
-  await first.kill();
-  removeDir(dirOf(first));
-  void first.launch();
-  await waitUntil('the node serves a read', READY_MS, async () => {
-    t.is(await sendCommand(first.port, 'GET', 'key'), 'value');
-    return true as const;
-  });
-});
-
 longTest('no key is lost if every disk is replaced under load as soon as the last node is ready', async (t) => {
   const main = new URL('../../scripts/bench/refill/main.js', import.meta.url).pathname;
   const { code, output, errorOutput } = await runProgram(process.execPath, [main, '--keys', 20_000, '--rate', 200]);

@@ -141,6 +141,20 @@ test.serial('a node that joins a healthy cluster does not refill, and no copy is
   });
 });
 
+test.serial('the first node of a grown cluster does not serve as an empty cluster after losing its disk', async (t) => {
+  const scenario = await begin([LOGGED], 1);
+  const first = scenario.node(1);
+  await scenario.run(first, 'set', 'key', 'value');
+  scenario.join();
+  await until(scenario, () => scenario.node(2).node?.copies.own(3).length === 8 && shortAt(first) === 0);
+  await scenario.emptyDisk(first, DETECTED_MS);
+  await until(scenario, () => first.node !== undefined);
+  await scenario.waitFor(first.node?.whenClusterKnown() ?? Promise.resolve());
+  t.not(await scenario.tryRun(first, 'get', 'key'), '');
+  await until(scenario, () => stateOf(first) === 'ready');
+  t.is(await scenario.run(first, 'get', 'key'), 'value');
+});
+
 test.serial('with one node down, another can stop exactly if they share no partition', async (t) => {
   const scenario = await begin([LOGGED], 7);
   const [down, ...others] = scenario.machines;
