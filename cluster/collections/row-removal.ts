@@ -8,20 +8,23 @@ import type { Failure } from '../failure.js';
 import type { SiteView } from '../quorum/site-view.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
+import { isLiveRecord } from '../storage/cache/record.js';
 import type { ActorId } from '../versioning/actor.js';
-import { decodeObject, type ObjectBytes, type Written } from '../versioning/codec.js';
+import { decodeObject, type ObjectBytes, siblingsIn, type Written } from '../versioning/codec.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import { deletionClock, type LargeHeader } from '../versioning/large-collection.js';
 import { carriesEntries } from '../versioning/merging/element-entries.js';
+import { isMarker } from '../versioning/merging/entries.js';
 import type { Replaced } from '../versioning/merging/history.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
 import type { HiddenRows, Revision } from '../versioning/merging/revision.js';
 import { DELETED, entriesOfRow, SWEEPER, writtenRow } from '../versioning/merging/row-entries.js';
 import { isSubtotal, keepOnly, SUBTOTAL_IDLE, withoutSpentMarkers } from '../versioning/merging/subtotals.js';
 import { covers, joinClocks, observeDot, type VersionVector } from '../versioning/object.js';
-import { EVERY_ACTOR, stagedDots, stagingActorsOf } from '../versioning/staged-rows.js';
+import { EVERY_ACTOR, isHidden, stagedDots, stagingActorsOf } from '../versioning/staged-rows.js';
 import { runIn } from './element-rows.js';
 import { writtenRun } from './element-runs.js';
+import { REMOVED_ROWS_MAX } from './limits.js';
 import type { DotSource } from './rollback-log.js';
 import type { RowSource } from './row-source.js';
 import { forEachVisibleRow } from './row-source.js';
@@ -60,14 +63,25 @@ export async function listRemoval(key: RemovedKey, horizon: number, source: RowS
   const revision = key.revision(key.nextDot());
   const hidden = new Map(deletionClock(key.header, clock)).set(SWEEPER, Number.POSITIVE_INFINITY);
   const rows: FinalRow[] = [];
-  const failure = await forEachVisibleRow(source, (name, stored) => {
+  // The row of an absent field can hold a TTL, or a value that a renewal would bring back.
+  const withAbsent = isAwaiting && key.header.type === 'hash';
+  const visit = (name: string, stored: ObjectBytes): Failure | undefined => {
+    if (withAbsent && !mustBeRemoved(stored, key.header, rows.length)) return undefined;
     const written = tombstoneFor(stored, key.header, hidden, revision);
     const object = written && key.successor(stored, undefined, [written], revision.dot.counter);
     if (object === undefined || 'code' in object) return object;
     rows.push({ address: key.address.element(name), object });
     return undefined;
-  });
+  };
+  const failure = await forEachVisibleRow(source, visit, withAbsent);
   return failure ?? { clock, isAwaiting, rows };
+}
+
+/** Absent fields can be many more than live ones, so they are listed only while the list is short. */
+function mustBeRemoved(stored: ObjectBytes, { type, hidden }: LargeHeader, listed: number): boolean {
+  if (listed >= REMOVED_ROWS_MAX && !isLiveRecord(stored)) return false;
+  const { entries } = entriesOfRow(type, siblingsIn(stored), hidden);
+  return entries.some((entry) => !isMarker(entry) && !isHidden(hidden, entry.dot));
 }
 
 function upToHorizon({ actorId, header, keyClock, rowClock }: RemovedKey, horizon: number): HiddenRows {

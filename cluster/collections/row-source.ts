@@ -97,13 +97,14 @@ export function storeFailure(error: unknown): Failure {
   return { code: 'StoreFailed', reason: error.message };
 }
 
-/** Visits the visible rows in order, until `visit` returns a failure. Never rejects. */
+/** Visits the visible rows, or all of them, in order until `visit` returns a failure. Never rejects. */
 export async function forEachVisibleRow(
   source: RowSource,
   visit: (name: string, object: ObjectBytes) => Failure | undefined,
+  withAbsent = false,
 ): Promise<Failure | undefined> {
   for (let from = ''; ; ) {
-    const rows = await source.read({ from, limit: LOAD_BATCH_SIZE, visibleOnly: true });
+    const rows = await source.read({ from, limit: LOAD_BATCH_SIZE, visibleOnly: true, withAbsent });
     if ('code' in rows) return rows;
     for (const { name, object } of rows) {
       const failure = visit(name, object);

@@ -18,15 +18,15 @@ import { CLOCK, OBJECT, withAddresses } from '../wire/row-fields.js';
 const IS_REVERSE = 1;
 const VISIBLE_ONLY = 2;
 const HAS_END = 4;
+const WITH_ABSENT = 8;
 
 export const WRITTEN = Buffer.of(0);
 export const CHANGED = Buffer.alloc(0);
 
 const RANGE: Codec<ElementRange> = {
-  write(writer, { from = '', to, isReverse, visibleOnly, limit }) {
-    writer
-      .u8((isReverse ? IS_REVERSE : 0) + (visibleOnly ? VISIBLE_ONLY : 0) + (to === undefined ? 0 : HAS_END))
-      .text(from);
+  write(writer, { from = '', to, isReverse, visibleOnly, withAbsent, limit }) {
+    const filter = (visibleOnly ? VISIBLE_ONLY : 0) + (withAbsent ? WITH_ABSENT : 0);
+    writer.u8((isReverse ? IS_REVERSE : 0) + filter + (to === undefined ? 0 : HAS_END)).text(from);
     if (to !== undefined) writer.text(to);
     writer.u32(limit);
   },
@@ -38,6 +38,7 @@ const RANGE: Codec<ElementRange> = {
       ...end,
       isReverse: (flags & IS_REVERSE) !== 0,
       visibleOnly: (flags & VISIBLE_ONLY) !== 0,
+      ...((flags & WITH_ABSENT) !== 0 && { withAbsent: true }),
       limit: reader.u32(),
     };
   },

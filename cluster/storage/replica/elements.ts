@@ -41,6 +41,8 @@ export interface ElementRange {
   readonly isReverse?: boolean;
   /** Whether to skip hidden elements. */
   readonly visibleOnly?: boolean;
+  /** Whether to read forwards from `from` through all rows, including hidden and expired ones and tombstones. */
+  readonly withAbsent?: boolean;
   /** Maximum number of elements; at least 1. */
   readonly limit: number;
 }
@@ -94,6 +96,7 @@ export class Elements {
     const elements: Element[] = [];
     const whenRestored = this.#deps.whenRestored(owner.partition);
     if (whenRestored !== undefined) await whenRestored;
+    if (range.withAbsent === true) return this.#readAll(owner, range);
     const nowMs = this.#deps.clock.nowMs();
     let rest: ElementRange | undefined = range;
     while (rest !== undefined && elements.length < range.limit) {
@@ -233,6 +236,33 @@ export class Elements {
         collections.suspend(partition);
       },
     };
+  }
+
+  async #readAll(owner: Address, { from = '', limit }: ElementRange): Promise<Element[]> {
+    const { cache, restore, store, watermarks } = this.#deps;
+    restore(owner.partition);
+    const [low, high] = [owner.element(from), owner.afterElements()];
+    const writes: StoreWrite[] = [];
+    for (const id of cache.elements.between(low, high, false)) {
+      const { db, key, partition, record } = cache.table.moveTo(id, this.#walker);
+      writes.push({ key: storageKey(STORAGE_KIND.data, partition, db, key), value: record && Buffer.from(record) });
+    }
+    const scan = store.scan(dataKey(low), dataKey(high), false);
+    const rows = new MergedRows((count) => scan.next(count), writes, false);
+    const elements: Element[] = [];
+    try {
+      for (let found = await rows.take(limit); found.length > 0; found = await rows.take(limit - elements.length)) {
+        for (const { key, value } of found) {
+          const record = watermarks.survivorsOf(owner.db, checkedRecord(key, value));
+          if (record !== undefined)
+            elements.push({ name: elementName(storedAddress(key)), object: withoutTrailer(record) });
+        }
+        if (elements.length === limit) break;
+      }
+    } finally {
+      await scan.close();
+    }
+    return elements;
   }
 
   /**

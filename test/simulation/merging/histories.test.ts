@@ -280,6 +280,21 @@ testHistories({
       await expectAt([cluster], `ttl ${key}`, ':-1');
     },
   },
+  'a deletion removes the TTL that was set on a field while it was deleted elsewhere': {
+    async run() {
+      const [area, a, b, c] = await linkedSites([LARGE, LARGE, LARGE]);
+      await send(a, 'hset hash f 1 p 1 q 1');
+      await caughtUp(a, b, c);
+      c.node(1).crash('process');
+      area.cut(a, b, FOREVER_MS);
+      await send(a, 'hdel hash f');
+      await send(b, 'hexpire hash 900 FIELDS 1 f');
+      a.heal();
+      await a.advance(15_000);
+      for (const line of ['del hash', 'hset hash f 2 x 1 y 1']) await send(a, line);
+      await expectAt([a], 'httl hash FIELDS 1 f', ':-1');
+    },
+  },
   'the expired fields of a large hash are freed': {
     async run() {
       const [, a, b] = await linkedSites([LARGE, LARGE]);

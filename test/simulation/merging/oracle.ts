@@ -7,7 +7,7 @@ export const NEVER = Number.POSITIVE_INFINITY;
 /** The only element of a string. */
 export const TEXT = '$';
 /** The name under which the key's own TTL is kept. */
-export const KEY = '*';
+const KEY = '*';
 const DAY_MS = 86_400_000;
 
 /** A number, a text that is not one, or the elements of a HyperLogLog. */
