@@ -53,6 +53,8 @@ export interface LargeKey {
   readonly address: Address;
   /** The key's state, whose newest value is the collection header. */
   readonly held: KeyState;
+  /** The state before a batch's writes, if it has any. The replica counts the rows under that header. */
+  readonly committed?: KeyState;
   /** The leader, if that is another node. */
   readonly remoteLeader: Peer | undefined;
   /** Reads rows from the leader. Set if this node is not a replica of the key. */
@@ -212,7 +214,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
   verifiedSummary(key: LargeKey): Summary | undefined {
     if (key.leaderRows !== undefined) return key.summary;
     const { elements } = this.#quorum.replica;
-    hideByHeader(elements, key.address, key.held);
+    hideByHeader(elements, key.address, key.committed ?? key.held);
     return this.#isVerified(key) ? elements.knownSummary(key.address) : undefined;
   }
 
@@ -232,7 +234,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
         : this.sync.syncWithReplicas(address));
       // A leader without space cannot store the rows that it lacks, so a retry would fail too.
       if (!isAgreed) return remoteLeader === undefined && this.#quorum.replica.isDiskShort ? DISK_FULL : KEEPS_CHANGING;
-      hideByHeader(this.#quorum.replica.elements, address, key.held);
+      hideByHeader(this.#quorum.replica.elements, address, key.committed ?? key.held);
       const own = await this.#quorum.replica.elements.summary(address);
       if (key.summary !== undefined) key.summary = own;
       return own;

@@ -19,7 +19,7 @@ import type { ReadDone } from '../quorum/get.js';
 import { GetOperation } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { MultiGet } from '../quorum/multi-get.js';
-import { beforeWriting } from '../quorum/outcome.js';
+import { beforeWriting, isDiskFull } from '../quorum/outcome.js';
 import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
 import { finalRow } from '../quorum/row-put.js';
 import { backdatedCounter, successorOf } from '../quorum/successor.js';
@@ -135,8 +135,10 @@ export class KeyReader {
         !this.#absorber.isAbsorbed(address, key.object)
       ) {
         const absorbed = await this.#absorber.absorb({ address, object: key.object, actor: key.actor });
-        if ('code' in absorbed) return beforeWriting(absorbed);
-        key = { ...key, object: absorbed };
+        if (!('code' in absorbed)) key = { ...key, object: absorbed };
+        // A deletion needs no merged rows, and is what frees space.
+        else if (isDiskFull(absorbed) && request.rows === undefined) key = { ...key, readFailure: absorbed };
+        else return beforeWriting(absorbed);
       }
       const { object } = key;
       const mayBeLarge = request.reads && object !== null && mayHaveRows(object);

@@ -155,6 +155,11 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
     return this.#held;
   }
 
+  get committed(): KeyState {
+    const { address, key, nowMs } = this;
+    return this.object === key.object ? this.held : keyStateOf(this.quorum, address, key.object, nowMs);
+  }
+
   /** Whether `oneRow` was decoded for an earlier job, and the key or one of its elements may have expired since. */
   get mayShowExpired(): boolean {
     const live = this.oneRow;

@@ -21,7 +21,7 @@ import { removalByClock } from '../collections/row-removal.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
-import { beforeWriting } from '../quorum/outcome.js';
+import { beforeWriting, isDiskFull } from '../quorum/outcome.js';
 import { Address } from '../ring/address.js';
 import { tryFastIncrement } from '../updates/increment.js';
 import type { Update } from '../updates/update.js';
@@ -471,10 +471,11 @@ export class Tx implements Keys {
 
   /**
    * Whether a single-key command may proceed without a read quorum, because it is additive and will merge with whatever
-   * the unreachable replicas hold.
+   * the unreachable replicas hold. A deletion may also proceed if a full disk has kept the key's versions from being merged.
    */
-  #merges(address: Address, { code }: Failure, use: Update | KeyCommand | 'overwrites' | undefined): boolean {
-    if (code !== 'ReadQuorumNotMet' || !this.#isSingleKey || typeof use !== 'object') return false;
+  #merges(address: Address, failure: Failure, use: Update | KeyCommand | 'overwrites' | undefined): boolean {
+    if (!this.#isSingleKey || typeof use !== 'object') return false;
+    if (failure.code !== 'ReadQuorumNotMet') return isDiskFull(failure) && 'kind' in use && use.kind === 'delete';
     if ('merges' in use) return use.merges;
     // The key may have been deleted on other replicas, so only a caught-up primary may increment it.
     const { quorum } = this.#batch.deps;

@@ -311,3 +311,25 @@ for (const origin of ['that node', 'another node']) {
     t.true(hinted > 0);
   });
 }
+
+test.serial('a full leader deletes a large set that a fallback has created again', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const single = { ...ROW, prefix: 'one:', n: 1, r: 1, w: 1, durability: 'log' } as const;
+  const scenario = await Scenario.begin([ROW, single], 4, { smallElementsMax: 2 });
+  const [set, full] = scenario.key('one:');
+  const client = scenario.another(full);
+  await scenario.run(client, 'SADD', set, ...'abcd');
+  full.crash('process');
+  await scenario.advance(5_000);
+  await scenario.run(client, 'SADD', set, ...'wxyz');
+  scenario.fillDisk(full, true);
+  full.start();
+  await scenario.advance(8_000);
+  t.deepEqual(
+    [await scenario.run(client, 'SCARD', set), await scenario.run(client, 'DEL', set)],
+    ['StoreFailed', ':1'],
+  );
+  scenario.fillDisk(full, false);
+  await scenario.advance(30_000);
+  t.is(await scenario.run(client, 'SCARD', set), ':0');
+});

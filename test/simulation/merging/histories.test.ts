@@ -8,6 +8,7 @@ import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
 import { hasHistory } from '../../../cluster/versioning/encoded.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import { call } from '../commit-stage.js';
 import { isCaughtUp } from '../leaks.js';
 import { DB } from '../row-name.js';
 import { Scenario } from '../scenario.js';
@@ -293,6 +294,24 @@ testHistories({
       await a.advance(15_000);
       for (const line of ['del hash', 'hset hash f 2 x 1 y 1']) await send(a, line);
       await expectAt([a], 'httl hash FIELDS 1 f', ':-1');
+    },
+  },
+  'a transaction refills and renews a large hash whose fields have expired while W nodes are down': {
+    async run() {
+      const cluster = await Scenario.begin(LOGGED.keyspaces, 5, { smallElementsMax: 2 });
+      await cluster.until('all nodes to catch up', () => cluster.machines.every(isCaughtUp));
+      const key = cluster.keyLedBy(cluster.node(1));
+      await send(cluster, `hset ${key} p 1 q 2 r 3`);
+      for (const machine of cluster.machines) if (!cluster.primariesOf(key).includes(machine)) machine.crash('process');
+      await cluster.advance(5_000);
+      await send(cluster, `hpexpire ${key} 100 FIELDS 3 p q r`);
+      await cluster.advance(150);
+      const refill = cluster.transact(cluster.node(1), [key], async (within) => {
+        await call(within, 'hset', key, 'f', '7');
+        await call(within, 'expire', key, '900');
+      });
+      await cluster.until('the transaction', () => refill.answer !== undefined);
+      assert.deepEqual([refill.answer, await send(cluster, `hgetall ${key}`)], ['done', 'f 7']);
     },
   },
   'the expired fields of a large hash are freed': {
