@@ -76,14 +76,13 @@ export class Commit implements BatchListener {
   }
 
   refused(refusal: BatchRefusal, mayBeApplied: boolean): void {
-    const { deps, unverified } = this.batch;
+    const { deps, slots, unverified } = this.batch;
     this.#owesUnlocks = false;
     this.#mayBeApplied = mayBeApplied;
-    if (mayBeApplied) {
-      unverified.length = 0;
-      // A witness that restarts keeps its rows, but no longer completes the record.
-      deps.quorum.replica.noteCommitInDoubt();
-    }
+    if (mayBeApplied) unverified.length = 0;
+    // A witness that restarts keeps its rows, but no longer completes the record. With R = 1, no job would read them.
+    const readsOne = ({ address }: Slot): boolean => deps.quorum.keyspaces.ofRow(address).r === 1;
+    if (mayBeApplied && [...slots.values()].some(readsOne)) deps.quorum.replica.noteCommitInDoubt();
     const mayPut = refusal === 'declined' && unverified.length === 0 && !deps.batches.features.hasCommitRecords;
     if (mayPut) void this.#putLegacy();
     else this.#abort(this.#checks.failureOf(refusal));

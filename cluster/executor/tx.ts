@@ -62,7 +62,7 @@ const PREVIOUS_UNKNOWN: Failure = {
 };
 const NEEDS_CLOCK: Need = { kind: 'clock' };
 const NEEDS_REMOVAL: Need = { kind: 'removal' };
-const NEEDS_COUNT: Need = { kind: 'names', names: [], isLookup: false };
+const NEEDS_ANY: Need = { kind: 'any' };
 const NEEDS_ALL: Need = { kind: 'all' };
 const NO_KEYS: readonly Address[] = [];
 
@@ -179,7 +179,7 @@ export class Tx implements Keys {
   update(address: Address, change: Update, ranSince: number | undefined): UpdateOutcome | Failure {
     const slot = this.#slot(address, change);
     if (slot === undefined || (change.kind !== 'increment' && !this.#hasAllRows(slot))) return STUCK;
-    if (change.kind === 'expire' && mayBeEmpty(this.#batch, slot) && !this.#manyRows(slot, NEEDS_COUNT)) return STUCK;
+    if (change.kind === 'expire' && mayBeEmpty(this.#batch, slot) && !this.#manyRows(slot, NEEDS_ANY)) return STUCK;
     const failure = this.#batch.materialize(slot);
     if (failure !== undefined) return failure;
     let outcome = this.#apply(slot, change, ranSince);

@@ -10,7 +10,6 @@ import {
   hasHistory,
   newestDot,
   newestLiveSibling,
-  siblingCount,
   siblingsOffset,
   versionFingerprint,
   withoutTrailer,
@@ -405,9 +404,9 @@ function checkedRecord(key: Buffer, record: Buffer): Buffer {
   throw new StoreError(`the row ${key.toString('hex')} is damaged: ${error}`);
 }
 
-/** The history of a concurrent version may have removed the TTL of a field. */
+/** A concurrent version, or a deletion of the key, may have removed the TTL that is in a field's history. */
 function mayBeUnexpired(record: Buffer, nowMs: number): boolean {
-  return newestLiveSibling(record, nowMs) >= 0 || (siblingCount(record) > 1 && hasHistory(record));
+  return newestLiveSibling(record, nowMs) >= 0 || hasHistory(record);
 }
 
 function countIn(counted: { count: number; sum: number; extra: number }, term: number, extra: number): void {
