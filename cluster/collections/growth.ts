@@ -19,13 +19,16 @@ import type { FinalRow } from '../quorum/write-all.js';
 import { type Address, elementName } from '../ring/address.js';
 import { BULK_COLLECTION_MIN } from '../storage/replica/limits.js';
 import { actorBytes } from '../versioning/actor.js';
-import type { Written } from '../versioning/codec.js';
+import type { ObjectBytes, Written } from '../versioning/codec.js';
+import { siblingsIn } from '../versioning/codec.js';
 import type { Collection, CollectionType, Element } from '../versioning/collection.js';
 import { encodeReplacing, hasHistory } from '../versioning/encoded.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import type { BaseElement } from '../versioning/merging/base.js';
+import { carriesEntries } from '../versioning/merging/element-entries.js';
 import { isMarker } from '../versioning/merging/entries.js';
 import type { HiddenRows } from '../versioning/merging/revision.js';
+import { entriesOfRow } from '../versioning/merging/row-entries.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
 import { hasSeen, joinClocks } from '../versioning/object.js';
 import { stagingActor } from '../versioning/staged-rows.js';
@@ -192,7 +195,7 @@ export class Growth {
     const failure = await this.source.load(rows);
     const keepsDot = (element: Element, at: number): boolean => {
       const stored = this.source.peek(rows[at]);
-      return !stored || !isSwept(stored, element, superseded);
+      return !stored || !isSwept(stored, element, superseded) || canJoin(growing.type, stored, element);
     };
     return failure ?? old.filter(keepsDot);
   }
@@ -254,6 +257,13 @@ export class Growth {
     this.keepAlive();
     return endOfTick(this.quorum.world.timers);
   }
+}
+
+/** Whether the row's histories leave room for the element as an entry, whatever the dots of their siblings cover. */
+function canJoin(type: CollectionType, row: ObjectBytes, { dot }: Element): boolean {
+  const siblings = siblingsIn(row);
+  if (!carriesEntries(type) || siblings.some(({ history }) => history === undefined)) return false;
+  return !hasSeen(entriesOfRow(type, siblings).clock, dot);
 }
 
 function convertedRows(owner: Address, elements: readonly Element[], clock: VersionVector): RowPut[] {

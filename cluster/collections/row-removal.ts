@@ -22,7 +22,7 @@ import { DELETED, entriesOfRow, SWEEPER, writtenRow } from '../versioning/mergin
 import { isSubtotal, keepOnly, SUBTOTAL_IDLE, withoutSpentMarkers } from '../versioning/merging/subtotals.js';
 import { covers, joinClocks, observeDot, type VersionVector } from '../versioning/object.js';
 import { EVERY_ACTOR, isHidden, stagedDots, stagingActorsOf } from '../versioning/staged-rows.js';
-import { runIn } from './element-rows.js';
+import { elementsIn, runIn } from './element-rows.js';
 import { writtenRun } from './element-runs.js';
 import { REMOVED_ROWS_MAX } from './limits.js';
 import type { DotSource } from './rollback-log.js';
@@ -75,6 +75,27 @@ export async function listRemoval(key: RemovedKey, horizon: number, source: RowS
   };
   const failure = await forEachVisibleRow(source, visit, withAbsent);
   return failure ?? { clock, isAwaiting, rows };
+}
+
+/** Rule 4, for a hash whose header must stay: the tombstones of its absent fields, except the `changed` ones. Never rejects. */
+export async function listExpired(
+  key: RemovedKey,
+  source: RowSource,
+  changed: ReadonlyMap<string, unknown>,
+): Promise<FinalRow[] | Failure> {
+  const { address, header } = key;
+  const revision = key.revision(key.nextDot());
+  const rows: FinalRow[] = [];
+  const visit = (name: string, stored: ObjectBytes): Failure | undefined => {
+    if (rows.length >= REMOVED_ROWS_MAX || changed.has(name) || !mustBeRemoved(stored, header, 0)) return undefined;
+    if (elementsIn(name, stored, header, revision.nowMs).elements.length > 0) return undefined;
+    const written = tombstoneFor(stored, header, NO_MARKS, revision) ?? DELETED;
+    const object = key.successor(stored, undefined, [written], revision.dot.counter);
+    if ('code' in object) return object;
+    rows.push({ address: address.element(name), object });
+    return undefined;
+  };
+  return (await forEachVisibleRow(source, visit, true)) ?? rows;
 }
 
 /** Absent fields can be many more than live ones, so they are listed only while the list is short. */

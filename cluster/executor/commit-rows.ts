@@ -6,6 +6,7 @@ import { mayHaveRows } from '../collections/key-state.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { HEADER_REFRESH_MS } from '../collections/limits.js';
 import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
+import { listExpired } from '../collections/row-removal.js';
 import { writtenOver } from '../collections/row-writes.js';
 import type { Failure } from '../failure.js';
 import { sleep } from '../ports/timers.js';
@@ -137,6 +138,9 @@ export class CommitRows {
     const { thresholds, world } = this.batch.deps.quorum;
     this.#isUntracked = this.#hasSpreadWrite = true;
     const { changes, writes } = manyRows.log.drain();
+    const expired = slot.removesExpired ? await listExpired(slot, manyRows.source, changes) : [];
+    if ('code' in expired) return beforeWriting(expired);
+    for (const row of expired) this.rows.push({ ...row, leader: slot.leader });
     for (const chunk of chunksOf(changes, thresholds.writeRowsPerStep)) {
       const from = this.rows.length;
       const failure =

@@ -61,6 +61,8 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   clockAtPeers: VersionVector | undefined;
   /** What a deletion of the many-row collection removes. Set only if the key may be written elsewhere. */
   removal: Removal | undefined;
+  /** Whether the hash was found empty, so that a write must also remove its expired fields. */
+  removesExpired = false;
   /** Whether jobs ran on this slot speculatively, before the key was locked. */
   isAssumed = false;
   /** The wall-clock time of the job that is using the slot. */
@@ -198,7 +200,8 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
     const { manyRows, oneRow } = this;
     if (oneRow !== undefined)
       return oneRow.deferred !== undefined || (oneRow.isChanged && oneRow.size > oneRowElementsMax);
-    return manyRows !== undefined && manyRows.log.length > this.quorum.thresholds.syncEncodeMax && this.isManyRows;
+    const syncMax = this.removesExpired ? 0 : this.quorum.thresholds.syncEncodeMax;
+    return manyRows !== undefined && manyRows.log.length > syncMax && this.isManyRows;
   }
 
   /** Whether the header or the rows show recent writes by another site, of which some may not have arrived. */

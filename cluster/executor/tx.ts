@@ -286,13 +286,10 @@ export class Tx implements Keys {
     if (isDeleted ? !this.#mayRemove(slot) : !slot.writesHistories) return !isDeleted;
     const { stored, values } = slot.held;
     const revision = slot.revision(slot.nextDot());
+    slot.removesExpired ||= !isDeleted && slot.header.type === 'hash';
     const failure = isDeleted
       ? batch.replace(slot, tombstoneOf({ siblings: stored, values }, slot.updateContext()))
-      : batch.replace(
-          slot,
-          vacantHeader(slot.header.type, stored, revision, slot.rowClock.get(slot.actorId)),
-          revision.dot.counter,
-        );
+      : batch.replace(slot, vacantHeader(slot.header.type, stored, revision), revision.dot.counter);
     if (failure !== undefined) this.#fail(failure);
     return failure === undefined;
   }

@@ -7,6 +7,7 @@ import { clockIn, encodeClock, type ObjectBytes } from '../../cluster/versioning
 import { decodeCollection } from '../../cluster/versioning/collection.js';
 import { hasKind } from '../../cluster/versioning/encoded.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
+import { SWEEPER } from '../../cluster/versioning/merging/row-entries.js';
 import { CHECKSUM, MOMENT } from '../datatypes/sample.js';
 import { inspect, readRow } from './key-access.js';
 import { mergedKey } from './merged-key.js';
@@ -87,5 +88,6 @@ export function hasNewElements(
   const open = within.isOpen(address) ? within.openKey(address, []) : undefined;
   if (open !== undefined && open.live.log.length > 0) return true;
   const clock = newest.kind === LARGE ? within.elementsClock(address) : decodeCollection(newest.value).clock;
-  return [...clock.values()].some((counter) => counter > timestamp);
+  // The sweep removes only what clients cannot see.
+  return [...clock].some(([actor, counter]) => counter > timestamp && actor !== SWEEPER);
 }

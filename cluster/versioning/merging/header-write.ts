@@ -72,34 +72,22 @@ export function writeHeader(
   expiryMs?: number,
 ): Written {
   const ttls = ttlsAfterWrite(merged.lifetime, revision.dot, revision.aheadMs, expiryMs);
-  return headerWith(merged, merged.header(), ttls, { origin }, revision);
+  return headerWith(merged, ttls, { origin }, revision);
 }
 
-/**
- * Rule 1, for an empty collection that cannot be deleted: removes the key's TTLs. A hash also hides its writer's rows up
- * to `ownUpTo`, since they can hold the TTLs of expired fields.
- */
-export function vacantHeader(
-  type: CollectionType,
-  siblings: readonly Sibling[],
-  revision: Revision,
-  ownUpTo = 0,
-): Written {
-  const { aheadMs, dot, nowMs } = revision;
-  const merged = new MergedCollection(type, siblings.map(asPart), nowMs);
-  const header = merged.header();
-  const own = type === 'hash' && ownUpTo > 0 ? new Map([[dot.actor, ownUpTo]]) : NO_MARKS;
-  const emptied = { ...header, hidden: joinClocks(header.hidden, own) };
-  return headerWith(merged, emptied, ttlsAfterWrite(undefined, dot, aheadMs), { isVacant: true }, revision);
+/** Rule 1, for an empty collection that cannot be deleted: removes the key's TTLs. */
+export function vacantHeader(type: CollectionType, siblings: readonly Sibling[], revision: Revision): Written {
+  const merged = new MergedCollection(type, siblings.map(asPart), revision.nowMs);
+  return headerWith(merged, ttlsAfterWrite(undefined, revision.dot, revision.aheadMs), { isVacant: true }, revision);
 }
 
 function headerWith(
   merged: MergedCollection,
-  header: LargeHeader,
   { inherited, set }: TtlsAfterWrite,
   marks: Pick<History, 'isVacant' | 'origin'>,
   revision: Revision,
 ): Written {
+  const header = merged.header();
   const clocks = merged.smallParts.flatMap(({ sibling }) =>
     sibling.tombstone ? [] : [collectionClock(sibling.value)],
   );

@@ -10,6 +10,7 @@ import { hasHistory } from '../../../cluster/versioning/encoded.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
 import { call } from '../commit-stage.js';
 import { isCaughtUp } from '../leaks.js';
+import type { Machine } from '../machine.js';
 import { DB } from '../row-name.js';
 import { Scenario } from '../scenario.js';
 import {
@@ -32,7 +33,7 @@ import {
 } from '../sites/linked-sites.js';
 import { testHistories } from '../sites/test-histories.js';
 import { stubGetter } from '../stub-method.js';
-import { deliver, rowsByKey } from './sides.js';
+import { clusterSides, deliver, rowsByKey } from './sides.js';
 
 const LARGE = { ...SINGLE, ...LOGGED, smallElementsMax: 2 };
 const OLD = { ...LARGE, protocolVersionMax: VERSION_MAX - 1 };
@@ -312,6 +313,41 @@ testHistories({
       });
       await cluster.until('the transaction', () => refill.answer !== undefined);
       assert.deepEqual([refill.answer, await send(cluster, `hgetall ${key}`)], ['done', 'f 7']);
+    },
+  },
+  'a write to an expired large hash during a partition removes the old value of a field that is incremented elsewhere':
+    {
+      async run() {
+        const world = await clusterSides(1, 2);
+        const [{ scenario, machines: many }, { machines: few }] = world.sides;
+        const key = Array.from({ length: 50 }, (_, at) => `k${at}`).find(
+          (name) => world.shares(name) && few.includes(scenario.leaderOf(name)),
+        );
+        const run = ([machine]: readonly Machine[], line: string) => scenario.run(machine, ...line.split(' '));
+        for (const fields of ['f 0 p 1 q 2', 'f 500']) await run(many, `hset ${key} ${fields}`);
+        await world.cut();
+        await run(few, `hincrby ${key} f 1`);
+        await run(many, `hpexpire ${key} 100 FIELDS 3 f p q`);
+        await scenario.advance(110);
+        await run(many, `hset ${key} x 1`);
+        await scenario.advance(15_000);
+        await world.heal();
+        assert.equal(await run(few, `hget ${key} f`), '1');
+      },
+    },
+  'a field stays removed although another site converts its hash over the swept row of an expired field': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      for (const line of ['hset hash f 1 p 1 q 1', 'hpexpire hash 500 FIELDS 1 f']) await send(a, line);
+      for (const line of ['del hash', 'hset hash f 2 g 2']) await send(a, line);
+      await a.advance(8_000);
+      await caughtUp(a, b);
+      area.cut(a, b, FOREVER_MS);
+      await send(a, 'hset hash h 2');
+      await send(b, 'hdel hash f');
+      a.heal();
+      await caughtUp(a, b);
+      await expectAt([a, b], 'hexists hash f', ':0');
     },
   },
   'the expired fields of a large hash are freed': {

@@ -1,8 +1,10 @@
 /** Commands that do not need a large collection's elements must not load them, even right after a restart. */
+
 import type { ExecutionContext } from 'ava';
 import test from 'ava';
 import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
+import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { longTest } from '../../../long-test.js';
 import { bulk, LiveServer, type RawClient } from './live-server.js';
 
@@ -117,6 +119,20 @@ test('WATCH detects every change to a large collection, on replica and non-repli
       t.regex(await transact(watching, ['HINCRBY long count 1']), /^\*1\r\n/);
     }
   }
+});
+
+test('WATCH ignores the sweep of the rows that an earlier collection has left', async (t) => {
+  const cluster = await LiveServer.startCluster(1, {}, { smallElementsMax: 8 });
+  t.teardown(() => Promise.all(cluster.map((live) => live.stop())).then(() => undefined));
+  const [{ server }] = cluster;
+  const client = await cluster[0].connect();
+  const fill = (prefix: string) => `SADD long ${Array.from({ length: 20 }, (_, at) => prefix + at).join(' ')}`;
+  await client.ask(fill('old'));
+  await client.ask(`DEL long\r\n${fill('new')}\r\nWATCH long`);
+  const { elements } = server.node.replica;
+  const [owner] = elements.owners();
+  await waitUntil('the sweep', 120_000, () => !elements.hasHidden(owner) || 'rows are left');
+  t.is(await transact(client, ['SCARD long']), '*1\r\n:20\r\n');
 });
 
 longTest('concurrent WATCH-based increments in a large hash lose no updates', async (t) => {
