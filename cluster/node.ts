@@ -371,7 +371,7 @@ export class ClusterNode {
     return this.#core.openSession();
   }
 
-  /** Enables this node to run programs (scripts) forwarded by other nodes. */
+  /** Enables this node to run programs forwarded by other nodes. */
   receivePrograms(decode: ProgramDecoder): void {
     this.#core.decodeProgram = decode;
   }

@@ -160,10 +160,15 @@ export class Executor {
     for (const { address } of keys) {
       const placement = quorum.routes.placement(address.partition, keyspace.n);
       if (quorum.keyspaces.ofRow(address) !== keyspace || (strict.isOn && strict.covers(address))) return undefined;
-      if (placement.group !== home.group || quorum.leaders.leaderOf(placement, address)?.id !== leader?.id)
-        return undefined;
+      if (placement.group !== home.group && !batches.features.hasCommitRecords) return undefined;
+      if (quorum.leaders.leaderOf(placement, address)?.id !== leader?.id) return undefined;
     }
     return leader;
+  }
+
+  /** Whether another node leads all these keys, and runs a program that is sent to it. */
+  mayForward(keys: readonly WantedKey[]): boolean {
+    return this.deps.batches.features.hasCommitRecords && this.soleLeader(keys)?.peer !== undefined;
   }
 
   #beginTick(): TickBatch {

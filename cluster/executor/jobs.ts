@@ -5,12 +5,11 @@
 import type { CommandRequest, Work } from '../collections/key-command.js';
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
-import type { NodeId } from '../ring/ring.js';
 import type { Update } from '../updates/update.js';
 import type { UpdateOutcome } from '../updates/update-kind.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { Job } from './job.js';
-import type { Keys, ModifyDone, TransactionBody } from './keys.js';
+import type { ForwardableProgram, Keys, ModifyDone, TransactionBody } from './keys.js';
 import type { WantedKey } from './locked-key.js';
 import type { Slot } from './slot.js';
 import type { Tx } from './tx.js';
@@ -116,14 +115,6 @@ export class CommandsJob extends Job {
     if (failure === undefined) this.done(undefined, this.replies, this.#slot?.object ?? undefined);
     else this.done(failure, NO_REPLIES, undefined);
   }
-}
-
-/** A program that can be forwarded to the leader of its keys. */
-export interface ForwardableProgram {
-  encode(leader: NodeId): Buffer;
-  /** Receives the reply and side effects of the committed run. Returns false if they are malformed. */
-  acceptReply(reply: Buffer): boolean;
-  markUnsuitable(): void;
 }
 
 /** A function on several keys: an `EXEC`, a script, or a command such as `RENAME`. */

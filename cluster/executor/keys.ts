@@ -3,6 +3,7 @@ import type { LiveValue } from '../collections/live-value.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
+import type { NodeId } from '../ring/ring.js';
 import type { Update } from '../updates/update.js';
 import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { CollectionType, Element } from '../versioning/collection.js';
@@ -67,6 +68,14 @@ export interface OpenKey {
    * their source must not change until then.
    */
   copyLater(elements: Iterable<Element>): void;
+}
+
+/** A program that can be forwarded to the leader of its keys. */
+export interface ForwardableProgram {
+  encode(leader: NodeId): Buffer;
+  /** Receives the reply and side effects of the committed run. Returns false if they are malformed. */
+  acceptReply(reply: Buffer): boolean;
+  markUnsuitable(): void;
 }
 
 export type TransactionBody = (tx: Keys, end: () => void) => void;
@@ -144,12 +153,14 @@ export interface Keys {
    * Runs a multi-key operation atomically: earlier updates of the keys finish first, and later ones wait. `run`
    * accesses the keys through `tx` and then calls `end`, after which its writes commit together. `done` receives a
    * failure if the operation could not run or may not have taken effect. `mayNeedMore` allows undeclared keys; a
-   * client's operations with this flag run in sequence.
+   * client's operations with this flag run in sequence. With `portable`, the operation may run at the leader of its keys
+   * instead of `run`.
    */
   transact(
     wanted: readonly WantedKey[],
     run: TransactionBody,
     done: (failure: Failure | undefined) => void,
     mayNeedMore?: boolean,
+    portable?: ForwardableProgram,
   ): void;
 }

@@ -49,7 +49,10 @@ export async function forwardPrograms(
   const results = typeof response === 'string' ? [] : readResults(node, response);
   let outcomes = jobs.map((job, at): RequestOutcome => {
     const { status, reply } = results.at(at) ?? { status: 'unknown' };
-    if (status === 'unsuited') job.forwardable?.markUnsuitable();
+    if (status === 'unsuited') {
+      quorum.paths['job returned to its origin']++;
+      job.forwardable?.markUnsuitable();
+    }
     return status === 'committed' ? reply : status === 'unknown' ? status : 'not run';
   });
   if (outcomes.includes('unknown')) {
@@ -66,6 +69,7 @@ export async function forwardPrograms(
     tickets[at].isClosed = true;
     if (outcome === 'not run') continue;
     quorum.counters.transactions_sent++;
+    quorum.paths['job run at its leader']++;
     jobs[at].end(outcome !== 'unknown' && jobs[at].forwardable?.acceptReply(outcome) ? undefined : UNKNOWN);
   }
   // Prefer forwarding declined jobs again. Running them here takes remote locks, which would make a slow leader decline

@@ -10,10 +10,11 @@ import type { CommandRequest } from '../collections/key-command.js';
 import { mayHaveRows } from '../collections/key-state.js';
 import type { QueuePosition } from '../executor/executor.js';
 import type { Job, JobClient } from '../executor/job.js';
-import { CommandsJob, type ForwardableProgram, ProgramJob, UpdateJob } from '../executor/jobs.js';
+import { CommandsJob, ProgramJob, UpdateJob } from '../executor/jobs.js';
 import type {
   ClientPut,
   CommandDone,
+  ForwardableProgram,
   Keys,
   LargeRead,
   ModifyDone,
@@ -25,7 +26,7 @@ import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from '../executor/limits.js';
 import type { WantedKey } from '../executor/locked-key.js';
 import type { StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
-import type { Target } from '../placement/target.js';
+import { countReachable, type Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { GetOperation, type ReadDone, readLocally } from '../quorum/get.js';
 import { isPrimary, leaderOf, placementOf } from '../quorum/key-placement.js';
@@ -120,6 +121,15 @@ export class Session implements Keys, JobClient {
 
   soleLeader(keys: readonly WantedKey[]): Target | undefined {
     return this.routing.executor.soleLeader(keys);
+  }
+
+  hasAllPrimaries(address: Address): boolean {
+    const { n, targets } = placementOf(this.#node, address);
+    return countReachable(targets, 0, n) === n && this.#node.leaders.areAllCaughtUp;
+  }
+
+  mayForward(keys: readonly WantedKey[]): boolean {
+    return this.routing.executor.mayForward(keys);
   }
 
   /** See `Address.intern`. */

@@ -1,8 +1,11 @@
+import { createHash } from 'node:crypto';
 import type { CommandCatalogue } from '../protocol/catalog/known-commands.js';
 import { Selector } from './selector.js';
 
 /** Redis's ACL flag for validating `RESTORE` payloads. It is stored and reported, but payloads are always validated. */
 type PayloadCheck = 'sanitize-payload' | 'skip-sanitize-payload';
+
+const FINGERPRINT_BYTES = 8;
 
 /** An ACL user with its passwords and permissions. */
 export class User {
@@ -15,6 +18,7 @@ export class User {
   root: Selector;
   /** Selectors besides the root. A request is allowed if any selector allows it. */
   selectors: readonly Selector[] = [];
+  #fingerprint: string | undefined;
 
   /** A new user is disabled and has no password or permissions. `name` is latin1, with one character per byte. */
   constructor(
@@ -33,6 +37,7 @@ export class User {
     this.passwords = other.passwords;
     this.root = other.root.copy();
     this.selectors = other.selectors.map((selector) => selector.copy());
+    this.#fingerprint = undefined;
   }
 
   /** Returns an independent copy, on which rules can be validated before they take effect. */
@@ -52,6 +57,15 @@ export class User {
     return this.root.isUnrestricted;
   }
 
+  /** Equal on nodes that give the user the same permissions. Only for a user that changes through `copyFrom`. */
+  get fingerprint(): string {
+    this.#fingerprint ??= createHash('sha256')
+      .update(JSON.stringify(this.#effects()))
+      .digest()
+      .toString('latin1', 0, FINGERPRINT_BYTES);
+    return this.#fingerprint;
+  }
+
   /** Whether any selector allows the channel or channel pattern. */
   mayUseChannel(name: string, isPattern: boolean): boolean {
     return [this.root, ...this.selectors].some((selector) => selector.mayUseChannel(name, isPattern));
@@ -67,12 +81,7 @@ export class User {
 
   /** Returns a text that is equal for users with the same passwords and permissions, however their rules are written. */
   describeEffect(): string {
-    const selectors = [this.root, ...this.selectors].map((each) => [
-      each.keyRules(),
-      each.channelRules(),
-      each.commands.describeEffect(),
-    ]);
-    return JSON.stringify([this.flags(), this.passwords, selectors]);
+    return JSON.stringify([this.flags(), this.passwords, this.#effects()]);
   }
 
   /** The rules that create this user, as in `ACL LIST` and in ACL files. */
@@ -80,5 +89,13 @@ export class User {
     const passwords = this.passwords.map((hash) => `#${hash}`);
     const selectors = this.selectors.map((selector) => `(${selector.describe()})`);
     return [...this.flags(), ...passwords, this.root.describe(), ...selectors].join(' ');
+  }
+
+  #effects(): unknown[] {
+    return [this.root, ...this.selectors].map((each) => [
+      each.keyRules(),
+      each.channelRules(),
+      each.commands.describeEffect(),
+    ]);
   }
 }

@@ -1,10 +1,13 @@
 /** A single non-blocking attempt of a command that pops or reads from its keys if data is available. */
+
 import type { Keys, TransactionBody } from '../../cluster/executor/keys.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
+import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { type Call, finish } from './command.js';
 import { asCommandError, CommandError } from './command-error.js';
 import { errorOf } from './errors.js';
+import { transactCommand } from './forwarding/forwarded-job.js';
 import { type Program, runProgram } from './program.js';
 import { encoded, type Reply } from './reply.js';
 
@@ -34,17 +37,21 @@ export function attemptOnce(call: Call, attempt: Attempt, emptyReply: Reply): vo
   const { keys } = call.job;
   const done = (result: AttemptResult): void => finish(call, result === undefined ? emptyReply : replyOf(result));
   if (attempt.addresses.length === 1) runProgram(keys, () => attempt.run(keys, false), done);
-  else attemptInTransaction(keys, attempt, { isWaiting: false, isWanted: () => true }, done);
+  else attemptInTransaction(keys, attempt, { isWaiting: false, isWanted: () => true, call }, done);
 }
 
 /**
  * Runs the attempt in a transaction, even for a single key, so that its outcome is known if a node dies. Rolls back if
- * `isWanted` returns false just before the commit.
+ * `isWanted` returns false just before the commit. With `call`, the whole command may run at the leader instead.
  */
 export function attemptInTransaction(
   session: Keys,
   { addresses, run, skipsTransaction = false }: Attempt,
-  { isWaiting, isWanted }: { readonly isWaiting: boolean; readonly isWanted: () => boolean },
+  {
+    isWaiting,
+    isWanted,
+    call,
+  }: { readonly isWaiting: boolean; readonly isWanted: () => boolean; readonly call?: Call },
   done: (result: AttemptResult) => void,
 ): void {
   const program: Program<Buffer | undefined> = (keys) => run(keys, isWaiting);
@@ -59,8 +66,10 @@ export function attemptInTransaction(
       end();
     });
   };
+  const ended = (failure: Failure | undefined): void => done(failure ? errorOf(failure) : result);
   if (skipsTransaction) runProgram(session, program, done);
-  else session.transact(addresses.map(toRead), runLocked, (failure) => done(failure ? errorOf(failure) : result));
+  else if (call === undefined) session.transact(addresses.map(toRead), runLocked, ended);
+  else transactCommand(call, addresses.map(toRead), runLocked, ended);
 }
 
 export function replyOf(result: Buffer | CommandError): Reply | CommandError {

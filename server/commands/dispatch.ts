@@ -18,6 +18,7 @@ import type { Call, Handler } from './command.js';
 import { wrongArity } from './command-error.js';
 import { failureText } from './errors.js';
 import { homeRefusal } from './home-check.js';
+import { KeyPipeline } from './key-pipeline.js';
 import type { Server } from './server.js';
 import { tryAsTransaction } from './strict-transaction.js';
 
@@ -213,10 +214,31 @@ export class Dispatcher implements RequestHandler {
     slot.args = args;
     const { isShown } = command.row;
     if (server.monitors.isOn && isShown === 'first') server.monitors.feed(connection, command, args);
-    if (server.events.isOn) this.#runWithEvents(call, command);
-    else if (connection.tracker === undefined) handle(command, call);
-    else this.#runTracking(call, connection.tracker, command);
+    if (call.job.isNested || !this.#joinsPipeline(call, command)) {
+      if (server.events.isOn) this.#runWithEvents(call, command);
+      else if (connection.tracker === undefined) handle(command, call);
+      else this.#runTracking(call, connection.tracker, command);
+    }
     if (server.monitors.isOn && isShown === undefined) server.monitors.feed(connection, command, args);
+  }
+
+  /** Whether the command runs together with its neighbours. If not, those before it have been started. */
+  #joinsPipeline(call: Call, command: RunnableCommand): boolean {
+    const { server, connection } = call;
+    const { requests } = connection;
+    const isRepeated = command === requests.lastRun;
+    requests.lastRun = command;
+    const pipeline = requests.pipeline as KeyPipeline | undefined;
+    if (pipeline?.tryAdd(call, command) === true) {
+      if (pipeline.isFull) requests.runPipeline();
+      return true;
+    }
+    if (pipeline !== undefined) requests.runPipeline();
+    // A long run of one command rarely ends with another on the same key, and is not worth delaying.
+    if (isRepeated || !requests.hasMore || connection.tracker !== undefined) return false;
+    if (server.events.isOn && server.node.pubSub.isFull) return false;
+    requests.pipeline = KeyPipeline.begin(call, command, runAlone);
+    return requests.pipeline !== undefined;
   }
 
   /**
@@ -298,6 +320,11 @@ export class Dispatcher implements RequestHandler {
     slot.complete();
     connection.context.scheduler.recordReply(this.#server.clock.monotonicUs());
   }
+}
+
+function runAlone(call: Call, command: Command): void {
+  const { events } = call.server;
+  handle(command as RunnableCommand, events.isOn ? { ...call, job: events.observe(call.job, command) } : call);
 }
 
 function handle(command: RunnableCommand, call: Call): void {

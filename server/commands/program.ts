@@ -16,6 +16,8 @@ import { BufferPool } from '../protocol/resp/reply-memory.js';
 import { type Call, finish } from './command.js';
 import { CommandError, caught } from './command-error.js';
 import { errorOf } from './errors.js';
+import { transactCommand } from './forwarding/forwarded-job.js';
+import { RemoteCaller } from './forwarding/run-requests.js';
 import type { Reply } from './reply.js';
 import type { Server } from './server.js';
 
@@ -41,12 +43,13 @@ export function runAtomically(
   program: Program,
   writeOnly: readonly Address[] = [],
 ): void {
-  const { server, job } = call;
+  const { server, caller, job } = call;
   let result: Reply | CommandError;
   const run: TransactionBody = (keys, end) => {
     const rollback = keys.savepoint();
-    // Don't pause inside a script or `EXEC`, which needs the reply synchronously.
-    const pacer = job.holdsLocks ? undefined : server;
+    // Don't pause inside a script or `EXEC`, which needs the reply synchronously. A forwarded job that would pause goes
+    // back to its origin.
+    const pacer = job.holdsLocks && !(caller instanceof RemoteCaller) ? undefined : server;
     const ended = (last: Reply | CommandError): void => {
       result = last;
       if (last instanceof CommandError && last.failure !== undefined) {
@@ -58,7 +61,7 @@ export function runAtomically(
     runProgram(keys, program, ended, pacer);
   };
   const wanted = [...writeOnly.map((address) => ({ address, reads: false })), ...addresses.map(toRead)];
-  job.keys.transact(wanted, run, (failure) => finish(call, failure ? errorOf(failure) : result));
+  transactCommand(call, wanted, run, (failure) => finish(call, failure ? errorOf(failure) : result));
 }
 
 /** Runs a program without starting a transaction, and sends its result to the client. */

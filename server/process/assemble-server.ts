@@ -5,7 +5,7 @@ import { AccessControl } from '../acl/access-control.js';
 import { Dispatcher } from '../commands/dispatch.js';
 import { registerCopiesHandler } from '../commands/dynamo/dynamo-can-stop.js';
 import { registerStatusHandler } from '../commands/dynamo/dynamo-status.js';
-import { receiveScripts } from '../commands/scripting/received-scripts.js';
+import { receiveJobs } from '../commands/received-jobs.js';
 import { Server, type ServerDeps } from '../commands/server.js';
 import { commandRows } from '../commands/table.js';
 import { renamedCommands } from '../config/renamed-commands.js';
@@ -43,7 +43,7 @@ export function prepareServer(parts: ServerParts): (node: ClusterNode) => Assemb
     registerStatusHandler(server);
     registerCopiesHandler(server);
     const listener = new ClientListener(parts, clients, limits, new Dispatcher(server, commands));
-    receiveScripts(server, listener);
+    receiveJobs(server, listener);
     return { server, listener };
   };
 }

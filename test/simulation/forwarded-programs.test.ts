@@ -1,7 +1,6 @@
 /** Tests that a program (a script or transaction) forwarded to the leader of its key takes effect exactly once. */
 import test from 'ava';
-import type { ForwardableProgram } from '../../cluster/executor/jobs.js';
-import type { TransactionBody } from '../../cluster/executor/keys.js';
+import type { ForwardableProgram, TransactionBody } from '../../cluster/executor/keys.js';
 import { BUSY_MS } from '../../cluster/executor/limits.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
 import type { Session } from '../../cluster/routing/session.js';

@@ -20,6 +20,9 @@ import { checkKeys } from '../arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
 import { CommandError, fail } from '../command-error.js';
 import { errorOf } from '../errors.js';
+import { ForwardedJob, type Request } from '../forwarding/forwarded-job.js';
+import type { JobResult } from '../forwarding/job-message.js';
+import { ScriptRecord } from '../forwarding/script-record.js';
 import { Gather } from '../gather.js';
 import { homeErrorOfRequest } from '../home-check.js';
 import { readRow } from '../key-access.js';
@@ -136,7 +139,19 @@ function runTransaction(
   let outcome: Outcome = 'done';
   const outbox: Outgoing[] = [];
   const send = outboxSender(server, connection);
+  const wanted = keysOf(server, job, requests, watched);
+  const resolved = requests.flatMap((args) => {
+    const command = server.commands.resolve(args);
+    return command === undefined ? [] : { command, args };
+  });
+  const forwarded = ForwardedJob.of(call, wanted, resolved, watched);
   const finish = (failure?: Failure): void => {
+    const result = failure === undefined ? forwarded?.result : undefined;
+    if (result !== undefined) {
+      send(result.outbox);
+      done(collectReplies(call, resolved, result, execReplies));
+      return;
+    }
     send(failure === undefined && outcome === 'done' ? outbox : []);
     // A transaction with `SELECT` is exclusive, so no later request has run yet.
     if (selected !== job.selected) connection.select(selected);
@@ -164,10 +179,30 @@ function runTransaction(
     if (watched.length === 0) begin('done');
     else runProgram<Outcome>(keys, () => firstChange(server, keys, watched), begin);
   };
-  const wanted = keysOf(server, job, requests, watched);
-  if (!hasUnnamedKeys(server, requests)) connection.clusterSession.transact(wanted, run, finish);
+  if (!hasUnnamedKeys(server, requests)) connection.clusterSession.transact(wanted, run, finish, false, forwarded);
   else if (wanted.some(({ address }) => server.node.strict.covers(address))) finish(NOT_ATOMIC);
   else run(connection.clusterSession, finish);
+}
+
+/** Takes the replies of a transaction that has run at its leader, and accounts for its commands as the dispatcher would. */
+function collectReplies(
+  { server, connection, job }: Call,
+  requests: readonly Request[],
+  { replies }: JobResult,
+  execReplies: ReplyBuffer,
+): Outcome {
+  const { insight, monitors, statistics } = server;
+  execReplies.clear();
+  for (const [at, { reply, record }] of replies.entries()) {
+    const { command, args } = requests[at];
+    statistics.commandsProcessed++;
+    command.calls++;
+    if (insight.hotKeys.sampler.isOn) insight.hotKeys.sampler.record(command.row, args, job);
+    if (monitors.isOn) monitors.feed(connection, command, args);
+    ScriptRecord.from(server, record).ended(command, reply);
+    execReplies.raw(reply);
+  }
+  return replies.length === 0 ? 'changed' : 'done';
 }
 
 /**

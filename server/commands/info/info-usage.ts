@@ -5,7 +5,7 @@
 
 import { freemem, totalmem } from 'node:os';
 import { isInternalTopic } from '../../notifications/keyspace-events/enabled-events.js';
-import { functionsOf } from '../scripting/run-script.js';
+import { functionsOf } from '../functions.js';
 import type { Server } from '../server.js';
 import { humanBytes, type InfoField, type InfoSection, millisecondsText } from './info-section.js';
 

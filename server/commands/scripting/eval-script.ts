@@ -1,12 +1,15 @@
 /** `EVAL`, `EVALSHA`, their `_RO` variants, and `SCRIPT`. Scripts run atomically. */
 
 import { binaryText } from '../../../cluster/bytes/short-bytes.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
 import { sha1 } from '../../scripting/host-functions.js';
 import type { Script } from '../../scripting/script-host.js';
 import { parseScriptShebang } from '../../scripting/shebang.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
 import { NOT_AN_INTEGER } from '../command-error.js';
+import { functionOf } from '../functions.js';
+import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { keyCount, killLong, runScript } from './run-script.js';
 import { KEY_USAGE_NOTE, READ_KEYS, SCRIPT_KEYS } from './script-keys.js';
@@ -33,6 +36,16 @@ function scriptOf(sent: Buffer): Script {
   const script = { sha: sha1(text), text };
   if (text.length <= SHORT_BYTES_MAX) recentScripts.set(text.length, script);
   return script;
+}
+
+/** The script or function that a request calls, if this node has it. */
+export function knownScriptOf(server: Server, { fullName }: Command, args: readonly Buffer[]): Script | undefined {
+  if (fullName.startsWith('fcall')) return functionOf(server, args[1])?.script;
+  const sha = fullName.startsWith('evalsha') ? binaryText(args[1]).toLowerCase() : undefined;
+  const text = sha && server.node.scripts.get(sha);
+  const given = sha === undefined ? scriptOf(args[1]) : text && { sha, text };
+  const heading = given && parseScriptShebang(given);
+  return typeof heading === 'object' ? heading.script : undefined;
 }
 
 function evalShaHandler(isReadonly: boolean): Handler {

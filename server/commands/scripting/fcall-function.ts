@@ -10,9 +10,10 @@ import { parseLibraryShebang } from '../../scripting/shebang.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
 import { replyIfFailed } from '../errors.js';
+import { functionOf, functionsOf } from '../functions.js';
 import type { Server } from '../server.js';
 import { HELP_ROW, subcommandError } from '../subcommand-help.js';
-import { functionsOf, keyCount, killLong, longFunction, runScript } from './run-script.js';
+import { keyCount, killLong, longFunction, runScript } from './run-script.js';
 import { KEY_USAGE_NOTE, READ_KEYS, SCRIPT_KEYS } from './script-keys.js';
 
 const NOT_FOUND = 'ERR Function not found';
@@ -33,7 +34,7 @@ function fcallHandler(isReadonly: boolean): Handler {
 /** Runs the function. Returns false if this node does not have it. */
 function tryRunFunction(call: Call, isReadonly: boolean): boolean {
   const { server, slot, args } = call;
-  const known = functionsOf(server).functions.get(args[1].toString('latin1').toLowerCase());
+  const known = functionOf(server, args[1]);
   if (known === undefined) return false;
   const count = keyCount(args, 'ERR Bad number of keys provided');
   if (typeof count === 'string') refuse(server, slot, count);

@@ -12,9 +12,10 @@ import type { InterruptPoint, ScriptHost, Stop } from '../../scripting/script-ho
 import type { TimeBudget } from '../../scripting/time-budget.js';
 import type { Handler } from '../command.js';
 import { failureText } from '../errors.js';
+import type { RemoteCaller } from '../forwarding/run-requests.js';
+import type { ScriptRecord } from '../forwarding/script-record.js';
 import { homeRefusal } from '../home-check.js';
 import type { Server } from '../server.js';
-import type { ScriptRecord } from './script-record.js';
 
 const WRONG_COUNT = 'ERR Wrong number of args calling Redis command from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
@@ -30,6 +31,8 @@ export interface ScriptRights {
   /** Called with each command's first argument, which is usually its key. */
   readonly uses: ((key: Buffer) => void) | undefined;
   readonly record: ScriptRecord;
+  /** Set if another node has forwarded the script. */
+  readonly remote: RemoteCaller | undefined;
 }
 
 /** Cached command properties that are checked on every call from a script. */
@@ -81,6 +84,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
     if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
     const traits = TRAITS.get(command) ?? this.#traits(command, args);
     const refusal = this.#refusal(command, traits, args);
+    if (job.keys.isStuck) return 'again';
     if (refusal !== undefined) return this.#reject(command, refusal);
     const elsewhere = homeRefusal(server, command.row, args);
     if (elsewhere !== undefined) {
@@ -174,10 +178,11 @@ export class ScriptCalls extends Caller implements ScriptHost {
       return "OOM command not allowed when used memory > 'maxmemory'.";
     }
     const { user } = this.job;
-    const denial = user.isUnrestricted
-      ? undefined
-      : this.server.access.denial(this.connection, user, command, args, 'lua');
+    const denial = user.isUnrestricted ? undefined : denialOf(user, command, args);
     if (denial === undefined) return undefined;
+    // Only the origin can log a denial with its client.
+    if (this.rights.remote === undefined) this.server.access.denial(this.connection, user, command, args, 'lua');
+    else this.rights.remote.giveUp();
     return `ERR ACL failure in script: ${denialReason(user, command, denial)}`;
   }
 }

@@ -2,23 +2,17 @@
 
 import type { Failure } from '../../../cluster/failure.js';
 import { usesOnlyDeclaredKeys } from '../../scripting/declared-keys.js';
-import type { FunctionIndex } from '../../scripting/function-index.js';
 import type { LongScripts } from '../../scripting/long-script.js';
 import type { Script, ScriptRequest } from '../../scripting/script-host.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
+import { sendReply } from '../forwarding/forwarded-job.js';
+import { RemoteCaller } from '../forwarding/run-requests.js';
 import { outboxSender } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
-import { ScriptOperation } from './script-operation.js';
+import { ScriptExecution, ScriptOperation } from './script-operation.js';
 
 const FIRST_KEY = 3;
-
-/** Returns the index of the Lua functions loaded on this node. */
-export function functionsOf({ node, log, scripting }: Server): FunctionIndex {
-  return scripting.functions.of(node.libraries.state, (reason) =>
-    log.warn({ reason }, 'failed to load a function library'),
-  );
-}
 
 export interface ScriptRun {
   readonly script: Script;
@@ -37,13 +31,11 @@ export function keyCount(args: readonly Buffer[], notNumber: string): number | s
 }
 
 /** Runs a script and replies. The first `count` arguments after `numkeys` are its keys. */
-export function runScript(
-  { server, connection, job, slot, args }: Call,
-  count: number,
-  { script, flags, isReadonly }: ScriptRun,
-) {
+export function runScript(call: Call, count: number, { script, flags, isReadonly }: ScriptRun) {
+  const { server, connection, caller, job, slot, args } = call;
   const writes = flags?.includes('no-writes') !== true;
-  const allowsOom = flags?.includes('allow-oom') === true;
+  // The origin of a forwarded script has checked its own memory.
+  const allowsOom = flags?.includes('allow-oom') === true || caller instanceof RemoteCaller;
   if (flags !== undefined && writes) {
     if (isReadonly) return refuse(server, slot, 'ERR Can not execute a script with write flag using *_ro command.');
     if (!allowsOom && server.node.evictor.isOutOfMemory) {
@@ -60,12 +52,19 @@ export function runScript(
     isReadonly: isReadonly || !writes,
     allowsOom,
   };
-  const operation = new ScriptOperation(server, connection, job, invocation);
-  const { wanted, run } = operation;
-  const { clusterSession, requests } = connection;
+  if (caller instanceof RemoteCaller) return runForOrigin(call, caller, invocation);
+  const operation = new ScriptOperation(call, invocation);
+  const { wanted, run, forwarded } = operation;
+  const { requests } = connection;
   const { outbox: outer } = job;
   let send: ReturnType<typeof outboxSender> | undefined;
   const done = (failure: Failure | undefined): void => {
+    const result = failure === undefined ? forwarded?.result : undefined;
+    if (result !== undefined) {
+      send?.(result.outbox);
+      sendReply(server, slot, result.replies[0]);
+      return;
+    }
     const error = operation.ended(failure, slot.command);
     send?.(error === undefined ? operation.outbox : []);
     if (error !== undefined) {
@@ -82,11 +81,26 @@ export function runScript(
   const mayNeedMore = !job.holdsLocks && (requests.hasScripts || !usesOnlyDeclaredKeys(script, server.commands));
   const start = (): void => {
     if (outer === undefined) send = outboxSender(server, connection);
-    if (operation.isPortable) clusterSession.transact(wanted, run, done, mayNeedMore, operation);
-    else job.keys.transact(wanted, run, done, mayNeedMore);
+    job.keys.transact(wanted, run, done, mayNeedMore, forwarded);
   };
   if (mayNeedMore) requests.runAsScript(slot, start);
   else start();
+}
+
+function runForOrigin(call: Call, caller: RemoteCaller, invocation: ScriptRequest): void {
+  const { server, job, slot } = call;
+  const execution = new ScriptExecution(call, invocation);
+  const ended = (): void => {
+    for (const message of execution.outbox) job.outbox?.push(message);
+    caller.record = execution.record;
+    slot.out.append(execution.reply);
+    execution.reply.clear();
+    slot.complete();
+  };
+  // The origin must track a key before it is read, and knows only the declared ones.
+  if (caller.origin.isTracked && !usesOnlyDeclaredKeys(invocation.script, server.commands)) caller.giveUp();
+  if (caller.isUnsuited) ended();
+  else execution.execute(job.keys, ended, undefined);
 }
 
 /** Returns the oldest long-running function. */

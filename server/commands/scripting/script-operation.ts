@@ -3,64 +3,58 @@
  * messages.
  */
 
-import { type FieldReader, readFields } from '../../../cluster/bytes/byte-fields.js';
-import { BYTES, enumOf, fieldsOf, listOf, TEXT } from '../../../cluster/bytes/codecs.js';
 import { binaryText, bytesOfText } from '../../../cluster/bytes/short-bytes.js';
-import type { ForwardableProgram } from '../../../cluster/executor/jobs.js';
 import type { Keys, TransactionBody } from '../../../cluster/executor/keys.js';
 import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { NodeId } from '../../../cluster/ring/ring.js';
-import type { ClientConnection } from '../../net/connection/connection.js';
-import type { JobContext, PortableContext } from '../../net/connection/job-context.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { KeyPrediction } from '../../scripting/key-predictor.js';
 import { nameOf, type ScriptRequest } from '../../scripting/script-host.js';
+import type { Call } from '../command.js';
 import { failureText } from '../errors.js';
-import type { Server } from '../server.js';
+import { ForwardedJob } from '../forwarding/forwarded-job.js';
+import { JobForwarding } from '../forwarding/job-forwarding.js';
+import { RemoteCaller } from '../forwarding/run-requests.js';
+import { ScriptRecord } from '../forwarding/script-record.js';
 import { ScriptCalls, type ScriptRights } from './redis-call.js';
-import { ScriptForwarding } from './script-forwarding.js';
-import { ScriptRecord } from './script-record.js';
 
 const TOO_OLD = 'ERR a script may use 10,000 keys, and needs all nodes of the cluster to run this version';
 
-export const MESSAGES = listOf(
-  fieldsOf<Outgoing>({ kind: enumOf(['channel', 'shard']), channel: TEXT, message: BYTES }),
-);
-
 /** Runs a script, and holds the reply and the effects of its last run. */
-export abstract class ScriptExecution {
+export class ScriptExecution {
   readonly reply: ReplyBuffer;
   /** Messages published by the script, buffered until it commits. */
   readonly outbox: Outgoing[] = [];
-  protected readonly record: ScriptRecord;
+  readonly record: ScriptRecord;
+  /** Set if another node has forwarded the script. */
+  readonly #remote: RemoteCaller | undefined;
 
   constructor(
-    private readonly server: Server,
-    protected readonly connection: ClientConnection,
-    protected readonly job: JobContext,
-    protected readonly invocation: ScriptRequest,
+    protected readonly call: Call,
+    private readonly invocation: ScriptRequest,
   ) {
+    const { server, connection, caller } = call;
+    this.#remote = caller instanceof RemoteCaller ? caller : undefined;
     this.reply = connection.replies.newBuffer();
     this.reply.resp = invocation.resp;
-    this.record = new ScriptRecord(server);
+    this.record = new ScriptRecord(server, this.#remote?.origin.isMonitored);
   }
 
-  protected execute(within: Keys, end: () => void, uses: ScriptRights['uses'], isForwarded: boolean): void {
-    const { server, connection } = this;
+  execute(within: Keys, end: () => void, uses: ScriptRights['uses']): void {
+    const { server, connection } = this.call;
     const { script, keys, args, command, isReadonly, allowsOom } = this.invocation;
-    const rights = { isReadonly, writesAnyway: allowsOom, uses, record: this.record };
-    const job = this.job.nested('script', within, this.outbox);
+    const rights = { isReadonly, writesAnyway: allowsOom, uses, record: this.record, remote: this.#remote };
+    const job = this.call.job.nested('script', within, this.outbox);
     server.scripting.runner.run({
       script,
       keys,
       args,
       command,
       within,
-      isForwarded,
+      isForwarded: this.#remote !== undefined,
       reply: this.reply,
       clock: server.clock,
       limitMs: server.config.luaTimeLimit,
@@ -78,27 +72,28 @@ export abstract class ScriptExecution {
 }
 
 /** A script call on the origin node, to which the client is connected. */
-export class ScriptOperation extends ScriptExecution implements ForwardableProgram {
+export class ScriptOperation extends ScriptExecution {
   readonly wanted: readonly WantedKey[];
-  /** Whether the script may be forwarded to the leader of its keys. */
-  readonly isPortable: boolean;
-  readonly #forwarding: ScriptForwarding;
+  /** Set if the script may run at the leader of its keys. */
+  readonly forwarded: ForwardedJob | undefined;
+  readonly #forwarding: JobForwarding;
   readonly #name: string;
-  readonly #portable: PortableContext;
+  readonly #db: number;
   readonly #expected: KeyPrediction;
-  /** Whether the script is expected to run on a node that is the leader of all its keys. */
-  #isAtLeader: boolean;
+  /** Whether this node is expected to lead all keys of the script. */
+  #isLeader: boolean;
   /** Predicted undeclared keys that the script has not used yet. */
   #unused: Set<string> | undefined;
   #isTooOld = false;
 
-  constructor(server: Server, connection: ClientConnection, job: JobContext, invocation: ScriptRequest) {
-    super(server, connection, job, invocation);
+  constructor(call: Call, invocation: ScriptRequest) {
+    super(call, invocation);
+    const { server, connection, job, slot } = call;
     const { script, keys, args } = invocation;
     const { clusterSession } = connection;
-    this.#portable = job.toPortable();
-    const { db } = this.#portable;
-    this.#forwarding = ScriptForwarding.of(server);
+    const { db } = job;
+    this.#db = db;
+    this.#forwarding = JobForwarding.of(server);
     this.#name = nameOf(script);
     const wanted = keys.map((key) => ({
       address: clusterSession.internedAddressOf(db, key),
@@ -106,11 +101,13 @@ export class ScriptOperation extends ScriptExecution implements ForwardableProgr
       isGuess: false,
     }));
     const isLocal = wanted.length === 0 || clusterSession.locksImmediately(wanted[0].address);
-    const leader = isLocal || this.#forwarding.backsOff(this.#name) ? undefined : clusterSession.soleLeader(wanted);
-    this.isPortable = leader?.peer !== undefined && this.#forwarding.allows(connection, job, invocation);
-    this.#isAtLeader = this.isPortable || (leader !== undefined && leader.peer === undefined);
+    const leader = isLocal ? undefined : clusterSession.soleLeader(wanted);
+    const { command } = slot;
+    this.forwarded =
+      leader?.peer && command && ForwardedJob.of(call, wanted, [{ command, args: call.args }], [], this.#name);
+    this.#isLeader = leader !== undefined && leader.peer === undefined && !this.#forwarding.backsOff(this.#name);
     // Undeclared keys are predicted from the declared ones. Skip that unless a missing key would force a rerun.
-    const named = isLocal || this.#isAtLeader ? [] : wanted.map(({ address }) => address.key);
+    const named = isLocal || this.#isLeader || this.forwarded ? [] : wanted.map(({ address }) => address.key);
     this.#expected = server.scripting.keyPredictor.predict(this.#name, named, args);
     const { names } = this.#expected;
     if (names.length > 0) this.#unused = new Set(names);
@@ -135,35 +132,17 @@ export class ScriptOperation extends ScriptExecution implements ForwardableProgr
       if (within.missing?.length) this.#missed(within.missing);
       end();
     };
-    this.execute(within, ran, uses, false);
+    this.execute(within, ran, uses);
   };
 
   #missed(missing: readonly Address[]): void {
-    const { clusterSession } = this.connection;
-    const { db } = this.#portable;
-    if (!this.#isAtLeader) this.#expected.recordMissing(missing.filter((each) => each.db === db).map(({ key }) => key));
-    else if (clusterSession.soleLeader([this.wanted[0], ...missing.map(toRead)]) === undefined) this.markUnsuitable();
-  }
-
-  encode(leader: NodeId): Buffer {
-    return this.#forwarding.encode(this.invocation, this.#portable, leader);
-  }
-
-  acceptReply(bytes: Buffer): boolean {
-    const read = (reader: FieldReader): true => {
-      this.reply.raw(reader.bytes());
-      reader.u8();
-      for (const message of MESSAGES.read(reader)) this.outbox.push(message);
-      this.record.read(reader);
-      return true;
-    };
-    this.begin();
-    return readFields(bytes, read) ?? false;
-  }
-
-  markUnsuitable(): void {
-    this.#isAtLeader = false;
-    this.#forwarding.noteUnsuited(this.#name);
+    const isAtLeader = this.#isLeader || this.forwarded?.isUnsuited === false;
+    if (!isAtLeader) this.#expected.recordMissing(missing.filter(({ db }) => db === this.#db).map(({ key }) => key));
+    else if (this.call.connection.clusterSession.soleLeader([this.wanted[0], ...missing.map(toRead)]) === undefined) {
+      this.#isLeader = false;
+      if (this.forwarded === undefined) this.#forwarding.noteUnsuited(this.#name);
+      else this.forwarded.markUnsuitable();
+    }
   }
 
   /**
@@ -174,8 +153,8 @@ export class ScriptOperation extends ScriptExecution implements ForwardableProgr
     this.#expected.finish((key) => this.#unused?.has(key) !== true);
     if (failure !== undefined) return failureText(failure);
     if (this.#isTooOld) return TOO_OLD;
-    if (this.#isAtLeader) this.#forwarding.noteSuited(this.#name);
-    this.record.ended(by, this.reply);
+    if (this.#isLeader) this.#forwarding.noteSuited(this.#name);
+    this.record.ended(by, this.reply.first());
     return undefined;
   }
 

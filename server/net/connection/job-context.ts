@@ -18,6 +18,8 @@ export interface PortableContext {
   readonly db: number;
   /** The user's name. Undefined if the user is unrestricted. */
   readonly user: string | undefined;
+  /** See `User.fingerprint`. Empty if the user is unrestricted. */
+  readonly permissions: string;
 }
 
 /**
@@ -40,18 +42,20 @@ export class JobContext {
    * Rebuilds another node's context. Returns undefined if the two nodes disagree about the user or about a `SWAPDB`.
    */
   static restore(
-    { selected, db, user: name }: PortableContext,
+    { selected, db, user: name, permissions }: PortableContext,
     keys: Keys,
     findUser: (name: string | undefined) => User | undefined,
   ): JobContext | undefined {
     const user = findUser(name);
-    return user === undefined || keys.storedDatabase(selected) !== db
-      ? undefined
-      : new JobContext(keys, selected, user);
+    if (user === undefined || (name !== undefined && user.fingerprint !== permissions)) return undefined;
+    return keys.storedDatabase(selected) === db ? new JobContext(keys, selected, user) : undefined;
   }
 
   toPortable(): PortableContext {
-    return { selected: this.selected, db: this.db, user: this.user.isUnrestricted ? undefined : this.user.name };
+    const { selected, db, user } = this;
+    return user.isUnrestricted
+      ? { selected, db, user: undefined, permissions: '' }
+      : { selected, db, user: user.name, permissions: user.fingerprint };
   }
 
   /** The stored database that `selected` maps to. */

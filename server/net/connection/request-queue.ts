@@ -39,6 +39,10 @@ interface RequestingClient extends ClientState {
  * socket.
  */
 export class RequestQueue implements Schedulable {
+  /** Admitted commands that wait for the next request, which may join them. Set only while `hasMore`. */
+  pipeline: { run(): void } | undefined;
+  /** The command that was admitted last. */
+  lastRun: unknown;
   readonly #connection: RequestingClient;
   readonly #socket: Duplex;
   readonly #context: QueueContext;
@@ -50,6 +54,7 @@ export class RequestQueue implements Schedulable {
   /** A protocol error to report after the queued requests. No request can follow it. */
   #protocolError: string | undefined;
   #isDraining = false;
+  #isDispatching = false;
   /** The pending or running exclusive command. Later requests wait for it. */
   #exclusive: { readonly slot: ReplySlot; readonly begin: () => void; hasBegun: boolean } | undefined;
   #isBeginning = false;
@@ -91,6 +96,18 @@ export class RequestQueue implements Schedulable {
   /** Bytes that were read, but are not complete requests yet. */
   get bytes(): number {
     return this.#reader.bufferedBytes;
+  }
+
+  /** Whether another request will be dispatched right after the current one. */
+  get hasMore(): boolean {
+    const isLeft = this.#waiting.length > 0 || this.#reader.hasMore;
+    return this.#isDispatching && isLeft && !this.#isSuspended && !this.#connection.isClosed;
+  }
+
+  runPipeline(): void {
+    const { pipeline } = this;
+    this.pipeline = undefined;
+    pipeline?.run();
   }
 
   /** Whether reading is paused. */
@@ -310,6 +327,14 @@ export class RequestQueue implements Schedulable {
   }
 
   #run(args: Buffer[]): void {
+    const wasDispatching = this.#isDispatching;
+    this.#isDispatching = true;
+    this.#dispatch(args);
+    if (this.pipeline !== undefined && !this.hasMore) this.runPipeline();
+    this.#isDispatching = wasDispatching;
+  }
+
+  #dispatch(args: Buffer[]): void {
     const connection = this.#connection;
     if (this.#scripts.size > 0 && !SCRIPTS.test(args[0]?.toString('latin1') ?? '')) {
       this.#waiting.unshift(args);

@@ -60,6 +60,11 @@ export class KeyspaceEvents {
     applyConfig();
   }
 
+  /** The classes of events that commands emit. Nodes agree on them, except while a setting changes. */
+  get observedClasses(): string {
+    return this.isOn ? this.#classes : '';
+  }
+
   /** Returns the context for the command to use. It records the key accesses if the command can emit events. */
   observe(job: JobContext, { row, fullName }: Command): JobContext {
     const { keys, outbox } = job;

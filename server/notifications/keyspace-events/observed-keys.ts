@@ -5,6 +5,7 @@ import { requestBytes } from '../../../cluster/collections/key-command.js';
 import type {
   ClientPut,
   CommandDone,
+  ForwardableProgram,
   Keys,
   LargeRead,
   ModifyDone,
@@ -194,6 +195,7 @@ export class ObservedKeys implements Keys {
     run: TransactionBody,
     done: (failure: Failure | undefined) => void,
     mayNeedMore?: boolean,
+    portable?: ForwardableProgram,
   ): void {
     const step = this.#begin();
     const before = step.accesses.length;
@@ -209,6 +211,7 @@ export class ObservedKeys implements Keys {
         done(failure);
       },
       mayNeedMore,
+      portable,
     );
   }
 

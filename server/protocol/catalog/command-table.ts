@@ -138,6 +138,7 @@ function sameName(name: Buffer, known: Buffer): boolean {
 
 /** All commands of a server. */
 export class CommandTable<Run = unknown> {
+  readonly #named = new Map<string, Command<Run>>();
   readonly #index: NameIndex<Command<Run>>;
 
   /** `renames` maps original command names to new ones. An empty name disables the command. */
@@ -157,6 +158,13 @@ export class CommandTable<Run = unknown> {
   resolve(args: readonly Buffer[]): Command<Run> | undefined {
     const command = args.length === 0 ? undefined : this.find(args[0]);
     return command?.subcommands === undefined || args.length < 2 ? command : command.subcommands.find(args[1]);
+  }
+
+  /** HOT PATH. Like `findFull`, for a name that another node's table has given. */
+  named(fullName: string): Command<Run> | undefined {
+    const command = this.#named.get(fullName) ?? this.findFull(fullName);
+    if (command?.fullName === fullName) this.#named.set(fullName, command);
+    return command;
   }
 
   /** Looks up a command by its case-insensitive full name, such as `get` or `client|list`. */

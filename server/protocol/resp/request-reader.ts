@@ -61,6 +61,8 @@ export class RequestReader {
   /** Whether `release` is currently processing `unread`. */
   private releasing = false;
   private stopped = false;
+  /** Requests that the parser has yet to return from its current input. */
+  private leftInRun = 0;
   /** Bytes of the incomplete request that were already passed to the parser. */
   private parsedBytes = 0;
   /** The current chunk, while it still refers to the caller's reusable memory. */
@@ -76,6 +78,7 @@ export class RequestReader {
     this.parser = new RedisParser({
       returnBuffers: true,
       returnReply: (parsed: Buffer[]) => {
+        this.leftInRun--;
         if (!this.stopped) this.sink.request(parsed);
       },
       returnError: unreachable,
@@ -93,6 +96,11 @@ export class RequestReader {
   /** True from `hold` until `release` has dispatched all buffered requests. */
   get holding(): boolean {
     return this.held;
+  }
+
+  /** Whether the request that is being dispatched is directly followed by another. */
+  get hasMore(): boolean {
+    return this.leftInRun > 0 && !this.stopped;
   }
 
   /** Reads a chunk, which may be overwritten once this returns. */
@@ -169,12 +177,12 @@ export class RequestReader {
         }
         if (++runCount < RUN_REQUESTS_MAX && at < chunk.length && !needsAuth) continue;
         chunk = this.retain(chunk);
-        this.parse(chunk, runStart, at);
+        this.parse(chunk, runStart, at, runCount);
       } else {
         // Anything but a complete multibulk request ends the batch. Dispatch the requests before it first.
         if (runCount > 0) {
           chunk = this.retain(chunk);
-          this.parse(chunk, runStart, at);
+          this.parse(chunk, runStart, at, runCount);
         }
         if (this.stopped) return;
         if (end === MALFORMED) this.fail();
@@ -194,7 +202,8 @@ export class RequestReader {
     }
   }
 
-  private parse(chunk: Buffer, start: number, end: number): void {
+  private parse(chunk: Buffer, start: number, end: number, count = 1): void {
+    this.leftInRun = count;
     this.keys?.fetch();
     this.parser.execute(new RequestRun(chunk, start, end) as Uint8Array as Buffer);
   }

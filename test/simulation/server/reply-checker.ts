@@ -4,7 +4,7 @@ import type { Reply } from './client.js';
 import { type Configuration, recoversReplies } from './configuration.js';
 
 /** Errors that the workloads provoke, and check themselves. */
-const PROVOKED = /^(?:NOPERM |NOSCRIPT |ERR no such key)/;
+const PROVOKED = /^(?:NOPERM |NOSCRIPT |ERR no such key|ERR ACL failure|EXECABORT .* previous errors)/;
 const CLUSTER_ERROR = /^(?:NOREPLICAS|CLUSTERDOWN|TRYAGAIN|INDOUBT) /;
 const NO_SPACE = /^(?:IOERR|OOM) /;
 /** After this time, a node with a full disk has passed on its keys. */

@@ -16,6 +16,7 @@ import { queues } from './workloads/queues.js';
 import { registers } from './workloads/registers.js';
 import { renames } from './workloads/renames.js';
 import { revokedAccess } from './workloads/revoked-access.js';
+import { revokedJobs } from './workloads/revoked-jobs.js';
 import { transactions } from './workloads/transactions.js';
 
 /** Each workload with its weight. Those of the commit path need a fault at the right message, and so more runs. */
@@ -30,6 +31,7 @@ const WEIGHTS: readonly (readonly [(stage: Stage) => Workload, number])[] = [
   [expiry, 1],
   [blockedClients, 1],
   [revokedAccess, 1],
+  [revokedJobs, 1],
 ];
 const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));
 const BUFFERED_SEED_PERIOD = 3;

@@ -7,6 +7,7 @@ redis.call('SET', KEYS[2], (redis.call('GET', KEYS[2]) or 0) + ARGV[1])
 return 1`;
 /** Larger than any reply that can be recovered. The reply to `APPEND` is only its length. */
 const LARGE_STRING_BYTES = 70_000;
+const TTL_S = 1_000_000;
 
 export function counters(stage: Stage): Workload {
   const { random } = stage;
@@ -36,7 +37,15 @@ export function counters(stage: Stage): Workload {
         if (random.chance(0.3)) for (const violation of await imbalance(client)) stage.report(violation);
         return;
       }
-      const { increment, replies } = random.pick(counted);
+      const { increment, read, replies } = random.pick(counted);
+      if (stage.isOrdered && random.chance(0.4)) {
+        const [first, , second, last] = await client.pipeline([increment, ['EXPIRE', read[1], TTL_S], increment, read]);
+        replies.push(first, second);
+        const values = [first, second, last].map(({ value }) => Number(value));
+        if (values[0] >= values[1] || values[1] > values[2])
+          stage.report(`pipeline out of order: ${read[1]} returned ${values}`);
+        return;
+      }
       replies.push(...(await client.pipeline(Array.from({ length: random.pick([1, 2, 6]) }, () => increment))));
     },
     async check(client) {

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import { ScriptRecord } from '../../../../server/commands/scripting/script-record.js';
+import { ScriptRecord } from '../../../../server/commands/forwarding/script-record.js';
 import { commandRows } from '../../../../server/commands/table.js';
 import { CommandTable } from '../../../../server/protocol/catalog/command-table.js';
 import { repliesSynchronously } from '../../../../server/protocol/catalog/described-command.js';

@@ -1,7 +1,9 @@
-/** Tests scripts sent to a node that is not the leader of their keys. */
+/** Tests scripts, transactions and commands that are sent to a node that is not the leader of their keys. */
+
 import test, { type ExecutionContext } from 'ava';
 import { toRead } from '../../../../cluster/executor/locked-key.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
+import { encodeCommand } from '../../../../server/protocol/resp/encode-command.js';
 import { bulk, LiveServer } from './live-server.js';
 
 const DEADLINE_MS = 120_000;
@@ -43,7 +45,7 @@ test.serial(
     t.regex(await client.ask(`EVAL '${INCR} redis.call("lpop", KEYS[1])' 1 k`), /^-WRONGTYPE /);
     t.regex(await client.ask(`EVALSHA ${'0'.repeat(40)} 1 k`), /^-NOSCRIPT /);
     t.regex(await client.ask(`EVAL 'return (' 1 k`), /^-ERR Error compiling/);
-    t.is(sent(), 5);
+    t.is(sent(), 6);
     t.is(await (await leader.connect()).ask('GET k\r\nSELECT 2\r\nGET k'), `$-1\r\n+OK\r\n${bulk('8')}`);
     t.regex(await client.ask('INFO commandstats'), /cmdstat_lpop:calls=1,.*failed_calls=1/);
     t.is(leader.server.commands.findFull('lpop')?.calls, 0);
@@ -81,12 +83,22 @@ test.serial("a declined script and its client's later ones run once at the origi
 });
 
 test.serial('after the leader has lost a script, the origin backs off and then sends the text again', async (t) => {
-  const { client, sent } = await open(t);
-  await client.ask(COUNT);
-  await client.ask('SCRIPT FLUSH');
-  for (let count = 2; count <= 18; count++) t.is(await client.ask(COUNT), `:${count}\r\n`);
+  const { client, leader, sent } = await open(t);
+  const text = `return ${INCR}`;
+  const sha = (await client.ask(`SCRIPT LOAD '${text}'`)).split('\r\n')[1];
+  const count = `EVALSHA ${sha} 1 k`;
+  await client.ask(count);
+  const { scripts } = leader.server.node;
+  const { add, get } = scripts;
+  let isLost = true;
+  scripts.get = (name) => (isLost ? undefined : get.call(scripts, name));
+  scripts.add = (...args) => {
+    isLost = false;
+    return add.apply(scripts, args);
+  };
+  for (let value = 2; value <= 18; value++) t.is(await client.ask(count), `:${value}\r\n`);
   t.is(sent(), 1);
-  t.is(await client.ask(COUNT), ':19\r\n');
+  t.is(await client.ask(count), ':19\r\n');
   t.is(sent(), 2);
 });
 
@@ -100,20 +112,97 @@ test.serial('a long-running script moves back to its origin node, where it can b
   t.is(await client.ask(COUNT), ':1\r\n');
 });
 
-test.serial('scripts are not forwarded if the origin node must check or observe their commands', async (t) => {
+test.serial("a leader enforces the user's permissions, and the origin logs a denial", async (t) => {
   const { client, origin, sent } = await open(t);
-  await client.ask('ACL SETUSER u on >p ~* &* +@all -incr');
-  t.regex(
-    await (await origin.connect()).ask(`AUTH u p\r\n${COUNT}`),
-    /ACL failure in script: User u has no permissions to run the 'incr' command/,
-  );
-  t.regex(await (await origin.connect()).ask(`HELLO 3\r\nCLIENT TRACKING on\r\n${COUNT}`), /:1\r\n/);
-  await client.ask('CONFIG SET notify-keyspace-events KA');
-  t.is(await client.ask(COUNT), ':2\r\n');
-  await client.ask('CONFIG SET notify-keyspace-events ""');
-  await (await origin.connect()).ask('MONITOR');
-  t.is(await client.ask(COUNT), ':3\r\n');
+  await client.ask('ACL SETUSER u on >p ~k ~{k}* +@all -decr');
+  const user = await origin.connect();
+  await user.ask('AUTH u p');
+  t.is(await user.ask(`${COUNT}\r\nMULTI\r\nINCR k\r\nEXEC`), ':1\r\n+OK\r\n+QUEUED\r\n*1\r\n:2\r\n');
+  t.is(sent(), 2);
+  t.regex(await user.ask(`EVAL '${INCR} redis.call("decr", KEYS[1])' 1 k`), /no permissions to run the 'decr' command/);
+  t.is(await user.ask('GET k'), bulk('3'));
+  t.regex(await client.ask('ACL LOG'), /^\*1\r\n.*count\r\n:1\r\n.*decr/s);
+});
+
+test.serial('a job runs at its origin while the leader has other permissions for the user', async (t) => {
+  const { client, leader, origin, sent } = await open(t);
+  await client.ask('ACL SETUSER u on >p ~k +@all -incr');
+  const lagging = leader.server.access.users.find('u');
+  lagging?.copyFrom(leader.server.access.users.unrestricted());
+  t.regex(await (await origin.connect()).ask(`AUTH u p\r\n${COUNT}`), /no permissions to run the 'incr' command/);
   t.is(sent(), 0);
+});
+
+test.serial('a forwarded transaction checks its watches at the leader', async (t) => {
+  const { client, leader, sent } = await open(t);
+  const other = await leader.connect();
+  await client.ask(`SADD {k}set ${Array.from({ length: 600 }, (_, at) => at).join(' ')}`);
+  const attempt = async (change: string): Promise<string> => {
+    await client.ask('WATCH k {k}set');
+    await other.ask(change);
+    return (await client.ask('MULTI\r\nINCR k\r\nLPOP k\r\nEXEC')).split('+QUEUED\r\n')[2];
+  };
+  t.regex(await attempt('PING'), /^\*2\r\n:1\r\n-WRONGTYPE /);
+  for (const change of ['INCR k', 'SREM {k}set 7']) t.is(await attempt(change), '*-1\r\n');
+  t.is(sent(), 3);
+  t.regex(await client.ask('INFO commandstats'), /cmdstat_lpop:calls=1,.*failed_calls=1/);
+});
+
+test.serial('forwarded jobs publish their keyspace events once and in order, and are shown to monitors', async (t) => {
+  const { client, origin, sent } = await open(t);
+  const [listener, monitor] = [await origin.connect(), await origin.connect()];
+  await client.ask('CONFIG SET notify-keyspace-events EA');
+  await listener.ask('HELLO 3\r\nPSUBSCRIBE __keyevent@0__:*');
+  await waitUntil('the leader emits events', DEADLINE_MS, async () => {
+    const before = sent();
+    await client.ask(`EVAL 'return ${Math.random()}' 1 k`);
+    return sent() > before || 'it does not';
+  });
+  await monitor.ask('MONITOR');
+  const before = sent();
+  await client.ask(`MULTI\r\nSET k 1\r\n${COUNT}\r\nEXEC\r\nRENAME k {k}new\r\nDEL {k}new`);
+  t.is(sent() - before, 2);
+  const events = [...(await listener.ask('PING')).matchAll(/__keyevent@0__:(\w+)/g)].map(([, name]) => name);
+  t.deepEqual(events, ['set', 'incrby', 'rename_from', 'rename_to', 'del']);
+  const shown = [...(await monitor.ask('PING')).matchAll(/(lua)?\] "(\w+)"/g)].map(([, lua, name]) => lua ?? name);
+  t.deepEqual(
+    shown.filter((name) => !/ECHO|PING/.test(name)),
+    ['MULTI', 'SET', 'EVAL', 'lua', 'EXEC', 'RENAME', 'DEL'],
+  );
+});
+
+test.serial('a client that tracks keys is told about changes of those that its forwarded job has read', async (t) => {
+  const { client, origin, sent } = await open(t);
+  const reader = await origin.connect();
+  await reader.ask('HELLO 3\r\nCLIENT TRACKING on');
+  await reader.ask(`MULTI\r\nGET k\r\nEXEC\r\nEVAL 'return redis.call("get", "{k}hidden")' 1 {k}ready`);
+  t.is(sent(), 1);
+  for (const key of ['k', '{k}hidden']) {
+    await client.ask(`INCR ${key}`);
+    await waitUntil('the invalidation', DEADLINE_MS, async () => (await reader.ask('PING')).includes(key) || 'none');
+  }
+});
+
+test.serial('different commands on one key run as one job, with the replies of single commands', async (t) => {
+  const { client, leader, origin, sent } = await open(t);
+  const isHealthy = ({ server }: LiveServer): boolean => {
+    const session = server.node.openSession();
+    return session.hasAllPrimaries(session.addressOf(0, Buffer.from('k')));
+  };
+  await waitUntil('the nodes catch up', DEADLINE_MS, () => [leader, origin].every(isHealthy) || 'they have not');
+  const commands = [
+    ['HSET', 'k', 'f', '1'],
+    ['EXPIRE', 'k', '900'],
+    ['INCR', 'k'],
+    ['HGETALL', 'k'],
+    ['EVAL', 'return redis.call("del", KEYS[1])', '1', 'k'],
+    ['EXISTS', 'k'],
+  ];
+  const expected = /^:1\r\n:1\r\n-WRONGTYPE [^\r]*\r\n\*2\r\n\$1\r\nf\r\n\$1\r\n1\r\n:1\r\n:0\r\n$/;
+  const pipeline = Buffer.concat(commands.map(encodeCommand)).toString('latin1');
+  for (const each of [client, await leader.connect()]) t.regex(await each.ask(pipeline), expected);
+  t.deepEqual([sent(), leader.server.node.paths['commands on one key run as one job']], [1, 1]);
+  t.regex(await client.ask('INFO commandstats'), /cmdstat_incr:calls=2,.*failed_calls=1/);
 });
 
 test.serial('later commands keep waiting for a script whose undeclared keys are locked at once', async (t) => {

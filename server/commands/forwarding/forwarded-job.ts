@@ -1,0 +1,171 @@
+/** HOT PATH. The origin's side of a job that may run at the leader of its keys (`cluster/routing/README.md`). */
+
+import { FieldWriter, tryDecode } from '../../../cluster/bytes/byte-fields.js';
+import { decode } from '../../../cluster/bytes/codecs.js';
+import { binaryText } from '../../../cluster/bytes/short-bytes.js';
+import type { ForwardableProgram, TransactionBody } from '../../../cluster/executor/keys.js';
+import type { WantedKey } from '../../../cluster/executor/locked-key.js';
+import type { Failure } from '../../../cluster/failure.js';
+import type { NodeId } from '../../../cluster/ring/ring.js';
+import type { PortableContext } from '../../net/connection/job-context.js';
+import type { ReplySlot } from '../../net/connection/reply-queue.js';
+import type { WatchedKey } from '../../net/connection/transaction.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
+import type { Call } from '../command.js';
+import { functionOf } from '../functions.js';
+import { outboxSender } from '../pubsub/publish.js';
+import type { Server } from '../server.js';
+import { isPortable, isScript, JobForwarding } from './job-forwarding.js';
+import { JOB, JOB_FORMAT, type JobResult, RESULT } from './job-message.js';
+import { ScriptRecord } from './script-record.js';
+
+/** Including the sources of scripts, and chosen so that a full batch of jobs fits into one frame. */
+const JOB_BYTES_MAX = 120 * 1024;
+const KEYS_MAX = 1_000;
+const REQUESTS_MAX = 1_000;
+const HEADER_BYTES = 128;
+const LENGTH_BYTES = 4;
+const WATCH_BYTES = 64;
+/** A job of several commands is known by the names of this many. */
+const NAMED_COMMANDS_MAX = 4;
+
+export interface Request {
+  readonly command: Command;
+  readonly args: readonly Buffer[];
+}
+
+export class ForwardedJob implements ForwardableProgram {
+  /** Set once the leader has committed the job. */
+  result: JobResult | undefined;
+  isUnsuited = false;
+  readonly #context: PortableContext;
+  readonly #resp: 2 | 3;
+  readonly #sources: Buffer[] = [];
+  readonly #libraries: string[] = [];
+  #bytes = HEADER_BYTES;
+
+  private constructor(
+    private readonly call: Call,
+    private readonly name: string,
+    private readonly requests: readonly Request[],
+    private readonly watched: readonly WatchedKey[],
+  ) {
+    this.#context = call.job.toPortable();
+    this.#resp = call.slot.resp;
+  }
+
+  /** Returns undefined unless another node leads all the keys and can run the requests. `name` identifies a script. */
+  static of(
+    call: Call,
+    wanted: readonly WantedKey[],
+    requests: readonly Request[],
+    watched: readonly WatchedKey[] = [],
+    name?: string,
+  ): ForwardedJob | undefined {
+    const { server, connection, job } = call;
+    if (job.isNested || wanted.length > KEYS_MAX || !connection.clusterSession.mayForward(wanted)) return undefined;
+    const forwarding = JobForwarding.of(server);
+    if (!forwarding.isOn || server.node.evictor.isOutOfMemory || requests.length > REQUESTS_MAX) return undefined;
+    if (connection.follows !== undefined || connection.isMonitor || requests.length === 0) return undefined;
+    const forwarded = new ForwardedJob(call, name ?? nameOf(requests), requests, watched);
+    return forwarded.#collect() && !forwarding.backsOff(forwarded.name) ? forwarded : undefined;
+  }
+
+  encode(leader: NodeId): Buffer {
+    const { server, connection } = this.call;
+    const forwarding = JobForwarding.of(server);
+    const writer = new FieldWriter(this.#bytes);
+    JOB.write(writer, {
+      format: JOB_FORMAT,
+      context: this.#context,
+      resp: this.#resp,
+      eventClasses: server.events.observedClasses,
+      isMonitored: server.monitors.isOn,
+      isTracked: connection.tracker !== undefined,
+      sources: this.#sources.filter((source) => forwarding.takeUnsent(source, leader)),
+      libraries: this.#libraries,
+      watched: this.watched.map(({ number, address: { db, key }, state, timestamp, checksum }) => ({
+        ...{ number, db, key },
+        ...{ state, timestamp, checksum },
+      })),
+      requests: this.requests.map(({ args }) => args),
+    });
+    return writer.finish();
+  }
+
+  acceptReply(bytes: Buffer): boolean {
+    const result = tryDecode(() => decode(RESULT, Buffer.from(bytes)));
+    const count = result?.replies.length;
+    if (count !== this.requests.length && (count !== 0 || this.watched.length === 0)) return false;
+    this.result = result;
+    JobForwarding.of(this.call.server).noteSuited(this.name);
+    return true;
+  }
+
+  markUnsuitable(): void {
+    const forwarding = JobForwarding.of(this.call.server);
+    this.isUnsuited = true;
+    forwarding.noteUnsuited(this.name);
+    // The leader may have lost the source of a script.
+    for (const source of this.#sources) forwarding.forgetSource(source);
+  }
+
+  /** Finds the scripts and functions that the requests call. Returns false if the job cannot be sent. */
+  #collect(): boolean {
+    const { server } = this.call;
+    let sourceBytes = 0;
+    for (const { command, args } of this.requests) {
+      if (!isPortable(command)) return false;
+      for (const { length } of args) this.#bytes += LENGTH_BYTES + length;
+      if (!isScript(command) || /^eval(_ro)?$/.test(command.fullName)) continue;
+      if (command.fullName.startsWith('fcall')) {
+        const sha = functionOf(server, args[1])?.script.sha;
+        if (sha === undefined) return false;
+        this.#libraries.push(sha);
+        continue;
+      }
+      const source = server.node.scripts.get(binaryText(args[1]).toLowerCase());
+      if (source === undefined) return false;
+      this.#sources.push(source);
+      sourceBytes += source.length;
+    }
+    for (const { address, state } of this.watched) this.#bytes += WATCH_BYTES + address.key.length + state.length;
+    return this.#bytes + sourceBytes <= JOB_BYTES_MAX;
+  }
+}
+
+/** Runs the call's command as a transaction. If it runs at the leader instead, this sends the reply and does not call `done`. */
+export function transactCommand(
+  call: Call,
+  wanted: readonly WantedKey[],
+  run: TransactionBody,
+  done: (failure: Failure | undefined) => void,
+): void {
+  const { server, connection, job, args, slot } = call;
+  const forwarded = slot.command && ForwardedJob.of(call, wanted, [{ command: slot.command, args }]);
+  if (forwarded === undefined) {
+    job.keys.transact(wanted, run, done);
+    return;
+  }
+  const send = outboxSender(server, connection);
+  const ended = (failure: Failure | undefined): void => {
+    const result = failure === undefined ? forwarded.result : undefined;
+    send(result?.outbox ?? []);
+    if (result === undefined) done(failure);
+    else sendReply(server, slot, result.replies[0]);
+  };
+  job.keys.transact(wanted, run, ended, false, forwarded);
+}
+
+/** Completes the slot of a command that has run at the leader. */
+export function sendReply(server: Server, slot: ReplySlot, { reply, record }: JobResult['replies'][number]): void {
+  ScriptRecord.from(server, record).ended(slot.command, reply);
+  slot.send(reply);
+}
+
+function nameOf(requests: readonly Request[]): string {
+  return requests
+    .slice(0, NAMED_COMMANDS_MAX)
+    .map(({ command }) => command.fullName)
+    .join();
+}
