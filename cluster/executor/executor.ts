@@ -17,6 +17,7 @@ import type { BatchDependencies } from './batch.js';
 import { Batch } from './batch.js';
 import { Commit } from './commit.js';
 import type { Job } from './job.js';
+import { byClientAndKeys } from './job-groups.js';
 import { ProgramJob } from './jobs.js';
 import { KeyQueues } from './key-queues.js';
 import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
@@ -265,9 +266,21 @@ export class Executor {
     for (const job of jobs) addTo(parts, leaders.get(job.client), job);
     const running = [...parts].map(async ([leader, part]) => {
       if (leader?.reachable()) await this.forward(leader, part.filter(isForwardable));
-      await this.#runLocally(part);
+      await this.#runReturned(part.filter(({ state }) => state !== 'ended'));
     });
     return Promise.all(running);
+  }
+
+  /** Runs the jobs that no leader has run, in the order of each client. */
+  async #runReturned(jobs: readonly Job[]): Promise<void> {
+    if (!jobs.some(isSeparable)) return this.#runLocally(jobs);
+    const runInOrder = async (sequence: readonly Job[]): Promise<void> => {
+      for (const job of sequence) {
+        if (!isSeparable(job)) await this.#runLocally([job]);
+        else await job.runUnlocked().then(() => job.end(undefined));
+      }
+    };
+    await Promise.all(byClientAndKeys(jobs).map(runInOrder));
   }
 
   async #runGroups(first: ProgramGroup): Promise<void> {
@@ -285,4 +298,8 @@ export class Executor {
 
 function isForwardable(job: Job): job is ProgramJob {
   return job instanceof ProgramJob && job.forwardable !== undefined;
+}
+
+function isSeparable(job: Job): job is ProgramJob {
+  return isForwardable(job) && job.forwardable?.isSeparable === true;
 }

@@ -72,6 +72,8 @@ export interface OpenKey {
 
 /** A program that can be forwarded to the leader of its keys. */
 export interface ForwardableProgram {
+  /** Whether its commands need not be atomic. If the leader does not run it, they then run without locks. */
+  readonly isSeparable?: boolean;
   encode(leader: NodeId): Buffer;
   /** Receives the reply and side effects of the committed run. Returns false if they are malformed. */
   acceptReply(reply: Buffer): boolean;

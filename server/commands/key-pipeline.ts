@@ -16,8 +16,9 @@ import { usesOnlyDeclaredKeys } from '../scripting/declared-keys.js';
 import type { Call } from './command.js';
 import { replyIfFailed } from './errors.js';
 import { ForwardedJob, type Request, sendReply } from './forwarding/forwarded-job.js';
-import { isPortable, isScript } from './forwarding/job-forwarding.js';
+import { isPortable, isScript, mayTakeLong } from './forwarding/job-forwarding.js';
 import { runRequests } from './forwarding/run-requests.js';
+import { ScriptRecord } from './forwarding/script-record.js';
 import { outboxSender } from './pubsub/publish.js';
 import { knownScriptOf } from './scripting/eval-script.js';
 
@@ -78,8 +79,10 @@ export class KeyPipeline {
     const wanted = [toRead(job.addressOf(args[1]))];
     // Single commands can do without a leader or a read quorum in more cases.
     const leader = session.hasAllPrimaries(wanted[0].address) ? session.soleLeader(wanted) : undefined;
-    const forwarded = leader?.peer && ForwardedJob.of(call, wanted, admitted);
-    if (leader === undefined || (leader.peer !== undefined && forwarded === undefined)) return false;
+    if (leader === undefined || (admitted.some(mayTakeLong) && session.isOpen(wanted[0].address))) return false;
+    const forwarded = leader.peer && ForwardedJob.of(call, wanted, admitted);
+    if (forwarded !== undefined) forwarded.isSeparable = true;
+    else if (leader.peer !== undefined) return false;
     const { resp } = slot;
     const replies: ReplyBuffer[] = [];
     const outbox: Outgoing[] = [];
@@ -97,6 +100,7 @@ export class KeyPipeline {
         if (replyIfFailed(server, each, failure)) continue;
         if (result !== undefined) sendReply(server, each, result.replies[at]);
         else {
+          if (!isScript(admitted[at].command)) new ScriptRecord(server).ended(each.command, replies[at].first());
           each.out.append(replies[at]);
           each.complete();
         }
@@ -114,7 +118,12 @@ function hasSingleKey(command: Command): boolean {
   if (known === undefined) {
     const { flags, keys } = command.row;
     const isFirstArgument = keys?.first === 1 && keys.last === 1 && keys.find === undefined && keys.parts === undefined;
-    known = isFirstArgument && isPortable(command) && (flags.includes('write') || flags.includes('readonly'));
+    // `MOVE` also writes the key in another database.
+    known =
+      isFirstArgument &&
+      command.fullName !== 'move' &&
+      isPortable(command) &&
+      (flags.includes('write') || flags.includes('readonly'));
     SINGLE_KEY.set(command, known);
   }
   return known;

@@ -3,6 +3,7 @@
 import { tryDecode } from '../../cluster/bytes/byte-fields.js';
 import { decode, encode } from '../../cluster/bytes/codecs.js';
 import { binaryText, bytesOfText } from '../../cluster/bytes/short-bytes.js';
+import { mayHaveRows } from '../../cluster/collections/key-state.js';
 import type { TransactionBody } from '../../cluster/executor/keys.js';
 import type { WantedKey } from '../../cluster/executor/locked-key.js';
 import { PROGRAM_REPLY_BYTES_MAX } from '../../cluster/routing/limits.js';
@@ -19,7 +20,7 @@ import { CommandError } from './command-error.js';
 import { firstChange } from './connection/multi-exec-watch.js';
 import { keysOf } from './connection/transaction-keys.js';
 import type { Request } from './forwarding/forwarded-job.js';
-import { isPortable, JobForwarding } from './forwarding/job-forwarding.js';
+import { isPortable, JobForwarding, mayTakeLong } from './forwarding/job-forwarding.js';
 import { JOB, type JobResult, type PortableJob, RESULT } from './forwarding/job-message.js';
 import { RemoteCaller, type RequestsRun, runRequests } from './forwarding/run-requests.js';
 import { functionOf } from './functions.js';
@@ -54,8 +55,13 @@ class ReceivedJob implements ReceivedProgram, RequestsRun {
   readonly run: TransactionBody = (within, end) => {
     [this.#replies, this.#outbox] = [[], []];
     this.caller = new RemoteCaller(this.job.nested('transaction', within, this.#outbox), this.sent);
+    if (this.sent.isSeparable && this.requests.some(mayTakeLong)) {
+      within.get(this.wanted[0].address, undefined, (_state, _failure, object) => {
+        if (object !== undefined && mayHaveRows(object)) this.caller.giveUp();
+      });
+    }
     const begin = (outcome: unknown): void => {
-      this.caller.isUnsuited = outcome instanceof CommandError && !within.isStuck;
+      this.caller.isUnsuited ||= outcome instanceof CommandError && !within.isStuck;
       if (outcome === 'done') runRequests(this, this.requests, end);
       else end();
     };

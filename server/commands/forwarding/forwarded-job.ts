@@ -38,6 +38,7 @@ export class ForwardedJob implements ForwardableProgram {
   /** Set once the leader has committed the job. */
   result: JobResult | undefined;
   isUnsuited = false;
+  isSeparable = false;
   readonly #context: PortableContext;
   readonly #resp: 2 | 3;
   readonly #sources: Buffer[] = [];
@@ -82,6 +83,7 @@ export class ForwardedJob implements ForwardableProgram {
       eventClasses: server.events.observedClasses,
       isMonitored: server.monitors.isOn,
       isTracked: connection.tracker !== undefined,
+      isSeparable: this.isSeparable,
       sources: this.#sources.filter((source) => forwarding.takeUnsent(source, leader)),
       libraries: this.#libraries,
       watched: this.watched.map(({ number, address: { db, key }, state, timestamp, checksum }) => ({

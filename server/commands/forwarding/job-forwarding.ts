@@ -83,3 +83,9 @@ export function isPortable(command: Command): boolean {
   if (row.keys === undefined) return KEYLESS.includes(row.name);
   return isScript(command) || (repliesSynchronously(row) && row.group !== 'cluster' && !SORTING.includes(row.name));
 }
+
+/** Whether the command may visit all of a large collection. It runs in time slices only if it is a job of its own. */
+export function mayTakeLong({ command }: { readonly command: Command }): boolean {
+  const { flags, group } = command.row;
+  return !flags.includes('fast') && group !== 'string' && !isScript(command);
+}

@@ -31,6 +31,8 @@ export const JOB = fieldsOf({
   eventClasses: TEXT,
   isMonitored: FLAG,
   isTracked: FLAG,
+  /** The requests are a pipeline on one key, which need not be atomic. */
+  isSeparable: FLAG,
   /** Scripts that the leader may not know yet. */
   sources: listOf(BYTES, U16),
   /** The SHA-1 of the library of each function that is called. */

@@ -7,6 +7,7 @@ import type { ReplyBuffer, RespVersion } from '../../protocol/resp/reply-buffer.
 import type { Handler } from '../command.js';
 import type { Server } from '../server.js';
 import type { Request } from './forwarded-job.js';
+import { isScript } from './job-forwarding.js';
 import type { ScriptRecord } from './script-record.js';
 
 /** One run of a job that another node has forwarded. That node counts its commands, and shows them to monitors. */
@@ -49,7 +50,8 @@ export function runRequests(run: RequestsRun, requests: readonly Request[], done
     const out = connection.replies.newBuffer();
     const slot = new ReplySlot({ out, isNext: () => true, newBuffer: () => out, complete: () => run.replied(out) });
     slot.resp = out.resp = resp;
-    if (!(caller instanceof RemoteCaller)) slot.command = command;
+    // Errors are counted once a run is final. A script counts its own, unless its origin does.
+    if (!(caller instanceof RemoteCaller) && isScript(command)) slot.command = command;
     const observed = server.events.isOn ? server.events.observe(job, command) : job;
     (command.row.run as Handler)({ server, connection, caller, job: observed, args, slot });
     if (slot.isComplete) continue;

@@ -38,13 +38,12 @@ function scriptOf(sent: Buffer): Script {
   return script;
 }
 
-/** The script or function that a request calls, if this node has it. */
+/** The script or function that a request calls, if this node has cached it. */
 export function knownScriptOf(server: Server, { fullName }: Command, args: readonly Buffer[]): Script | undefined {
   if (fullName.startsWith('fcall')) return functionOf(server, args[1])?.script;
-  const sha = fullName.startsWith('evalsha') ? binaryText(args[1]).toLowerCase() : undefined;
-  const text = sha && server.node.scripts.get(sha);
-  const given = sha === undefined ? scriptOf(args[1]) : text && { sha, text };
-  const heading = given && parseScriptShebang(given);
+  const sha = fullName.startsWith('evalsha') ? binaryText(args[1]).toLowerCase() : scriptOf(args[1]).sha;
+  const text = server.node.scripts.get(sha);
+  const heading = text && parseScriptShebang({ sha, text });
   return typeof heading === 'object' ? heading.script : undefined;
 }
 

@@ -83,7 +83,7 @@ export function runScript(call: Call, count: number, { script, flags, isReadonly
     if (outer === undefined) send = outboxSender(server, connection);
     job.keys.transact(wanted, run, done, mayNeedMore, forwarded);
   };
-  if (mayNeedMore) requests.runAsScript(slot, start);
+  if (mayNeedMore && !job.isNested) requests.runAsScript(slot, start);
   else start();
 }
 

@@ -2,8 +2,10 @@
 
 import test, { type ExecutionContext } from 'ava';
 import { toRead } from '../../../../cluster/executor/locked-key.js';
+import { Session } from '../../../../cluster/routing/session.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { encodeCommand } from '../../../../server/protocol/resp/encode-command.js';
+import { stubMethod } from '../../../simulation/stub-method.js';
 import { bulk, LiveServer } from './live-server.js';
 
 const DEADLINE_MS = 120_000;
@@ -13,6 +15,14 @@ const COUNT = `EVAL 'return ${INCR}' 1 k`;
 function leaderOf({ server }: LiveServer, key: string) {
   const session = server.node.openSession();
   return session.soleLeader([toRead(session.addressOf(0, Buffer.from(key)))]);
+}
+
+function untilHealthy(nodes: readonly LiveServer[]): Promise<unknown> {
+  const isHealthy = ({ server }: LiveServer): boolean => {
+    const session = server.node.openSession();
+    return session.hasAllPrimaries(session.addressOf(0, Buffer.from('k')));
+  };
+  return waitUntil('the nodes catch up', DEADLINE_MS, () => nodes.every(isHealthy) || 'they have not');
 }
 
 /** Starts a cluster in which `leader` is the leader of key `k`, and `origin` is the leader of key `other`. */
@@ -185,11 +195,7 @@ test.serial('a client that tracks keys is told about changes of those that its f
 
 test.serial('different commands on one key run as one job, with the replies of single commands', async (t) => {
   const { client, leader, origin, sent } = await open(t);
-  const isHealthy = ({ server }: LiveServer): boolean => {
-    const session = server.node.openSession();
-    return session.hasAllPrimaries(session.addressOf(0, Buffer.from('k')));
-  };
-  await waitUntil('the nodes catch up', DEADLINE_MS, () => [leader, origin].every(isHealthy) || 'they have not');
+  await untilHealthy([leader, origin]);
   const commands = [
     ['HSET', 'k', 'f', '1'],
     ['EXPIRE', 'k', '900'],
@@ -199,10 +205,29 @@ test.serial('different commands on one key run as one job, with the replies of s
     ['EXISTS', 'k'],
   ];
   const expected = /^:1\r\n:1\r\n-WRONGTYPE [^\r]*\r\n\*2\r\n\$1\r\nf\r\n\$1\r\n1\r\n:1\r\n:0\r\n$/;
+  await client.ask(`SCRIPT LOAD '${commands[4][1]}'`);
+  const atLeader = await leader.connect();
+  await atLeader.ask(`SCRIPT LOAD '${commands[4][1]}'`);
   const pipeline = Buffer.concat(commands.map(encodeCommand)).toString('latin1');
-  for (const each of [client, await leader.connect()]) t.regex(await each.ask(pipeline), expected);
+  for (const each of [client, atLeader]) t.regex(await each.ask(pipeline), expected);
   t.deepEqual([sent(), leader.server.node.paths['commands on one key run as one job']], [1, 1]);
   t.regex(await client.ask('INFO commandstats'), /cmdstat_incr:calls=2,.*failed_calls=1/);
+  t.regex(await atLeader.ask('INFO commandstats'), /cmdstat_incr:calls=1,.*failed_calls=1/);
+  const moving = ['SET k 1', 'MOVE k 1', 'SELECT 1', 'GET k'].map((line) => encodeCommand(line.split(' ')));
+  t.is(await client.ask(Buffer.concat(moving).toString('latin1')), `+OK\r\n:1\r\n+OK\r\n${bulk('1')}`);
+});
+
+test.serial('a pipeline that reads all of a large collection runs command by command, and in order', async (t) => {
+  const { client, leader, origin, sent } = await open(t);
+  await client.ask(`SADD k ${Array.from({ length: 600 }, (_, at) => at).join(' ')}`);
+  await untilHealthy([leader, origin]);
+  // As on a node that is not a replica, the origin does not know that the collection is large.
+  stubMethod(t, Session.prototype, 'isOpen', () => false);
+  const lines = ['SADD k new', 'SMEMBERS k', 'EXPIRE k 900', 'SCARD other', 'DEL k'];
+  const pipeline = Buffer.concat(lines.map((line) => encodeCommand(line.split(' ')))).toString('latin1');
+  t.regex(await client.ask(pipeline), /^:1\r\n\*601\r\n.*\r\n:1\r\n:0\r\n:1\r\n$/s);
+  const { paths } = origin.server.node;
+  t.deepEqual([sent(), paths['job returned to its origin'], paths['record, remote locks']], [0, 1, 0]);
 });
 
 test.serial('later commands keep waiting for a script whose undeclared keys are locked at once', async (t) => {
