@@ -19,16 +19,13 @@ import type { FinalRow } from '../quorum/write-all.js';
 import { type Address, elementName } from '../ring/address.js';
 import { BULK_COLLECTION_MIN } from '../storage/replica/limits.js';
 import { actorBytes } from '../versioning/actor.js';
-import type { ObjectBytes, Written } from '../versioning/codec.js';
-import { siblingsIn } from '../versioning/codec.js';
+import type { Written } from '../versioning/codec.js';
 import type { Collection, CollectionType, Element } from '../versioning/collection.js';
 import { encodeReplacing, hasHistory } from '../versioning/encoded.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import type { BaseElement } from '../versioning/merging/base.js';
-import { carriesEntries } from '../versioning/merging/element-entries.js';
 import { isMarker } from '../versioning/merging/entries.js';
 import type { HiddenRows } from '../versioning/merging/revision.js';
-import { entriesOfRow } from '../versioning/merging/row-entries.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
 import { hasSeen, joinClocks } from '../versioning/object.js';
 import { stagingActor } from '../versioning/staged-rows.js';
@@ -73,6 +70,8 @@ export interface Growing {
   elements(): Iterable<Element>;
   /** Elements that the batch added without decoding them into the value (`OneRow.defer`). */
   readonly deferred: Iterable<Element>;
+  /** Whether a row can hold an element as an entry. The element then keeps its dot even if the row was swept. */
+  readonly hasEntries: boolean;
   /** The elements that are more than one assignment, including absent ones. Their rows commit with the header. */
   readonly withEntries: readonly BaseElement[];
   /** What the deletion of an earlier large collection hides. While it awaits rows, `keyClock` must hide no others. */
@@ -85,8 +84,8 @@ export interface Grown {
   readonly header: LargeHeader;
   /** The previously committed elements that have kept their dots, except those `withEntries`. */
   readonly kept: readonly Element[];
-  /** Those of `kept` whose rows may hold the markers of an earlier deletion. The caller must merge them into those rows. */
-  readonly overMarkers: readonly Element[];
+  /** Those of `kept` whose rows were swept, or may hold markers. The caller must merge them into those rows. */
+  readonly overRows: readonly { readonly element: Element; readonly wasSwept: boolean }[];
   /** Rows to commit with the header. They may include tombstones for elements that the uncommitted batch removed. */
   readonly rows: readonly FinalRow[];
   /** The row names, or undefined if there are more than `GROWN_ELEMENTS_MAX`. */
@@ -116,11 +115,13 @@ export class Growth {
     const special = new Set(growing.withEntries.map(({ name }) => name));
     const kept = await this.#keptElements(growing, special, superseded);
     if ('code' in kept) return beforeWriting(kept);
-    const overMarkers = kept.filter(({ name }) => {
-      const row = this.source.peek(address.element(name));
-      return Boolean(row && hasHistory(row));
+    const overRows = kept.flatMap((element) => {
+      const row = this.source.peek(address.element(element.name));
+      const wasSwept = Boolean(row && isSwept(row, element, superseded));
+      return row && (wasSwept || hasHistory(row)) ? [{ element, wasSwept }] : [];
     });
-    const plain = kept.filter((element) => !overMarkers.includes(element));
+    const merged = new Set(overRows.map(({ element }) => element));
+    const plain = kept.filter((element) => !merged.has(element));
     const keptDots = [
       ...kept,
       ...growing.withEntries.flatMap(({ entries }) => entries.filter((entry) => !isMarker(entry))),
@@ -143,7 +144,7 @@ export class Growth {
       address: address.element(each.name),
       object: rowOfElement(each, clock),
     }));
-    let rowNames: string[] | undefined = [...[...withHeader, ...overMarkers].map(({ name }) => name), ...special];
+    let rowNames: string[] | undefined = [...[...withHeader, ...merged].map(({ name }) => name), ...special];
     const steps = function* (): Generator<RowPut[], void> {
       for (const chunk of chunksOf(ahead, GROWTH_ROWS_PER_STEP)) yield convertedRows(address, chunk, clock);
       yield* stagedRows(address, type, ordered, staged);
@@ -153,7 +154,7 @@ export class Growth {
       else for (const row of rows) rowNames.push(elementName(row.address));
     });
     const header = { type, hidden, grownFrom: clock };
-    return unwritten ?? { header, kept, overMarkers, rows: [...converted, ...deletions], rowNames };
+    return unwritten ?? { header, kept, overRows, rows: [...converted, ...deletions], rowNames };
   }
 
   /** Joins a one-row sibling of format 10 with the stored rows. Resolves to the header that replaces both siblings. */
@@ -195,7 +196,7 @@ export class Growth {
     const failure = await this.source.load(rows);
     const keepsDot = (element: Element, at: number): boolean => {
       const stored = this.source.peek(rows[at]);
-      return !stored || !isSwept(stored, element, superseded) || canJoin(growing.type, stored, element);
+      return !stored || growing.hasEntries || !isSwept(stored, element, superseded);
     };
     return failure ?? old.filter(keepsDot);
   }
@@ -257,13 +258,6 @@ export class Growth {
     this.keepAlive();
     return endOfTick(this.quorum.world.timers);
   }
-}
-
-/** Whether the row's histories leave room for the element as an entry, whatever the dots of their siblings cover. */
-function canJoin(type: CollectionType, row: ObjectBytes, { dot }: Element): boolean {
-  const siblings = siblingsIn(row);
-  if (!carriesEntries(type) || siblings.some(({ history }) => history === undefined)) return false;
-  return !hasSeen(entriesOfRow(type, siblings).clock, dot);
 }
 
 function convertedRows(owner: Address, elements: readonly Element[], clock: VersionVector): RowPut[] {

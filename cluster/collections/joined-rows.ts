@@ -147,7 +147,10 @@ function rewritten(
   const entries = survivingValueEntries(type, { clock: rowClock, entries: visible }, { clock, entries: base.entries });
   // A sibling that the header hides has not removed the entries that it still holds.
   const unremoved = stored === null ? [] : entriesOfRow(type, siblingsIn(stored)).entries;
-  const kept = [...visible.filter(isMarker), ...base.entries.filter((entry) => includesEntry(unremoved, entry))];
+  const kept = [
+    ...visible.filter(isMarker),
+    ...base.entries.filter((entry) => base.wasSwept || includesEntry(unremoved, entry)),
+  ];
   for (const entry of kept) if (!includesEntry(entries, entry)) entries.push(entry);
   // A converted entry that the row lacks may still be on its way.
   const seen = without(

@@ -20,7 +20,7 @@ import { keyExpiryMs } from '../versioning/key-expiry.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { type BaseElement, encodeBase } from '../versioning/merging/base.js';
 import { type RevisedCollection, reviseCollection } from '../versioning/merging/collection-write.js';
-import { plainEntries } from '../versioning/merging/element-entries.js';
+import { carriesEntries, plainEntries } from '../versioning/merging/element-entries.js';
 import { entriesOf } from '../versioning/merging/element-sets.js';
 import type { Entry } from '../versioning/merging/entries.js';
 import { clockWith } from '../versioning/merging/entries.js';
@@ -65,6 +65,7 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
     hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? NO_MARKS,
     elements: () => live.each(),
     deferred: live.deferred ?? [],
+    hasEntries: revised !== undefined && carriesEntries(type),
     withEntries: merges && revised !== undefined ? elementsWithEntries(type, live, revised) : [],
     removed: replaced && removedRowsOf(quorum.site, slot, replaced),
     rowsWithHeaderMax,
@@ -81,7 +82,10 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
     { ...join, pending: removed, revision: slot.revision(slot.nextDot()) },
     [
       ...growing.withEntries,
-      ...grown.overMarkers.map((element) => baseElement(element.name, plainEntries(type, element))),
+      ...grown.overRows.map(({ element, wasSwept }) => ({
+        ...baseElement(element.name, plainEntries(type, element)),
+        wasSwept,
+      })),
     ],
   );
   if ('code' in joined || slot.isFlushed) return 'code' in joined ? beforeWriting(joined) : [];

@@ -44,6 +44,8 @@ export interface BaseElement {
   readonly entries: readonly Entry[];
   /** Covers the entries, and the element's removed entries that other rows may hold. */
   readonly seen: VersionVector;
+  /** The row's clock covers the entries only because of a sweep, so it does not remove them. */
+  readonly wasSwept?: boolean;
 }
 
 export interface MergedBase {

@@ -76,6 +76,7 @@ async function growAndJoin(side: Side, sibling: Collection): Promise<{ grown: El
     hiddenBefore: new Map(),
     elements: () => elements,
     deferred: [],
+    hasEntries: false,
     withEntries: [],
     removed: undefined,
   };
