@@ -146,9 +146,9 @@ export class LargeCollections<P extends Preloading = Preloading> {
   async #clockAtPeers(address: Address): Promise<VersionVector | Failure> {
     const { sync } = this;
     if (sync.isCurrent(address)) return new Map();
-    if (!this.#quorum.leaders.areAllCaughtUp)
-      return (await sync.syncWithReplicas(address)) ? new Map() : KEEPS_CHANGING;
-    return (await sync.clockAtPeers(address)) ?? KEEPS_CHANGING;
+    // Earlier releases do not know the query for the clock, so their rows are compared.
+    const clock = this.#quorum.leaders.areAllCaughtUp ? await sync.clockAtPeers(address) : undefined;
+    return clock ?? ((await sync.syncWithReplicas(address)) ? new Map() : KEEPS_CHANGING);
   }
 
   recordGrown({ name }: Address, rowNames: readonly string[]): void {
