@@ -42,7 +42,8 @@ export function counters(stage: Stage): Workload {
         const [first, , second, last] = await client.pipeline([increment, ['EXPIRE', read[1], TTL_S], increment, read]);
         replies.push(first, second);
         const values = [first, second, last].map(({ value }) => Number(value));
-        if (values[0] >= values[1] || values[1] > values[2])
+        // During a fault, a fallback may answer the read.
+        if (values[0] >= values[1] || (values[1] > values[2] && stage.isHealthySince(first.sentUs)))
           stage.report(`pipeline out of order: ${read[1]} returned ${values}`);
         return;
       }
