@@ -5,7 +5,7 @@
 import { type Client, type Reply, stringsOf } from '../client.js';
 import type { Stage, Workload } from '../stage.js';
 
-/** The first key is open to the user. The script is told about the second only by an argument. */
+/** Pushes to a key that it does not declare, so only the check inside the script can deny the access. */
 const PUSH_UNDECLARED = "return redis.call('RPUSH', ARGV[1], ARGV[2])";
 const REVOKED_AFTER_US_MAX = 3_000;
 

@@ -181,7 +181,7 @@ test.serial('forwarded jobs publish their keyspace events once and in order, and
   );
 });
 
-test.serial('a client that tracks keys is told about changes of those that its forwarded job has read', async (t) => {
+test.serial('a tracking client gets invalidations for the keys that its forwarded job has read', async (t) => {
   const { client, origin, sent } = await open(t);
   const reader = await origin.connect();
   await reader.ask('HELLO 3\r\nCLIENT TRACKING on');
