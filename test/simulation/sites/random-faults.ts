@@ -3,7 +3,7 @@ import { addTo } from '../../../cluster/bytes/add-to.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Scenario } from '../scenario.js';
 import type { WideArea } from '../wide-area.js';
-import { DAY_MS } from './linked-sites.js';
+import { caughtUp, DAY_MS } from './linked-sites.js';
 import type { Clients } from './random-clients.js';
 
 export const STEP_MS = 200;
@@ -61,7 +61,18 @@ export class Faults {
     for (let at = 0; at < SHORT_CUTS_PER_ROUND; at++)
       this.#after(random.below(AT.lastShortCut), () => this.#cutForSeconds());
     this.#after(AT.longCut, () => this.#cutForDays());
+    if (this.counts.longCuts % 2 === 0) this.#after(AT.reap - 1, () => this.#catchUp());
     this.#after(AT.reap, () => void this.reap());
+  }
+
+  /**
+   * Every restart begins a new comparison of the sites, which is throttled. With many rows it would never end between
+   * two faults, so that the horizon would stand still and nothing could be reaped.
+   */
+  async #catchUp(): Promise<void> {
+    const { sites } = this.clients;
+    if (sites.every(({ small }) => small.cluster.isFullyConnected())) await caughtUp(...sites);
+    else this.#after(1, () => this.#catchUp());
   }
 
   #crash(): void {
