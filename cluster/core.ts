@@ -7,8 +7,10 @@ import { OneRowCache } from './collections/one-row.js';
 import { collectionQueryHandler } from './collections/sync-handler.js';
 import type { BatchDependencies } from './executor/batch.js';
 import { Executor } from './executor/executor.js';
+import { JobHosts } from './executor/job-hosts.js';
 import { KeyReader } from './executor/key-reader.js';
 import { LockTable } from './executor/lock-table.js';
+import type { ExecutorDependencies } from './executor/run-batches.js';
 import type { StrictKeys } from './executor/strict-keys.js';
 import type { Peers } from './membership/peers.js';
 import type { Store } from './ports/store.js';
@@ -55,7 +57,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
   readonly reader: KeyReader;
   readonly leading: LeaderWork;
   decodeProgram: ProgramDecoder | undefined;
-  readonly #deps: BatchDependencies;
+  readonly #deps: ExecutorDependencies;
   readonly #grants: Grants;
   readonly #batchReplica: BatchReplica;
 
@@ -86,8 +88,9 @@ export class Core<S extends StrictKeys = StrictKeys> {
     });
     const grants: Grants = new Grants(locking, peers, batches, this.#batchReplica);
     const remote = new LockClient(quorum, grants, self);
-    this.#deps = { ...locking, batches, receipts, oneRows, remote, databases, valueBytesMax, isCache };
-    const executor = new Executor(this.#deps, (leader, jobs) => forwardPrograms(this.routing, leader, jobs));
+    const hosts = new JobHosts(quorum, (to, jobs) => forwardPrograms(this.routing, to, jobs));
+    this.#deps = { ...locking, hosts, batches, receipts, oneRows, remote, databases, valueBytesMax, isCache };
+    const executor = new Executor(this.#deps);
     const routing = { quorum, executor, table, forwarding, deferredReplies, receipts, openRequests };
     this.#grants = grants;
     this.strict = strict;
@@ -119,12 +122,9 @@ export class Core<S extends StrictKeys = StrictKeys> {
 
   /** Registers the core's query handlers, and returns the handler for all requests from peers. */
   serve(queries: Queries): InboundRequests {
-    const { quorum, large, strict, valueBytesMax } = this.#deps;
+    const { quorum, large, valueBytesMax } = this.#deps;
     const { deferredReplies } = this.routing;
-    queries.on(
-      QUERY_KIND.transaction,
-      lockQueryHandler({ quorum, strict, grants: this.#grants, deferredReplies, valueBytesMax }),
-    );
+    queries.on(QUERY_KIND.transaction, lockQueryHandler({ ...this.#deps, grants: this.#grants, deferredReplies }));
     queries.on(QUERY_KIND.batch, this.#batchReplica.answer);
     queries.on(QUERY_KIND.fence, this.#grants.fences.answer);
     queries.on(QUERY_KIND.outcome, this.routing.receipts.answer);

@@ -7,6 +7,7 @@ import type { CoreOptions } from './core.js';
 import { Core } from './core.js';
 import { Counters } from './counters.js';
 import { LinkMerges } from './executor/link-merges.js';
+import type { SpanningPrefix } from './executor/spanning-prefixes.js';
 import type { Failure } from './failure.js';
 import type { PortRegistry } from './membership/client-ports.js';
 import { clockHandshake } from './membership/clocks/clock-message.js';
@@ -23,6 +24,7 @@ import { type NodeOptions, wireOf } from './options.js';
 import { newPathCounts } from './paths.js';
 import type { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement.js';
 import type { Keyspaces } from './placement/keyspaces/keyspaces.js';
+import type { PlacementPatterns } from './placement/placement-patterns.js';
 import type { Routes } from './placement/routes.js';
 import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
@@ -96,6 +98,7 @@ import { VERSION_FORMAT_9 } from './wire/versions.js';
 /** A Dynamo node. Constructs and connects all components. */
 export class ClusterNode {
   readonly membership: Membership;
+  readonly patterns: PlacementPatterns;
   readonly keyspaces: Keyspaces;
   /** Detects nodes whose keyspace configuration differs from this node's. */
   readonly keyspaceAgreement: KeyspaceAgreement;
@@ -206,7 +209,7 @@ export class ClusterNode {
     const wire = {
       ...wireOf(
         options,
-        partitionCount,
+        startup.patterns,
         membership.self.id,
         () => identity.actor,
         () => upgrade.versionMin,
@@ -216,6 +219,7 @@ export class ClusterNode {
       extension: clockHandshake(hybridClock, () => identity.markAlive()),
     };
     this.membership = membership;
+    this.patterns = startup.patterns;
     this.#upgrade = upgrade;
     this.#identity = identity;
     const watch = new LinkMonitor(world, options.requestTimeoutMs);
@@ -283,6 +287,7 @@ export class ClusterNode {
     const { routes, site } = quorum;
     this.routes = routes;
     this.hints = services.hints;
+    this.patterns.attach({ peers: () => this.peers.values(), isEmpty: () => this.#isEmpty() });
     this.#leaders = services.leaders;
     this.#throttle = services.throttle;
     this.#quorum = quorum;
@@ -388,6 +393,11 @@ export class ClusterNode {
   /** Commits the jobs of this tick without waiting for its end. No job may be running. */
   commitNow(): void {
     this.#core.routing.executor.commitNow();
+  }
+
+  /** The busy key prefixes whose programs need several leaders, among those of this node's clients. */
+  spanningPrefixes(): SpanningPrefix[] {
+    return this.#core.routing.executor.spanning.busiest();
   }
 
   /** Estimates the wall-clock time, in ms, at which a hybrid clock counter was issued. */
@@ -547,6 +557,7 @@ export class ClusterNode {
         forest,
         options: site,
         upgrade: this.#upgrade,
+        patterns: this.patterns,
         queries: this.queries,
         throttle: this.#throttle,
         // Merges must not count as client writes, whose latency throttles background work.
@@ -663,6 +674,7 @@ export class ClusterNode {
     );
     queries.on(QUERY_KIND.stamp, stampHandler(forwarding.lateness));
     queries.on(QUERY_KIND.clusterKeys, this.#keys.answer);
+    queries.on(QUERY_KIND.patterns, this.patterns.answer);
     queries.on(QUERY_KIND.clock, clockRounds.respond);
     queries.on(QUERY_KIND.waiting, this.blockedClients.answer);
     queries.on(QUERY_KIND.messages, this.pubSub.answer);
@@ -672,6 +684,15 @@ export class ClusterNode {
     queries.on(
       QUERY_KIND.load,
       loadQueryHandler(() => this.#throttle.load()),
+    );
+  }
+
+  #isEmpty(): boolean | undefined {
+    const { hints, replica, routes } = this;
+    if (!replica.warm || !hints.loaded) return undefined;
+    if (hints.count > 0) return false;
+    return Array.from({ length: routes.partitionCount }, (_, at) => at as Partition).every((partition) =>
+      replica.counts.isEmpty(partition),
     );
   }
 

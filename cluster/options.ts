@@ -4,6 +4,7 @@ import type { ClientPorts } from './membership/client-ports.js';
 import type { Membership } from './membership/membership.js';
 import type { MembershipPlan } from './membership/plan.js';
 import type { KeyspaceRow } from './placement/keyspaces/keyspaces.js';
+import type { PlacementPatterns } from './placement/placement-patterns.js';
 import type { PeerAddress } from './ports/transport.js';
 import type { NodeId } from './ring/ring.js';
 import type { SiteOptions } from './sites/site-node.js';
@@ -19,6 +20,8 @@ export interface NodeOptions {
   /** A fixed member list, or the configuration of a cluster that nodes can join and leave. */
   readonly membership: Membership | MembershipPlan;
   readonly clusterName: string;
+  /** The placement patterns, if this node founds a new cluster. None by default. */
+  readonly placementPatterns?: readonly string[] | undefined;
   /** Returns the current cluster secrets, at least one. A peer must prove that it knows one of them. */
   readonly secrets: () => readonly string[];
   /** The address on which to listen for peers. Undefined for a standalone node. */
@@ -74,7 +77,7 @@ export interface NodeOptions {
 /** Builds the wire options shared by all of the node's peer links. */
 export function wireOf(
   options: NodeOptions,
-  partitionCount: number,
+  patterns: PlacementPatterns,
   nodeId: NodeId,
   actor: () => ActorId,
   versionMin: () => number,
@@ -83,7 +86,8 @@ export function wireOf(
     clusterName: options.clusterName,
     secrets: options.secrets,
     peerSecrets: new PeerSecrets(),
-    partitionCount,
+    partitionCount: patterns.partitioner.partitionCount,
+    patterns,
     nodeId,
     actor,
     versionMin,

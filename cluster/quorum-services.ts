@@ -51,13 +51,13 @@ export class QuorumServices {
   readonly quorum: QuorumDependencies;
 
   constructor(
-    { world, hybridClock, membership, identity, keyspaces, upgrade }: StartupState,
+    { world, hybridClock, membership, identity, keyspaces, patterns, upgrade }: StartupState,
     options: NodeOptions,
     deps: QuorumServicesDependencies,
   ) {
     const { store, peers, replica, counters, paths, writes } = deps;
     const isMember = (actor: ActorId): boolean => isActorOfMember(actor, identity, peers);
-    const routes = new Routes(membership, peers);
+    const routes = new Routes(membership, peers, patterns.partitioner);
     const members = membership instanceof GossipMembership ? membership : undefined;
     const writersMin = Math.min(...keyspaces.rows().map(({ w }) => w));
     this.leaders = new LeaderSelection(

@@ -6,9 +6,11 @@ import { fetchPeerTimes } from './membership/clocks/startup-time.js';
 import { WallClock } from './membership/clocks/wall-clock.js';
 import { contactBy } from './membership/links.js';
 import type { Membership } from './membership/membership.js';
+import { MembershipRows } from './membership/membership-rows.js';
 import { checkStandalone, openMembership } from './membership/open-membership.js';
 import { type NodeOptions, wireOf } from './options.js';
 import { Keyspaces } from './placement/keyspaces/keyspaces.js';
+import { PlacementPatterns } from './placement/placement-patterns.js';
 import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
 import { MerkleForest } from './repair/anti-entropy/merkle-forest.js';
@@ -31,6 +33,7 @@ import { removeSavedTrees } from './upgrade/legacy-cleanup.js';
 import { Upgrade } from './upgrade/upgrade.js';
 import { INCARNATION_BYTES, makeActor } from './versioning/actor.js';
 import { HybridClock } from './versioning/hybrid-clock.js';
+import type { WireOptions } from './wire/wire-options.js';
 
 export interface StartupState {
   readonly world: World & { readonly clock: WallClock };
@@ -38,6 +41,7 @@ export interface StartupState {
   /** How many peers have answered during startup. */
   readonly reachedPeerCount: number;
   readonly membership: Membership;
+  readonly patterns: PlacementPatterns;
   readonly identity: Identity;
   readonly keyspaces: Keyspaces;
   readonly forest: MerkleForest;
@@ -55,15 +59,30 @@ export interface StartupState {
   readonly heldBack: GatedStore | undefined;
 }
 
+type WireAs = (id: NodeId) => WireOptions;
+
 /** A joining node waits here for the membership log. Rejects with `StoreError`. */
 export async function loadStartupState(machine: World, store: Store, options: NodeOptions): Promise<StartupState> {
   const upgrade = await Upgrade.open(store, machine.log, options.protocolVersionMax);
   const contacted = new Set<NodeId>();
-  const membership = await membershipOf(machine, store, options, upgrade, contacted);
-  const { partitionCount } = membership.ring();
+  const { partitionCount } = 'founders' in options.membership ? options.membership : options.membership.ring();
+  const patterns = await openPatterns(machine, store, options, partitionCount);
+  // A temporary actor for the queries during startup. The node gets its real actor later.
+  const wireAs: WireAs = (id) => {
+    const actor = makeActor(machine.random.bytes(INCARNATION_BYTES), 0);
+    return wireOf(
+      options,
+      patterns,
+      id,
+      () => actor,
+      () => upgrade.versionMin,
+    );
+  };
+  const membership = await membershipOf(machine, store, options, wireAs, contacted);
   const clock = new WallClock(machine.clock);
   const world = { ...machine, clock };
-  const { hybridClock, reachedPeerCount } = await hybridClockOf(machine, clock, store, membership, options, upgrade);
+  const { hybridClock, reachedPeerCount } = await hybridClockOf(machine, clock, store, membership, wireAs);
+  await patterns.start();
   // A single node cannot have missed any deletions, however long it was down.
   const downtimeMaxMs = membership.members().length > 1 ? options.tombstoneGraceMs : Number.POSITIVE_INFINITY;
   const counted = { ...world, clock: hybridClock };
@@ -106,6 +125,7 @@ export async function loadStartupState(machine: World, store: Store, options: No
     hybridClock,
     reachedPeerCount: Math.max(reachedPeerCount, contacted.size),
     membership,
+    patterns,
     identity,
     keyspaces,
     forest,
@@ -116,27 +136,29 @@ export async function loadStartupState(machine: World, store: Store, options: No
   };
 }
 
+async function openPatterns(
+  { log }: World,
+  store: Store,
+  { placementPatterns = [] }: NodeOptions,
+  partitionCount: number,
+): Promise<PlacementPatterns> {
+  const rows = new MembershipRows(store, partitionCount);
+  const [wasOpened, holdsKeys] = await Promise.all([Identity.isStored(store), rows.holdsKeys()]);
+  return PlacementPatterns.open(store, log, partitionCount, placementPatterns, { wasOpened, holdsKeys });
+}
+
 /** Starts the hybrid clock from the peers' time or, if none responds, from the value saved by the last run. */
 async function hybridClockOf(
   world: World,
   wall: WallClock,
   store: Store,
   membership: Membership,
-  options: NodeOptions,
-  upgrade: Upgrade,
+  wireAs: WireAs,
 ): Promise<{ readonly hybridClock: HybridClock; readonly reachedPeerCount: number }> {
   const { self } = membership;
   const others = membership.nodes().filter(({ id }) => id !== self.id);
   if (others.length > 0) wall.expectPeers();
-  // A temporary actor for these queries. The node gets its real actor later.
-  const actor = makeActor(world.random.bytes(INCARNATION_BYTES), 0);
-  const wire = wireOf(
-    options,
-    membership.ring().partitionCount,
-    self.id,
-    () => actor,
-    () => upgrade.versionMin,
-  );
+  const wire = wireAs(self.id);
   const [watermark, peerTimes] = await Promise.all([loadCounters(store), fetchPeerTimes(world, wire, others, wall)]);
   const [first] = peerTimes;
   const start = startAfter(watermark, wall.nowMs());
@@ -150,7 +172,7 @@ async function membershipOf(
   world: World,
   store: Store,
   options: NodeOptions,
-  upgrade: Upgrade,
+  wireAs: WireAs,
   contacted: Set<NodeId>,
 ): Promise<Membership> {
   const { membership } = options;
@@ -158,16 +180,7 @@ async function membershipOf(
     if (membership.members().length === 1) await checkStandalone(world.log, store, membership.ring().partitionCount);
     return membership;
   }
-  // A temporary actor for querying seeds. The node gets its real actor later.
-  const actor = makeActor(world.random.bytes(INCARNATION_BYTES), 0);
-  const wire = wireOf(
-    options,
-    membership.partitionCount,
-    membership.self.id,
-    () => actor,
-    () => upgrade.versionMin,
-  );
-  const contact = contactBy(world, wire);
+  const contact = contactBy(world, wireAs(membership.self.id));
   return openMembership(world, store, membership, {
     classes: options.keyspaces.map(({ n }) => n),
     contact: async (...target) => {

@@ -13,17 +13,19 @@ import { hasWitness } from '../quorum/batches/batch-route.js';
 import { leaderOf, placementOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import type { Peer } from '../wire/peer.js';
-import type { BatchDependencies } from './batch.js';
 import { Batch } from './batch.js';
 import { Commit } from './commit.js';
 import type { Job } from './job.js';
 import { byClientAndKeys } from './job-groups.js';
+import type { JobHosts } from './job-hosts.js';
 import { ProgramJob } from './jobs.js';
 import { KeyQueues } from './key-queues.js';
 import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
 import type { WantedKey } from './locked-key.js';
+import type { ExecutorDependencies } from './run-batches.js';
 import { BatchRunner } from './run-batches.js';
 import { whenEnded } from './run-jobs.js';
+import { SpanningPrefixes } from './spanning-prefixes.js';
 import { Tx } from './tx.js';
 
 /** A program's position in a chain of groups. It runs after all programs at lower positions in that chain. */
@@ -66,6 +68,8 @@ interface TickBatch {
 }
 
 export class Executor {
+  readonly hosts: JobHosts;
+  readonly spanning: SpanningPrefixes;
   #tick: TickBatch | undefined;
   #isCommitDue = false;
   readonly #keyQueues: KeyQueues;
@@ -77,10 +81,9 @@ export class Executor {
    */
   readonly #arriving = new Map<string, ProgramGroup>();
 
-  constructor(
-    private readonly deps: BatchDependencies,
-    private readonly forward: (leader: Peer, jobs: readonly ProgramJob[]) => Promise<void>,
-  ) {
+  constructor(private readonly deps: ExecutorDependencies) {
+    this.hosts = deps.hosts;
+    this.spanning = new SpanningPrefixes(deps.quorum);
     this.#keyQueues = new KeyQueues(deps);
   }
 
@@ -131,7 +134,10 @@ export class Executor {
    * Queues a program. `after` is the queue position of an earlier program from the same client with overlapping keys.
    */
   submitProgram(job: Job, after: QueuePosition | undefined): QueuePosition {
-    if (job.request === undefined) this.deps.quorum.counters.transactions++;
+    if (job.request === undefined) {
+      this.deps.quorum.counters.transactions++;
+      this.spanning.note(job.keys);
+    }
     this.deps.quorum.leaders.noteProgram(job.keys);
     if (job.keys.length === 1 || job.request !== undefined)
       this.deps.quorum.leaders.noteJob(job.keys[0].address, job.request !== undefined);
@@ -167,9 +173,21 @@ export class Executor {
     return leader;
   }
 
-  /** Whether another node leads all these keys, and runs a program that is sent to it. */
-  mayForward(keys: readonly WantedKey[]): boolean {
-    return this.deps.batches.features.hasCommitRecords && this.soleLeader(keys)?.peer !== undefined;
+  /** Whether any node could lock all these keys, and commit them with receipts. */
+  mayHost(keys: readonly WantedKey[]): boolean {
+    const { quorum, strict } = this.deps;
+    return (
+      keys.length > 0 &&
+      keys.every(({ address }) => hasWitness(quorum, address) && !(strict.isOn && strict.covers(address)))
+    );
+  }
+
+  /** Where a program on these keys may be sent: to their leader, or to a host if they have several. */
+  forwardingOf(keys: readonly WantedKey[]): 'leader' | 'host' | undefined {
+    if (!this.deps.batches.features.hasCommitRecords) return undefined;
+    const leader = this.soleLeader(keys);
+    if (leader !== undefined) return leader.peer && 'leader';
+    return keys.length > 1 && this.mayHost(keys) ? 'host' : undefined;
   }
 
   #beginTick(): TickBatch {
@@ -226,9 +244,16 @@ export class Executor {
     const { isStrict, forwardable } = job instanceof ProgramJob ? job : {};
     if (isStrict) return `by ${[...new Set(job.keys.map(({ address }) => leaderOf(quorum, address)?.id))].sort()}`;
     const leader = this.soleLeader(job.keys);
-    if (leader === undefined || (leader.peer !== undefined && forwardable === undefined)) return '';
+    if (leader === undefined) return this.#destinationOf(job)?.id ?? '';
+    if (leader.peer !== undefined && forwardable === undefined) return '';
     const { address } = job.keys[0];
     return `${placementOf(quorum, address).group} ${leader.peer?.id ?? ''} ${quorum.keyspaces.ofRow(address).prefix}`;
+  }
+
+  #destinationOf(job: Job): Peer | undefined {
+    if (!isForwardable(job)) return undefined;
+    const { hosts, quorum } = this.deps;
+    return job.forwardable?.spansLeaders === true ? hosts.hostOf(job) : leaderOf(quorum, job.keys[0].address)?.peer;
   }
 
   #groupFor(job: Job): ProgramGroup {
@@ -259,13 +284,13 @@ export class Executor {
   #runAtLeaders(jobs: readonly Job[]): Promise<unknown> {
     const leaders = new Map<Job['client'], Peer | undefined>();
     for (const job of jobs) {
-      const peer = isForwardable(job) ? leaderOf(this.deps.quorum, job.keys[0].address)?.peer : undefined;
+      const peer = this.#destinationOf(job);
       leaders.set(job.client, !leaders.has(job.client) || leaders.get(job.client) === peer ? peer : undefined);
     }
     const parts = new Map<Peer | undefined, Job[]>();
     for (const job of jobs) addTo(parts, leaders.get(job.client), job);
     const running = [...parts].map(async ([leader, part]) => {
-      if (leader?.reachable()) await this.forward(leader, part.filter(isForwardable));
+      if (leader !== undefined) await this.hosts.offer(leader, part.filter(isForwardable));
       await this.#runReturned(part.filter(({ state }) => state !== 'ended'));
     });
     return Promise.all(running);
@@ -288,7 +313,9 @@ export class Executor {
       group.state = 'running';
       const jobs = group.jobs.splice(0);
 
-      group.chain.isForwarding = group.chain.lastReceivedAt <= group.at && jobs.some(isForwardable);
+      group.chain.isForwarding =
+        group.chain.lastReceivedAt <= group.at &&
+        jobs.some((job) => isSeparable(job) || this.#destinationOf(job) !== undefined);
       await (group.chain.isForwarding ? this.#runAtLeaders(jobs) : this.#runLocally(jobs));
       group.state = 'ended';
       for (const name of group.names) if (this.#lastGroups.get(name) === group) this.#lastGroups.delete(name);

@@ -4,6 +4,7 @@ import type { Failure } from '../failure.js';
 import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import type { Address } from '../ring/address.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
+import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import type { WantedKey } from './locked-key.js';
 import { dedupeKeys, toRead } from './locked-key.js';
@@ -34,6 +35,8 @@ export abstract class Job {
   notAfterUs = NEVER_US;
   /** Whether the job is slow enough to need a batch of its own. */
   isLong = false;
+  /** Set if a run has found that the program should move to this node (`job-hosts.ts`). */
+  host: Peer | undefined;
   /** 'run' means that the job has run and has not been rolled back. */
   state: 'waiting' | 'run' | 'ended' = 'waiting';
   runs = 0;

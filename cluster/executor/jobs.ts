@@ -123,6 +123,8 @@ export class ProgramJob extends Job {
   /** Whether the program declares strict keys. */
   isStrict = false;
   forwardable: ForwardableProgram | undefined;
+  /** Whether another node has been asked to run it. */
+  wasOffered = false;
 
   /** `unlocked` returns the non-transactional `Keys` to use if the program declares too many keys to lock. */
   constructor(

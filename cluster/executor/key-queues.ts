@@ -10,11 +10,11 @@ import { placementOf } from '../quorum/key-placement.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
-import type { BatchDependencies } from './batch.js';
 import { Batch } from './batch.js';
 import { Commit } from './commit.js';
 import type { Job } from './job.js';
 import { KEY_BUSY } from './locked-key.js';
+import type { ExecutorDependencies } from './run-batches.js';
 import { BatchRunner } from './run-batches.js';
 import { Tx } from './tx.js';
 
@@ -40,7 +40,7 @@ export class KeyQueues {
   /** The queues to run at the end of this tick. */
   readonly #ready: KeyQueue[] = [];
 
-  constructor(private readonly deps: BatchDependencies) {
+  constructor(private readonly deps: ExecutorDependencies) {
     deps.table.onBusy = (name) => this.#rejectForwarded(name);
   }
 

@@ -52,3 +52,20 @@ export const COMMIT_MS_MAX = 8_000;
 
 /** A commit prefetches the memory of this many element rows at a time. */
 export const PREFETCHED_ROWS = 64;
+
+/** How long programs on a large collection go straight to its host, and how many such keys a node remembers. */
+export const HOSTED_MS = 60_000;
+export const HOSTED_KEYS_MAX = 4_096;
+
+/**
+ * One program in `sampleEvery` is examined. A prefix is reported if at least `jobsMin` of its programs needed several
+ * leaders in the last window.
+ */
+export const SPANNING = {
+  sampleEvery: 7,
+  windowMs: 10_000,
+  jobsMin: 100,
+  countedMax: 1_024,
+  prefixBytesMax: 128,
+  reportedMax: 5,
+} as const;

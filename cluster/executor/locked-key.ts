@@ -4,6 +4,7 @@ import { conflict, type Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import type { Extent } from '../storage/counts/collection-counts.js';
 import type { Summary } from '../storage/counts/tally.js';
+import type { Element } from '../storage/replica/elements.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
 
@@ -76,6 +77,17 @@ export interface LockedKey {
 export interface RowsAtLeader {
   readonly clock: VersionVector;
   readonly extent: Extent | undefined;
+  /** Set for a list, unless the rows are too large. */
+  readonly ends?: ListEnds | undefined;
+}
+
+export interface ListEnds {
+  /** The outermost visible rows, from the outside in. */
+  readonly front: readonly Element[];
+  readonly back: readonly Element[];
+  /** All rows beyond them, such as tombstones. Undefined if there are many. */
+  readonly before: readonly Element[] | undefined;
+  readonly after: readonly Element[] | undefined;
 }
 
 /**

@@ -12,6 +12,7 @@ import { Batch } from './batch.js';
 import { Commit } from './commit.js';
 import type { Job } from './job.js';
 import { byClientAndKeys, byKeys } from './job-groups.js';
+import type { JobHosts } from './job-hosts.js';
 import { ProgramJob } from './jobs.js';
 import {
   LOCK_WAIT_MS_MAX,
@@ -40,11 +41,15 @@ const TOO_MANY_STRICT: Failure = {
   reason: `a transaction may have at most ${TRANSACTION_KEYS_MAX} strict keys`,
 };
 
+export interface ExecutorDependencies extends BatchDependencies {
+  readonly hosts: JobHosts;
+}
+
 export class BatchRunner {
   readonly #sinceUs: number;
 
   constructor(
-    private readonly deps: BatchDependencies,
+    private readonly deps: ExecutorDependencies,
     /** Called if the keys are unlocked early, so that the next jobs can start before the current ones finish. */
     private readonly unlocked?: () => void,
   ) {
@@ -78,6 +83,10 @@ export class BatchRunner {
   async #runPrograms(jobs: readonly Job[]): Promise<readonly Job[]> {
     const { quorum, strict } = this.deps;
     const [first] = jobs;
+    if (first instanceof ProgramJob && first.host !== undefined) {
+      await this.deps.hosts.offer(first.host, [first]);
+      return jobs;
+    }
     if (jobs.length > 1 && first.isLong) {
       const sequence = byClientAndKeys(jobs).find((each) => each.includes(first)) ?? [];
       const others = jobs.filter((job) => !sequence.includes(job));
@@ -139,7 +148,7 @@ export class BatchRunner {
   }
 
   async #runLocked(batch: Batch, jobs: readonly Job[]): Promise<readonly Job[]> {
-    const { count, isLate, failure: loadFailure } = await runJobs(batch, jobs);
+    const { count, isLate, failure: loadFailure } = await runJobs(batch, jobs, this.deps.hosts);
     const [ran, rest] = [jobs.slice(0, count), jobs.slice(count)];
     if (loadFailure !== undefined || count === 0) {
       batch.abort(loadFailure !== undefined);

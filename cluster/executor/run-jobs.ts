@@ -8,8 +8,10 @@ import type { Need } from '../collections/key-command.js';
 import type { Failure } from '../failure.js';
 import { noQuorum } from '../quorum/key-placement.js';
 import { isPast } from '../wire/forward-stamp.js';
+import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import type { Job } from './job.js';
+import type { JobHosts } from './job-hosts.js';
 import { BATCH_MS_MAX, TRANSACTION_KEYS_MAX, TRANSACTION_RUNS_MAX, WRONG_ASSUMPTIONS_MAX } from './limits.js';
 import { dedupeKeys, NOT_LEADER, toRead } from './locked-key.js';
 import type { Slot } from './slot.js';
@@ -31,7 +33,7 @@ export interface Progress {
   readonly failure?: Failure | undefined;
 }
 
-export async function runJobs(batch: Batch, jobs: readonly Job[]): Promise<Progress> {
+export async function runJobs(batch: Batch, jobs: readonly Job[], hosts: JobHosts): Promise<Progress> {
   const { clock } = batch.deps.quorum.world;
   const lateUs = clock.monotonicUs() + BATCH_MS_MAX * 1000;
   const speculative: SpeculativeRun[] = [];
@@ -61,7 +63,7 @@ export async function runJobs(batch: Batch, jobs: readonly Job[]): Promise<Progr
       if (tx?.isClean === false) speculative.push({ at, savepoint, tx });
       started = Math.max(started, ++at);
     } else if (speculative.length > 0) {
-      const rerun = await resolve(batch, jobs, speculative.splice(0));
+      const rerun = await resolve(batch, jobs, speculative.splice(0), hosts);
       if (rerun === undefined) continue;
       if (rerun.failure !== undefined) return { count: rerun.at, isLate, failure: rerun.failure };
       wrongGuesses++;
@@ -103,6 +105,7 @@ async function resolve(
   batch: Batch,
   jobs: readonly Job[],
   runs: readonly SpeculativeRun[],
+  hosts: JobHosts,
 ): Promise<{ at: number; canContinue: boolean; failure?: Failure | undefined } | undefined> {
   const unlocked = runs.map(({ tx }) => tx.missing.filter(({ name }) => !batch.slots.has(name)));
   const more = dedupeKeys(unlocked.flat().map(toRead));
@@ -127,7 +130,10 @@ async function resolve(
   }
   if (++job.misses >= TRANSACTION_RUNS_MAX || !areLocked || tx.failure?.code === 'RowsChanged')
     return { at, canContinue: false };
-  const failure = await batch.load(needsOf(runs.slice(first)));
+  const hostOf = (run: SpeculativeRun): Peer | undefined => hosts.hostAfterRun(jobs[run.at], batch, run.tx.needs);
+  job.host = hostOf(runs[first]);
+  if (job.host !== undefined) return { at, canContinue: false };
+  const failure = await batch.load(needsOf(runs.slice(first).filter((run) => hostOf(run) === undefined)));
   return { at, canContinue: true, failure };
 }
 

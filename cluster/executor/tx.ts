@@ -22,7 +22,7 @@ import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { beforeWriting, isDiskFull } from '../quorum/outcome.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import { tryFastIncrement } from '../updates/increment.js';
 import type { Update } from '../updates/update.js';
 import { applyRetry, applyUpdate } from '../updates/update.js';
@@ -139,7 +139,7 @@ export class Tx implements Keys {
   }
 
   addressOf(db: number, key: Buffer): Address {
-    return Address.intern(db, key, this.#batch.deps.quorum.routes.partitionCount);
+    return this.#batch.deps.quorum.routes.partitioner.intern(db, key);
   }
 
   get<T>(address: Address, state: T, done: ReadDone<T>): void {

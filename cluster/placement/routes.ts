@@ -1,5 +1,6 @@
 import type { Membership } from '../membership/membership.js';
 import type { PeerSet } from '../membership/peers.js';
+import { Partitioner } from '../ring/partitioner.js';
 import type { NodeId, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import { assignRoles, isHolder, type Placement } from './placement.js';
@@ -39,7 +40,11 @@ export class Routes {
   #knowsRing = false;
 
   /** After a change of the membership, `peers` must be updated before this object. */
-  constructor(membership: Membership, peers: Pick<PeerSet, 'get'>) {
+  constructor(
+    membership: Membership,
+    peers: Pick<PeerSet, 'get'>,
+    readonly partitioner = new Partitioner(membership.ring().partitionCount),
+  ) {
     this.#membership = membership;
     this.#selfId = membership.self.id;
     this.#peers = peers;

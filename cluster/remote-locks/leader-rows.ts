@@ -27,6 +27,7 @@ import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 import { FETCH_CACHED_MAX, FETCH_PER_END, FETCH_TRIES_MAX } from './limits.js';
+import { isBeyondEnds, readEnds, rowsIn } from './list-ends.js';
 import { failureIn } from './lock-messages.js';
 import { CHANGED, NAMED_ROWS, RANGE_ROWS, ROWS_CLOCK, type RowsQuery, rowsQuery, WRITTEN } from './rows-message.js';
 
@@ -49,9 +50,13 @@ export class LeaderRows implements RowSource {
     this.#owner = address;
     this.#rows = atLeader;
     this.#summary = summary;
+    for (const { name, object } of atLeader?.ends ? rowsIn(atLeader.ends) : [])
+      this.#known.set(address.element(name).name, object);
   }
 
   async read(fullRange: ElementRange): Promise<Element[] | Failure> {
+    const granted = this.#rows?.ends && readEnds(this.#rows.ends, fullRange);
+    if (granted !== undefined) return granted;
     const [owner, summary] = [this.#owner, await this.#summaryNow()];
     if (summary === undefined) return LEADER_GONE;
     const all: Element[] = [];
@@ -73,14 +78,15 @@ export class LeaderRows implements RowSource {
     }
   }
 
-  peek({ name }: Address): ObjectBytes | null | undefined {
-    return this.#known.get(name);
+  peek(row: Address): ObjectBytes | null | undefined {
+    const [known, ends] = [this.#known.get(row.name), this.#rows?.ends];
+    return known === undefined && ends !== undefined && isBeyondEnds(ends, elementName(row)) ? null : known;
   }
 
   async load(rows: readonly Address[]): Promise<Failure | undefined> {
     const [owner, summary] = [this.#owner, await this.#summaryNow()];
     if (summary === undefined) return LEADER_GONE;
-    const unknown = rows.filter(({ name }) => !this.#known.has(name));
+    const unknown = rows.filter((row) => this.peek(row) === undefined);
     for (let at = 0; at < unknown.length; ) {
       const names = fitting(
         unknown.slice(at, at + LOAD_BATCH_SIZE).map(elementName),

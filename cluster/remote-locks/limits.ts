@@ -26,6 +26,9 @@ export const UNLOCK_RETRY_MS = 100;
 
 /** Initial elements per end of a list or stream, for a non-replica that fetches rows from the leader. */
 export const FETCH_PER_END = 8;
+/** The ends of a list come with its lock grant unless they are larger than this, or it has more keys than this. */
+export const ENDS_KEYS_MAX = 64;
+export const ENDS_BYTES_MAX = 48 * 1024;
 /** Maximum fetched rows to cache, and maximum attempts for a fetch that times out. */
 export const FETCH_CACHED_MAX = 4_096;
 export const FETCH_TRIES_MAX = 4;

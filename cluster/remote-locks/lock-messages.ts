@@ -9,7 +9,8 @@
  *   response  u8 0 | counter u64 | count × (actor 8 | flags u8 | epoch: actor 8, counter u64 | exists u8, object | summary: count u64, sum u32)
  *                  flags 1: has the epoch; 2: has the summary of a large collection; 16: the leader's disk is nearly full;
  *                  32: the leader may lack elements, so the collection must not be deleted as empty;
- *                  4: followed by length u32 | row clock; 8: followed by rows u64 | elements u64 | length u32 | reach, in decimal
+ *                  4: followed by length u32 | row clock; 8: followed by rows u64 | elements u64 | length u32 | reach, in decimal;
+ *                  64, since protocol 15: followed by the ends of a list (`list-ends.ts`)
  *                  after strict keys: length u32 | epoch configuration (`../strict/queries.ts`)
  *                  if too large for a frame: a handle for fetching it (`../routing/deferred-replies.ts`)
  *   commit    u8 2 | id u64 | own u32 | safe u8 | count u32 | count × (key, object)
@@ -59,6 +60,7 @@ import { ACTOR_BYTES, type ActorId } from '../versioning/actor.js';
 import { withoutTrailer } from '../versioning/encoded.js';
 import { STAMP_BYTES } from '../wire/forward-stamp.js';
 import { CLOCK, checked, OBJECT, withAddresses } from '../wire/row-fields.js';
+import { LIST_ENDS } from './list-ends.js';
 
 /** Indexed by the wire value of `reads`, minus 1. */
 const ROWS = [undefined, 'own', 'asked'] as const;
@@ -68,6 +70,7 @@ const HAS_CLOCK = 4;
 const HAS_EXTENT = 8;
 const IS_LEADER_FULL = 16;
 const MAY_LACK_ROWS = 32;
+const HAS_ENDS = 64;
 const IS_STRICT = 8;
 const WITH_VERSIONS = 64;
 
@@ -138,7 +141,10 @@ export function failureIn(response: Buffer): Failure | undefined {
 export function encodeGranted({ counter, keys, epochConfig }: Granted, isDiskShort = false): Buffer {
   const writer = new FieldWriter().u8(0).u64(counter);
   for (const { object, actor, absentOrigin, summary, atLeader, mayLackRows } of keys) {
-    const ofRows = (atLeader === undefined ? 0 : HAS_CLOCK) + (atLeader?.extent === undefined ? 0 : HAS_EXTENT);
+    const ofRows =
+      (atLeader === undefined ? 0 : HAS_CLOCK) +
+      (atLeader?.extent === undefined ? 0 : HAS_EXTENT) +
+      (atLeader?.ends === undefined ? 0 : HAS_ENDS);
     const ofKey = (absentOrigin === undefined ? 0 : HAS_EPOCH) + (summary === undefined ? 0 : HAS_SUMMARY);
     writer.raw(actor).u8(ofKey + ofRows + (isDiskShort ? IS_LEADER_FULL : 0) + (mayLackRows ? MAY_LACK_ROWS : 0));
     if (absentOrigin !== undefined) writer.hex(absentOrigin.actor, ACTOR_BYTES).u64(absentOrigin.counter);
@@ -147,6 +153,7 @@ export function encodeGranted({ counter, keys, epochConfig }: Granted, isDiskSho
     if (atLeader !== undefined) CLOCK.write(writer, atLeader.clock);
     if (atLeader?.extent !== undefined)
       writer.u64(atLeader.extent.rows).u64(atLeader.extent.elements).text(String(atLeader.extent.reach));
+    if (atLeader?.ends !== undefined) LIST_ENDS.write(writer, atLeader.ends);
   }
   if (epochConfig !== undefined) writer.bytes(epochConfig);
   return writer.finish();
@@ -166,7 +173,8 @@ export function decodeGranted(response: Buffer, wanted: readonly LockRequest[]):
     const summary = (flags & HAS_SUMMARY) === 0 ? undefined : { count: reader.u64(), sum: reader.u32() };
     const clock = (flags & HAS_CLOCK) === 0 ? undefined : CLOCK.read(reader);
     const extent = (flags & HAS_EXTENT) === 0 ? undefined : readExtent(reader);
-    const key = { address, actor, absentOrigin, object, summary, atLeader: clock && { clock, extent } };
+    const ends = (flags & HAS_ENDS) === 0 ? undefined : { ends: LIST_ENDS.read(reader) };
+    const key = { address, actor, absentOrigin, object, summary, atLeader: clock && { clock, extent, ...ends } };
     if ((flags & (IS_LEADER_FULL | MAY_LACK_ROWS)) === 0) return key;
     return {
       ...key,

@@ -15,6 +15,8 @@ import { frameBytesMax } from '../wire/limits.js';
 import type { QueryResponder } from '../wire/queries.js';
 import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import type { Grants } from './grants.js';
+import { ENDS_KEYS_MAX } from './limits.js';
+import { withListEnds } from './list-ends.js';
 import { decodeLockQuery, encodeGranted, lockMessages, type TransactionQuery } from './lock-messages.js';
 
 const EMPTY = Buffer.alloc(0);
@@ -28,7 +30,8 @@ const NO_LINK: Failure = {
   reason: 'a large collection can not be locked through a relay during an upgrade',
 };
 
-export interface LockServiceDependencies extends Pick<BatchDependencies, 'quorum' | 'strict' | 'valueBytesMax'> {
+export interface LockServiceDependencies
+  extends Pick<BatchDependencies, 'quorum' | 'strict' | 'large' | 'batches' | 'valueBytesMax'> {
   readonly grants: Grants;
   readonly deferredReplies: DeferredReplies;
 }
@@ -36,6 +39,8 @@ export interface LockServiceDependencies extends Pick<BatchDependencies, 'quorum
 export function lockQueryHandler({
   quorum,
   strict,
+  large,
+  batches,
   grants,
   deferredReplies,
   valueBytesMax,
@@ -53,6 +58,14 @@ export function lockQueryHandler({
     return (
       deferredReplies.inlineOrHandle(reply) ?? encode(FAILURE, { code: 'Overloaded', reason: TOO_MANY_LARGE_REPLIES })
     );
+  };
+  const addEnds = (granted: Granted | Failure | undefined): Promise<Granted> | typeof granted => {
+    if (granted === undefined || 'code' in granted || !batches.features.hasCommitRecords) return granted;
+    if (granted.keys.length > ENDS_KEYS_MAX || !granted.keys.some(({ atLeader }) => atLeader)) return granted;
+    return Promise.all(granted.keys.map((key) => withListEnds({ large, quorum }, key))).then((keys) => ({
+      ...granted,
+      keys,
+    }));
   };
   return (from, body, reply) => {
     let query: TransactionQuery;
@@ -75,7 +88,11 @@ export function lockQueryHandler({
           isLeader(quorum, address) && strict.covers(address) === isStrict;
         // Decline if the requester's view of leaders or strict keys differs from ours. It will learn the current state.
         if (!wanted.every(isOurs)) reply(EMPTY);
-        else void grants.lock(kind, from, id, wanted).then((granted) => reply(encodeGrant(wanted, granted)));
+        else
+          void grants
+            .lock(kind, from, id, wanted)
+            .then(addEnds)
+            .then((granted) => reply(encodeGrant(wanted, granted)));
         break;
       }
       case 'commit': {

@@ -12,17 +12,11 @@
  *
  * Elements share their owner's partition and keyspace, so they are contiguous in storage order, sorted by name.
  */
-import { hashOfShort, isTextOf, textOf } from '../bytes/short-bytes.js';
-import { type Partition, partitionOf, slotOf } from './slots.js';
+import type { Partition } from './slots.js';
 
 /** The number of stored databases. Higher `db` values denote element rows. */
 export const DB_COUNT = 128;
 const OWNER_LENGTH_BYTES = 3;
-const INTERNED_BYTES_MAX = 128;
-const INTERNED_COUNT = 1024;
-/** The cache of `Address.intern`, indexed by key hash. */
-const interned = new Array<Address | undefined>(INTERNED_COUNT).fill(undefined);
-let internedPartitionCount = 0;
 /** Prefix of every address name that includes a database number (see `addressName`). */
 const ESCAPE = '\0';
 
@@ -42,25 +36,6 @@ export class Address {
     this.partition = partition;
     this.db = db;
     this.key = key;
-  }
-
-  static of(db: number, key: Buffer, partitionCount: number): Address {
-    return new Address(partitionOf(slotOf(key), partitionCount), db, textOf(key));
-  }
-
-  /**
-   * Like `of`, but cached for frequently repeated keys, such as those of scripts. Sharing the object avoids rehashing
-   * the key.
-   */
-  static intern(db: number, key: Buffer, partitionCount: number): Address {
-    if (key.length > INTERNED_BYTES_MAX) return Address.of(db, key, partitionCount);
-    if (partitionCount !== internedPartitionCount) interned.fill(undefined);
-    internedPartitionCount = partitionCount;
-    const index = hashOfShort(key, 0, key.length) & (INTERNED_COUNT - 1);
-    const known = interned[index];
-    if (known !== undefined && known.db === db && isTextOf(known.key, key, 0, key.length)) return known;
-    interned[index] = Address.of(db, key, partitionCount);
-    return interned[index];
   }
 
   /** The same key in another database. */

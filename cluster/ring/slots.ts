@@ -25,28 +25,36 @@ const CRC_OF_BYTE = Uint16Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** HOT PATH. The slot of a key, hash tags as in Redis Cluster. */
-export function slotOf(key: Buffer): Slot {
+/** HOT PATH. The slot of a key or of its first `length` bytes, hash tags as in Redis Cluster. */
+export function slotOf(key: Buffer, length = key.length): Slot {
   let crc = 0;
-  for (let at = 0; at < key.length; at++) {
+  for (let at = 0; at < length; at++) {
     const byte = key[at];
-    if (byte === OPENING_BRACE) return slotOfTagged(key, at + 1);
+    if (byte === OPENING_BRACE) return slotOfTagged(key, length, at + 1);
     crc = crcWith(crc, byte);
   }
   return (crc % SLOT_COUNT) as Slot;
 }
 
-/**
- * The slot of a key whose first opening brace is right before `tagStart`. Only the text up to the next closing brace
- * counts, if there is any.
- */
-function slotOfTagged(key: Buffer, tagStart: number): Slot {
-  let tagEnd = tagStart;
-  while (tagEnd < key.length && key[tagEnd] !== CLOSING_BRACE) tagEnd++;
-  const hasTag = tagEnd > tagStart && tagEnd < key.length;
+export function hasHashTag(key: Buffer): boolean {
+  let at = 0;
+  while (at < key.length && key[at] !== OPENING_BRACE) at++;
+  return tagEndOf(key, key.length, at + 1) > 0;
+}
+
+/** The slot of a key whose first opening brace is right before `tagStart`. */
+function slotOfTagged(key: Buffer, length: number, tagStart: number): Slot {
+  const tagEnd = tagEndOf(key, length, tagStart);
   let crc = 0;
-  for (let at = hasTag ? tagStart : 0; at < (hasTag ? tagEnd : key.length); at++) crc = crcWith(crc, key[at]);
+  for (let at = tagEnd > 0 ? tagStart : 0; at < (tagEnd || length); at++) crc = crcWith(crc, key[at]);
   return (crc % SLOT_COUNT) as Slot;
+}
+
+/** The position of the next closing brace, or 0 if there is none or the tag is empty. */
+function tagEndOf(key: Buffer, length: number, tagStart: number): number {
+  let end = tagStart;
+  while (end < length && key[end] !== CLOSING_BRACE) end++;
+  return end > tagStart && end < length ? end : 0;
 }
 
 function crcWith(crc: number, byte: number): number {

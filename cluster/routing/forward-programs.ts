@@ -53,6 +53,7 @@ export async function forwardPrograms(
       quorum.paths['job returned to its origin']++;
       job.forwardable?.markUnsuitable();
     }
+    if (status === 'wrong host') node.executor.hosts.reconsider(job);
     return status === 'committed' ? reply : status === 'unknown' ? status : 'not run';
   });
   if (outcomes.includes('unknown')) {
@@ -69,13 +70,16 @@ export async function forwardPrograms(
     tickets[at].isClosed = true;
     if (outcome === 'not run') continue;
     quorum.counters.transactions_sent++;
-    quorum.paths['job run at its leader']++;
+    quorum.paths[jobs[at].forwardable?.spansLeaders ? 'job run at a large collection' : 'job run at its leader']++;
     jobs[at].end(outcome !== 'unknown' && jobs[at].forwardable?.acceptReply(outcome) ? undefined : UNKNOWN);
   }
   // Prefer forwarding declined jobs again. Running them here takes remote locks, which would make a slow leader decline
   // even more jobs.
   const left = jobs.filter(({ state }) => state !== 'ended');
-  const mayOffer = results.length > 0 && offers < PROGRAM_OFFERS_MAX && results.every((it) => it.status !== 'unsuited');
+  const mayOffer =
+    results.length > 0 &&
+    offers < PROGRAM_OFFERS_MAX &&
+    results.every(({ status }) => status !== 'unsuited' && status !== 'wrong host');
   if (left.length > 0 && mayOffer && leader.reachable()) await forwardPrograms(node, leader, left, offers + 1);
 }
 

@@ -7,8 +7,12 @@ import { OBJECT, withAddresses } from '../wire/row-fields.js';
 const PROGRAM = fieldsOf({ id: U64, client: U8, mayNeedMore: FLAG, request: BYTES });
 export const PROGRAMS = fieldsOf({ counter: U64, confirmed: U64, programs: listOf(PROGRAM, U8) });
 
-/** `declined` and `unsuited` have had no effect. After `unsuited` the leader would probably decline the same program again. */
-const RESULT = fieldsOf({ status: enumOf(['committed', 'declined', 'unsuited', 'unknown']), reply: BYTES });
+/** Only `committed` and `unknown` may have had an effect. After `unsuited` the leader would probably decline the same program
+ * again. After `wrong host`, another node has more of its large collections. */
+const RESULT = fieldsOf({
+  status: enumOf(['committed', 'declined', 'unsuited', 'unknown', 'wrong host']),
+  reply: BYTES,
+});
 export type ProgramResult = ValueOf<typeof RESULT>;
 export const NO_REPLY: Buffer = Buffer.alloc(0);
 

@@ -1,4 +1,4 @@
-/** HOT PATH. Runs the programs that other nodes forward to this leader, or declines them with nothing written. */
+/** HOT PATH. Runs the programs that other nodes forward to this one, or declines them with nothing written. */
 
 import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
@@ -64,15 +64,25 @@ class ReceivedJob extends Job implements ProgramResult {
     else this.program?.run(tx, () => tx.end());
   }
 
-  override declines({ needsOwnBatch, missing }: Tx, batch: Batch): boolean {
-    // Receipts are recorded only for commits that involve a single leader.
-    if (this.client.hasFailed || batch.remote !== undefined) return true;
+  override declines({ needs, needsOwnBatch, missing }: Tx, batch: Batch): boolean {
+    if (this.client.hasFailed) return true;
+    if (needs !== undefined && this.node.executor.hosts.isWrongHost(this, batch, needs)) {
+      this.status = 'wrong host';
+      return true;
+    }
     const reply = this.program?.takeReply();
-    const keys = missing.length === 0 ? undefined : [...this.keys, ...missing.map(toRead)];
-    const lacksKeys = keys && (keys.length > TRANSACTION_KEYS_MAX || !this.node.executor.soleLeader(keys));
+    const lacksKeys = missing.length > 0 && !this.#mayLock([...this.keys, ...missing.map(toRead)], batch);
     if (needsOwnBatch || lacksKeys || !reply || reply.length > PROGRAM_REPLY_BYTES_MAX) this.status = 'unsuited';
     else [this.reply, this.#batch] = [reply, batch];
     return this.status === 'unsuited';
+  }
+
+  /** The origin predicts undeclared keys, so it locks those of other leaders faster, unless it lacks a large collection. */
+  #mayLock(keys: readonly WantedKey[], { slots }: Batch): boolean {
+    const { executor } = this.node;
+    if (keys.length > TRANSACTION_KEYS_MAX) return false;
+    const hasLarge = (): boolean => this.keys.some(({ address }) => slots.get(address.name)?.isManyRows === true);
+    return executor.soleLeader(keys) !== undefined || (executor.mayHost(keys) && hasLarge());
   }
 
   /** Adds to `rows` the small strings and tombstones that were committed for this job's keys. */
@@ -134,7 +144,8 @@ export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramD
       jobs.push(job);
       [job.request, job.mayNeedMore, job.notAfterUs] = [tracked, mayNeedMore, notAfterUs];
       const leader = executor.soleLeader(job.keys);
-      const mayRun = leader && !leader.peer && !job.keys.some(({ address }) => table.isBusy(address.name));
+      const isHere = leader === undefined ? executor.mayHost(job.keys) : leader.peer === undefined;
+      const mayRun = isHere && !job.keys.some(({ address }) => table.isBusy(address.name));
       if (mayRun && receipts.begin(tracked)) client.position = executor.submitProgram(job, client.position);
       else job.end(NOT_LEADER);
     }

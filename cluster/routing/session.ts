@@ -6,9 +6,10 @@
  * supersedes the previous one, and frames to a peer arrive in order. A forwarded operation or read-modify-write blocks
  * the session's later operations on its key until it ends (`client-order.ts`).
  */
+
 import type { CommandRequest } from '../collections/key-command.js';
 import { mayHaveRows } from '../collections/key-state.js';
-import type { QueuePosition } from '../executor/executor.js';
+import type { Executor, QueuePosition } from '../executor/executor.js';
 import type { Job, JobClient } from '../executor/job.js';
 import { CommandsJob, ProgramJob, UpdateJob } from '../executor/jobs.js';
 import type {
@@ -36,7 +37,7 @@ import { afterAll } from '../quorum/outcome.js';
 import { replicate, replicateLoaded, replicateSeparately } from '../quorum/replicate.js';
 import type { Policy, ReplicateDone, RowPut } from '../quorum/row-put.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
-import { Address } from '../ring/address.js';
+import type { Address } from '../ring/address.js';
 import type { Update } from '../updates/update.js';
 import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
@@ -111,7 +112,7 @@ export class Session implements Keys, JobClient {
 
   /** `db` is a stored database. */
   addressOf(db: number, key: Buffer): Address {
-    return Address.of(db, key, this.#node.routes.partitionCount);
+    return this.#node.routes.partitioner.addressOf(db, key);
   }
 
   /** Whether a job can lock this key without waiting, which holds for non-strict keys in a single-node cluster. */
@@ -128,13 +129,13 @@ export class Session implements Keys, JobClient {
     return countReachable(targets, 0, n) === n && this.#node.leaders.areAllCaughtUp;
   }
 
-  mayForward(keys: readonly WantedKey[]): boolean {
-    return this.routing.executor.mayForward(keys);
+  forwardingOf(keys: readonly WantedKey[]): ReturnType<Executor['forwardingOf']> {
+    return this.routing.executor.forwardingOf(keys);
   }
 
-  /** See `Address.intern`. */
+  /** See `Partitioner.intern`. */
   internedAddressOf(db: number, key: Buffer): Address {
-    return Address.intern(db, key, this.#node.routes.partitionCount);
+    return this.#node.routes.partitioner.intern(db, key);
   }
 
   /** Reads a key, and passes `state` through to `done`, which may be called synchronously. */

@@ -1,6 +1,7 @@
 /** Links a new site. One node of the lowest-numbered site decides, after it has surveyed every node of every site. */
 
 import type { ValueOf } from '../bytes/codecs.js';
+import type { PlacementPatterns } from '../placement/placement-patterns.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { MerkleForest } from '../repair/anti-entropy/merkle-forest.js';
 import { joinConfig } from '../replicated-config/config-state.js';
@@ -10,7 +11,8 @@ import type { ReplicatedConfig } from '../replicated-config/replicated-config.js
 import type { Partition } from '../ring/slots.js';
 import type { SiteId } from '../versioning/actor.js';
 import { ACTOR_BYTES, readActor } from '../versioning/actor.js';
-import type { Greeting, SiteCalls, SiteSummary, Survey } from './calls.js';
+import type { SiteCalls, SiteSummary, Survey } from './calls.js';
+import type { SiteConnection } from './connection.js';
 import type { FormatUpgrade } from './format-switch.js';
 import type { Greetings } from './greetings.js';
 import { lostLibrary, withDigests } from './libraries.js';
@@ -19,14 +21,17 @@ import type { Mesh } from './mesh.js';
 import { asLinkError, invoke, LinkError } from './rpc.js';
 import { strictPrefixes } from './settings.js';
 import type { SiteNode } from './site-node.js';
+import { SitePatterns } from './site-patterns.js';
 import { type Home, NO_SITE, type SiteEntry, UNLINKED } from './site-state.js';
 
 type JoinRequest = ValueOf<SiteCalls['join']['request']>;
+type Admitted = ValueOf<SiteCalls['join']['response']>;
 
 const OTHERS_ARE_OLDER = 'the linked sites must finish their upgrade to this release first';
 
 export interface AdmissionDependencies {
   readonly upgrade: FormatUpgrade;
+  readonly patterns: PlacementPatterns;
   readonly databases: Databases;
   readonly forest: MerkleForest;
   readonly libraries: ReplicatedConfig;
@@ -35,6 +40,7 @@ export interface AdmissionDependencies {
 }
 
 export class Admission {
+  readonly #patterns: SitePatterns;
   #isAdmitting = false;
 
   constructor(
@@ -44,6 +50,7 @@ export class Admission {
     private readonly deps: AdmissionDependencies,
   ) {
     const { calls, membership, registry, rpc } = node;
+    this.#patterns = new SitePatterns(node, mesh, deps.patterns);
     rpc.on(calls.survey, () => this.#surveyNode());
     mesh.on(calls.survey, () => this.survey());
     for (const join of [calls.join, calls.joinSwitched]) {
@@ -63,19 +70,14 @@ export class Admission {
 
   /** Links this site to the one at `address`. Rejects with `LinkError`. */
   join(address: PeerAddress, merges: boolean): Promise<SiteSummary[]> {
-    const { calls, hybridClock, registry } = this.node;
+    const { hybridClock, registry } = this.node;
     return this.#exclusively(async () => {
       const linked = Array.from(registry.links.values(), ({ name }) => name).join(', ');
       if (linked !== '')
         throw new LinkError(`this site already has links, to ${linked}: add another link at the new site`);
-      const survey = await this.survey();
+      await this.survey();
       const connection = await this.mesh.dial(address);
-      const join = this.deps.upgrade.writesHistories ? calls.joinSwitched : calls.join;
-      const { greeting, sites } = await invoke(connection.send, join, { survey, merges })
-        .catch((error: unknown) => {
-          throw asLinkError(error).message === `unknown call ${join.code}` ? new LinkError(OTHERS_ARE_OLDER) : error;
-        })
-        .finally(() => connection.close('done'));
+      const { greeting, sites } = await this.#request(connection, merges).finally(() => connection.close('done'));
       hybridClock.observe(registry.state.since);
       await registry.update({
         ...UNLINKED,
@@ -85,7 +87,7 @@ export class Admission {
         homes: greeting.homes,
       });
       await this.greetings.accept(greeting);
-      return [...sites, survey];
+      return [...sites];
     });
   }
 
@@ -130,6 +132,17 @@ export class Admission {
     return undefined;
   }
 
+  async #request({ send }: SiteConnection, merges: boolean): Promise<Admitted> {
+    const { calls } = this.node;
+    await this.#patterns.agreeWith(send);
+    const survey = await this.survey();
+    const join = this.deps.upgrade.writesHistories ? calls.joinSwitched : calls.join;
+    const { greeting, sites } = await invoke(send, join, { survey, merges }).catch((error: unknown) => {
+      throw asLinkError(error).message === `unknown call ${join.code}` ? new LinkError(OTHERS_ARE_OLDER) : error;
+    });
+    return { greeting, sites: [...sites, survey] };
+  }
+
   #surveyNode(): Survey {
     const { options, replica, routes } = this.node;
     const { partitionCount } = routes;
@@ -157,7 +170,7 @@ export class Admission {
     };
   }
 
-  async #admit(request: JoinRequest, hasSwitched: boolean): Promise<{ greeting: Greeting; sites: SiteSummary[] }> {
+  async #admit(request: JoinRequest, hasSwitched: boolean): Promise<Admitted> {
     const { calls, registry } = this.node;
     const { name } = request.survey;
     if (hasSwitched !== this.deps.upgrade.writesHistories)

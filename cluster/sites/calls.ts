@@ -1,4 +1,5 @@
 /** The calls of the link protocol. Codes are never reused. Rows carry no partition, because the rings of sites differ. */
+
 import { MalformedFields } from '../bytes/byte-fields.js';
 import {
   BYTES,
@@ -20,6 +21,7 @@ import {
   where,
 } from '../bytes/codecs.js';
 import { textOf } from '../bytes/short-bytes.js';
+import { PATTERN_LIST } from '../placement/pattern-state.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { type Candidate, ROUND_DROP, ROUND_HELD } from '../repair/tombstones/reap-request.js';
@@ -32,8 +34,9 @@ import {
 } from '../replicated-config/databases/database-message.js';
 import type { DatabaseState } from '../replicated-config/databases/database-state.js';
 import { Address, DB_COUNT, nameAt, ownerKey } from '../ring/address.js';
+import type { Partitioner } from '../ring/partitioner.js';
 import type { NodeId } from '../ring/ring.js';
-import { partitionOf, SLOT_COUNT, type Slot, slotOf } from '../ring/slots.js';
+import { SLOT_COUNT, type Slot } from '../ring/slots.js';
 import type { SiteId } from '../versioning/actor.js';
 import { highestCounter } from '../versioning/encoded.js';
 import { COUNTER_MAX } from '../versioning/hybrid-clock.js';
@@ -159,18 +162,18 @@ const REMAINDER: Codec<Buffer> = { write: (to, bytes) => to.raw(bytes), read: (f
 const SLOT = where(U16 as Codec<Slot>, (slot) => slot < SLOT_COUNT, 'invalid slot');
 const VERSIONED = where(OBJECT, (object) => highestCounter(object) <= COUNTER_MAX, 'impossible timestamp');
 
-function addressByKey(partitionCount: number): Codec<Address> {
+function addressByKey(partitioner: Partitioner): Codec<Address> {
   return {
     write: (to, { db, key }) => to.u8(db).text(key),
     read(from) {
       const db = from.u8();
       const bytes = from.bytes();
-      const key = textOf(bytes);
       const isPlain = db < DB_COUNT;
-      const error = !isPlain && nameAt(key) > key.length ? 'truncated element key' : keyError(db, key.length);
+      const key = isPlain ? '' : textOf(bytes);
+      const error = !isPlain && nameAt(key) > key.length ? 'truncated element key' : keyError(db, bytes.length);
       if (error !== undefined) throw new MalformedFields(error);
-      const slot = slotOf(isPlain ? bytes : Buffer.from(ownerKey({ db, key }), 'latin1'));
-      return new Address(partitionOf(slot, partitionCount), db, key);
+      if (isPlain) return partitioner.addressOf(db, bytes);
+      return new Address(partitioner.addressOf(0, Buffer.from(ownerKey({ db, key }), 'latin1')).partition, db, key);
     },
   };
 }
@@ -193,8 +196,8 @@ export type UpgradeStage = (typeof UPGRADE_STAGES)[number];
 export type SiteCalls = ReturnType<typeof siteCalls>;
 
 /** A node that receives a call over a link answers for its site, often by repeating the call at other nodes. */
-export function siteCalls(partitionCount: number) {
-  const address = addressByKey(partitionCount);
+export function siteCalls(partitioner: Partitioner) {
+  const address = addressByKey(partitioner);
   // Written out, because `fieldsOf` is slow for this many values.
   const row: Codec<FinalRow> = {
     write(to, each) {
@@ -212,6 +215,8 @@ export function siteCalls(partitionCount: number) {
     /** From a site that writes histories (`format-switch.ts`). */
     joinSwitched: call(19, JOIN_REQUEST, JOIN_RESPONSE),
     upgradeStage: call(20, NO_FIELDS, enumOf<UpgradeStage>(UPGRADE_STAGES)),
+    /** Responds with the site's placement patterns. With `isOffer`, it first adopts the caller's if it can. */
+    patterns: call(21, fieldsOf({ patterns: PATTERN_LIST, isOffer: FLAG }), PATTERN_LIST),
     survey: call(3, NO_FIELDS, SURVEY),
     /** Responds with digests of the greeting and of the function libraries. */
     marker: call(
@@ -239,6 +244,7 @@ export function siteCalls(partitionCount: number) {
     libraries: call(15, CONFIG_SUMMARY, CONFIG_PART),
     publish: call(16, listOf(fieldsOf({ isSharded: FLAG, channel: TEXT, message: BYTES })), NO_FIELDS),
     // The remaining calls are used only within a site.
+    mayAdopt: call(22, PATTERN_LIST, FLAG),
     addresses: call(17, NO_FIELDS, LINK_ADDRESSES),
     lostLink: call(18, fieldsOf<LostLinkNotice>({ to: SITE_ID, site: UTF8, knownAs: UTF8 }), NO_FIELDS),
     report: call(10, REPORT, NO_FIELDS),

@@ -15,9 +15,13 @@ export class Greetings {
   constructor(
     private readonly node: Pick<SiteNode, 'hybridClock' | 'registry'>,
     private readonly databases: Pick<Databases, 'adopt' | 'current' | 'stamp'>,
-    /** The settings that must be equal at all sites. */
-    readonly settings: string,
+    private readonly currentSettings: () => string,
   ) {}
+
+  /** The settings that must be equal at all sites. */
+  get settings(): string {
+    return this.currentSettings();
+  }
 
   greetingFor(to: SiteId): Greeting {
     const { hybridClock, registry } = this.node;

@@ -1,6 +1,7 @@
 /** The settings that must be equal at all sites. Pure. */
 
 import type { KeyspaceRow, Keyspaces } from '../placement/keyspaces/keyspaces.js';
+import { patternsText } from '../placement/pattern-state.js';
 
 const STRICT = 'strict=yes';
 
@@ -20,7 +21,14 @@ export function strictPrefixes(keyspaces: Keyspaces): string[] {
   return boundaries(keyspaces).flatMap((row) => (modeOf(row) === STRICT ? row.prefix : []));
 }
 
-export function settingsText(keyspaces: Keyspaces, valueBytesMax: number, databaseCount: number): string {
+/** Names no empty list of placement patterns, because the text must equal that of an earlier release. */
+export function settingsText(
+  keyspaces: Keyspaces,
+  valueBytesMax: number,
+  databaseCount: number,
+  patterns: readonly string[] = [],
+): string {
   const texts = boundaries(keyspaces).map((row) => `${JSON.stringify(row.prefix)} ${modeOf(row)}`);
-  return [`databases ${databaseCount}`, `value-max-len ${valueBytesMax}`, ...texts.sort()].join(', ');
+  const placement = patterns.length === 0 ? [] : [`placement-patterns ${patternsText(patterns)}`];
+  return [`databases ${databaseCount}`, `value-max-len ${valueBytesMax}`, ...texts.sort(), ...placement].join(', ');
 }

@@ -78,9 +78,11 @@ export class Sites implements BackgroundTask {
     };
     const registry = new SiteRegistry({ world, store, peers }, loaded, stateChanged);
     const rpc = new NodeRpc(quorum, membership.self.id, peers);
-    const calls = siteCalls(routes.partitionCount);
+    const calls = siteCalls(routes.partitioner);
     const node = { ...quorum, membership, options, peers, registry, rpc, calls, pause: new Pause(world.timers) };
-    const greetings = new Greetings(node, databases, settingsText(keyspaces, valueBytesMax, options.databaseCount));
+    const greetings = new Greetings(node, databases, () =>
+      settingsText(keyspaces, valueBytesMax, options.databaseCount, deps.patterns.patterns),
+    );
     const mesh = new Mesh(node, greetings, frameBytesMax(valueBytesMax), (site) => this.#reports.relayFor(site));
     const trees = new SiteTrees(node, mesh, deps.forest);
     const channels = new SiteChannels(node, mesh, deps.pubSub);

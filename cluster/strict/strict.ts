@@ -6,7 +6,7 @@ import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import { type Store, StoreError } from '../ports/store.js';
 import type { ReplicationGroup } from '../repair/rebalance/roles.js';
-import { Address, isElement } from '../ring/address.js';
+import { type Address, isElement } from '../ring/address.js';
 import { normalizedValue } from '../updates/strict-value.js';
 import { siblingCount } from '../versioning/encoded.js';
 import type { QueryResponder } from '../wire/queries.js';
@@ -117,7 +117,7 @@ export class Strict implements StrictKeys, BackgroundTask {
 
   /** Whether the default keyspace is strict, or is becoming so. */
   get defaultStrictness(): 'no' | 'pending' | 'yes' {
-    if (!this.covers(Address.of(0, Buffer.alloc(0), this.#node.routes.partitionCount))) return 'no';
+    if (!this.covers(this.#node.routes.partitioner.addressOf(0, Buffer.alloc(0)))) return 'no';
     return this.#transition.serves('') ? 'yes' : 'pending';
   }
 

@@ -13,10 +13,12 @@
  *              | magic | min u16 | max u16 | features | partitions | cluster id | node id | actor | nonce | later
  *              |   8   | version | version |   u32    |    u32     |     16     |   20    |   8   |  32   | fields
  *              +-------+---------+---------+----------+------------+------------+---------+-------+-------+------
+ *              with feature 4, the later fields end with: 00 00 ff ff ff ff ff ff | placement patterns | their length u16
  *   mac        HMAC-SHA-256(secret, "cartwheel peer handshake\n", role u8, length u32, greeting D, length u32, greeting L)
  * ```
  */
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { encode, U16 } from '../bytes/codecs.js';
 import type { NodeId } from '../ring/ring.js';
 import { ACTOR_BYTES, type ActorId, readActor } from '../versioning/actor.js';
 import { CHALLENGE, type ClosingReason, HELLO, messageName, PROOF, READY } from './messages.js';
@@ -32,7 +34,11 @@ const MAGIC = Buffer.from('CTWHEEL\n', 'latin1');
 const FEATURES = 1;
 /** Set by a dialler with several secrets. If the listener echoes it, PROOF has one MAC for each. */
 const SEVERAL_PROOFS = 2;
+const HAS_PATTERNS = 4;
 const FEATURES_AT = 12;
+/** Precedes the patterns. Earlier releases read it as the default peer timeout, or as an invalid time, and ignore the rest. */
+const PATTERNS_MARK = Buffer.from('0000ffffffffffff', 'hex');
+const PATTERNS_LENGTH_BYTES = 2;
 /**
  * A HELLO advertises a minimum version no higher than this. A listener on an unsupported release then sends its
  * greeting instead of closing the link, so the dialler learns its version and can report the mismatch. The dialler
@@ -53,6 +59,13 @@ const NONCE_AT = 64;
 const ROLE_DIALLER = 1;
 const ROLE_LISTENER = 2;
 
+/** Compares the placement patterns of the two sides, once the other side is authenticated. */
+export interface PatternCheck {
+  announce(): Buffer;
+  /** Takes both announcements, of which an earlier release sends none. Returns the reason if the link must be refused. */
+  check(sent: Buffer, received: Buffer | undefined): string | undefined;
+}
+
 /** One side's identity, and the settings that the other side must match. */
 export interface Party {
   readonly clusterName: string;
@@ -66,6 +79,7 @@ export interface Party {
   readonly versionMax: number;
   /** Extra data appended to the greeting (see `WireOptions.extension`). */
   readonly extension?: Buffer | undefined;
+  readonly patterns?: PatternCheck | undefined;
 }
 
 /** The peer's authenticated identity and the negotiated version. */
@@ -141,13 +155,15 @@ export class DiallingHandshake {
     }
     const secret = provedSecret(this.party, ROLE_LISTENER, this.greeting, this.other.bytes, body);
     if (secret === undefined) return wrongSecret();
+    const refusal = checkPatterns(this.party, this.greeting, this.other.bytes);
+    if (refusal !== undefined) return refusal;
     this.party.peerSecrets.confirm(this.other.identity.nodeId, secret);
     return {
       step: 'ready',
       identity: this.other.identity,
       kind: 0,
       body: undefined,
-      extension: extensionOf(this.other),
+      extension: laterFieldsOf(this.other.bytes).extension,
     };
   }
 }
@@ -179,13 +195,15 @@ export class ListeningHandshake {
     }
     const secret = provedSecret(this.party, ROLE_DIALLER, this.other.bytes, this.greeting, body);
     if (secret === undefined) return wrongSecret();
+    const refusal = checkPatterns(this.party, this.greeting, this.other.bytes);
+    if (refusal !== undefined) return refusal;
     const response = mac(secret, ROLE_LISTENER, this.other.bytes, this.greeting);
     return {
       step: 'ready',
       identity: this.other.identity,
       kind: READY,
       body: response,
-      extension: extensionOf(this.other),
+      extension: laterFieldsOf(this.other.bytes).extension,
     };
   }
 }
@@ -201,17 +219,31 @@ function encodeGreeting(party: Party, nonce: Buffer): Buffer {
   MAGIC.copy(bytes, 0);
   bytes.writeUInt16LE(party.versionMin, 8);
   bytes.writeUInt16LE(party.versionMax, 10);
-  bytes.writeUInt32LE(FEATURES, FEATURES_AT);
+  bytes.writeUInt32LE(FEATURES | (party.patterns === undefined ? 0 : HAS_PATTERNS), FEATURES_AT);
   bytes.writeUInt32LE(party.partitionCount, 16);
   clusterId(party.clusterName).copy(bytes, CLUSTER_ID_AT);
   bytes.write(party.nodeId, NODE_ID_AT, NODE_ID_BYTES, 'hex');
   bytes.write(party.actor, ACTOR_AT, ACTOR_BYTES, 'hex');
   nonce.copy(bytes, NONCE_AT, 0, NONCE_BYTES);
-  return party.extension === undefined ? bytes : Buffer.concat([bytes, party.extension]);
+  const parts = party.extension === undefined ? [bytes] : [bytes, party.extension];
+  const patterns = party.patterns?.announce();
+  return Buffer.concat(
+    patterns === undefined ? parts : [...parts, PATTERNS_MARK, patterns, encode(U16, patterns.length)],
+  );
 }
 
-function extensionOf({ bytes }: Greeting): Buffer {
-  return bytes.subarray(GREETING_BYTES);
+function laterFieldsOf(greeting: Buffer): { readonly extension: Buffer; readonly patterns?: Buffer } {
+  const later = greeting.subarray(GREETING_BYTES);
+  const end = later.length - PATTERNS_LENGTH_BYTES;
+  if ((greeting[FEATURES_AT] & HAS_PATTERNS) === 0 || end < 0) return { extension: later };
+  const start = Math.max(PATTERNS_MARK.length, end - later.readUInt16LE(end));
+  return { extension: later.subarray(0, start - PATTERNS_MARK.length), patterns: later.subarray(start, end) };
+}
+
+function checkPatterns({ patterns }: Party, own: Buffer, other: Buffer): HandshakeStep | undefined {
+  const sent = laterFieldsOf(own).patterns;
+  const error = sent && patterns?.check(sent, laterFieldsOf(other).patterns);
+  return error === undefined ? undefined : refuse('partitions', error);
 }
 
 /** Reads the other side's greeting and compares it with our own. Fields that later versions append are ignored. */

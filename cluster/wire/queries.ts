@@ -47,6 +47,7 @@ export const QUERY_KIND = {
   configuredUsers: 44,
   userHistory: 45,
   fence: 46,
+  patterns: 47,
 } as const;
 
 /**

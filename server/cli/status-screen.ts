@@ -9,6 +9,7 @@ import {
   progressBar,
   secondsBetween,
 } from '../monitoring/status/format.js';
+import { placementHints } from '../monitoring/status/placement-hints.js';
 import type {
   ClusterStatus,
   DifferingKeyspace,
@@ -57,6 +58,7 @@ export function screenLines(status: ClusterStatus): string[] {
     ...section('transfers', transferLines(status)),
     ...section('waiting for nodes that are down', waitingLines(status)),
     ...section('not served yet', unvalidatedLines(status)),
+    ...section('keys that are stored apart', placementHints(status)),
     ...section(
       'keyspaces that differ',
       status.differingKeyspaces.flatMap((row) => keyspaceLines(row, status)),

@@ -19,6 +19,7 @@ import { wrongArity } from './command-error.js';
 import { failureText } from './errors.js';
 import { homeRefusal } from './home-check.js';
 import { KeyPipeline } from './key-pipeline.js';
+import { unconfirmedPatternError } from './pattern-check.js';
 import type { Server } from './server.js';
 import { tryAsTransaction } from './strict-transaction.js';
 
@@ -138,8 +139,11 @@ export class Dispatcher implements RequestHandler {
       return;
     }
     const elsewhere = homeRefusal(this.#server, command.row, call.args);
-    if (elsewhere !== undefined) {
-      this.#reject(call, failureText(elsewhere), command);
+    const misplaced = elsewhere
+      ? failureText(elsewhere)
+      : unconfirmedPatternError(this.#server, command.row, call.args);
+    if (misplaced !== undefined) {
+      this.#reject(call, misplaced, command);
       return;
     }
     const { pause } = this.#server;

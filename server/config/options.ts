@@ -1,5 +1,6 @@
 import { parsePeer, parseSeed } from '../../cluster/membership/parse-peer.js';
 import { DB_COUNT } from '../../cluster/ring/address.js';
+import { DEFAULT_PATTERNS, PATTERNS_MAX, patternError } from '../../cluster/ring/key-pattern.js';
 import { EVICTION_POLICIES } from '../../cluster/storage/cache/eviction-policy.js';
 import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
@@ -176,6 +177,12 @@ export const OPTION_ROWS = [
     powerOfTwo(1, 16384),
     256,
     'Number of ring partitions. Must be the same on all nodes and can never be changed.',
+  ),
+  row(
+    'placement-patterns',
+    listOf('patterns', PATTERNS_MAX, patternError),
+    DEFAULT_PATTERNS,
+    'Keys without a hash tag that start with one of these [patterns](sizing.md#keys-that-are-used-together) are stored together. Applies only when a cluster is created.',
   ),
   row(
     'zone',

@@ -58,6 +58,7 @@ function randomSecret(): Secrets {
 export function settingsOfNode(config: Config): Omit<NodeOptions, 'membership' | 'secrets' | 'listen' | 'clientPorts'> {
   return {
     clusterName: config.clusterName,
+    placementPatterns: config.placementPatterns,
     keyspaces: config.keyspaces,
     valueBytesMax: config.valueMaxLen,
     requestTimeoutMs: config.requestTimeoutMs,

@@ -6,6 +6,7 @@
 import { encodeGossip } from '../../cluster/membership/gossip-message.js';
 import { encodeConfigRequest } from '../../cluster/replicated-config/config-message.js';
 import { Address } from '../../cluster/ring/address.js';
+import { Partitioner } from '../../cluster/ring/partitioner.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import type { Partition } from '../../cluster/ring/slots.js';
 import { encodeRequest, type ForwardedRequest } from '../../cluster/routing/forward-message.js';
@@ -238,7 +239,7 @@ function waiting(prng: Prng): Buffer {
   const entries = Array.from({ length: prng.below(50) }, () => ({
     id: prng.pick([1, 2, anyTime(prng)]),
     type: prng.pick(['list', 'zset'] as const),
-    address: Address.of(prng.below(3), Buffer.from(anyKey(prng)), SLOTS),
+    address: new Partitioner(SLOTS).addressOf(prng.below(3), Buffer.from(anyKey(prng))),
   }));
   return encodeMessage(
     prng.pick([

@@ -44,6 +44,7 @@ export interface ClusterOptions {
   /** If true, membership is gossiped and nodes can join. Otherwise it is a static list. */
   readonly isElastic: boolean;
   readonly partitionCount: number;
+  readonly placementPatterns?: readonly string[] | undefined;
   readonly keyspaces: readonly KeyspaceRow[];
   readonly networkProfile: NetworkProfile;
   readonly diskMs: (random: Prng) => number;
@@ -194,7 +195,7 @@ export class Cluster {
   }
 
   addressOf(key: string): Address {
-    return addressNamed(key, this.#options.partitionCount);
+    return addressNamed(key, this.#options.partitionCount, this.#options.placementPatterns);
   }
 
   zoneOf({ host }: Pick<Machine, 'host'>): string {
@@ -258,6 +259,7 @@ export class Cluster {
       requestTimeoutMs,
       protocolVersionMax,
       thresholds: this.#options.thresholds,
+      placementPatterns: this.#options.placementPatterns,
       clockDriftMaxMs: times.clockDriftMaxMs,
       clockEntriesMax,
       memoryBytesMax,

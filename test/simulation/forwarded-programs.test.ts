@@ -30,6 +30,7 @@ async function begin() {
     const portable: ForwardableProgram = {
       encode: () => Buffer.alloc(0),
       markUnsuitable: () => undefined,
+      spansLeaders: false,
       acceptReply: (bytes) => {
         reply = bytes.toString();
         return true;

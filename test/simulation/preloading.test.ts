@@ -2,9 +2,10 @@
  * Tests that large collections are loaded before a command needs them: on the next leader in line, and after a clean
  * shutdown.
  */
+
 import assert from 'node:assert/strict';
 import test from 'ava';
-import { Address } from '../../cluster/ring/address.js';
+import { Partitioner } from '../../cluster/ring/partitioner.js';
 import { STORAGE_KIND } from '../../cluster/storage/disk/layout.js';
 import { Elements } from '../../cluster/storage/replica/elements.js';
 import { BULK_COLLECTION_MIN } from '../../cluster/storage/replica/limits.js';
@@ -313,7 +314,10 @@ test.serial('a shutdown still counts as clean if the node is killed while saving
   await scenario.until('the node to start saving', () => isSaving);
   leader.crash('process');
   await start(scenario, [leader]);
-  const address = Address.of(0, Buffer.from(board.key), leader.node?.membership.ring().partitionCount ?? 0);
+  const address = new Partitioner(leader.node?.membership.ring().partitionCount ?? 0).addressOf(
+    0,
+    Buffer.from(board.key),
+  );
   t.is(leader.node?.replica.elements.knownSummary(address)?.count, board.scores.size);
   await scenario.advance(2 * DETECTION_MS);
   const atLeader = rowsRead(leader);

@@ -39,6 +39,7 @@ export interface SmallClusterOptions {
   readonly partitionCount?: number;
   readonly smallElementsMax?: number | undefined;
   readonly thresholds?: ClusterOptions['thresholds'];
+  readonly placementPatterns?: readonly string[];
   readonly clockEntriesMax?: number;
   readonly protocolVersionMax?: number | undefined;
   readonly tampering?: Tampering;
@@ -78,6 +79,7 @@ export class SmallCluster {
       hasCollections: true,
       smallElementsMax: options.smallElementsMax,
       thresholds: options.thresholds,
+      placementPatterns: options.placementPatterns,
       clockEntriesMax: options.clockEntriesMax ?? GENTLE.clockEntriesMax,
       protocolVersionMax: options.protocolVersionMax,
       keyspaces,

@@ -1,8 +1,10 @@
 /** Decides when this node claims and releases leadership of key prefixes (see `README.md`). */
+
 import type { Counters } from '../../counters.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../../placement/placement.js';
 import type { Address } from '../../ring/address.js';
+import { commonPrefix } from '../../ring/key-pattern.js';
 import type { NodeId } from '../../ring/ring.js';
 import { type LiveClaim, SEPARATOR } from './claims.js';
 import type { LeaderView, ProgramKey } from './leader-view.js';
@@ -80,7 +82,7 @@ export class ClaimPolicy {
     const count = (this.#counts.get(name) ?? 0) + 1;
     this.#counts.set(name, count % CLAIM.programs);
     if (count === CLAIM.programs && this.#candidates.size < CLAIM.perNodeMax && this.#wouldHelp(declared))
-      this.#candidates.set(commonPrefix(declared), declared);
+      this.#candidates.set(commonPrefix(declared.map(({ key }) => key)), declared);
   }
 
   /** Called periodically with the monotonic time. Publishes all due claims and releases as one change. */
@@ -151,11 +153,4 @@ export class ClaimPolicy {
     const rows = [keyspaces.of(prefix), ...keyspaces.rows().filter((row) => row.prefix.startsWith(prefix))];
     return prefix !== '' && rows.every(({ n, r, w }) => r + w > n) && !strict().overlaps(prefix);
   }
-}
-
-/** Returns the longest common prefix that ends with the separator, or ''. */
-function commonPrefix(keys: readonly Address[]): string {
-  let common = keys[0].key;
-  for (const { key } of keys) while (!key.startsWith(common)) common = common.slice(0, -1);
-  return common.slice(0, common.lastIndexOf(SEPARATOR) + 1);
 }

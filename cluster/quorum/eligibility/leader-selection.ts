@@ -21,7 +21,7 @@ import type { Routes } from '../../placement/routes.js';
 import type { Target } from '../../placement/target.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
-import { Address, ownerKey, parseAddressName } from '../../ring/address.js';
+import { type Address, ownerKey, parseAddressName } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import { RECOVERY_DETECTION_MS } from '../../wire/limits.js';
@@ -581,7 +581,7 @@ export class LeaderSelection implements LeaderView {
   #leaderOfKey(name: string): Target | undefined {
     const { placementOf, routes } = this.deps;
     const { db, key } = parseAddressName(name);
-    const address = Address.of(db, bytesOfText(key), routes.partitionCount);
+    const address = routes.partitioner.addressOf(db, bytesOfText(key));
     return this.leaderOf(placementOf(address), address);
   }
 

@@ -13,7 +13,8 @@ import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Routes } from '../../placement/routes.js';
 import { isReachable } from '../../placement/target.js';
 import type { World } from '../../ports/world.js';
-import { Address, isElement } from '../../ring/address.js';
+import { type Address, isElement } from '../../ring/address.js';
+import type { Partitioner } from '../../ring/partitioner.js';
 import type { NodeId } from '../../ring/ring.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
@@ -41,7 +42,7 @@ export class ExpiryNotifier {
   constructor(
     private readonly world: Pick<World, 'clock' | 'timers'>,
     private readonly peers: PeerSet,
-    private readonly routes: Pick<Routes, 'placement' | 'partitionCount'>,
+    private readonly routes: Pick<Routes, 'placement' | 'partitioner'>,
     private readonly keyspaces: Pick<Keyspaces, 'ofRow'>,
     private readonly selfId: NodeId,
   ) {
@@ -71,7 +72,7 @@ export class ExpiryNotifier {
 
   /** Serves `QUERY_KIND.expired`, with which other replicas report expired keys. */
   readonly answer: QueryResponder = (_from, body, answer) => {
-    const keys = readKeys(body, this.routes.partitionCount);
+    const keys = readKeys(body, this.routes.partitioner);
     // If this node declines, the sender tries the next node, which may be itself.
     const isNotifier =
       this.#listener !== undefined && keys?.every(({ expiryMs }) => this.#wasUpAt(this.selfId, expiryMs));
@@ -134,9 +135,9 @@ function nameOf({ address, expiryMs }: ExpiredKey): string {
 }
 
 /** Returns undefined if the message is truncated. */
-function readKeys(message: Buffer, partitionCount: number): readonly ExpiredKey[] | undefined {
+function readKeys(message: Buffer, partitioner: Partitioner): readonly ExpiredKey[] | undefined {
   return readFields(message, KEYS.read)?.map(({ db, expiryMs, key }) => ({
-    address: Address.of(db, Buffer.from(key, 'latin1'), partitionCount),
+    address: partitioner.addressOf(db, Buffer.from(key, 'latin1')),
     expiryMs,
   }));
 }

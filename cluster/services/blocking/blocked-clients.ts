@@ -86,7 +86,7 @@ export class BlockedClients {
       timers,
       mayHold: (address) => this.#mayHold(address),
       missesWrites: () => this.#missesWrites,
-      decodeKeys: (keys) => tryDecode(() => decodeKeys(keys, node.routes.partitionCount)) ?? [],
+      decodeKeys: (keys) => tryDecode(() => decodeKeys(keys, node.routes.partitioner)) ?? [],
       wake: (waiter, { key }) => this.#wake(waiter, key),
       listen: (written) => node.replica.onKeyWritten('waiting', written),
     });
@@ -169,7 +169,7 @@ export class BlockedClients {
   }
 
   readonly answer: QueryResponder = (from, body, answer) => {
-    const message = tryDecode(() => decodeMessage(body, this.node.routes.partitionCount));
+    const message = tryDecode(() => decodeMessage(body, this.node.routes.partitioner));
     if (message === undefined) {
       answer(NOTHING);
       return;

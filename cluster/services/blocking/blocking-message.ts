@@ -17,7 +17,8 @@
  */
 
 import { FieldReader, FieldWriter, MalformedFields } from '../../bytes/byte-fields.js';
-import { Address, DB_COUNT } from '../../ring/address.js';
+import { type Address, DB_COUNT } from '../../ring/address.js';
+import type { Partitioner } from '../../ring/partitioner.js';
 import { type CollectionType, TYPES } from '../../versioning/collection.js';
 import type { Outcome } from './wait-queue.js';
 
@@ -73,7 +74,7 @@ export function encodeMessage(message: BlockingMessage): Buffer {
 }
 
 /** Throws `MalformedFields`. */
-export function decodeMessage(body: Buffer, partitionCount: number): BlockingMessage {
+export function decodeMessage(body: Buffer, partitioner: Partitioner): BlockingMessage {
   const reader = new FieldReader(body);
   const code = reader.u8();
   if (code === CODES.call) {
@@ -87,7 +88,7 @@ export function decodeMessage(body: Buffer, partitionCount: number): BlockingMes
   for (let left = reader.u32(); left > 0; left--) {
     const [id, type, db] = [reader.u64(), TYPES[reader.u8()], reader.u8()];
     if (type === undefined || db >= DB_COUNT) throw new MalformedFields('invalid collection type or database number');
-    const address = Address.of(db, reader.bytes(), partitionCount);
+    const address = partitioner.addressOf(db, reader.bytes());
     const group = type === 'stream' ? reader.optionalBytes()?.toString('latin1') : undefined;
     entries.push({ id, type, address, ...(group !== undefined && { group }) });
   }
@@ -117,13 +118,13 @@ export function encodeKeys(addresses: readonly Address[]): string {
 }
 
 /** Throws `MalformedFields`. */
-export function decodeKeys(keys: string, partitionCount: number): Address[] {
+export function decodeKeys(keys: string, partitioner: Partitioner): Address[] {
   const reader = new FieldReader(Buffer.from(keys, 'latin1'));
   const addresses: Address[] = [];
   while (!reader.isAtEnd()) {
     const db = reader.u8();
     if (db >= DB_COUNT) throw new MalformedFields('invalid database number');
-    addresses.push(Address.of(db, reader.bytes(), partitionCount));
+    addresses.push(partitioner.addressOf(db, reader.bytes()));
   }
   return addresses;
 }

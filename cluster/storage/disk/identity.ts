@@ -168,6 +168,11 @@ export class Identity {
     return self;
   }
 
+  /** Whether a node has opened the directory before. Rejects with `StoreError`. */
+  static async isStored(store: Store): Promise<boolean> {
+    return (await readRow(store, KEY.partitions)) !== undefined;
+  }
+
   /** Resolves when the identity rows are durable. Rejects with `StoreError`. */
   saved(): Promise<void> {
     return this.#saving;

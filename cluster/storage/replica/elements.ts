@@ -40,7 +40,7 @@ export interface ElementRange {
   readonly isReverse?: boolean;
   /** Whether to skip hidden elements. */
   readonly visibleOnly?: boolean;
-  /** Whether to read forwards from `from` through all rows, including hidden and expired ones and tombstones. */
+  /** Whether to read forwards through all rows, including hidden and expired ones and tombstones. */
   readonly withAbsent?: boolean;
   /** Maximum number of elements; at least 1. */
   readonly limit: number;
@@ -237,10 +237,10 @@ export class Elements {
     };
   }
 
-  async #readAll(owner: Address, { from = '', limit }: ElementRange): Promise<Element[]> {
+  async #readAll(owner: Address, { from = '', to, limit }: ElementRange): Promise<Element[]> {
     const { cache, restore, store, watermarks } = this.#deps;
     restore(owner.partition);
-    const [low, high] = [owner.element(from), owner.afterElements()];
+    const [low, high] = [owner.element(from), to === undefined ? owner.afterElements() : owner.element(to)];
     const writes: StoreWrite[] = [];
     for (const id of cache.elements.between(low, high, false)) {
       const { db, key, partition, record } = cache.table.moveTo(id, this.#walker);

@@ -1,7 +1,7 @@
 import type { Store } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
-import { type Address, compareCursors, DB_COUNT, isElement, type KeyCursor } from '../../ring/address.js';
-import { type Partition, partitionOf, type Slot, slotOf } from '../../ring/slots.js';
+import { compareCursors, DB_COUNT, isElement, type KeyCursor } from '../../ring/address.js';
+import type { Partition } from '../../ring/slots.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
 import type { Watermarks } from '../counts/watermarks.js';
@@ -9,8 +9,6 @@ import { STORAGE_KIND, storageBound, storageKey } from '../disk/layout.js';
 import type { WriteQueue } from '../journal/write-queue.js';
 import { PENDING_PER_PART } from './limits.js';
 import { type ScannedRow, scanMerged, type TakeRows } from './partition-scan.js';
-
-type KeyFilter = (record: Buffer, address: Address) => boolean;
 
 /** The first entries of a range that may be newer than their store rows. */
 interface PendingEntries {
@@ -29,7 +27,6 @@ export class ReplicaScans {
   readonly #queue: WriteQueue;
   readonly #watermarks: Watermarks;
   readonly #restore: (partition: Partition) => void;
-  readonly #partitionCount: number;
 
   /** `restore` loads a partition's journaled records into the cache after a crash. */
   constructor(
@@ -39,7 +36,6 @@ export class ReplicaScans {
     queue: WriteQueue,
     watermarks: Watermarks,
     restore: (partition: Partition) => void,
-    partitionCount: number,
   ) {
     this.#store = store;
     this.#world = world;
@@ -47,7 +43,6 @@ export class ReplicaScans {
     this.#queue = queue;
     this.#watermarks = watermarks;
     this.#restore = restore;
-    this.#partitionCount = partitionCount;
   }
 
   /**
@@ -63,24 +58,6 @@ export class ReplicaScans {
   /** As `scanPartition`, for one database. */
   scanDatabase(partition: Partition, db: number, takeRows: TakeRows): Promise<void> {
     return this.#scan(partition, { db, key: '' }, { db: db + 1, key: '' }, takeRows);
-  }
-
-  /** Up to `count` existing keys of a slot, in order. Rejects with `StoreError`. */
-  async keysInSlot(db: number, slot: Slot, count: number, exists: KeyFilter): Promise<string[]> {
-    const keys: string[] = [];
-    if (count <= 0) return keys;
-    await this.#scanSlot(db, slot, exists, (key) => keys.push(key) < count);
-    return keys;
-  }
-
-  /** The number of existing keys of a slot. Rejects with `StoreError`. */
-  async countKeysInSlot(db: number, slot: Slot, exists: KeyFilter): Promise<number> {
-    let count = 0;
-    await this.#scanSlot(db, slot, exists, () => {
-      count++;
-      return true;
-    });
-    return count;
   }
 
   /** Entries of a partition that the store may not have yet. */
@@ -147,18 +124,6 @@ export class ReplicaScans {
     });
     trim();
     return { entries: first.map(({ id }) => this.#cache.table.at(id)), rest };
-  }
-
-  async #scanSlot(db: number, slot: Slot, exists: KeyFilter, takeKey: (key: string) => boolean): Promise<void> {
-    const partition = partitionOf(slot, this.#partitionCount);
-    await this.scanDatabase(partition, db, (rows) => {
-      for (const { address, record } of rows) {
-        const { key } = address;
-        if (slotOf(Buffer.from(key, 'latin1')) !== slot || !exists(record, address)) continue;
-        if (!takeKey(key)) return false;
-      }
-      return true;
-    });
   }
 }
 

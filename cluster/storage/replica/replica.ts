@@ -217,14 +217,8 @@ export class Replica {
     this.#recovered = new RecoveredEntries(world, recovered, this.#cache, this.#journal);
     this.#queue = new WriteQueue(world, disk, this.#cache, this.#journal, flushPeriodMs);
     const sorted = (partition: Partition) => this.#cache.elements.prepare(partition, world.timers);
-    this.scans = new ReplicaScans(
-      store,
-      world,
-      this.#cache,
-      this.#queue,
-      this.#watermarks,
-      (partition) => this.#recovered.restorePartition(partition),
-      partitionCount,
+    this.scans = new ReplicaScans(store, world, this.#cache, this.#queue, this.#watermarks, (partition) =>
+      this.#recovered.restorePartition(partition),
     );
     this.#writer = new RecordWriter({
       clock: expiryClock,

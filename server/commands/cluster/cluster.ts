@@ -1,15 +1,13 @@
 /** `CLUSTER`, `READONLY`, `READWRITE` and `ASKING`. */
-import { SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
-import { integerOf } from '../arguments/words.js';
-import { always, type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
-import { fail } from '../command-error.js';
-import { failureText } from '../errors.js';
-import { binary, OK, respond, verbatim } from '../reply.js';
+
+import { slotOf } from '../../../cluster/ring/slots.js';
+import { always, type Call, type CommandRow, runSubcommand } from '../command.js';
+import { OK, respond, verbatim } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { hasVisibleValue } from '../visible-sibling.js';
 import { mapOf } from './advertised-map.js';
 import { infoText, nodesText } from './cluster-map.js';
 import { linksTo, writeShards, writeSlots } from './cluster-replies.js';
+import { runCountKeysInSlot, runGetKeysInSlot } from './keys-in-slot.js';
 import { forgetRow, meetRow } from './meet-forget.js';
 import { knownNodeId } from './membership-changes.js';
 import { slotAdminStubs } from './slot-admin-stubs.js';
@@ -57,41 +55,6 @@ function runLinks({ server, slot }: Call): void {
 
 function runKeySlot({ args, slot }: Call): void {
   respond(slot, slotOf(args[2]));
-}
-
-/** Counts local keys only, as in Redis. */
-function runCountKeysInSlot({ server, job, args, slot }: Call): void {
-  const clusterSlot = slotArgument(args[2], 'ERR Invalid slot');
-  server.node.replica.scans
-    .countKeysInSlot(job.db, clusterSlot, (record, address) => hasVisibleValue(server, address, record, job.nowMs()))
-    .then(
-      (count) => respond(slot, count),
-      (error: unknown) => refuse(server, slot, scanFailure(error)),
-    );
-}
-
-function runGetKeysInSlot({ server, job, args, slot }: Call): void {
-  const outOfRange = 'ERR Invalid slot or number of keys';
-  const countMax = integerOf(args[3]);
-  const clusterSlot = slotArgument(args[2], outOfRange);
-  if (countMax < 0n) fail(outOfRange);
-  server.node.replica.scans
-    .keysInSlot(job.db, clusterSlot, Number(countMax), (record, address) =>
-      hasVisibleValue(server, address, record, job.nowMs()),
-    )
-    .then(
-      (keys) => respond(slot, keys.map(binary)),
-      (error: unknown) => refuse(server, slot, scanFailure(error)),
-    );
-}
-
-function slotArgument(argument: Buffer, outOfRange: string): Slot {
-  const number = integerOf(argument);
-  return number >= 0n && number < BigInt(SLOT_COUNT) ? (Number(number) as Slot) : fail(outOfRange);
-}
-
-function scanFailure(error: unknown): string {
-  return failureText({ code: 'StoreFailed', reason: error instanceof Error ? error.message : String(error) });
 }
 
 /** Always 0: failure detection is local, and nodes exchange no failure reports. */

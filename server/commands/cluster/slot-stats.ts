@@ -1,6 +1,6 @@
 /** `CLUSTER SLOT-STATS`: key counts and resource usage of the slots whose master is this node. */
 
-import { partitionOf, SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
+import { partitionOf, SLOT_COUNT, type Slot } from '../../../cluster/ring/slots.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail } from '../command-error.js';
@@ -101,7 +101,7 @@ async function countKeys(server: Call['server'], db: number, counts: Map<Slot, n
     await replica.scans.scanDatabase(partition, db, (rows) => {
       for (const { address, record } of rows) {
         if (!hasVisibleValue(server, address, record, server.clock.nowMs())) continue;
-        const slot = slotOf(Buffer.from(address.key, 'latin1'));
+        const slot = routes.partitioner.slotOf(Buffer.from(address.key, 'latin1'));
         const count = counts.get(slot);
         if (count !== undefined) counts.set(slot, count + 1);
       }

@@ -3,7 +3,7 @@
 import type { Member, MemberState } from '../../../cluster/membership/membership.js';
 import { roleAt } from '../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
-import { type Partition, partitionOf, slotOf } from '../../../cluster/ring/slots.js';
+import { type Partition, partitionOf } from '../../../cluster/ring/slots.js';
 import { COUNTERS_PER_MS } from '../../../cluster/versioning/hybrid-clock.js';
 import { followSubcommand } from '../admin/replicaof.js';
 import { checkKey } from '../arguments/key-argument.js';
@@ -27,7 +27,7 @@ import { writeTransfers } from './dynamo-transfers.js';
 
 function locationOf(server: Server, key: Buffer): KeyLocation {
   const { routes, keyspaces } = server.node;
-  const slot = slotOf(key);
+  const slot = routes.partitioner.slotOf(key);
   const partition = partitionOf(slot, routes.partitionCount);
   const keyspace = keyspaces.of(key.toString('latin1'));
   return { slot, partition, keyspace, primaries: routes.placement(partition, keyspace.n).n };

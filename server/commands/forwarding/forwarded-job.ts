@@ -50,12 +50,13 @@ export class ForwardedJob implements ForwardableProgram {
     private readonly name: string,
     private readonly requests: readonly Request[],
     private readonly watched: readonly WatchedKey[],
+    readonly spansLeaders: boolean,
   ) {
     this.#context = call.job.toPortable();
     this.#resp = call.slot.resp;
   }
 
-  /** Returns undefined unless another node leads all the keys and can run the requests. `name` identifies a script. */
+  /** Returns undefined unless another node could run the requests. `name` identifies a script. */
   static of(
     call: Call,
     wanted: readonly WantedKey[],
@@ -64,11 +65,12 @@ export class ForwardedJob implements ForwardableProgram {
     name?: string,
   ): ForwardedJob | undefined {
     const { server, connection, job } = call;
-    if (job.isNested || wanted.length > KEYS_MAX || !connection.clusterSession.mayForward(wanted)) return undefined;
+    const to = job.isNested || wanted.length > KEYS_MAX ? undefined : connection.clusterSession.forwardingOf(wanted);
+    if (to === undefined) return undefined;
     const forwarding = JobForwarding.of(server);
     if (!forwarding.isOn || server.node.evictor.isOutOfMemory || requests.length > REQUESTS_MAX) return undefined;
     if (connection.follows !== undefined || connection.isMonitor || requests.length === 0) return undefined;
-    const forwarded = new ForwardedJob(call, name ?? nameOf(requests), requests, watched);
+    const forwarded = new ForwardedJob(call, name ?? nameOf(requests), requests, watched, to === 'host');
     return forwarded.#collect() && !forwarding.backsOff(forwarded.name) ? forwarded : undefined;
   }
 

@@ -1,5 +1,6 @@
 /** The `INFO` sections for command, error, latency and Dynamo statistics. */
 
+import { patternsText } from '../../../cluster/placement/pattern-state.js';
 import type { LatencySummary } from '../../monitoring/node/latency-recording.js';
 import { COMMAND_PREFIX } from '../../monitoring/node/latency-registry.js';
 import type { Server } from '../server.js';
@@ -98,6 +99,7 @@ function dynamoFields(server: Server): InfoField[] {
     ['node_id', membership.self.id],
     ['zone', membership.self.zone],
     ['partitions', membership.ring().partitionCount],
+    ['placement_patterns', patternsText(node.patterns.patterns)],
     ['nodes', members.length],
     ['nodes_reachable', members.filter((member) => node.isReachable(member.id)).length],
   ];
@@ -111,6 +113,8 @@ function dynamoFields(server: Server): InfoField[] {
   }
   fields.push(...strictFields(server).map(([name, value]): InfoField => [`strict_${name}`, value]));
   fields.push(...counterFields(counters, false));
+  for (const { prefix, jobsPerSecond } of node.spanningPrefixes())
+    fields.push([`spanning_jobs_per_sec_${fieldNameOf(prefix)}`, jobsPerSecond]);
   fields.push(['flush_sweep_partitions_left', node.flushSweep.partitionsLeft]);
   fields.push(
     ['cached_objects', replica.entries],

@@ -6,7 +6,7 @@
 
 import type { Failure } from '../../../cluster/failure.js';
 import { endOfTick } from '../../../cluster/ports/timers.js';
-import { type Partition, partitionOf, SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
+import { type Partition, partitionOf, SLOT_COUNT, type Slot } from '../../../cluster/ring/slots.js';
 import {
   cursorOf,
   FIRST_POSITION,
@@ -76,7 +76,7 @@ function runScan(call: Call, args: readonly Buffer[], scope?: Slot | 'cluster'):
     void takeStep(job.db, position, Math.min(count, COUNT_MAX), isWalked).then(async (step) => {
       if (refusesWalk(server, slot, step)) return;
       const isInSlot = (key: string): boolean =>
-        typeof scope !== 'number' || slotOf(Buffer.from(key, 'latin1')) === scope;
+        typeof scope !== 'number' || server.node.routes.partitioner.slotOf(Buffer.from(key, 'latin1')) === scope;
       const matching = step.keys.filter((key) => matches(key) && isInSlot(key));
       const keys = type === undefined ? matching : await keysOfType(server, job, matching, type);
       if (!refusesWalk(server, slot, keys)) writeScan(slot, step.next, keys);

@@ -74,7 +74,7 @@ export class ScriptExecution {
 /** A script call on the origin node, to which the client is connected. */
 export class ScriptOperation extends ScriptExecution {
   readonly wanted: readonly WantedKey[];
-  /** Set if the script may run at the leader of its keys. */
+  /** Set if the script may run at another node. */
   readonly forwarded: ForwardedJob | undefined;
   readonly #forwarding: JobForwarding;
   readonly #name: string;
@@ -104,10 +104,12 @@ export class ScriptOperation extends ScriptExecution {
     const leader = isLocal ? undefined : clusterSession.soleLeader(wanted);
     const { command } = slot;
     this.forwarded =
-      leader?.peer && command && ForwardedJob.of(call, wanted, [{ command, args: call.args }], [], this.#name);
+      isLocal || command === undefined || (leader !== undefined && leader.peer === undefined)
+        ? undefined
+        : ForwardedJob.of(call, wanted, [{ command, args: call.args }], [], this.#name);
     this.#isLeader = leader !== undefined && leader.peer === undefined && !this.#forwarding.backsOff(this.#name);
     // Undeclared keys are predicted from the declared ones. Skip that unless a missing key would force a rerun.
-    const named = isLocal || this.#isLeader || this.forwarded ? [] : wanted.map(({ address }) => address.key);
+    const named = isLocal || this.#isLeader || this.#goesToLeader ? [] : wanted.map(({ address }) => address.key);
     this.#expected = server.scripting.keyPredictor.predict(this.#name, named, args);
     const { names } = this.#expected;
     if (names.length > 0) this.#unused = new Set(names);
@@ -135,8 +137,12 @@ export class ScriptOperation extends ScriptExecution {
     this.execute(within, ran, uses);
   };
 
+  get #goesToLeader(): boolean {
+    return this.forwarded?.spansLeaders === false && !this.forwarded.isUnsuited;
+  }
+
   #missed(missing: readonly Address[]): void {
-    const isAtLeader = this.#isLeader || this.forwarded?.isUnsuited === false;
+    const isAtLeader = this.#isLeader || this.#goesToLeader;
     if (!isAtLeader) this.#expected.recordMissing(missing.filter(({ db }) => db === this.#db).map(({ key }) => key));
     else if (this.call.connection.clusterSession.soleLeader([this.wanted[0], ...missing.map(toRead)]) === undefined) {
       this.#isLeader = false;

@@ -4,6 +4,7 @@ import type { ComponentChildren } from 'preact';
 import type { StatusReport } from '../../monitoring/cluster/status-report.js';
 import { downFault } from '../../monitoring/status/faults.js';
 import { countText } from '../../monitoring/status/format.js';
+import { placementHints } from '../../monitoring/status/placement-hints.js';
 import { writeWarnings } from '../../monitoring/status/write-warnings.js';
 import type { QueryState } from './api-client.js';
 import { Advice, countOf, sinceText, timeText } from './components.js';
@@ -23,7 +24,9 @@ export function HealthBanner({ status: { data, failure } }: { status: QueryState
 
 function Verdict({ status }: { status: StatusReport }) {
   const { stopped, atRisk } = writeWarnings(status);
-  const warning = atRisk && <p class="writes warn">{atRisk}.</p>;
+  const warning = [...(atRisk ? [atRisk] : []), ...placementHints(status)].map((text) => (
+    <p class="writes warn">{text}.</p>
+  ));
   const isWritable = stopped === undefined;
   if (isWritable && status.faults.length === 0) {
     return (

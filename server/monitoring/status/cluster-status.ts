@@ -5,7 +5,13 @@ import { differingKeyspaces, differingUsers, prefixOf } from './differences.js';
 import { DISK_FULL, EXPIRED, faultsOf, LOST, NO_MAJORITY, STORE_FAILING, STRICT_TRANSITION } from './faults.js';
 import type { NodeResponse } from './node-response.js';
 import { siteIn } from './site-status.js';
-import type { ClusterStatus, KeyspaceStatus, NodeStatus, TransferStatus } from './status-fields.js';
+import type {
+  ClusterStatus,
+  KeyspaceStatus,
+  NodeStatus,
+  SpanningPrefixStatus,
+  TransferStatus,
+} from './status-fields.js';
 
 /** Lists the members known to the queried node. Fields that each member reports about itself are left empty. */
 export function nodesIn({ info }: NodeResponse): NodeStatus[] {
@@ -84,6 +90,7 @@ export function statusOf(
     keyspaces: keyspacesIn(info),
     differingKeyspaces: differingKeyspaces(responses),
     differingUsers: differingUsers(responses),
+    spanningPrefixes: spanningPrefixesIn(responses),
     ...(site && { site }),
   };
   return { ...status, faults: faultsOf(status) };
@@ -121,6 +128,17 @@ function keyspacesIn(info: InfoFields): KeyspaceStatus[] {
       ...(pairs.get('link') === 'no' && { isLocal: true }),
     };
   });
+}
+
+function spanningPrefixesIn(responses: ReadonlyMap<string, NodeResponse>): SpanningPrefixStatus[] {
+  const rates = new Map<string, number>();
+  for (const [field, value] of [...responses.values()].flatMap(({ info }) => [...info])) {
+    const name = /^spanning_jobs_per_sec_(.+)$/.exec(field)?.[1];
+    if (name !== undefined) rates.set(name, (rates.get(name) ?? 0) + (numberOf(value) ?? 0));
+  }
+  return [...rates]
+    .sort(([, a], [, b]) => b - a)
+    .map(([name, jobsPerSecond]) => ({ prefix: prefixOf(name), jobsPerSecond }));
 }
 
 function problemsIn(info: InfoFields): string[] {

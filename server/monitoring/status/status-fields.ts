@@ -33,6 +33,8 @@ export interface ClusterStatus {
   readonly differingKeyspaces: readonly DifferingKeyspace[];
   /** ACL users that differ among the nodes that reported their users. */
   readonly differingUsers: readonly DifferingUser[];
+  /** Busy key prefixes whose scripts and transactions need several leaders, the busiest first. */
+  readonly spanningPrefixes: readonly SpanningPrefixStatus[];
   /** Present only if the cluster is linked to other sites, or has lost a link. */
   readonly site?: SiteStatus;
   /** Problems that need an operator's attention. Empty if the cluster is healthy. */
@@ -109,6 +111,11 @@ export interface KeyspaceStatus {
   readonly partitionsStopped: number;
   /** Present only with `link=no`. */
   readonly isLocal?: boolean;
+}
+
+export interface SpanningPrefixStatus {
+  readonly prefix: string;
+  readonly jobsPerSecond: number;
 }
 
 export interface SiteStatus {

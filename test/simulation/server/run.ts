@@ -90,7 +90,8 @@ async function play(stage: Stage, workloads: readonly Workload[], faults: readon
   const { name, password } = RESTRICTED_USER;
   await stage.until(() => cluster.isHealthy);
   const first = await stage.connect();
-  if (configuration.hasRestrictedUser) await first.call('ACL', 'SETUSER', name, 'on', `>${password}`, '+@all', '~{*');
+  if (configuration.hasRestrictedUser)
+    await first.call('ACL', 'SETUSER', name, 'on', `>${password}`, '+@all', '~{*', '~group:*');
   for (const workload of workloads) await workload.prepare?.(first);
 
   const step = async (machines: readonly Machine[]): Promise<void> => {

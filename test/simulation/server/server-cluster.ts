@@ -40,6 +40,7 @@ export class ServerCluster {
       random,
       print,
       keyspaces: [keyspace],
+      placementPatterns: ['group:*:'],
       tampering: {
         world: (machine, world) => {
           assert(machine.incarnation !== undefined);

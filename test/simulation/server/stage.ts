@@ -81,11 +81,12 @@ export class Stage {
     return Array.from({ length: this.random.pick([1, 2, all.length]) }, () => this.random.pick(all));
   }
 
-  /** Returns new key names. They share a hash tag, or have the focus as their leader, or are placed at random. */
+  /** Returns new key names. They share a hash tag or a pattern's match, or have the focus as their leader, or are placed at random. */
   keys(prefix: string, count: number): string[] {
     const { random, focus } = this;
     const placement = random.pick(['tag', 'focus', 'focus', 'anywhere', 'anywhere']);
-    const draw = (): string => `{${random.below(1_000)}}`;
+    const form = random.pick(['{#}', 'group:#:']);
+    const draw = (): string => form.replace('#', `${random.below(1_000)}`);
     const ledByFocus = (): string => {
       let tag = draw();
       for (let left = KEY_SEARCH_MAX; left > 0 && this.leaderOf(tag) !== focus; left--) tag = draw();

@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import {
-  Address,
+  type Address,
   addressName,
   compareCursors,
   elementName,
@@ -9,13 +9,14 @@ import {
   ownerKey,
   parseAddressName,
 } from '../../../../cluster/ring/address.js';
+import { Partitioner } from '../../../../cluster/ring/partitioner.js';
 
 const PARTITIONS = 64;
 const binary = fc.uint8Array({ maxLength: 6 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
 const databases = fc.nat({ max: 127 });
 
 function ownerAt(db: number, key: string): Address {
-  return Address.of(db, Buffer.from(key, 'latin1'), PARTITIONS);
+  return new Partitioner(PARTITIONS).addressOf(db, Buffer.from(key, 'latin1'));
 }
 
 test('an element address encodes its owner and name, and is in the partition of its owner', (t) => {
@@ -48,21 +49,6 @@ test('the elements of one owner are contiguous and sorted by name', (t) => {
       if (otherKey !== key) t.false(isBetween);
     }),
   );
-});
-
-test('an interned address equals a new one, regardless of earlier lookups', (t) => {
-  // The first two keys have the same hash.
-  const keys = ['Aa', 'BB', '', '{Aa}b', 'k'.repeat(200)].map((key) => Buffer.from(key));
-  for (const key of [...keys, ...keys]) {
-    for (const [db, count] of [
-      [0, 64],
-      [0, 256],
-      [1, 256],
-    ]) {
-      const [interned, plain] = [Address.intern(db, key, count), Address.of(db, key, count)];
-      t.deepEqual([interned, interned.name], [plain, plain.name]);
-    }
-  }
 });
 
 test('an address name round-trips its database and key, so names are unique', (t) => {

@@ -1,19 +1,20 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { decode, encode } from '../../../../cluster/bytes/codecs.js';
-import { Address } from '../../../../cluster/ring/address.js';
+import { Partitioner } from '../../../../cluster/ring/partitioner.js';
 import { siteCalls } from '../../../../cluster/sites/calls.js';
 import { CallHandlers, invoke, LinkError } from '../../../../cluster/sites/rpc.js';
 import { encodeReplacing } from '../../../../cluster/versioning/encoded.js';
 import { COUNTER_MAX } from '../../../../cluster/versioning/hybrid-clock.js';
 
-const calls = siteCalls(1_024);
+const calls = siteCalls(new Partitioner(1_024));
 const objectAt = (counter: number) =>
   encodeReplacing(undefined, Buffer.alloc(8, 1), counter, { tombstone: false, expiryMs: 0, value: Buffer.from('v') });
-const elementIn = (partitionCount: number) => Address.of(3, Buffer.from('list'), partitionCount).element('{name}');
+const elementIn = (partitionCount: number) =>
+  new Partitioner(partitionCount).addressOf(3, Buffer.from('list')).element('{name}');
 
 test("a row gets the partition of its collection's key in the receiver's ring", (t) => {
-  const bytes = encode(siteCalls(8).merge.request, [{ address: elementIn(8), object: objectAt(1) }]);
+  const bytes = encode(siteCalls(new Partitioner(8)).merge.request, [{ address: elementIn(8), object: objectAt(1) }]);
   t.deepEqual(decode(calls.merge.request, bytes)[0].address, elementIn(1_024));
 });
 

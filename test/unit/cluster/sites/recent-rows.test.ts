@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { decode } from '../../../../cluster/bytes/codecs.js';
 import { keyHash } from '../../../../cluster/repair/anti-entropy/merkle-tree.js';
-import { Address } from '../../../../cluster/ring/address.js';
+import { Partitioner } from '../../../../cluster/ring/partitioner.js';
 import { siteCalls } from '../../../../cluster/sites/calls.js';
 import { RecentRows } from '../../../../cluster/sites/recent-rows.js';
 import { encodeReplacing } from '../../../../cluster/versioning/encoded.js';
@@ -15,7 +15,7 @@ test('recent rows keep the last write of each key, and only that unless hashes c
     fc.property(writes, fc.boolean(), (all, collides) => {
       const expected = new Map<string, Buffer>();
       for (const { db, key, value } of all) {
-        const address = Address.of(db, Buffer.from(key), 8);
+        const address = new Partitioner(8).addressOf(db, Buffer.from(key));
         const object = encodeReplacing(undefined, Buffer.alloc(8), 1, {
           tombstone: false,
           expiryMs: 0,
@@ -25,7 +25,7 @@ test('recent rows keep the last write of each key, and only that unless hashes c
         expected.set(address.name, object);
       }
       const batch = recent.take();
-      const rows = decode(siteCalls(8).merge.request, batch.rows);
+      const rows = decode(siteCalls(new Partitioner(8)).merge.request, batch.rows);
       t.is(batch.count, rows.length);
       t.true(collides || rows.length === expected.size);
       for (const [name, object] of expected)

@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
-import { Address } from '../../../../cluster/ring/address.js';
+import { Partitioner } from '../../../../cluster/ring/partitioner.js';
 import { WINDOW_BYTES, WINDOW_ROWS } from '../../../../cluster/sites/limits.js';
 import { newWindow, RowPipeline } from '../../../../cluster/sites/row-pipeline.js';
 
-const address = Address.of(0, Buffer.from('k'), 16);
+const address = new Partitioner(16).addressOf(0, Buffer.from('k'));
 const rowsOf = (count: number, bytes: number) => new Array(count).fill({ address, object: Buffer.alloc(bytes - 1) });
 
 for (const [bytes, fitting] of [

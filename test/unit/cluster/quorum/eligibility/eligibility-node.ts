@@ -14,7 +14,8 @@ import { EligibilityTable } from '../../../../../cluster/quorum/eligibility/elig
 import { type KnownMembers, LeaderSelection } from '../../../../../cluster/quorum/eligibility/leader-selection.js';
 import type { LeaderWaiter } from '../../../../../cluster/quorum/eligibility/leader-view.js';
 import { WritesInFlight } from '../../../../../cluster/quorum/writes-in-flight.js';
-import { Address } from '../../../../../cluster/ring/address.js';
+import type { Address } from '../../../../../cluster/ring/address.js';
+import { Partitioner } from '../../../../../cluster/ring/partitioner.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import type { Slot } from '../../../../../cluster/ring/slots.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
@@ -111,7 +112,7 @@ export class EligibilityNode {
   /** Returns a key in the slot's partition. */
   keyIn(slot: Slot, prefix = 'k'): Address {
     for (let at = 0; ; at++) {
-      const address = Address.of(0, Buffer.from(`${prefix}${at}`), PARTITIONS);
+      const address = new Partitioner(PARTITIONS).addressOf(0, Buffer.from(`${prefix}${at}`));
       if (address.partition === partitionOfSlot(slot)) return address;
     }
   }

@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import test from 'ava';
 import fc from 'fast-check';
 import type { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
-import { Address } from '../../../../../cluster/ring/address.js';
+import { Partitioner } from '../../../../../cluster/ring/partitioner.js';
 import { dataKey } from '../../../../../cluster/storage/disk/layout.js';
 import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
@@ -37,7 +37,7 @@ class ExchangeCluster {
     for (const position of HOSTS.slice(0, nodes).keys()) {
       const store = new MemoryStore(cluster.world.timers);
       if (damagedKey !== undefined && position === 0) {
-        const key = dataKey(Address.of(0, Buffer.from(damagedKey), PARTITION_COUNT));
+        const key = dataKey(new Partitioner(PARTITION_COUNT).addressOf(0, Buffer.from(damagedKey)));
         store.disk.rows.set(key.toString('latin1'), Buffer.from('damaged'));
       }
       const opened = LoopNode.open(cluster.world, store, HOSTS.slice(0, nodes), position, loop);

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { MalformedFields } from '../../../../../cluster/bytes/byte-fields.js';
-import { Address } from '../../../../../cluster/ring/address.js';
+import { Partitioner } from '../../../../../cluster/ring/partitioner.js';
 import {
   type BlockingMessage,
   decodeMessage,
@@ -10,7 +10,7 @@ import {
 } from '../../../../../cluster/services/blocking/blocking-message.js';
 
 const PARTITIONS = 64;
-const address = Address.of(3, Buffer.from('\x00k\xff', 'latin1'), PARTITIONS);
+const address = new Partitioner(PARTITIONS).addressOf(3, Buffer.from('\x00k\xff', 'latin1'));
 const MESSAGES: readonly BlockingMessage[] = [
   { kind: 'enter', entries: [{ id: 2 ** 50, type: 'zset', address }] },
   {
@@ -27,16 +27,19 @@ const MESSAGES: readonly BlockingMessage[] = [
 ];
 
 test('a blocking message round-trips', (t) => {
-  for (const message of MESSAGES) t.deepEqual(decodeMessage(encodeMessage(message), PARTITIONS), message);
+  for (const message of MESSAGES)
+    t.deepEqual(decodeMessage(encodeMessage(message), new Partitioner(PARTITIONS)), message);
 });
 
 test('a malformed blocking message is rejected', (t) => {
   const [enter] = MESSAGES;
   const bytes = encodeMessage(enter as BlockingMessage);
   for (let length = 0; length < bytes.length; length++) {
-    t.throws(() => decodeMessage(bytes.subarray(0, length), PARTITIONS), { instanceOf: MalformedFields });
+    t.throws(() => decodeMessage(bytes.subarray(0, length), new Partitioner(PARTITIONS)), {
+      instanceOf: MalformedFields,
+    });
   }
-  t.throws(() => decodeMessage(Buffer.of(9), PARTITIONS), { instanceOf: MalformedFields });
+  t.throws(() => decodeMessage(Buffer.of(9), new Partitioner(PARTITIONS)), { instanceOf: MalformedFields });
 });
 
 test('an empty or unknown wake-up response decodes as gone', (t) => {

@@ -1,6 +1,6 @@
 import { setImmediate as settled } from 'node:timers/promises';
 import test from 'ava';
-import { Address } from '../../../../../cluster/ring/address.js';
+import { Partitioner } from '../../../../../cluster/ring/partitioner.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import { decodeKeys, encodeKeys } from '../../../../../cluster/services/blocking/blocking-message.js';
 import { LeaderQueues, type QueueDependencies } from '../../../../../cluster/services/blocking/leader-queues.js';
@@ -8,8 +8,11 @@ import { WAITER_TTL_MS } from '../../../../../cluster/services/blocking/limits.j
 import { KeySplitter } from '../../../../../cluster/services/blocking/split-keys.js';
 
 const NODE = 'a' as NodeId;
-const address = Address.of(0, Buffer.from('list'), 1);
-const ADDRESSES = [address, ...Array.from({ length: 299 }, (_, at) => Address.of(0, Buffer.from(`${at}`), 1))];
+const address = new Partitioner(1).addressOf(0, Buffer.from('list'));
+const ADDRESSES = [
+  address,
+  ...Array.from({ length: 299 }, (_, at) => new Partitioner(1).addressOf(0, Buffer.from(`${at}`))),
+];
 
 class Leader {
   /** Length of the list at `address`. */
@@ -28,7 +31,7 @@ class Leader {
         return { stop: () => undefined };
       },
     } as unknown as QueueDependencies['timers'],
-    decodeKeys: (keys) => decodeKeys(keys, 1),
+    decodeKeys: (keys) => decodeKeys(keys, new Partitioner(1)),
     mayHold: ({ key }) => {
       this.lookups++;
       return key === address.key && this.elements > 0;

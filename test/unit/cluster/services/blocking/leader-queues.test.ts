@@ -1,11 +1,11 @@
 import test from 'ava';
-import { Address } from '../../../../../cluster/ring/address.js';
+import { Partitioner } from '../../../../../cluster/ring/partitioner.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import { LeaderQueues, type QueueDependencies } from '../../../../../cluster/services/blocking/leader-queues.js';
 import type { Outcome } from '../../../../../cluster/services/blocking/wait-queue.js';
 
 const NODE = 'a' as NodeId;
-const address = Address.of(0, Buffer.from('list'), 1);
+const address = new Partitioner(1).addressOf(0, Buffer.from('list'));
 
 function flushPromises(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));

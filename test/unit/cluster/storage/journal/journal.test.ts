@@ -2,9 +2,8 @@ import test from 'ava';
 import fc from 'fast-check';
 import type { StoreWrite } from '../../../../../cluster/ports/store.js';
 import { NO_ADDRESS } from '../../../../../cluster/ring/address.js';
-import { type Partition, slotOf } from '../../../../../cluster/ring/slots.js';
+import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { EntryTable } from '../../../../../cluster/storage/cache/entry-table.js';
-import { isLiveRecord } from '../../../../../cluster/storage/cache/record.js';
 import { dataKey, journalRowKey, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
 import { Journal } from '../../../../../cluster/storage/journal/journal.js';
 import { readJournalRow } from '../../../../../cluster/storage/journal/journal-row.js';
@@ -200,15 +199,14 @@ test('a partly built journal row is written on shutdown, and the later record of
 });
 
 test('a scan counts a key once if an awaited write hits it at any point of a flush', async (t) => {
-  const slot = slotOf(Buffer.from('k0'));
   for (let ms = 50; ms <= 110; ms++) {
     const opened = await OpenedReplica.openWarm(new ManualWorld(), { latencyMs: () => 20 });
     for (let i = 0; i < 500; i++) opened.putKnown(`k${i}`, 'buffered', BUFFER);
     await opened.world.timers.advance(ms);
     opened.putKnown('k0', 'awaited', LOG);
     await opened.world.timers.advance(2);
-    const count = opened.replica.scans.countKeysInSlot(0, slot, isLiveRecord);
-    t.is(await opened.world.timers.until(count), 1, `after ${ms} ms`);
+    const keys = await opened.liveKeysBeside('k0');
+    t.is(keys.filter((key) => key === 'k0').length, 1, `after ${ms} ms`);
   }
 });
 

@@ -1,5 +1,6 @@
 import type { Failure } from '../../../../../cluster/failure.js';
 import { type Partition, partitionOf, slotOf } from '../../../../../cluster/ring/slots.js';
+import { isLiveRecord } from '../../../../../cluster/storage/cache/record.js';
 import type { RecordObserver } from '../../../../../cluster/storage/cache/record-observer.js';
 import { GatedStore } from '../../../../../cluster/storage/disk/gated-store.js';
 import { Identity } from '../../../../../cluster/storage/disk/identity.js';
@@ -133,6 +134,17 @@ export class OpenedReplica {
 
   peek(key: string, db = 0): ObjectBytes | null | undefined {
     return this.replica.peek(addressAt(partitionOfKey(key), db, key));
+  }
+
+  /** Scans the partition of `key` for live keys. */
+  async liveKeysBeside(key: string, db = 0): Promise<string[]> {
+    const keys: string[] = [];
+    const scan = this.replica.scans.scanDatabase(partitionOfKey(key), db, (rows) => {
+      for (const { address, record } of rows) if (isLiveRecord(record)) keys.push(address.key);
+      return true;
+    });
+    await this.world.timers.until(scan);
+    return keys;
   }
 
   /** Returns the object, loading it from the store if needed, or null if the key is absent. */

@@ -2,8 +2,6 @@ import test from 'ava';
 import { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-forest.js';
 import { compareCursors } from '../../../../../cluster/ring/address.js';
-import { slotOf } from '../../../../../cluster/ring/slots.js';
-import { isLiveRecord } from '../../../../../cluster/storage/cache/record.js';
 import type { ScannedRow } from '../../../../../cluster/storage/replica/partition-scan.js';
 import {
   BUFFER,
@@ -259,23 +257,19 @@ test('a write to an unloaded key waits for the load', async (t) => {
   t.deepEqual(opened.peek('k')?.subarray(-RECORD_TRAILER_BYTES), opened.identity.actorBytes);
 });
 
-test('keys of a slot are listed and counted from memory and store alike', async (t) => {
+test('the keys of a database are listed from memory and store alike', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   const keys = Array.from({ length: 600 }, (_, i) => `{tag}${String(i).padStart(3, '0')}`);
   for (const [i, key] of keys.entries()) opened.putKnown(key, 'v', i % 2 === 0 ? LOG : BUFFER);
   await world.timers.advance(5);
   opened.putKnown('{tag}005', '', BUFFER, true);
-  opened.putKnown('elsewhere', 'v');
   opened.putKnown('{tag}000', 'v', BUFFER, false, 3);
-  const slot = slotOf(Buffer.from('{tag}'));
-  const { replica } = opened;
-  const live = keys.filter((key) => key !== '{tag}005');
-  t.is(await world.timers.until(replica.scans.countKeysInSlot(0, slot, isLiveRecord)), live.length);
-  t.deepEqual(await world.timers.until(replica.scans.keysInSlot(0, slot, 10, isLiveRecord)), live.slice(0, 10));
-  t.deepEqual(await world.timers.until(replica.scans.keysInSlot(0, slot, 1000, isLiveRecord)), live);
-  t.deepEqual(await world.timers.until(replica.scans.keysInSlot(3, slot, 1000, isLiveRecord)), ['{tag}000']);
-  t.deepEqual(await replica.scans.keysInSlot(0, slot, 0, isLiveRecord), []);
+  t.deepEqual(
+    await opened.liveKeysBeside('{tag}'),
+    keys.filter((key) => key !== '{tag}005'),
+  );
+  t.deepEqual(await opened.liveKeysBeside('{tag}', 3), ['{tag}000']);
 });
 
 test('a scan returns a journaled record once while it waits for a sync', async (t) => {

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { screenLines } from '../../../../../server/cli/status-screen.js';
 import { statusOf } from '../../../../../server/monitoring/status/cluster-status.js';
 import { type NodeResponse, parseResponse } from '../../../../../server/monitoring/status/node-response.js';
 import { idOf, memberLine, parsedUsers, responseFrom, transferRow } from './fixtures.js';
@@ -121,4 +122,14 @@ test('a node that has taken over lost partitions is a fault', (t) => {
 test('a node that is still joining is a fault, although it knows of no other problem', (t) => {
   const { faults } = statusFrom(responseFrom(1, [memberLine(1), 'membership_state:joining']));
   t.deepEqual(faults, ['10.0.0.1:7001 is joining']);
+});
+
+test('status adds up the jobs that span leaders by prefix, and says what to do about the busiest', (t) => {
+  const view = responseFrom(1, [...LINES, 'spanning_jobs_per_sec_cart%3A:40', 'spanning_jobs_per_sec_q%3Amail%3A:30']);
+  const status = statusFrom(view, [2, responseFrom(2, ['spanning_jobs_per_sec_q%3Amail%3A:25'])]);
+  t.deepEqual(status.spanningPrefixes, [
+    { prefix: 'q:mail:', jobsPerSecond: 55 },
+    { prefix: 'cart:', jobsPerSecond: 40 },
+  ]);
+  t.regex(screenLines(status).join('\n'), /55 scripts or transactions a second on "q:mail:" .* such as "\{q:mail\}:"/);
 });
