@@ -1,10 +1,13 @@
 /** Codecs for the `QUERY_KIND.programs` request (the part after the deadline stamp) and its response. */
 
-import { BYTES, enumOf, FLAG, fieldsOf, listOf, U8, U64, type ValueOf } from '../bytes/codecs.js';
+import { BYTES, type Codec, enumOf, FLAG, fieldsOf, listOf, U8, U64, type ValueOf } from '../bytes/codecs.js';
 import { OBJECT, withAddresses } from '../wire/row-fields.js';
 
 /** Programs with the same `client` keep their order. The server encodes `request`. */
-const PROGRAM = fieldsOf({ id: U64, client: U8, mayNeedMore: FLAG, request: BYTES });
+const PROGRAM: Codec<{ id: number; client: number; mayNeedMore: boolean; request: Buffer }> = {
+  write: (to, { id, client, mayNeedMore, request }) => to.u64(id).u8(client).u8(Number(mayNeedMore)).bytes(request),
+  read: (from) => ({ id: from.u64(), client: from.u8(), mayNeedMore: FLAG.read(from), request: from.bytes() }),
+};
 export const PROGRAMS = fieldsOf({ counter: U64, confirmed: U64, programs: listOf(PROGRAM, U8) });
 
 /** Only `committed` and `unknown` may have had an effect. After `unsuited` the leader would probably decline the same program

@@ -2,7 +2,7 @@
 
 import { FieldWriter, tryDecode } from '../../../cluster/bytes/byte-fields.js';
 import { decode } from '../../../cluster/bytes/codecs.js';
-import { binaryText } from '../../../cluster/bytes/short-bytes.js';
+import { binaryText, copyOf } from '../../../cluster/bytes/short-bytes.js';
 import type { ForwardableProgram, TransactionBody } from '../../../cluster/executor/keys.js';
 import type { WantedKey } from '../../../cluster/executor/locked-key.js';
 import type { Failure } from '../../../cluster/failure.js';
@@ -16,7 +16,7 @@ import { functionOf } from '../functions.js';
 import { outboxSender } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
 import { isPortable, isScript, JobForwarding } from './job-forwarding.js';
-import { JOB, JOB_FORMAT, type JobResult, RESULT } from './job-message.js';
+import { JOB, type JobResult, RESULT } from './job-message.js';
 import { ScriptRecord } from './script-record.js';
 
 /** Including the sources of scripts, and chosen so that a full batch of jobs fits into one frame. */
@@ -79,7 +79,6 @@ export class ForwardedJob implements ForwardableProgram {
     const forwarding = JobForwarding.of(server);
     const writer = new FieldWriter(this.#bytes);
     JOB.write(writer, {
-      format: JOB_FORMAT,
       context: this.#context,
       resp: this.#resp,
       eventClasses: server.events.observedClasses,
@@ -98,7 +97,7 @@ export class ForwardedJob implements ForwardableProgram {
   }
 
   acceptReply(bytes: Buffer): boolean {
-    const result = tryDecode(() => decode(RESULT, Buffer.from(bytes)));
+    const result = tryDecode(() => decode(RESULT, copyOf(bytes)));
     const count = result?.replies.length;
     if (count !== this.requests.length && (count !== 0 || this.watched.length === 0)) return false;
     this.result = result;
@@ -121,7 +120,7 @@ export class ForwardedJob implements ForwardableProgram {
     for (const { command, args } of this.requests) {
       if (!isPortable(command)) return false;
       for (const { length } of args) this.#bytes += LENGTH_BYTES + length;
-      if (!isScript(command) || /^eval(_ro)?$/.test(command.fullName)) continue;
+      if (!isScript(command) || command.fullName === 'eval' || command.fullName === 'eval_ro') continue;
       if (command.fullName.startsWith('fcall')) {
         const sha = functionOf(server, args[1])?.script.sha;
         if (sha === undefined) return false;

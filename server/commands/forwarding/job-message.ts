@@ -2,6 +2,7 @@
 
 import {
   BYTES,
+  type Codec,
   enumOf,
   FLAG,
   fieldsOf,
@@ -16,35 +17,85 @@ import {
 } from '../../../cluster/bytes/codecs.js';
 import type { PortableContext } from '../../net/connection/job-context.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
-import { RECORD } from './script-record.js';
+import { type PortableRecord, RECORD } from './script-record.js';
 
 /** Before protocol 15, a request began with a database number. */
-export const JOB_FORMAT = 0xffff;
+const JOB_FORMAT = 0xffff;
 
 const WATCHED = fieldsOf({ number: U16, db: U8, key: TEXT, state: TEXT, timestamp: maybe(U64), checksum: maybe(TEXT) });
 
-export const JOB = fieldsOf({
-  format: where(U16, (format) => format === JOB_FORMAT, 'a script of an earlier release'),
-  context: fieldsOf<PortableContext>({ selected: U16, db: U8, user: maybe(TEXT), permissions: TEXT }),
-  resp: enumOf([2, 3]),
-  /** The classes of keyspace events that the origin expects. */
-  eventClasses: TEXT,
-  isMonitored: FLAG,
-  isTracked: FLAG,
-  /** The requests are a pipeline on one key, which need not be atomic. */
-  isSeparable: FLAG,
-  /** Scripts that the leader may not know yet. */
-  sources: listOf(BYTES, U16),
-  /** The SHA-1 of the library of each function that is called. */
-  libraries: listOf(TEXT, U16),
-  watched: listOf(WATCHED, U16),
-  requests: listOf(listOf(BYTES), U16),
-});
-export type PortableJob = ValueOf<typeof JOB>;
+const [SOURCES, LIBRARIES, WATCHES] = [listOf(BYTES, U16), listOf(TEXT, U16), listOf(WATCHED, U16)];
+const REQUESTS = listOf(listOf(BYTES), U16);
+const FORMAT = where(U16, (format) => format === JOB_FORMAT, 'a script of an earlier release');
+const USER = maybe(TEXT);
+const RESP = enumOf([2, 3]);
 
-export const RESULT = fieldsOf({
+export interface PortableJob {
+  readonly context: PortableContext;
+  readonly resp: 2 | 3;
+  /** The classes of keyspace events that the origin expects. */
+  readonly eventClasses: string;
+  readonly isMonitored: boolean;
+  readonly isTracked: boolean;
+  /** The requests are a pipeline on one key, which need not be atomic. */
+  readonly isSeparable: boolean;
+  /** Scripts that the leader may not know yet. */
+  readonly sources: readonly Buffer[];
+  /** The SHA-1 of the library of each function that is called. */
+  readonly libraries: readonly string[];
+  readonly watched: readonly ValueOf<typeof WATCHED>[];
+  readonly requests: readonly (readonly Buffer[])[];
+}
+
+/** HOT PATH. Written out, like `RESULT`, because `fieldsOf` is slow for this many values. */
+export const JOB: Codec<PortableJob> = {
+  write(to, job) {
+    const { selected, db, user, permissions } = job.context;
+    USER.write(to.u16(JOB_FORMAT).u16(selected).u8(db), user);
+    RESP.write(to.text(permissions), job.resp);
+    to.text(job.eventClasses).u8(Number(job.isMonitored)).u8(Number(job.isTracked)).u8(Number(job.isSeparable));
+    SOURCES.write(to, job.sources);
+    LIBRARIES.write(to, job.libraries);
+    WATCHES.write(to, job.watched);
+    REQUESTS.write(to, job.requests);
+  },
+  read(from) {
+    FORMAT.read(from);
+    return {
+      context: { selected: from.u16(), db: from.u8(), user: USER.read(from), permissions: from.text() },
+      resp: RESP.read(from),
+      eventClasses: from.text(),
+      isMonitored: FLAG.read(from),
+      isTracked: FLAG.read(from),
+      isSeparable: FLAG.read(from),
+      sources: SOURCES.read(from),
+      libraries: LIBRARIES.read(from),
+      watched: WATCHES.read(from),
+      requests: REQUESTS.read(from),
+    };
+  },
+};
+
+export interface JobResult {
   /** Empty if a watched key has changed. A script has a record of its commands. */
-  replies: listOf(fieldsOf({ reply: BYTES, record: maybe(RECORD) }), U16),
-  outbox: listOf(fieldsOf<Outgoing>({ kind: enumOf(['channel', 'shard']), channel: TEXT, message: BYTES })),
-});
-export type JobResult = ValueOf<typeof RESULT>;
+  readonly replies: readonly { readonly reply: Buffer; readonly record: PortableRecord | undefined }[];
+  readonly outbox: readonly Outgoing[];
+}
+
+const SCRIPT_RECORD = maybe(RECORD);
+const REPLIES = listOf<JobResult['replies'][number]>(
+  {
+    write: (to, { reply, record }) => SCRIPT_RECORD.write(to.bytes(reply), record),
+    read: (from) => ({ reply: from.bytes(), record: SCRIPT_RECORD.read(from) }),
+  },
+  U16,
+);
+const OUTBOX = listOf(fieldsOf<Outgoing>({ kind: enumOf(['channel', 'shard']), channel: TEXT, message: BYTES }));
+
+export const RESULT: Codec<JobResult> = {
+  write(to, { replies, outbox }) {
+    REPLIES.write(to, replies);
+    OUTBOX.write(to, outbox);
+  },
+  read: (from) => ({ replies: REPLIES.read(from), outbox: OUTBOX.read(from) }),
+};

@@ -1,4 +1,4 @@
-import { BYTES, fieldsOf, listOf, TEXT, U16, type ValueOf } from '../../../cluster/bytes/codecs.js';
+import { BYTES, type Codec, fieldsOf, listOf, TEXT, U16, type ValueOf } from '../../../cluster/bytes/codecs.js';
 import { LUA } from '../../monitoring/node/monitors.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { Server } from '../server.js';
@@ -9,8 +9,23 @@ const NAMES = listOf(TEXT);
 const SHOWN = listOf(fieldsOf({ db: U16, args: listOf(BYTES) }));
 
 /** The record of a forwarded script, for its origin. */
-export const RECORD = fieldsOf({ ran: NAMES, failed: NAMES, rejected: NAMES, errors: listOf(TEXT), shown: SHOWN });
-type PortableRecord = ValueOf<typeof RECORD>;
+export interface PortableRecord extends Readonly<Record<'ran' | 'failed' | 'rejected' | 'errors', readonly string[]>> {
+  readonly shown: ValueOf<typeof SHOWN>;
+}
+
+export const RECORD: Codec<PortableRecord> = {
+  write(to, { ran, failed, rejected, errors, shown }) {
+    for (const names of [ran, failed, rejected, errors]) NAMES.write(to, names);
+    SHOWN.write(to, shown);
+  },
+  read: (from) => ({
+    ran: NAMES.read(from),
+    failed: NAMES.read(from),
+    rejected: NAMES.read(from),
+    errors: NAMES.read(from),
+    shown: SHOWN.read(from),
+  }),
+};
 
 export class ScriptRecord {
   #ran: Command[] = [];
@@ -29,7 +44,7 @@ export class ScriptRecord {
     const record = new ScriptRecord(server);
     if (portable === undefined) return record;
     const commandsOf = (names: readonly string[]): Command[] =>
-      names.flatMap((name) => server.commands.named(name) ?? []);
+      names.map((name) => server.commands.named(name)).filter((command) => command !== undefined);
     record.#ran = commandsOf(portable.ran);
     record.#failed = commandsOf(portable.failed);
     record.#rejected = commandsOf(portable.rejected);
