@@ -115,7 +115,9 @@ function readHandler(called: NamedFunction, isShared: boolean): Handler {
       if (held.newest?.kind === LARGE || (object !== undefined && someHistory(object, refersToRows)))
         return runAtLeader(server, slot, keys, address, request, { isContinuation: true, isShared });
       const { random } = server;
-      const context = { ...NO_DOTS, nowMs: held.nowMs, random, position: 0, isManyRows: false };
+      // Spreading the object is slow.
+      const { nextDot, revision, writesHistories } = NO_DOTS;
+      const context = { nextDot, revision, writesHistories, nowMs: held.nowMs, random, position: 0, isManyRows: false };
       const response = request.run(OneRow.open(called.type, held, NO_DOTS), context);
       reply(server, slot, undefined, Buffer.isBuffer(response) ? response : runToCompletion(response));
     });
