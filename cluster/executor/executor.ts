@@ -282,18 +282,22 @@ export class Executor {
 
   /** A client's jobs are forwarded only if all go to the same leader, which keeps their order. */
   #runAtLeaders(jobs: readonly Job[]): Promise<unknown> {
+    const destinations = jobs.map((job) => this.#destinationOf(job));
+    if (destinations.every((peer) => peer === destinations[0])) return this.#runAt(destinations[0], jobs);
     const leaders = new Map<Job['client'], Peer | undefined>();
-    for (const job of jobs) {
-      const peer = this.#destinationOf(job);
+    for (const [at, job] of jobs.entries()) {
+      const peer = destinations[at];
       leaders.set(job.client, !leaders.has(job.client) || leaders.get(job.client) === peer ? peer : undefined);
     }
     const parts = new Map<Peer | undefined, Job[]>();
     for (const job of jobs) addTo(parts, leaders.get(job.client), job);
-    const running = [...parts].map(async ([leader, part]) => {
-      if (leader !== undefined) await this.hosts.offer(leader, part.filter(isForwardable));
-      await this.#runReturned(part.filter(({ state }) => state !== 'ended'));
-    });
-    return Promise.all(running);
+    return Promise.all([...parts].map(([leader, part]) => this.#runAt(leader, part)));
+  }
+
+  async #runAt(leader: Peer | undefined, jobs: readonly Job[]): Promise<void> {
+    if (leader !== undefined) await this.hosts.offer(leader, jobs.filter(isForwardable));
+    const left = jobs.filter(({ state }) => state !== 'ended');
+    if (left.length > 0) await this.#runReturned(left);
   }
 
   /** Runs the jobs that no leader has run, in the order of each client. */

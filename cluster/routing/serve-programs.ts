@@ -2,6 +2,7 @@
 
 import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
+import { copyOf } from '../bytes/short-bytes.js';
 import { mayHaveRows } from '../collections/key-state.js';
 import type { Batch } from '../executor/batch.js';
 import type { QueuePosition } from '../executor/executor.js';
@@ -116,7 +117,7 @@ export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramD
   const { executor, forwarding, quorum, receipts, table } = node;
   return (origin, body, respond) => {
     const stamp = decodeStamp(body);
-    const message = stamp && tryDecode(() => decode(PROGRAMS, Buffer.from(body.subarray(STAMP_BYTES))));
+    const message = stamp && tryDecode(() => decode(PROGRAMS, copyOf(body, STAMP_BYTES)));
     if (stamp === undefined || !message?.programs.length) return respond(NO_REPLY);
     const { confirmed, counter, programs } = message;
     const notAfterUs = quorum.world.clock.monotonicUs() + forwarding.lateness.remainingUs(origin, stamp);
