@@ -133,9 +133,10 @@ test.serial('BullMQ: a parent job waits for its children in another queue', asyn
 });
 
 test.serial(
-  'BullMQ: the node serving a busy queue claims its key prefix, and a worker on another node still gets every job',
+  'BullMQ: without a placement pattern, the node serving a busy queue claims its key prefix, and a worker on another node still gets every job',
   async (t) => {
-    const queue = openQueue(t, 'busy', 0);
+    const queue = new Queue('busy', { ...connectionTo(0), prefix: 'jobs' });
+    t.teardown(() => queue.close());
     const client = new Redis({ port: cluster.node(0).port });
     t.teardown(() => client.disconnect());
     const claims = async () => Number(/prefix_claims:(\d+)/.exec(await client.info('everything'))?.[1]);
@@ -147,7 +148,7 @@ test.serial(
       return (await claims()) > before || `${added.length} jobs`;
     });
     const done: unknown[] = [];
-    work(t, 'busy', 1, ({ id }) => Promise.resolve(done.push(id)));
+    work(t, 'busy', 1, ({ id }) => Promise.resolve(done.push(id)), { prefix: 'jobs' });
     await waitUntil('all jobs are done', READY_MS, () => done.length >= added.length || `${done.length}`);
     t.deepEqual(done, added);
   },
