@@ -12,7 +12,7 @@ export function newPathCounts() {
     'large record, logged': 0,
     conversion: 0,
     'job run at its leader': 0,
-    'job run at a large collection': 0,
+    'job run at a host': 0,
     'job returned to its origin': 0,
     'commands on one key run as one job': 0,
     'commit during an upgrade': 0,

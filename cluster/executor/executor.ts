@@ -242,12 +242,27 @@ export class Executor {
   #laneOf(job: Job): string {
     const { quorum } = this.deps;
     const { isStrict, forwardable } = job instanceof ProgramJob ? job : {};
-    if (isStrict) return `by ${[...new Set(job.keys.map(({ address }) => leaderOf(quorum, address)?.id))].sort()}`;
+    if (isStrict) return this.#leadersOf(job);
     const leader = this.soleLeader(job.keys);
-    if (leader === undefined) return this.#destinationOf(job)?.id ?? '';
+    if (leader === undefined)
+      return this.#destinationOf(job)?.id ?? (this.#isSparse(job) ? `${this.#leadersOf(job)} only` : '');
     if (leader.peer !== undefined && forwardable === undefined) return '';
     const { address } = job.keys[0];
     return `${placementOf(quorum, address).group} ${leader.peer?.id ?? ''} ${quorum.keyspaces.ofRow(address).prefix}`;
+  }
+
+  #leadersOf({ keys }: Job): string {
+    return `by ${[...new Set(keys.map(({ address }) => leaderOf(this.deps.quorum, address)?.id))].sort()}`;
+  }
+
+  /**
+   * Whether the job's replicas are probably a minority of the nodes. Every witness gets a batch's whole record, so
+   * batching it with jobs at other nodes would multiply the traffic.
+   */
+  #isSparse({ keys }: Job): boolean {
+    if (keys.length === 0) return false;
+    const { n, targets } = placementOf(this.deps.quorum, keys[0].address);
+    return targets.length > 2 * n * keys.length;
   }
 
   #destinationOf(job: Job): Peer | undefined {

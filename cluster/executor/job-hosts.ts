@@ -1,6 +1,6 @@
 /**
- * Moves a program whose keys have several leaders to the node that has its large collections, the *host*, so that the
- * origin need not copy them. The host takes the remote locks instead.
+ * Moves a program whose keys have several leaders to another node, the *host*, which takes the remote locks instead. The
+ * origin then need not copy a large collection, and programs of many origins on a contended key share one batch.
  */
 
 import type { Need } from '../collections/key-command.js';
@@ -20,8 +20,8 @@ type Needs = ReadonlyMap<Slot, readonly Need[]> | undefined;
 type Forward = (to: Peer, jobs: readonly ProgramJob[]) => Promise<void>;
 
 export class JobHosts {
-  /** By address name: until when a key counts as a collection that is costly to load here. */
-  readonly #largeUntilUs = new Map<string, number>();
+  /** By address name: until when programs on the key go to a host. */
+  readonly #hostedUntilUs = new Map<string, number>();
 
   constructor(
     private readonly quorum: QuorumDependencies,
@@ -30,20 +30,29 @@ export class JobHosts {
 
   /** The node that should run the job, if it is another one. */
   hostOf({ keys }: Job): Peer | undefined {
-    if (this.#largeUntilUs.size === 0) return undefined;
+    if (this.#hostedUntilUs.size === 0) return undefined;
     const nowUs = this.quorum.world.clock.monotonicUs();
-    const large = keys.flatMap(({ address }) => ((this.#largeUntilUs.get(address.name) ?? 0) > nowUs ? address : []));
-    return large.length === 0 ? undefined : this.#bestReplicaOf(large)?.peer;
+    const hosted = keys.flatMap(({ address }) => ((this.#hostedUntilUs.get(address.name) ?? 0) > nowUs ? address : []));
+    return hosted.length === 0 ? undefined : this.#bestReplicaOf(hosted)?.peer;
   }
 
   /** Returns a host for a job whose run has found that it `needs` much of a collection, and remembers the keys. */
   hostAfterRun(job: Job, batch: Batch, needs: Needs): Peer | undefined {
-    if (!(job instanceof ProgramJob) || job.forwardable?.spansLeaders !== true || job.wasOffered) return undefined;
-    if (costlySlots(batch, needs).length === 0) return undefined;
-    if (this.#largeUntilUs.size >= HOSTED_KEYS_MAX) this.#largeUntilUs.clear();
-    const untilUs = this.quorum.world.clock.monotonicUs() + HOSTED_MS * 1000;
-    for (const { name } of largeKeysOf(job, batch)) this.#largeUntilUs.set(name, untilUs);
+    if (!mayMove(job) || costlySlots(batch, needs).length === 0) return undefined;
+    this.#remember(largeKeysOf(job, batch), HOSTED_MS.large);
     return this.hostOf(job);
+  }
+
+  /** Finds hosts for jobs with common keys, of which another batch holds some. Returns whether the first has one. */
+  moveAfterConflict(jobs: readonly Job[]): boolean {
+    const movable = jobs.filter(mayMove);
+    for (const { keys } of movable)
+      this.#remember(
+        keys.flatMap(({ address, isGuess }) => (isGuess === true ? [] : address)),
+        HOSTED_MS.contended,
+      );
+    for (const job of movable) job.host = this.hostOf(job);
+    return jobs[0].host !== undefined;
   }
 
   /** Whether this node would copy a collection for a job that it hosts, while another has all its large collections. */
@@ -56,7 +65,7 @@ export class JobHosts {
 
   /** The origin knew only some of the job's large collections. Its next run there finds them all. */
   reconsider(job: ProgramJob): void {
-    for (const { address } of job.keys) this.#largeUntilUs.delete(address.name);
+    for (const { address } of job.keys) this.#hostedUntilUs.delete(address.name);
     job.wasOffered = ++job.retries > 1;
   }
 
@@ -64,6 +73,13 @@ export class JobHosts {
   async offer(to: Peer, jobs: readonly ProgramJob[]): Promise<void> {
     for (const job of jobs) [job.wasOffered, job.host] = [true, undefined];
     if (to.reachable()) await this.forward(to, jobs);
+  }
+
+  #remember(addresses: readonly Address[], ms: number): void {
+    const known = this.#hostedUntilUs;
+    const untilUs = this.quorum.world.clock.monotonicUs() + ms * 1000;
+    if (known.size >= HOSTED_KEYS_MAX) known.clear();
+    for (const { name } of addresses) known.set(name, Math.max(untilUs, known.get(name) ?? 0));
   }
 
   /** The node that replicates most of the keys, and among those leads most. Every origin chooses the same. */
@@ -84,6 +100,10 @@ export class JobHosts {
     const { n, targets } = placementOf(this.quorum, address);
     return targets.slice(0, n);
   }
+}
+
+function mayMove(job: Job): job is ProgramJob {
+  return job instanceof ProgramJob && job.forwardable?.spansLeaders === true && !job.wasOffered;
 }
 
 function costlySlots({ deps }: Batch, needs: Needs): Slot[] {

@@ -74,7 +74,7 @@ export interface OpenKey {
 export interface ForwardableProgram {
   /** Whether its commands need not be atomic. If the leader does not run it, they then run without locks. */
   readonly isSeparable?: boolean;
-  /** If so, it is forwarded only to avoid copying a large collection. */
+  /** If so, it is forwarded only to a host (`job-hosts.ts`). */
   readonly spansLeaders: boolean;
   encode(leader: NodeId): Buffer;
   /** Receives the reply and side effects of the committed run. Returns false if they are malformed. */

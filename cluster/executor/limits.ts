@@ -53,8 +53,8 @@ export const COMMIT_MS_MAX = 8_000;
 /** A commit prefetches the memory of this many element rows at a time. */
 export const PREFETCHED_ROWS = 64;
 
-/** How long programs on a large collection go straight to its host, and how many such keys a node remembers. */
-export const HOSTED_MS = 60_000;
+/** How long programs on a large collection or a contended key go straight to its host, and how many such keys a node remembers. */
+export const HOSTED_MS = { large: 60_000, contended: 1_000 } as const;
 export const HOSTED_KEYS_MAX = 4_096;
 
 /**

@@ -83,8 +83,10 @@ export class BatchRunner {
   async #runPrograms(jobs: readonly Job[]): Promise<readonly Job[]> {
     const { quorum, strict } = this.deps;
     const [first] = jobs;
-    if (first instanceof ProgramJob && first.host !== undefined) {
-      await this.deps.hosts.offer(first.host, [first]);
+    if (first.host !== undefined) {
+      const end = jobs.findIndex(({ host }) => host !== first.host);
+      const moving = jobs.slice(0, end < 0 ? undefined : end).filter((job) => job instanceof ProgramJob);
+      await this.deps.hosts.offer(first.host, moving);
       return jobs;
     }
     if (jobs.length > 1 && first.isLong) {
@@ -134,6 +136,8 @@ export class BatchRunner {
       // Split the batch, so that no job waits for a key that it does not need.
       const groups = byKeys(jobs);
       if (groups.length > 1) return Promise.all(groups.map((group) => this.#runSeparately(group))).then(() => []);
+      if (failure !== 'timeout' && failure.code === 'LocksTaken' && this.deps.hosts.moveAfterConflict(jobs))
+        return jobs;
     }
     // Leave out the predicted keys, because the current holder of the declared keys may need them.
     const batch = new Batch(this.deps, kind);

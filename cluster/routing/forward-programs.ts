@@ -70,7 +70,7 @@ export async function forwardPrograms(
     tickets[at].isClosed = true;
     if (outcome === 'not run') continue;
     quorum.counters.transactions_sent++;
-    quorum.paths[jobs[at].forwardable?.spansLeaders ? 'job run at a large collection' : 'job run at its leader']++;
+    quorum.paths[jobs[at].forwardable?.spansLeaders ? 'job run at a host' : 'job run at its leader']++;
     jobs[at].end(outcome !== 'unknown' && jobs[at].forwardable?.acceptReply(outcome) ? undefined : UNKNOWN);
   }
   // Prefer forwarding declined jobs again. Running them here takes remote locks, which would make a slow leader decline
