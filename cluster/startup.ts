@@ -142,9 +142,8 @@ async function openPatterns(
   { placementPatterns = [] }: NodeOptions,
   partitionCount: number,
 ): Promise<PlacementPatterns> {
-  const rows = new MembershipRows(store, partitionCount);
-  const [wasOpened, holdsKeys] = await Promise.all([Identity.isStored(store), rows.holdsKeys()]);
-  return PlacementPatterns.open(store, log, partitionCount, placementPatterns, { wasOpened, holdsKeys });
+  const isUsed = (await Identity.isStored(store)) || (await new MembershipRows(store, partitionCount).holdsKeys());
+  return PlacementPatterns.open(store, log, partitionCount, placementPatterns, !isUsed);
 }
 
 /** Starts the hybrid clock from the peers' time or, if none responds, from the value saved by the last run. */

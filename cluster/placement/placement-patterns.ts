@@ -32,12 +32,6 @@ export interface RunningNode {
   isEmpty(): boolean | undefined;
 }
 
-export interface DirectoryFacts {
-  /** Whether a node has run on the directory. */
-  readonly wasOpened: boolean;
-  readonly holdsKeys: boolean;
-}
-
 export class PlacementPatterns implements PatternCheck {
   readonly partitioner: Partitioner;
   #state: PatternState;
@@ -48,10 +42,10 @@ export class PlacementPatterns implements PatternCheck {
     private readonly log: Log,
     partitionCount: number,
     state: PatternState,
-    private readonly heldKeysAtStart: boolean,
+    isNew: boolean,
   ) {
     this.#state = state;
-    this.#node = { peers: () => [], isEmpty: () => !heldKeysAtStart };
+    this.#node = { peers: () => [], isEmpty: () => isNew || undefined };
     this.partitioner = new Partitioner(partitionCount);
     this.partitioner.setPatterns(state.patterns);
     this.partitioner.onMatch = () => {
@@ -65,17 +59,17 @@ export class PlacementPatterns implements PatternCheck {
     log: Log,
     partitionCount: number,
     configured: readonly string[],
-    { wasOpened, holdsKeys }: DirectoryFacts,
+    isNew: boolean,
   ): Promise<PlacementPatterns> {
     const row = await readRow(store, ROW_KEY);
     const fresh = { patterns: normalized(configured), isFixed: false, rank: RANK.starting };
-    const state = row === undefined ? (wasOpened || holdsKeys ? WITHOUT_PATTERNS : fresh) : decodeState(row);
+    const state = row === undefined ? (isNew ? fresh : WITHOUT_PATTERNS) : decodeState(row);
     if (state === undefined) throw new StoreError('the stored placement patterns are damaged');
     if (!haveSamePatterns(state, fresh)) {
       const fields = { stored: patternsText(state.patterns), configured: patternsText(fresh.patterns) };
       log.info(fields, 'the cluster keeps its placement patterns: the option applies only to a new cluster');
     }
-    return new PlacementPatterns(store, log, partitionCount, state, holdsKeys);
+    return new PlacementPatterns(store, log, partitionCount, state, isNew);
   }
 
   /** Call before the node's identity is stored. Rejects with `StoreError`. */
@@ -140,7 +134,7 @@ export class PlacementPatterns implements PatternCheck {
   get #announced(): PatternState {
     const state = this.#state;
     if (state.isFixed || state.patterns.length > 0) return state;
-    return { ...state, isFixed: !(this.#node.isEmpty() ?? !this.heldKeysAtStart) };
+    return { ...state, isFixed: this.#node.isEmpty() === false };
   }
 
   /** Returns whether this node has the other's patterns afterwards. */

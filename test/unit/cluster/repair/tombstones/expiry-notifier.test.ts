@@ -3,6 +3,7 @@ import type { PeerSet } from '../../../../../cluster/membership/peers.js';
 import type { Routes } from '../../../../../cluster/placement/routes.js';
 import type { Target } from '../../../../../cluster/placement/target.js';
 import { ExpiryNotifier } from '../../../../../cluster/repair/tombstones/expiry-notifier.js';
+import { Partitioner } from '../../../../../cluster/ring/partitioner.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
 import { addressAt } from '../../../address-at.js';
@@ -28,7 +29,7 @@ class Cluster {
       },
     } as PeerSet;
     const targets = IDS.map((other): Target => ({ id: other, peer: peers.get(other) }));
-    const routes = { placement: () => ({ targets }), partitionCount: 16 } as unknown as Routes;
+    const routes = { placement: () => ({ targets }), partitioner: new Partitioner(16) } as unknown as Routes;
     const world = { clock: { nowMs: () => this.nowMs }, timers: { endOfTick: queueMicrotask } };
     const node = new ExpiryNotifier(world as never, set, routes, { ofRow: () => ({ n: 3 }) } as never, id);
     node.setListener(({ key }) => this.events.push(`${id} ${key}`));
