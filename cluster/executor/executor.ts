@@ -17,7 +17,7 @@ import { Batch } from './batch.js';
 import { Commit } from './commit.js';
 import type { Job } from './job.js';
 import { byClientAndKeys } from './job-groups.js';
-import type { JobHosts } from './job-hosts.js';
+import { type JobHosts, spansLeaders } from './job-hosts.js';
 import { ProgramJob } from './jobs.js';
 import { KeyQueues } from './key-queues.js';
 import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
@@ -37,8 +37,9 @@ export interface QueuePosition {
 /** Programs (transactions, scripts or multi-key commands) that will share a batch. */
 class ProgramGroup implements QueuePosition {
   readonly jobs: Job[] = [];
-  /** The address names of the programs' keys. */
+  /** The address names of the programs' keys, and of those that may move to a host. */
   readonly names: string[] = [];
+  readonly movableNames: string[] = [];
   /**
    * State shared by the chain. It is a separate object, because referencing the first group would keep all groups of a
    * busy chain in memory.
@@ -55,6 +56,13 @@ class ProgramGroup implements QueuePosition {
     this.chain = previous?.chain ?? { isForwarding: false, lastReceivedAt: -1 };
     this.at = previous === undefined ? 0 : previous.at + 1;
   }
+
+  /** A job received from another node never waits for one that this node has forwarded, or two nodes could deadlock. */
+  readonly beginForwarding = (): boolean => {
+    if (this.chain.lastReceivedAt >= this.at) return false;
+    this.chain.isForwarding = true;
+    return true;
+  };
 
   get hasCapacity(): boolean {
     return this.state === 'open' && this.jobs.length < this.jobsMax;
@@ -75,6 +83,8 @@ export class Executor {
   readonly #keyQueues: KeyQueues;
   /** For each address name, the last queued group that needs the key. */
   readonly #lastGroups = new Map<string, ProgramGroup>();
+  /** The same for programs that may move to a host, which they could not do from a group with received ones. */
+  readonly #lastMovable = new Map<string, ProgramGroup>();
   /**
    * Programs that arrived in this tick and depend on no earlier one. They are grouped by leader, so that a stalled
    * leader delays only its own group.
@@ -148,10 +158,11 @@ export class Executor {
     }
     group.jobs.push(job);
     if (job.request !== undefined) group.chain.lastReceivedAt = group.at;
+    const lastGroups = this.#lastGroupsOf(job);
     for (const { address } of job.keys) {
-      if (this.#lastGroups.get(address.name) === group) continue;
-      this.#lastGroups.set(address.name, group);
-      group.names.push(address.name);
+      if (lastGroups.get(address.name) === group) continue;
+      lastGroups.set(address.name, group);
+      (lastGroups === this.#lastGroups ? group.names : group.movableNames).push(address.name);
     }
     return group;
   }
@@ -173,13 +184,14 @@ export class Executor {
     return leader;
   }
 
-  /** Whether any node could lock all these keys, and commit them with receipts. */
+  /** Whether any node could lock all these keys, find the client's acknowledged puts, and commit with receipts. */
   mayHost(keys: readonly WantedKey[]): boolean {
     const { quorum, strict } = this.deps;
-    return (
-      keys.length > 0 &&
-      keys.every(({ address }) => hasWitness(quorum, address) && !(strict.isOn && strict.covers(address)))
-    );
+    const isSuited = ({ address }: WantedKey): boolean => {
+      const { n, r, w } = quorum.keyspaces.ofRow(address);
+      return r + w > n && hasWitness(quorum, address) && !(strict.isOn && strict.covers(address));
+    };
+    return keys.length > 0 && keys.every(isSuited);
   }
 
   /** Where a program on these keys may be sent: to their leader, or to a host if they have several. */
@@ -271,15 +283,18 @@ export class Executor {
     return job.forwardable?.spansLeaders === true ? hosts.hostOf(job) : leaderOf(quorum, job.keys[0].address)?.peer;
   }
 
+  #lastGroupsOf(job: Job): Map<string, ProgramGroup> {
+    return spansLeaders(job) ? this.#lastMovable : this.#lastGroups;
+  }
+
   #groupFor(job: Job): ProgramGroup {
+    const lastGroups = this.#lastGroupsOf(job);
     for (const { address } of job.keys) {
-      const last = this.#lastGroups.get(address.name);
-      // A job received from another node never waits for a job that this node has forwarded, or two nodes could
-      // deadlock.
+      const last = lastGroups.get(address.name);
       if (last !== undefined && !(last.chain.isForwarding && job.request !== undefined)) return last;
     }
     const { quorum } = this.deps;
-    const lane = this.#laneOf(job);
+    const lane = spansLeaders(job) ? `movable ${this.#laneOf(job)}` : this.#laneOf(job);
     const arriving = this.#arriving.get(lane);
     if (arriving?.hasCapacity === true) return arriving;
     const group = new ProgramGroup(quorum.thresholds.programJobsMax);
@@ -291,14 +306,14 @@ export class Executor {
     return group;
   }
 
-  #runLocally(jobs: readonly Job[]): Promise<void> {
-    return new BatchRunner(this.deps).run(jobs.filter(({ state }) => state !== 'ended'));
+  #runLocally(jobs: readonly Job[], { beginForwarding }: ProgramGroup): Promise<void> {
+    return new BatchRunner(this.deps, undefined, beginForwarding).run(jobs.filter(({ state }) => state !== 'ended'));
   }
 
   /** A client's jobs are forwarded only if all go to the same leader, which keeps their order. */
-  #runAtLeaders(jobs: readonly Job[]): Promise<unknown> {
+  #runAtLeaders(jobs: readonly Job[], group: ProgramGroup): Promise<unknown> {
     const destinations = jobs.map((job) => this.#destinationOf(job));
-    if (destinations.every((peer) => peer === destinations[0])) return this.#runAt(destinations[0], jobs);
+    if (destinations.every((peer) => peer === destinations[0])) return this.#runAt(destinations[0], jobs, group);
     const leaders = new Map<Job['client'], Peer | undefined>();
     for (const [at, job] of jobs.entries()) {
       const peer = destinations[at];
@@ -306,21 +321,21 @@ export class Executor {
     }
     const parts = new Map<Peer | undefined, Job[]>();
     for (const job of jobs) addTo(parts, leaders.get(job.client), job);
-    return Promise.all([...parts].map(([leader, part]) => this.#runAt(leader, part)));
+    return Promise.all([...parts].map(([leader, part]) => this.#runAt(leader, part, group)));
   }
 
-  async #runAt(leader: Peer | undefined, jobs: readonly Job[]): Promise<void> {
+  async #runAt(leader: Peer | undefined, jobs: readonly Job[], group: ProgramGroup): Promise<void> {
     if (leader !== undefined) await this.hosts.offer(leader, jobs.filter(isForwardable));
     const left = jobs.filter(({ state }) => state !== 'ended');
-    if (left.length > 0) await this.#runReturned(left);
+    if (left.length > 0) await this.#runReturned(left, group);
   }
 
   /** Runs the jobs that no leader has run, in the order of each client. */
-  async #runReturned(jobs: readonly Job[]): Promise<void> {
-    if (!jobs.some(isSeparable)) return this.#runLocally(jobs);
+  async #runReturned(jobs: readonly Job[], group: ProgramGroup): Promise<void> {
+    if (!jobs.some(isSeparable)) return this.#runLocally(jobs, group);
     const runInOrder = async (sequence: readonly Job[]): Promise<void> => {
       for (const job of sequence) {
-        if (!isSeparable(job)) await this.#runLocally([job]);
+        if (!isSeparable(job)) await this.#runLocally([job], group);
         else await job.runUnlocked().then(() => job.end(undefined));
       }
     };
@@ -335,9 +350,10 @@ export class Executor {
       group.chain.isForwarding =
         group.chain.lastReceivedAt <= group.at &&
         jobs.some((job) => isSeparable(job) || this.#destinationOf(job) !== undefined);
-      await (group.chain.isForwarding ? this.#runAtLeaders(jobs) : this.#runLocally(jobs));
+      await (group.chain.isForwarding ? this.#runAtLeaders(jobs, group) : this.#runLocally(jobs, group));
       group.state = 'ended';
       for (const name of group.names) if (this.#lastGroups.get(name) === group) this.#lastGroups.delete(name);
+      for (const name of group.movableNames) if (this.#lastMovable.get(name) === group) this.#lastMovable.delete(name);
     }
   }
 }

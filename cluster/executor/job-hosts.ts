@@ -29,8 +29,9 @@ export class JobHosts {
   ) {}
 
   /** The node that should run the job, if it is another one. */
-  hostOf({ keys }: Job): Peer | undefined {
-    if (this.#hostedUntilUs.size === 0) return undefined;
+  hostOf(job: Job): Peer | undefined {
+    if (this.#hostedUntilUs.size === 0 || !mayMove(job)) return undefined;
+    const { keys } = job;
     const nowUs = this.quorum.world.clock.monotonicUs();
     const hosted = keys.flatMap(({ address }) => ((this.#hostedUntilUs.get(address.name) ?? 0) > nowUs ? address : []));
     return hosted.length === 0 ? undefined : this.#bestReplicaOf(hosted)?.peer;
@@ -70,9 +71,9 @@ export class JobHosts {
   }
 
   /** Jobs that the node has not run stay pending, and are not offered again. Never rejects. */
-  async offer(to: Peer, jobs: readonly ProgramJob[]): Promise<void> {
+  async offer(to: Peer | undefined, jobs: readonly ProgramJob[]): Promise<void> {
     for (const job of jobs) [job.wasOffered, job.host] = [true, undefined];
-    if (to.reachable()) await this.forward(to, jobs);
+    if (to?.reachable() === true) await this.forward(to, jobs);
   }
 
   #remember(addresses: readonly Address[], ms: number): void {
@@ -102,8 +103,12 @@ export class JobHosts {
   }
 }
 
+export function spansLeaders(job: Job): job is ProgramJob {
+  return job instanceof ProgramJob && job.forwardable?.spansLeaders === true;
+}
+
 function mayMove(job: Job): job is ProgramJob {
-  return job instanceof ProgramJob && job.forwardable?.spansLeaders === true && !job.wasOffered;
+  return spansLeaders(job) && !job.wasOffered && job.earlierPuts?.haveEnded !== false;
 }
 
 function costlySlots({ deps }: Batch, needs: Needs): Slot[] {

@@ -125,6 +125,8 @@ export class ProgramJob extends Job {
   forwardable: ForwardableProgram | undefined;
   /** Whether another node has been asked to run it. */
   wasOffered = false;
+  /** It may move to a host only after these puts of its client. */
+  earlierPuts: { readonly haveEnded: boolean } | undefined;
 
   /** `unlocked` returns the non-transactional `Keys` to use if the program declares too many keys to lock. */
   constructor(

@@ -52,6 +52,8 @@ export class BatchRunner {
     private readonly deps: ExecutorDependencies,
     /** Called if the keys are unlocked early, so that the next jobs can start before the current ones finish. */
     private readonly unlocked?: () => void,
+    /** Called before jobs move to a host. Returns false if jobs of other nodes would have to wait for that. */
+    private readonly beginForwarding: () => boolean = () => false,
   ) {
     this.#sinceUs = deps.quorum.world.clock.monotonicUs();
   }
@@ -86,7 +88,7 @@ export class BatchRunner {
     if (first.host !== undefined) {
       const end = jobs.findIndex(({ host }) => host !== first.host);
       const moving = jobs.slice(0, end < 0 ? undefined : end).filter((job) => job instanceof ProgramJob);
-      await this.deps.hosts.offer(first.host, moving);
+      await this.deps.hosts.offer(this.beginForwarding() ? first.host : undefined, moving);
       return jobs;
     }
     if (jobs.length > 1 && first.isLong) {
@@ -222,7 +224,7 @@ export class BatchRunner {
   }
 
   #runSeparately(jobs: readonly Job[]): Promise<void> {
-    return new BatchRunner(this.deps).run(jobs.filter(isPending));
+    return new BatchRunner(this.deps, undefined, this.beginForwarding).run(jobs.filter(isPending));
   }
 
   #end(jobs: readonly Job[], failure: Failure | undefined): readonly Job[] {

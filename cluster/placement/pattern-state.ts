@@ -3,8 +3,8 @@ import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode, FLAG, fieldsOf, listOf, TEXT, U8, U32, where } from '../bytes/codecs.js';
 import { PATTERNS_MAX, patternError } from '../ring/key-pattern.js';
 
-/** A node's patterns gain rank as it starts and as it meets another node. Adopting those of a site ranks higher still. */
-export const RANK = { starting: 0, alone: 1, linked: 2 } as const;
+/** A node's patterns gain rank as it starts, stores rows and meets another node. Adopting those of a site ranks higher still. */
+export const RANK = { starting: 0, alone: 1, holding: 2, linked: 3 } as const;
 
 export interface PatternState {
   /** Sorted, and without duplicates. */

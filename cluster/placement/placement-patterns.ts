@@ -95,8 +95,7 @@ export class PlacementPatterns implements PatternCheck {
 
   /** Whether no key would move. While the patterns are not fixed, they have matched no key. */
   mayAdopt(patterns: readonly string[]): boolean {
-    const { isFixed, patterns: own } = this.#state;
-    return !isFixed && (patterns.every((pattern) => own.includes(pattern)) || this.#node.isEmpty() === true);
+    return !this.#state.isFixed && (this.#hasAll(patterns) || this.#node.isEmpty() === true);
   }
 
   /** Gives the whole cluster these patterns. Every node must have confirmed that it `mayAdopt` them. */
@@ -130,18 +129,29 @@ export class PlacementPatterns implements PatternCheck {
     respond(DONE);
   };
 
-  /** Without patterns, no match records that keys were placed. */
   get #announced(): PatternState {
     const state = this.#state;
-    if (state.isFixed || state.patterns.length > 0) return state;
-    return { ...state, isFixed: this.#node.isEmpty() === false };
+    if (state.isFixed || this.#node.isEmpty() !== false) return state;
+    // Without patterns, no match records that keys were placed.
+    return { ...state, isFixed: state.patterns.length === 0, rank: Math.max(state.rank, RANK.holding) };
+  }
+
+  /** A member of a cluster adds patterns only together with all others, which might not be empty. */
+  #yieldsTo(theirs: PatternState): boolean {
+    const isUnanimous = theirs.rank > Math.max(this.#state.rank, RANK.linked);
+    const mayChange = !this.areConfirmed || isUnanimous || this.#hasAll(theirs.patterns);
+    return mayChange && prevails(theirs, this.#announced) && this.mayAdopt(theirs.patterns);
+  }
+
+  #hasAll(patterns: readonly string[]): boolean {
+    return patterns.every((pattern) => this.patterns.includes(pattern));
   }
 
   /** Returns whether this node has the other's patterns afterwards. */
   #merge(theirs: PatternState): boolean {
     const own = this.#state;
     const isSame = haveSamePatterns(own, theirs);
-    if (!isSame && !(prevails(theirs, this.#announced) && this.mayAdopt(theirs.patterns))) return false;
+    if (!isSame && !this.#yieldsTo(theirs)) return false;
     const [isFixed, rank] = [own.isFixed || theirs.isFixed, Math.max(own.rank, theirs.rank, RANK.linked)];
     const isChanged = !isSame || isFixed !== own.isFixed || (rank > own.rank && own !== WITHOUT_PATTERNS);
     if (isChanged) void this.#change({ patterns: theirs.patterns, isFixed, rank });

@@ -45,6 +45,7 @@ import type { KeyPrefetcher } from '../wire/messages.js';
 import { type ClientOrder, orderingKey, orderingKeys, PendingRead } from './client-order.js';
 import { ClientUpdates } from './client-updates.js';
 import type { RoutingDependencies } from './dependencies.js';
+import { EarlierPuts } from './earlier-puts.js';
 import { ForwardOperation } from './forward.js';
 import type { GetOrPut } from './forward-message.js';
 import { LastWrites } from './last-writes.js';
@@ -63,6 +64,7 @@ export class Session implements Keys, JobClient {
   readonly #updates: ClientUpdates;
   readonly #order: ClientOrder<unknown>;
   readonly #lastWrites = new LastWrites();
+  #puts = new EarlierPuts();
   #strictQueue: StrictQueue | undefined;
   /** The write policy for plain puts. */
   readonly #policy: Policy = {
@@ -240,7 +242,12 @@ export class Session implements Keys, JobClient {
 
   #putHere<T>(row: RowPut, state: T, done: WriteDone<T>): void {
     this.#node.paths['plain put']++;
-    replicate(this.#node, [row], this.#policy, (failure, objects) => done(state, failure, objects[0]));
+    const puts = this.#puts;
+    puts.inFlight++;
+    replicate(this.#node, [row], this.#policy, (failure, objects) => {
+      puts.inFlight--;
+      done(state, failure, objects[0]);
+    });
   }
 
   #putWaits<T>({ address, context, written }: ClientPut, state: T, done: WriteDone<T>): boolean {
@@ -282,9 +289,15 @@ export class Session implements Keys, JobClient {
       prefetcher.expectRow(address);
     }
     prefetcher.fetch();
+    const puts = this.#puts;
+    puts.inFlight++;
+    const ended: PutsDone = (failure) => {
+      puts.inFlight--;
+      done(failure);
+    };
     const isFree = localRows.length === rows.length && this.#order.isIdle;
-    if (isFree && !this.#isAnyLocked(rows) && replicateLoaded(this.#node, localRows, this.#policy, done)) return;
-    void this.#putInOrder(rows, localRows, done);
+    if (isFree && !this.#isAnyLocked(rows) && replicateLoaded(this.#node, localRows, this.#policy, ended)) return;
+    void this.#putInOrder(rows, localRows, ended);
   }
 
   #isAnyLocked(rows: readonly ClientPut[]): boolean {
@@ -407,8 +420,11 @@ export class Session implements Keys, JobClient {
       order.beginTransaction(held, undefined);
       return;
     }
-    const submit = (after: QueuePosition | undefined): void =>
+    const submit = (after: QueuePosition | undefined): void => {
+      if (portable?.spansLeaders === true && !this.#puts.haveEnded)
+        [job.earlierPuts, this.#puts] = [this.#puts, new EarlierPuts(this.#puts)];
       order.beginTransaction(held, executor.submitProgram(job, after));
+    };
     const unloaded = isStrict ? [] : job.keys.filter(({ address }) => this.#mayWaitUnsent(address));
     const position = unloaded.length > 0 ? undefined : order.positionAfter(held);
     // Wait and retry the fast path instead of queueing. If this job queued, all later ones would too, and a busy client

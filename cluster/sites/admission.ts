@@ -19,7 +19,7 @@ import { lostLibrary, withDigests } from './libraries.js';
 import { SITES_MAX } from './limits.js';
 import type { Mesh } from './mesh.js';
 import { asLinkError, invoke, LinkError } from './rpc.js';
-import { strictPrefixes } from './settings.js';
+import { differInPatterns, strictPrefixes } from './settings.js';
 import type { SiteNode } from './site-node.js';
 import { SitePatterns } from './site-patterns.js';
 import { type Home, NO_SITE, type SiteEntry, UNLINKED } from './site-state.js';
@@ -28,6 +28,8 @@ type JoinRequest = ValueOf<SiteCalls['join']['request']>;
 type Admitted = ValueOf<SiteCalls['join']['response']>;
 
 const OTHERS_ARE_OLDER = 'the linked sites must finish their upgrade to this release first';
+const PATTERNS_IN_USE =
+  '. Both have used their placement patterns: start the new site on empty directories, and link it before clients connect';
 
 export interface AdmissionDependencies {
   readonly upgrade: FormatUpgrade;
@@ -113,8 +115,10 @@ export class Admission {
 
   refusal({ survey: joiner, merges }: JoinRequest, site: Survey): string | undefined {
     if (joiner.name === site.name) return `a site is already named ${site.name}`;
-    if (joiner.settings !== site.settings)
-      return `${joiner.name} has ${joiner.settings}, but ${site.name} has ${site.settings}`;
+    if (joiner.settings !== site.settings) {
+      const remedy = differInPatterns(joiner.settings, site.settings) ? PATTERNS_IN_USE : '';
+      return `${joiner.name} has ${joiner.settings}, but ${site.name} has ${site.settings}${remedy}`;
+    }
     for (const [one, other] of [
       [joiner, site],
       [site, joiner],

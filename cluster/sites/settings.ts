@@ -32,3 +32,8 @@ export function settingsText(
   const placement = patterns.length === 0 ? [] : [`placement-patterns ${patternsText(patterns)}`];
   return [`databases ${databaseCount}`, `value-max-len ${valueBytesMax}`, ...texts.sort(), ...placement].join(', ');
 }
+
+export function differInPatterns(one: string, other: string): boolean {
+  const [first, second] = [one, other].map((text) => /, placement-patterns [^,]*$/.exec(text)?.[0]);
+  return first !== second;
+}

@@ -8,7 +8,7 @@ import { SEED } from '../run-mode.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
 import { Scenario } from './scenario.js';
-import { converge, expectAt, LOGGED, send, tryLink } from './sites/linked-sites.js';
+import { converge, expectAt, LOGGED, nodeOf, send, tryLink } from './sites/linked-sites.js';
 import { WideArea } from './wide-area.js';
 
 const CHOICES = [[], ['q:*:'], ['q:*:', 'r:*:'], ['q:'], ['*:']];
@@ -118,7 +118,10 @@ test('sites that have used different patterns are not linked', async (t) => {
   const area = new WideArea(SEED);
   const sites = [await area.add('a'), await area.add('b', { placementPatterns: ['q:*:'] })];
   for (const site of sites) await send(site, 'RPUSH q:a:1 x');
-  t.regex((await tryLink(sites[1], sites[0], true)) ?? '', /b has .*placement-patterns q:\*:, but a has/);
+  t.regex(
+    (await tryLink(sites[1], sites[0], true)) ?? '',
+    /b has .*placement-patterns q:\*:, but a has .* link it before clients connect/,
+  );
   t.deepEqual(patternsOf(...sites), ['', 'q:*:']);
 });
 
@@ -135,4 +138,14 @@ test('a node reports a busy prefix whose transactions span leaders, until they s
   t.deepEqual([prefix, Math.abs(jobsPerSecond - 20) <= 2, others], ['cart:', true, []]);
   await cluster.advance(2 * SPANNING.windowMs);
   t.deepEqual(origin.node?.spanningPrefixes(), []);
+});
+
+test('a single node with keys keeps its patterns in a handshake with an empty one', async (t) => {
+  const cluster = await Scenario.begin(LOGGED.keyspaces, 1, { isElastic: true, placementPatterns: ['q:*:', 'r:*:'] });
+  await cluster.run(cluster.node(1), 'RPUSH', 'plain', 'x');
+  const empty = await Scenario.begin(LOGGED.keyspaces, 1, { isElastic: true, placementPatterns: ['q:*:'] });
+  const [own, other] = [cluster, empty].map((each) => nodeOf(each).patterns);
+  const [sent, received] = [own.announce(), other.announce()];
+  t.deepEqual([own.check(sent, received), other.check(received, sent)], [undefined, undefined]);
+  t.deepEqual(patternsOf(cluster, empty), ['q:*:,r:*:']);
 });

@@ -15,6 +15,7 @@ import { failureText } from '../errors.js';
 import type { RemoteCaller } from '../forwarding/run-requests.js';
 import type { ScriptRecord } from '../forwarding/script-record.js';
 import { homeRefusal } from '../home-check.js';
+import { unconfirmedPatternError } from '../pattern-check.js';
 import type { Server } from '../server.js';
 
 const WRONG_COUNT = 'ERR Wrong number of args calling Redis command from script';
@@ -83,7 +84,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
     const command = server.commands.resolve(args);
     if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
     const traits = TRAITS.get(command) ?? this.#traits(command, args);
-    const refusal = this.#refusal(command, traits, args);
+    const refusal = this.#refusal(command, traits, args) ?? unconfirmedPatternError(server, command.row, args);
     if (job.keys.isStuck) return 'again';
     if (refusal !== undefined) return this.#reject(command, refusal);
     const elsewhere = homeRefusal(server, command.row, args);

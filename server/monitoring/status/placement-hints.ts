@@ -10,7 +10,7 @@ export function placementHints({ spanningPrefixes }: Pick<ClusterStatus, 'spanni
     .map(
       ({ prefix, jobsPerSecond }) =>
         `${countText(jobsPerSecond)} scripts or transactions a second on "${prefix}" lock keys at several nodes, which is slow. ` +
-        `Give keys that are used together a hash tag, such as "{${prefix.slice(0, -1)}}:", or name the prefix in ` +
-        'placement-patterns when you create a cluster',
+        'Give each group of keys that is used together a hash tag of its own, or match it with placement-patterns when ' +
+        'you create a cluster. Keys with the same tag are all on the same nodes',
     );
 }

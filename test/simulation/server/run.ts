@@ -1,4 +1,5 @@
 /** One run of the whole server. The seed draws a configuration, a few workloads, and up to three successive faults. */
+
 import type { LeadersOptions, LeadersResult } from '../leaders.js';
 import type { Machine } from '../machine.js';
 import { Prng } from '../prng.js';
@@ -11,6 +12,7 @@ import { blockedClients } from './workloads/blocked-clients.js';
 import { collections } from './workloads/collections.js';
 import { counters } from './workloads/counters.js';
 import { expiry } from './workloads/expiry.js';
+import { moves } from './workloads/moves.js';
 import { pipelines } from './workloads/pipelines.js';
 import { queues } from './workloads/queues.js';
 import { registers } from './workloads/registers.js';
@@ -25,6 +27,7 @@ const WEIGHTS: readonly (readonly [(stage: Stage) => Workload, number])[] = [
   [collections, 5],
   [queues, 3],
   [renames, 3],
+  [moves, 2],
   [counters, 2],
   [registers, 1],
   [pipelines, 1],

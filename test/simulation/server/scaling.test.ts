@@ -1,18 +1,15 @@
 /** Tests that the traffic between nodes per request hardly depends on the size of the cluster. */
+
 import test, { type ExecutionContext } from 'ava';
 import { BatchedWriter } from '../../../cluster/wire/batched-writer.js';
-import { VERSION_MAX } from '../../../cluster/wire/versions.js';
 import { Prng } from '../prng.js';
-import { ROW } from '../small-cluster.js';
 import { stubMethod } from '../stub-method.js';
 import type { Client, Reply } from './client.js';
-import { ServerCluster } from './server-cluster.js';
-import { Stage } from './stage.js';
+import { onHealthyCluster } from './healthy-cluster.js';
 
 const CLIENTS_PER_NODE = 2;
 const REQUESTS = 600;
 const GROWTH_MAX = 1.5;
-const RUN_US_MAX = 600_000_000;
 const COUNT = "redis.call('incr', KEYS[1]) return redis.call('expire', KEYS[1], 60)";
 const RANK = "redis.call('zincrby', KEYS[1], 1, ARGV[1]) return redis.call('zrevrank', KEYS[1], ARGV[1])";
 /** Like a queue library, these scripts derive a job's key from its id. */
@@ -73,19 +70,11 @@ function countTraffic(t: ExecutionContext) {
   return traffic;
 }
 
-async function costsWith(t: ExecutionContext, nodes: number, traffic: ReturnType<typeof countTraffic>) {
+function costsWith(t: ExecutionContext, nodes: number, traffic: ReturnType<typeof countTraffic>) {
   const random = new Prng(nodes);
-  const configuration = {
-    ...{ nodes, origins: nodes, keyspace: ROW, partitionCount: 256, protocolVersionMax: VERSION_MAX },
-    ...{ jitterUs: 200, clockReadUs: 0, backgroundRate: 500 },
-    ...{ smallElementsMax: undefined, thresholds: {}, hasRestrictedUser: false },
-  };
-  const cluster = new ServerCluster(configuration, random.fork(), undefined);
-  const stage = new Stage(cluster, configuration, random.fork(), []);
-  const { machines, scheduler, violations } = cluster.small;
-  const costs = new Map<string, typeof traffic>();
-  const measure = async (): Promise<void> => {
-    await stage.until(() => cluster.isHealthy);
+  return onHealthyCluster(nodes, nodes, async (stage) => {
+    const { machines } = stage.cluster.small;
+    const costs = new Map<string, typeof traffic>();
     const clients: Client[] = [];
     for (let at = 0; at < CLIENTS_PER_NODE * nodes; at++) clients.push(await stage.connect([machines[at % nodes]]));
     for (const [name, load] of Object.entries(LOADS)) {
@@ -101,13 +90,8 @@ async function costsWith(t: ExecutionContext, nodes: number, traffic: ReturnType
         bytes: (traffic.bytes - before.bytes) / REQUESTS,
       });
     }
-  };
-  for (const machine of machines) machine.start();
-  const measured = measure();
-  await scheduler.run(RUN_US_MAX, () => costs.size === Object.keys(LOADS).length);
-  await measured;
-  t.deepEqual(violations, []);
-  return costs;
+    return costs;
+  });
 }
 
 test('messages and bytes per request grow by at most half from 5 nodes to 30', async (t) => {

@@ -114,6 +114,7 @@ test.serial('a founder that has met no other node refuses the keys that its patt
   t.teardown(() => node.stop());
   const client = await node.connect();
   t.regex(await client.ask('SET bull:mail:id 1'), /^-CLUSTERDOWN this node cannot place the key/);
+  t.regex(await client.ask(`EVAL 'return redis.call("get", "bull:mail:id")' 0`), /cannot place the key/);
   t.is(await client.ask('SET bull:{mail}:id 1'), '+OK\r\n');
   t.true(node.server.node.patterns.mayAdopt([]));
 });

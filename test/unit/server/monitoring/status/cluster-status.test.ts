@@ -131,5 +131,5 @@ test('status adds up the jobs that span leaders by prefix, and says what to do a
     { prefix: 'q:mail:', jobsPerSecond: 55 },
     { prefix: 'cart:', jobsPerSecond: 40 },
   ]);
-  t.regex(screenLines(status).join('\n'), /55 scripts or transactions a second on "q:mail:" .* such as "\{q:mail\}:"/);
+  t.regex(screenLines(status).join('\n'), /55 scripts or transactions a second on "q:mail:" .* hash tag of its own/);
 });

@@ -1,0 +1,39 @@
+/** Runs a script of clients against simulated servers with the default settings and no faults. */
+import assert from 'node:assert/strict';
+import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import { Prng } from '../prng.js';
+import { ROW } from '../small-cluster.js';
+import type { Configuration } from './configuration.js';
+import { ServerCluster } from './server-cluster.js';
+import { Stage } from './stage.js';
+
+const RUN_US_MAX = 600_000_000;
+const DEFAULTS: Omit<Configuration, 'nodes' | 'origins'> = {
+  keyspace: ROW,
+  partitionCount: 256,
+  protocolVersionMax: VERSION_MAX,
+  jitterUs: 200,
+  clockReadUs: 0,
+  backgroundRate: 500,
+  smallElementsMax: undefined,
+  thresholds: {},
+  hasRestrictedUser: false,
+};
+
+export async function onHealthyCluster<T>(nodes: number, seed: number, play: (stage: Stage) => Promise<T>): Promise<T> {
+  const random = new Prng(seed);
+  const configuration = { ...DEFAULTS, nodes, origins: nodes };
+  const cluster = new ServerCluster(configuration, random.fork(), undefined);
+  const stage = new Stage(cluster, configuration, random.fork(), []);
+  const { machines, scheduler, violations } = cluster.small;
+  let isOver = false;
+  for (const machine of machines) machine.start();
+  const played = stage.until(() => cluster.isHealthy).then(() => play(stage));
+  void Promise.allSettled([played]).then(() => {
+    isOver = true;
+  });
+  await scheduler.run(RUN_US_MAX, () => isOver);
+  assert(isOver, `stuck: ${stage.awaited}`);
+  assert.deepEqual(violations, []);
+  return played;
+}

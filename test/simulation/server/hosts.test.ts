@@ -1,0 +1,58 @@
+/** Tests jobs with several leaders that are sent to another node. */
+import test from 'ava';
+import { BUSY_MS } from '../../../cluster/executor/limits.js';
+import { SEED } from '../../run-mode.js';
+import { itemsOf } from './client.js';
+import { onHealthyCluster } from './healthy-cluster.js';
+
+const DELAY_US = 40_000;
+
+test("a job that goes to a host does not overtake its client's SET", async (t) => {
+  await onHealthyCluster(5, SEED, async (stage) => {
+    const { cluster, machines } = stage.cluster.small;
+    const [host, ...replicas] = cluster.primariesOf('board', 3);
+    const origin = machines.filter((machine) => machine !== host && !replicas.includes(machine))[0];
+    const keys = Array.from({ length: 200 }, (_, at) => `k${at}`);
+    const [key] = keys.filter((each) => {
+      const [leader, ...others] = cluster.primariesOf(each, 3);
+      return others.includes(origin) && leader !== host && !others.includes(host);
+    });
+    const client = await stage.connect([origin]);
+    await client.call('ZADD', 'board', ...Array.from({ length: 600 }, (_, at) => [at, `p${at}`]).flat());
+    for (let round = 0; round < 4; round++) {
+      for (const { host: to } of cluster.primariesOf(key, 3)) cluster.network.stall(origin.host, to, DELAY_US);
+      const replies = await client.pipeline([
+        ['SET', key, `v${round}`],
+        ['MULTI'],
+        ['GET', key],
+        ['ZRANK', 'board', 'p7'],
+        ['EXEC'],
+      ]);
+      t.is(`${itemsOf(replies[4].value)}`, `v${round},7`);
+    }
+    t.true(stage.cluster.paths['job run at a host'] > 0);
+  });
+});
+
+test(`two nodes that send each other contended transfers never wait for each other (seed ${SEED})`, async (t) => {
+  await onHealthyCluster(5, SEED, async (stage) => {
+    const { machines } = stage.cluster.small;
+    const account = (): string => `account${stage.random.below(8)}`;
+    let longestUs = 0;
+    const transfers = [...machines, ...machines].map(async (machine) => {
+      const client = await stage.connect([machine]);
+      for (let left = 150; left > 0; left--) {
+        const { outcome, sentUs, endedUs } = await client.multi([
+          ['DECR', account()],
+          ['INCR', account()],
+        ]);
+        t.is(outcome, 'ok');
+        longestUs = Math.max(longestUs, endedUs - sentUs);
+      }
+    });
+    await Promise.all(transfers);
+    // A host ends such a wait only by declining the job, after this much simulated time.
+    t.true(longestUs < BUSY_MS * 1000, `${longestUs} µs`);
+    t.true(stage.cluster.paths['job run at a host'] > 0);
+  });
+});
