@@ -1,11 +1,12 @@
 /** Tests jobs with several leaders that are sent to another node. */
 import test from 'ava';
-import { BUSY_MS } from '../../../cluster/executor/limits.js';
+import { BUSY_MS, HOSTED_MS } from '../../../cluster/executor/limits.js';
 import { SEED } from '../../run-mode.js';
 import { itemsOf } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 
 const DELAY_US = 40_000;
+const PERIOD_US = 1_500 * HOSTED_MS.contended;
 
 test("a job that goes to a host does not overtake its client's SET", async (t) => {
   await onHealthyCluster(5, SEED, async (stage) => {
@@ -41,13 +42,15 @@ test(`two nodes that send each other contended transfers never wait for each oth
     let longestUs = 0;
     const transfers = [...machines, ...machines].map(async (machine) => {
       const client = await stage.connect([machine]);
-      for (let left = 150; left > 0; left--) {
+      for (let left = 60; left > 0; left--) {
         const { outcome, sentUs, endedUs } = await client.multi([
           ['DECR', account()],
           ['INCR', account()],
         ]);
         t.is(outcome, 'ok');
         longestUs = Math.max(longestUs, endedUs - sentUs);
+        // All nodes forget the contended keys, and then find them again at the same moment.
+        if (left % 5 === 0) await stage.sleep(PERIOD_US - (stage.nowUs % PERIOD_US));
       }
     });
     await Promise.all(transfers);
