@@ -24,7 +24,6 @@ import {
 } from './pattern-state.js';
 
 const ROW_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'placement patterns');
-const DONE = Buffer.of(0);
 
 export interface RunningNode {
   peers(): Iterable<Peer>;
@@ -36,6 +35,8 @@ export class PlacementPatterns implements PatternCheck {
   readonly partitioner: Partitioner;
   #state: PatternState;
   #node: RunningNode;
+  /** The patterns that all nodes of this site were last asked to adopt. */
+  #proposed: readonly string[] = [];
 
   private constructor(
     private readonly store: Store,
@@ -98,7 +99,13 @@ export class PlacementPatterns implements PatternCheck {
     return !this.#state.isFixed && (this.#hasAll(patterns) || this.#node.isEmpty() === true);
   }
 
-  /** Gives the whole cluster these patterns. Every node must have confirmed that it `mayAdopt` them. */
+  /** Like `mayAdopt`, for a change of the whole cluster. */
+  vote(patterns: readonly string[]): boolean {
+    this.#proposed = normalized(patterns);
+    return this.mayAdopt(patterns);
+  }
+
+  /** Gives the whole cluster these patterns. Every node must have voted for them. */
   async adopt(patterns: readonly string[]): Promise<void> {
     const rank = Math.max(this.#state.rank, RANK.linked) + 1;
     if (this.mayAdopt(patterns)) await this.#change({ patterns: normalized(patterns), isFixed: false, rank });
@@ -112,22 +119,24 @@ export class PlacementPatterns implements PatternCheck {
     const [own, theirs] = [decodeState(sent), received === undefined ? WITHOUT_PATTERNS : decodeState(received)];
     if (own === undefined || theirs === undefined) return 'the placement patterns are malformed';
     // The other side decides by the same two announcements.
-    const agreed = prevails(theirs, own) ? theirs : own;
-    const isRefusedThere = theirs.isFixed && !haveSamePatterns(theirs, agreed);
-    if (!isRefusedThere && this.#merge(agreed)) return undefined;
+    const mustYield = !haveSamePatterns(own, theirs) && prevails(own, theirs);
+    if (mustYield ? !theirs.isFixed && haveSamePatterns(own, this.#state) : this.#merge(theirs)) return undefined;
     const [one, other] = [theirs, this.#state].map(({ patterns }) => `"${patternsText(patterns)}"`);
     return `one side has the placement patterns ${one}, the other ${other}: restart the newer node on an empty directory`;
   }
 
-  /** Serves `QUERY_KIND.patterns`, by which a peer announces a change. */
+  /** Serves `QUERY_KIND.patterns`, by which a peer announces a change. The response is this node's state. */
   readonly answer: QueryResponder = (from, body, respond) => {
-    const theirs = decodeState(body);
-    if (theirs !== undefined && !this.#merge(theirs) && theirs.isFixed) {
-      const fields = { peer: from, theirs: patternsText(theirs.patterns), own: patternsText(this.patterns) };
-      this.log.error(fields, 'a peer has used other placement patterns: restart the newer node on an empty directory');
-    }
-    respond(DONE);
+    const peer = [...this.#node.peers()].find(({ id }) => id === from);
+    this.#compare(peer, body);
+    respond(this.announce());
   };
+
+  /** If the patterns still differ, a new handshake settles that or refuses the link. */
+  #compare(peer: Peer | undefined, announcement: Buffer): void {
+    const theirs = decodeState(announcement);
+    if (theirs !== undefined && !this.#merge(theirs)) peer?.reconnect('the placement patterns have changed');
+  }
 
   get #announced(): PatternState {
     const state = this.#state;
@@ -138,8 +147,8 @@ export class PlacementPatterns implements PatternCheck {
 
   /** A member of a cluster adds patterns only together with all others, which might not be empty. */
   #yieldsTo(theirs: PatternState): boolean {
-    const isUnanimous = theirs.rank > Math.max(this.#state.rank, RANK.linked);
-    const mayChange = !this.areConfirmed || isUnanimous || this.#hasAll(theirs.patterns);
+    const isProposed = haveSamePatterns(theirs, { patterns: this.#proposed });
+    const mayChange = !this.areConfirmed || isProposed || this.#hasAll(theirs.patterns);
     return mayChange && prevails(theirs, this.#announced) && this.mayAdopt(theirs.patterns);
   }
 
@@ -173,6 +182,10 @@ export class PlacementPatterns implements PatternCheck {
       if (error !== undefined) log.error({ reason: error.message }, 'could not store the placement patterns');
     });
     const peers = [...this.#node.peers()].filter((peer) => peer.reachable());
-    await Promise.all(peers.map((peer) => queryPeer(peer, QUERY_KIND.patterns, bytes)));
+    const announced = peers.map(async (peer) => {
+      const response = await queryPeer(peer, QUERY_KIND.patterns, bytes);
+      if (typeof response !== 'string') this.#compare(peer, response);
+    });
+    await Promise.all(announced);
   }
 }

@@ -13,7 +13,7 @@ export class SitePatterns {
     private readonly own: PlacementPatterns,
   ) {
     const { calls, registry, rpc } = node;
-    rpc.on(calls.mayAdopt, (patterns) => own.mayAdopt(patterns));
+    rpc.on(calls.mayAdopt, (patterns) => own.vote(patterns));
     mesh.handlers.on(calls.patterns, async ({ patterns, isOffer }) => {
       if (isOffer && registry.links.size === 0) await this.#tryAdopt(patterns);
       return own.patterns;

@@ -318,6 +318,11 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   }
 
   /** Dials, and dials again whenever the link is lost. */
+  /** Closes the link, which is then dialled again. */
+  reconnect(text: string): void {
+    this.connection?.close('replaced', text);
+  }
+
   start(): void {
     if (this.started) return;
     this.started = true;
