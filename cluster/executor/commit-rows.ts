@@ -106,6 +106,8 @@ export class CommitRows {
       slot.oneRow = undefined;
       return undefined;
     }
+    // Late rows have arrived since the comparison with the leader, so the jobs may have read an outdated element.
+    if (manyRows !== undefined && manyRows.changed.size > 0 && slot.leader.peer !== undefined) return KEEPS_CHANGING;
     const { large, quorum } = this.batch.deps;
     const { commands, oneRowElementsMax } = large.options;
     if (slot.commitsSlowly(oneRowElementsMax)) return 'slow';

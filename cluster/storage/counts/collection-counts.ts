@@ -402,13 +402,18 @@ export class CollectionCounts {
       if (ahead?.dot.counter === dot.counter && ahead.dot.actor === dot.actor) ahead.tally.add(change, term, extra);
     } else {
       if (visible !== all) visible.add(change, term, extra);
-      if (collection.changed?.tryAdd(element) === false) collection.changed = undefined;
-      if (collection.changedForPreload?.tryAdd(element) === false) collection.changedForPreload = undefined;
+      reportChange(collection, element);
     }
     if (change === -1 && visible.count(flushes) === 0) {
       this.#emptied.set(owner.name, owner);
     }
     this.#dropIfEmpty(element.partition, owner, collection);
+  }
+
+  /** A tombstone is a change even if the row was absent, because it may have overtaken a batch's own write of the row. */
+  addTombstone(element: RowCursor): void {
+    const collection = this.#collections[element.partition]?.get(this.#ownerOf(element).name);
+    if (collection !== undefined) reportChange(collection, element);
   }
 
   /** Registers a scan. Call in the tick in which the snapshot is taken, and call `end` afterwards. */
@@ -603,4 +608,9 @@ function least(name: string, other: string | undefined): string {
 
 function greatest(name: string, other: string | undefined): string {
   return other === undefined || name > other ? name : other;
+}
+
+function reportChange(collection: Collection, element: RowCursor): void {
+  if (collection.changed?.tryAdd(element) === false) collection.changed = undefined;
+  if (collection.changedForPreload?.tryAdd(element) === false) collection.changedForPreload = undefined;
 }

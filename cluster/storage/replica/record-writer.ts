@@ -364,6 +364,7 @@ export class RecordWriter {
     if (left === undefined) return;
     const isLive = isLiveRecord(left);
     if (change === 1) this.#collections.wroteRow(row, left, isLive, bytes);
+    if (!isLive && change === 1) this.#collections.addTombstone(row);
     if (!isLive) return;
     const dot = this.#collections.dotOf(row, left);
     if (change === 1) this.#collections.noteRun(row, dot, left);
