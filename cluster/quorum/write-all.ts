@@ -3,12 +3,15 @@
  * after the client has been told that the outcome is in doubt. Merging a final object twice changes nothing.
  */
 
+import { mergeRow } from '../background/replica-calls.js';
 import type { Failure } from '../failure.js';
+import { isReachable } from '../placement/target.js';
 import type { Address } from '../ring/address.js';
 import { LOG } from '../storage/cache/waiters.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { newestLiveSibling } from '../versioning/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
+import { putTo } from '../wire/peer-calls.js';
 import type { QuorumDependencies } from './dependencies.js';
 import { isPrimary, placementOf } from './key-placement.js';
 import { IN_DOUBT_AFTER_MS, WRITE_MS_MAX, WRITE_RETRY_MS } from './limits.js';
@@ -87,6 +90,7 @@ export function writeAll(
     }
     replicate(node, step, isFirstTry ? { ...policy, storedLocally } : policy, (failure) => {
       if (failure === undefined) return write(at + 1, true);
+      if (scope === 'part' && isFirstTry) void writeToReachable(node, steps.slice(at));
       const isOneWrite = scope === 'key' || step.length === 1 || formOneWrite(node, step);
       const wroteNothing = !isDecided && at === 0 && isFirstTry && isOneWrite && !mayHaveWritten(failure);
       const isFinal =
@@ -105,6 +109,23 @@ export function writeAll(
     });
   };
   write(0, true);
+}
+
+/**
+ * Gives decided rows that lack a write quorum to the primaries that are up. With R < W those still serve reads, which would
+ * otherwise see only the share of the witnesses that had the record.
+ */
+async function writeToReachable(node: QuorumDependencies, steps: readonly (readonly RowPut[])[]): Promise<void> {
+  const isStored = async ({ address, final }: RowPut): Promise<boolean> => {
+    const { targets, n } = placementOf(node, address);
+    if (final === undefined || node.leaders.isStopped) return false;
+    const writes = targets
+      .slice(0, n)
+      .filter(isReachable)
+      .map(({ peer }) => (peer ? putTo(peer, address, final, LOG) : mergeRow(node.replica, address, final, LOG)));
+    return (await Promise.all(writes)).includes(true);
+  };
+  for (const step of steps) if ((await Promise.all(step.map(isStored))).includes(false)) return;
 }
 
 /** Keeps decided rows that cannot reach a quorum on this node, with hints for their primaries. */
