@@ -654,6 +654,7 @@ export class ClusterNode {
         this.#gossip?.onLinkUp();
         this.#keys.syncWith(peer);
         shared.syncFrom(peer);
+        this.patterns.confirmWith(peer);
       });
     });
   }

@@ -101,8 +101,9 @@ export class PlacementPatterns implements PatternCheck {
 
   /** Like `mayAdopt`, for a change of the whole cluster. */
   vote(patterns: readonly string[]): boolean {
-    this.#proposed = normalized(patterns);
-    return this.mayAdopt(patterns);
+    const agrees = this.mayAdopt(patterns);
+    this.#proposed = agrees ? normalized(patterns) : [];
+    return agrees;
   }
 
   /** Gives the whole cluster these patterns. Every node must have voted for them. */
@@ -123,6 +124,11 @@ export class PlacementPatterns implements PatternCheck {
     if (mustYield ? !theirs.isFixed && haveSamePatterns(own, this.#state) : this.#merge(theirs)) return undefined;
     const [one, other] = [theirs, this.#state].map(({ patterns }) => `"${patternsText(patterns)}"`);
     return `one side has the placement patterns ${one}, the other ${other}: restart the newer node on an empty directory`;
+  }
+
+  /** Call on each new link. A node whose patterns have prevailed in the handshake learns only now that they were adopted. */
+  confirmWith(peer: Peer): void {
+    if (!this.areConfirmed) void this.#exchange(peer, this.announce());
   }
 
   /** Serves `QUERY_KIND.patterns`, by which a peer announces a change. The response is this node's state. */
@@ -182,10 +188,11 @@ export class PlacementPatterns implements PatternCheck {
       if (error !== undefined) log.error({ reason: error.message }, 'could not store the placement patterns');
     });
     const peers = [...this.#node.peers()].filter((peer) => peer.reachable());
-    const announced = peers.map(async (peer) => {
-      const response = await queryPeer(peer, QUERY_KIND.patterns, bytes);
-      if (typeof response !== 'string') this.#compare(peer, response);
-    });
-    await Promise.all(announced);
+    await Promise.all(peers.map((peer) => this.#exchange(peer, bytes)));
+  }
+
+  async #exchange(peer: Peer, announcement: Buffer): Promise<void> {
+    const response = await queryPeer(peer, QUERY_KIND.patterns, announcement);
+    if (typeof response !== 'string') this.#compare(peer, response);
   }
 }

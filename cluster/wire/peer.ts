@@ -317,12 +317,12 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     this.redial.skipDelay();
   }
 
-  /** Dials, and dials again whenever the link is lost. */
   /** Closes the link, which is then dialled again. */
   reconnect(text: string): void {
     this.connection?.close('replaced', text);
   }
 
+  /** Dials, and dials again whenever the link is lost. */
   start(): void {
     if (this.started) return;
     this.started = true;

@@ -9,6 +9,7 @@ import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
 import { Scenario } from './scenario.js';
 import { converge, expectAt, LOGGED, nodeOf, send, tryLink } from './sites/linked-sites.js';
+import { SmallCluster } from './small-cluster.js';
 import { WideArea } from './wide-area.js';
 
 const CHOICES = [[], ['q:*:'], ['q:*:', 'r:*:'], ['q:'], ['*:']];
@@ -148,4 +149,14 @@ test('a single node with keys keeps its patterns in a handshake with an empty on
   const [sent, received] = [own.announce(), other.announce()];
   t.deepEqual([own.check(sent, received), other.check(received, sent)], [undefined, undefined]);
   t.deepEqual(patternsOf(cluster, empty), ['q:*:,r:*:']);
+});
+
+test('founders that start together with different patterns agree, and all know it', async (t) => {
+  const small = new SmallCluster({ nodes: 2, random: new Prng(SEED), placementPatterns: ['q:*:'] });
+  configure(small.machines[1], ['q:*:', 'r:*:']);
+  await small.open();
+  t.deepEqual(
+    small.machines.map(({ node }) => `${node?.patterns.patterns} ${node?.patterns.areConfirmed}`),
+    ['q:*: true', 'q:*: true'],
+  );
 });
