@@ -69,7 +69,10 @@ export function blockedClients(stage: Stage): Workload {
     const canRead = keyspace.r < nodes || nodes === 1;
     // With W = N, a full disk may refuse the write of `BLMOVE`, and the client then keeps waiting.
     const wasFull = stage.faults.some(({ kind, recoveredUs }) => kind === 'full disk' && recoveredUs > startUs);
-    const canWrite = keyspace.w < keyspace.n || !wasFull;
+    // If a write needs every node, a lost link leaves both of its ends without a quorum.
+    const wasCut = stage.faults.some(({ kind, recoveredUs }) => kind === 'link loss' && recoveredUs > startUs);
+    const needsAll = keyspace.w === (keyspace.sloppy ? nodes : keyspace.n);
+    const canWrite = (keyspace.w < keyspace.n || !wasFull) && !(needsAll && wasCut);
     const isAvailable = (stage.isOrdered && canRead && canWrite) || stage.isHealthySince(startUs);
     if (isAvailable && stringsOf(value)[0] === '1') stage.report(`blocked client asleep: ${key} has elements`);
   };
