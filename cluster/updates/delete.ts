@@ -1,4 +1,5 @@
 /** The update behind `DEL` and related commands. */
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { hasSeen, isLive, type VersionVector } from '../versioning/object.js';
 import { readContext, writeContext } from './context-field.js';
 import {
@@ -28,7 +29,10 @@ export const DELETE: UpdateKind<DeleteUpdate> = {
   apply: applyDelete,
   applyRetry(state, update, env, sinceCounter) {
     const { context } = update;
-    if (context === undefined && state.live.some(({ dot }) => dot.counter > sinceCounter)) {
+    const newer = context === undefined ? state.live.filter(({ dot }) => dot.counter > sinceCounter) : [];
+    if (newer.length > 0) {
+      // A later write to a collection keeps the elements that the first attempt should have deleted.
+      if (newer.some(({ kind }) => kind === COLLECTION || kind === LARGE)) return undefined;
       return deleteOlder(state, env.nowMs, sinceCounter);
     }
     const outcome = applyDelete(state, update, env);
