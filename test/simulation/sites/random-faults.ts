@@ -67,7 +67,7 @@ export class Faults {
 
   /**
    * Every restart begins a new comparison of the sites, which is throttled. With many rows it would never end between
-   * two faults, so that the horizon would stand still and nothing could be reaped.
+   * two faults. The horizon would then not advance, and no tombstone could be reaped.
    */
   async #catchUp(): Promise<void> {
     const { sites } = this.clients;
