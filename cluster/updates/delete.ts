@@ -1,5 +1,4 @@
 /** The update behind `DEL` and related commands. */
-import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { hasSeen, isLive, type VersionVector } from '../versioning/object.js';
 import { readContext, writeContext } from './context-field.js';
 import {
@@ -13,6 +12,7 @@ import {
   type UpdateOutcome,
   unchanged,
   wasDeletedSince,
+  wasWrittenSince,
 } from './update-kind.js';
 
 export interface DeleteUpdate {
@@ -29,12 +29,7 @@ export const DELETE: UpdateKind<DeleteUpdate> = {
   apply: applyDelete,
   applyRetry(state, update, env, sinceCounter) {
     const { context } = update;
-    const newer = context === undefined ? state.live.filter(({ dot }) => dot.counter > sinceCounter) : [];
-    if (newer.length > 0) {
-      // A later write to a collection keeps the elements that the first attempt should have deleted.
-      if (newer.some(({ kind }) => kind === COLLECTION || kind === LARGE)) return undefined;
-      return deleteOlder(state, env.nowMs, sinceCounter);
-    }
+    if (context === undefined && wasWrittenSince(state, sinceCounter)) return undefined;
     const outcome = applyDelete(state, update, env);
     if (outcome.applied || !wasDeletedSince(state, sinceCounter)) return outcome;
     return changed(undefined, [TOMBSTONE], context);
@@ -50,11 +45,4 @@ function applyDelete(state: UpdatedKey, { context }: DeleteUpdate, env: UpdateEn
   const previous = values.find((value) => isLive(value, nowMs))?.value;
   const isSeen = liveSiblings(state, nowMs).some(({ dot }) => hasSeen(context, dot));
   return isSeen ? changed(previous, [TOMBSTONE], context) : unchanged(previous);
-}
-
-/** Deletes only the siblings that existed when the delete was first requested. */
-function deleteOlder(state: UpdatedKey, nowMs: number, sinceCounter: number): UpdateOutcome {
-  const older = liveSiblings(state, nowMs).filter(({ dot }) => dot.counter <= sinceCounter);
-  const context = new Map(older.reverse().map(({ dot }) => [dot.actor, dot.counter]));
-  return changed(undefined, older.length === 0 ? undefined : [TOMBSTONE], context);
 }

@@ -21,6 +21,7 @@ import {
   unchanged,
   WRONG_TYPE,
   wasDeletedSince,
+  wasWrittenSince,
 } from './update-kind.js';
 
 /** Conditions of `EXPIRE key seconds NX|XX|GT|LT`, as flags that can be combined. */
@@ -52,14 +53,12 @@ export const EXPIRE: UpdateKind<ExpireUpdate> = {
   },
   applyRetry(state, update, env, sinceCounter) {
     const { live } = state;
-    const [newest] = live;
     if (isPast(update, env)) {
       if (live.length === 0 && wasDeletedSince(state, sinceCounter)) return changed(undefined, [TOMBSTONE]);
-    } else if (newest !== undefined) {
-      if (live.every((value) => keyExpiryMs(value) === update.expiryMs)) return setExpiry(state, update, env);
-      if (newest.dot.counter > sinceCounter) return changed(newest.value, undefined);
+    } else if (live.length > 0 && live.every((value) => keyExpiryMs(value) === update.expiryMs)) {
+      return setExpiry(state, update, env);
     }
-    return EXPIRE.apply(state, update, env);
+    return wasWrittenSince(state, sinceCounter) ? undefined : EXPIRE.apply(state, update, env);
   },
 };
 

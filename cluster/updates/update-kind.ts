@@ -111,6 +111,14 @@ export function wasDeletedSince({ siblings }: UpdatedKey, counter: number): bool
   return siblings.some(({ tombstone, dot }) => tombstone && dot.counter > counter);
 }
 
+/**
+ * If so, the outcome of an earlier attempt is unknown. The later write may follow that attempt, or derive from the value
+ * that it should have changed, as `INCR` and `SADD` do.
+ */
+export function wasWrittenSince({ live }: UpdatedKey, counter: number): boolean {
+  return live.some(({ dot }) => dot.counter > counter);
+}
+
 export function liveSiblings({ siblings }: UpdatedKey, nowMs: number): Sibling[] {
   return siblings.filter((sibling) => isLive(sibling, nowMs));
 }

@@ -89,7 +89,6 @@ test('a retried delete counts as applied on a tombstone, but not on an absent ke
     t.deepEqual(texts(outcome?.written), ['†']);
     t.like(applyRetry(null, { kind: 'delete', context }, envOf(false)), { applied: false, written: undefined });
   }
-  t.like(applyRetry(held('theirs'), { kind: 'delete', context: undefined }, envOf(false)), { applied: true });
 });
 
 test('a version older than the request is not attributed to its first attempt', (t) => {
@@ -117,7 +116,7 @@ test('a retried EXPIRE that finds its own expiry counts as applied', (t) => {
   const past: Update = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
   t.true(applyRetry(held(undefined), past, envOf(false))?.applied);
   t.false(applyRetry(null, past, envOf(false))?.applied);
-  t.deepEqual(texts(applyRetry(held('x'), past, envOf(false))?.written), ['†']);
+  t.deepEqual(texts(applyAgainSince(held('x'), past, envOf(false), COUNTER)?.written), ['†']);
 });
 
 test('non-idempotent updates are never retried', (t) => {
@@ -134,15 +133,17 @@ test('non-idempotent updates are never retried', (t) => {
   }
 });
 
-test('a retried delete or EXPIRE does not touch versions written after the request', (t) => {
+test('a retried delete or EXPIRE is in doubt if the key was written after the request', (t) => {
   const before = { actor: actorNamed('a'), counter: COUNTER - 2, value: 'old' };
-  const since = { actor: actorNamed('b'), counter: COUNTER, value: 'another lock' };
-  const deletes: Update = { kind: 'delete', context: undefined };
-  t.like(applyRetry(objectWith(since), deletes, envOf(true)), { applied: true, written: undefined });
-  const both = applyRetry(objectWith(since, before), deletes, envOf(false));
-  t.deepEqual(texts(both?.written), ['†']);
-  t.deepEqual([...(both?.context ?? [])], [[before.actor, before.counter]]);
-  const expires: Update = { kind: 'expire', condition: 0, expiryMs: LATER };
-  t.like(applyRetry(objectWith(since), expires, envOf(true)), { applied: true, written: undefined });
-  t.deepEqual(texts(applyRetry(objectWith(before), expires, envOf(true))?.written), [`old@${LATER}`]);
+  const since = { actor: actorNamed('b'), counter: COUNTER, value: 'older' };
+  const cases: [Update, string][] = [
+    [{ kind: 'delete', context: undefined }, '†'],
+    [{ kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 }, '†'],
+    [{ kind: 'expire', condition: 0, expiryMs: LATER }, `old@${LATER}`],
+  ];
+  for (const [change, written] of cases) {
+    t.is(applyRetry(objectWith(since), change, envOf(true)), undefined);
+    t.is(applyRetry(objectWith(since, before), change, envOf(false)), undefined);
+    t.deepEqual(texts(applyRetry(objectWith(before), change, envOf(true))?.written), [written]);
+  }
 });
