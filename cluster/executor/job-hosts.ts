@@ -13,7 +13,7 @@ import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import type { Job } from './job.js';
 import { ProgramJob } from './jobs.js';
-import { HOSTED_KEYS_MAX, HOSTED_MS } from './limits.js';
+import { HOSTED_KEYS_MAX, HOSTED_MS, HOSTS_PER_JOB_MAX } from './limits.js';
 import type { Slot } from './slot.js';
 
 type Needs = ReadonlyMap<Slot, readonly Need[]> | undefined;
@@ -21,34 +21,38 @@ type Forward = (to: Peer, jobs: readonly ProgramJob[]) => Promise<void>;
 
 export class JobHosts {
   /** By address name: until when programs on the key go to a host. */
-  readonly #hostedUntilUs = new Map<string, number>();
+  readonly #large = new Map<string, number>();
+  readonly #contended = new Map<string, number>();
 
   constructor(
     private readonly quorum: QuorumDependencies,
     private readonly forward: Forward,
   ) {}
 
-  /** The node that should run the job, if it is another one. */
+  /** The node that should run the job, if it is another one. Its large collections decide before its contended keys. */
   hostOf(job: Job): Peer | undefined {
-    if (this.#hostedUntilUs.size === 0 || !mayMove(job)) return undefined;
-    const { keys } = job;
+    if (this.#large.size + this.#contended.size === 0 || !mayMove(job)) return undefined;
     const nowUs = this.quorum.world.clock.monotonicUs();
-    const hosted = keys.flatMap(({ address }) => ((this.#hostedUntilUs.get(address.name) ?? 0) > nowUs ? address : []));
-    return hosted.length === 0 ? undefined : this.#bestReplicaOf(hosted)?.peer;
+    for (const known of [this.#large, this.#contended]) {
+      const hosted = job.keys.flatMap(({ address }) => ((known.get(address.name) ?? 0) > nowUs ? address : []));
+      if (hosted.length > 0) return this.#bestReplicaOf(hosted)?.peer;
+    }
+    return undefined;
   }
 
   /** Returns a host for a job whose run has found that it `needs` much of a collection, and remembers the keys. */
   hostAfterRun(job: Job, batch: Batch, needs: Needs): Peer | undefined {
     if (!mayMove(job) || costlySlots(batch, needs).length === 0) return undefined;
-    this.#remember(largeKeysOf(job, batch), HOSTED_MS.large);
+    this.#remember(this.#large, largeKeysOf(job, batch), HOSTED_MS.large);
     return this.hostOf(job);
   }
 
   /** Finds hosts for jobs with common keys, of which another batch holds some. Returns whether the first has one. */
   moveAfterConflict(jobs: readonly Job[]): boolean {
-    const movable = jobs.filter(mayMove);
+    const movable = jobs.filter((job) => mayMove(job) && job.offers === 0);
     for (const { keys } of movable)
       this.#remember(
+        this.#contended,
         keys.flatMap(({ address, isGuess }) => (isGuess === true ? [] : address)),
         HOSTED_MS.contended,
       );
@@ -65,22 +69,20 @@ export class JobHosts {
   }
 
   /** The origin knew only some of the job's large collections. Its next run there finds them all. */
-  reconsider(job: ProgramJob): void {
-    for (const { address } of job.keys) this.#hostedUntilUs.delete(address.name);
-    job.wasOffered = ++job.retries > 1;
+  reconsider({ keys }: ProgramJob): void {
+    for (const { address } of keys) this.#large.delete(address.name);
   }
 
-  /** Jobs that the node has not run stay pending, and are not offered again. Never rejects. */
+  /** Jobs that the node has not run stay pending. Never rejects. */
   async offer(to: Peer | undefined, jobs: readonly ProgramJob[]): Promise<void> {
-    for (const job of jobs) [job.wasOffered, job.host] = [true, undefined];
+    for (const job of jobs) [job.offers, job.host] = [job.offers + 1, undefined];
     if (to?.reachable() === true) await this.forward(to, jobs);
   }
 
-  #remember(addresses: readonly Address[], ms: number): void {
-    const known = this.#hostedUntilUs;
+  #remember(known: Map<string, number>, addresses: readonly Address[], ms: number): void {
     const untilUs = this.quorum.world.clock.monotonicUs() + ms * 1000;
     if (known.size >= HOSTED_KEYS_MAX) known.clear();
-    for (const { name } of addresses) known.set(name, Math.max(untilUs, known.get(name) ?? 0));
+    for (const { name } of addresses) known.set(name, untilUs);
   }
 
   /** The node that replicates most of the keys, and among those leads most. Every origin chooses the same. */
@@ -108,7 +110,8 @@ export function spansLeaders(job: Job): job is ProgramJob {
 }
 
 function mayMove(job: Job): job is ProgramJob {
-  return spansLeaders(job) && !job.wasOffered && job.earlierPuts?.haveEnded !== false;
+  if (!spansLeaders(job) || job.forwardable?.isUnsuited === true) return false;
+  return job.offers < HOSTS_PER_JOB_MAX && job.earlierPuts?.haveEnded !== false;
 }
 
 function costlySlots({ deps }: Batch, needs: Needs): Slot[] {

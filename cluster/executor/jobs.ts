@@ -123,8 +123,8 @@ export class ProgramJob extends Job {
   /** Whether the program declares strict keys. */
   isStrict = false;
   forwardable: ForwardableProgram | undefined;
-  /** Whether another node has been asked to run it. */
-  wasOffered = false;
+  /** How many nodes have been asked to run it. */
+  offers = 0;
   /** It may move to a host only after these puts of its client. */
   earlierPuts: { readonly haveEnded: boolean } | undefined;
 

@@ -76,6 +76,8 @@ export interface ForwardableProgram {
   readonly isSeparable?: boolean;
   /** If so, it is forwarded only to a host (`job-hosts.ts`). */
   readonly spansLeaders: boolean;
+  /** True after `markUnsuitable`. */
+  readonly isUnsuited: boolean;
   encode(leader: NodeId): Buffer;
   /** Receives the reply and side effects of the committed run. Returns false if they are malformed. */
   acceptReply(reply: Buffer): boolean;

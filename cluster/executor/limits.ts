@@ -56,6 +56,8 @@ export const PREFETCHED_ROWS = 64;
 /** How long programs on a large collection or a contended key go straight to its host, and how many such keys a node remembers. */
 export const HOSTED_MS = { large: 60_000, contended: 1_000 } as const;
 export const HOSTED_KEYS_MAX = 4_096;
+/** A job may try a host for its contended keys, one for the large collections known so far, and one for all of them. */
+export const HOSTS_PER_JOB_MAX = 3;
 
 /**
  * One program in `sampleEvery` is examined. A prefix is reported if at least `jobsMin` of its programs needed several

@@ -4,8 +4,10 @@ import { FieldWriter, tryDecode } from '../bytes/byte-fields.js';
 import { decode } from '../bytes/codecs.js';
 import { byClientAndKeys } from '../executor/job-groups.js';
 import type { ProgramJob } from '../executor/jobs.js';
+import { LOCK_WAIT_MS_MAX, RETRY_MS } from '../executor/limits.js';
 import { LEADER_GONE } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
+import { sleep } from '../ports/timers.js';
 import { rejectsCounter } from '../quorum/counter-overflow.js';
 import { isPrimary } from '../quorum/key-placement.js';
 import { BUFFER } from '../storage/cache/waiters.js';
@@ -30,12 +32,30 @@ export async function forwardPrograms(
   node: RoutingDependencies,
   leader: Peer,
   jobs: readonly ProgramJob[],
-  offers = 1,
 ): Promise<void> {
+  const { clock, timers } = node.quorum.world;
+  const untilUs = clock.monotonicUs() + LOCK_WAIT_MS_MAX * 1000;
+  // Prefer forwarding declined jobs again. Running them here takes remote locks and may copy a large collection, which
+  // would keep the keys busy and make the leader decline even more jobs.
+  for (let [left, declines] = [jobs, 0]; left.length > 0 && leader.reachable(); ) {
+    const statuses = await offerOnce(node, leader, left);
+    left = left.filter(({ state }) => state !== 'ended');
+    if (statuses.length === 0 || statuses.includes('unsuited') || statuses.includes('wrong host')) return;
+    if (statuses.includes('busy') && clock.monotonicUs() < untilUs) await sleep(timers, RETRY_MS);
+    else if (++declines >= PROGRAM_OFFERS_MAX) return;
+  }
+}
+
+/** Resolves to the statuses in the leader's response, if there is one. */
+async function offerOnce(
+  node: RoutingDependencies,
+  leader: Peer,
+  jobs: readonly ProgramJob[],
+): Promise<ProgramResult['status'][]> {
   const { forwarding, openRequests, quorum } = node;
   const sentUs = quorum.world.clock.monotonicUs();
   const tickets = jobs.map(({ keys }) => openRequests.open(leader, keys[0].address, sentUs));
-  if (!tickets.every((ticket) => ticket !== undefined)) return;
+  if (!tickets.every((ticket) => ticket !== undefined)) return [];
   const clients = jobs.map(({ client }) => client);
   const programs = jobs.map(({ client, mayNeedMore, forwardable }, at) => {
     const request = forwardable?.encode(leader.id) ?? NO_REPLY;
@@ -73,14 +93,7 @@ export async function forwardPrograms(
     quorum.paths[jobs[at].forwardable?.spansLeaders ? 'job run at a host' : 'job run at its leader']++;
     jobs[at].end(outcome !== 'unknown' && jobs[at].forwardable?.acceptReply(outcome) ? undefined : UNKNOWN);
   }
-  // Prefer forwarding declined jobs again. Running them here takes remote locks, which would make a slow leader decline
-  // even more jobs.
-  const left = jobs.filter(({ state }) => state !== 'ended');
-  const mayOffer =
-    results.length > 0 &&
-    offers < PROGRAM_OFFERS_MAX &&
-    results.every(({ status }) => status !== 'unsuited' && status !== 'wrong host');
-  if (left.length > 0 && mayOffer && leader.reachable()) await forwardPrograms(node, leader, left, offers + 1);
+  return results.map(({ status }) => status);
 }
 
 function readResults({ quorum }: RoutingDependencies, body: Buffer): readonly ProgramResult[] {

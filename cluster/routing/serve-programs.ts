@@ -104,6 +104,11 @@ class ReceivedJob extends Job implements ProgramResult {
     }
   }
 
+  endAsBusy(): void {
+    this.status = 'busy';
+    this.end(NOT_LEADER);
+  }
+
   protected ended(failure: Failure | undefined): void {
     if (failure === undefined) this.status = 'committed';
     else if (mayHaveWritten(failure)) this.status = 'unknown';
@@ -126,7 +131,7 @@ export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramD
     const jobs: ReceivedJob[] = [];
     // A job that waits for a lock delays the replies of all others.
     const timer = quorum.world.timers.every(BUSY_MS, () => {
-      for (const job of jobs) if (job.state === 'waiting') job.end(NOT_LEADER);
+      for (const job of jobs) if (job.state === 'waiting') job.endAsBusy();
     });
     let left = programs.length;
     const done = (): void => {
@@ -146,8 +151,8 @@ export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramD
       [job.request, job.mayNeedMore, job.notAfterUs] = [tracked, mayNeedMore, notAfterUs];
       const leader = executor.soleLeader(job.keys);
       const isHere = leader === undefined ? executor.mayHost(job.keys) : leader.peer === undefined;
-      const mayRun = isHere && !job.keys.some(({ address }) => table.isBusy(address.name));
-      if (mayRun && receipts.begin(tracked)) client.position = executor.submitProgram(job, client.position);
+      if (isHere && job.keys.some(({ address }) => table.isBusy(address.name))) job.endAsBusy();
+      else if (isHere && receipts.begin(tracked)) client.position = executor.submitProgram(job, client.position);
       else job.end(NOT_LEADER);
     }
   };

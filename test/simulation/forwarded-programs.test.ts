@@ -30,6 +30,7 @@ async function begin() {
     const portable: ForwardableProgram = {
       encode: () => Buffer.alloc(0),
       markUnsuitable: () => undefined,
+      isUnsuited: false,
       spansLeaders: false,
       acceptReply: (bytes) => {
         reply = bytes.toString();
@@ -90,11 +91,11 @@ test.serial('a program that arrives after its origin has run it has no second ef
   t.deepEqual(await scenario.readEverywhere(key), ['1', '1', '1']);
 });
 
-test.serial('a program whose key stays locked returns to its origin', async (t) => {
+test.serial('a program whose key stays locked still runs at its leader', async (t) => {
   const { scenario, key, leader, origin, forward } = await begin();
   scenario.transact(leader, [key], () => scenario.sleep(SETTLED_MS));
   await scenario.advance(10);
-  t.is(await scenario.waitFor(forward()), 'at the origin');
+  t.is(await scenario.waitFor(forward()), 'at the leader');
   t.is(origin.node?.counters.outcomes_recovered, 0);
   t.deepEqual(await scenario.read(origin, key), ['1']);
 });

@@ -59,3 +59,32 @@ test(`two nodes that send each other contended transfers never wait for each oth
     t.true(stage.cluster.paths['job run at a host'] > 0);
   });
 });
+
+for (const other of ['{board}visits', 'visits']) {
+  test(`jobs on a large collection and ${other} wait for its busy leader instead of copying it`, async (t) => {
+    await onHealthyCluster(5, SEED, async (stage) => {
+      const { cluster, machines } = stage.cluster.small;
+      const [leader, ...replicas] = cluster.primariesOf('board', 3);
+      const origin = machines.filter((machine) => machine !== leader && !replicas.includes(machine))[0];
+      const [client, local] = [await stage.connect([origin]), await stage.connect([leader])];
+      await client.call('ZADD', 'board', ...Array.from({ length: 600 }, (_, at) => [at, `p${at}`]).flat());
+      const job = [
+        ['INCR', other],
+        ['ZRANK', 'board', 'p7'],
+      ];
+      await client.multi(job);
+      const counters = origin.node?.counters;
+      const sent = counters?.transactions_sent ?? 0;
+      // The leader's own job holds the lock until a replica has answered.
+      for (const { host } of replicas) cluster.network.stall(leader.host, host, 2_000 * BUSY_MS);
+      const holding = local.multi([
+        ['ZINCRBY', 'board', 1, 'p599'],
+        ['INCR', 'elsewhere'],
+      ]);
+      await stage.sleep(1_200 * BUSY_MS);
+      t.is(`${itemsOf((await client.multi(job)).value)}`, '2,7');
+      await holding;
+      t.is(counters?.transactions_sent, sent + 1);
+    });
+  });
+}
