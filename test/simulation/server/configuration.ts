@@ -28,6 +28,8 @@ export interface Configuration {
   readonly origins: number;
   readonly partitionCount: number;
   readonly jitterUs: number;
+  /** Now and then, one direction of a link stalls for up to this long. That is not a fault. */
+  readonly stallUsMax: number;
   /** How long a reading of the clock takes. Unless it is 0, time passes during a script. */
   readonly clockReadUs: number;
   /** Keys per second of hinted handoff and other background work. */
@@ -60,6 +62,7 @@ export function drawConfiguration(random: Prng): Configuration {
     thresholds: Object.fromEntries(thresholds),
     protocolVersionMax: random.chance(0.1) ? VERSION_MAX - 1 : VERSION_MAX,
     hasRestrictedUser: random.chance(0.2),
+    stallUsMax: random.pick([0, 0, 4_000, 20_000]),
   };
 }
 

@@ -47,6 +47,14 @@ export function drawFaults(random: Prng, { nodes, protocolVersionMax }: Configur
   return Array.from({ length: random.pick([0, 1, 1, 1, 2, 2, 2, 2, 3, 3]) }, () => random.pick(kinds));
 }
 
+/** Lets the messages of other links overtake those of one link. */
+export function stallLink({ random, cluster, configuration: { stallUsMax } }: Stage): void {
+  const { network, machines } = cluster.small.cluster;
+  const [from, to] = [random.pick(machines).host, random.pick(machines).host];
+  if (stallUsMax > 0 && from !== to && network.stalledForUs(from, to) === 0)
+    network.stall(from, to, random.below(stallUsMax));
+}
+
 /** Starts clients on some of `machines`, and resolves when they are done. */
 export type Burst = (machines?: readonly Machine[]) => Promise<unknown>;
 

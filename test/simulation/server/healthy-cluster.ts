@@ -13,6 +13,7 @@ const DEFAULTS: Omit<Configuration, 'nodes' | 'origins'> = {
   partitionCount: 256,
   protocolVersionMax: VERSION_MAX,
   jitterUs: 200,
+  stallUsMax: 0,
   clockReadUs: 0,
   backgroundRate: 500,
   smallElementsMax: undefined,

@@ -4,7 +4,7 @@ import type { LeadersOptions, LeadersResult } from '../leaders.js';
 import type { Machine } from '../machine.js';
 import { Prng } from '../prng.js';
 import { buffered, describeConfiguration, drawConfiguration } from './configuration.js';
-import { type Burst, drawFaults, injectFault } from './faults.js';
+import { type Burst, drawFaults, injectFault, stallLink } from './faults.js';
 import type { FaultKind } from './reply-checker.js';
 import { ServerCluster } from './server-cluster.js';
 import { RESTRICTED_USER, Stage, type Workload } from './stage.js';
@@ -101,6 +101,7 @@ async function play(stage: Stage, workloads: readonly Workload[], faults: readon
     await stage.sleep(random.below(BURST_US));
     const client = await stage.connect(machines);
     if (configuration.hasRestrictedUser && random.chance(0.5)) await client.call('AUTH', name, password);
+    stallLink(stage);
     await random.pick(workloads).step(client);
     client.close();
   };
@@ -111,7 +112,7 @@ async function play(stage: Stage, workloads: readonly Workload[], faults: readon
   for (let left = faults.length === 0 ? 4 : random.below(2); left > 0; left--) await burst();
 
   // Without overlapping quorums, the final reads need every replica to have every write.
-  await stage.sleep(50_000);
+  await stage.sleep(50_000 + configuration.stallUsMax);
   const last = await stage.connect(cluster.small.machines);
   for (const workload of workloads) {
     for (const violation of (await workload.check?.(last)) ?? []) stage.report(violation);
