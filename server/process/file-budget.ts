@@ -10,8 +10,8 @@ import { refusedMax } from '../net/connection/limits.js';
 
 /** Descriptors for the process itself, its logs, the journal and short-lived files. */
 const RESERVED = 48;
-/** Descriptors for RocksDB tables and large-value files. */
-const STORE_MAX = 768;
+/** Stands in for an unknown limit when the store gets its share. */
+const ASSUMED_OPEN_MAX = 8_192;
 /** Descriptors for two links per peer, plus pending handshakes. */
 const LINKS_MAX = 256;
 
@@ -24,7 +24,8 @@ export interface FileBudget {
 
 /** `openMax` is the open-file limit. Throws `ConfigError` if it leaves nothing for clients. */
 export function fileBudget(config: Config, openMax = openFilesMax()): FileBudget {
-  const storeFiles = Math.min(STORE_MAX, Math.floor(openMax / 4));
+  // For RocksDB tables and large-value files. Reopening a table for a read costs ten times as much as the read.
+  const storeFiles = Math.floor((Number.isFinite(openMax) ? openMax : ASSUMED_OPEN_MAX) / 4);
   const links = isStandalone(config) && config.siteName === '' ? 0 : Math.min(LINKS_MAX, Math.floor(openMax / 8));
   const browsers = config.consolePort === 0 ? 0 : SOCKETS_MAX;
   const left = openMax - RESERVED - storeFiles - links - browsers;
