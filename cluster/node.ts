@@ -164,6 +164,7 @@ export class ClusterNode {
   readonly #reachedPeerCount: number;
   readonly #upgrade: Upgrade;
   readonly #store: Store;
+  readonly #forest: StartupState['forest'];
   readonly #heldBack: GatedStore | undefined;
   readonly #quorum: QuorumDependencies;
   readonly #core: Core<Strict>;
@@ -179,16 +180,16 @@ export class ClusterNode {
   #wasDialled = false;
 
   /**
-   * Opens the node on `store`, listens for peers and starts dialing them. The caller must call `replica.start`. A
+   * Opens the node on `disk`, listens for peers and starts dialing them. The caller must call `replica.start`. A
    * joining node first waits for the membership log. Rejects if the store is unusable (`StoreError`) or the peer
    * address can't be bound.
    */
-  static async open(machine: World, store: Store, options: NodeOptions): Promise<ClusterNode> {
-    const node = new ClusterNode(await loadStartupState(machine, store, options), store, options);
+  static async open(machine: World, disk: Store, options: NodeOptions): Promise<ClusterNode> {
+    const node = new ClusterNode(await loadStartupState(machine, disk, options), options);
     await node.replica.restoreCounts();
     await node.#core.intentLog.load();
     const { preloader } = node.#core.large;
-    await preloader.recover(store);
+    await preloader.recover(node.#store);
     await node.validator.prepare();
     await node.rebalancer?.prepare();
     if (options.listen !== undefined) await node.#service.listen(options.listen);
@@ -201,7 +202,8 @@ export class ClusterNode {
     return node;
   }
 
-  private constructor(startup: StartupState, store: Store, options: NodeOptions) {
+  private constructor(startup: StartupState, options: NodeOptions) {
+    const { store } = startup;
     const { world, hybridClock, membership, identity, keyspaces, forest, recovered, stored, upgrade, heldBack } =
       startup;
     this.#reachedPeerCount = startup.reachedPeerCount;
@@ -229,6 +231,7 @@ export class ClusterNode {
     );
     this.keyspaces = keyspaces;
     this.#store = store;
+    this.#forest = forest;
     this.#world = world;
     const [secret] = options.secrets();
     this.#keys = new ClusterKeys(
@@ -381,6 +384,11 @@ export class ClusterNode {
     this.#core.decodeProgram = decode;
   }
 
+  /** Whether no node runs an earlier release. */
+  get isUpgraded(): boolean {
+    return this.#upgrade.hasCommitRecords;
+  }
+
   /** Whether a command on the key runs at a leader, and its outcome can be recovered if the reply is lost. */
   hasReceipts(address: Address): boolean {
     return (
@@ -498,8 +506,12 @@ export class ClusterNode {
     const texts = [this.libraries, this.users, this.configuredUsers, this.following, this.#keys];
     await Promise.all([this.replica, ...texts, ...this.#tasks].map((part) => part.stop()));
     const saveLoaded = await this.#core.large.preloader.stop();
+    await this.#core.large.dumps.stop();
     await this.replica.close();
-    await this.#identity.close(this.hybridClock.highWatermark, this.replica.countsToSave());
+    await this.#identity.close(
+      this.hybridClock.highWatermark,
+      this.replica.shutdownState(() => this.#forest.save()),
+    );
     await saveLoaded();
   }
 
@@ -532,6 +544,7 @@ export class ClusterNode {
       commands: options.commands,
       oneRowElementsMax: options.smallElementsMax ?? SMALL_ELEMENTS_MAX,
       loadedElementsMax: options.loadedElementsMax ?? Number.POSITIVE_INFINITY,
+      loadedBytesMax: options.loadedBytesMax ?? Number.POSITIVE_INFINITY,
       valueBytesMax: options.valueBytesMax,
       isCache: this.#isEvicting,
       features: upgrade,

@@ -66,8 +66,9 @@ export interface NodeOptions {
   readonly smallElementsMax?: number;
   /** Overrides of `THRESHOLDS`. */
   readonly thresholds?: Partial<Thresholds> | undefined;
-  /** Maximum elements of large collections loaded in memory. Unlimited by default. */
+  /** Maximum elements and bytes of large collections loaded in memory. Unlimited by default. */
   readonly loadedElementsMax?: number;
+  readonly loadedBytesMax?: number;
   /** Set if the cluster can be linked to other sites. */
   readonly site?: SiteOptions | undefined;
   /** Rate limits for background work. */

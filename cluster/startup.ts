@@ -23,11 +23,13 @@ import { loadDatabases } from './replicated-config/databases/database-row.js';
 import type { NodeId } from './ring/ring.js';
 import { loadSiteState } from './sites/registry.js';
 import { type SiteState, UNLINKED } from './sites/site-state.js';
+import { decodeShutdownState } from './storage/counts/shutdown-state.js';
 import { loadCounters, startAfter } from './storage/disk/counter-watermark.js';
 import { GatedStore } from './storage/disk/gated-store.js';
 import { Identity } from './storage/disk/identity.js';
 import { recoverJournal } from './storage/journal/journal-recovery.js';
 import type { RecoveredRows } from './storage/journal/recovered-rows.js';
+import { TombstoneStore } from './storage/replica/tombstone-store.js';
 import { loadStrictRows, type StrictRows } from './strict/disk.js';
 import { removeSavedTrees } from './upgrade/legacy-cleanup.js';
 import { Upgrade } from './upgrade/upgrade.js';
@@ -37,6 +39,7 @@ import type { WireOptions } from './wire/wire-options.js';
 
 export interface StartupState {
   readonly world: World & { readonly clock: WallClock };
+  readonly store: Store;
   readonly hybridClock: HybridClock;
   /** How many peers have answered during startup. */
   readonly reachedPeerCount: number;
@@ -62,8 +65,9 @@ export interface StartupState {
 type WireAs = (id: NodeId) => WireOptions;
 
 /** A joining node waits here for the membership log. Rejects with `StoreError`. */
-export async function loadStartupState(machine: World, store: Store, options: NodeOptions): Promise<StartupState> {
-  const upgrade = await Upgrade.open(store, machine.log, options.protocolVersionMax);
+export async function loadStartupState(machine: World, disk: Store, options: NodeOptions): Promise<StartupState> {
+  const upgrade = await Upgrade.open(disk, machine.log, options.protocolVersionMax);
+  const store = new TombstoneStore(disk, () => upgrade.hasLatestFormat);
   const contacted = new Set<NodeId>();
   const { partitionCount } = 'founders' in options.membership ? options.membership : options.membership.ring();
   const patterns = await openPatterns(machine, store, options, partitionCount);
@@ -100,6 +104,7 @@ export async function loadStartupState(machine: World, store: Store, options: No
   ]);
   const keyspaces = new Keyspaces(options.keyspaces);
   const forest = new MerkleForest(partitionCount, keyspaces);
+  if (identity.shutdownState !== undefined) forest.restore(decodeShutdownState(identity.shutdownState).trees);
   await removeSavedTrees(store);
   if (mayQuarantine) await resetIncomingTransfers(store, world.log);
   const [strict, strictRules, keys] = await Promise.all([
@@ -122,6 +127,7 @@ export async function loadStartupState(machine: World, store: Store, options: No
   const heldBack = mayQuarantine ? new GatedStore(store) : undefined;
   return {
     world,
+    store,
     hybridClock,
     reachedPeerCount: Math.max(reachedPeerCount, contacted.size),
     membership,

@@ -22,6 +22,12 @@ export interface Thresholds {
   readonly comparedWithAllBelow: number;
   /** Approximate bytes per request when a node that is not a replica fetches rows from the leader. */
   readonly fetchBytes: number;
+  /** Loaded collections may take this much memory even if `maxmemory` is small, and one may grow to half of it. */
+  readonly loadedBytesMin: number;
+  /** The fraction of `maxmemory` that they may take. */
+  readonly loadedShare: number;
+  /** A piece of a dump ends after this many rows. */
+  readonly dumpRowsMax: number;
   /** Maximum size of a key's object that is sent back to the origin node with the reply to a forwarded command. */
   readonly replyObjectBytesMax: number;
 }
@@ -39,5 +45,8 @@ export const THRESHOLDS: Thresholds = {
   smallBytesMax: 16 * 1024,
   comparedWithAllBelow: 10_000,
   fetchBytes: 256 * 1024,
+  loadedBytesMin: 8 * 2 ** 20,
+  loadedShare: 0.5,
+  dumpRowsMax: 8_192,
   replyObjectBytesMax: 4 * 1024,
 };

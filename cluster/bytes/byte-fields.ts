@@ -187,6 +187,11 @@ export class FieldReader {
     return this.raw(Math.max(0, this.#end - this.#at - count));
   }
 
+  /** The bytes that have not been read. */
+  rest(): Buffer {
+    return this.raw(this.#bytes.length - this.#at);
+  }
+
   isAtEnd(): boolean {
     return this.#at === this.#end;
   }

@@ -25,25 +25,46 @@ export interface KeyState {
   readonly nowMs: number;
 }
 
-/**
- * The unloaded part of a collection, with `count` elements. For a list or stream, all names outside [from, to) are
- * loaded.
- */
-export interface Gap {
+/** Sorts after every element name. */
+export const AFTER_ALL = '\u0100';
+
+/** The names in [from, to), of which a list or stream may lack elements. */
+export interface GapRange {
   readonly from: string;
   readonly to: string;
-  readonly count: number;
+  /** How many unloaded elements the earlier ranges have, if that is known. */
+  readonly before: number | undefined;
 }
 
-/** Which end of the gap (the unloaded middle of a list or stream) to load. */
-export type Side = 'front' | 'back' | 'both';
+/** The `count` unloaded elements of a collection. `ranges` is sorted, and empty unless it is a list or stream. */
+export interface Gap {
+  readonly count: number;
+  readonly ranges: readonly GapRange[];
+}
+
+/** Reads the entries of a stream backwards, and keeps only its conclusion. */
+export interface Search {
+  visit(element: Element): void;
+  /** `upTo` is above every element that has not been visited. */
+  isDone(upTo: string): boolean;
+  end(): void;
+}
+
+/** What a command needs of the unloaded part of a list or stream. */
+export type GapNeed =
+  /** The elements from `name` on, or those before it. About `skip` of the nearest may stay unloaded. */
+  | { readonly kind: 'gap'; readonly name: string; readonly isReverse: boolean; readonly skip: number }
+  /** The elements of these names, if they exist. */
+  | { readonly kind: 'entries'; readonly names: readonly string[] }
+  /** A search of the elements before `name`. `begin` is called after the rollback, and returns undefined if none is needed. */
+  | { readonly kind: 'search'; readonly name: string; begin(): Search | undefined };
 
 /**
- * Thrown when a command accesses the unloaded middle of a list or stream. The command is rolled back, and rerun after
- * more elements are loaded.
+ * Thrown when a command accesses unloaded elements of a list or stream. The command is rolled back, and rerun after
+ * they are loaded.
  */
 export class NotLoaded extends Error {
-  constructor(readonly side: Side) {
+  constructor(readonly need: GapNeed) {
     super('elements of a collection are not loaded');
   }
 }
@@ -64,19 +85,25 @@ export interface DataType<T = unknown> {
    */
   readonly canDecode?: ((element: Element) => boolean) | undefined;
   size?(value: T): number;
+  /** The approximate memory of the loaded elements. */
+  bytes?(value: T): number;
+  /** The part of `bytes` that every load has. */
+  fixedBytes?(value: T): number;
   /** Iterates over the elements in the type's natural order. */
   each?(value: T): Iterable<Element>;
   /** Adds elements from another key as new writes. */
   copy?(value: T, elements: readonly Element[]): void;
   /** Returns the elements renamed as `copy` would store them, or undefined if their names would not change. */
   named?(value: T, elements: Iterable<Element>): Iterable<Element> | undefined;
-  /** Sets elements without logging them. Used to load elements and to roll back writes. */
-  applyChanges?(value: T, changes: ElementChanges): void;
+  /** Sets elements without logging them. Unless `areNew`, they are being loaded, or restored by a rollback. */
+  applyChanges?(value: T, changes: ElementChanges, areNew: boolean): void;
   /**
-   * Sets the unloaded range. Lists and streams throw `NotLoaded` on access to it; other types only add its count to
+   * Sets the unloaded part. Lists and streams throw `NotLoaded` on access to it; other types only add its count to
    * their size.
    */
   setGap?(value: T, gap: Gap | undefined): void;
+  /** Returns a function that passes the results of searches on to a fresh load of the same, unchanged collection. */
+  findings?(value: T): ((next: unknown) => void) | undefined;
   /** The off-heap form of a hash, a set or a sorted set. */
   packed?(value: T): PackedElements | undefined;
 }

@@ -21,7 +21,7 @@ import {
 import { COLLECTION } from '../versioning/kinds.js';
 import type { VersionVector } from '../versioning/object.js';
 import { observeDot } from '../versioning/object.js';
-import { RUN_BYTES_MAX, RUN_ELEMENT_BYTES, UNPACKED_RUNS_MAX } from './limits.js';
+import { RUN_BYTES_MAX, RUN_ELEMENT_BYTES, RUN_MS_MAX, UNPACKED_RUNS_MAX } from './limits.js';
 import { UNPACKED_MAX } from './packed/packed-elements.js';
 import { PackedMap, type Packing } from './packed/packed-map.js';
 
@@ -44,6 +44,7 @@ interface Run {
 const OWN_ROW = '';
 const EMPTY = Buffer.alloc(0);
 const SHARED_MAX = 255;
+const TIME_BYTES = 8;
 
 /**
  * A row's name resembles its elements' names, so it is stored as the length of the common prefix plus the remaining
@@ -51,6 +52,7 @@ const SHARED_MAX = 255;
  */
 const ROW_NAMES: Packing<string> = {
   unpackedMax: UNPACKED_MAX,
+  unpackedBytes: 64,
   pack(row, name) {
     if (row === OWN_ROW) return EMPTY;
     let shared = 0;
@@ -66,6 +68,7 @@ const ROW_NAMES: Packing<string> = {
 const RUNS: Packing<Run> = {
   unpackedMax: UNPACKED_RUNS_MAX,
   keepsRecent: true,
+  unpackedBytes: 2 * RUN_BYTES_MAX,
   // The element encoding is the same for all types, so 'list' also works for streams.
   pack: ({ elements, clock, bytes }) => bytes ?? encodeCollection({ type: 'list', clock, elements }),
   unpack(bytes) {
@@ -94,6 +97,10 @@ export class ElementRuns {
   /** The number of elements. */
   get size(): number {
     return this.#rows.size;
+  }
+
+  get bytes(): number {
+    return this.#rows.bytes + this.#runs.bytes;
   }
 
   /** Registers a loaded row. */
@@ -214,6 +221,14 @@ function areNeighbours(a: Element, b: Element): boolean {
   return distance <= 1;
 }
 
+/** Whether two stream entries are close in time. A reader must look as far back as the longest run reaches. */
+function areContemporary(a: Element, b: Element): boolean {
+  let distance = 0;
+  for (let at = STREAM_ENTRY.length; at < STREAM_ENTRY.length + TIME_BYTES; at++)
+    distance = distance * 256 + (b.name.charCodeAt(at) - a.name.charCodeAt(at));
+  return distance <= RUN_MS_MAX;
+}
+
 /** Groups new elements into runs, one per row. */
 export function groupIntoRuns(type: CollectionType, elements: Element[]): Element[][] {
   // A stream's metadata is rewritten often, so only its entries share rows.
@@ -223,8 +238,10 @@ export function groupIntoRuns(type: CollectionType, elements: Element[]): Elemen
   for (const element of sortedByName(elements)) {
     const more = mayJoin(element) ? RUN_ELEMENT_BYTES + element.name.length + element.value.length : RUN_BYTES_MAX;
     bytes += more;
-    const before = groups.at(-1)?.at(-1);
-    if (bytes > RUN_BYTES_MAX || (type === 'list' && before !== undefined && !areNeighbours(before, element))) {
+    const group = groups.at(-1);
+    const isNear = (run: Element[]): boolean =>
+      type === 'list' ? areNeighbours(run[run.length - 1], element) : areContemporary(run[0], element);
+    if (bytes > RUN_BYTES_MAX || (group !== undefined && !isNear(group))) {
       groups.push([]);
       bytes = more;
     }

@@ -2,17 +2,39 @@
 
 import assert from 'node:assert/strict';
 import type { Random } from '../ports/random.js';
-import type { CollectionType } from '../versioning/collection.js';
-import type { DataType, Side } from './data-type.js';
+import type { CollectionType, Element } from '../versioning/collection.js';
+import type { DataType, GapNeed } from './data-type.js';
 import type { LiveValue } from './live-value.js';
 import type { DotSource } from './rollback-log.js';
 
 /** Cursors of name-ordered scans lie in [NAME_CURSOR_MIN, 2 * NAME_CURSOR_MIN). */
 export const NAME_CURSOR_MIN = 2 ** 48;
 
+export function isNameCursor(cursor: number): boolean {
+  return cursor >= NAME_CURSOR_MIN && cursor < 2 * NAME_CURSOR_MIN;
+}
+
 export interface ScanRequest {
   readonly cursor: number;
   readonly count: number;
+}
+
+/** Turns the elements of a collection into pieces of a response. It sees them twice, in name order. */
+export interface DumpEncoder {
+  survey(elements: readonly Element[]): void;
+  encode(elements: readonly Element[]): void;
+  /** Returns what was encoded since the last call. */
+  take(isLast: boolean): Buffer;
+}
+
+export const DUMP_ID_BYTES = 8;
+
+/** One piece of a dump (`collection-dumps.ts`). The first has number 0. Later ones have the `id` that `begin` was given. */
+export interface DumpNeed {
+  readonly kind: 'dump';
+  readonly id: string;
+  readonly number: number;
+  begin(type: CollectionType, nowMs: number, id: string): DumpEncoder | undefined;
 }
 
 /** Which part of a many-row collection must be in memory. */
@@ -31,8 +53,8 @@ export type Need =
   | { readonly kind: 'sample' }
   /** The command may access any element. A list or stream may still have an unloaded middle (the gap). */
   | { readonly kind: 'any' }
-  /** More elements from one end of the unloaded middle of a list or stream. */
-  | { readonly kind: 'gap'; readonly side: Side }
+  | GapNeed
+  | DumpNeed
   | { readonly kind: 'all' };
 
 /** A long computation. It yields now and then, so that other requests can run. */
@@ -44,6 +66,12 @@ export function runToCompletion<T>(work: Work<T>): T {
     const { done, value } = work.next();
     if (done === true) return value;
   }
+}
+
+/** `bytes` is empty if the dump is not possible here, or has been dropped. */
+export interface DumpPiece {
+  readonly number: number;
+  readonly bytes: Buffer;
 }
 
 export interface KeyContext extends DotSource {
@@ -58,6 +86,8 @@ export interface KeyContext extends DotSource {
   readonly isManyRows: boolean;
   /** The checksum of its rows before this batch, if they have been counted. */
   readonly rowChecksum?: number | undefined;
+  /** The pieces that the batch has read, by `DumpNeed.id`. */
+  readonly pieces?: ReadonlyMap<string, DumpPiece> | undefined;
 }
 
 export interface KeyCommand {

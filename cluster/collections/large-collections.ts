@@ -7,27 +7,29 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
 import type { ChangedRows } from '../storage/counts/changed-rows.js';
 import type { Summary } from '../storage/counts/tally.js';
+import type { Element as StoredRow } from '../storage/replica/elements.js';
 import { DISK_FULL } from '../storage/replica/replica.js';
-import type { ObjectBytes } from '../versioning/codec.js';
 import { collectionTypeOf } from '../versioning/collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
 import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
+import { CollectionDumps } from './collection-dumps.js';
 import type { KeyState } from './data-type.js';
 import type { Need } from './key-command.js';
-import { dataTypeOf } from './key-command.js';
+import { dataTypeOf, isNameCursor } from './key-command.js';
 import { hideByHeader } from './key-state.js';
 import {
   APPLIED_PER_STEP,
   BY_NAME_FACTOR,
-  CHEAP_ELEMENTS_MAX,
-  FULL_SHARE,
   GROWN_KEPT_MAX,
   HUGE_SHARE,
+  LOAD_BATCH_SIZE,
+  LOADS_BY_NAME_MAX,
+  PARTIAL_LOAD_FACTOR,
   SAMPLE_ROWS,
-  SINGLE_SCAN_MAX,
   SYNC_TRIES_MAX,
 } from './limits.js';
+import { LoadPolicy } from './load-policy.js';
 import type { CollectionOptions } from './many-rows.js';
 import { ManyRows } from './many-rows.js';
 import { ManyRowsCache } from './many-rows-cache.js';
@@ -36,8 +38,8 @@ import type { Preloading } from './preloading.js';
 import { isSameSummary, ReplicaSync } from './replica-sync.js';
 import type { DotSource } from './rollback-log.js';
 import { NO_DOTS } from './rollback-log.js';
-import type { LoaderOptions } from './row-loader.js';
-import { isCounted, TOO_MANY } from './row-loader.js';
+import { isCounted } from './row-loader.js';
+import { type LoaderOptions, TOO_MANY } from './row-reader.js';
 import type { RowSource } from './row-source.js';
 import { LocalRows, loadRows, storeFailure } from './row-source.js';
 import { ScansByName } from './scans-by-name.js';
@@ -75,10 +77,17 @@ export class LargeCollections<P extends Preloading = Preloading> {
   readonly sync: ReplicaSync;
   readonly cache: ManyRowsCache;
   readonly preloader: P;
+  readonly dumps: CollectionDumps;
   /** Deleted collections whose rows the sweep removes first, by address name and oldest first. */
   readonly pendingSweeps = new Map<string, Address>();
   readonly #quorum: QuorumDependencies;
   readonly #scans: ScansByName;
+  readonly #policy: LoadPolicy;
+  /** What is kept of a collection that was unloaded for its size, until its next load. */
+  readonly #findings = new Map<
+    string,
+    { readonly changed: ChangedRows; readonly header: Buffer; pass(to: unknown): void }
+  >();
   /**
    * Row names of collections that were just converted to many rows. Loading by name avoids scanning rows left by
    * deleted collections.
@@ -92,7 +101,9 @@ export class LargeCollections<P extends Preloading = Preloading> {
     this.#quorum = quorum;
     this.options = options;
     this.sync = new ReplicaSync(quorum);
-    this.cache = new ManyRowsCache(replica, world.clock, options.loadedElementsMax);
+    this.cache = new ManyRowsCache(quorum, options);
+    this.#policy = new LoadPolicy(replica, this.cache);
+    this.dumps = new CollectionDumps(quorum, options);
     this.preloader = makePreloader(this);
     this.#scans = new ScansByName(replica, world.random);
   }
@@ -107,10 +118,17 @@ export class LargeCollections<P extends Preloading = Preloading> {
     pause: LoaderOptions['pause'] = () => endOfTick(this.#quorum.world.timers),
     changed?: ChangedRows,
   ): ManyRows {
-    const { commands, loadedElementsMax: elementsMax } = this.options;
+    const { commands, loadedElementsMax: elementsMax, loadedBytesMax: bytesMax } = this.options;
     assert(commands !== undefined && held.newest !== undefined, 'a collection cannot be loaded');
     const type = dataTypeOf(commands, decodeHeader(held.newest.value).type);
-    return new ManyRows(type, address, held, leaderRows ?? this.localRows(address), { elementsMax, pause }, changed);
+    return new ManyRows(
+      type,
+      address,
+      held,
+      leaderRows ?? this.localRows(address),
+      { elementsMax, bytesMax, pause },
+      changed,
+    );
   }
 
   /** Decodes a one-row collection. */
@@ -168,6 +186,8 @@ export class LargeCollections<P extends Preloading = Preloading> {
   /** Called periodically. */
   prune(): void {
     this.cache.prune();
+    this.dumps.prune();
+    this.#findings.clear();
     this.preloader.note();
   }
 
@@ -182,13 +202,17 @@ export class LargeCollections<P extends Preloading = Preloading> {
     if (cached !== undefined) {
       if (cached.isInUse || !cached.belongsTo(held, elements) || !this.#isVerified(key)) return undefined;
       const state = cached.refresh(held.nowMs);
-      if (state === 'lost') this.cache.remove(address);
-      return state === 'current' ? this.#use(key, cached) : undefined;
+      if (state === 'current' && !this.cache.isOversized(cached)) return this.#use(key, cached);
+      if (state === 'current') this.#keepFindings(cached);
+      if (state !== 'more') this.cache.remove(address);
+      return undefined;
     }
     const summary = this.verifiedSummary(key);
     if (summary === undefined || this.preloader.isRestoring(address)) return undefined;
-    const rows = this.#trackChanges(this.create(key));
-    return this.#loadGrown(rows, summary) || rows.loader.beginByName(summary.count) ? this.#use(key, rows) : undefined;
+    const rows = this.create(key);
+    const isReady =
+      this.#loadGrown(rows, summary) || (rows.runs === undefined && this.#policy.beginByName(rows, summary.count));
+    return isReady ? this.#use(key, this.#trackChanges(rows)) : undefined;
   }
 
   /**
@@ -203,7 +227,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const fits = (rows.runs?.size ?? rows.size) <= this.options.loadedElementsMax;
     if (isIntact && fits && rows.isCacheable && this.#quorum.replica.elements.isFollowed(address, rows.changed)) {
       this.cache.put(rows);
-      this.preloader.consider(rows);
+      if (rows.charged > 0) this.preloader.consider(rows);
     } else if (this.cache.get(address) === rows) this.cache.remove(address);
   }
 
@@ -290,7 +314,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const { address, held } = key;
     const summary = await this.verify(key);
     if ('code' in summary) return summary;
-    const isPartial = needs.every((need) => need.kind === 'sample' || this.#canLoadByName(address, need, summary));
+    const isPartial = needs.every((need) => need.kind === 'sample' || this.#canLoadByName(key, need, summary));
     if (!isPartial) await this.preloader.whenLoaded(address);
     const cached = key.leaderRows === undefined ? this.cache.get(address) : undefined;
     if (cached !== undefined && !cached.isInUse) {
@@ -298,8 +322,9 @@ export class LargeCollections<P extends Preloading = Preloading> {
       if ((await this.catchUp(cached, held)) === true) return this.#extended(key, cached, needs);
       this.cache.remove(address);
     }
-    const rows = this.#trackChanges(this.create(key));
-    const { loader } = rows;
+    const rows = this.create(key);
+    const passFindings = this.#takeFindings(rows);
+    const { loader } = this.#trackChanges(rows);
     if (this.#loadGrown(rows, summary)) return rows;
     // Small collections are not sampled, because `OBJECT ENCODING` needs the exact count near its thresholds.
     const isSampled = summary.count > Math.max(2 * this.options.oneRowElementsMax, SAMPLE_ROWS);
@@ -307,17 +332,45 @@ export class LargeCollections<P extends Preloading = Preloading> {
       const hasSample = await loader.loadSample(summary.count);
       if (hasSample !== false) return hasSample === true ? rows : hasSample;
     }
-    if (isPartial && loader.beginByName(summary.count)) return this.#extended(key, rows, needs);
+    if (isPartial && rows.runs === undefined && this.#policy.beginByName(rows, summary.count))
+      return this.#extended(key, rows, needs);
     const ends = needs.some(({ kind }) => kind === 'all') ? undefined : loader.loadEnds();
     const failure = await (ends ?? this.#loadAll(rows, summary.count));
     if (failure !== undefined || !rows.source.isLocal) return failure ?? rows;
     if (ends !== undefined && rows.changed.size > 0) return KEEPS_CHANGING;
+    if (ends !== undefined) passFindings?.(rows.value);
+    if (ends !== undefined) rows.noteNeed(rows.bytes);
     return (await this.catchUp(rows, held)) === true ? rows : KEEPS_CHANGING;
   }
 
-  #canLoadByName(address: Address, need: Need, { count }: Summary): boolean {
-    if (need.kind === 'scan') return count > SINGLE_SCAN_MAX && this.#scans.canServe(address, need);
-    return need.kind === 'names' && need.names.length * BY_NAME_FACTOR < count;
+  #canLoadByName({ address, remoteLeader }: LargeKey, need: Need, { count }: Summary): boolean {
+    if (need.kind !== 'scan') return need.kind === 'names' && need.names.length * BY_NAME_FACTOR < count;
+    if (!this.#fits(address, count)) return true;
+    const isHuge = this.#quorum.replica.elements.bytesOf(address) > this.cache.collectionBytesMax;
+    if (!isHuge)
+      return count >= this.options.oneRowElementsMax * PARTIAL_LOAD_FACTOR && this.#scans.canServe(address, need);
+    // Any node can continue a scan in the stateless order. If other nodes restarted it by name too, it might never end.
+    return remoteLeader === undefined
+      ? need.cursor === 0 || isNameCursor(need.cursor)
+      : this.#scans.canServe(address, need);
+  }
+
+  #fits(address: Address, count: number): boolean {
+    const { loadedElementsMax, loadedBytesMax } = this.options;
+    return count <= loadedElementsMax && this.#quorum.replica.elements.bytesOf(address) <= loadedBytesMax;
+  }
+
+  #keepFindings({ address, changed, headerValue, type, value }: ManyRows): void {
+    const pass = type.findings?.(value);
+    if (pass !== undefined) this.#findings.set(address.name, { changed, header: headerValue, pass });
+  }
+
+  /** Returns undefined unless the collection is as it was. Call before tracking its changes anew. */
+  #takeFindings({ address, headerValue }: ManyRows): ((to: unknown) => void) | undefined {
+    const kept = this.#findings.get(address.name);
+    this.#findings.delete(address.name);
+    const isSame = kept?.changed.size === 0 && kept.header.equals(headerValue);
+    return isSame && this.#quorum.replica.elements.isFollowed(address, kept.changed) ? kept.pass : undefined;
   }
 
   async #extended(key: LargeKey, rows: ManyRows, needs: readonly Need[]): Promise<ManyRows | Failure> {
@@ -334,14 +387,18 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const summary = { count: loader.unloadedCount, sum: 0 };
     const isByName = (need: Need): boolean =>
       rows.onlyServes === undefined
-        ? this.#canLoadByName(address, need, summary) && (need.kind === 'names' || source.isLocal)
+        ? this.#canLoadByName(key, need, summary) && (need.kind === 'names' || source.isLocal)
         : need.kind === 'names' && need.names.length > 0;
-    if (needs.every(isByName)) {
+    // A script is rerun after each load, so one that loops over the elements is better off with all of them.
+    const loads = ++rows.loadsByName;
+    const isLooping =
+      loads > LOADS_BY_NAME_MAX && (rows.scans !== undefined || summary.count <= loads * LOAD_BATCH_SIZE);
+    if (needs.every(isByName) && !(isLooping && rows.onlyServes === undefined && this.#fits(address, summary.count))) {
       const scans = needs.filter((need) => need.kind === 'scan');
       const scanned = await this.#scans.read(address, scans).catch(storeFailure);
-      if (scanned !== undefined && 'code' in scanned) return scanned;
-      if (scanned !== undefined && scans.length > 0) rows.scans = new Map([...(rows.scans ?? []), ...scanned.steps]);
-      if (scanned !== undefined) return this.#loadNamed(rows, [...namesIn(needs), ...scanned.names]);
+      if ('code' in scanned) return scanned;
+      if (scans.length > 0) rows.scans = new Map([...(rows.scans ?? []), ...scanned.steps]);
+      return this.#loadNamed(rows, [...namesIn(needs), ...scanned.names]);
     }
     if (rows.onlyServes === undefined) return this.#loadAll(rows, loader.unloadedCount);
     // Syncing may change the count that the batch relied on, so the batch must be retried.
@@ -362,25 +419,29 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const { address, changed, loader, source } = rows;
     const wasUnloaded = loader.unloadedPredicate();
     for (const need of needs) {
-      if (need.kind !== 'gap' && need.kind !== 'all') continue;
-      const count = need.kind === 'all' ? Number.POSITIVE_INFINITY : rows.nextGapLoad();
-      if (count >= CHEAP_ELEMENTS_MAX) this.cache.evictFor(Math.min(count, loader.unloadedCount));
-      const failure = await loader.loadMore(need.kind === 'all' ? 'front' : need.side, count);
+      const isPart = need.kind === 'gap' || need.kind === 'entries' || need.kind === 'search';
+      if (rows.isComplete || !(isPart || need.kind === 'all')) continue;
+      const failure = await (isPart ? loader.loadMore(need) : this.#loadAll(rows, loader.unloadedCount));
       if (failure !== undefined) return failure;
     }
+    rows.noteNeed(rows.bytes - rows.chargedBytes);
     if (!source.isLocal) return undefined;
     const isExact = this.#quorum.replica.elements.isFollowed(address, changed) && ![...changed.names].some(wasUnloaded);
     return isExact ? undefined : KEEPS_CHANGING;
   }
 
   async #loadAll(rows: ManyRows, count: number): Promise<Failure | undefined> {
-    const { loadedElementsMax } = this.options;
-    if (count > loadedElementsMax) return TOO_MANY;
-    const load = (): Promise<Failure | undefined> => {
-      this.cache.evictFor(count);
-      return rows.loader.loadAll();
+    const { loadedElementsMax, loadedBytesMax } = this.options;
+    const bytes = this.#quorum.replica.elements.bytesOf(rows.address);
+    if (!this.#fits(rows.address, count)) return TOO_MANY;
+    const load = async (): Promise<Failure | undefined> => {
+      this.cache.evictFor(count, bytes, rows);
+      const failure = await rows.loader.loadAll();
+      rows.noteNeed(rows.bytes);
+      this.#policy.noteLoaded(rows);
+      return failure;
     };
-    if (count <= loadedElementsMax * HUGE_SHARE) return load();
+    if (count <= loadedElementsMax * HUGE_SHARE && bytes <= loadedBytesMax * HUGE_SHARE) return load();
     const loading = this.#hugeLoads.then(load);
     this.#hugeLoads = loading.catch(() => undefined);
     return loading;
@@ -417,13 +478,13 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const names = this.#grown.get(address.name);
     if (names === undefined) return false;
     this.#grown.delete(address.name);
-    const objects: [string, ObjectBytes][] = [];
+    const objects: StoredRow[] = [];
     for (const name of names) {
       const object = source.peek(address.element(name));
-      if (object && isCounted(object, header)) objects.push([name, Buffer.from(object)]);
+      if (object && isCounted(object, header)) objects.push({ name, object: Buffer.from(object) });
     }
     if (objects.length !== count) return false;
-    loader.add(objects.sort(([a], [b]) => (a < b ? -1 : 1)));
+    loader.add(objects.sort((a, b) => (a.name < b.name ? -1 : 1)));
     return true;
   }
 
@@ -435,8 +496,6 @@ export class LargeCollections<P extends Preloading = Preloading> {
   #use(key: DotSource, rows: ManyRows): ManyRows {
     rows.isInUse = true;
     rows.log.source = key;
-    const count = rows.runs === undefined ? rows.size : rows.runs.size + rows.loader.unloadedCount;
-    rows.isFull = count > this.options.loadedElementsMax * FULL_SHARE;
     return rows;
   }
 }
@@ -445,9 +504,11 @@ export class LargeCollections<P extends Preloading = Preloading> {
  * Whether to load more into this collection instead of starting over. That is required if it has uncommitted writes.
  * Otherwise a fresh load may be better, because it can use the cache or verify the rows first.
  */
-function isWorthExtending({ log, onlyServes, runs }: ManyRows, needs: readonly Need[]): boolean {
+function isWorthExtending({ log, onlyServes, runs, scans }: ManyRows, needs: readonly Need[]): boolean {
   const isServed = (need: Need): boolean =>
-    need.kind === 'names' && need.names.length > 0 && (need.isLookup || onlyServes !== 'lookups');
+    need.kind === 'scan'
+      ? onlyServes === undefined && scans !== undefined
+      : need.kind === 'names' && need.names.length > 0 && (need.isLookup || onlyServes !== 'lookups');
   return log.length > 0 || runs !== undefined || needs.every(isServed);
 }
 

@@ -5,33 +5,40 @@ import { BULK_ROWS_MIN } from '../storage/replica/limits.js';
 
 /** A collection with more elements is stored as one row per element. */
 export const SMALL_ELEMENTS_MAX = 512;
-/**
- * Large collections idle for `LOADED_IDLE_MS` stay loaded only within this fraction of the node's memory limit. A
- * loaded element takes 40 to 200 bytes plus its value.
- */
-export const LOADED_SHARE_MAX = 0.5;
+/** After this time, a loaded collection that is unused, or larger than its commands need, may be unloaded. */
 export const LOADED_IDLE_MS = 60_000;
+/** Idle collections are unloaded until this fraction of the budget is left in use, which makes room for busy ones. */
+export const IDLE_SHARE_MAX = 0.75;
+/** An upper estimate of a loaded element's memory, without its name and value. */
 export const LOADED_ELEMENT_BYTES = 200;
 /** Collections smaller than this are cheap to reload, so they may be unloaded even if recently used. */
 export const CHEAP_ELEMENTS_MAX = 50_000;
-/** From this multiple of the one-row element limit, a collection is loaded only as far as commands need. */
+/** A collection of at least `bytesMin` that is loaded again this soon after its eviction may stay beyond the budget. */
+export const RELOADED = { bytesMin: 128 * 1024, withinMs: 5_000, trackedMax: 1_000, budgetFactor: 2 } as const;
+/**
+ * Reading elements by name costs about as much per batch as loading this many elements or bytes. A collection is loaded
+ * completely once that has paid for it. `BY_NAME_USES_MAX` collections are tracked.
+ */
+export const BY_NAME_COST = { elements: 128, bytes: 128 * 1024 } as const;
+export const BY_NAME_USES_MAX = 10_000;
+/** From this multiple of the one-row element limit, commands that name their elements never load the others. */
 export const PARTIAL_LOAD_FACTOR = 20;
 /** Elements are loaded by name only if the unloaded elements outnumber the requested ones by this factor. */
 export const BY_NAME_FACTOR = 4;
 /**
- * A partially loaded list or stream starts with `END_SHARE` of the one-row element limit at each end. Each further load
- * is `GAP_LOAD_FACTOR` times larger.
+ * A partially loaded list or stream starts with `END_SHARE` of the one-row element limit at each end, or `END_BYTES`. Each
+ * further load at the same place is `GAP_LOAD_FACTOR` times larger, and so is every load after `SCATTERED_LOADS_PER_LEVEL`.
  */
 export const END_SHARE = 0.25;
+export const END_BYTES = 32 * 1024;
 export const GAP_LOAD_FACTOR = 4;
+export const SCATTERED_LOADS_PER_LEVEL = 64;
+/** Rows in the first page of a search through a stream. */
+export const SEARCH_ROWS_MIN = 4;
 /** Rows read to sample a collection. */
 export const SAMPLE_ROWS = 32;
-/** As in Redis, a scan returns a collection of up to this many elements in one call. */
-export const SINGLE_SCAN_MAX = 128;
-/**
- * A list or stream stops accepting elements at this fraction of `loadedElementsMax`, so that it can still be loaded.
- */
-export const FULL_SHARE = 0.9;
+/** After this many loads by name in one batch, the rest of the collection may be loaded too. */
+export const LOADS_BY_NAME_MAX = 32;
 /** Collections above this fraction of `loadedElementsMax` are loaded one at a time. */
 export const HUGE_SHARE = 0.25;
 /** Maximum attempts to compare a collection with a replica, and the delay between attempts. */
@@ -63,6 +70,8 @@ export const CURSORS_MAX = 10_000;
  */
 export const RUN_BYTES_MAX = 1_800;
 export const RUN_ELEMENT_BYTES = 14;
+/** Maximum difference between the times in the IDs of a run's stream entries. */
+export const RUN_MS_MAX = 32;
 /** Maximum recently written runs that a loaded collection keeps unpacked. */
 export const UNPACKED_RUNS_MAX = 64;
 assert(RUN_BYTES_MAX < JOURNALED_RECORD_MAX);
@@ -77,8 +86,9 @@ assert(GROWTH_ROWS_PER_STEP >= BULK_ROWS_MIN);
 /** Maximum attempts per conversion step, and the delay between attempts. */
 export const GROWTH_TRIES_MAX = 4;
 export const GROWTH_RETRY_MS = 100;
-/** When loading a collection: rows per read, and elements applied before yielding to other requests. */
+/** When loading a collection: rows and bytes per read, and elements applied before yielding to other requests. */
 export const LOAD_BATCH_SIZE = 2_000;
+export const LOAD_BATCH_BYTES = 1024 * 1024;
 export const APPLIED_PER_STEP = 500;
 
 /** Maximum collections that a leader remembers as synced with their replicas. */
@@ -104,3 +114,8 @@ export const CACHED_ROW_COMMITS_MAX = 64;
 
 /** Beyond this many rows, a deletion writes only a clock (`row-removal.ts`). */
 export const REMOVED_ROWS_MAX = SMALL_ELEMENTS_MAX * PARTIAL_LOAD_FACTOR;
+
+/** A piece of a dump ends after this many bytes of rows. A node keeps at most `DUMPS_MAX` dumps, each until it is idle. */
+export const DUMP_PIECE_BYTES = 1024 * 1024;
+export const DUMPS_MAX = 256;
+export const DUMP_IDLE_MS = 60_000;

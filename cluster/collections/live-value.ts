@@ -5,8 +5,6 @@ import type { DataType, ScanStep } from './data-type.js';
 import type { ElementChanges, RollbackLog } from './rollback-log.js';
 
 export abstract class LiveValue {
-  /** Whether a list, a stream or an array is too large for this node's memory to grow further. */
-  isFull = false;
   /** Preloaded steps of name-ordered scans, keyed by cursor. */
   scans: ReadonlyMap<number, ScanStep> | undefined;
   /** Set if only a sample of the elements is loaded. */
@@ -32,13 +30,13 @@ export abstract class LiveValue {
     return this.type.each?.(this.value) ?? [];
   }
 
-  /** Sets elements without recording them in the undo log. */
-  applyChanges(changes: ElementChanges): void {
-    this.type.applyChanges?.(this.value, changes);
+  /** See `DataType.applyChanges`. */
+  applyChanges(changes: ElementChanges, areNew = true): void {
+    this.type.applyChanges?.(this.value, changes, areNew);
   }
 
   /** Undoes all but the first `length` writes in the log. */
   rollback(length: number): void {
-    this.applyChanges(this.log.rollback(length));
+    this.applyChanges(this.log.rollback(length), false);
   }
 }

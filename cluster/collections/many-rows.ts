@@ -18,12 +18,12 @@ import { ElementExpiries } from './element-expiries.js';
 import { elementsIn, writtenSingle } from './element-rows.js';
 import { ElementRuns } from './element-runs.js';
 import type { CommandSet, Need } from './key-command.js';
-import { APPLIED_PER_STEP, BY_NAME_FACTOR, GAP_LOAD_FACTOR } from './limits.js';
+import { APPLIED_PER_STEP, BY_NAME_FACTOR } from './limits.js';
 import { LiveValue } from './live-value.js';
 import type { Drained, ElementChanges } from './rollback-log.js';
 import { NO_DOTS, RollbackLog } from './rollback-log.js';
-import type { LoaderOptions } from './row-loader.js';
 import { RowLoader } from './row-loader.js';
+import type { LoaderOptions } from './row-reader.js';
 import type { RowSource } from './row-source.js';
 
 /**
@@ -63,18 +63,25 @@ export class ManyRows extends LiveValue {
   isInUse = false;
   /** Whether a command, on this node or another, has visited all elements. The collection is then worth preloading. */
   isFullyUsed = false;
+  /** How often the batch has loaded elements by name. */
+  loadsByName = 0;
+  /** Whether the cache had to drop the collection shortly before it was loaded again. */
+  isReloaded = false;
   /** When the cache first saw the collection idle. */
   idleSinceMs: number | undefined;
-  /** The element count that the cache has accounted for this collection. */
+  /** The element count and the bytes that the cache has accounted for this collection. */
   charged = 0;
-  #gapLoads = 0;
+  chargedBytes = 0;
+  /** The most that one batch has needed of the collection recently, and when the cache first saw no such batch. */
+  neededBytes = 0;
+  unneededSinceMs: number | undefined;
 
   constructor(
     type: DataType,
     readonly address: Address,
     held: KeyState,
     readonly source: RowSource,
-    options: Pick<LoaderOptions, 'elementsMax' | 'pause'>,
+    options: Pick<LoaderOptions, 'elementsMax' | 'bytesMax' | 'pause'>,
     /** The rows that have changed at the local replica since they were loaded. */
     readonly changed = new ChangedRows(),
   ) {
@@ -86,6 +93,23 @@ export class ManyRows extends LiveValue {
     this.flushedUpTo = held.flushedUpTo;
     this.runs = ElementRuns.of(this.header.type);
     this.loader = new RowLoader(this, { ...options, nowMs: held.nowMs, flushedUpTo: held.flushedUpTo });
+  }
+
+  /** The approximate memory of what is loaded. */
+  get bytes(): number {
+    return (this.type.bytes?.(this.value) ?? 0) + (this.runs?.bytes ?? 0);
+  }
+
+  /** Call when a command may visit all elements. */
+  noteTraversal(): void {
+    this.isFullyUsed = true;
+    this.noteNeed(Number.POSITIVE_INFINITY);
+  }
+
+  noteNeed(bytes: number): void {
+    if (2 * bytes < this.neededBytes) return;
+    this.neededBytes = Math.max(this.neededBytes, bytes);
+    this.unneededSinceMs = undefined;
   }
 
   /** Whether all elements are loaded. */
@@ -118,11 +142,6 @@ export class ManyRows extends LiveValue {
     return names.every((name) => loader.hasNamed(name)) ? 'yes' : 'guess';
   }
 
-  /** Returns how many elements to load next from the gap. The number quadruples with each miss. */
-  nextGapLoad(): number {
-    return Math.max(1, this.source.elementsPerEnd) * GAP_LOAD_FACTOR ** ++this.#gapLoads;
-  }
-
   /** Whether the collection was loaded under this header, and the replica still reports all changes to its rows. */
   belongsTo({ newest, flushedUpTo }: KeyState, elements: Elements): boolean {
     if (flushedUpTo !== this.flushedUpTo || newest === undefined || !hasSameBytes(newest.value, this.headerValue))
@@ -137,7 +156,7 @@ export class ManyRows extends LiveValue {
    */
   refresh(nowMs: number): 'current' | 'more' | 'lost' {
     const { address, changed, expiries, header, runs, source } = this;
-    this.#gapLoads = 0;
+    this.loader.beginBatch();
     if (expiries.firstMs <= nowMs) for (const name of expiries.popDue(nowMs)) changed.add(name);
     if (changed.size === 0) return 'current';
     const names = this.nextChanged();
@@ -193,6 +212,7 @@ export interface CollectionOptions {
   readonly commands: CommandSet | undefined;
   /** A collection with more elements than this is stored as one row per element. */
   readonly oneRowElementsMax: number;
-  /** How many elements of many-row collections fit in memory. */
+  /** How many elements and bytes of many-row collections fit in the machine's memory. */
   readonly loadedElementsMax: number;
+  readonly loadedBytesMax: number;
 }

@@ -261,11 +261,11 @@ export class ReplicaSync {
       const isLast = theirs.length < NAMES_PER_PAGE;
       const to = isLast ? undefined : `${theirs.at(-1)?.name}\0`;
       const range = { from, ...(to !== undefined && { to }), visibleOnly: true, limit: Number.POSITIVE_INFINITY };
-      const ours = await replica.elements.read(address, range);
+      const ours = await replica.elements.fingerprints(address, range);
       const others = new Map(theirs.map(({ name, fingerprint }) => [name, fingerprint]));
       const differing: string[] = [];
-      for (const { name, object } of ours) {
-        if (others.get(name) !== versionFingerprint(object)) differing.push(name);
+      for (const { name, fingerprint } of ours) {
+        if (others.get(name) !== fingerprint) differing.push(name);
         others.delete(name);
       }
       differing.push(...others.keys());

@@ -7,18 +7,18 @@ import { replicate } from '../quorum/replicate.js';
 import type { Policy, RowPut, RowsToWrite } from '../quorum/row-put.js';
 import type { Address } from '../ring/address.js';
 import type { Extent } from '../storage/counts/collection-counts.js';
-import type { ElementRange, Element as StoredRow } from '../storage/replica/elements.js';
+import { type ElementRange, isCutShort, type Element as StoredRow } from '../storage/replica/elements.js';
 import type { Replica } from '../storage/replica/replica.js';
 import { whenKnown } from '../storage/replica/when-known.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { joinClocks, type VersionVector } from '../versioning/object.js';
-import { END_SHARE, LOAD_BATCH_SIZE, PARTIAL_LOAD_FACTOR } from './limits.js';
+import { END_SHARE, LOAD_BATCH_BYTES, LOAD_BATCH_SIZE, PARTIAL_LOAD_FACTOR } from './limits.js';
 
 /** Methods return failures and never reject. */
 export interface RowSource extends RowsToWrite {
   /** Only rows of the local replica may stay loaded after a batch. */
   readonly isLocal: boolean;
-  /** A collection with fewer elements than this is loaded completely. */
+  /** A collection with this many elements is never loaded completely for commands that name their elements. */
   readonly fullLoadBelow: number;
   /** How many elements are loaded first at each end of a longer list or stream. */
   readonly elementsPerEnd: number;
@@ -103,14 +103,31 @@ export async function forEachVisibleRow(
   visit: (name: string, object: ObjectBytes) => Failure | undefined,
   withAbsent = false,
 ): Promise<Failure | undefined> {
-  for (let from = ''; ; ) {
-    const rows = await source.read({ from, limit: LOAD_BATCH_SIZE, visibleOnly: true, withAbsent });
+  for await (const rows of pagesIn(source, { visibleOnly: true, withAbsent })) {
     if ('code' in rows) return rows;
     for (const { name, object } of rows) {
       const failure = visit(name, object);
       if (failure !== undefined) return failure;
     }
-    if (rows.length < LOAD_BATCH_SIZE) return undefined;
-    from = `${rows[rows.length - 1].name}\0`;
   }
+  return undefined;
+}
+
+/** Yields the rows of a range in pages of bounded size. With `firstLimit`, the pages start small. A failure is the last. */
+export async function* pagesIn(
+  source: RowSource,
+  range: Omit<ElementRange, 'limit' | 'bytesMax'>,
+  firstLimit = LOAD_BATCH_SIZE,
+): AsyncGenerator<StoredRow[] | Failure, void> {
+  for (let page: ElementRange = { ...range, limit: firstLimit, bytesMax: LOAD_BATCH_BYTES }; ; ) {
+    const rows = await source.read(page);
+    yield rows;
+    if ('code' in rows || !isCutShort(rows, page)) return;
+    page = { ...rangeAfter(page, rows[rows.length - 1].name), limit: Math.min(LOAD_BATCH_SIZE, 2 * page.limit) };
+  }
+}
+
+/** What is left of a range once the row `last` has been read. */
+export function rangeAfter(range: ElementRange, last: string): ElementRange {
+  return { ...range, ...(range.isReverse === true ? { to: last } : { from: `${last}\0` }) };
 }

@@ -1,7 +1,7 @@
 /**
  * Scans an unloaded collection in row order, so that each step reads only the rows that it returns. A name does not fit
- * in a cursor, so the leader stores each scan's position. A node that does not know a cursor restarts the scan in the
- * stateless order (`server/datatypes/element-map.ts`).
+ * in a cursor, so the leader stores each scan's position. A node that does not know a cursor restarts the scan, in the
+ * stateless order (`server/datatypes/element-map.ts`) unless the collection is too large to load for that.
  */
 
 import type { Random } from '../ports/random.js';
@@ -30,28 +30,29 @@ export class ScansByName {
     private readonly random: Random,
   ) {}
 
-  /** Whether `read` can serve this scan request. */
+  /** Whether `read` can serve this scan request in full, and without a restart. */
   canServe({ name }: Address, { cursor, count }: ScanRequest): boolean {
     if (count > LOAD_BATCH_SIZE) return false;
     return cursor === 0 || this.#positions.get(cursor)?.owner === name;
   }
 
   /**
-   * Reads the next step of each scan. Returns the steps by cursor and their element names, or undefined if a cursor has
-   * been evicted. Rejects with `StoreError`.
+   * Reads the next step of each scan. Returns the steps by cursor and their element names.
+   * Rejects with `StoreError`.
    */
   async read(
     address: Address,
     scans: readonly ScanRequest[],
-  ): Promise<{ steps: Map<number, ScanStep>; names: string[] } | undefined> {
+  ): Promise<{ steps: Map<number, ScanStep>; names: string[] }> {
     const steps = new Map<number, ScanStep>();
     const names: string[] = [];
-    for (const { cursor, count } of scans) {
-      const position = this.#positions.get(cursor);
+    for (const scan of scans) {
+      const [cursor, count] = [scan.cursor, Math.min(scan.count, LOAD_BATCH_SIZE)];
+      const known = this.#positions.get(cursor);
+      const position = known?.owner === address.name ? known : undefined;
       if (steps.has(cursor)) continue;
-      if (cursor !== 0 && position === undefined) return undefined;
       const from = position?.from ?? '';
-      const rows = await this.replica.elements.read(address, { from, limit: count + 1, visibleOnly: true });
+      const rows = await this.replica.elements.fingerprints(address, { from, limit: count + 1, visibleOnly: true });
       for (const { name } of rows.slice(0, count)) names.push(name);
       const to = rows.at(count)?.name;
       const next = to === undefined ? 0 : NAME_CURSOR_MIN + this.random.bytes(CURSOR_BYTES).readUIntLE(0, CURSOR_BYTES);

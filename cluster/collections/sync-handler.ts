@@ -7,7 +7,7 @@ import type { ReadDependencies } from '../quorum/dependencies.js';
 import { elementName } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { whenKnown } from '../storage/replica/when-known.js';
-import { objectLength, versionFingerprint } from '../versioning/encoded.js';
+import { objectLength } from '../versioning/encoded.js';
 import type { QueryResponder } from '../wire/queries.js';
 import { MISSED_BYTES, MISSED_ROWS, NAMES_PER_PAGE } from './limits.js';
 import type { Preloading } from './preloading.js';
@@ -81,9 +81,8 @@ function serveRows(
       await replica.elements.summary(owner);
       return encode(JOINED_CLOCK, replica.elements.clock(owner));
     }
-    const page = await replica.elements.read(owner, { from: query.from, visibleOnly: true, limit: NAMES_PER_PAGE });
-    const names = page.map(({ name, object }) => ({ name, fingerprint: versionFingerprint(object) }));
-    return encode(NAMES, names);
+    const range = { from: query.from, visibleOnly: true, limit: NAMES_PER_PAGE };
+    return encode(NAMES, await replica.elements.fingerprints(owner, range));
   };
   const loaded = async (failure: Failure | undefined): Promise<void> => {
     if (failure === undefined) hideByLocalHeader(node, owner);

@@ -196,12 +196,16 @@ export class Batch {
     try {
       for (const [slot, all] of needs) {
         if (!slot.isManyRows) continue;
-        const ofElements = all.filter(({ kind }) => kind !== 'clock' && kind !== 'removal');
+        const ofElements = all.filter(({ kind }) => kind !== 'clock' && kind !== 'removal' && kind !== 'dump');
         const loaded = await (ofElements.length === 0
           ? large.completeRowClock(slot)
           : large.load(slot, slot.manyRows, ofElements));
         if (loaded instanceof ManyRows) slot.manyRows = loaded;
         else if (loaded !== undefined) return beforeWriting(loaded);
+        for (const need of all.filter((each) => each.kind === 'dump')) {
+          const bytes = await large.dumps.read(slot, need);
+          slot.pieces = new Map(slot.pieces).set(need.id, { number: need.number, bytes });
+        }
         if (slot.removal !== undefined || !all.some(({ kind }) => kind === 'removal')) continue;
         const removal = await listRemoval(
           slot,

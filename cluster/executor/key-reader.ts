@@ -24,6 +24,7 @@ import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
 import { finalRow } from '../quorum/row-put.js';
 import { backdatedCounter, successorOf } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
+import { isRegular } from '../storage/counts/collection-counts.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import {
   hasHistory,
@@ -214,8 +215,9 @@ export class KeyReader {
     if ('code' in summary) return summary;
     const source = this.large.localRows(address);
     if (sibling === undefined) {
+      const extent = rows === 'asked' ? source.extent(held.flushedUpTo) : undefined;
       const atLeader =
-        rows === 'asked' ? { clock: source.clock(), extent: source.extent(held.flushedUpTo) } : undefined;
+        rows === 'asked' ? { clock: source.clock(), extent: isRegular(extent) ? extent : undefined } : undefined;
       return { ...key, summary, atLeader, ...(this.large.sync.mayLackRows(address) && { mayLackRows: true }) };
     }
     const header = await new Growth(quorum, source, source).absorb(address, decodeHeader(held.newest.value), sibling);

@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict';
 import type { KeyState } from '../collections/data-type.js';
-import type { KeyContext } from '../collections/key-command.js';
+import type { DumpPiece, KeyContext } from '../collections/key-command.js';
 import { keyStateOf, mayHaveRows } from '../collections/key-state.js';
 import type { LargeKey } from '../collections/large-collections.js';
 import type { ManyRows } from '../collections/many-rows.js';
@@ -61,6 +61,7 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   clockAtPeers: VersionVector | undefined;
   /** What a deletion of the many-row collection removes. Set only if the key may be written elsewhere. */
   removal: Removal | undefined;
+  pieces: Map<string, DumpPiece> | undefined;
   /** Whether the hash was found empty, so that a write must also remove its expired fields. */
   removesExpired = false;
   /** Whether jobs ran on this slot speculatively, before the key was locked. */

@@ -217,7 +217,7 @@ export class Tx implements Keys {
     const live = slot && (slot.isManyRows ? this.#manyRows(slot, need) : this.#oneRow(slot, undefined));
     if (slot === undefined || live === undefined || live.isMissing) return undefined;
     if (live instanceof OneRow) slot.oneRow = live;
-    else live.isFullyUsed ||= names === undefined;
+    else if (names === undefined) live.noteTraversal();
     const add = (write: (target: OneRow) => void): void => {
       assert(live instanceof OneRow, 'elements are copied into a many-row collection');
       this.#batch.logWrite(slot, live, live.log.length);
@@ -322,7 +322,7 @@ export class Tx implements Keys {
   #handleGap(slot: Slot, live: LiveValue | undefined, length: number, thrown: unknown): undefined {
     if (!(thrown instanceof NotLoaded)) throw thrown;
     live?.rollback(length);
-    return this.#recordNeed(slot, { kind: 'gap', side: thrown.side }, true);
+    return this.#recordNeed(slot, thrown.need, true);
   }
 
   /**
@@ -363,8 +363,11 @@ export class Tx implements Keys {
     const { manyRows, held } = slot;
     const stored = manyRows?.header.type ?? (held.newest && collectionTypeOf(held.newest.value));
     if (type !== undefined && type.name !== stored) return undefined;
+    const need = type === undefined ? command.need() : undefined;
+    if (need?.kind === 'dump')
+      return slot.pieces?.get(need.id)?.number === need.number ? undefined : this.#recordNeed(slot, need, true);
     const rows = this.#manyRows(slot, command);
-    if (rows !== undefined && command.visitsAll) rows.isFullyUsed = true;
+    if (rows !== undefined && command.visitsAll && rows.runs === undefined) rows.noteTraversal();
     return rows;
   }
 

@@ -12,8 +12,11 @@ export interface StoreRow {
 
 /** Iterates over rows in key order, or in reverse, from a snapshot taken when the scan was opened. */
 export interface StoreScan {
-  /** Returns up to `count` further rows. Fewer than `count` means that this was the end. Rejects with `StoreError`. */
-  next(count: number): Promise<StoreRow[]>;
+  /**
+   * Returns up to `count` further rows. Fewer than `count` means that this was the end. With `bytesMax`, a page of large
+   * values ends at about that size, and only an empty page means the end. Rejects with `StoreError`.
+   */
+  next(count: number, bytesMax?: number): Promise<StoreRow[]>;
   /** Frees the snapshot. Must be called once, also after an error. */
   close(): Promise<void>;
 }
@@ -45,8 +48,11 @@ export interface Store {
    * order. Keys and values are copied during the call.
    */
   write(writes: readonly StoreWrite[], sync: boolean, done: (error: StoreError | undefined) => void): void;
-  /** Opens a scan of the keys in [from, to). A reverse scan stops with an error at corrupt data. */
-  scan(from: Buffer, to: Buffer, isReverse?: boolean): StoreScan;
+  /**
+   * Opens a scan of the keys in [from, to). A reverse scan stops with an error at corrupt data. With `skipsTombstones`, it
+   * may omit records that have no value.
+   */
+  scan(from: Buffer, to: Buffer, isReverse?: boolean, skipsTombstones?: boolean): StoreScan;
   /** Waits for running writes, then closes the store. */
   close(): Promise<void>;
 }

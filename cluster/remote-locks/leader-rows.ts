@@ -20,7 +20,7 @@ import { type Address, elementName } from '../ring/address.js';
 import { FAILURE } from '../routing/forward-message.js';
 import type { Extent } from '../storage/counts/collection-counts.js';
 import type { Summary } from '../storage/counts/tally.js';
-import type { Element, ElementRange } from '../storage/replica/elements.js';
+import { type Element, type ElementRange, isCutShort } from '../storage/replica/elements.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { objectLength } from '../versioning/encoded.js';
 import type { VersionVector } from '../versioning/object.js';
@@ -69,7 +69,7 @@ export class LeaderRows implements RowSource {
         for (const { name, object } of reply.rows) this.#known.set(owner.element(name).name, object);
       }
       const last = reply.rows.at(-1)?.name;
-      if (!reply.hasMore || last === undefined) return all;
+      if (!reply.hasMore || last === undefined || isCutShort(all, fullRange)) return all;
       range = {
         ...range,
         limit: fullRange.limit - all.length,
@@ -177,13 +177,12 @@ async function serveQuery(node: QuorumDependencies, own: LocalRows, query: RowsQ
 }
 
 async function range(own: LocalRows, requested: ElementRange, bytesMax: number): Promise<Buffer | Failure> {
-  const read = await own.read({ ...requested, limit: Math.min(requested.limit, LOAD_BATCH_SIZE) });
+  const page = { ...requested, limit: Math.min(requested.limit, LOAD_BATCH_SIZE), bytesMax };
+  const read = await own.read(page);
   if ('code' in read) return read;
   const rows = fitting(read, bytesOf, bytesMax);
-  return encode(RANGE_ROWS, {
-    rows,
-    hasMore: rows.length < requested.limit && (rows.length < read.length || read.length === LOAD_BATCH_SIZE),
-  });
+  const hasMore = rows.length < requested.limit && (rows.length < read.length || isCutShort(read, page));
+  return encode(RANGE_ROWS, { rows, hasMore });
 }
 
 async function named(

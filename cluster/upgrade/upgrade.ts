@@ -93,6 +93,11 @@ export class Upgrade {
     return this.#storedVersion >= VERSION_SITES;
   }
 
+  /** Whether the directory is marked so that no release before format 11 opens it. */
+  get hasLatestFormat(): boolean {
+    return this.#formatAtStart === DISK_FORMAT || this.#storedVersion >= VERSION_MAX;
+  }
+
   /** Whether every node speaks at least protocol 15. */
   get hasCommitRecords(): boolean {
     return this.#finalizedVersion >= VERSION_MAX;

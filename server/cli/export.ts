@@ -71,8 +71,9 @@ async function exportFile(options: FileOptions, client: NodeClient, warn: (text:
   }
   const unseeded = await unseededFrom(client);
   let ofOtherHomes = 0;
-  const { keys, change } = await writeNewFile(file, async (write, overwriteStart) => {
+  const { keys, change } = await writeNewFile(file, async (write, overwriteStart, truncate) => {
     const keys = new KeyExport(client, write, version, onLoss, fitsVersion ? overwriteStart : undefined);
+    keys.truncate = truncate;
     keys.onOtherHome = (db, name, reason) => {
       ofOtherHomes++;
       report.add(db, name, `this strict key is left out: ${reason}`);

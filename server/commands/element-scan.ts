@@ -3,7 +3,7 @@
  */
 
 import type { ScanStep } from '../../cluster/collections/data-type.js';
-import { NAME_CURSOR_MIN } from '../../cluster/collections/key-command.js';
+import { isNameCursor } from '../../cluster/collections/key-command.js';
 import type { ElementMap, ScanPage } from '../datatypes/element-map.js';
 import type { KeyFunction } from '../datatypes/key-type.js';
 import { INVALID_CURSOR, parseCursor, parseScanOptions } from './arguments/scan-arguments.js';
@@ -81,8 +81,7 @@ export function elementScan<T extends Scanned>(
 function pageOf(open: Scanned, isCompact: boolean, cursor: number, count: number): ScanPage {
   if (isCompact) return { names: [...open.names()], next: 0 };
   // A name-based cursor is meaningful only to the leader that issued it, so restart the scan.
-  const isNameCursor = cursor >= NAME_CURSOR_MIN && cursor < 2 * NAME_CURSOR_MIN;
-  return open.byName.scanAfter(isNameCursor ? 0 : cursor, count);
+  return open.byName.scanAfter(isNameCursor(cursor) ? 0 : cursor, count);
 }
 
 /** Returns the names in a scan step's range, including any that preceding commands added. */

@@ -2,7 +2,7 @@
 
 import { bytesOfText } from '../../cluster/bytes/short-bytes.js';
 import type { DataType } from '../../cluster/collections/data-type.js';
-import { TOO_MANY } from '../../cluster/collections/row-loader.js';
+import { TOO_MANY } from '../../cluster/collections/row-reader.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { ReadDone } from '../../cluster/quorum/get.js';

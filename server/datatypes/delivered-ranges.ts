@@ -8,11 +8,18 @@ export class DeliveredRanges {
   /** Per writer, a flat array of first, last, first, last … The ranges are ascending and never overlap or touch. */
   readonly #ranges = new Map<string, number[]>();
 
-  has(writer: string, number: number): boolean {
+  /** Whether all numbers from `first` to `last` are included. */
+  has(writer: string, first: number, last = first): boolean {
     const ranges = this.#ranges.get(writer);
-    if (ranges === undefined) return false;
-    const at = findRange(ranges, number);
-    return at < ranges.length && (ranges[at] as number) <= number;
+    if (ranges === undefined || last < first) return last < first;
+    const at = findRange(ranges, last);
+    return at < ranges.length && (ranges[at] as number) <= first;
+  }
+
+  copy(): DeliveredRanges {
+    const copy = new DeliveredRanges();
+    for (const [writer, ranges] of this.#ranges) copy.#ranges.set(writer, [...ranges]);
+    return copy;
   }
 
   /** Adds the numbers from `first` to `last`. */

@@ -48,14 +48,21 @@ function* dumpVersioned(type: CollectionType, open: Loaded, version: number, now
   const collection =
     type === 'stream' ? { type, stream: open.collection as Stream } : { type, each: () => open.each() };
   const { pieces, losses } = yield* versionedPayload(collection, version, nowMs);
-  const bits = losses.reduce((sum, loss) => sum | (1 << LOSSES.indexOf(loss)), 0);
-  return [Buffer.of(VERSIONED, bits), ...pieces];
+  return [Buffer.of(VERSIONED, encodeLosses(losses)), ...pieces];
+}
+
+export function encodeLosses(losses: readonly Loss[]): number {
+  return losses.reduce((sum, loss) => sum | (1 << LOSSES.indexOf(loss)), 0);
+}
+
+export function decodeLosses(bits: number): Loss[] {
+  return LOSSES.filter((_loss, index) => (bits >> index) & 1);
 }
 
 /** Decodes a `%` response without copying the payload. Returns undefined for any other response. */
 export function decodeVersioned(response: Buffer): VersionedKey | undefined {
   if (response[0] !== VERSIONED) return undefined;
-  return { payload: response.subarray(2), losses: LOSSES.filter((_loss, index) => (response[1] >> index) & 1) };
+  return { payload: response.subarray(2), losses: decodeLosses(response[1]) };
 }
 
 function* dumpPlain(type: CollectionType, collection: unknown, elements: Iterable<Element>): Work<Buffer[]> {

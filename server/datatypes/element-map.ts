@@ -7,7 +7,7 @@
  */
 
 import { sipHash39 } from '../../cluster/bytes/sip-hash.js';
-import { PackedElements, UNPACKED_MAX } from '../../cluster/collections/packed/packed-elements.js';
+import { PackedElements, UNPACKED_MAX, unpackedBytes } from '../../cluster/collections/packed/packed-elements.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 
 /**
@@ -29,6 +29,7 @@ export interface ScanPage {
 
 export class ElementMap {
   readonly #unpacked = new Map<string, Element>();
+  #unpackedBytes = 0;
   /** Undefined until the collection is first packed. */
   packed: PackedElements | undefined;
 
@@ -42,6 +43,10 @@ export class ElementMap {
 
   get size(): number {
     return this.packed === undefined ? this.#unpacked.size : this.packed.size;
+  }
+
+  get bytes(): number {
+    return this.packed?.bytes ?? this.#unpackedBytes;
   }
 
   has(name: string): boolean {
@@ -59,11 +64,16 @@ export class ElementMap {
   }
 
   put(element: Element): void {
-    if (this.packed !== undefined) this.packed.put(element);
-    else if (this.#unpacked.set(element.name, element).size > UNPACKED_MAX) this.pack();
+    if (this.packed !== undefined) {
+      this.packed.put(element);
+      return;
+    }
+    this.#unpackedBytes += unpackedBytes(element) - unpackedBytes(this.#unpacked.get(element.name));
+    if (this.#unpacked.set(element.name, element).size > UNPACKED_MAX) this.pack();
   }
 
   delete(name: string): void {
+    this.#unpackedBytes -= unpackedBytes(this.#unpacked.get(name));
     (this.packed ?? this.#unpacked).delete(name);
   }
 

@@ -4,15 +4,24 @@ import { getHeapStatistics } from 'node:v8';
 import { FieldReader, FieldWriter, MalformedFields } from '../../cluster/bytes/byte-fields.js';
 import { binaryText } from '../../cluster/bytes/short-bytes.js';
 import type { DataType } from '../../cluster/collections/data-type.js';
-import type { CommandSet, KeyCommand, KeyContext, Need, Work } from '../../cluster/collections/key-command.js';
+import type {
+  CommandRequest,
+  CommandSet,
+  KeyCommand,
+  KeyContext,
+  Need,
+  Work,
+} from '../../cluster/collections/key-command.js';
+import { requestBytes } from '../../cluster/collections/key-command.js';
 import type { LiveValue } from '../../cluster/collections/live-value.js';
-import { TOO_MANY } from '../../cluster/collections/row-loader.js';
+import { TOO_MANY } from '../../cluster/collections/row-reader.js';
 import { WRONG_TYPE } from '../../cluster/updates/update-kind.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import { encodeCollection } from '../../cluster/versioning/collection.js';
 import { ReplyBuffer, type RespVersion } from '../protocol/resp/reply-buffer.js';
 import { BufferPool } from '../protocol/resp/reply-memory.js';
+import { DUMP_PIECE, pieceNeed } from './dump-pieces.js';
 import { dumpLoaded } from './dumped-key.js';
 import {
   CHANGED,
@@ -59,24 +68,21 @@ export function encodeRequest(words: readonly Buffer[], resp: RespVersion): Buff
   return writer.finish();
 }
 
-/** Returns up to `count` words from the start of an encoded request, truncating long ones. */
-export function firstWords(request: Buffer, count: number): string[] {
-  const reader = new FieldReader(request);
+/** Returns up to `count` words from the start of a request, truncating long ones. */
+export function firstWords(request: CommandRequest, count: number): string[] {
+  const shown = (word: Buffer): string => binaryText(word, 0, Math.min(word.length, WORD_SHOWN_MAX));
+  if (request instanceof KeyRequest) return request.args.slice(0, count).map(shown);
+  const reader = new FieldReader(requestBytes(request));
   reader.u8();
-  const length = Math.min(reader.u32(), count);
-  return Array.from({ length }, () => reader.bytes().toString('latin1', 0, WORD_SHOWN_MAX));
+  return Array.from({ length: Math.min(reader.u32(), count) }, () => shown(reader.bytes()));
 }
 
-/** Commands that grow a list, stream or array and need all of its elements. */
-const GROWING_COMMANDS: ReadonlySet<string> = new Set([
-  'lpush',
-  'rpush',
-  'lpushx',
-  'rpushx',
-  'linsert',
-  'xadd',
-  'arinsert',
-]);
+/** Returns the request so that its response includes key facts. A decoded request stays decoded. */
+export function withFacts(request: CommandRequest, requested: number): CommandRequest {
+  return request instanceof KeyRequest
+    ? request.requesting(requested)
+    : requestingFacts(requestBytes(request), requested);
+}
 
 /** Shared scratch buffer for replies. A command that yields keeps the buffer, and a new one is allocated. */
 let replies = new ReplyBuffer(new BufferPool());
@@ -97,7 +103,7 @@ export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
 export class KeyRequest implements KeyCommand {
   constructor(
     private readonly fn: NamedFunction,
-    private readonly args: readonly Buffer[],
+    readonly args: readonly Buffer[],
     private readonly resp: RespVersion,
     private readonly requested: number = REQUESTED.nothing,
   ) {}
@@ -123,6 +129,10 @@ export class KeyRequest implements KeyCommand {
     return this.fn.visitsAll;
   }
 
+  requesting(requested: number): KeyRequest {
+    return new KeyRequest(this.fn, this.args, this.resp, requested);
+  }
+
   need(): Need {
     const { name, scanIn } = this.fn;
     return scanIn === undefined ? elementsNeeded(name, this.args) : { kind: 'scan', ...scanIn(this.args) };
@@ -130,7 +140,6 @@ export class KeyRequest implements KeyCommand {
 
   run(live: LiveValue | undefined, { nowMs, random, position }: KeyContext): Buffer | Work<Buffer> {
     if (live === undefined) return errorReply(WRONG_TYPE);
-    if (live.isFull && GROWING_COMMANDS.has(this.fn.name)) return errorReply(`OOM ${TOO_MANY.reason}`);
     const out = replies;
     const { length } = live.log;
     const wasMissing = this.requested !== REQUESTED.nothing && live.isMissing;
@@ -200,11 +209,17 @@ export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): Com
   };
 }
 
-/** Builds a pseudo-command that inspects a collection of any type: `ALL_ELEMENTS`, `SAMPLE`, `MOMENT` or `CHECKSUM`. */
+/** Builds a pseudo-command that inspects a collection of any type: `ALL_ELEMENTS`, `DUMP_PIECE`, `SAMPLE`, `MOMENT` or `CHECKSUM`. */
 function inspection(name: string, args: readonly Buffer[], bytes: Buffer, includesFacts: boolean): KeyCommand {
   const common = { bytes, argumentCount: args.length, type: undefined, merges: false, visitsAll: false };
   // These responses can end in any byte, so a requested facts byte must always be appended to avoid ambiguity.
   const facts = includesFacts ? [Buffer.of(HAS_FACTS)] : [];
+  if (args[0]?.equals(DUMP_PIECE) === true) {
+    const need = pieceNeed(args);
+    const run = (_live: unknown, { pieces }: KeyContext): Buffer =>
+      Buffer.concat([pieces?.get(need.id)?.bytes ?? EMPTY, ...facts]);
+    return { ...common, need: () => need, run };
+  }
   if (name === ALL_ELEMENTS) {
     return { ...common, need: () => ({ kind: 'any' }), run: (live, { nowMs }) => readAll(live, args, nowMs, facts) };
   }

@@ -45,14 +45,20 @@ export interface KeyFunction<T = unknown> {
 /** A collection loaded into memory for commands to run on. An empty collection is a missing key. */
 export interface LoadedCollection {
   readonly size: number;
+  /** See `DataType.bytes`. */
+  readonly bytes: number;
+  /** See `DataType.fixedBytes`. */
+  readonly fixedBytes?: number;
   /** Returns all elements in the type's natural order. */
   elements(): readonly Element[];
   /** Iterates in the same order as `elements`. */
   each(): Iterable<Element>;
   /** Adds the elements of another key as new writes. */
   copy(elements: readonly Element[]): void;
-  /** Applies element changes made elsewhere, or restores elements on rollback. */
-  applyChanges(changes: ElementChanges): void;
+  /** See `DataType.applyChanges`. */
+  applyChanges(changes: ElementChanges, areNew?: boolean): void;
+  /** See `DataType.findings`. */
+  findings?(): (next: never) => void;
   /** See `DataType.setGap`. */
   setGap?(gap: Gap | undefined): void;
   /** See `DataType.packed`. */
@@ -79,10 +85,13 @@ export function collectionType<T extends LoadedCollection>(
     },
     isMissing: ({ size }) => size === 0,
     size: ({ size }) => size,
+    bytes: ({ bytes }) => bytes,
+    fixedBytes: ({ fixedBytes = 0 }) => fixedBytes,
     each: (open) => open.each(),
     copy: (open, elements) => open.copy(elements),
     named: (open, elements) => open.namedForAppend?.(elements),
-    applyChanges: (open, changes) => open.applyChanges(changes),
+    applyChanges: (open, changes, areNew) => open.applyChanges(changes, areNew),
+    findings: (open) => open.findings?.() as ((next: unknown) => void) | undefined,
     setGap: (open, gap) => open.setGap?.(gap),
     packed: (open) => open.packed?.(),
     close: (open, held, log) => closeCollection(name, open.elements(), held, log),

@@ -27,6 +27,10 @@ export class Keyed implements LoadedCollection {
     this.#log = log;
   }
 
+  get bytes(): number {
+    return this.byName.bytes;
+  }
+
   get size(): number {
     return this.byName.size + this.#unloadedCount;
   }

@@ -19,6 +19,10 @@ export class List implements LoadedCollection {
     this.#log = log;
   }
 
+  get bytes(): number {
+    return this.#elements.bytes;
+  }
+
   get size(): number {
     return this.#elements.size;
   }
@@ -119,7 +123,7 @@ export class List implements LoadedCollection {
   }
 
   setGap(gap: Gap | undefined): void {
-    this.#elements.gap = gap;
+    this.#elements.setGap(gap);
   }
 
   #writer(): number {

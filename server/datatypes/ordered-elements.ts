@@ -3,21 +3,27 @@
  * objects; large ones are packed into buffers.
  */
 import { binarySearch } from '../../cluster/bytes/binary-search.js';
-import { PackedElements, UNPACKED_MAX } from '../../cluster/collections/packed/packed-elements.js';
+import { PackedElements, UNPACKED_MAX, unpackedBytes } from '../../cluster/collections/packed/packed-elements.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 
 export class OrderedElements {
   #unpacked: Element[];
+  #unpackedBytes = 0;
   #packed: PackedElements | undefined;
 
   /** `elements` must be sorted by name. */
   constructor(elements: readonly Element[]) {
     this.#unpacked = [...elements];
+    for (const element of elements) this.#unpackedBytes += unpackedBytes(element);
     this.#packIfLarge();
   }
 
   get size(): number {
     return this.#packed?.size ?? this.#unpacked.length;
+  }
+
+  get bytes(): number {
+    return this.#packed?.bytes ?? this.#unpackedBytes;
   }
 
   /** Returns the element at a zero-based rank. */
@@ -50,6 +56,7 @@ export class OrderedElements {
       packed.order.insert(0, packed.records.add(element));
       return;
     }
+    this.#unpackedBytes += unpackedBytes(element);
     if (rank === this.#unpacked.length) this.#unpacked.push(element);
     else this.#unpacked.splice(rank, 0, element);
     this.#packIfLarge();
@@ -62,13 +69,16 @@ export class OrderedElements {
       return;
     }
     const rank = this.countBefore(element.name);
-    if (this.#unpacked[rank]?.name === element.name) this.#unpacked[rank] = element;
-    else this.insert(rank, element);
+    if (this.#unpacked[rank]?.name === element.name) {
+      this.#unpackedBytes += unpackedBytes(element) - unpackedBytes(this.#unpacked[rank]);
+      this.#unpacked[rank] = element;
+    } else this.insert(rank, element);
   }
 
   remove(rank: number): Element | undefined {
     const element = this.at(rank);
     if (element === undefined) return undefined;
+    this.#unpackedBytes -= unpackedBytes(element);
     if (this.#packed !== undefined) this.#packed.deleteAtCursor(element.name);
     else if (rank === 0) this.#unpacked.shift();
     else this.#unpacked.splice(rank, 1);

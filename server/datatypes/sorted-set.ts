@@ -35,6 +35,10 @@ export class SortedSet implements LoadedCollection {
     this.#log = log;
   }
 
+  get bytes(): number {
+    return this.byName.bytes;
+  }
+
   get size(): number {
     return this.byName.size + this.#unloadedCount;
   }

@@ -21,6 +21,10 @@ export class SparseArray implements LoadedCollection {
     this.#log = log;
   }
 
+  get bytes(): number {
+    return this.#elements.bytes;
+  }
+
   /** How many indexes have a value. */
   get size(): number {
     return this.#elements.size + this.#unloadedCount;

@@ -4,24 +4,38 @@
  *
  * ```
  *   value:  next sequence number u64 | added i64 | last id 16 bytes | highest deleted id 16 bytes
- *           | added with IDMP u64 | IDMP duplicates u64          only if IDMP was used
+ *           | added with IDMP u64 | IDMP duplicates u64          absent if both are 0 and nothing follows
+ *           | first sequence number u64 | first id 16 bytes       see `WriterSpan.first`
  * ```
  */
 import { allocBytes, writeText } from '../../cluster/bytes/short-bytes.js';
-import { LOWEST_ID } from './stream-id.js';
+import { HIGHEST_ID, LOWEST_ID } from './stream-id.js';
 import { PART, type StreamParts, writeInt64 } from './stream-parts.js';
 
 const ID_BYTES = 16;
 const LAST_AT = 16;
 const DELETED_AT = LAST_AT + ID_BYTES;
 const BYTES = DELETED_AT + ID_BYTES;
-const ALL_BYTES = BYTES + 16;
+const IDMP_END = BYTES + 16;
+const FIRST_ID_AT = IDMP_END + 8;
+const ALL_BYTES = FIRST_ID_AT + ID_BYTES;
 
-interface WriterCounts {
-  /** Name of the element that stores these counts. */
-  readonly name: string;
+/** The entries that one node has added. Their sequence numbers are consecutive, and rise with their IDs. */
+export interface WriterSpan {
   /** Sequence number of this writer's next entry. */
   next: number;
+  /** At least the ID of its last entry. */
+  lastId: string;
+  /**
+   * Its first entry, with `HIGHEST_ID` if there is none yet. Undefined if the span may stand for other writers too: after
+   * `XSETID`, or if a release before 1.1.0 wrote it.
+   */
+  first: { readonly number: number; readonly id: string } | undefined;
+}
+
+interface WriterCounts extends WriterSpan {
+  /** Name of the element that stores these counts. */
+  readonly name: string;
   /** Number of entries that this writer has added. `XSETID` can override it. */
   added: number;
   /** Entries added with `IDMP`, and the duplicates that it detected. */
@@ -35,6 +49,10 @@ export class StreamCounts {
   readonly #byWriter = new Map<string, WriterCounts>();
 
   constructor(private readonly parts: StreamParts) {}
+
+  get spans(): ReadonlyMap<string, Readonly<WriterSpan>> {
+    return this.#byWriter;
+  }
 
   /** Total number of entries ever added. */
   get added(): number {
@@ -56,8 +74,9 @@ export class StreamCounts {
   set added(wanted: number) {
     const { writer } = this.parts;
     const { idmpAdded, idmpDuplicates } = this;
-    for (const name of [...this.#byWriter.keys()]) {
+    for (const [name, { first }] of [...this.#byWriter]) {
       if (name === writer) continue;
+      if (first?.id !== HIGHEST_ID) this.#countsOf(writer).first = undefined;
       this.#byWriter.delete(name);
       this.parts.delete(PART.counts + name);
     }
@@ -71,15 +90,21 @@ export class StreamCounts {
 
   load(name: string, value: Buffer): void {
     const next = Number(value.readBigUInt64BE(0));
-    const hasIdmp = value.length >= ALL_BYTES;
+    const hasIdmp = value.length >= IDMP_END;
+    const lastId = value.toString('latin1', LAST_AT, DELETED_AT);
     this.#byWriter.set(name.slice(1), {
       name,
       next,
+      lastId,
+      first:
+        value.length < ALL_BYTES
+          ? undefined
+          : { number: Number(value.readBigUInt64BE(IDMP_END)), id: value.toString('latin1', FIRST_ID_AT, ALL_BYTES) },
       added: Number(value.readBigInt64BE(8)),
       idmpAdded: hasIdmp ? Number(value.readBigUInt64BE(BYTES)) : 0,
       idmpDuplicates: hasIdmp ? Number(value.readBigUInt64BE(BYTES + 8)) : 0,
     });
-    this.lastId = higher(this.lastId, value.toString('latin1', LAST_AT, DELETED_AT));
+    this.lastId = higher(this.lastId, lastId);
     this.deletedId = higher(this.deletedId, value.toString('latin1', DELETED_AT, BYTES));
   }
 
@@ -87,6 +112,7 @@ export class StreamCounts {
   add(id: string): number {
     const own = this.#countsOf(this.parts.writer);
     this.lastId = id;
+    if (own.first?.id === HIGHEST_ID) own.first = { number: own.next, id };
     own.added++;
     return own.next++;
   }
@@ -102,17 +128,21 @@ export class StreamCounts {
 
   /** Writes this node's counts to its element. */
   save(): void {
-    const { writer } = this.parts;
-    const { name, next, added, idmpAdded, idmpDuplicates } = this.#countsOf(writer);
-    const hasIdmp = idmpAdded + idmpDuplicates > 0;
-    const value = allocBytes(hasIdmp ? ALL_BYTES : BYTES);
+    const own = this.#countsOf(this.parts.writer);
+    const { name, next, first, added, idmpAdded, idmpDuplicates } = own;
+    const value = allocBytes(first !== undefined ? ALL_BYTES : idmpAdded + idmpDuplicates > 0 ? IDMP_END : BYTES);
+    own.lastId = this.lastId;
     writeInt64(value, 0, next);
     writeInt64(value, 8, Math.min(added, Number.MAX_SAFE_INTEGER));
     writeText(this.lastId, value, LAST_AT);
     writeText(this.deletedId, value, DELETED_AT);
-    if (hasIdmp) {
-      value.writeBigUInt64BE(BigInt(idmpAdded), BYTES);
-      value.writeBigUInt64BE(BigInt(idmpDuplicates), BYTES + 8);
+    if (value.length > BYTES) {
+      writeInt64(value, BYTES, Math.min(idmpAdded, Number.MAX_SAFE_INTEGER));
+      writeInt64(value, BYTES + 8, Math.min(idmpDuplicates, Number.MAX_SAFE_INTEGER));
+    }
+    if (first !== undefined) {
+      writeInt64(value, IDMP_END, first.number);
+      writeText(first.id, value, FIRST_ID_AT);
     }
     this.parts.put(name, value);
   }
@@ -120,7 +150,9 @@ export class StreamCounts {
   #countsOf(writer: string): WriterCounts {
     const known = this.#byWriter.get(writer);
     if (known !== undefined) return known;
-    const own = { name: PART.counts + writer, next: this.parts.counter, added: 0, idmpAdded: 0, idmpDuplicates: 0 };
+    const next = this.parts.counter;
+    const span = { next, lastId: this.lastId, first: { number: next, id: HIGHEST_ID } };
+    const own = { name: PART.counts + writer, ...span, added: 0, idmpAdded: 0, idmpDuplicates: 0 };
     this.#byWriter.set(writer, own);
     return own;
   }

@@ -10,9 +10,7 @@
  */
 
 import { FieldReader, FieldWriter } from '../../cluster/bytes/byte-fields.js';
-import { chunksOf } from '../../cluster/bytes/chunks.js';
 import { byName } from '../../cluster/collections/element-runs.js';
-import type { Work } from '../../cluster/collections/key-command.js';
 import type { ElementChanges } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import { DeliveredRanges } from './delivered-ranges.js';
@@ -30,10 +28,19 @@ import {
   PART,
   type StreamParts,
 } from './stream-parts.js';
-import { ITEMS_PER_STEP } from './work.js';
+import { LateSearch, type Marks, type Spans } from './stream-searches.js';
 
 const ID_BYTES = 16;
 const CONSUMER_BYTES = 16;
+
+/** The late entries of a group at some progress. The node's own commands only take entries away from them. */
+export interface LateEntries {
+  readonly lastId: string;
+  readonly consumed: DeliveredRanges;
+  readonly entries: readonly Element[];
+  /** See `LateSearch.readsAll`. */
+  readonly isCertain: boolean;
+}
 
 export class Group {
   lastId = LOWEST_ID;
@@ -44,8 +51,10 @@ export class Group {
   #consumed = new DeliveredRanges();
   /** Names of the group's progress elements. The group exists only while it has at least one. */
   readonly #progressNames = new Set<string>();
-  /** Unread entries with IDs up to `lastId`, in order. Built lazily. */
+  /** Unread entries with IDs up to `lastId`, in order. Undefined until they have been searched. */
   #late: Ranked<Element> | undefined;
+  /** What `#late` is rebuilt from after a rollback. */
+  #found: LateEntries | undefined;
   /** Built lazily. */
   #delivered: DeliveryOrder | undefined;
 
@@ -58,25 +67,59 @@ export class Group {
     return this.#progressNames.size > 0;
   }
 
-  /**
-   * Clears the progress so that it can be reloaded. Call the returned function afterwards to update the cache of late
-   * entries. Only changed entries and those between the old and new `lastId` can have become late. If the progress
-   * moved backwards, the cache is discarded instead.
-   */
-  resetProgress(): (changed: ElementChanges, between: (start: string, end: string) => Iterable<Element>) => void {
-    const [late, consumed, lastId] = [this.#late, this.#consumed, this.lastId];
+  get late(): Iterable<Element> | undefined {
+    return this.#late;
+  }
+
+  /** The late entries at the current progress, if they are known. */
+  get lateEntries(): LateEntries | undefined {
+    const isCertain = this.#found?.isCertain === true;
+    return this.#late && { lastId: this.lastId, consumed: this.#consumed.copy(), entries: [...this.#late], isCertain };
+  }
+
+  /** Clears the progress so that it can be reloaded. Call `restoreLate` or `updateLate` afterwards. */
+  resetProgress(): void {
     this.#progressNames.clear();
     this.#consumed = new DeliveredRanges();
     this.#late = undefined;
     this.lastId = LOWEST_ID;
     this.entriesRead = undefined;
-    return (changed, between) => {
-      if (late === undefined || this.lastId < lastId || !this.#consumed.covers(consumed)) return;
-      const kept = [...late].filter(({ name }) => !changed.has(name));
-      const arrived = [...changed.values()].flatMap((entry) => (entry && entryId(entry) <= lastId ? [entry] : []));
-      const earlier = this.#unreadOf([...kept, ...arrived].sort(byName));
-      this.#late = new Ranked([...earlier, ...this.#unreadOf(between(lastId, this.lastId))]);
-    };
+  }
+
+  /** Has no effect if the progress is behind that of `found`. Only this node may have written the stream since. */
+  restoreLate(found = this.#found): void {
+    this.#found = found;
+    if (found !== undefined && this.#hasReached(found)) this.#late = new Ranked([...this.#unreadOf(found.entries)]);
+  }
+
+  /**
+   * Call after the writes of another node. Only changed entries, and those between the old and the new `lastId`, can have
+   * become late. `between` returns undefined if they are not loaded.
+   */
+  updateLate(
+    before: LateEntries | undefined,
+    changed: ElementChanges,
+    between: (start: string, end: string) => readonly Element[] | undefined,
+  ): void {
+    this.#found = undefined;
+    const passed = before !== undefined && this.#hasReached(before) ? between(before.lastId, this.lastId) : undefined;
+    if (before === undefined || passed === undefined) return;
+    const kept = before.entries.filter(({ name }) => !changed.has(name));
+    const arrived = [...changed.values()].flatMap((entry) => (entry && entryId(entry) <= before.lastId ? [entry] : []));
+    this.setLate([...this.#unreadOf([...kept, ...arrived, ...passed])], before.isCertain);
+  }
+
+  searchLate(spans: Spans | undefined): LateSearch {
+    return new LateSearch(spans, this.lastId, this.#consumed);
+  }
+
+  setLate(entries: Element[], isCertain: boolean): void {
+    this.restoreLate({
+      lastId: this.lastId,
+      consumed: this.#consumed.copy(),
+      entries: entries.sort(byName),
+      isCertain,
+    });
   }
 
   /** Merges a stored progress element into the group. */
@@ -120,47 +163,19 @@ export class Group {
     this.#index({ id, consumer, deliveredMs, count });
   }
 
-  /** Positions the group after `lastId`. `entries` are the entries up to that ID, and are marked as read. */
-  moveTo(lastId: string, entriesRead: number | undefined, entries: Iterable<Element>): void {
+  /** Positions the group after `lastId`. `marks` must cover the entries up to that ID. */
+  moveTo(lastId: string, entriesRead: number | undefined, marks: Marks): void {
     this.lastId = lastId;
     this.entriesRead = entriesRead;
-    this.#late = undefined;
     this.#consumed.clear();
-    this.markReadThrough(entries);
+    this.markReadThrough(marks);
+    this.#late = new Ranked();
     this.save();
   }
 
-  /** Marks the given sorted entries as read, along with all earlier entries from the same writers. */
-  markReadThrough(entries: Iterable<Element>): void {
-    let last: Element | undefined;
-    const note = (): void => {
-      if (last !== undefined) this.#consumed.add(entryWriter(last), 0, entryNumber(last));
-    };
-    for (const entry of entries) {
-      if (last !== undefined && !isOfSameWriter(last, entry)) note();
-      last = entry;
-    }
-    note();
-  }
-
-  /** Returns the unread entries up to `lastId`, which arrived late. `entries` supplies all entries up to that ID. */
-  late(entries: () => Iterable<Element>): Ranked<Element> {
-    this.#late ??= new Ranked([...this.#unreadOf(entries())]);
-    return this.#late;
-  }
-
-  get knowsLate(): boolean {
-    return this.#late !== undefined;
-  }
-
-  /** Precomputes the result of `late`, yielding periodically. */
-  *findLate(entries: Iterable<Element>): Work<void> {
-    const late: Element[] = [];
-    for (const batch of chunksOf(entries, ITEMS_PER_STEP)) {
-      late.push(...this.#unreadOf(batch));
-      if (batch.length === ITEMS_PER_STEP) yield;
-    }
-    this.#late = new Ranked(late);
+  markReadThrough(marks: Marks): void {
+    for (const [writer, number] of marks) this.#consumed.add(writer, 0, number);
+    if (this.#late !== undefined) this.#late = new Ranked([...this.#unreadOf(this.#late)]);
   }
 
   markRead(entry: Element): void {
@@ -288,6 +303,10 @@ export class Group {
   #pruneConsumer(consumer: Consumer | undefined): void {
     if (consumer === undefined || consumer.pending.size > 0) return;
     if (!this.parts.has(groupPart(PART.consumer, this.name, consumer.name))) this.#consumers.delete(consumer.name);
+  }
+
+  #hasReached({ lastId, consumed }: LateEntries): boolean {
+    return this.lastId >= lastId && this.#consumed.covers(consumed);
   }
 
   *#unreadOf(entries: Iterable<Element>): Generator<Element, void> {

@@ -2,6 +2,7 @@
 
 import type { Work } from '../../cluster/collections/key-command.js';
 import type { Stream } from './stream.js';
+import { LOWEST_ID } from './stream-id.js';
 import { entryId } from './stream-parts.js';
 import { eachOf, ITEMS_PER_STEP } from './work.js';
 
@@ -44,13 +45,12 @@ export function* trimStream(stream: Stream, trim: Trim): Work<number> {
 
 /** Removes up to `count` of the oldest entries that all groups have acknowledged. */
 function* trimAcknowledged(stream: Stream, { to }: Trim, count: number): Work<number> {
-  const last = 'id' in to ? count : stream.countUpTo(stream.readByAll);
   const ranks: number[] = [];
   let rank = 0;
-  for (const entry of stream.from(0)) {
-    if (ranks.length === count || rank === last) break;
+  for (const entry of count === 0 ? [] : stream.range(LOWEST_ID, stream.readByAll)) {
     if (!stream.isAwaited(entryId(entry), entry)) ranks.push(rank);
-    if (++rank % ITEMS_PER_STEP === 0) yield;
+    if (ranks.length === count || (++rank === count && 'id' in to)) break;
+    if (rank % ITEMS_PER_STEP === 0) yield;
   }
   yield* eachOf(ranks.toReversed(), (index) => stream.trim(1, index));
   return ranks.length;
@@ -58,7 +58,8 @@ function* trimAcknowledged(stream: Stream, { to }: Trim, count: number): Work<nu
 
 export function countToTrim(stream: Stream, { to, isApproximate, limit, unacknowledged }: Trim): number {
   const { length } = stream;
-  const excess = 'id' in to ? stream.countBefore(to.id) : Math.max(0, length - to.length);
+  const enough = isApproximate && limit > 0 ? limit + APPROXIMATE_TRIM_UNIT : Number.POSITIVE_INFINITY;
+  const excess = 'id' in to ? stream.countBefore(to.id, enough) : Math.max(0, length - to.length);
   if (!isApproximate) return excess;
   // With `DELREF` and `ACKED`, Redis examines each entry, and so trims exactly, unless a node would exceed the limit.
   if (unacknowledged !== 'pending')

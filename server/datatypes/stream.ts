@@ -1,7 +1,7 @@
 /** The stream type: entries ordered by ID, and their consumer groups. */
-import type { Gap } from '../../cluster/collections/data-type.js';
+import type { Gap, Search } from '../../cluster/collections/data-type.js';
 import { NotLoaded } from '../../cluster/collections/data-type.js';
-import type { Work } from '../../cluster/collections/key-command.js';
+import { runToCompletion, type Work } from '../../cluster/collections/key-command.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import { QUIET, TRIMMED } from './key-facts.js';
@@ -11,9 +11,14 @@ import { type Insertion, Producers } from './producers.js';
 import { StreamCounts } from './stream-counts.js';
 import { Group } from './stream-group.js';
 import { HIGHEST_ID, LOWEST_ID } from './stream-id.js';
-import { entryId, entryValue, entryWriter, PART, StreamParts, splitGroupPart } from './stream-parts.js';
+import { entryId, entryValue, PART, StreamParts, splitGroupPart } from './stream-parts.js';
+import { MarkSearch, type Marks, type Spans, spansFrom } from './stream-searches.js';
 import { isStreamElement } from './stream-validation.js';
-import { eachOf } from './work.js';
+import { ITEMS_PER_STEP } from './work.js';
+
+/** The approximate memory of a metadata element, with its indexes. */
+const PART_BYTES = 400;
+const SEARCHED_IDS_MAX = 1_024;
 
 export class Stream implements LoadedCollection {
   readonly #entries: PartialElements;
@@ -26,6 +31,8 @@ export class Stream implements LoadedCollection {
   #producers: Producers | undefined;
   /** Includes remnants of groups that another node destroyed concurrently, so check `exists`. */
   readonly #groups = new Map<string, Group>();
+  /** By ID, the marks that a search of unloaded entries has found. */
+  #searched: Map<string, Marks> | undefined;
 
   constructor(elements: readonly Element[], log: RollbackLog) {
     this.#log = log;
@@ -50,6 +57,14 @@ export class Stream implements LoadedCollection {
   /** Number of elements including metadata, so that a stream without entries still exists. */
   get size(): number {
     return this.#entries.size + this.#parts.size;
+  }
+
+  get bytes(): number {
+    return this.#entries.bytes + this.fixedBytes;
+  }
+
+  get fixedBytes(): number {
+    return this.#parts.size * PART_BYTES;
   }
 
   /** Number of entries. */
@@ -140,14 +155,14 @@ export class Stream implements LoadedCollection {
     return this.#entries.get(PART.entry + id);
   }
 
-  /** Counts the entries with IDs below `id`. */
-  countBefore(id: string): number {
-    return this.#entries.countBefore(PART.entry + id);
+  /** Call before `entry` for many IDs, so that they are loaded together. `ids` is evaluated only if some may be unloaded. */
+  require(ids: () => Iterable<string>): void {
+    if (!this.#entries.isComplete) this.#entries.require(Array.from(ids(), (id) => PART.entry + id));
   }
 
-  /** Counts the entries with IDs up to and including `id`. */
-  countUpTo(id: string): number {
-    return this.#entries.countBefore(`${PART.entry}${id}\0`);
+  /** Counts the entries with IDs below `id`. A result of `enough` or more may be too low. */
+  countBefore(id: string, enough: number): number {
+    return this.#entries.countBefore(PART.entry + id, enough);
   }
 
   /** Iterates forwards or backwards from `rank`. The stream must not be modified during iteration. */
@@ -155,34 +170,54 @@ export class Stream implements LoadedCollection {
     return this.#entries.from(rank, isReverse);
   }
 
-  upTo(id: string): Generator<Element, void> {
-    return this.between(LOWEST_ID, id);
-  }
-
-  /** Returns each writer's last entry up to `id`. These are enough to mark all entries up to `id` as read. */
-  *lastPerWriter(id: string): Work<Iterable<Element>> {
-    const last = new Map<string, Element>();
-    yield* eachOf(this.upTo(id), (entry) => last.set(entryWriter(entry), entry));
-    return last.values();
+  /** Yields the entries with `start` <= ID <= `end`. */
+  range(start: string, end: string, isReverse = false): Iterable<Element> {
+    return this.#entries.between(PART.entry + start, after(end), isReverse);
   }
 
   /** Yields the entries with `start` < ID <= `end`. */
-  *between(start: string, end: string): Generator<Element, void> {
-    if (start >= end) return;
-    for (const entry of this.#entries.from(this.countUpTo(start))) {
-      if (entryId(entry) > end) return;
-      yield entry;
-    }
+  between(start: string, end = HIGHEST_ID): Iterable<Element> {
+    return this.#entries.between(after(start), after(end));
+  }
+
+  /** Returns the marks that make all entries up to `id` read. */
+  *marksUpTo(id: string): Work<Marks> {
+    const search = new MarkSearch(this.#spans(), id);
+    if (yield* this.#searchLoaded(search, id)) return search.marks;
+    const known = this.#searched?.get(id);
+    if (known === undefined)
+      throw new NotLoaded({ kind: 'search', name: after(id), begin: () => this.#searchMarks(id) });
+    for (const [writer, number] of known) search.mark(writer, number);
+    return search.marks;
+  }
+
+  /** Makes `group.late` known. */
+  *findLate(group: Group): Work<void> {
+    const search = group.searchLate(this.#spans());
+    if (yield* this.#searchLoaded(search, group.lastId)) return group.setLate(search.late, search.readsAll);
+    // The rollback may undo writes to the group, so the search looks it up again.
+    throw new NotLoaded({
+      kind: 'search',
+      name: after(group.lastId),
+      begin: () => this.#searchLate(group.name, group.lastId),
+    });
+  }
+
+  findings(): (next: Stream) => void {
+    const found = Array.from(this.#groups.values(), ({ name, lateEntries }) => ({ name, lateEntries }));
+    return (next) => {
+      for (const { name, lateEntries } of found) next.group(name)?.restoreLate(lateEntries);
+    };
   }
 
   /** Returns the number of entries deleted. */
   delete(ids: readonly string[]): number {
     let count = 0;
+    this.require(() => ids);
     for (const id of ids) {
-      const rank = this.countBefore(id);
-      const entry = this.#entries.at(rank);
-      if (entry === undefined || entryId(entry) !== id) continue;
-      this.#entries.remove(rank);
+      const entry = this.entry(id);
+      if (entry === undefined) continue;
+      this.#entries.applyChanges([[entry.name, undefined]]);
       this.#log.deleted(entry);
       this.#counts.deleted(id);
       for (const group of this.groups()) if (group.skipEntry(entry)) group.save();
@@ -243,21 +278,18 @@ export class Stream implements LoadedCollection {
     return group?.exists ? group : undefined;
   }
 
-  /**
-   * Creates a group positioned after `lastId`. The name must be unused. `readEntries` can be the result of
-   * `lastPerWriter`.
-   */
+  /** Creates a group positioned after `lastId`. The name must be unused. */
   createGroup(
     name: string,
     lastId: string,
     entriesRead: number | undefined,
-    readEntries: Iterable<Element> = this.upTo(lastId),
+    marks: Marks = runToCompletion(this.marksUpTo(lastId)),
   ): void {
     this.create();
     this.#groups.get(name)?.destroy();
     const group = new Group(name, this.#parts);
     this.#groups.set(name, group);
-    group.moveTo(lastId, entriesRead, readEntries);
+    group.moveTo(lastId, entriesRead, marks);
   }
 
   /** Returns whether the group existed. */
@@ -270,8 +302,9 @@ export class Stream implements LoadedCollection {
 
   /** Yields the entries that a group has not read, in ID order, starting with those that arrived late. */
   *unreadBy(group: Group): Generator<Element, void> {
-    yield* group.late(() => this.upTo(group.lastId));
-    yield* this.#entries.from(this.countUpTo(group.lastId));
+    if (group.late === undefined) runToCompletion(this.findLate(group));
+    yield* group.late ?? [];
+    yield* this.between(group.lastId);
   }
 
   elements(): readonly Element[] {
@@ -287,7 +320,8 @@ export class Stream implements LoadedCollection {
     this.applyChanges(new Map(elements.map(({ name, value }) => [name, this.#log.element(name, value)])));
   }
 
-  applyChanges(changes: ElementChanges): void {
+  applyChanges(changes: ElementChanges, areNew = true): void {
+    if (changes.size === 0 && !areNew) return;
     const entries = new Map<string, Element | undefined>();
     for (const [name, element] of changes) {
       if (name.startsWith(PART.entry)) entries.set(name, element);
@@ -297,20 +331,67 @@ export class Stream implements LoadedCollection {
     this.#addedId = undefined;
     // Rebuild the counts and group progress, which depend on the records of all writers and on the entries.
     this.#counts = new StreamCounts(this.#parts);
-    const renewals = Array.from(this.#groups.values(), (group) => group.resetProgress());
+    const groups = Array.from(
+      this.#groups.values(),
+      (group) => [group, areNew ? group.lateEntries : undefined] as const,
+    );
+    for (const [group] of groups) group.resetProgress();
     for (const record of this.#parts.writerRecords.values()) this.#loadWriterRecord(record);
-    for (const renew of renewals) {
-      try {
-        renew(entries, (start, end) => this.between(start, end));
-      } catch (error) {
-        // If the entries are not loaded, the group finds its late entries on demand instead.
-        if (!(error instanceof NotLoaded)) throw error;
-      }
+    if (areNew) this.#searched = undefined;
+    const hasNewSpans = [...changes.keys()].some((name) => name.startsWith(PART.counts));
+    for (const [group, before] of groups) {
+      const isUsable = before?.isCertain === true || !hasNewSpans;
+      if (!areNew) group.restoreLate();
+      else
+        group.updateLate(isUsable ? before : undefined, entries, (start, end) =>
+          ifLoaded(() => [...this.between(start, end)]),
+        );
     }
   }
 
   setGap(gap: Gap | undefined): void {
-    this.#entries.gap = gap;
+    this.#entries.setGap(gap);
+  }
+
+  /** A fully loaded stream needs no spans, whose arrival may lag behind that of the entries. */
+  #spans(): Spans | undefined {
+    return this.#entries.isComplete ? undefined : spansFrom(this.#counts.spans, this.#entries.at(0));
+  }
+
+  /** Returns whether the loaded entries were enough. */
+  *#searchLoaded(search: Omit<Search, 'end'>, id: string): Work<boolean> {
+    let count = 0;
+    try {
+      for (const entry of search.isDone(after(id)) ? [] : this.range(LOWEST_ID, id, true)) {
+        search.visit(entry);
+        if (search.isDone(entry.name)) break;
+        if (++count % ITEMS_PER_STEP === 0) yield;
+      }
+      return true;
+    } catch (error) {
+      if (error instanceof NotLoaded) return false;
+      throw error;
+    }
+  }
+
+  #searchMarks(id: string): Search | undefined {
+    if (this.#searched?.has(id) === true) return undefined;
+    const search = new MarkSearch(
+      ifLoaded(() => this.#spans()),
+      id,
+    );
+    return searchOf(search, () => {
+      if (this.#searched === undefined || this.#searched.size >= SEARCHED_IDS_MAX) this.#searched = new Map();
+      this.#searched.set(id, search.marks);
+    });
+  }
+
+  #searchLate(name: string, upToId: string): Search | undefined {
+    const group = this.group(name);
+    if (group === undefined || group.late !== undefined || group.lastId > upToId) return undefined;
+    const search = group.searchLate(ifLoaded(() => this.#spans()));
+    const end = (): void => group.setLate(search.late, search.readsAll);
+    return { ...searchOf(search, end), visit: (entry) => void (entryId(entry) <= group.lastId && search.visit(entry)) };
   }
 
   /** Loads a metadata element. Undefined means that it was deleted. */
@@ -338,6 +419,24 @@ export class Stream implements LoadedCollection {
     const group = this.#groups.get(name) ?? new Group(name, this.#parts);
     this.#groups.set(name, group);
     return group;
+  }
+}
+
+/** The lowest element name above the entry with this ID. */
+function after(id: string): string {
+  return `${PART.entry}${id}\0`;
+}
+
+function searchOf(search: Omit<Search, 'end'>, end: () => void): Search {
+  return { visit: (entry) => search.visit(entry), isDone: (upTo) => search.isDone(upTo), end };
+}
+
+function ifLoaded<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof NotLoaded) return undefined;
+    throw error;
   }
 }
 

@@ -69,6 +69,7 @@ export function settingsOfNode(config: Config): Omit<NodeOptions, 'membership' |
     memoryBytesMax: cacheBytes(config.maxmemory),
     evictionPolicy: evictionPolicy(config),
     loadedElementsMax: openElementsMax(),
+    loadedBytesMax: memoryAllowed() * MEMORY_SHARE_FOR_OPEN,
     flushPeriodMs: config.objectFlushMs,
     hintBytesMax: config.hintBytesMax,
     hintWindowMs: config.hintWindowMs,

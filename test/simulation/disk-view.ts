@@ -16,9 +16,11 @@ export function viewOf(disk: MemoryDisk | undefined, level: 'rows' | 'synced' = 
   for (const [name, value] of disk?.[level] ?? []) {
     const kind = name.charCodeAt(0);
     if (kind === STORAGE_KIND.journal) journal.push(name);
-    if (kind !== STORAGE_KIND.data) continue;
+    if (kind !== STORAGE_KIND.data && kind !== STORAGE_KIND.tombstone) continue;
     const address = storedAddress(Buffer.from(name, 'latin1'));
-    if (isInTestDb(address)) view.set(nameOfRow(address), value);
+    // A data row hides the tombstone of its key.
+    if (isInTestDb(address) && (kind === STORAGE_KIND.data || !view.has(nameOfRow(address))))
+      view.set(nameOfRow(address), value);
   }
   for (const name of journal.sort()) {
     readJournalRow(disk?.[level].get(name) ?? Buffer.alloc(0), (address, record) => {

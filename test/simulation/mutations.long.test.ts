@@ -19,7 +19,7 @@ import { TEST_TIMEOUT_MS } from './test-timeout.js';
 const FIRST_SEED = 7_000;
 const DURATION_MS = 5_000;
 
-const DATA_KINDS: readonly number[] = [STORAGE_KIND.data, STORAGE_KIND.journal];
+const DATA_KINDS: readonly number[] = [STORAGE_KIND.data, STORAGE_KIND.tombstone, STORAGE_KIND.journal];
 
 /**
  * Many keys and few reads, so that a write lost with a buffer is not repaired before its key is written again

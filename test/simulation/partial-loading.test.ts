@@ -8,7 +8,7 @@ import type { Keys } from '../../cluster/executor/keys.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import { keyFunctions } from '../../server/commands/table.js';
 import { commandSetOf, encodeRequest } from '../../server/datatypes/key-function.js';
-import { byMode } from '../run-mode.js';
+import { byMode, SEED } from '../run-mode.js';
 import { recordReads } from './element-reads.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
@@ -34,7 +34,7 @@ const named = (name: string, count: number): string[] =>
 function referenceKey(): (words: Words) => string {
   let counter = 0;
   const nextDot = () => ({ actor: '0a'.repeat(8) as ActorId, counter: ++counter });
-  const key = { ...NO_DOTS, nextDot, nowMs: 1, random: new Prng(1), position: 0, isManyRows: false };
+  const key = { ...NO_DOTS, nextDot, nowMs: 1_000_000, random: new Prng(1), position: 0, isManyRows: false };
   const commands = commandSetOf(keyFunctions);
   let live: OneRow | undefined;
   return (words) => {
@@ -142,7 +142,7 @@ for (const how of ['has died', 'was started again'] as const) {
 const GENERATORS: Readonly<Record<string, (key: string, random: Prng, top: number) => Words>> = {
   list(key, random, top) {
     const near = (): string =>
-      String((random.below(2) === 0 ? -1 : 1) * random.below(random.below(9) === 0 ? 400 : 12));
+      String((random.below(2) === 0 ? -1 : 1) * random.below(random.below(2) === 0 ? 400 : 12));
     const from = Number(near());
     const values = named(`${top}:`, 1 + random.below(12));
     return random.pick<Words>([
@@ -166,6 +166,7 @@ const GENERATORS: Readonly<Record<string, (key: string, random: Prng, top: numbe
   },
   stream(key, random, top) {
     const id = (): string => String(random.pick([random.below(top), top - random.below(20), random.below(60)]));
+    const [from, group] = [random.below(top), random.pick(['g', 'h'])];
     const add = ['xadd', key, `${top}-0`, 'f', PADDING];
     return random.pick<Words>([
       add,
@@ -176,47 +177,65 @@ const GENERATORS: Readonly<Record<string, (key: string, random: Prng, top: numbe
       ['xrevrange', key, id(), '-', 'count', '4'],
       ['xdel', key, id(), id()],
       ['xtrim', key, 'minid', String(random.below(1 + Math.floor(top / 20)))],
-      ['xgroup', key, 'create', 'g', '0'],
-      ['xgroup', key, 'setid', 'g', id()],
-      ['xreadgroup', key, 'g', 'c', '>', '3', '', ''],
-      ['xack', key, 'g', id(), id()],
-      ['xpending', key, 'g'],
+      ['xtrim', key, 'minid', '~', id(), 'limit', '7', 'acked'],
+      ['xtrim', key, 'maxlen', String(top - 40), 'acked'],
+      ['xrange', key, String(from), String(from + random.below(90))],
+      ['xrevrange', key, String(from + random.below(90)), `(${from}`],
+      ['xgroup', key, 'create', group, random.pick(['0', '$', id()])],
+      ['xgroup', key, 'setid', group, random.pick(['$', id(), id()])],
+      ...Array.from({ length: 4 }, () => ['xreadgroup', key, group, 'c', '>', random.pick(['3', '40']), '', '']),
+      ['xautoclaim', key, group, 'd', '0', id(), 'count', '9'],
+      ['xclaim', key, group, 'd', '0', id(), id(), 'force', 'lastid', id()],
+      ['xackdel', key, group, 'acked', 'ids', '2', id(), id()],
+      ['xack', key, group, id(), id()],
+      ['xpending', key, group],
+      ['xinfo', key, 'groups'],
+      ...(random.below(20) === 0 ? [['xsetid', key, random.pick([`${top}-0`, id()])]] : []),
     ]);
   },
 };
 
-for (const [type, draw] of Object.entries(GENERATORS)) {
-  test.serial(`a partially loaded ${type} replies like a fully loaded one`, async (t) => {
-    t.timeout(TEST_TIMEOUT_MS);
-    const random = new Prng(41);
-    const scenario = await Scenario.begin([STRICT_ROW], 3, { smallElementsMax: SMALL });
-    for (const machine of scenario.machines)
-      machine.options = { ...machine.options, clockEntriesMax: CLOCK_ENTRIES_MAX };
-    const [key] = scenario.key();
-    const reference = referenceKey();
-    const filling = named('', 600).map((value, at) =>
-      type === 'list' ? ['rpush', key, value] : ['xadd', key, `${at + 1}-0`, 'f', value],
-    );
-    t.deepEqual(await runConcurrently(scenario, scenario.node(1), filling), filling.map(reference));
-    let top = filling.length;
-    for (let round = 0; round < byMode(40, 200); round++) {
-      if (round % 5 === 0) {
-        // Restart all nodes so that no collection is loaded.
-        for (const machine of scenario.machines) machine.crash('process');
-        for (const machine of scenario.machines) machine.start();
-        await scenario.advance(DETECTION_MS);
-      }
-      const commands = Array.from({ length: 1 + random.below(6) }, () => draw(key, random, ++top));
-      const run = random.below(3) === 0 ? inTransaction : runConcurrently;
-      t.deepEqual(
-        await run(scenario, random.pick(scenario.machines), commands),
-        commands.map(reference),
-        `round ${round}`,
+/** With these, a collection is unloaded whenever it has more than its last batch needed. */
+const NO_MEMORY = { loadedBytesMin: 1, loadedShare: 0 };
+
+for (const [[type, draw], nodes, thresholds] of Object.entries(GENERATORS).flatMap((each) => [
+  [each, 3, {}] as const,
+  [each, 5, NO_MEMORY] as const,
+])) {
+  test.serial(
+    `a partially loaded ${type} on ${nodes} nodes replies like a fully loaded one (seed ${SEED})`,
+    async (t) => {
+      t.timeout(TEST_TIMEOUT_MS);
+      const random = new Prng(SEED);
+      const scenario = await Scenario.begin([STRICT_ROW], nodes, { smallElementsMax: SMALL, thresholds });
+      for (const machine of scenario.machines)
+        machine.options = { ...machine.options, clockEntriesMax: CLOCK_ENTRIES_MAX };
+      const [key] = scenario.key();
+      const reference = referenceKey();
+      const filling = named('', 600).map((value, at) =>
+        type === 'list' ? ['rpush', key, value] : ['xadd', key, `${at + 1}-0`, 'f', value],
       );
-    }
-    const all = type === 'list' ? ['lrange', key, '0', '-1'] : ['xrange', key, '-', '+'];
-    t.is(await scenario.run(scenario.node(2), ...all), reference(all));
-  });
+      t.deepEqual(await runConcurrently(scenario, scenario.node(1), filling), filling.map(reference));
+      let top = filling.length;
+      for (let round = 0; round < byMode(120, 600); round++) {
+        if (round % 15 === 0) {
+          // Restart all nodes so that no collection is loaded.
+          for (const machine of scenario.machines) machine.crash('process');
+          for (const machine of scenario.machines) machine.start();
+          await scenario.advance(DETECTION_MS);
+        }
+        const commands = Array.from({ length: 1 + random.below(6) }, () => draw(key, random, ++top));
+        const run = random.below(3) === 0 ? inTransaction : runConcurrently;
+        t.deepEqual(
+          await run(scenario, random.pick(scenario.machines), commands),
+          commands.map(reference),
+          `round ${round}`,
+        );
+      }
+      const all = type === 'list' ? ['lrange', key, '0', '-1'] : ['xrange', key, '-', '+'];
+      t.is(await scenario.run(scenario.node(2), ...all), reference(all));
+    },
+  );
 }
 
 for (const change of ['changed', 'deleted'] as const) {
@@ -261,4 +280,88 @@ test.serial('RPOP finds the last element of a list even if its row does not sort
   const read = rowsRead(second);
   t.is(await scenario.run(second, 'rpop', key), 's29');
   t.true(read() < 200, `${read()} rows`);
+});
+
+async function readGroup(scenario: Scenario, machine: Machine, key: string, count: number): Promise<string[]> {
+  const reply = await scenario.run(machine, 'xreadgroup', key, 'g', 'c', '>', `${count}`, 'noack', '');
+  return reply.split(' ').filter((word) => word.endsWith(PADDING));
+}
+
+test.serial('a group in the middle of a long stream reads few rows after each change of leader', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([STRICT_ROW], 3, { smallElementsMax: SMALL });
+  const [key, leader] = scenario.key();
+  const restart = async (): Promise<void> => {
+    leader.crash('process');
+    leader.start();
+    await scenario.advance(2 * DETECTION_MS);
+  };
+  const values = named('', 3_000);
+  for (let from = 0; from < values.length; from += 1_000) {
+    const adds = values.slice(from, from + 1_000).map((value, at) => ['xadd', key, `${from + at + 1}-0`, 'f', value]);
+    await runConcurrently(scenario, leader, adds);
+    await restart();
+  }
+  const atFirst = rowsRead(leader);
+  t.is(await scenario.run(leader, 'xgroup', key, 'create', 'g', '1500'), '+OK');
+  t.is(await scenario.run(leader, 'xgroup', key, 'create', 'tail', '$'), '+OK');
+  t.deepEqual(await readGroup(scenario, leader, key, 3), values.slice(1_500, 1_503));
+  t.true(atFirst() < 50, `${atFirst()} rows`);
+  await restart();
+  const later = rowsRead(leader);
+  t.deepEqual(await readGroup(scenario, leader, key, 3), values.slice(1_503, 1_506));
+  t.is(await scenario.run(leader, 'xreadgroup', key, 'tail', 'c', '>', '3', '', ''), '$-1');
+  t.true(later() < 50, `${later()} rows`);
+});
+
+for (const isReset of [false, true]) {
+  test.serial(
+    `a group gets the entries that arrived late in an unloaded part${isReset ? ', after XSETID' : ''}`,
+    async (t) => {
+      t.timeout(TEST_TIMEOUT_MS);
+      const scenario = await Scenario.begin(undefined, 5, { smallElementsMax: SMALL, thresholds: NO_MEMORY });
+      const [key, leader, second, third] = scenario.key();
+      const add = (machine: Machine, values: string[], firstMs: number): Promise<unknown> =>
+        runConcurrently(
+          scenario,
+          machine,
+          values.map((value, at) => ['xadd', key, `${firstMs + 100 * at}-0`, 'f', value]),
+        );
+      const [early, near, far] = [named('early', 200), named('near', 300), named('far', 30)];
+      await add(leader, early, 100);
+      await scenario.run(leader, 'xgroup', key, 'create', 'g', '0');
+      await scenario.advance(DETECTION_MS);
+      const side = [leader, scenario.another(leader, second, third)];
+      for (const one of side)
+        for (const other of scenario.machines) if (!side.includes(other)) scenario.cut(one, other);
+      await scenario.advance(DETECTION_MS);
+      await add(second, far, 30_050);
+      await add(leader, near, 30_000);
+      t.deepEqual(await readGroup(scenario, leader, key, 1_000), [...early, ...near]);
+      scenario.heal();
+      await scenario.advance(4 * DETECTION_MS);
+      if (isReset) t.is(await scenario.run(leader, 'xsetid', key, '99000-0'), '+OK');
+      const delivered: string[] = [];
+      for (let left = 9; left > 0; left--) delivered.push(...(await readGroup(scenario, leader, key, 4)));
+      t.deepEqual(delivered, far);
+    },
+  );
+}
+
+test.serial('a growing list, stream and hash stay within the memory for loaded collections', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const thresholds = { loadedBytesMin: 200_000, loadedShare: 0 };
+  const scenario = await Scenario.begin([STRICT_ROW], 3, { smallElementsMax: SMALL, thresholds });
+  const [key, leader] = scenario.key();
+  const value = 'x'.repeat(3_000);
+  for (let at = 1; at <= 400; at++) {
+    const commands = [
+      ['rpush', `{${key}}list`, value],
+      ['xadd', `{${key}}stream`, `${at}-0`, 'f', value],
+      ['hset', `{${key}}hash`, `${at}`, value],
+    ];
+    t.deepEqual(await runConcurrently(scenario, leader, commands), [`:${at}`, `${at}-0`, ':1']);
+  }
+  const peak = (leader.node?.takeHeldBytes() ?? 0) - (leader.node?.replica.stats().bytes ?? 0);
+  t.true(peak > 0 && peak < 2 * thresholds.loadedBytesMin, `${peak} bytes`);
 });

@@ -195,6 +195,7 @@ export class ScriptedNode {
       commands: undefined,
       oneRowElementsMax: 512,
       loadedElementsMax: Number.POSITIVE_INFINITY,
+      loadedBytesMax: Number.POSITIVE_INFINITY,
       valueBytesMax: VALUE_BYTES_MAX,
       isCache: () => false,
       features: { isFinalized: false, hasCommitRecords: false },

@@ -2,6 +2,7 @@
 
 import { FieldReader, FieldWriter, MalformedFields } from '../../bytes/byte-fields.js';
 import type { Element } from '../../versioning/collection.js';
+import { LOADED_ELEMENT_BYTES } from '../limits.js';
 import { Records } from './records.js';
 import { SortedIndex } from './sorted-index.js';
 
@@ -10,6 +11,11 @@ import { SortedIndex } from './sorted-index.js';
  * create and read.
  */
 export const UNPACKED_MAX = 1024;
+
+/** The approximate memory of an element as a plain object, or 0 for none. */
+export function unpackedBytes(element: Element | undefined): number {
+  return element === undefined ? 0 : LOADED_ELEMENT_BYTES + element.name.length + element.value.length;
+}
 
 /**
  * Format version of `pieces`. Increment it whenever records, indexes or their keys change, so that older snapshots are

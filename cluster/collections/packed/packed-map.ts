@@ -11,6 +11,8 @@ export interface Packing<T> {
    * are costly to unpack.
    */
   readonly keepsRecent?: boolean;
+  /** The approximate memory of a value that is kept as an object. */
+  readonly unpackedBytes: number;
   pack(value: T, name: string): Buffer;
   unpack(bytes: Buffer, name: string): T;
 }
@@ -27,6 +29,10 @@ export class PackedMap<T> {
   /** An overwritten name may temporarily be counted twice. */
   get size(): number {
     return this.#unpacked.size + (this.#packed?.size ?? 0);
+  }
+
+  get bytes(): number {
+    return this.#unpacked.size * this.packing.unpackedBytes + (this.#packed?.bytes ?? 0);
   }
 
   get(name: string): T | undefined {

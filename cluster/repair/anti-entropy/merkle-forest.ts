@@ -5,25 +5,31 @@
  * the tree for its N. Nodes at positions i and j of a preference list compare the trees with N > max(i, j), whose keys
  * they both replicate.
  *
- * A partition's trees are usable once all its records have been scanned.
+ * A partition's trees are usable once all its records have been scanned. Until then, the trees that a clean shutdown has
+ * saved take their place, and follow the same changes.
  *
  * ```
  *   nothing --begin--> building --complete--> built
  *      ^                  | suspend
  *      +------------------+
+ *
+ *   saved:  what the trees depend on, as text | (index u32 | keys u64 | leaves) …
  * ```
  */
 
+import { FieldWriter, readFields } from '../../bytes/byte-fields.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Address, KeyCursor } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObservedKey, RecordObserver } from '../../storage/cache/record-observer.js';
 import { versionFingerprint } from '../../versioning/encoded.js';
-import { keyHash, MerkleTree } from './merkle-tree.js';
+import { keyHash, MerkleTree, TREE_VERSION } from './merkle-tree.js';
 
 const NOTHING = 0;
 const BUILDING = 1;
 const BUILT = 2;
+
+type Trees = (MerkleTree | undefined)[];
 
 /** The tree of a partition without keys. It never changes. */
 const EMPTY = new MerkleTree();
@@ -37,7 +43,9 @@ export class MerkleForest implements RecordObserver {
   readonly #hasLocalKeys: boolean;
   readonly #states: Uint8Array;
   /** Indexed by the position of N in `ns`, then by partition. The trees of local keys follow. Trees are created lazily. */
-  readonly #trees: (MerkleTree | undefined)[];
+  readonly #trees: Trees;
+  /** Undefined unless trees were restored. */
+  #saved: Trees | undefined;
 
   constructor(
     readonly partitionCount: number,
@@ -51,17 +59,39 @@ export class MerkleForest implements RecordObserver {
   }
 
   isBuilt(partition: Partition): boolean {
-    return this.#states[partition] === BUILT;
+    return this.#saved !== undefined || this.#states[partition] === BUILT;
+  }
+
+  /** Returns no bytes unless all trees are usable. */
+  save(): Buffer {
+    const to = new FieldWriter();
+    if (this.#saved === undefined && this.#states.some((state) => state !== BUILT)) return to.finish();
+    to.text(this.#basis);
+    for (let index = 0; index < this.#trees.length; index++) {
+      const tree = this.#usable((index % this.partitionCount) as Partition)[index];
+      if (tree !== undefined) tree.save(to.u32(index));
+    }
+    return to.finish();
+  }
+
+  /** Call before any record changes. Ignores trees that were saved under another configuration. */
+  restore(saved: Buffer): void {
+    this.#saved = readFields(saved, (from) => {
+      if (from.text() !== this.#basis) return undefined;
+      const trees: Trees = this.#trees.map(() => undefined);
+      while (!from.isAtEnd()) trees[from.u32()] = MerkleTree.restore(from);
+      return trees;
+    });
   }
 
   /** The tree of the keys with N = `n`. It changes with every write, and is valid only while `isBuilt`. */
   tree(n: number, partition: Partition): MerkleTree {
-    return this.#trees[this.#index(this.ns.indexOf(n), partition)] ?? EMPTY;
+    return this.#usable(partition)[this.#index(this.ns.indexOf(n), partition)] ?? EMPTY;
   }
 
   /** The part of `tree` that other sites do not have. */
   localTree(n: number, partition: Partition): MerkleTree {
-    return this.#trees[this.#index(this.ns.length + this.ns.indexOf(n), partition)] ?? EMPTY;
+    return this.#usable(partition)[this.#index(this.ns.length + this.ns.indexOf(n), partition)] ?? EMPTY;
   }
 
   /** The number of keys of the partition, for all N. */
@@ -72,37 +102,34 @@ export class MerkleForest implements RecordObserver {
   }
 
   begin(partition: Partition): void {
-    if (this.isBuilt(partition)) return;
+    if (this.#states[partition] === BUILT) return;
     this.#clear(partition);
     this.#states[partition] = BUILDING;
   }
 
   found(address: Address, record: Buffer): void {
     const { partition } = address;
-    if (this.isBuilt(partition)) return;
+    if (this.#states[partition] === BUILT) return;
     const hash = keyHash(address);
     const fingerprint = versionFingerprint(record) | 0;
-    this.#treeOf(partition, this.#nIndexOf(address)).add(hash, fingerprint);
-    this.#localTreeOf(partition, address)?.add(hash, fingerprint);
+    this.#treeOf(this.#trees, partition, this.#nIndexOf(address)).add(hash, fingerprint);
+    this.#localTreeOf(this.#trees, partition, address)?.add(hash, fingerprint);
   }
 
   complete(partition: Partition): void {
     this.#states[partition] = BUILT;
+    if (this.#saved !== undefined && this.#states.every((state) => state === BUILT)) this.#saved = undefined;
   }
 
   suspend(partition: Partition): void {
-    if (this.isBuilt(partition)) return;
+    if (this.#states[partition] === BUILT) return;
     this.#clear(partition);
     this.#states[partition] = NOTHING;
   }
 
   changed(key: ObservedKey, before: number, after: number): void {
-    if (this.#states[key.partition] === NOTHING) return;
-    if (key.keyHash === 0) key.keyHash = keyHash(key);
-    const tree = this.#treeOf(key.partition, this.#hasSingleN ? 0 : this.#nIndexOf(key));
-    applyChange(tree, key.keyHash, before, after);
-    const local = this.#localTreeOf(key.partition, key);
-    if (local !== undefined) applyChange(local, key.keyHash, before, after);
+    if (this.#states[key.partition] !== NOTHING) this.#change(this.#trees, key, before, after);
+    if (this.#saved !== undefined) this.#change(this.#saved, key, before, after);
   }
 
   near(key: ObservedKey): number {
@@ -120,19 +147,32 @@ export class MerkleForest implements RecordObserver {
     return this.ns.indexOf(this.nOf(row));
   }
 
-  #localTreeOf(partition: Partition, row: KeyCursor): MerkleTree | undefined {
-    if (!this.#hasLocalKeys || !this.keyspaces.ofRow(row).isLocal) return undefined;
-    return this.#treeOf(partition, this.ns.length + this.#nIndexOf(row));
+  get #basis(): string {
+    const keyspaces = this.keyspaces.rows().map(({ prefix, n, isLocal }) => [prefix, n, isLocal]);
+    return Buffer.from(JSON.stringify([TREE_VERSION, this.partitionCount, keyspaces])).toString('latin1');
   }
 
-  #treeOf(partition: Partition, nIndex: number): MerkleTree {
+  #usable(partition: Partition): Trees {
+    return this.#states[partition] === BUILT ? this.#trees : (this.#saved ?? this.#trees);
+  }
+
+  #change(trees: Trees, key: ObservedKey, before: number, after: number): void {
+    if (key.keyHash === 0) key.keyHash = keyHash(key);
+    const tree = this.#treeOf(trees, key.partition, this.#hasSingleN ? 0 : this.#nIndexOf(key));
+    applyChange(tree, key.keyHash, before, after);
+    const local = this.#localTreeOf(trees, key.partition, key);
+    if (local !== undefined) applyChange(local, key.keyHash, before, after);
+  }
+
+  #localTreeOf(trees: Trees, partition: Partition, row: KeyCursor): MerkleTree | undefined {
+    if (!this.#hasLocalKeys || !this.keyspaces.ofRow(row).isLocal) return undefined;
+    return this.#treeOf(trees, partition, this.ns.length + this.#nIndexOf(row));
+  }
+
+  #treeOf(trees: Trees, partition: Partition, nIndex: number): MerkleTree {
     const index = this.#index(nIndex, partition);
-    let tree = this.#trees[index];
-    if (tree === undefined) {
-      tree = new MerkleTree();
-      this.#trees[index] = tree;
-    }
-    return tree;
+    trees[index] ??= new MerkleTree();
+    return trees[index];
   }
 
   #clear(partition: Partition): void {

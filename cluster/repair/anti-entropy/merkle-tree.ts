@@ -13,6 +13,7 @@
  * nodes are computed on demand. 1024 leaves of 8 bytes take 8 KiB.
  */
 
+import type { FieldReader, FieldWriter } from '../../bytes/byte-fields.js';
 import { writeU32 } from '../../bytes/words.js';
 import type { KeyCursor } from '../../ring/address.js';
 import { FIRST_DB_COUNT } from '../../storage/disk/layout.js';
@@ -78,6 +79,19 @@ export class MerkleTree {
   /** Reads one word of the leaf for this hash, to bring it into the CPU cache. */
   prefetch(hash: number): number {
     return this.#leaves[leafOf(hash) * WORDS_PER_LEAF] ?? 0;
+  }
+
+  save(to: FieldWriter): void {
+    to.u64(Math.max(0, this.#keys));
+    for (const word of this.#leaves) to.u32(word >>> 0);
+  }
+
+  /** Reads what `save` wrote. Throws `MalformedFields`. */
+  static restore(from: FieldReader): MerkleTree {
+    const tree = new MerkleTree();
+    tree.#keys = from.u64();
+    for (let leaf = 0; leaf < LEAF_COUNT; leaf++) tree.#put(leaf * WORDS_PER_LEAF, from.u32(), from.u32());
+    return tree;
   }
 
   /** Writes the 8 bytes of the root. */

@@ -26,6 +26,7 @@ import { isLeader } from '../../quorum/key-placement.js';
 import { replicate } from '../../quorum/replicate.js';
 import { finalRow, type RowPut } from '../../quorum/row-put.js';
 import type { Address } from '../../ring/address.js';
+import { isRegular } from '../../storage/counts/collection-counts.js';
 import { normalizedValue } from '../../updates/strict-value.js';
 import { clockIn, decodeObject, type ObjectBytes } from '../../versioning/codec.js';
 import { decodeCollection, decodeSeen } from '../../versioning/collection.js';
@@ -203,9 +204,8 @@ export class ElementSweep extends BackgroundLoop {
           if (newest?.kind !== LARGE || !isLive(newest, nowMs)) return resolve(false);
           const { elements } = replica;
           elements.hide(owner, decodeHeader(newest.value).hidden);
-          // `extent` is defined only if no row has siblings or is partly deleted. In that case the counts prove that
-          // there is nothing to sweep.
-          const isClean = elements.extent(owner, replica.flushedUpTo(owner.db)) !== undefined;
+          // If no row has siblings or is partly deleted, the counts prove that there is nothing to sweep.
+          const isClean = isRegular(elements.extent(owner, replica.flushedUpTo(owner.db)));
           resolve(!elements.hasHidden(owner) && (isClean || sweptHeader?.equals(newest.value) === true));
         },
       });

@@ -122,6 +122,7 @@ export class Preloader implements Preloading {
     const { name, partition } = address;
     const cached = this.#large.cache.get(address);
     if (cached !== undefined) cached.idleSinceMs = undefined;
+    cached?.noteTraversal();
     if (cached !== undefined || this.#loads.has(name)) return;
     if (isPrimary(this.#node, address)) this.#enqueue(address, false, (load) => this.#loadRows(address, load));
     else if (this.#node.routes.isFirst(partition) && !this.#prepared.has(partition)) {
@@ -247,7 +248,7 @@ export class Preloader implements Preloading {
       this.#loads.delete(address.name);
       if (!isCurrent || cache.get(address) !== undefined || !rows.belongsTo(held, this.#node.replica.elements)) return;
       this.#node.replica.elements.follow(address, rows.changed);
-      rows.isFullyUsed = true;
+      rows.noteTraversal();
       this.#large.checkIn(rows, true);
     };
     const load: Load = { isRestore, isAwaited: false, finish: () => (running ??= run()) };
@@ -261,8 +262,9 @@ export class Preloader implements Preloading {
     const held = this.#isStopped ? undefined : await this.#header(address);
     const own = replica.elements.knownSummary(address);
     if (held === undefined || own === undefined || own.count < this.#elementsMin) return undefined;
-    if (this.#large.cache.elements + own.count > this.#large.options.loadedElementsMax * PRELOAD_SHARE_MAX)
-      return undefined;
+    const { loadedElementsMax, loadedBytesMax } = this.#large.options;
+    if (this.#large.cache.elements + own.count > loadedElementsMax * PRELOAD_SHARE_MAX) return undefined;
+    if (replica.elements.bytesOf(address) > loadedBytesMax * PRELOAD_SHARE_MAX) return undefined;
     const pause = async (): Promise<Failure | undefined> => {
       if (load.isAwaited) await new Promise<void>((resolve) => world.timers.endOfTick(resolve));
       else await sleep(world.timers, PRELOAD_PAUSE_MS);

@@ -1,16 +1,14 @@
-import assert from 'node:assert/strict';
-
-/** Maximum number of keys in a window, and their maximum total size. */
-export const WINDOW_KEYS_MAX = 16_384;
-export const WINDOW_BYTES_MAX = 2 * 1024 * 1024;
 /**
- * Memory limit for all windows of a node. Above it, the least recently used windows are dropped until usage falls to
- * `WINDOWS_SHARE_KEPT` of the limit.
+ * Memory limit for all windows of a node: a share of `maxmemory`, with a floor. Above it, the least recently used windows
+ * are dropped until usage falls to `WINDOWS_SHARE_KEPT` of the limit. The keys of one window may take `WINDOW_SHARE` of it.
  */
-export const WINDOWS_BYTES_MAX = 32 * 1024 * 1024;
+export const WINDOWS_MEMORY_SHARE = 1 / 8;
+export const WINDOWS_BYTES_MIN = 32 * 1024 * 1024;
+export const WINDOW_SHARE = 1 / 4;
 export const WINDOWS_SHARE_KEPT = 0.75;
 export const WINDOW_OVERHEAD_BYTES = 512;
-export const WINDOW_KEY_OVERHEAD_BYTES = 80;
+/** A window is sorted in segments of up to this size. */
+export const SEGMENT_BYTES = 8 * 1024;
 /** Idle time after which a cached window of scan keys is dropped. */
 export const WINDOW_IDLE_US = 30_000_000;
 export const WINDOW_SWEEP_MS = 5_000;
@@ -62,6 +60,3 @@ export const LED_MEMORY_US = 600_000_000;
 export const LED_POLL_MS = 1_000;
 /** Nodes that were not reached within this time after the start count as down. */
 export const UNREACHED_US = 60_000_000;
-
-assert(PAGE_ROWS_MAX <= WINDOW_KEYS_MAX);
-assert(2 * (WINDOW_BYTES_MAX + WINDOW_KEYS_MAX * WINDOW_KEY_OVERHEAD_BYTES) < WINDOWS_BYTES_MAX * WINDOWS_SHARE_KEPT);

@@ -79,14 +79,14 @@ export class ScanResponder {
     let left = Math.max(count, SKIPS_PER_PAGE);
     while (rows.length < count && left > 0 && upTo < window.upTo) {
       const wanted = Math.min(count - rows.length, left);
-      const next = window.next(upTo, wanted);
+      const [next, end] = [window.next(upTo, wanted), window.upTo];
       for (let at = 0; at < next.length; at += STORE_READS_MAX) {
         const batch = await this.#rowsOf(query, partition, next.slice(at, at + STORE_READS_MAX), window);
         if (batch === undefined) return undefined;
         for (const row of batch) if (row !== undefined) rows.push(row);
       }
       left -= next.length;
-      upTo = next.length < wanted ? window.upTo : (next.at(-1)?.hash ?? window.upTo);
+      upTo = next.length < wanted ? end : (next.at(-1)?.hash ?? end);
     }
     return { rows, upTo };
   }
@@ -108,7 +108,7 @@ export class ScanResponder {
           loaded: (failure, object) => {
             hasFailed ||= failure !== undefined;
             const isGone = object === undefined || !isLiveRecord(object);
-            if (isGone && failure === undefined) window.remove(key);
+            if (isGone && failure === undefined) window.remove({ hash, key });
             if (!isGone) {
               const row = { hash, key, isLive: isVisible(this.keyspaces, key, object, nowMs) };
               rows[index] = findsSiblings ? { ...row, version: versionOf(object, nowMs) } : row;

@@ -11,15 +11,15 @@ import { type Address, DB_COUNT, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { isLiveRecord } from '../../storage/cache/record.js';
 import type { Replica } from '../../storage/replica/replica.js';
-import { type KeyWindow, WindowBuilder } from './key-window.js';
+import { KeyWindow } from './key-window.js';
 import {
-  WINDOW_BYTES_MAX,
+  SEGMENT_BYTES,
   WINDOW_IDLE_US,
-  WINDOW_KEY_OVERHEAD_BYTES,
-  WINDOW_KEYS_MAX,
   WINDOW_OVERHEAD_BYTES,
+  WINDOW_SHARE,
   WINDOW_SWEEP_MS,
-  WINDOWS_BYTES_MAX,
+  WINDOWS_BYTES_MIN,
+  WINDOWS_MEMORY_SHARE,
   WINDOWS_SHARE_KEPT,
   WINDOWS_WAITING_MAX,
 } from './limits.js';
@@ -34,7 +34,7 @@ interface CachedWindow {
 /** The windows for one database and partition, including those still being built, which must also see new keys. */
 interface Bucket {
   readonly cached: CachedWindow[];
-  readonly builders: WindowBuilder[];
+  readonly builders: KeyWindow[];
 }
 
 export class KeyWindows {
@@ -97,9 +97,13 @@ export class KeyWindows {
     this.#buckets.clear();
   }
 
+  get #bytesMax(): number {
+    return Math.max(WINDOWS_BYTES_MIN, this.#replica.memoryBytesMax * WINDOWS_MEMORY_SHARE);
+  }
+
   async #build(db: number, { partition, after }: ScanPosition): Promise<KeyWindow | undefined> {
     if (this.#stopped) return undefined;
-    const builder = new WindowBuilder(after, WINDOW_KEYS_MAX, WINDOW_BYTES_MAX);
+    const builder = new KeyWindow(after, this.#bytesMax * WINDOW_SHARE);
     const number = bucketOf(partition, db);
     const bucket = this.#bucket(number);
     bucket.builders.push(builder);
@@ -111,9 +115,8 @@ export class KeyWindows {
       });
       if (this.#stopped) return undefined;
       if (hashOf !== this.#hashOf) return await this.#build(db, { partition, after });
-      const window = builder.finish();
-      this.#keep(bucket, number, window);
-      return window;
+      this.#keep(bucket, number, builder);
+      return builder;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       this.#log.error({ partition, reason: error.message }, 'the keys of a partition could not be read');
@@ -132,16 +135,12 @@ export class KeyWindows {
     const hash = this.#hashOf(key);
     for (const builder of bucket.builders) builder.add(hash, key);
     for (const { window } of bucket.cached) window.add(hash, key);
-    const grown = bucket.cached.find(
-      ({ window }) => window.size > 2 * WINDOW_KEYS_MAX || window.bytes > 2 * WINDOW_BYTES_MAX,
-    );
-    if (grown !== undefined) this.#drop(grown);
   }
 
   #keep(bucket: Bucket, number: number, window: KeyWindow): void {
     bucket.cached.push({ bucket: number, window, usedUs: this.#clock.monotonicUs() });
     this.#bytes += memoryOf(window);
-    if (this.#bytes > WINDOWS_BYTES_MAX) this.#shrink();
+    if (this.#bytes > this.#bytesMax) this.#shrink();
     this.#sweep ??= this.#timers.after(WINDOW_SWEEP_MS, () => this.#sweepIdle());
   }
 
@@ -150,7 +149,7 @@ export class KeyWindows {
     let bytes = 0;
     for (const cached of newestFirst) {
       const more = memoryOf(cached.window);
-      if (bytes + more > WINDOWS_BYTES_MAX * WINDOWS_SHARE_KEPT) this.#drop(cached);
+      if (bytes + more > this.#bytesMax * WINDOWS_SHARE_KEPT) this.#drop(cached);
       else bytes += more;
     }
     this.#bytes = bytes;
@@ -161,6 +160,7 @@ export class KeyWindows {
     for (const cached of this.#all()) if (cached.usedUs < idleSinceUs) this.#drop(cached);
     const all = this.#all();
     this.#bytes = all.reduce((bytes, { window }) => bytes + memoryOf(window), 0);
+    if (this.#bytes > this.#bytesMax) this.#shrink();
     this.#sweep = all.length === 0 ? undefined : this.#timers.after(WINDOW_SWEEP_MS, () => this.#sweepIdle());
   }
 
@@ -189,8 +189,9 @@ export class KeyWindows {
   }
 }
 
-function memoryOf(window: KeyWindow): number {
-  return WINDOW_OVERHEAD_BYTES + window.bytes + window.size * WINDOW_KEY_OVERHEAD_BYTES;
+/** Includes the spare capacity of the segments, and one segment's keys as objects. */
+function memoryOf({ bytes }: KeyWindow): number {
+  return WINDOW_OVERHEAD_BYTES + 1.5 * bytes + 4 * Math.min(bytes, SEGMENT_BYTES);
 }
 
 function bucketOf(partition: Partition, db: number): number {

@@ -34,7 +34,7 @@ import type { ChangedRows } from './changed-rows.js';
 import { countedDot, liveDots } from './counted-dot.js';
 import { SAVED_COLLECTIONS_MAX, SAVED_ROWS_MIN } from './limits.js';
 import { isPlain, RunStats } from './runs.js';
-import type { SavedCollectionCount } from './saved-collection-counts.js';
+import type { SavedCollectionCount } from './shutdown-state.js';
 import { type Counted, type Summary, Tally } from './tally.js';
 
 /**
@@ -45,6 +45,12 @@ export interface Extent {
   readonly rows: number;
   readonly elements: number;
   readonly reach: number;
+  /** Rows to which `elements` and `reach` may not apply. Absent if there are none. */
+  readonly irregular?: readonly string[];
+}
+
+export function isRegular(extent: Extent | undefined): boolean {
+  return extent !== undefined && extent.irregular === undefined;
 }
 
 /** Count and approximate size of the permanently hidden rows that await the sweep. */
@@ -239,7 +245,8 @@ export class CollectionCounts {
     const counted = collection?.visible.counted(this.#flushesOf(owner));
     const reach = collection?.runs === undefined ? 0 : collection.runs.reach(collection.hidden, flushedUpTo);
     if (counted === undefined || reach === undefined) return undefined;
-    return { rows: counted.count, elements: counted.count + counted.extra, reach };
+    const irregular = collection?.runs?.irregular.size ? { irregular: [...collection.runs.irregular] } : {};
+    return { rows: counted.count, elements: counted.count + counted.extra, reach, ...irregular };
   }
 
   /** Estimates the size of the collection's visible rows. */
@@ -414,6 +421,7 @@ export class CollectionCounts {
   addTombstone(element: RowCursor): void {
     const collection = this.#collections[element.partition]?.get(this.#ownerOf(element).name);
     if (collection !== undefined) reportChange(collection, element);
+    if (collection?.runs?.irregular.size) collection.runs.irregular.delete(elementName(element));
   }
 
   /** Registers a scan. Call in the tick in which the snapshot is taken, and call `end` afterwards. */
@@ -459,7 +467,10 @@ export class CollectionCounts {
       if (all === undefined || visible === undefined || ahead !== undefined || visible.count < SAVED_ROWS_MIN) continue;
       const counts = { all, visible: collection.visible === collection.all ? undefined : visible };
       const rest = { hidden, clock, oldest, first, last, reach: runs.reachMax, oldestInRuns: runs.oldest };
-      if (saved.push({ owner, flushedUpTo: flushedUpTo(owner.db), ...counts, ...rest }) === SAVED_COLLECTIONS_MAX)
+      const more = { irregular: [...runs.irregular], rowBytes: Math.ceil(collection.bytesOf(1)) };
+      if (
+        saved.push({ owner, flushedUpTo: flushedUpTo(owner.db), ...counts, ...rest, ...more }) === SAVED_COLLECTIONS_MAX
+      )
         break;
     }
     return saved;
@@ -477,10 +488,18 @@ export class CollectionCounts {
     last,
     reach,
     oldestInRuns,
+    irregular,
+    rowBytes,
   }: SavedCollectionCount): void {
     const collection = this.#collectionOf(owner.partition, owner);
     const flushes = this.#flushesOf(owner);
-    Object.assign(collection, { hidden, first, last, runs: new RunStats(reach, new Map(oldestInRuns)) });
+    Object.assign(collection, {
+      hidden,
+      first,
+      last,
+      runs: new RunStats(reach, new Map(oldestInRuns), new Set(irregular)),
+    });
+    if (rowBytes > 0) [collection.sampledRows, collection.sampledBytes] = [all.count, all.count * rowBytes];
     for (const [actor, counter] of clock) collection.clock.set(actor, counter);
     for (const [actor, counter] of oldest) collection.oldest.set(actor, counter);
     collection.all.snapshot()(all, flushes);

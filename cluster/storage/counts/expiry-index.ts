@@ -1,12 +1,11 @@
 import type { Store, StoreWrite } from '../../ports/store.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import type { Address } from '../../ring/address.js';
-import { type ExpiryKey, expiryKey, expiryRange, readExpiryKey } from '../disk/layout.js';
+import { type Address, NO_ADDRESS } from '../../ring/address.js';
+import { type ExpiryKey, expiryKey, readExpiryKey } from '../disk/layout.js';
 import { writeRows } from '../disk/store-calls.js';
 import { EXPIRIES_WRITTEN_AFTER_MS, EXPIRY_ROWS } from './limits.js';
 
 const VALUE = Buffer.from([1]);
-const LOOKBACK_S = 60;
 const SECONDS_MAX = 2 ** 32 - 1;
 
 /**
@@ -18,8 +17,10 @@ export class ExpiryIndex {
   readonly #timers: Timers;
   #queued: ExpiryKey[] = [];
   #timer: Timer | undefined;
-  /** Rows before this Unix time, in seconds, have been processed. */
-  #doneTo = 0;
+  /** The first row of the last page. Reads start there, because the store skips deleted rows one by one. */
+  #from: ExpiryKey = { seconds: 0, address: NO_ADDRESS };
+  /** The lowest time that was stored since the last read began. That read may have passed it. */
+  #lowestWrittenS = SECONDS_MAX;
 
   constructor(store: Store, timers: Timers) {
     this.#store = store;
@@ -36,14 +37,13 @@ export class ExpiryIndex {
   /** Returns up to EXPIRY_ROWS rows whose time has passed. Rejects with `StoreError`. */
   async readExpired(nowMs: number): Promise<ExpiryKey[]> {
     const nowS = Math.floor(nowMs / 1000);
-    if (nowS <= this.#doneTo) return [];
-    const { from, to } = expiryRange(this.#doneTo, nowS);
-    const scan = this.#store.scan(from, to);
+    if (this.#lowestWrittenS <= this.#from.seconds) this.#from = { seconds: this.#lowestWrittenS, address: NO_ADDRESS };
+    this.#lowestWrittenS = SECONDS_MAX;
+    if (nowS <= this.#from.seconds) return [];
+    const scan = this.#store.scan(expiryKey(this.#from), expiryKey({ seconds: nowS, address: NO_ADDRESS }));
     try {
       const expiries = (await scan.next(EXPIRY_ROWS)).flatMap(({ key }) => readExpiryKey(key) ?? []);
-      // Advance the cursor, because the store skips deleted rows one by one. Keep a margin, so that rows still being
-      // written are not missed.
-      this.#doneTo = Math.max(this.#doneTo, (expiries.at(-1)?.seconds ?? 0) - LOOKBACK_S);
+      this.#from = expiries.at(0) ?? this.#from;
       return expiries;
     } finally {
       await scan.close();
@@ -68,10 +68,14 @@ export class ExpiryIndex {
     this.#timer = undefined;
     const expiries = this.#queued;
     this.#queued = [];
-    const rows = expiries.map(({ seconds, address }): StoreWrite => {
-      return { key: expiryKey({ address, seconds: Math.max(this.#doneTo, seconds) }), value: VALUE };
-    });
+    // A key that is overdue goes just ahead of the reader.
+    const placed = expiries.map(({ seconds, address }) => ({
+      address,
+      seconds: Math.max(this.#from.seconds + 1, seconds),
+    }));
+    const rows = placed.map((expiry): StoreWrite => ({ key: expiryKey(expiry), value: VALUE }));
     this.#store.write(rows, false, (error) => {
+      for (const { seconds } of placed) this.#lowestWrittenS = Math.min(this.#lowestWrittenS, seconds);
       if (error === undefined) return;
       this.#queued = [...expiries, ...this.#queued];
       this.#timer ??= this.#timers.after(EXPIRIES_WRITTEN_AFTER_MS, () => this.#write());

@@ -12,6 +12,7 @@ import { siblingCount, siblingsOffset, storedValue } from '../../versioning/enco
 import { COLLECTION } from '../../versioning/kinds.js';
 import type { VersionVector } from '../../versioning/object.js';
 import { isHidden } from '../../versioning/staged-rows.js';
+import { IRREGULAR_ROWS_MAX } from './limits.js';
 
 /** Enough for a stream entry id, or for a list position with one sublevel. */
 const NAME_BYTES = 17;
@@ -32,16 +33,19 @@ export function extraElementsIn(row: ObjectBytes): number {
 /** Bounds over all rows ever added, including those since deleted. */
 export class RunStats {
   constructor(
-    /** Infinity if any row has had siblings, since its elements can then be determined only by reading it. */
+    /** Infinity if too many rows have had siblings. */
     public reachMax = 0,
     /** Lower bound on the write counters of elements in visible runs, by actor. */
     readonly oldest = new Map<ActorId, number>(),
+    /** The rows that have had siblings. Their elements can be determined only by reading them. */
+    readonly irregular = new Set<string>(),
   ) {}
 
   /** Records a live row for which `isPlain` is false. */
   add(name: string, row: ObjectBytes, isVisible: boolean): void {
     if (siblingCount(row) > 1) {
-      this.reachMax = Number.POSITIVE_INFINITY;
+      if (this.irregular.size < IRREGULAR_ROWS_MAX) this.irregular.add(name);
+      else if (!this.irregular.has(name)) this.reachMax = Number.POSITIVE_INFINITY;
       return;
     }
     const { last, oldest } = outlineOf(storedValue(row, siblingsOffset(row)));
@@ -55,7 +59,7 @@ export class RunStats {
   }
 
   /**
-   * Returns undefined if the element counts may be wrong, because of siblings or because a deletion or flush removed
+   * Returns undefined if the element counts may be wrong, because of many siblings or because a deletion or flush removed
    * part of a run.
    */
   reach(hidden: VersionVector, flushedUpTo: number): number | undefined {
@@ -68,9 +72,18 @@ export class RunStats {
 
 /** Returns a name that sorts after every element in the rows before `row`. */
 export function nameBeyond(row: string, reach: number): string {
+  return moved(row, BigInt(Math.ceil(reach * ROUNDING)) + 1n);
+}
+
+/** Returns a name before which no row has an element at or after `name`. */
+export function rowBefore(name: string, reach: number): string {
+  return moved(name, -BigInt(Math.ceil(reach * ROUNDING)) - 1n);
+}
+
+function moved(name: string, by: bigint): string {
   let number = 0n;
-  for (let at = 0; at < NAME_BYTES; at++) number = number * 256n + BigInt(byteAt(row, at));
-  const digits = (number + BigInt(Math.ceil(reach * ROUNDING)) + 1n).toString(16).padStart(2 * NAME_BYTES, '0');
+  for (let at = 0; at < NAME_BYTES; at++) number = number * 256n + BigInt(byteAt(name, at));
+  const digits = (number + by < 0n ? 0n : number + by).toString(16).padStart(2 * NAME_BYTES, '0');
   return Buffer.from(digits, 'hex').toString('latin1');
 }
 

@@ -101,8 +101,8 @@ class ChecksummedStore implements Store {
   scan(from: Buffer, to: Buffer, isReverse?: boolean): StoreScan {
     const scan = this.#inner.scan(from, to, isReverse);
     return {
-      next: async (count) => {
-        const rows: StoreRow[] = await scan.next(count);
+      next: async (count, bytesMax) => {
+        const rows: StoreRow[] = await scan.next(count, bytesMax);
         return rows.map(({ key, value }) => ({ key, value: verify(key, value) ?? DAMAGED }));
       },
       close: () => scan.close(),

@@ -2,7 +2,7 @@
  * Rows that are in value files but not yet in RocksDB (see `value-log.ts`). Once a key is here, its later writes go
  * here too until they are all checkpointed. As in RocksDB, large values are held as references.
  */
-import type { StoreRow, StoreWrite } from '../../ports/store.js';
+import type { StoreWrite } from '../../ports/store.js';
 
 /** The value to write to RocksDB, or undefined for a deletion. */
 export interface Stored {
@@ -89,53 +89,6 @@ export class FreshRows {
 /** The write that puts the row into RocksDB. */
 export function writeOf({ row, latest }: RowSnapshot): StoreWrite {
   return { key: Buffer.from(row.name, 'latin1'), value: latest.value };
-}
-
-/** Merges a store scan with overlay rows (`others`). The overlay wins for equal keys. */
-export class MergedRows {
-  readonly #next: (count: number) => Promise<StoreRow[]>;
-  readonly #others: readonly StoreWrite[];
-  #nextOther = 0;
-  #rows: StoreRow[] = [];
-  #nextRow = 0;
-  #hasMore = true;
-  readonly #isReverse: boolean;
-
-  /** `others` must be sorted in the direction of the scan. */
-  constructor(next: (count: number) => Promise<StoreRow[]>, others: readonly StoreWrite[], isReverse = false) {
-    this.#next = next;
-    this.#others = others;
-    this.#isReverse = isReverse;
-  }
-
-  /** Returns up to `count` more rows. Fewer means that the scan has ended. */
-  async take(count: number): Promise<StoreRow[]> {
-    if (this.#others.length === 0) return this.#next(count);
-    const taken: StoreRow[] = [];
-    while (taken.length < count) {
-      if (this.#nextRow === this.#rows.length && this.#hasMore) {
-        this.#rows = await this.#next(count);
-        this.#nextRow = 0;
-        this.#hasMore = this.#rows.length === count;
-      }
-      const row = this.#rows[this.#nextRow];
-      const other = this.#others[this.#nextOther];
-      if (row === undefined && other === undefined) break;
-      const order = compare(row, other, this.#isReverse);
-      if (order <= 0) this.#nextRow++;
-      if (order >= 0) this.#nextOther++;
-      if (order < 0 && row !== undefined) taken.push(row);
-      else if (other?.value !== undefined) taken.push({ key: other.key, value: other.value });
-    }
-    return taken;
-  }
-}
-
-/** A missing row sorts last. */
-function compare(row: StoreRow | undefined, other: StoreWrite | undefined, isReverse: boolean): number {
-  if (row === undefined) return 1;
-  if (other === undefined) return -1;
-  return isReverse ? Buffer.compare(other.key, row.key) : Buffer.compare(row.key, other.key);
 }
 
 function nameOf(key: Buffer): string {

@@ -93,8 +93,8 @@ export class GatedStore implements Store {
    * Checking `from` is enough, because a scan that starts in a partition also ends there. Only a full-store scan is not
    * blocked, and it sees held rows.
    */
-  scan(from: Buffer, to: Buffer, isReverse?: boolean): StoreScan {
-    const open = (): StoreScan => this.#inner.scan(from, to, isReverse);
+  scan(from: Buffer, to: Buffer, isReverse?: boolean, skipsTombstones?: boolean): StoreScan {
+    const open = (): StoreScan => this.#inner.scan(from, to, isReverse, skipsTombstones);
     const waiting = this.#waitingFor(from);
     if (waiting === undefined) return open();
     const scan = new WaitingScan(open);
@@ -140,8 +140,8 @@ class WaitingScan implements StoreScan {
     this.#reject(error);
   }
 
-  async next(count: number): Promise<StoreRow[]> {
-    return (await this.#opened).next(count);
+  async next(count: number, bytesMax?: number): Promise<StoreRow[]> {
+    return (await this.#opened).next(count, bytesMax);
   }
 
   async close(): Promise<void> {

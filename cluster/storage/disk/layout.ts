@@ -28,7 +28,7 @@
  * ```
  */
 import { textOf } from '../../bytes/short-bytes.js';
-import { Address, DB_COUNT, NO_ADDRESS } from '../../ring/address.js';
+import { Address, DB_COUNT } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Partition } from '../../ring/slots.js';
 
@@ -38,7 +38,8 @@ import type { Partition } from '../../ring/slots.js';
  * accepts any version 7 directory and drops its collections. In version 9, a collection header may have a second clock
  * (`cluster/versioning/large-collection.ts`). Version 10 adds the site table, and counters and sums that are grouped by
  * site (`cluster/versioning/format-10/site-groups.ts`). Version 11 adds the intent log
- * (`cluster/quorum/batches/intent-log.ts`), and siblings with histories (`cluster/versioning/merging/README.md`).
+ * (`cluster/quorum/batches/intent-log.ts`), siblings with histories (`cluster/versioning/merging/README.md`), and a
+ * separate range for tombstones (`../replica/tombstone-store.ts`).
  */
 export const DISK_FORMAT = 11;
 /** The oldest disk format that this code can read. */
@@ -57,6 +58,7 @@ export const STORAGE_KIND = {
   strict: 9,
   packed: 10,
   intent: 11,
+  tombstone: 12,
 } as const;
 
 export type StorageKind = (typeof STORAGE_KIND)[keyof typeof STORAGE_KIND];
@@ -195,12 +197,6 @@ export function readExpiryKey(bytes: Buffer): ExpiryKey | undefined {
     seconds: bytes.readUInt32BE(1),
     address: addressAt(bytes, EXPIRY_PARTITION_OFFSET),
   };
-}
-
-/** Returns the storage key range for expiries in [`fromSeconds`, `toSeconds`). */
-export function expiryRange(fromSeconds: number, toSeconds: number): { from: Buffer; to: Buffer } {
-  const address = NO_ADDRESS;
-  return { from: expiryKey({ seconds: fromSeconds, address }), to: expiryKey({ seconds: toSeconds, address }) };
 }
 
 export function hintKey({ target, address }: HintKey): Buffer {

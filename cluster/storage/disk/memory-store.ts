@@ -1,3 +1,4 @@
+import { chunksByBytes } from '../../bytes/chunks.js';
 import { type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../../ports/store.js';
 import type { Timers } from '../../ports/timers.js';
 import { isJournalRowKey } from './layout.js';
@@ -81,13 +82,16 @@ export class MemoryStore implements Store {
     if (isReverse) keys.reverse();
     const rows = keys.map((key) => ({ key, value: this.#disk.rows.get(key) ?? Buffer.alloc(0) }));
     let at = 0;
-    const next = (count: number) =>
+    let hasEnded = false;
+    const next = (count: number, bytesMax = Number.POSITIVE_INFINITY) =>
       new Promise<StoreRow[]>((resolve, reject) => {
+        if (hasEnded) return resolve([]);
         this.#later(() => {
           const error = this.#readError();
           if (error !== undefined) return reject(error);
-          const slice = rows.slice(at, at + count);
+          const [slice = []] = chunksByBytes(rows.slice(at, at + count), ({ value }) => value.length, bytesMax);
           at += slice.length;
+          hasEnded = at === rows.length;
           return resolve(
             slice.map(({ key, value }) => ({ key: Buffer.from(key, 'latin1'), value: Buffer.from(value) })),
           );

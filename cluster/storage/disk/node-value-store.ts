@@ -18,8 +18,8 @@ import {
 } from '../../ports/store.js';
 import type { Timers } from '../../ports/timers.js';
 import { BatchCompletion, InnerPart } from './batch-parts.js';
-import { MergedRows } from './fresh-rows.js';
 import { STORAGE_KIND } from './layout.js';
+import { withOverlay } from './merged-scans.js';
 import { ValueFiles } from './node-value-files.js';
 import { ReaderTracker } from './reader-tracker.js';
 import { ValueCollector } from './value-collector.js';
@@ -130,9 +130,14 @@ export class ValueStore implements Store {
     const readers = this.#readerTracker.beginAsOf(this.#files.newestNumber);
     const scan = this.#inner.scan(from, to, isReverse);
     const fresh = this.#values.fresh.between(from, to);
-    const rows = new MergedRows((count) => scan.next(count), isReverse ? fresh.reverse() : fresh, isReverse);
+    const rows = withOverlay(scan, isReverse ? fresh.reverse() : fresh, isReverse);
+    let unread: StoreRow[] = [];
     return {
-      next: async (count) => this.#load(await rows.take(count)),
+      next: async (count, bytesMax) => {
+        if (unread.length < (bytesMax === undefined ? count : 1))
+          unread = unread.concat(await rows.next(count - unread.length));
+        return this.#load(unread.splice(0, Math.min(count, countWithin(unread, bytesMax))));
+      },
       close: () => scan.close().finally(() => this.#readerTracker.end(readers)),
     };
   }
@@ -169,6 +174,15 @@ export class ValueStore implements Store {
     }
     return rows;
   }
+}
+
+/** Returns how many leading rows it takes to reach `bytesMax` of referenced values. */
+function countWithin(rows: readonly StoreRow[], bytesMax: number | undefined): number {
+  if (bytesMax === undefined) return rows.length;
+  let [count, bytes] = [0, 0];
+  for (; count < rows.length && (count === 0 || bytes < bytesMax); count++)
+    bytes += referenceIn(rows[count].key, rows[count].value)?.length ?? 0;
+  return count;
 }
 
 function closedError(): StoreError {

@@ -165,13 +165,17 @@ export class RocksStore implements Store {
     if (this.#closed) return { next: () => Promise.reject(closedError()), close: () => Promise.resolve() };
     this.#begin();
     const rows = isReverse ? new RocksReverseScan(this.#db, from, to) : new RocksScan(this.#db, from, to);
+    let hasEnded = false;
     return {
       next: (count) =>
         new Promise((resolve, reject) => {
+          if (hasEnded) return resolve([]);
           // The binding scans on the main thread, so yield to the event loop between pages.
           setImmediate(() => {
             try {
-              resolve(rows.take(count));
+              const page = rows.take(count);
+              hasEnded = page.length < count;
+              resolve(page);
             } catch (error) {
               reject(new StoreError(reasonOf(error)));
             }

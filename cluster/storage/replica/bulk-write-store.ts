@@ -10,8 +10,8 @@ import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
 import type { Address } from '../../ring/address.js';
 import type { WriteWaiter } from '../cache/waiters.js';
-import { MergedRows } from '../disk/fresh-rows.js';
 import { STORAGE_KIND, storageKey } from '../disk/layout.js';
+import { withOverlay } from '../disk/merged-scans.js';
 import { RETRY_MAX_MS } from '../journal/limits.js';
 import { BULK_BYTES_MAX } from './limits.js';
 
@@ -104,15 +104,13 @@ export class BulkWriteStore implements Store {
     this.#inner.write(writes, sync, done);
   }
 
-  scan(from: Buffer, to: Buffer, isReverse = false): StoreScan {
-    const scan = this.#inner.scan(from, to, isReverse);
+  scan(from: Buffer, to: Buffer, isReverse = false, skipsTombstones = false): StoreScan {
+    const scan = this.#inner.scan(from, to, isReverse, skipsTombstones);
     const pending = [...this.#inFlight]
       .filter((bulk) => bulk.from.compare(to) < 0 && from.compare(bulk.to) < 0)
       .flatMap(({ writes }) => writes.filter(({ key }) => isWithin(key, { from, to })))
       .sort((a, b) => (isReverse ? b.key.compare(a.key) : a.key.compare(b.key)));
-    if (pending.length === 0) return scan;
-    const rows = new MergedRows((count) => scan.next(count), pending, isReverse);
-    return { next: (count) => rows.take(count), close: () => scan.close() };
+    return withOverlay(scan, pending, isReverse);
   }
 
   scanOf(span: RowSpan): StoreScan {

@@ -1,7 +1,7 @@
 /** Range reads and counts of a replica's collection elements. Merges the store's rows with newer records in memory. */
 
 import type { Clock } from '../../ports/clock.js';
-import { type Store, StoreError, type StoreWrite } from '../../ports/store.js';
+import { type Store, StoreError, type StoreScan, type StoreWrite } from '../../ports/store.js';
 import { type Address, compareCursors, elementName, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
@@ -10,6 +10,7 @@ import {
   hasHistory,
   newestDot,
   newestLiveSibling,
+  objectLength,
   siblingsOffset,
   versionFingerprint,
   withoutTrailer,
@@ -27,9 +28,9 @@ import { countedDot } from '../counts/counted-dot.js';
 import { extraElementsIn, isPlain } from '../counts/runs.js';
 import type { Summary } from '../counts/tally.js';
 import type { Watermarks } from '../counts/watermarks.js';
-import { MergedRows } from '../disk/fresh-rows.js';
 import { dataKey, STORAGE_KIND, storageKey, storedAddress, storedDb } from '../disk/layout.js';
-import { ELEMENTS_PER_READ_MIN, PAGE_ROWS_MAX, PENDING_ELEMENTS_MAX, SCAN_ROWS } from './limits.js';
+import { withOverlay } from '../disk/merged-scans.js';
+import { ELEMENTS_PER_READ_MIN, PAGE_ROWS_MAX, PENDING_ELEMENTS_MAX, SCAN_BYTES, SCAN_ROWS } from './limits.js';
 
 /** A range of elements, by name. */
 export interface ElementRange {
@@ -44,12 +45,27 @@ export interface ElementRange {
   readonly withAbsent?: boolean;
   /** Maximum number of elements; at least 1. */
   readonly limit: number;
+  /** The read also ends with the element that brings the objects to this size. See `isCutShort`. */
+  readonly bytesMax?: number;
 }
 
 export interface Element {
   readonly name: string;
   /** May include the record trailer. */
   readonly object: ObjectBytes;
+}
+
+/** The rows of a collection as they were at one moment. */
+export interface ElementScan {
+  /** Returns the next rows, which may include dead and hidden ones, or none at the end. Rejects with `StoreError`. */
+  next(): Promise<Element[]>;
+  close(): Promise<void>;
+}
+
+/** Whether a read has stopped at a limit, so that its range may have more elements. */
+export function isCutShort(elements: readonly Element[], { limit, bytesMax }: ElementRange): boolean {
+  if (elements.length >= limit || bytesMax === undefined) return elements.length >= limit;
+  return elements.reduce((bytes, { object }) => bytes + objectLength(object), 0) >= bytesMax;
 }
 
 interface Dependencies {
@@ -87,25 +103,30 @@ export class Elements {
   }
 
   /**
-   * Reads a range of elements from a snapshot, omitting any that are flushed during the read. The cost grows with the
-   * elements returned and the tombstones between them, but not with tombstones at the ends of the collection. After
-   * thousands of recent tombstones, the read continues on a newer snapshot. Rejects with `StoreError`.
+   * Reads a range of elements from a snapshot, omitting any that are flushed during the read. If many rows are not
+   * checkpointed yet, it continues in a new snapshot. Rejects with `StoreError`.
    */
   async read(owner: Address, range: ElementRange): Promise<Element[]> {
     const elements: Element[] = [];
-    const whenRestored = this.#deps.whenRestored(owner.partition);
-    if (whenRestored !== undefined) await whenRestored;
-    if (range.withAbsent === true) return this.#readAll(owner, range);
-    const nowMs = this.#deps.clock.nowMs();
-    let rest: ElementRange | undefined = range;
-    while (rest !== undefined && elements.length < range.limit) {
-      const next: ElementRange = { ...rest, limit: range.limit - elements.length };
-      rest = await this.#walk(owner, next, nowMs, Buffer.from, (name, record) => {
-        elements.push({ name, object: withoutTrailer(record) });
-        return elements.length < range.limit;
-      });
-    }
+    await this.#visit(owner, range, (name, object) => elements.push({ name, object }));
     return elements;
+  }
+
+  /** Like `read`, but keeps only each element's `versionFingerprint`. */
+  async fingerprints(owner: Address, range: ElementRange): Promise<{ name: string; fingerprint: number }[]> {
+    const found: { name: string; fingerprint: number }[] = [];
+    await this.#visit(owner, range, (name, object) => found.push({ name, fingerprint: versionFingerprint(object) }));
+    return found;
+  }
+
+  /** Opens `count` scans of the same snapshot. Each must be closed. */
+  async snapshot(owner: Address, count: number): Promise<ElementScan[]> {
+    await this.#deps.whenRestored(owner.partition);
+    return this.#scansOf(owner, {}, count, true).map((scan) => ({
+      next: async () =>
+        (await scan.next(SCAN_ROWS, SCAN_BYTES)).map(({ key, value }) => elementOf(key, checkedRecord(key, value))),
+      close: () => scan.close(),
+    }));
   }
 
   /** Like `read`, but stops early after many tombstones. `next` is the name to resume at, or undefined at the end. */
@@ -113,10 +134,10 @@ export class Elements {
     const elements: Element[] = [];
     await this.#deps.whenRestored(owner.partition);
     const nowMs = this.#deps.clock.nowMs();
-    const take = (name: string, record: Buffer): boolean =>
-      elements.push({ name, object: withoutTrailer(record) }) < limit;
-    const rest = await this.#walk(owner, { from, limit }, nowMs, Buffer.from, take, PAGE_ROWS_MAX);
-    return { elements, next: elements.length < limit ? rest?.from : `${elements[limit - 1].name}\0` };
+    const range = { from, limit, bytesMax: SCAN_BYTES };
+    const take = limited(range, (name, object) => elements.push({ name, object }));
+    const rest = await this.#walk(owner, range, nowMs, Buffer.from, take.row, PAGE_ROWS_MAX);
+    return { elements, next: take.isFull() ? `${elements[elements.length - 1].name}\0` : rest?.from };
   }
 
   /** Hides the elements whose last write is covered by `hidden`, which comes from the key's own row. */
@@ -220,8 +241,7 @@ export class Elements {
         observer.found(address, record);
         if (!isElement(address)) return;
         const live = this.#liveRecord(address.db, record);
-        const bytes = ENTRY_OVERHEAD_BYTES + address.key.length + record.length;
-        collections.wroteRow(address, record, live !== undefined, bytes);
+        collections.wroteRow(address, record, live !== undefined, rowBytes(address, record));
         if (live === undefined) return;
         collections.noteRun(address, newestDot(live), live);
         collections.found(address, versionFingerprint(live), extraElementsIn(live));
@@ -237,8 +257,38 @@ export class Elements {
     };
   }
 
-  async #readAll(owner: Address, { from = '', to, limit }: ElementRange): Promise<Element[]> {
-    const { cache, restore, store, watermarks } = this.#deps;
+  async #visit(owner: Address, range: ElementRange, visit: (name: string, object: ObjectBytes) => void): Promise<void> {
+    const whenRestored = this.#deps.whenRestored(owner.partition);
+    if (whenRestored !== undefined) await whenRestored;
+    const take = limited(range, visit);
+    if (range.withAbsent === true) return this.#visitAll(owner, range, take.row);
+    const nowMs = this.#deps.clock.nowMs();
+    for (let rest: ElementRange | undefined = range; rest !== undefined && !take.isFull(); )
+      rest = await this.#walk(owner, { ...rest, ...take.left }, nowMs, Buffer.from, take.row);
+  }
+
+  async #visitAll(owner: Address, range: ElementRange, take: (name: string, record: Buffer) => boolean): Promise<void> {
+    const [scan] = this.#scansOf(owner, range, 1, false);
+    const size = Math.min(range.limit, SCAN_ROWS);
+    try {
+      for (let found = await scan.next(size, SCAN_BYTES); found.length > 0; found = await scan.next(size, SCAN_BYTES)) {
+        for (const { key, value } of found) {
+          const record = this.#deps.watermarks.survivorsOf(owner.db, checkedRecord(key, value));
+          if (record !== undefined && !take(elementName(storedAddress(key)), record)) return;
+        }
+      }
+    } finally {
+      await scan.close();
+    }
+  }
+
+  #scansOf(
+    owner: Address,
+    { from = '', to }: Partial<ElementRange>,
+    count: number,
+    skipsTombstones: boolean,
+  ): StoreScan[] {
+    const { cache, restore, store } = this.#deps;
     restore(owner.partition);
     const [low, high] = [owner.element(from), to === undefined ? owner.afterElements() : owner.element(to)];
     const writes: StoreWrite[] = [];
@@ -246,22 +296,9 @@ export class Elements {
       const { db, key, partition, record } = cache.table.moveTo(id, this.#walker);
       writes.push({ key: storageKey(STORAGE_KIND.data, partition, db, key), value: record && Buffer.from(record) });
     }
-    const scan = store.scan(dataKey(low), dataKey(high), false);
-    const rows = new MergedRows((count) => scan.next(count), writes, false);
-    const elements: Element[] = [];
-    try {
-      for (let found = await rows.take(limit); found.length > 0; found = await rows.take(limit - elements.length)) {
-        for (const { key, value } of found) {
-          const record = watermarks.survivorsOf(owner.db, checkedRecord(key, value));
-          if (record !== undefined)
-            elements.push({ name: elementName(storedAddress(key)), object: withoutTrailer(record) });
-        }
-        if (elements.length === limit) break;
-      }
-    } finally {
-      await scan.close();
-    }
-    return elements;
+    return Array.from({ length: count }, () =>
+      withOverlay(store.scan(dataKey(low), dataKey(high), false, skipsTombstones), writes),
+    );
   }
 
   /**
@@ -277,7 +314,7 @@ export class Elements {
     take: (name: string, record: Buffer) => boolean,
     rowsMax = Number.POSITIVE_INFINITY,
   ): Promise<ElementRange | undefined> {
-    const { from = '', to, isReverse = false, visibleOnly = false, limit } = range;
+    const { from = '', to, isReverse = false, visibleOnly = false, limit, bytesMax = SCAN_BYTES } = range;
     const { restore, collections, store } = this.#deps;
     restore(owner.partition);
     if (collections.count(owner) === 0) return undefined;
@@ -293,13 +330,14 @@ export class Elements {
     // A known summary implies that the elements' clock is complete too.
     const isCounted = collections.summary(owner) !== undefined;
     const wants = (dot: Dot): boolean => !visibleOnly || !isHidden(read.hidden, dot);
-    const { writes, end, cutAt } = this.#pending(low, high, isReverse, limit, nowMs, wants, copy);
-    const scan = store.scan(
+    const { writes, end, cutAt } = this.#pending(low, high, range, nowMs, wants, copy);
+    const stored = store.scan(
       isReverse && end ? end : dataKey(low),
       !isReverse && end ? keyAfter(end) : dataKey(high),
       isReverse,
+      true,
     );
-    const rows = new MergedRows((count) => scan.next(count), writes, isReverse);
+    const scan = withOverlay(stored, writes, isReverse);
     const all = { count: 0, sum: 0, extra: 0 };
     const visible = { ...all };
     let nearest: string | undefined;
@@ -308,7 +346,7 @@ export class Elements {
     try {
       let size = Math.min(SCAN_ROWS, Math.max(ELEMENTS_PER_READ_MIN, limit));
       for (let examined = 0; !isRead; ) {
-        const found = await rows.take(size);
+        const found = await scan.next(size, Math.min(bytesMax, SCAN_BYTES));
         for (const { key, value } of found) {
           const isStub = value.length === STUB_BYTES;
           const record = isStub ? value : this.#liveRecord(storedDb(key), checkedRecord(key, value));
@@ -318,7 +356,7 @@ export class Elements {
           const dot = isStub ? dotAt(record, FINGERPRINT_BYTES) : countedDot(record, read.hidden);
           if (!isCounted) {
             const term = checksumTerm(address, isStub ? record.readUInt32LE(0) : versionFingerprint(record));
-            if (!isStub) collections.wroteRow(address, record, true);
+            if (!isStub) collections.wroteRow(address, record, true, rowBytes(address, record));
             if (!isStub) collections.noteRun(address, dot, record);
             const extra = isStub ? 0 : extraElementsIn(record);
             countIn(all, term, extra);
@@ -329,10 +367,10 @@ export class Elements {
           const isWanted = wants(dot) && (isStub || mayBeUnexpired(record, nowMs));
           if (isWanted && !take(name, record)) return undefined;
         }
-        isRead = found.length < size;
-        examined += size;
+        isRead = found.length === 0;
+        examined += found.length;
         if (!isRead && examined >= rowsMax)
-          return { ...range, from: `${elementName(storedAddress(found[size - 1].key))}\0` };
+          return { ...range, from: `${elementName(storedAddress(found[found.length - 1].key))}\0` };
         size = Math.min(SCAN_ROWS, 2 * size);
       }
     } finally {
@@ -363,15 +401,14 @@ export class Elements {
   #pending(
     low: Address,
     high: Address,
-    isReverse: boolean,
-    limit: number,
+    { isReverse = false, limit, bytesMax = Number.POSITIVE_INFINITY }: ElementRange,
     nowMs: number,
     wants: (dot: Dot) => boolean,
     copy: (record: Buffer) => Buffer,
   ): { writes: StoreWrite[]; end?: Buffer; cutAt?: string } {
     const { cache, collections } = this.#deps;
     const writes: StoreWrite[] = [];
-    let left = limit;
+    let [left, bytesLeft] = [limit, bytesMax];
     for (const id of cache.elements.between(low, high, isReverse)) {
       const { db, key: rowKey, partition, record } = cache.table.moveTo(id, this.#walker);
       const live = this.#liveRecord(db, record);
@@ -380,8 +417,10 @@ export class Elements {
       if (live !== undefined) {
         const element = { partition, db, key: rowKey };
         collections.wroteRow(element, live, true);
-        if (wants(collections.dotOf(element, live)) && mayBeUnexpired(live, nowMs) && --left === 0)
-          return { writes, end: key };
+        if (wants(collections.dotOf(element, live)) && mayBeUnexpired(live, nowMs)) {
+          bytesLeft -= objectLength(live);
+          if (--left === 0 || bytesLeft <= 0) return { writes, end: key };
+        }
       }
       if (writes.length === PENDING_ELEMENTS_MAX && limit < Number.POSITIVE_INFINITY) {
         return { writes, end: key, cutAt: elementName(storedAddress(key)) };
@@ -395,6 +434,31 @@ export class Elements {
     const left = record && this.#deps.watermarks.survivorsOf(db, record);
     return left !== undefined && isLiveRecord(left) ? left : undefined;
   }
+}
+
+/** Passes rows to `visit` until a limit of the range is reached. */
+function limited(
+  { limit, bytesMax = Number.POSITIVE_INFINITY }: ElementRange,
+  visit: (name: string, object: ObjectBytes) => void,
+) {
+  const left = { limit, bytesMax };
+  const isFull = (): boolean => left.limit <= 0 || left.bytesMax <= 0;
+  const row = (name: string, record: Buffer): boolean => {
+    const object = withoutTrailer(record);
+    visit(name, object);
+    left.limit--;
+    left.bytesMax -= object.length;
+    return !isFull();
+  };
+  return { left, isFull, row };
+}
+
+function elementOf(key: Buffer, record: Buffer): Element {
+  return { name: elementName(storedAddress(key)), object: withoutTrailer(record) };
+}
+
+function rowBytes({ key }: Address, record: Buffer): number {
+  return ENTRY_OVERHEAD_BYTES + key.length + record.length;
 }
 
 /** Throws `StoreError` for a corrupt record, because skipping it would return a wrong range. */

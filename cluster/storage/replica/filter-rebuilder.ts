@@ -10,7 +10,7 @@ import type { World } from '../../ports/world.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectCache } from '../cache/object-cache.js';
 import { partitionRange, STORAGE_KIND, storedAddress } from '../disk/layout.js';
-import { FILTER_BACKOFF_POLLS, FILTER_PAUSE_MS, FILTER_POLL_MS, SCAN_ROWS } from './limits.js';
+import { FILTER_BACKOFF_POLLS, FILTER_PAUSE_MS, FILTER_POLL_MS, SCAN_BYTES, SCAN_ROWS } from './limits.js';
 
 export class FilterRebuilder {
   readonly #world: Pick<World, 'timers' | 'log'>;
@@ -70,10 +70,11 @@ export class FilterRebuilder {
     const scan = this.#store.scan(from, to);
     try {
       while (!this.#isStopped) {
-        const rows = await scan.next(SCAN_ROWS);
+        const rows = await scan.next(SCAN_ROWS, SCAN_BYTES);
         for (const { key } of rows) this.#cache.markUncached(storedAddress(key));
-        if (rows.length < SCAN_ROWS) return true;
-        await new Promise<void>((resolve) => void this.#world.timers.after(FILTER_PAUSE_MS, resolve));
+        if (rows.length === 0) return true;
+        if (rows.length === SCAN_ROWS)
+          await new Promise<void>((resolve) => void this.#world.timers.after(FILTER_PAUSE_MS, resolve));
       }
       return false;
     } finally {

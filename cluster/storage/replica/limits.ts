@@ -14,8 +14,9 @@ export const DIRTY_SHARE_MAX = 1;
 export const LOADS_MAX = 65_536;
 export const HELD_SHARE_MAX = 0.25;
 
-/** Rows per page of a store scan, and the warm-up's pause between pages. */
+/** Rows and bytes per page of a store scan, and the warm-up's pause between pages. */
 export const SCAN_ROWS = 256;
+export const SCAN_BYTES = 1024 * 1024;
 export const WARM_PAUSE_MS = 1;
 /** The warm-up's pause when all remaining partitions are blocked awaiting validation. */
 export const GATED_PAUSE_MS = 50;

@@ -4,7 +4,7 @@ import { type Address, compareCursors } from '../../ring/address.js';
 import type { Entry } from '../cache/entry.js';
 import { recordError } from '../cache/record.js';
 import { storedAddress } from '../disk/layout.js';
-import { SCAN_ROWS } from './limits.js';
+import { SCAN_BYTES, SCAN_ROWS } from './limits.js';
 
 /** A key of a partition, as it was when the scan began. */
 export interface ScannedRow {
@@ -26,7 +26,7 @@ export type RecordFilter = (db: number, record: Buffer) => Buffer | undefined;
  * this call. Rejects with `StoreError`.
  */
 export async function scanMerged(
-  store: Store,
+  store: Pick<Store, 'scan'>,
   log: Log,
   from: Buffer,
   to: Buffer,
@@ -39,7 +39,7 @@ export async function scanMerged(
   let at = 0;
   try {
     for (;;) {
-      const stored = await scan.next(SCAN_ROWS);
+      const stored = await scan.next(SCAN_ROWS, SCAN_BYTES);
       const rows: ScannedRow[] = [];
       for (const row of stored) {
         const here = readRow(row, log);
@@ -56,7 +56,7 @@ export async function scanMerged(
           take(here, rows, filter);
         }
       }
-      const ended = stored.length < SCAN_ROWS;
+      const ended = stored.length === 0;
       if (ended) for (const row of over.slice(at)) take(row, rows, filter);
       if (rows.length > 0 && !(await takeRows(rows))) return;
       if (ended) return;

@@ -55,9 +55,9 @@ export class ReplicaScans {
     return this.#scan(partition, from, { db: 2 * DB_COUNT, key: '' }, takeRows);
   }
 
-  /** As `scanPartition`, for one database. */
+  /** As `scanPartition`, for one database. It may omit tombstones. */
   scanDatabase(partition: Partition, db: number, takeRows: TakeRows): Promise<void> {
-    return this.#scan(partition, { db, key: '' }, { db: db + 1, key: '' }, takeRows);
+    return this.#scan(partition, { db, key: '' }, { db: db + 1, key: '' }, takeRows, true);
   }
 
   /** Entries of a partition that the store may not have yet. */
@@ -73,7 +73,14 @@ export class ReplicaScans {
    * Scans in parts, because a partition with a large collection can have hundreds of thousands of uncheckpointed
    * entries.
    */
-  async #scan(partition: Partition, from: KeyCursor, to: KeyCursor, takeRows: TakeRows): Promise<void> {
+  async #scan(
+    partition: Partition,
+    from: KeyCursor,
+    to: KeyCursor,
+    takeRows: TakeRows,
+    skipsTombstones = false,
+  ): Promise<void> {
+    const store = { scan: (low: Buffer, high: Buffer) => this.#store.scan(low, high, false, skipsTombstones) };
     const survivors = (db: number, record: Buffer): Buffer | undefined => this.#watermarks.survivorsOf(db, record);
     const bound = ({ db, key }: KeyCursor): Buffer =>
       key === '' ? storageBound(STORAGE_KIND.data, partition, db) : storageKey(STORAGE_KIND.data, partition, db, key);
@@ -89,7 +96,7 @@ export class ReplicaScans {
       if (sorting !== undefined) await sorting;
       // Do not yield to the event loop between here and the store snapshot.
       const { entries, rest }: PendingEntries = this.#pending(partition, begin, to);
-      await scanMerged(this.#store, this.#world.log, bound(begin), bound(rest ?? to), entries, take, survivors);
+      await scanMerged(store, this.#world.log, bound(begin), bound(rest ?? to), entries, take, survivors);
       begin = rest;
       part++;
     }

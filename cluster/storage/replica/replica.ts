@@ -58,8 +58,8 @@ import { CollectionCounts } from '../counts/collection-counts.js';
 import { ExpiredValues } from '../counts/expired-values.js';
 import { ExpiryStats } from '../counts/expiry-stats.js';
 import { KeyCounts, type KeyStats } from '../counts/key-counts.js';
-import { decodeCollectionCounts, encodeCollectionCounts } from '../counts/saved-collection-counts.js';
 import { SavedCounts } from '../counts/saved-counts.js';
+import { decodeShutdownState, encodeShutdownState } from '../counts/shutdown-state.js';
 import { Watermarks } from '../counts/watermarks.js';
 import type { Identity } from '../disk/identity.js';
 import { dataKey } from '../disk/layout.js';
@@ -286,7 +286,7 @@ export class Replica {
    */
   restoreCounts(): Promise<void> {
     const { shutdownState } = this.#identity;
-    for (const saved of shutdownState === undefined ? [] : decodeCollectionCounts(shutdownState)) {
+    for (const saved of shutdownState === undefined ? [] : decodeShutdownState(shutdownState).collections) {
       if (saved.flushedUpTo === this.flushedUpTo(saved.owner.db)) this.#collections.restore(saved);
     }
     return this.#savedCounts.restore();
@@ -702,11 +702,11 @@ export class Replica {
     }
   }
 
-  /** Returns the encoded collection counts for the next start. Call after `close`. */
-  countsToSave(): Buffer | undefined {
-    const isStored = this.#queue.dirtyEntries === 0 && this.#store.isEmpty;
-    const saved = isStored ? this.#collections.toSaved((db) => this.flushedUpTo(db)) : [];
-    return saved.length === 0 ? undefined : encodeCollectionCounts(saved);
+  /** Returns what the next start need not recount, unless the store lacks some writes. Call after `close`. */
+  shutdownState(saveTrees: () => Buffer): Buffer | undefined {
+    if (this.#queue.dirtyEntries > 0 || !this.#store.isEmpty) return undefined;
+    const collections = this.#collections.toSaved((db) => this.flushedUpTo(db));
+    return encodeShutdownState({ collections, trees: this.isDiskShort ? Buffer.alloc(0) : saveTrees() });
   }
 
   stats(): ReplicaStats {

@@ -16,7 +16,7 @@ import type { Watermarks } from '../counts/watermarks.js';
 import { kindRange, partitionRange, STORAGE_KIND } from '../disk/layout.js';
 import { RETRY_MAX_MS, RETRY_MIN_MS } from '../journal/limits.js';
 import type { WriteQueue } from '../journal/write-queue.js';
-import { GATED_PAUSE_MS, SCAN_ROWS, WARM_PAUSE_MS } from './limits.js';
+import { GATED_PAUSE_MS, SCAN_BYTES, SCAN_ROWS, WARM_PAUSE_MS } from './limits.js';
 import { readRow } from './partition-scan.js';
 
 type WarmUpObserver = Pick<RecordObserver, 'begin' | 'found' | 'complete' | 'suspend'>;
@@ -223,7 +223,7 @@ export class WarmUp {
   async #readAll(scan: StoreScan, partition: Partition, dirty: ReadonlySet<string>): Promise<boolean> {
     let isComplete = true;
     while (!this.#stopped) {
-      const rows = await scan.next(SCAN_ROWS);
+      const rows = await scan.next(SCAN_ROWS, SCAN_BYTES);
       for (const stored of rows) {
         const row = readRow(stored, this.#world.log);
         if (row === undefined) {
@@ -243,8 +243,8 @@ export class WarmUp {
         const expiresMs = firstExpiryMs(record);
         if (expiresMs !== 0) this.#expiries.add(address, expiresMs);
       }
-      if (rows.length < SCAN_ROWS) return isComplete;
-      await this.#sleep(WARM_PAUSE_MS);
+      if (rows.length === 0) return isComplete;
+      if (rows.length === SCAN_ROWS) await this.#sleep(WARM_PAUSE_MS);
     }
     return false;
   }

@@ -22,7 +22,7 @@ import type { Server } from '../server.js';
 import { EMPTY_CONTEXT, setIfAbsent } from '../strings/put-string.js';
 import { hasVisibleValue, keepsSiblings } from '../visible-sibling.js';
 import { copyCollection } from './copy-collection.js';
-import { dumpVersion } from './dump-version.js';
+import { dumpPiece, dumpVersion } from './dump-version.js';
 
 const BUSY_KEY = 'BUSYKEY Target key name already exists.';
 const BAD_VERSION = `ERR VERSION must be an RDB version from ${RDB_VERSION.redis70} to ${RDB_VERSION.redis88}`;
@@ -44,7 +44,8 @@ const PAYLOAD_ERRORS: Readonly<Record<Exclude<PayloadError, 'too long'>, string>
 };
 
 function isValidDump(args: readonly Buffer[]): boolean {
-  return args.length === 2 || (args.length === 4 && keyword(args[2]) === 'VERSION');
+  const hasCursor = args.length === 6 && keyword(args[4]) === 'CURSOR';
+  return args.length === 2 || ((args.length === 4 || hasCursor) && keyword(args[2]) === 'VERSION');
 }
 
 const dump: Handler = (call) => {
@@ -54,7 +55,12 @@ const dump: Handler = (call) => {
   if (args.length > 2) {
     const version = Number(parseInt64(args[3]));
     if (!(version >= RDB_VERSION.redis70 && version <= RDB_VERSION.redis88)) fail(BAD_VERSION);
-    return runDirectly(call, (keys) => dumpVersion(call, keys, address, version));
+    const cursor = args.at(5)?.toString('latin1');
+    return runDirectly(call, (keys) =>
+      cursor === undefined
+        ? dumpVersion(call, keys, address, version)
+        : dumpPiece(call, keys, address, version, cursor),
+    );
   }
   runDirectly(call, function* (keys) {
     return (yield* dumpVersion(call, keys, address, RDB_VERSION.redis88))?.[0];
@@ -205,10 +211,14 @@ export const dumpCommands: readonly CommandRow[] = [
     name: 'dump',
     complexity:
       'O(1) to access the key and additional O(N*M) to serialize it, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1).',
-    summary: 'Serialize a value in RDB format; with VERSION, also return its expiry and siblings',
+    summary:
+      'Serialize a value in RDB format; with VERSION, also return its expiry and siblings; with CURSOR, in pieces',
     arity: -2,
     hasValidForm: isValidDump,
-    extraArguments: [{ name: 'rdb-version', type: 'integer', token: 'VERSION', flags: ['optional'] }],
+    extraArguments: [
+      { name: 'rdb-version', type: 'integer', token: 'VERSION', flags: ['optional'] },
+      { name: 'cursor', type: 'string', token: 'CURSOR', flags: ['optional'] },
+    ],
     run: dump,
   },
   {

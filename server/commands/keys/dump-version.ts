@@ -1,28 +1,68 @@
 /** `DUMP key VERSION n`: returns a key's value, expiry and siblings from a single read, encoded for RDB version n. */
 
+import { DUMP_ID_BYTES } from '../../../cluster/collections/key-command.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { DUMP_PIECE, decodePiece } from '../../datatypes/dump-pieces.js';
 import { decodeVersioned } from '../../datatypes/dumped-key.js';
 import { versionedValue } from '../../datatypes/rdb/stored-value.js';
 import type { Call } from '../command.js';
-import { readComplete, readElements, readMerged } from '../key-access.js';
+import { fail } from '../command-error.js';
+import { inspect, readComplete, readElements, readMerged } from '../key-access.js';
 import { expiryOf, type MergedKey, visibleValueOf } from '../merged-key.js';
 import type { Steps } from '../program.js';
 import type { Reply } from '../reply.js';
 import type { Server } from '../server.js';
 import { keepsSiblings } from '../visible-sibling.js';
 
+const START = '0';
+const CURSOR = /^([0-9a-f]{16})-([1-9]\d{0,14})$/;
+const BAD_CURSOR = 'ERR invalid cursor';
+const INTERRUPTED = 'ERR the dump was interrupted: start again with cursor 0';
+
 /**
  * `DUMP key VERSION n`. Replies null, or `[payload, expiry, [loss, …], [sibling, expiry, …]]`, where each loss names
  * data that this RDB version cannot represent. Expiries are Unix times in ms, or 0 for none.
  */
-export function* dumpVersion(
-  { server, slot }: Call,
+export function* dumpVersion(call: Call, keys: Keys, address: Address, version: number): Steps<Reply[] | undefined> {
+  return replyOf(
+    call,
+    address,
+    yield* readVersioned(call.server, keys, address, version, yield* readMerged(call.server, keys, address)),
+  );
+}
+
+/**
+ * `DUMP key VERSION n CURSOR cursor`. The reply ends with the next cursor, or with 0. The payloads of all replies join to
+ * one without a checksum. The first has the expiry, and the first with a payload has the losses.
+ */
+export function* dumpPiece(
+  call: Call,
   keys: Keys,
   address: Address,
   version: number,
+  cursor: string,
 ): Steps<Reply[] | undefined> {
-  const dumped = yield* readVersioned(server, keys, address, version);
+  const { server } = call;
+  const [, id, number] =
+    cursor === START
+      ? ['', server.random.bytes(DUMP_ID_BYTES).toString('hex'), '0']
+      : (CURSOR.exec(cursor) ?? fail(BAD_CURSOR));
+  const key = yield* readMerged(server, keys, address);
+  const hasPieces = key.isLarge && keys.missing === undefined && server.node.isUpgraded;
+  const words = [DUMP_PIECE, ...[`${version}`, id, number].map((word) => Buffer.from(word))];
+  const piece = hasPieces ? decodePiece(yield* inspect(keys, address, words, false)) : undefined;
+  if (piece === undefined && cursor !== START) fail(INTERRUPTED);
+  if (piece === 'missing') return replyOf(call, address, undefined);
+  const reply = replyOf(
+    call,
+    address,
+    piece ? { key, ...piece } : yield* readVersioned(server, keys, address, version, key),
+  );
+  return reply && [...reply, piece?.isLast === false ? `${piece.id}-${Number(number) + 1}` : START];
+}
+
+function replyOf({ server, slot }: Call, address: Address, dumped: VersionedKey | undefined): Reply[] | undefined {
   server.statistics.countLookup(dumped !== undefined);
   if (dumped === undefined) return undefined;
   const { key, payload, losses } = dumped;
@@ -40,8 +80,9 @@ function* readVersioned(
   keys: Keys,
   address: Address,
   version: number,
+  header: MergedKey,
 ): Steps<VersionedKey | undefined> {
-  let key = yield* readMerged(server, keys, address);
+  let key = header;
   if (key.isLarge) {
     const response = yield* readElements(keys, address, `dump-${version}`);
     if (response === undefined) return undefined;

@@ -56,6 +56,7 @@ export async function sendDump(
       const key = keyOf(db, name.toString('latin1'));
       inexact.set(key, [...(inexact.get(key) ?? []), loss]);
     });
+    keys.openSpool = () => unnamedFile(dir);
     await keys.run(() => undefined, content);
     return { databases: keys.databases, inexact };
   };

@@ -4,7 +4,7 @@ import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
 import { idText } from '../../datatypes/stream-id.js';
 import { entryFields, entryId } from '../../datatypes/stream-parts.js';
-import { ITEMS_PER_STEP } from '../../datatypes/work.js';
+import { eachOf, ITEMS_PER_STEP } from '../../datatypes/work.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 
 /** Writes `[id, fields, ...numbers]`. */
@@ -20,15 +20,21 @@ export function writeEntries(out: ReplyBuffer, entries: readonly Element[]): voi
   for (const entry of entries) writeEntry(out, entry);
 }
 
-/** Writes the first `count` entries, yielding periodically. `entries` must have at least that many. */
-export function* writeFirst(out: ReplyBuffer, entries: Iterable<Element>, count: number): Work<undefined> {
-  out.array(count);
-  let written = 0;
-  for (const entry of count === 0 ? [] : entries) {
-    writeEntry(out, entry);
-    if (++written === count) return;
-    if (written % ITEMS_PER_STEP === 0) yield;
+/** Writes up to `count` entries, yielding periodically. `ifNone` writes the reply for no entries. */
+export function* writeFirst(
+  out: ReplyBuffer,
+  entries: Iterable<Element>,
+  count: number,
+  ifNone?: () => void,
+): Work<undefined> {
+  const found: Element[] = [];
+  for (const entry of entries) {
+    if (found.push(entry) >= count) break;
+    if (found.length % ITEMS_PER_STEP === 0) yield;
   }
+  if (found.length === 0 && ifNone !== undefined) return void ifNone();
+  out.array(found.length);
+  yield* eachOf(found, (entry) => writeEntry(out, entry));
 }
 
 /** Returns the first `count` items. */

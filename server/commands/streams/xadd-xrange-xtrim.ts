@@ -10,7 +10,7 @@ import type { CommandRow } from '../command.js';
 import { fail, NO_SUCH_KEY, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { onParsed } from '../parsed-row.js';
-import { writeFirst } from './entry-replies.js';
+import { firstOf, writeFirst } from './entry-replies.js';
 import { boundOf, parseIds } from './id-arguments.js';
 import { parseXadd, parseXtrim, type XaddArguments } from './xadd-arguments.js';
 
@@ -81,9 +81,7 @@ function rangeRow(name: string, isReverse: boolean, summary: string): CommandRow
       } else if (count === 0) {
         out.nullArray();
       } else {
-        const [first, endRank] = [stream.countBefore(start), stream.countUpTo(end)];
-        const limit = Math.min(count ?? endRank - first, endRank - first);
-        return writeFirst(out, stream.from(isReverse ? endRank - 1 : first, isReverse), Math.max(0, limit));
+        return writeFirst(out, stream.range(start, end, isReverse), count ?? Number.POSITIVE_INFINITY);
       }
       return undefined;
     },
@@ -122,7 +120,7 @@ function parseXsetid(args: readonly Buffer[]): XsetidArguments {
 function setLast(stream: Stream, { id, added, deletedId }: XsetidArguments, { out }: KeyCall): string | undefined {
   if (stream.size === 0) return NO_SUCH_KEY;
   if (id < stream.deletedId) return 'ERR The ID specified in XSETID is smaller than current max_deleted_entry_id';
-  if (stream.countUpTo(id) < stream.length) {
+  if (firstOf(stream.between(id), 1).length > 0) {
     return 'ERR The ID specified in XSETID is smaller than the target stream top item';
   }
   if (added !== undefined && stream.length > added) {

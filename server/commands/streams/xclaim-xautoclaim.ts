@@ -1,4 +1,5 @@
 /** `XCLAIM` and `XAUTOCLAIM`: transfer pending entries to another consumer. */
+
 import type { Element } from '../../../cluster/versioning/collection.js';
 import type { KeyCall } from '../../datatypes/key-type.js';
 import { isIdle } from '../../datatypes/pending-entry.js';
@@ -6,6 +7,7 @@ import { STREAM, type Stream } from '../../datatypes/stream.js';
 import type { Group } from '../../datatypes/stream-group.js';
 import { INVALID_ID, idText, LOWEST_ID, parseId } from '../../datatypes/stream-id.js';
 import { entryId } from '../../datatypes/stream-parts.js';
+import { marksOf } from '../../datatypes/stream-searches.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
@@ -13,7 +15,7 @@ import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { onParsed } from '../parsed-row.js';
 import { writeReply } from '../reply.js';
-import { writeEntry } from './entry-replies.js';
+import { firstOf, writeEntry } from './entry-replies.js';
 import { boundOf } from './id-arguments.js';
 import { noGroup } from './xack-xpending.js';
 
@@ -99,8 +101,9 @@ function claim(stream: Stream, { args, out, nowMs }: KeyCall): string | undefine
   const options = readClaim(args, nowMs);
   if (typeof options === 'string') return options;
   const { ids, deliveredMs, deliveries, isForced, isJustId, lastId } = options;
+  stream.require(() => ids);
   if (lastId > group.lastId) {
-    group.markReadThrough(stream.between(group.lastId, lastId));
+    group.markReadThrough(marksOf(stream.between(group.lastId, lastId)));
     group.lastId = lastId;
     group.save();
   }
@@ -176,6 +179,7 @@ function takeIdle(stream: Stream, group: Group, consumer: string, search: Search
   const claimed: Element[] = [];
   const deleted: string[] = [];
   let rank = pending.rankOf(({ id }) => id < start);
+  stream.require(() => firstOf(pending.from(rank), count * ATTEMPTS_FACTOR).map(({ id }) => id));
   for (let attempts = count * ATTEMPTS_FACTOR; attempts > 0 && claimed.length + deleted.length < count; attempts--) {
     const candidate = pending.at(rank);
     if (candidate === undefined) break;

@@ -68,6 +68,7 @@ function deleting(
       const ids = exists(stream, args) ? parseIds(given, 0) : given.map(() => undefined);
       if (ids === undefined) return INVALID_ID;
       const { length } = stream;
+      stream.require(() => ids.filter((id) => id !== undefined));
       out.array(ids.length);
       for (const id of ids) out.integer(id === undefined ? NOT_FOUND : deleteOne(stream, id, unacknowledged, args));
       if (stream.length === length) stream.suppressEvents();

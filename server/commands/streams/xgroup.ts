@@ -70,7 +70,7 @@ const create: Run = function* (stream, group, { args, out }) {
     group,
     id,
     options.entriesRead && Math.min(options.entriesRead, stream.added),
-    yield* stream.lastPerWriter(id),
+    yield* stream.marksUpTo(id),
   );
   out.ok();
   return undefined;
@@ -84,7 +84,7 @@ const setId: Run = function* (stream, name, { args, out }) {
   if (args.length > 7) return subcommandError([args[0], args[2]]);
   const id = { '-': LOWEST_ID, '+': HIGHEST_ID }[args[4].toString('latin1')] ?? parseStartId(stream, args[4]);
   if (id === undefined) return INVALID_ID;
-  group.moveTo(id, options.entriesRead && Math.min(options.entriesRead, stream.added), yield* stream.lastPerWriter(id));
+  group.moveTo(id, options.entriesRead && Math.min(options.entriesRead, stream.added), yield* stream.marksUpTo(id));
   out.ok();
   return undefined;
 };

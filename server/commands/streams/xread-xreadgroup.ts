@@ -39,16 +39,8 @@ const readAfter: KeyFunction<Stream> = {
   type: STREAM,
   run(stream, { args: [, , id, count], out }) {
     const after = id.toString('latin1');
-    const rank = after === LAST ? 0 : stream.countUpTo(after);
-    if (after === LAST) out.bulk(Buffer.from(stream.lastId, 'latin1'));
-    else if (rank >= stream.length) out.nullBulk();
-    else
-      return writeFirst(
-        out,
-        stream.from(rank),
-        Math.min(Number(count.toString('latin1')) || Infinity, stream.length - rank),
-      );
-    return undefined;
+    if (after === LAST) return void out.bulk(Buffer.from(stream.lastId, 'latin1'));
+    return writeFirst(out, stream.between(after), Number(count.toString('latin1')) || Infinity, () => out.nullBulk());
   },
 };
 

@@ -24,7 +24,7 @@ function onGroup(run: Run): KeyFunction<Stream> {
       if (group === undefined) {
         return `NOGROUP No such key '${key}' or consumer group '${name}' in XREADGROUP with GROUP option`;
       }
-      if (id === '>' && !group.knowsLate) return afterLate(run, stream, group, call);
+      if (id === '>' && group.late === undefined) return afterLate(run, stream, group, call);
       run(stream, group, call);
       return undefined;
     },
@@ -32,7 +32,7 @@ function onGroup(run: Run): KeyFunction<Stream> {
 }
 
 function* afterLate(run: Run, stream: Stream, group: Group, call: KeyCall): Work<undefined> {
-  yield* group.findLate(stream.upTo(group.lastId));
+  yield* stream.findLate(group);
   run(stream, group, call);
 }
 
@@ -62,6 +62,9 @@ export const claimOfGroup = onGroup((stream, group, call) => {
   const limit = countIn(args);
   const idle: Pending[] = [];
   let nextMs: number | undefined;
+  stream.require(() =>
+    firstOf(group.delivered, limit).flatMap((each) => (isIdle(each, nowMs, minIdleMs) ? each.id : [])),
+  );
   for (const pending of group.delivered) {
     if (idle.length >= limit) break;
     if (stream.entry(pending.id) === undefined) continue;
@@ -131,6 +134,7 @@ function readHistory(stream: Stream, group: Group, afterId: string, { args, out,
   const count = Number(args[5].toString('latin1')) || Number.POSITIVE_INFINITY;
   const rank = pending?.rankOf(({ id }) => id <= afterId) ?? 0;
   const history = firstOf(pending?.from(rank) ?? [], count);
+  stream.require(() => history.map(({ id }) => id));
   out.array(history.length);
   for (const { id, count: before } of history) {
     const entry = stream.entry(id);

@@ -16,19 +16,20 @@ const BYTES_PER_STEP = 1024 * 1024;
 
 type Named = Pick<Element, 'name' | 'value'>;
 
-const WRITERS: Readonly<Record<Exclude<CollectionType, 'stream'>, (to: PayloadWriter, element: Named) => void>> = {
-  list: (to, { value }) => to.string(value),
-  set: (to, { name }) => to.text(name),
-  hash(to, { name, value }) {
-    to.text(name);
-    to.string(value);
-  },
-  zset(to, { name, value }) {
-    to.text(name);
-    to.raw(value);
-  },
-  array: writeArrayElement,
-};
+export const WRITERS: Readonly<Record<Exclude<CollectionType, 'stream'>, (to: PayloadWriter, element: Named) => void>> =
+  {
+    list: (to, { value }) => to.string(value),
+    set: (to, { name }) => to.text(name),
+    hash(to, { name, value }) {
+      to.text(name);
+      to.string(value);
+    },
+    zset(to, { name, value }) {
+      to.text(name);
+      to.raw(value);
+    },
+    array: writeArrayElement,
+  };
 
 /** Returns the payload as consecutive buffers. Hash field TTLs are omitted. */
 export function* elementsPayload(type: keyof typeof WRITERS, elements: Iterable<Named>): Work<readonly Buffer[]> {

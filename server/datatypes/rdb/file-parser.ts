@@ -64,7 +64,7 @@ const END_MARK_BYTES = 40;
 
 const HEADER = /^(?:REDIS(\d{4})|VALKEY(\d{3}))$/;
 const HEADER_BYTES = 9;
-/** Larger values could not be sent to a node, and a corrupt length must not exhaust memory. */
+/** Applies unless the caller can afford more. A corrupt length must not exhaust memory. */
 const VALUE_BYTES_MAX = 2 ** 30;
 const CRC_BYTES = 8;
 const CRC_SINCE_VERSION = 5;
@@ -100,6 +100,8 @@ export class FileParser {
   isVerified = false;
   /** Whether the file is the base of an append-only directory, whose other files hold later writes. */
   isAofBase = false;
+  /** A value is held in memory as a whole, and takes up to four times its size while it is read. */
+  valueBytesMax = VALUE_BYTES_MAX;
   readonly #onlyCounts: boolean;
   #parts: Buffer[] = [];
   #bufferedBytes = 0;
@@ -149,8 +151,9 @@ export class FileParser {
       else if (!(error instanceof EndOfBytes)) this.#error = unreadable(error.message, this.#position + at);
     }
     const rest = bytes.subarray(at);
-    if (rest.length > VALUE_BYTES_MAX) {
-      this.#error ??= unreadable('a value is longer than 1 GiB, or its length was damaged', this.#position + at);
+    if (rest.length > this.valueBytesMax) {
+      const limit = `${Math.floor(this.valueBytesMax / 2 ** 30)} GiB`;
+      this.#error ??= unreadable(`a value is longer than ${limit}, or its length was damaged`, this.#position + at);
     }
     this.#neededBytes = at === 0 ? 2 * bytes.length : rest.length + 1;
     if (at > 0) this.#crc = crc64(bytes, at, this.#crc);

@@ -13,7 +13,7 @@ import { crc64 } from './crc64.js';
 const WRITTEN_VERSION = 10;
 const VERSION_BYTES = 2;
 const CRC_BYTES = 8;
-const FOOTER_BYTES = VERSION_BYTES + CRC_BYTES;
+export const FOOTER_BYTES = VERSION_BYTES + CRC_BYTES;
 /** Number of bytes checksummed between yields. */
 const CHECKSUM_BYTES_PER_STEP = 512 * 1024;
 
@@ -28,6 +28,11 @@ export function appendFooter(parts: readonly Buffer[], version = WRITTEN_VERSION
   const end = payload.length - CRC_BYTES;
   crc64(payload, end).copy(payload, end);
   return payload;
+}
+
+/** A footer that says that the checksum was not computed. */
+export function uncheckedFooter(version = WRITTEN_VERSION): Buffer {
+  return Buffer.concat([Buffer.of(version & 0xff, version >> 8)], FOOTER_BYTES);
 }
 
 /** Like `appendFooter`, but yields periodically and does not concatenate the buffers. */

@@ -9,8 +9,9 @@
  *
  * IDs are deltas from the first entry's ID. Flags 1 and 3 mark deleted entries.
  */
+
+import type { Element } from '../../../cluster/versioning/collection.js';
 import { parseInteger } from '../../../cluster/versioning/decimal.js';
-import type { Stream } from '../stream.js';
 import { decodeFields } from '../stream-fields.js';
 import { idOf, partsOf } from '../stream-id.js';
 import { entryFields, entryId } from '../stream-parts.js';
@@ -24,7 +25,7 @@ const NODE_BYTES_MAX = 4096;
 const DELETED = 1n;
 const SAME_FIELDS = 2n;
 
-interface PackedNode {
+export interface PackedNode {
   /** ID of the node's first entry. */
   readonly id: string;
   readonly packed: Buffer;
@@ -36,18 +37,23 @@ interface Unpacked {
   readonly words: readonly Buffer[];
 }
 
-export function* nodesOf(stream: Stream): Generator<PackedNode, void> {
-  let node: NodeWriter | undefined;
-  for (const entry of stream.from(0)) {
+/** Packs entries into nodes. Both methods return the node that they have completed, if any. */
+export class NodePacker {
+  #node: NodeWriter | undefined;
+
+  add(entry: Element): PackedNode | undefined {
     const words = decodeFields(entryFields(entry));
-    if (node?.fits(words) === false) {
-      yield node.finish();
-      node = undefined;
-    }
-    node ??= new NodeWriter(entryId(entry), words);
-    node.add(entryId(entry), words);
+    const full = this.#node?.fits(words) === false ? this.finish() : undefined;
+    this.#node ??= new NodeWriter(entryId(entry), words);
+    this.#node.add(entryId(entry), words);
+    return full;
   }
-  if (node !== undefined) yield node.finish();
+
+  finish(): PackedNode | undefined {
+    const last = this.#node?.finish();
+    this.#node = undefined;
+    return last;
+  }
 }
 
 class NodeWriter {

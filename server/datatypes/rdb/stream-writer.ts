@@ -9,7 +9,7 @@ import { partsOf } from '../stream-id.js';
 import { eachOf } from '../work.js';
 import { PayloadWriter } from './payload-writer.js';
 import { encodeLength, longLength } from './rdb-writer.js';
-import { nodesOf } from './stream-nodes.js';
+import { NodePacker, type PackedNode } from './stream-nodes.js';
 import { NODES_PER_STEP, streamVersion, UNKNOWN } from './stream-value.js';
 import type { ValueForm } from './value-form.js';
 
@@ -24,22 +24,39 @@ const NEVER_ACTIVE = Buffer.alloc(8, 0xff);
 
 /** Returns the encoded stream as consecutive buffers. The encoding is deterministic. */
 export function* writeStream(stream: Stream, form: ValueForm, nowMs: number): Work<readonly Buffer[]> {
-  const version = streamVersion(form);
   const to = new PayloadWriter();
+  const packer = new NodePacker();
   let nodes = 0;
-  for (const { id, packed } of nodesOf(stream)) {
-    to.text(id);
-    to.string(packed);
-    if (++nodes % NODES_PER_STEP === 0) yield;
-  }
-  to.length(stream.length);
+  for (const entry of stream.from(0)) if (writeNode(to, packer.add(entry)) && ++nodes % NODES_PER_STEP === 0) yield;
+  if (writeNode(to, packer.finish())) nodes++;
+  yield* writeMetadata(to, stream, stream.length, form, nowMs);
+  return [encodeLength(nodes), ...to.pieces];
+}
+
+/** Returns whether there was a node. */
+export function writeNode(to: PayloadWriter, node: PackedNode | undefined): boolean {
+  if (node === undefined) return false;
+  to.text(node.id);
+  to.string(node.packed);
+  return true;
+}
+
+/** Writes what follows the nodes. Of its `length` entries, `stream` needs only the first and the last. */
+export function* writeMetadata(
+  to: PayloadWriter,
+  stream: Stream,
+  length: number,
+  form: ValueForm,
+  nowMs: number,
+): Work<void> {
+  const version = streamVersion(form);
+  to.length(length);
   for (const id of [stream.lastId, stream.firstId, stream.deletedId]) to.raw(idParts(id));
   to.raw(longLength(BigInt(stream.added)));
   const groups = stream.groups();
   to.length(groups.length);
   for (const group of groups) yield* writeGroup(to, group, version);
   if (version >= 4) yield* writeProducers(to, stream, nowMs);
-  return [encodeLength(nodes), ...to.pieces];
 }
 
 function* writeGroup(to: PayloadWriter, group: Group, version: number): Work<void> {

@@ -8,6 +8,7 @@ import { ARRAY_FORM } from './array-value.js';
 import { elementsPayload, streamPayload } from './collection-payload.js';
 import { appendFooterInSteps } from './payload.js';
 import { PayloadWriter } from './payload-writer.js';
+import type { StreamFormat } from './stream-writer.js';
 import { TIMED_HASH, timedHashHeader, writeTimedField } from './timed-hash.js';
 
 /** The RDB versions of Redis 7.0, 7.4 and 8.8. */
@@ -61,16 +62,22 @@ function* versionedHash(each: () => Iterable<Element>, version: number): Work<Ve
 }
 
 function* versionedStream(stream: Stream, version: number, nowMs: number): Work<VersionedPayload> {
+  const { format, losses } = streamFormatFor(stream, version, nowMs);
+  return { pieces: yield* streamPayload(stream, format, nowMs), losses };
+}
+
+export function streamFormatFor(
+  stream: Stream,
+  version: number,
+  nowMs: number,
+): { format: StreamFormat; losses: Loss[] } {
   const groups = stream.groups();
   const recent: Loss[] = [];
   if (groups.some(({ delivered }) => delivered.released > 0)) recent.push('released-entries');
   if (stream.producers.hasState(nowMs)) recent.push('idempotency');
   const needsLatest = recent.length > 0 || stream.idmpCounts.first > 0;
-  if (needsLatest && version >= RDB_VERSION.redis88) {
-    return { pieces: yield* streamPayload(stream, 'redis88', nowMs), losses: [] };
-  }
+  if (needsLatest && version >= RDB_VERSION.redis88) return { format: 'redis88', losses: [] };
   // Redis 7.2 added the time at which a consumer was last active. Without it, readers assume the seen time.
   const hasActiveTimes = groups.some((group) => group.consumers().some(({ seenMs, activeMs }) => seenMs !== activeMs));
-  const format = hasActiveTimes && version >= RDB_VERSION.redis74 ? 'redis72' : 'redis70';
-  return { pieces: yield* streamPayload(stream, format), losses: recent };
+  return { format: hasActiveTimes && version >= RDB_VERSION.redis74 ? 'redis72' : 'redis70', losses: recent };
 }

@@ -1,15 +1,16 @@
 /** Builds an RDB file from a cluster's replies to `SCAN` and `DUMP … VERSION`. */
 
+import type { FileHandle } from 'node:fs/promises';
 import type { NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
 import { crc64, crc64WithStart } from '../../datatypes/rdb/crc64.js';
 import { SIBLING_AUX, SIBLING_EXPIRY_AUX } from '../../datatypes/rdb/file-parser.js';
-import { stripFooter } from '../../datatypes/rdb/payload.js';
+import { FOOTER_BYTES, stripFooter } from '../../datatypes/rdb/payload.js';
 import { encodeLength, encodeString } from '../../datatypes/rdb/rdb-writer.js';
 import { STREAM_FORMS } from '../../datatypes/rdb/stream-writer.js';
 import { type Loss, RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
 import { shownName } from './key-report.js';
-import { type KeySnapshot, readSnapshot } from './key-snapshot.js';
+import { isInterrupted, type OpenSnapshot, openSnapshot, READS_MAX, spooled } from './key-snapshot.js';
 import type { WriteBytes } from './new-file.js';
 
 /** RDB opcode of an auxiliary field. Redis skips unknown auxiliary fields. */
@@ -55,6 +56,10 @@ export class KeyExport {
   readonly databases = new Set<number>();
   /** If set, strict keys that only another site can read are reported here and omitted. Otherwise the export fails. */
   onOtherHome: ((db: number, name: Buffer, reason: string) => void) | undefined;
+  /** Discards the output from this length on, if a large key is interrupted halfway. */
+  truncate: ((length: number) => Promise<void>) | undefined;
+  /** For an output that cannot be truncated: opens a temporary file, in which a large key waits until it is complete. */
+  openSpool: (() => Promise<FileHandle>) | undefined;
   readonly #client: CommandClient;
   readonly #write: (bytes: Buffer) => Promise<void>;
   readonly #version: number;
@@ -62,6 +67,8 @@ export class KeyExport {
   readonly #overwriteStart: WriteBytes | undefined;
   #crc: Buffer = crc64(Buffer.alloc(0));
   #length = 0;
+  /** The database that the output has selected. */
+  #db: number | undefined;
   #batchSize = BATCH_VALUES_MAX;
 
   /**
@@ -111,7 +118,6 @@ export class KeyExport {
 
   async #exportDatabase(db: number, onProgress: (done: number) => void): Promise<void> {
     const total = this.written + Number(accepted(await this.#call('DBSIZE')));
-    let isBegun = false;
     let cursor = '0';
     /**
      * Keys of the previous `SCAN` page. Consecutive pages can repeat a key, and Redis rejects a file with duplicates.
@@ -125,10 +131,14 @@ export class KeyExport {
       const wanted = [...keys].flatMap(([text, name]) => (last.has(text) ? [] : [name]));
       while (wanted.length > 0) {
         const batch = wanted.splice(0, this.#batchSize);
-        const parts = (await Promise.all(batch.map((name) => this.#keyRow(db, name)))).flat();
-        if (parts.length > 0 && !isBegun) parts.unshift(Buffer.of(DATABASE), encodeLength(db));
-        isBegun ||= parts.length > 0;
-        const bytes = await this.#append(parts);
+        const snapshots = await Promise.all(batch.map((name) => this.#open(db, name)));
+        const before = this.#length;
+        await this.#append(
+          snapshots.flatMap((snapshot, at) => (snapshot?.rest ? [] : this.#wholeKey(db, batch[at], snapshot))),
+        );
+        for (const [at, snapshot] of snapshots.entries())
+          if (snapshot?.rest) await this.#writeLarge(db, batch[at], snapshot);
+        const bytes = this.#length - before;
         this.#batchSize = Math.ceil(Math.min(BATCH_VALUES_MAX, (BATCH_BYTES * batch.length) / Math.max(1, bytes)));
       }
       onProgress(Math.min(1, this.written / Math.max(1, total)));
@@ -137,40 +147,90 @@ export class KeyExport {
     } while (cursor !== '0');
   }
 
-  /** Encodes a key's RDB entry. Returns nothing if the key was deleted meanwhile or is omitted. */
-  async #keyRow(db: number, name: Buffer): Promise<readonly Buffer[]> {
+  /** Resolves to undefined if the key was deleted meanwhile, or has its home at another site. */
+  async #open(db: number, name: Buffer): Promise<OpenSnapshot | undefined> {
     // Retry once: a large collection appears to be missing if another type replaces it during the read.
     const snapshot = (await this.#read(name)) ?? (await this.#read(name));
+    if (!(snapshot instanceof Error)) return snapshot;
+    if (this.onOtherHome === undefined || !OTHER_HOME.test(snapshot.message)) throw keyError(db, name, snapshot);
+    this.onOtherHome(db, name, snapshot.message.replace(OTHER_HOME, ''));
+    return undefined;
+  }
+
+  /** Encodes the RDB entry of a key that was read in one piece. Returns nothing if it is omitted. */
+  #wholeKey(db: number, name: Buffer, snapshot: OpenSnapshot | undefined): Buffer[] {
     if (snapshot === undefined) return [];
-    if (snapshot instanceof Error && this.onOtherHome !== undefined && OTHER_HOME.test(snapshot.message)) {
-      this.onOtherHome(db, name, snapshot.message.replace(OTHER_HOME, ''));
-      return [];
-    }
-    if (snapshot instanceof Error) throw new Error(`${snapshot.message} (key ${shownName(name)} in database ${db})`);
-    this.databases.add(db);
-    for (const loss of snapshot.losses) this.#onLoss(db, name, loss);
-    if (snapshot.losses.includes('array')) {
-      this.arrays++;
-      return [];
-    }
     const { bytes, version } = bodyOf(snapshot.payload);
+    this.#count(db, name, snapshot.losses, version);
+    return snapshot.losses.includes('array') ? [] : this.#entry(db, name, snapshot, bytes);
+  }
+
+  /** Writes a key piece by piece. If its leader changes meanwhile, it is read and written again. */
+  async #writeLarge(db: number, name: Buffer, first: OpenSnapshot): Promise<void> {
+    const start = { length: this.#length, crc: this.#crc, db: this.#db };
+    let snapshot: OpenSnapshot | undefined = first;
+    for (let reads = 1; snapshot?.rest !== undefined; reads++) {
+      const { rest } = snapshot;
+      const error = await this.#writePieces(db, name, snapshot, this.openSpool ? spooled(rest, this.openSpool) : rest);
+      if (error === undefined) return;
+      const isUndoable = this.truncate !== undefined || this.#length === start.length;
+      if (!isInterrupted(error) || !isUndoable || reads === READS_MAX) throw keyError(db, name, error);
+      await this.truncate?.(start.length);
+      [this.#length, this.#crc, this.#db] = [start.length, start.crc, start.db];
+      snapshot = await this.#open(db, name);
+    }
+    await this.#append(this.#wholeKey(db, name, snapshot));
+  }
+
+  /** Each piece is written once the next has arrived, because the last one ends with the footer. */
+  async #writePieces(
+    db: number,
+    name: Buffer,
+    snapshot: OpenSnapshot,
+    rest: AsyncIterable<Buffer | Error>,
+  ): Promise<Error | undefined> {
+    let held = this.#entry(db, name, snapshot, snapshot.payload);
+    for await (const piece of rest) {
+      if (piece instanceof Error) return piece;
+      await this.#append(held);
+      held = [piece];
+    }
+    const [last] = held;
+    await this.#append([last.subarray(0, -FOOTER_BYTES)]);
+    this.#count(db, name, snapshot.losses, last.readUInt16LE(last.length - FOOTER_BYTES));
+    return undefined;
+  }
+
+  /** `value` starts with the type. */
+  #entry(db: number, name: Buffer, { expiryMs, siblings }: OpenSnapshot, value: Buffer): Buffer[] {
+    const select = this.#db === db ? [] : [Buffer.of(DATABASE), encodeLength(db)];
+    this.#db = db;
+    const older = siblings.flatMap((sibling) => [
+      ...auxField(SIBLING_AUX, sibling.value),
+      ...auxField(SIBLING_EXPIRY_AUX, Buffer.from(`${sibling.expiryMs}`)),
+    ]);
+    return [...select, ...older, ...expiry(expiryMs), value.subarray(0, 1), ...encodeString(name), value.subarray(1)];
+  }
+
+  #count(db: number, name: Buffer, losses: readonly Loss[], version: number): void {
+    this.databases.add(db);
+    for (const loss of losses) this.#onLoss(db, name, loss);
+    if (losses.includes('array')) {
+      this.arrays++;
+      return;
+    }
     this.written++;
     this.neededVersion = Math.max(this.neededVersion, version);
     if (version > RDB_VERSION.redis74) this.forRedis88++;
-    const siblings = snapshot.siblings.flatMap(({ value, expiryMs }) => [
-      ...auxField(SIBLING_AUX, value),
-      ...auxField(SIBLING_EXPIRY_AUX, Buffer.from(`${expiryMs}`)),
-    ]);
-    return [...siblings, ...expiry(snapshot.expiryMs), bytes.subarray(0, 1), ...encodeString(name), bytes.subarray(1)];
   }
 
-  async #read(name: Buffer): Promise<KeySnapshot | Error | undefined> {
-    const snapshot = await readSnapshot(this.#client, name, this.#version);
+  async #read(name: Buffer): Promise<OpenSnapshot | Error | undefined> {
+    const snapshot = await openSnapshot(this.#client, name, this.#version);
     if (this.#overwriteStart === undefined || snapshot === undefined || snapshot instanceof Error) return snapshot;
     if (snapshot.payload[0] !== STREAM_FORMS.redis72.type) return snapshot;
     // The Redis 7.2 stream format only adds each consumer's last active time, which is not worth losing Redis 7.0
     // compatibility.
-    const older = await readSnapshot(this.#client, name, RDB_VERSION.redis70);
+    const older = await openSnapshot(this.#client, name, RDB_VERSION.redis70);
     const hasChanged = older !== undefined && !(older instanceof Error) && older.losses.length > 0;
     return hasChanged ? snapshot : older;
   }
@@ -180,8 +240,7 @@ export class KeyExport {
     return withRetries(() => this.#client.call(...words));
   }
 
-  /** Returns the number of bytes. */
-  async #append(parts: readonly Buffer[]): Promise<number> {
+  async #append(parts: readonly Buffer[]): Promise<void> {
     const bytes = Buffer.concat(parts);
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       const piece = bytes.subarray(at, at + PIECE_BYTES);
@@ -189,7 +248,6 @@ export class KeyExport {
       await this.#write(piece);
     }
     this.#length += bytes.length;
-    return bytes.length;
   }
 }
 
@@ -199,6 +257,10 @@ export class KeyExport {
  */
 function headerOf(version: number): Buffer {
   return Buffer.from(`REDIS00${Math.min(version, RDB_VERSION.redis74)}`);
+}
+
+function keyError(db: number, name: Buffer, { message }: Error): Error {
+  return new Error(`${message} (key ${shownName(name)} in database ${db})`);
 }
 
 function auxField(name: string, value: Buffer): Buffer[] {

@@ -7,6 +7,7 @@ import type { BackupSibling, FileKey } from '../../datatypes/rdb/file-parser.js'
 import { appendFooter } from '../../datatypes/rdb/payload.js';
 import { decodeForRestore, type RestoredValue } from '../../datatypes/rdb/restored-value.js';
 import { streamOf } from '../../datatypes/rdb/stream-value.js';
+import { entryFields, PART } from '../../datatypes/stream-parts.js';
 import type { KeySnapshot } from './key-snapshot.js';
 
 type Collection = Exclude<RestoredValue, { type: 'string' }>;
@@ -14,7 +15,7 @@ type Collection = Exclude<RestoredValue, { type: 'string' }>;
 export interface KeyDifference {
   /** Completes "the cluster has the key with …". */
   readonly what: string;
-  /** Whether the cluster's collection is a subset of the file's, or for a list a prefix. */
+  /** Whether the cluster's collection is a subset of the file's, or for a list or stream a prefix. */
   readonly isPart: boolean;
 }
 
@@ -55,7 +56,14 @@ function collectionDifference(wanted: Collection, found: Collection, nowMs: numb
   if (wanted.type === 'stream') {
     const canonical = ({ each }: Collection): Buffer =>
       Buffer.concat(runToCompletion(streamPayload(streamOf(each()), 'redis88', nowMs)));
-    return canonical(wanted).equals(canonical(found)) ? undefined : other('other entries, groups or idempotency state');
+    if (canonical(wanted).equals(canonical(found))) return undefined;
+    const [all, first] = [wanted, found].map(({ each }) =>
+      [...each()].filter(({ name }) => name.startsWith(PART.entry)),
+    );
+    const isPart = first.every(
+      (entry, at) => entry.name === all.at(at)?.name && entryFields(entry).equals(entryFields(all[at])),
+    );
+    return { what: 'other entries, groups or idempotency state', isPart };
   }
   const keyOf = ({ name }: Element, index: number): string | number => (wanted.type === 'list' ? index : name);
   const missing = new Map(Array.from(wanted.each(), (element, index) => [keyOf(element, index), element]));

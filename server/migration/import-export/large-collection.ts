@@ -2,13 +2,19 @@
  * Writes a large collection in steps, so that its node keeps serving other clients. Until it is complete the key has a provisional TTL. So an
  * interrupted import leaves no partial collection for long, and a key that was deleted or evicted between two steps is noticed.
  */
+
+import { chunksOf } from '../../../cluster/bytes/chunks.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
+import type { Pending } from '../../datatypes/pending-entry.js';
+import { deliveries } from '../../datatypes/pending-entry.js';
 import type { FileKey } from '../../datatypes/rdb/file-parser.js';
 import { MalformedData, RdbReader } from '../../datatypes/rdb/rdb-reader.js';
 import { dumped } from '../../datatypes/rdb/value-payload.js';
 import { partsOf, type RdbValue, typeOf } from '../../datatypes/rdb/value-types.js';
+import { idText } from '../../datatypes/stream-id.js';
+import { StreamSteps } from './stream-steps.js';
 
 type StepType = Exclude<CollectionType, 'stream'>;
 /** The elements sent in one command. */
@@ -16,6 +22,7 @@ type Step = Pick<RdbValue, 'words' | 'expiriesMs'>;
 
 /** Smaller values are written with a single `RESTORE`. */
 const LARGE_BYTES = 128 * 1024;
+const LARGE_STREAM_BYTES = 4 * 1024 * 1024;
 const STEP_WORDS = 2000;
 const STEP_BYTES = 256 * 1024;
 /** The TTL of a partly written collection, and the remaining TTL at which it is renewed. */
@@ -23,6 +30,7 @@ const PROVISIONAL_TTL_MS = 600_000;
 const RENEW_BELOW_MS = PROVISIONAL_TTL_MS / 2;
 /** Every provisional expiry ends in this millisecond value, so that a later import can recognise it. */
 const MARKER_MS = 373;
+const PENDING_PER_STEP = 500;
 const CHANGED = 'it was deleted, evicted or changed while it was written';
 
 const ADD_COMMANDS: Readonly<Record<StepType, string>> = {
@@ -35,7 +43,8 @@ const ADD_COMMANDS: Readonly<Record<StepType, string>> = {
 
 /** Whether a value must be written in steps. */
 export function isLargeCollection(key: FileKey): boolean {
-  return key.value.length >= LARGE_BYTES && !['string', 'stream'].includes(typeOf(key));
+  if (key.value.length < LARGE_BYTES || typeOf(key) === 'string') return false;
+  return typeOf(key) !== 'stream' || key.value.length >= LARGE_STREAM_BYTES;
 }
 
 /** Whether this can be the provisional expiry of a partial collection. */
@@ -50,36 +59,35 @@ function partialExpiry(): number {
 export class LargeCollectionImport {
   readonly #client: NodeClient;
   readonly #key: FileKey;
-  readonly #type: StepType;
+  readonly #type: CollectionType;
   #provisionalExpiryMs = 0;
-  /** Number of words (names and values) written so far. */
+  /** Number of words (names and values), or of stream entries, written so far. */
   #written = 0;
 
   constructor(client: NodeClient, key: FileKey) {
     this.#client = client;
     this.#key = key;
-    this.#type = typeOf(key) as StepType;
+    this.#type = typeOf(key) as CollectionType;
   }
 
   /** Writes the collection. Like `RESTORE`, resolves to an error reply on failure. */
   async write(replaces: boolean): Promise<NodeReply> {
     const { name, expiryMs } = this.#key;
     try {
-      for (const { words, expiriesMs } of this.#steps()) {
-        const reply = this.#written === 0 ? await this.#begin(words, replaces) : await this.#add(words);
-        const failure = reply instanceof Error ? reply : await this.#expire(words, expiriesMs);
-        if (failure !== undefined) return await this.#abort(failure);
-        this.#written += words.length;
-      }
+      const failure = await (this.#type === 'stream'
+        ? this.#writeStream(replaces)
+        : this.#writeElements(this.#type, replaces));
+      if (failure !== undefined) return await this.#abort(failure);
     } catch (error) {
       if (!(error instanceof MalformedData)) throw error;
       return this.#abort(new Error(`its value is damaged: ${error.message}`));
     }
     // Nothing was written because all fields have expired.
-    if (this.#written === 0) return replaces ? this.#call('DEL', name) : null;
+    if (this.#provisionalExpiryMs === 0) return replaces ? this.#call('DEL', name) : null;
     // If the key was deleted midway, the next write recreated it without the provisional TTL.
     if (!(await this.#hasProvisionalTtl())) return new Error(CHANGED);
-    if (this.#type === 'list' && (await this.#call('LLEN', name)) !== this.#written) {
+    const lengthCommand = this.#type === 'list' ? 'LLEN' : this.#type === 'stream' ? 'XLEN' : undefined;
+    if (lengthCommand !== undefined && (await this.#call(lengthCommand, name)) !== this.#written) {
       return this.#abort(new Error(CHANGED));
     }
     const reply = await this.#call(...(expiryMs === 0 ? ['PERSIST', name] : ['PEXPIREAT', name, `${expiryMs}`]));
@@ -87,9 +95,65 @@ export class LargeCollectionImport {
     return isGone ? new Error(CHANGED) : reply;
   }
 
-  #begin(words: readonly Buffer[], replaces: boolean): Promise<NodeReply> {
+  async #writeElements(type: StepType, replaces: boolean): Promise<Error | undefined> {
+    for (const { words, expiriesMs } of this.#steps()) {
+      const reply = await (this.#written === 0
+        ? this.#begin(dumped({ type, words }), replaces)
+        : this.#add(type, words));
+      const failure = reply instanceof Error ? reply : await this.#expire(words, expiriesMs);
+      if (failure !== undefined) return failure;
+      this.#written += words.length;
+    }
+    return undefined;
+  }
+
+  async #writeStream(replaces: boolean): Promise<Error | undefined> {
+    const { name } = this.#key;
+    const steps = new StreamSteps(this.#key);
+    const begun = await this.#begin(steps.emptyPayload, replaces);
+    if (begun instanceof Error) return begun;
+    for (const entries of steps.batches()) {
+      const reply =
+        (await this.#renew()) ?? (await this.#append('XLEN', entries.length, () => this.#addEntries(entries)));
+      if (reply instanceof Error) return reply;
+      this.#written += entries.length;
+    }
+    const reply = await this.#call('XSETID', name, ...steps.lastIdWords);
+    let failure = reply instanceof Error ? reply : undefined;
+    for (const group of steps.groups())
+      for (const some of chunksOf(group.pending, PENDING_PER_STEP))
+        failure ??= await this.#keepPending(group.name, some);
+    return failure;
+  }
+
+  /** A running consumer takes a pending entry that is not written yet for a deleted one, and drops it. */
+  async #keepPending(groupName: string, wanted: readonly Pending[]): Promise<Error | undefined> {
+    const place = [this.#key.name, Buffer.from(groupName, 'latin1')];
+    const range = [wanted[0], wanted[wanted.length - 1]].map(({ id }) => idText(id));
+    const found = await this.#call('XPENDING', ...place, ...range, `${2 * wanted.length}`);
+    if (!Array.isArray(found)) return found instanceof Error ? found : new Error(CHANGED);
+    const present = new Set(found.map((entry) => `${entry[0]}`));
+    const claims = wanted
+      .filter(({ id }) => !present.has(idText(id)))
+      .map(({ id, consumer, deliveredMs, count }) => {
+        const [owner, history] = [
+          Buffer.from(consumer?.name ?? '', 'latin1'),
+          ['TIME', `${deliveredMs}`, 'RETRYCOUNT', `${deliveries(count)}`],
+        ];
+        return this.#call('XCLAIM', ...place, owner, '0', idText(id), ...history, 'FORCE', 'JUSTID');
+      });
+    return (await Promise.all(claims)).find((reply) => reply instanceof Error);
+  }
+
+  /** Adds all entries or none. The commands are sent in one tick, so those of other keys cannot come between them. */
+  async #addEntries(entries: readonly (readonly (Buffer | string)[])[]): Promise<NodeReply> {
+    const commands = [['MULTI'], ...entries.map((words) => ['XADD', this.#key.name, ...words]), ['EXEC']];
+    const replies = await Promise.all(commands.map((words) => this.#client.call(...words)));
+    return replies.flat().find((reply) => reply instanceof Error) ?? null;
+  }
+
+  #begin(payload: Buffer, replaces: boolean): Promise<NodeReply> {
     this.#provisionalExpiryMs = partialExpiry();
-    const payload = dumped({ type: this.#type, words });
     const restore = ['RESTORE', this.#key.name, `${this.#provisionalExpiryMs}`, payload, 'ABSTTL'];
     return withRetries(async (mayBeDone) => {
       const isForced = replaces || (mayBeDone && (await this.#hasProvisionalTtl()));
@@ -97,21 +161,27 @@ export class LargeCollectionImport {
     });
   }
 
-  async #add(words: readonly Buffer[]): Promise<NodeReply> {
-    const { name } = this.#key;
-    if (this.#provisionalExpiryMs - Date.now() < RENEW_BELOW_MS) {
-      if (!(await this.#hasProvisionalTtl())) return new Error(CHANGED);
-      this.#provisionalExpiryMs = partialExpiry();
-      const reply = await this.#call('PEXPIREAT', name, `${this.#provisionalExpiryMs}`);
-      if (reply instanceof Error) return reply;
-    }
-    const elements = this.#type === 'zset' ? scored(words) : this.#type === 'array' ? indexed(words) : words;
+  async #add(type: StepType, words: readonly Buffer[]): Promise<NodeReply> {
+    const elements = type === 'zset' ? scored(words) : type === 'array' ? indexed(words) : words;
+    const send = (): Promise<NodeReply> => this.#client.call(ADD_COMMANDS[type], this.#key.name, ...elements);
+    return (await this.#renew()) ?? (type === 'list' ? this.#append('LLEN', words.length, send) : withRetries(send));
+  }
+
+  /** Appending is not idempotent, so the length is checked before a retry. */
+  #append(lengthCommand: string, count: number, send: () => Promise<NodeReply>): Promise<NodeReply> {
     return withRetries(async (mayBeDone) => {
-      // `RPUSH` is not idempotent, so check the length before retrying. The other types can simply be resent.
-      const length = mayBeDone && this.#type === 'list' ? await this.#client.call('LLEN', name) : undefined;
-      if (length instanceof Error || length === this.#written + words.length) return length;
-      return this.#client.call(ADD_COMMANDS[this.#type], name, ...elements);
+      const length = mayBeDone ? await this.#client.call(lengthCommand, this.#key.name) : undefined;
+      return length instanceof Error || length === this.#written + count ? length : send();
     });
+  }
+
+  /** Extends the provisional TTL in time. */
+  async #renew(): Promise<Error | undefined> {
+    if (this.#provisionalExpiryMs - Date.now() >= RENEW_BELOW_MS) return undefined;
+    if (!(await this.#hasProvisionalTtl())) return new Error(CHANGED);
+    this.#provisionalExpiryMs = partialExpiry();
+    const reply = await this.#call('PEXPIREAT', this.#key.name, `${this.#provisionalExpiryMs}`);
+    return reply instanceof Error ? reply : undefined;
   }
 
   /** Sets the TTLs of hash fields. Returns the first error, if any. */

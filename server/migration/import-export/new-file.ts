@@ -10,7 +10,7 @@ export type WriteBytes = (bytes: Buffer) => Promise<void>;
  */
 export async function writeNewFile<T>(
   path: string,
-  fill: (write: WriteBytes, overwriteStart: WriteBytes) => Promise<T>,
+  fill: (write: WriteBytes, overwriteStart: WriteBytes, truncate: (length: number) => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const unfinished = `${path}.unfinished`;
   await refuseExisting(path);
@@ -18,12 +18,21 @@ export async function writeNewFile<T>(
   // finishes.
   await rm(unfinished, { force: true });
   const output = await open(unfinished, 'wx');
+  const writeAt = async (bytes: Buffer, position: number): Promise<void> => {
+    for (let at = 0; at < bytes.length; )
+      at += (await output.write(bytes, at, bytes.length - at, position + at)).bytesWritten;
+  };
+  let end = 0;
   try {
     const result = await fill(
-      (bytes) => output.appendFile(bytes),
-      async (bytes) => {
-        const { bytesWritten } = await output.write(bytes, 0, bytes.length, 0);
-        if (bytesWritten < bytes.length) throw new Error(`the start of ${unfinished} could not be written`);
+      (bytes) => {
+        end += bytes.length;
+        return writeAt(bytes, end - bytes.length);
+      },
+      (bytes) => writeAt(bytes, 0),
+      (length) => {
+        end = length;
+        return output.truncate(length);
       },
     );
     await output.sync();

@@ -1,5 +1,7 @@
+import { constants } from 'node:buffer';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { memoryAllowed } from '../../config/cache-bytes.js';
 import type { FileEntry, FileParser } from '../../datatypes/rdb/file-parser.js';
 import { ProgressLine } from './progress-line.js';
 
@@ -19,6 +21,7 @@ export async function readEntries(
   const stats = await stat(file);
   if (stats.isDirectory()) throw new Error(`${file} is a directory, not an RDB file`);
   const { size } = stats;
+  parser.valueBytesMax = Math.max(parser.valueBytesMax, Math.min(constants.MAX_LENGTH / 2, memoryAllowed() / 4));
   const progress = new ProgressLine(process.stderr);
   let read = 0;
   try {

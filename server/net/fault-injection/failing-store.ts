@@ -39,7 +39,8 @@ export class FailingStore implements Store {
   scan(from: Buffer, to: Buffer, isReverse?: boolean): StoreScan {
     const scan = this.#inner.scan(from, to, isReverse);
     return {
-      next: (count) => (this.#reads.isOn ? Promise.reject(new StoreError(INJECTED_ERROR)) : scan.next(count)),
+      next: (count, bytesMax) =>
+        this.#reads.isOn ? Promise.reject(new StoreError(INJECTED_ERROR)) : scan.next(count, bytesMax),
       close: () => scan.close(),
     };
   }

@@ -18,6 +18,9 @@ const SMALL_THRESHOLDS: Readonly<Record<keyof Thresholds, readonly number[]>> = 
   smallBytesMax: [64, 512],
   comparedWithAllBelow: [1, 8],
   fetchBytes: [64, 512],
+  loadedBytesMin: [1, 4_096],
+  loadedShare: [0],
+  dumpRowsMax: [1, 4],
   replyObjectBytesMax: [1, 64],
 };
 

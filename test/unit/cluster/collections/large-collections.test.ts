@@ -33,12 +33,12 @@ for (const { type, value, length, perRow } of KINDS) {
     let tick = 0;
     const plain = dataTypeOf(COMMANDS, type);
     let taken = 0;
-    const applyChanges: DataType['applyChanges'] = (into, changes) => {
+    const applyChanges: DataType['applyChanges'] = (into, changes, areNew) => {
       ticks.push(tick);
       taken += changes.size;
       world.timers.endOfTick(() => tick++);
       t.true(changes.size < APPLIED_PER_STEP + perRow);
-      plain.applyChanges?.(into, changes);
+      plain.applyChanges?.(into, changes, areNew);
     };
     const commands = { ...COMMANDS, types: new Map([[type, { ...plain, applyChanges }]]) };
     const { core, node, world } = await ScriptedNode.open({

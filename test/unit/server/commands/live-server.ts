@@ -41,7 +41,10 @@ const CRLF = '\r\n';
 const quiet = (): void => undefined;
 const log: Log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
-type NodeOverrides = Pick<NodeOptions, 'loadedElementsMax' | 'smallElementsMax' | 'site'>;
+type NodeOverrides = Pick<
+  NodeOptions,
+  'loadedBytesMax' | 'loadedElementsMax' | 'smallElementsMax' | 'site' | 'thresholds'
+>;
 
 export class LiveServer {
   shutdownRequests = 0;

@@ -65,6 +65,24 @@ test('after a crash, a node serves commands before it has built its Merkle trees
   t.regex(await client.ask('DYNAMO SYNC'), /\r\npartitions\r\n:16\r\n\$5\r\nbuilt\r\n:16\r\n/);
 });
 
+test('after a clean stop, a node has its Merkle trees without reading its rows', async (t) => {
+  const timers = new NodeTimers();
+  const before = new MemoryStore(timers);
+  const stopped = await LiveServer.start(OPTIONS, undefined, before);
+  const writer = await stopped.connect();
+  for (let i = 0; i < KEYS; i++) t.is(await writer.ask(`SET key:${i} value:${i}`), '+OK\r\n');
+  writer.close();
+  await stopped.stop();
+
+  const store = new SlowScans(new MemoryStore(timers, { disk: before.disk }));
+  const live = await LiveServer.start(OPTIONS, undefined, store);
+  t.teardown(() => live.stop());
+  const client = await live.connect();
+  t.regex(await client.ask('DYNAMO SYNC'), /\r\npartitions\r\n:16\r\n\$5\r\nbuilt\r\n:16\r\n/);
+  t.is(await client.ask('DBSIZE'), `:${KEYS}\r\n`);
+  store.release();
+});
+
 test('a collection deleted and recreated before the startup scan does not regain its old elements', async (t) => {
   const timers = new NodeTimers();
   const before = new MemoryStore(timers);

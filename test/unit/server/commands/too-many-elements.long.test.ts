@@ -5,7 +5,6 @@ import { bulk, LiveServer } from './live-server.js';
 const LOADED_MAX = byMode(200, 1_000);
 const MANY = byMode(240, 1_200);
 const TOO_MANY = /^-ERR this key has too many elements for the memory of its node: .*\r\n$/;
-const FULL = /^-OOM this key has too many elements for the memory of its node: /;
 
 const cluster = await LiveServer.startCluster(2, {}, { smallElementsMax: 8, loadedElementsMax: LOADED_MAX });
 test.after.always(() => Promise.all(cluster.map((live) => live.stop())));
@@ -23,6 +22,7 @@ for (const [at, live] of cluster.entries()) {
       if (i % 2 === 0) t.is(reply, bulk(String(i + 1)));
       else t.regex(reply, TOO_MANY);
     }
+    t.regex(await client.ask(`DUMP ${key} VERSION 10 CURSOR 0`), /^\*5\r\n/);
     for (const command of ['DUMP', 'SORT']) {
       t.regex(await client.ask(`${command} ${key}`), /^-ERR this key has too many elements /, command);
     }
@@ -31,21 +31,13 @@ for (const [at, live] of cluster.entries()) {
     t.is(await client.ask(`ZRANGE ${key} 0 1`), '*0\r\n');
   });
 
-  test(`a list at the element limit rejects pushes but allows pops, through node ${at}`, async (t) => {
+  test(`a list grows beyond the element limit, and only a full read fails, through node ${at}`, async (t) => {
     const client = await live.connect();
     const key = `queue:${at}`;
-    let length = 0;
-    let reply = '';
-    while (!FULL.test(reply)) {
-      reply = await client.ask(`RPUSH ${key} job`);
-      if (!FULL.test(reply)) t.is(reply, `:${++length}\r\n`);
-    }
-    t.true(length >= LOADED_MAX / 2 && length <= LOADED_MAX);
-    await client.ask(`RPUSH source:${at} kept`);
-    t.regex(await client.ask(`RPOPLPUSH source:${at} ${key}`), FULL);
-    t.is(await client.ask(`LPOP source:${at}`), bulk('kept'), 'a rejected move leaves the element in its source');
-    t.is(await client.ask(`LLEN ${key}`), `:${length}\r\n`);
-    for (let i = 0; i < length / 2; i++) t.is(await client.ask(`LPOP ${key}`), bulk('job'));
-    t.regex(await client.ask(`LPUSH ${key} job`), /^:\d+\r\n$/);
+    for (let length = 1; length <= 4 * MANY; length++)
+      t.is(await client.ask(`RPUSH ${key} job${length}`), `:${length}\r\n`);
+    t.regex(await client.ask(`SORT ${key} ALPHA`), TOO_MANY);
+    t.is(await client.ask(`LINDEX ${key} ${2 * MANY}`), bulk(`job${2 * MANY + 1}`));
+    for (let at = 1; at <= 4 * MANY; at++) t.is(await client.ask(`LPOP ${key}`), bulk(`job${at}`));
   });
 }

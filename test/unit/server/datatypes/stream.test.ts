@@ -2,6 +2,7 @@
 
 import test from 'ava';
 import fc from 'fast-check';
+import { runToCompletion } from '../../../../cluster/collections/key-command.js';
 import { NO_DOTS, RollbackLog } from '../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../cluster/versioning/collection.js';
@@ -186,7 +187,7 @@ test('an incrementally updated replica finds the same unread entries as a freshl
       leader.applyChanges(new Map([...other.from(0)].map((entry) => [entry.name, entry])));
       read(leader, reads);
       leader.delete([...leader.from(deletes)].slice(0, 1).map(entryId));
-      if (goesBack === 0) leader.group('g')?.moveTo(id(105), undefined, leader.upTo(id(105)));
+      if (goesBack === 0) leader.group('g')?.moveTo(id(105), undefined, runToCompletion(leader.marksUpTo(id(105))));
       const changes = new Map<string, Element | undefined>(follower.elements().map(({ name }) => [name, undefined]));
       const before = new Set(follower.elements());
       for (const element of leader.elements()) {
@@ -198,4 +199,26 @@ test('an incrementally updated replica finds the same unread entries as a freshl
     }
   });
   t.notThrows(() => fc.assert(run));
+});
+
+test('a group finds a late entry whose writer becomes known only after the stream is loaded completely', (t) => {
+  const [first, second, partial] = [loadStream([], 'a'), loadStream([], 'b'), loadStream([], 'a')];
+  for (let ms = 10; ms <= 1_000; ms += 10) add(first, ms, ms);
+  first.createGroup('g', id(1_000), undefined);
+  add(second, 505, 505);
+  const [counts, late] = second.elements();
+  const gap = { from: `e${id(200)}`, to: `e${id(800)}`, before: 0 };
+  const part = (isInGap: boolean) =>
+    new Map(
+      [...first.elements(), late]
+        .filter(({ name }) => (name >= gap.from && name < gap.to) === isInGap)
+        .map((each) => [each.name, each]),
+    );
+  partial.applyChanges(part(false), false);
+  partial.setGap({ count: part(true).size, ranges: [gap] });
+  t.deepEqual(read(partial), []);
+  partial.applyChanges(part(true), false);
+  partial.setGap(undefined);
+  partial.applyChanges(new Map([[counts.name, counts]]));
+  t.is(read(partial).length, 1);
 });

@@ -119,7 +119,12 @@ test('the memory of a packed queue depends only on its current contents', (t) =>
 test('PackedMap behaves like a Map', (t) => {
   const step = fc.tuple(fc.nat(20).map(String), fc.option(fc.string({ unit: 'binary-ascii' })));
   const run = fc.property(fc.array(step, { minLength: 50, maxLength: 200 }), (steps) => {
-    const map = new PackedMap<string>({ unpackedMax: 3, pack: (text) => Buffer.from(text), unpack: String });
+    const map = new PackedMap<string>({
+      unpackedMax: 3,
+      unpackedBytes: 1,
+      pack: (text) => Buffer.from(text),
+      unpack: String,
+    });
     const model = new Map<string, string>();
     for (const [name, value] of steps) {
       for (const each of [map, model]) void (value === null ? each.delete(name) : each.set(name, value));

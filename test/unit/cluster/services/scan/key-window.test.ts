@@ -1,17 +1,18 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { type KeyWindow, WindowBuilder } from '../../../../../cluster/services/scan/key-window.js';
+import { KeyWindow } from '../../../../../cluster/services/scan/key-window.js';
 import { HASH_MAX } from '../../../../../cluster/services/scan/scan-position.js';
 
 /** Hashes only the first letter, to force collisions. */
-const hashOf = (key: string): number => key.charCodeAt(0) - 64;
+const STEP = 2 ** 34;
+const hashOf = (key: string): number => (key.charCodeAt(0) - 64) * STEP;
 const key = fc.stringMatching(/^[A-Z][a-c]{0,2}$/);
 const MANY = 1_000_000;
 
-function windowOf(keys: readonly string[], after = 0, keysMax = MANY, bytesMax = MANY): KeyWindow {
-  const builder = new WindowBuilder(after, keysMax, bytesMax);
-  for (const one of keys) builder.add(hashOf(one), one);
-  return builder.finish();
+function windowOf(keys: readonly string[], after = 0, bytesMax = MANY): KeyWindow {
+  const window = new KeyWindow(after, bytesMax);
+  for (const one of keys) window.add(hashOf(one), one);
+  return window;
 }
 
 test('a window returns unique keys in hash order and never splits keys with the same hash', (t) => {
@@ -22,27 +23,21 @@ test('a window returns unique keys in hash order and never splits keys with the 
     ['A', 'Ba', 'Bb'],
   );
   t.deepEqual(
-    window.next(2, 1).map((row) => row.key),
+    window.next(2 * STEP, 1).map((row) => row.key),
     ['C'],
   );
-  t.deepEqual(window.next(4, 1), []);
+  t.deepEqual(window.next(4 * STEP, 1), []);
 });
 
-test('a full window ends at a hash boundary and reports it', (t) => {
-  const window = windowOf(['D', 'C', 'Ba', 'Bb', 'A'], 0, 2);
-  t.is(window.upTo, 2);
-  t.is(window.size, 3);
-  t.true(window.covers(1));
-  t.false(window.covers(2));
-  t.is(windowOf(['Aaa', 'Baa', 'Caa'], 0, MANY, 4).upTo, 2);
-});
-
-test('a window excludes keys before its start', (t) => {
-  const window = windowOf(['A', 'B', 'C'], 2);
-  t.false(window.covers(1));
-  t.deepEqual(
-    window.next(2, 9).map((row) => row.key),
-    ['C'],
+test('a window holds 200,000 keys in 5 MB, in hash order', (t) => {
+  const window = new KeyWindow(0, 5_000_000);
+  const hashAt = (at: number): number => (Math.imul(at, 2654435761) >>> 0) * 128;
+  for (let at = 1; at <= 200_000; at++) window.add(hashAt(at), `key:${at}`);
+  t.is(window.upTo, HASH_MAX);
+  const found = window.next(0, MANY);
+  t.is(found.length, 200_000);
+  t.true(
+    found.every(({ hash, key }, at) => hash === hashAt(Number(key.slice(4))) && hash > (found[at - 1]?.hash ?? 0)),
   );
 });
 
@@ -51,10 +46,10 @@ test('a window has exactly the keys of its hash range, however small its limits'
     fc.property(
       fc.array(key),
       fc.array(key),
-      fc.integer({ min: 0, max: 27 }),
-      fc.integer({ min: 1, max: 6 }),
-      (before, later, after, keysMax) => {
-        const window = windowOf(before, after, keysMax, MANY);
+      fc.integer({ min: 0, max: 27 }).map((letter) => letter * STEP),
+      fc.integer({ min: 1, max: 80 }),
+      (before, later, after, bytesMax) => {
+        const window = windowOf(before, after, bytesMax);
         for (const one of later) window.add(hashOf(one), one);
         const isInside = (one: string) => hashOf(one) > after && hashOf(one) <= window.upTo;
         const expected = [...new Set([...before, ...later].filter(isInside))].sort();
@@ -62,14 +57,7 @@ test('a window has exactly the keys of its hash range, however small its limits'
           window.next(after, MANY).map((row) => row.key),
           expected,
         );
-        t.is(
-          window.bytes,
-          expected.reduce((bytes, { length }) => bytes + length, 0),
-        );
-        // The window is full unless no more keys exist.
-        const inside = new Set(before.filter((one) => hashOf(one) > after));
-        if (window.upTo < HASH_MAX) t.true(new Set(before.filter(isInside)).size >= keysMax);
-        else t.true(new Set(before.filter(isInside)).size === inside.size);
+        t.true(window.upTo > after);
       },
     ),
   );
@@ -82,14 +70,14 @@ test('paging through windows returns every key that exists throughout, despite i
       fc.uniqueArray(key),
       fc.array(fc.array(change, { maxLength: 5 }), { maxLength: 30 }),
       fc.integer({ min: 1, max: 4 }),
-      fc.integer({ min: 1, max: 8 }),
-      (stableKeys, rounds, count, keysMax) => {
+      fc.integer({ min: 1, max: 100 }),
+      (stableKeys, rounds, count, bytesMax) => {
         const held = new Set(stableKeys);
         const returned = new Set<string>();
         let window: KeyWindow | undefined;
         let after = 0;
         for (let step = 0; after < HASH_MAX; step++) {
-          if (window === undefined || !window.covers(after)) window = windowOf([...held], after, keysMax);
+          if (window === undefined || !window.covers(after)) window = windowOf([...held], after, bytesMax);
           const page = window.next(after, count);
           for (const row of page) if (held.has(row.key)) returned.add(row.key);
           after = page.length < count ? window.upTo : (page.at(-1)?.hash ?? 0);
@@ -97,7 +85,7 @@ test('paging through windows returns every key that exists throughout, despite i
             if (stableKeys.includes(one.key)) continue;
             if (!one.comes) {
               held.delete(one.key);
-              window.remove(one.key);
+              window.remove({ hash: hashOf(one.key), key: one.key });
             } else if (!held.has(one.key)) {
               held.add(one.key);
               window.add(hashOf(one.key), one.key);

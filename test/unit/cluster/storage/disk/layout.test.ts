@@ -28,6 +28,7 @@ test('on-disk kinds keep their numbers', (t) => {
     strict: 9,
     packed: 10,
     intent: 11,
+    tombstone: 12,
   });
 });
 

@@ -95,7 +95,10 @@ test('a failed bulk write stays visible, and is retried when the store recovers'
   t.like(await write(opened, names('m'), 2, 'v'), { code: 'StoreFailed' });
   t.deepEqual(await valuesOf(opened, 'm'), Array(ROWS).fill('v'));
   t.like(await opened.world.timers.until(opened.replica.writeDirty()), { code: 'StoreFailed' });
-  t.is(opened.replica.countsToSave(), undefined);
+  t.is(
+    opened.replica.shutdownState(() => Buffer.alloc(0)),
+    undefined,
+  );
   opened.store.failWrites = undefined;
   await opened.world.timers.advance(RETRY_MAX_MS + 10);
   t.deepEqual(await valuesOf(await afterCrash(opened), 'm'), Array(ROWS).fill('v'));

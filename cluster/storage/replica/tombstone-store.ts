@@ -1,0 +1,68 @@
+/**
+ * HOT PATH (`get`, `write`). A store wrapper that keeps deleted records in a range of their own, so that reading a
+ * collection or listing keys does not step through a day of tombstones. Callers see all records under the kind `data`.
+ *
+ * A key's `data` row, if it has one, hides its `tombstone` row. Writing a value therefore costs nothing extra, and a read
+ * that checks `data` first needs no snapshot: the tombstone that it finds was current at some time between its two steps.
+ */
+import type { DiskSpace, Store, StoreError, StoreScan, StoreWrite } from '../../ports/store.js';
+import { newestLiveSibling } from '../../versioning/encoded.js';
+import { STORAGE_KIND } from '../disk/layout.js';
+import { mergeScans } from '../disk/merged-scans.js';
+
+export class TombstoneStore implements Store {
+  readonly diskSpace: DiskSpace;
+
+  /** `isEnabled` is false while a release that knows no separate tombstones may still open the directory. */
+  constructor(
+    private readonly inner: Store,
+    private readonly isEnabled: () => boolean,
+  ) {
+    this.diskSpace = inner.diskSpace;
+  }
+
+  get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void {
+    this.inner.get(key, (error, value) => {
+      if (error === undefined && value === undefined && this.#covers(key)) this.inner.get(tombstoneKey(key), done);
+      else done(error, value);
+    });
+  }
+
+  write(writes: readonly StoreWrite[], sync: boolean, done: (error: StoreError | undefined) => void): void {
+    const rows: StoreWrite[] = [];
+    for (const write of writes) {
+      const { key, value } = write;
+      if (!this.#covers(key) || (value !== undefined && newestLiveSibling(value, 0) >= 0)) rows.push(write);
+      else rows.push({ key: tombstoneKey(key), value }, { key, value: undefined });
+    }
+    this.inner.write(rows, sync, done);
+  }
+
+  scan(from: Buffer, to: Buffer, isReverse = false, skipsTombstones = false): StoreScan {
+    const live = this.inner.scan(from, to, isReverse);
+    if (skipsTombstones || !this.#covers(from)) return live;
+    const deleted = this.inner.scan(tombstoneKey(from), tombstoneKey(to), isReverse);
+    const next: StoreScan['next'] = async (count, bytesMax) =>
+      (await deleted.next(count, bytesMax)).map(({ key, value }) => ({ key: withKind(key, STORAGE_KIND.data), value }));
+    return mergeScans(live, { next, close: () => deleted.close() }, isReverse);
+  }
+
+  close(): Promise<void> {
+    return this.inner.close();
+  }
+
+  #covers(key: Buffer): boolean {
+    return key[0] === STORAGE_KIND.data && this.isEnabled();
+  }
+}
+
+/** Also converts the upper bound of all records, which starts with the next kind. */
+function tombstoneKey(key: Buffer): Buffer {
+  return withKind(key, key[0] + STORAGE_KIND.tombstone - STORAGE_KIND.data);
+}
+
+function withKind(key: Buffer, kind: number): Buffer {
+  const copy = Buffer.from(key);
+  copy[0] = kind;
+  return copy;
+}

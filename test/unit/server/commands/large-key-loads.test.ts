@@ -1,0 +1,67 @@
+/** Counts the rows that commands read of large collections that are not loaded, or that compete for memory. */
+import test, { type ExecutionContext } from 'ava';
+import { Redis } from 'ioredis';
+import { LiveServer } from './live-server.js';
+
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
+
+async function start(t: ExecutionContext, loadedBytesMin: number) {
+  const live = await LiveServer.start({}, undefined, undefined, {
+    smallElementsMax: 8,
+    thresholds: { loadedBytesMin, loadedShare: 0 },
+  });
+  const client = new Redis(live.port);
+  t.teardown(() => {
+    client.disconnect();
+    return live.stop();
+  });
+  const { elements } = live.server.node.replica;
+  const read = elements.read.bind(elements);
+  const counted = { rows: 0 };
+  elements.read = async (...args) => {
+    const rows = await read(...args);
+    counted.rows += rows.length;
+    return rows;
+  };
+  return { client, counted };
+}
+
+test('a script can scan a hash that exceeds the cache in more steps than it may be rerun', async (t) => {
+  const { client } = await start(t, 100_000);
+  for (const part of numbers(5))
+    await client.hset(
+      'h',
+      numbers(500).flatMap((at) => [`${part}:${at}`, 'v'.repeat(100)]),
+    );
+  const script = `local cursor, seen = '0', {} local count = 0
+    repeat local page = redis.call('hscan', KEYS[1], cursor, 'COUNT', 2, 'NOVALUES') cursor = page[1]
+      for _, name in ipairs(page[2]) do count = count + (seen[name] and 0 or 1) seen[name] = true end
+    until cursor == '0' return count`;
+  t.is(await client.eval(script, 1, 'h'), 2_500);
+});
+
+test('sorted sets that would keep evicting each other stay loaded, up to a second budget', async (t) => {
+  const { client, counted } = await start(t, 1_000_000);
+  const rowsPerRound = async (keys: number): Promise<number> => {
+    for (const key of numbers(keys))
+      await client.zadd(`z${key}`, ...numbers(200).flatMap((at) => [at, `${at}`.padEnd(1_000)]));
+    for (const _round of numbers(4)) {
+      counted.rows = 0;
+      for (const key of numbers(keys)) await client.zrange(`z${key}`, '0', '0');
+    }
+    return counted.rows;
+  };
+  t.is(await rowsPerRound(7), 0);
+  t.true((await rowsPerRound(30)) > 0);
+});
+
+test('LINDEX in the middle of a list of long pushes passes each row once', async (t) => {
+  const { client, counted } = await start(t, 100_000);
+  for (const part of numbers(40))
+    await client.rpush('l', ...numbers(500).map((at) => `${500 * part + at}`.padEnd(150)));
+  for (const index of [7_123, 14_567]) {
+    counted.rows = 0;
+    t.is(Number(await client.lindex('l', index)), index);
+    t.true(counted.rows < 2_000, `${counted.rows} of about 2,000 rows`);
+  }
+});
