@@ -70,7 +70,7 @@ export class KeyspaceEvents {
     const { keys, outbox } = job;
     const { node } = this.#parts;
     const mayWrite = row.flags.includes('write');
-    const [name = ''] = fullName.split('|');
+    const name = fullName === row.name ? fullName : fullName.slice(0, fullName.indexOf('|'));
     const emitsMisses = this.#classes.includes(MISSES);
     if (!mayWrite && (!emitsMisses || !row.flags.includes('readonly') || SILENT_READS.includes(name))) return job;
     // A transaction or script may be retried, so its events go to the outbox and are published when it ends.
@@ -119,11 +119,10 @@ export class KeyspaceEvents {
   }
 
   #emit({ name: event, address: { db, key }, fields = [] }: KeyEvent, publish: Publish): void {
-    const [letter = '', name = ''] = event.split(' ');
     const classes = this.#classes;
-    if (!classes.includes(letter)) return;
+    if (!classes.includes(event[0])) return;
     const number = this.#logicalDbOf(db);
-    if (number !== undefined) publishOnChannels(classes, { db: number, name, key, fields }, publish);
+    if (number !== undefined) publishOnChannels(classes, { db: number, name: event.slice(2), key, fields }, publish);
   }
 
   #stateOf(address: Address, object: ObjectBytes | undefined, nowMs: number): ObservedState | undefined {

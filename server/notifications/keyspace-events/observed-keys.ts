@@ -1,7 +1,6 @@
 /** A transparent `Keys` wrapper that records a command's key accesses for keyspace notifications. */
 
 import type { CommandRequest } from '../../../cluster/collections/key-command.js';
-import { requestBytes } from '../../../cluster/collections/key-command.js';
 import type {
   ClientPut,
   CommandDone,
@@ -23,8 +22,8 @@ import type { ObjectBytes, Written } from '../../../cluster/versioning/codec.js'
 import { collectionTypeOf } from '../../../cluster/versioning/collection.js';
 import type { VersionVector } from '../../../cluster/versioning/object.js';
 import type { KeyPrefetcher } from '../../../cluster/wire/messages.js';
-import { CHANGED, HAS_FACTS, REQUESTED, requestingFacts, splitFacts, WAS_MISSING } from '../../datatypes/key-facts.js';
-import { ALL_ELEMENTS, firstWords } from '../../datatypes/key-function.js';
+import { CHANGED, HAS_FACTS, REQUESTED, splitFacts, WAS_MISSING } from '../../datatypes/key-facts.js';
+import { ALL_ELEMENTS, firstWords, withFacts } from '../../datatypes/key-function.js';
 import type { KeyAccess, ObservedState } from './key-access.js';
 
 /** Number of leading arguments needed to determine the event, as in `zadd key NX GT CH INCR`. */
@@ -164,13 +163,12 @@ export class ObservedKeys implements Keys {
 
   command(address: Address, request: CommandRequest, done: CommandDone, read?: LargeRead): void {
     const step = this.#begin();
-    const bytes = requestBytes(request);
-    const leading = firstWords(bytes, LEADING_ARGS);
+    const leading = firstWords(request, LEADING_ARGS);
     const access = newAccess(
       address,
       'write',
       0,
-      TRAILING_OPTIONS.test(leading[0]) ? firstWords(bytes, Infinity) : leading,
+      TRAILING_OPTIONS.test(leading[0]) ? firstWords(request, Infinity) : leading,
     );
     step.accesses.push(access);
     const requested = this.#observer.needsFields && leading[0] !== ALL_ELEMENTS ? REQUESTED.fields : REQUESTED.facts;
@@ -184,7 +182,7 @@ export class ObservedKeys implements Keys {
       this.#end(step);
       done(failure, reply);
     };
-    this.#keys.command(address, requestingFacts(bytes, requested), onDone, read);
+    this.#keys.command(address, withFacts(request, requested), onDone, read);
     if (readsTypes)
       access.after = { type: collectionTypeOf(Buffer.from(leading[4], 'latin1')), expiryMs: Number(leading[3]) };
   }
