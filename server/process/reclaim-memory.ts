@@ -1,8 +1,8 @@
 /**
- * Forces a garbage collection after large deletions. V8 collects only under allocation pressure, so an idle node would
- * otherwise never release the memory of deleted records.
+ * Forces garbage collections that V8 would delay. It collects only under allocation pressure, so an idle node would never
+ * release the memory of deleted records, and a busy one lets 64 MB of dead buffers pile up.
  */
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Timer, Timers } from '../../cluster/ports/timers.js';
 
@@ -15,6 +15,10 @@ const FREED_BYTES_MIN = 8 * 1024 * 1024;
 const FREED_SHARE_MIN = 0.5;
 /** Usage counts as still falling while it drops by this fraction between two polls. */
 const FALLING_SHARE = 0.05;
+const BUFFERS_POLL_MS = 100;
+const PILED_BYTES_MIN = 24 * 1024 * 1024;
+/** A fifth more than the formula of `server/docs/sizing.md`. */
+const SIZING = { factor: 1.2 * 1.725, baseBytes: 1.2 * 200 * 1024 * 1024 };
 
 /**
  * `heldBytes` returns the memory used by records and loaded collections. Calls `collect` once when that has dropped
@@ -38,9 +42,42 @@ export function startMemoryReclaimer(
   });
 }
 
+export interface MemoryUse {
+  readonly bufferBytes: number;
+  readonly heapBytes: number;
+  residentBytes(): number;
+}
+
+function memoryUse(): MemoryUse {
+  const { external_memory: bufferBytes, used_heap_size: heapBytes } = getHeapStatistics();
+  return { bufferBytes, heapBytes, residentBytes: process.memoryUsage.rss };
+}
+
+/** Calls `collect` whenever buffers pile up in a process that already takes more than the sizing guide gives for `maxmemory`. */
+export function startBufferLimiter(
+  timers: Pick<Timers, 'every'>,
+  maxmemory: () => number,
+  use = memoryUse,
+  collect = collectGarbage,
+): Timer {
+  let lowest = Number.POSITIVE_INFINITY;
+  return timers.every(BUFFERS_POLL_MS, () => {
+    const { bufferBytes, heapBytes, residentBytes } = use();
+    lowest = Math.min(lowest, bufferBytes);
+    // A collection takes time in proportion to the heap.
+    if (bufferBytes - lowest < Math.max(PILED_BYTES_MIN, heapBytes / 2)) return;
+    if (residentBytes() <= SIZING.factor * maxmemory() + SIZING.baseBytes) return;
+    collect();
+    lowest = use().bufferBytes;
+  });
+}
+
+let gc: (() => void) | undefined;
+
 function collectGarbage(): void {
   // `gc` exists only in contexts created while the flag is set.
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc()');
+  if (gc === undefined) setFlagsFromString('--expose-gc');
+  gc ??= runInNewContext('gc');
   setFlagsFromString('--no-expose-gc');
+  gc?.();
 }

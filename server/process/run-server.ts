@@ -32,7 +32,7 @@ import { checkEvictionAtStart, evictionGuard } from './eviction-guards.js';
 import type { FileBudget } from './file-budget.js';
 import { nodeOptionsOf } from './node-options.js';
 import type { OpeningStore } from './open-store.js';
-import { startMemoryReclaimer } from './reclaim-memory.js';
+import { startBufferLimiter, startMemoryReclaimer } from './reclaim-memory.js';
 import { reloadFiles } from './reload-files.js';
 import { siteOptionsOf } from './site-options.js';
 
@@ -116,6 +116,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
   const follower = new FollowerProcess(server, (socket) => server.access.trust(listener.adopt(socket).login));
   const reclaimer = startMemoryReclaimer(timers, () => node.takeHeldBytes());
+  const limiter = startBufferLimiter(timers, () => node.replica.memoryBytesMax);
   // Handshakes are rare, and an operator needs the result of a reload in the log before the next step.
   const secretCheck = timers.every(SECRET_CHECK_MS, () => void options.secrets());
   let stopping: Promise<void> | undefined;
@@ -126,6 +127,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     if (drainMs > 0) await pause(drainMs);
     follower.stop();
     reclaimer.stop();
+    limiter.stop();
     secretCheck.stop();
     webConsole?.stopServing();
     await listener.close(CLIENT_GRACE_MS);
