@@ -131,16 +131,18 @@ export class LargeCollectionImport {
     const place = [this.#key.name, Buffer.from(groupName, 'latin1')];
     const range = [wanted[0], wanted[wanted.length - 1]].map(({ id }) => idText(id));
     const found = await this.#call('XPENDING', ...place, ...range, `${2 * wanted.length}`);
+    // A client has destroyed the group.
+    if (found instanceof Error && found.message.startsWith('NOGROUP')) return undefined;
     if (!Array.isArray(found)) return found instanceof Error ? found : new Error(CHANGED);
     const present = new Set(found.map((entry) => `${entry[0]}`));
     const claims = wanted
       .filter(({ id }) => !present.has(idText(id)))
+      .sort((a, b) => a.deliveredMs - b.deliveredMs)
       .map(({ id, consumer, deliveredMs, count }) => {
-        const [owner, history] = [
-          Buffer.from(consumer?.name ?? '', 'latin1'),
-          ['TIME', `${deliveredMs}`, 'RETRYCOUNT', `${deliveries(count)}`],
-        ];
-        return this.#call('XCLAIM', ...place, owner, '0', idText(id), ...history, 'FORCE', 'JUSTID');
+        const options = ['RETRYCOUNT', `${deliveries(count)}`, 'FORCE'];
+        if (consumer === undefined) return this.#call('XNACK', ...place, 'FAIL', 'IDS', '1', idText(id), ...options);
+        const owner = Buffer.from(consumer.name, 'latin1');
+        return this.#call('XCLAIM', ...place, owner, '0', idText(id), 'TIME', `${deliveredMs}`, ...options, 'JUSTID');
       });
     return (await Promise.all(claims)).find((reply) => reply instanceof Error);
   }

@@ -175,6 +175,7 @@ test('each leader names its own snapshot, also for the same request', async (t) 
 test('a consumer that claims entries during an import loses none of the pending ones', async (t) => {
   const [source, target] = [await start(t), await start(t)];
   await fill(source, 7_000);
+  await source.call('XNACK', 'stream', 'readers', 'FAIL', 'IDS', '1', '303-1');
   const stream = (await exportKeys(source, async (_key, cursor) => cursor)).find(({ name }) => `${name}` === 'stream');
   const call = target.call.bind(target);
   target.call = async (...words) => {
@@ -186,7 +187,12 @@ test('a consumer that claims entries during an import loses none of the pending 
   if (stream !== undefined) await importing.take(stream);
   await importing.end();
   // One of the five was deleted at the source.
-  t.like(await call('XPENDING', 'stream', 'readers'), [4]);
+  t.deepEqual(await call('XPENDING', 'stream', 'readers'), [
+    4,
+    Buffer.from('300-1'),
+    Buffer.from('304-1'),
+    [[Buffer.from('one'), Buffer.from('3')]],
+  ]);
 });
 
 test('a large stream is imported in steps, with its groups where they were', async (t) => {
