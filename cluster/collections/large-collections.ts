@@ -23,6 +23,7 @@ import {
   BY_NAME_FACTOR,
   GROWN_KEPT_MAX,
   HUGE_SHARE,
+  LOAD_BATCH_BYTES,
   LOAD_BATCH_SIZE,
   LOADS_BY_NAME_MAX,
   PARTIAL_LOAD_FACTOR,
@@ -391,8 +392,9 @@ export class LargeCollections<P extends Preloading = Preloading> {
         : need.kind === 'names' && need.names.length > 0;
     // A script is rerun after each load, so one that loops over the elements is better off with all of them.
     const loads = ++rows.loadsByName;
+    const hasPaid = this.#quorum.replica.elements.bytesOf(address) <= loads * LOAD_BATCH_BYTES;
     const isLooping =
-      loads > LOADS_BY_NAME_MAX && (rows.scans !== undefined || summary.count <= loads * LOAD_BATCH_SIZE);
+      loads > LOADS_BY_NAME_MAX && hasPaid && (rows.scans !== undefined || summary.count <= loads * LOAD_BATCH_SIZE);
     if (needs.every(isByName) && !(isLooping && rows.onlyServes === undefined && this.#fits(address, summary.count))) {
       const scans = needs.filter((need) => need.kind === 'scan');
       const scanned = await this.#scans.read(address, scans).catch(storeFailure);
@@ -400,6 +402,8 @@ export class LargeCollections<P extends Preloading = Preloading> {
       if (scans.length > 0) rows.scans = new Map([...(rows.scans ?? []), ...scanned.steps]);
       return this.#loadNamed(rows, [...namesIn(needs), ...scanned.names]);
     }
+    // A rerun must not begin a scan in one order and continue it in the other.
+    rows.scans = undefined;
     if (rows.onlyServes === undefined) return this.#loadAll(rows, loader.unloadedCount);
     // Syncing may change the count that the batch relied on, so the batch must be retried.
     const verified = await this.verify(key);

@@ -115,9 +115,13 @@ export class ManyRowsCache {
   prune(): void {
     const { replica, world } = this.node;
     const nowMs = world.clock.nowMs();
+    let reloadedBytes = 0;
     for (const rows of this.#entries.values()) {
       const { address } = rows;
       rows.idleSinceMs ??= nowMs;
+      rows.isReloaded &&=
+        !this.#isIdle(rows) && reloadedBytes + rows.chargedBytes <= RELOADED.budgetFactor * this.#budget;
+      if (rows.isReloaded) reloadedBytes += rows.chargedBytes;
       rows.unneededSinceMs ??= nowMs;
       if (nowMs - rows.unneededSinceMs > LOADED_IDLE_MS) rows.neededBytes = 0;
       if (!rows.isInUse) this.charge(rows);

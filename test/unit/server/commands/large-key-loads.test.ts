@@ -33,9 +33,9 @@ test('a script can scan a hash that exceeds the cache in more steps than it may 
       'h',
       numbers(500).flatMap((at) => [`${part}:${at}`, 'v'.repeat(100)]),
     );
-  const script = `local cursor, seen = '0', {} local count = 0
+  const script = `local cursor, count = '0', 0
     repeat local page = redis.call('hscan', KEYS[1], cursor, 'COUNT', 2, 'NOVALUES') cursor = page[1]
-      for _, name in ipairs(page[2]) do count = count + (seen[name] and 0 or 1) seen[name] = true end
+      count = count + #page[2]
     until cursor == '0' return count`;
   t.is(await client.eval(script, 1, 'h'), 2_500);
 });
