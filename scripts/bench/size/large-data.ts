@@ -1,4 +1,4 @@
-/** Holds far more data than memory, reads a stream through a leader crash, and backs everything up and restores it. */
+/** Holds far more data than memory, reads a stream through a leader crash, and backs everything up. */
 import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,12 +19,14 @@ export interface LargeData {
   readonly keys: number;
   readonly collectionMb: number;
   readonly elementBytes: number;
+  /** Whether the backup is then restored into a new cluster. */
+  readonly restores: boolean;
 }
 
 type Entries = [stream: string, entries: [id: string, fields: string[]][]][] | null;
 
 /** Returns whether nothing was missed and every node stayed within its memory. */
-export async function runLargeData({ keys, collectionMb, elementBytes }: LargeData): Promise<boolean> {
+export async function runLargeData({ keys, collectionMb, elementBytes, restores }: LargeData): Promise<boolean> {
   const cluster = await SizedCluster.start();
   const count = Math.ceil((collectionMb * 1e6) / elementBytes);
   let peakMb = 0;
@@ -58,15 +60,19 @@ export async function runLargeData({ keys, collectionMb, elementBytes }: LargeDa
   await runTool('backup', file, cluster.nodes[0]);
   report(`backup of ${Math.round(statSync(file).size / 1e6)} MB`);
   await Promise.all(cluster.nodes.map((node) => node.kill()));
-  const restored = await SizedCluster.start();
-  await runTool('restore', file, restored.nodes[0]);
-  const check = restored.connect(restored.nodes[1]);
-  const sizes = await Promise.all([check.xlen('stream'), check.llen('list'), check.hlen('hash')]);
-  const isRestored = sizes.every((size) => size === count) && (await check.dbsize()) === keys + sizes.length;
-  report(`restore into a new cluster, ${isRestored ? 'complete' : 'INCOMPLETE'}`, restored.nodes);
-  await Promise.all([cluster.stop(), restored.stop()]);
+  let isComplete = seen.size === count;
+  if (restores) {
+    const restored = await SizedCluster.start();
+    await runTool('restore', file, restored.nodes[0]);
+    const check = restored.connect(restored.nodes[1]);
+    const sizes = await Promise.all([check.xlen('stream'), check.llen('list'), check.hlen('hash')]);
+    isComplete &&= sizes.every((size) => size === count) && (await check.dbsize()) === keys + sizes.length;
+    report(`restore into a new cluster, ${isComplete ? 'complete' : 'INCOMPLETE'}`, restored.nodes);
+    await restored.stop();
+  }
+  await cluster.stop();
   console.log(`highest RSS ${peakMb} MB, allowed ${ALLOWED_MB} MB`);
-  return seen.size === count && isRestored && peakMb <= ALLOWED_MB;
+  return isComplete && peakMb <= ALLOWED_MB;
 }
 
 async function fillCollections(cluster: SizedCluster, count: number, elementBytes: number): Promise<void> {

@@ -7,6 +7,7 @@ import { runSoak } from './soak.js';
 
 const USAGE = `Usage: npm run bench:size -- SCENARIO [OPTIONS]
   large    [--keys 3000000] [--mb 500] [--bytes 10000]   memory with a stream, a list and a hash of --mb each
+  restore  the options of large                          the same, and then its backup into a new cluster
   restart  [--keys 3000000]                              time until ready, beside a hundredth of the keys
   soak     [--minutes 30] [--rate 50]                    a queue, a rate limiter, a capped stream and sessions`;
 const DEFAULTS = { keys: 3_000_000, mb: 500, bytes: 10_000, minutes: 30, rate: 50 };
@@ -22,7 +23,8 @@ function parseScenario(args: string[]): { run(): Promise<boolean> } | string {
     if (![keys, mb, bytes, minutes, rate].every((value) => Number.isInteger(value) && value > 0))
       return 'expected positive integers';
     const run = new Map([
-      ['large', () => runLargeData({ keys, collectionMb: mb, elementBytes: bytes })],
+      ['large', () => runLargeData({ keys, collectionMb: mb, elementBytes: bytes, restores: false })],
+      ['restore', () => runLargeData({ keys, collectionMb: mb, elementBytes: bytes, restores: true })],
       ['restart', () => runRestart(keys)],
       ['soak', () => runSoak(minutes, rate)],
     ]).get(positionals.join(' '));
