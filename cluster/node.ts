@@ -282,6 +282,7 @@ export class ClusterNode {
       paths: this.paths,
       writes: this.writes,
       frameBytesMax: wire.frameBytesMax,
+      valueBytesMax: options.valueBytesMax,
       strict: () => this.strict,
       evicts: this.#isEvicting,
       leaderWork: () => this.#core.leading,

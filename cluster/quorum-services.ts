@@ -37,6 +37,7 @@ interface QuorumServicesDependencies {
   readonly paths: PathCounts;
   readonly writes: WritesInFlight;
   readonly frameBytesMax: number;
+  readonly valueBytesMax: number;
   /** These three are built later, and are not called during construction. */
   readonly strict: () => Strict;
   readonly evicts: () => boolean;
@@ -139,6 +140,7 @@ export class QuorumServices {
       thresholds: { ...THRESHOLDS, ...options.thresholds },
       // A merge may combine siblings accepted by several nodes, and the result must still fit in a frame.
       objectBytesMax: deps.frameBytesMax / OBJECTS_PER_FRAME,
+      valueBytesMax: deps.valueBytesMax,
       getLatency: this.throttle.wrapRecorder(world.latencies.recorder('coordinator get')),
       putLatency: this.throttle.wrapRecorder(world.latencies.recorder('coordinator put')),
       isMember,

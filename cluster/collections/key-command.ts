@@ -82,6 +82,7 @@ export interface KeyContext extends DotSource {
    * or on different sides of a network partition, have different positions.
    */
   readonly position: number;
+  readonly valueBytesMax: number;
   /** Whether the key holds a many-row collection. */
   readonly isManyRows: boolean;
   /** The checksum of its rows before this batch, if they have been counted. */

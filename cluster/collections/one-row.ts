@@ -112,7 +112,8 @@ export class OneRowCache {
     if (siblingCount(object) !== 1) return;
     if (live.isChanged) log.clear();
     log.source = NO_DOTS;
-    const bytes = CACHED_ROW_OVERHEAD_BYTES + 3 * object.length + live.size * LOADED_ELEMENT_BYTES;
+    const decodedBytes = Math.max(live.size * LOADED_ELEMENT_BYTES, live.type.bytes?.(live.value) ?? 0);
+    const bytes = CACHED_ROW_OVERHEAD_BYTES + 3 * object.length + decodedBytes;
     const entry = this.#entries.get(name);
     this.#bytes += bytes - (entry?.bytes ?? 0);
     if (entry === undefined) this.#entries.set(name, { live, object, bytes });

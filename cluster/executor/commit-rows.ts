@@ -22,6 +22,7 @@ import { siblingContentBytes } from '../versioning/codec.js';
 import { collectionTypeOf, elementCount } from '../versioning/collection.js';
 import { clockCounter, siblingsOffset, soleValue, someHistory } from '../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
+import { JSON_TYPE } from '../versioning/json-type.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { refreshHeader, vacantHeader } from '../versioning/merging/header-write.js';
 import { isVacant } from '../versioning/merging/history.js';
@@ -123,7 +124,12 @@ export class CommitRows {
     const value = commands && soleValue(object, COLLECTION);
     const withHistory = value === undefined ? 0 : siblingContentBytes(object, siblingsOffset(object));
     const bytes = Math.max(value?.length ?? 0, withHistory / HISTORY_SIZE_FACTOR);
-    if (value && (bytes > quorum.thresholds.smallBytesMax || elementCount(value) > oneRowElementsMax)) return 'slow';
+    if (
+      value &&
+      collectionTypeOf(value) !== JSON_TYPE &&
+      (bytes > quorum.thresholds.smallBytesMax || elementCount(value) > oneRowElementsMax)
+    )
+      return 'slow';
     slot.object = object;
     this.rows.push({ address: slot.address, object, leader: slot.leader });
     for (const row of slot.removedRows) this.rows.push({ ...row, leader: slot.leader });

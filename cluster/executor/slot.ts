@@ -29,6 +29,7 @@ import type { ObjectBytes, Written } from '../versioning/codec.js';
 import { clockIn } from '../versioning/codec.js';
 import { hasHistory } from '../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
+import { JSON_TYPE } from '../versioning/json-type.js';
 import { LARGE } from '../versioning/kinds.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
@@ -125,6 +126,10 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
     return this.removal === undefined || this.isManyRows ? NO_ROWS : this.removal.rows;
   }
 
+  get valueBytesMax(): number {
+    return this.quorum.valueBytesMax;
+  }
+
   get random(): Random {
     return this.quorum.world.random;
   }
@@ -200,7 +205,10 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   commitsSlowly(oneRowElementsMax: number): boolean {
     const { manyRows, oneRow } = this;
     if (oneRow !== undefined)
-      return oneRow.deferred !== undefined || (oneRow.isChanged && oneRow.size > oneRowElementsMax);
+      return (
+        oneRow.deferred !== undefined ||
+        (oneRow.isChanged && oneRow.size > oneRowElementsMax && oneRow.type.name !== JSON_TYPE)
+      );
     const syncMax = this.removesExpired ? 0 : this.quorum.thresholds.syncEncodeMax;
     return manyRows !== undefined && manyRows.log.length > syncMax && this.isManyRows;
   }

@@ -54,6 +54,7 @@ export interface VersioningDependencies {
   readonly clockEntriesMax: number;
   /** A put is rejected if it would leave several siblings whose total size exceeds this. */
   readonly objectBytesMax: number;
+  readonly valueBytesMax: number;
   /** Whether an actor belongs to a current member of the cluster, as far as this node knows. */
   isMember(actor: ActorId): boolean;
 }

@@ -1,5 +1,6 @@
-/** Adds the numbers in strings, hash fields and scores. Amounts are text, so that decimals stay exact. */
+/** Adds the numbers in strings, hash fields, scores and JSON documents. Amounts are text, so that decimals stay exact. */
 import { addDecimals, decimalText, parseDecimal } from './decimal.js';
+import { JSON_TYPE } from './json-type.js';
 
 export interface Arithmetic {
   readonly isNumber: (value: Buffer) => boolean;
@@ -37,11 +38,23 @@ const DECIMALS: Arithmetic = {
   negate: (amount) => (amount.startsWith('-') ? amount.slice(1) : amount === '0' ? amount : `-${amount}`),
 };
 
+const INTEGER = /^-?\d+$/;
+
+/** Integers stay exact. Any other result is a double, which its exponent marks as such, and which stays finite. */
+const JSON_NUMBERS: Arithmetic = {
+  ...DECIMALS,
+  isNumber: () => true,
+  add(a, b) {
+    if (INTEGER.test(a) && INTEGER.test(b)) return `${BigInt(a) + BigInt(b)}`;
+    return Math.max(-Number.MAX_VALUE, Math.min(Number.MAX_VALUE, Number(a) + Number(b))).toExponential();
+  },
+};
+
 function decimal(text: string): { units: bigint; scale: 0 | 17 } {
   const number = parseDecimal(Buffer.from(text, 'latin1'));
   return number === undefined || number === 'infinite' ? { units: 0n, scale: 0 } : number;
 }
 
 export function arithmeticOf(type: string): Arithmetic {
-  return type === 'zset' ? DOUBLES : DECIMALS;
+  return type === 'zset' ? DOUBLES : type === JSON_TYPE ? JSON_NUMBERS : DECIMALS;
 }

@@ -1,5 +1,5 @@
 /**
- * Encodes a whole collection (hash, set, sorted set, list, stream or array) as one sibling value. Each element carries
+ * Encodes a whole collection (any type but a string) as one sibling value. Each element carries
  * the dot of its last write, and the collection carries a clock of all writes it has seen. This lets concurrent
  * versions merge: an element missing on one side was removed if that side's clock covers it, and is new otherwise.
  *
@@ -23,11 +23,12 @@ import { allocBytes, binaryText, copyBytes, copyOf, partOf, textOf, writeText } 
 import { readU32, readU64, writeU32, writeU64 } from '../bytes/words.js';
 import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { decodeSums, type Sums, sumsBytes, writeSums } from './format-10/sums.js';
+import { JSON_ROOT, JSON_TYPE } from './json-type.js';
 import type { Sibling } from './object.js';
 import { type Dot, joinClocks, type VersionVector } from './object.js';
 
 /** Indexes are stored and sent on the wire, so only append. */
-export const TYPES = ['hash', 'set', 'zset', 'list', 'stream', 'array'] as const;
+export const TYPES = ['hash', 'set', 'zset', 'list', 'stream', 'array', JSON_TYPE] as const;
 export type CollectionType = (typeof TYPES)[number];
 
 /** Name prefix of the elements that are stream entries. */
@@ -244,9 +245,17 @@ export function decodeSeen(value: Buffer): VersionVector {
   return new Map(new Reader(value).clock());
 }
 
-/** An array with only its cursor counts as empty. This happens when two replicas each delete part of it. */
+/** Concurrent deletions can leave an array with only its cursor, or a document without its root. Both count as empty. */
 export function isEmptyCollection({ type, elements }: Pick<Collection, 'type' | 'elements'>): boolean {
+  if (type === JSON_TYPE) return documentRoot(elements) === undefined;
   return elements.every(({ name }) => type === 'array' && name === ARRAY_CURSOR);
+}
+
+export function documentRoot(elements: readonly Element[]): Element | undefined {
+  let root: Element | undefined;
+  for (const element of elements)
+    if (element.name[0] === JSON_ROOT && element.name > (root?.name ?? '')) root = element;
+  return root;
 }
 
 /** Returns the joined clocks of all collection tombstones in `values`. */

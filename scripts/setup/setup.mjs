@@ -249,7 +249,13 @@ function bundle() {
     entryPoints: { main: MAIN, 'script-worker': SCRIPT_WORKER },
     outdir: PROGRAM_DIR,
     inject: [BUNDLED_GLOBALS],
-    alias: { pako: BUNDLED_PAKO, 'hdr-histogram-js': BUNDLED_HISTOGRAM, 'hash-wasm': BUNDLED_HASH },
+    alias: {
+      pako: BUNDLED_PAKO,
+      'hdr-histogram-js': BUNDLED_HISTOGRAM,
+      'hash-wasm': BUNDLED_HASH,
+      // Its main file is UMD, whose imports esbuild can not follow.
+      'jsonc-parser': require.resolve('jsonc-parser/lib/esm/main.js'),
+    },
     bundle: true,
     splitting: true,
     sourcemap: true,

@@ -87,7 +87,10 @@ async function exportFile(options: FileOptions, client: NodeClient, warn: (text:
   for (const [loss, count] of losses) print(LOSS_TEXTS[loss][1], count);
   if (ofOtherHomes > 0) print('strict keys left out (save them at their home site)', ofOtherHomes);
   if (keys.forRedis88 > 0) print('arrays and streams for which Redis must be 8.8 or later', keys.forRedis88);
-  if (fitsVersion) process.stdout.write(`the file loads in Redis ${oldestRedis(keys.neededVersion)} or later\n`);
+  if (keys.documents > 0)
+    print('JSON documents, for which Redis must be 8.0 or later, or have a JSON module', keys.documents);
+  if (fitsVersion && keys.documents === 0)
+    process.stdout.write(`the file loads in Redis ${oldestRedis(keys.neededVersion)} or later\n`);
   print('keys written', keys.written);
   if (change !== undefined)
     warn(`${change} during this run, so ${file} may lack keys or have them in another database`);

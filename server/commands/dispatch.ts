@@ -381,7 +381,11 @@ function unknownCommand(args: readonly Buffer[]): string {
   for (let i = 1; i < args.length && quoted.length < QUOTED_BYTES_MAX; i++) {
     quoted += `'${excerpt(args[i], QUOTED_BYTES_MAX - quoted.length)}' `;
   }
-  return `ERR unknown command '${excerpt(args[0], QUOTED_BYTES_MAX)}'${args.length > 1 ? `, with args beginning with: ${quoted}` : ''}`;
+  const name = excerpt(args[0], QUOTED_BYTES_MAX);
+  // Clients detect search by this error's usual start.
+  if (/^ft\./i.test(name))
+    return `ERR unknown command '${name}': search (FT.*) is not supported, so read documents by key`;
+  return `ERR unknown command '${name}'${args.length > 1 ? `, with args beginning with: ${quoted}` : ''}`;
 }
 
 function unknownSubcommand(container: Command, name: Buffer): string {

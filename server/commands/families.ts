@@ -23,7 +23,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'server',
     'server',
-    'These apply to the node you are connected to, with exceptions: `ACL` users are replicated (`cluster-users`), `DBSIZE` is an estimate for the cluster, and `FLUSHDB`, `FLUSHALL` and `SWAPDB` reach all nodes, including those that are down. `REPLICAOF` also applies to the whole cluster. Modules are not supported',
+    'These apply to the node you are connected to, with exceptions: `ACL` users are replicated (`cluster-users`), `DBSIZE` is an estimate for the cluster, and `FLUSHDB`, `FLUSHALL` and `SWAPDB` reach all nodes, including those that are down. `REPLICAOF` also applies to the whole cluster. Modules can not be loaded',
   ],
   [
     'cluster',
@@ -48,6 +48,11 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
     '[Concurrent changes merge](conflicts.md): `XREAD` can miss entries that arrive late, but a consumer group never does',
   ],
   ['array', 'arrays', '[As in Redis 8.8](#arrays). [Concurrent changes merge](conflicts.md)'],
+  [
+    'json',
+    'JSON',
+    '[As in Redis 8.8](json.md), without search. [Concurrent changes merge by path](conflicts.md#json-documents)',
+  ],
   [
     'pubsub',
     'pub/sub',

@@ -30,13 +30,14 @@ interface KeyRow<T> extends Omit<CommandRow, 'run'> {
   readonly check?: (args: readonly Buffer[]) => string | undefined;
   readonly run: KeyFunction<T>['run'];
   readonly scanIn?: KeyFunction['scanIn'];
+  readonly wrongType?: KeyFunction['wrongType'];
 }
 
 /** Defines a command whose first argument is the key. Its flags determine whether it reads or writes. */
-export function onKey<T>(type: DataType<T>, { run, check, scanIn, ...row }: KeyRow<T>): CommandRow {
+export function onKey<T>(type: DataType<T>, { run, check, scanIn, wrongType, ...row }: KeyRow<T>): CommandRow {
   const known = redisCommand(row.name);
   const flags = row.flags ?? known?.flags ?? [];
-  const onKey = namedFunction(row.name, { type, run, scanIn });
+  const onKey = namedFunction(row.name, { type, run, scanIn, wrongType });
   const isRandom = known?.tips?.includes('nondeterministic_output') === true;
   const handler = flags.includes('write') ? writeHandler(onKey) : readHandler(onKey, !isRandom);
   const takesMany = known?.arguments?.some(isOrHasMultiple) === true;
@@ -117,7 +118,16 @@ function readHandler(called: NamedFunction, isShared: boolean): Handler {
       const { random } = server;
       // Spreading the object is slow.
       const { nextDot, revision, writesHistories } = NO_DOTS;
-      const context = { nextDot, revision, writesHistories, nowMs: held.nowMs, random, position: 0, isManyRows: false };
+      const context = {
+        nextDot,
+        revision,
+        writesHistories,
+        nowMs: held.nowMs,
+        random,
+        position: 0,
+        valueBytesMax: server.config.valueMaxLen,
+        isManyRows: false,
+      };
       const response = request.run(OneRow.open(called.type, held, NO_DOTS), context);
       reply(server, slot, undefined, Buffer.isBuffer(response) ? response : runToCompletion(response));
     });

@@ -34,6 +34,7 @@ import { randomFieldCommands } from './hashes/hrandfield.js';
 import { hashCommands } from './hashes/hset-hget-hdel.js';
 import { hyperloglogCommands } from './hyperloglog/pfadd-pfcount-pfmerge.js';
 import { infoCommands } from './info/info.js';
+import { jsonCommands } from './json/json.js';
 import { keyCommands } from './keys/del-exists-type.js';
 import { dumpCommands } from './keys/dump-restore.js';
 import { expireCommands } from './keys/expire-ttl.js';
@@ -113,6 +114,7 @@ const ROWS: readonly CommandRow[] = [
   ...idempotencyCommands,
   ...streamInfoCommands,
   ...arrayCommands,
+  ...jsonCommands,
   ...hyperloglogCommands,
   ...counterCommands,
   ...keyCommands,

@@ -5,6 +5,7 @@
 
 import { always, type CommandRow, runSubcommand } from './command.js';
 import { fail } from './command-error.js';
+import { MODULES } from './modules.js';
 import { HELP_ROW } from './subcommand-help.js';
 
 function unsupported(name: string, summary: string, error: string): CommandRow {
@@ -15,17 +16,17 @@ const NO_MODULES =
   'ERR MODULE command not allowed. If the enable-module-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
 
 const modules: readonly CommandRow[] = [
-  { name: 'list', summary: 'Returns an empty list: modules are not supported', run: always([]) },
-  unsupported('load', 'modules are not supported', NO_MODULES),
-  unsupported('loadex', 'modules are not supported', NO_MODULES),
-  unsupported('unload', 'modules are not supported', NO_MODULES),
+  { name: 'list', summary: 'Lists ReJSON, which is built in', run: always(MODULES) },
+  unsupported('load', 'modules can not be loaded', NO_MODULES),
+  unsupported('loadex', 'modules can not be loaded', NO_MODULES),
+  unsupported('unload', 'modules can not be loaded', NO_MODULES),
   HELP_ROW,
 ];
 
 export const unsupportedFeatures: readonly CommandRow[] = [
   {
     name: 'module',
-    summary: 'A container for module commands; modules are not supported',
+    summary: 'A container for module commands; modules can not be loaded',
     complexity: 'Depends on subcommand.',
     subcommands: modules,
     run: runSubcommand,

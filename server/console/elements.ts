@@ -1,7 +1,10 @@
 /** Paginated reads of a collection's elements. */
 
+import { JSON_TYPE } from '../../cluster/versioning/json-type.js';
 import type { NodeReply } from '../client/node-client.js';
 import { INDEX_MAX } from '../datatypes/array-names.js';
+import { parseJson, printJson } from '../datatypes/json/text.js';
+import { isContainer } from '../datatypes/json/value.js';
 import type { ElementPage } from './api-types.js';
 import { HttpError } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
@@ -17,7 +20,7 @@ type Read = (client: InProcessClient, key: Buffer, cursor: string) => Promise<Pa
 
 interface TypeRow {
   /** The command that returns the element count. */
-  readonly length: string;
+  readonly length?: string;
   readonly columns: readonly string[];
   readonly read: Read;
 }
@@ -29,12 +32,13 @@ const TYPES = new Map<string, TypeRow>([
   ['zset', { length: 'ZCARD', columns: ['rank', 'member', 'score'], read: byRank('ZRANGE', pairsOf, 'WITHSCORES') }],
   ['stream', { length: 'XLEN', columns: ['id', 'field', 'value'], read: entries }],
   ['array', { length: 'ARCOUNT', columns: ['index', 'value'], read: indexed }],
+  [JSON_TYPE, { columns: ['path', 'value'], read: members }],
 ]);
 
-/** Returns the element count, or null if the type is not a collection. */
+/** Returns the element count, or null if the type has none. */
 export async function lengthOf(client: InProcessClient, key: Buffer, type: string): Promise<number | null> {
-  const row = TYPES.get(type);
-  return row === undefined ? null : Number(await client.call(row.length, key));
+  const command = TYPES.get(type)?.length;
+  return command === undefined ? null : Number(await client.call(command, key));
 }
 
 export async function elementPage(
@@ -86,4 +90,18 @@ async function indexed(client: InProcessClient, key: Buffer, cursor: string): Pr
   const read = await client.call('ARSCAN', key, cursor || '0', String(INDEX_MAX), 'LIMIT', String(PAGE_SIZE + 1));
   const rows = listOf(read).map(listOf);
   return { rows: rows.slice(0, PAGE_SIZE), cursor: textOf(rows[PAGE_SIZE]?.[0]) };
+}
+
+/** Reads a JSON document, with one row for each member or item of its root. */
+async function members(client: InProcessClient, key: Buffer, cursor: string): Promise<Page> {
+  const text = await client.call('JSON.GET', key);
+  if (!Buffer.isBuffer(text)) return { rows: [], cursor: '' };
+  const root = parseJson(text);
+  if (!isContainer(root) || root.values.length === 0) return { rows: [[Buffer.from('$'), text]], cursor: '' };
+  const first = Number(cursor);
+  const pathOf = (at: number): Buffer => Buffer.from(`$[${JSON.stringify(root.names?.[at] ?? at)}]`);
+  return {
+    rows: root.values.slice(first, first + PAGE_SIZE).map((value, at) => [pathOf(first + at), printJson(value)]),
+    cursor: first + PAGE_SIZE < root.values.length ? String(first + PAGE_SIZE) : '',
+  };
 }

@@ -11,6 +11,7 @@
 import type { DumpEncoder, DumpNeed } from '../../cluster/collections/key-command.js';
 import { DUMP_ID_BYTES } from '../../cluster/collections/key-command.js';
 import type { Element } from '../../cluster/versioning/collection.js';
+import { JSON_TYPE } from '../../cluster/versioning/json-type.js';
 import { decodeLosses, encodeLosses, type VersionedKey } from './dumped-key.js';
 import { PayloadWriter } from './rdb/payload-writer.js';
 import { ElementsEncoder, type PieceEncoder, StreamEncoder } from './rdb/piece-encoders.js';
@@ -31,7 +32,7 @@ export interface Piece extends VersionedKey {
 export function pieceNeed(words: readonly Buffer[]): DumpNeed {
   const [, version, id = '', number] = words.map((word) => word.toString('latin1'));
   const begin: DumpNeed['begin'] = (type, nowMs, snapshotId) => {
-    if (type === 'array') return undefined;
+    if (type === 'array' || type === JSON_TYPE) return undefined;
     return new Pieces(
       type === 'stream' ? new StreamEncoder(Number(version), nowMs) : new ElementsEncoder(type, Number(version)),
       snapshotId,

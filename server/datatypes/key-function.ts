@@ -95,8 +95,8 @@ export interface NamedFunction extends KeyFunction {
 }
 
 export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
-  const { type, run, scanIn } = fn;
-  return { type, run, scanIn, name, visitsAll: scanIn === undefined && !accessesByName(name) };
+  const { type, run, scanIn, wrongType } = fn;
+  return { type, run, scanIn, wrongType, name, visitsAll: scanIn === undefined && !accessesByName(name) };
 }
 
 /** One invocation of a command. `requested` selects what the response includes from `key-facts.ts`. */
@@ -138,15 +138,23 @@ export class KeyRequest implements KeyCommand {
     return scanIn === undefined ? elementsNeeded(name, this.args) : { kind: 'scan', ...scanIn(this.args) };
   }
 
-  run(live: LiveValue | undefined, { nowMs, random, position }: KeyContext): Buffer | Work<Buffer> {
-    if (live === undefined) return errorReply(WRONG_TYPE);
+  run(live: LiveValue | undefined, { nowMs, random, position, valueBytesMax }: KeyContext): Buffer | Work<Buffer> {
+    if (live === undefined) return errorReply(this.fn.wrongType ?? WRONG_TYPE);
     const out = replies;
     const { length } = live.log;
     const wasMissing = this.requested !== REQUESTED.nothing && live.isMissing;
     // A command that was aborted on reaching unloaded elements may have left a partial reply.
     if (out.length > 0) out.clear();
     out.resp = this.resp;
-    const result = this.fn.run(live.value, { args: this.args, out, nowMs, random, position, scans: live.scans });
+    const result = this.fn.run(live.value, {
+      args: this.args,
+      out,
+      nowMs,
+      random,
+      position,
+      valueBytesMax,
+      scans: live.scans,
+    });
     if (typeof result !== 'object') return this.#respond(live, out, result, length, wasMissing);
     const first = result.next();
     if (first.done === true) return this.#respond(live, out, first.value, length, wasMissing);

@@ -26,6 +26,7 @@ export interface KeyCall {
   readonly random: Random;
   /** This node's position in the key's preference list. */
   readonly position: number;
+  readonly valueBytesMax: number;
   readonly scans?: ReadonlyMap<number, ScanStep> | undefined;
 }
 
@@ -38,6 +39,8 @@ export interface KeyFunction<T = unknown> {
    * long-running command returns `Work`, which yields so that other requests can run.
    */
   run(held: T, call: KeyCall): string | undefined | Work<string | undefined>;
+  /** The error for a key of another type, if it is not the usual one. */
+  readonly wrongType?: string | undefined;
   /** For scan commands only: extracts the cursor and count from `KeyCall.args`. */
   readonly scanIn?: ((args: readonly Buffer[]) => ScanRequest) | undefined;
 }

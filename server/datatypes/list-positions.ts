@@ -9,12 +9,23 @@
  *
  * Fields are big-endian because names are compared bytewise. An element sorts before those nested under it.
  */
+
 import { LIST_POSITION_BYTES as TOP_BYTES } from '../../cluster/versioning/collection.js';
+import type { Dot } from '../../cluster/versioning/object.js';
 
 const NESTED_BYTES = 4;
 const WRITER_BYTES = 3;
 const TOP_MIDDLE = 2 ** 47;
 const NESTED_MIDDLE = 2 ** 31;
+
+/** Caches the last parsed actor ID, because parsing it costs as much as the rest of a push. */
+let lastWriter = { actor: '', offset: 0 };
+
+/** A tiebreaker that concurrent writers are unlikely to share. */
+export function writerOf({ actor, counter }: Dot): number {
+  if (actor !== lastWriter.actor) lastWriter = { actor, offset: Number.parseInt(actor.slice(0, 6), 16) };
+  return counter + lastWriter.offset;
+}
 
 /** Whether `name` consists of whole levels. */
 export function isPosition(name: string): boolean {
@@ -22,9 +33,7 @@ export function isPosition(name: string): boolean {
   return nestedBytes >= 0 && nestedBytes % (NESTED_BYTES + WRITER_BYTES) === 0;
 }
 
-/**
- * Returns the name for a list's first element. `writer` is a tiebreaker that concurrent writers are unlikely to share.
- */
+/** Returns the name for a list's first element. */
 export function firstPosition(writer: number): string {
   return encodeLevel(TOP_MIDDLE, TOP_BYTES, writer);
 }

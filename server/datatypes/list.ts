@@ -3,12 +3,16 @@ import type { Work } from '../../cluster/collections/key-command.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import { collectionType, type LoadedCollection } from './key-type.js';
-import { firstPosition, isPosition, outerPosition, positionBetween, positionWithin } from './list-positions.js';
+import {
+  firstPosition,
+  isPosition,
+  outerPosition,
+  positionBetween,
+  positionWithin,
+  writerOf,
+} from './list-positions.js';
 import { PartialElements } from './partial-elements.js';
 import { ITEMS_PER_STEP } from './work.js';
-
-/** Caches the last parsed actor ID, because parsing it costs as much as the rest of a push. */
-let lastWriter = { actor: '', offset: 0 };
 
 export class List implements LoadedCollection {
   readonly #elements: PartialElements;
@@ -44,7 +48,7 @@ export class List implements LoadedCollection {
   /** Pushes the values in order onto the left or right end. */
   push(values: readonly Buffer[], isLeft: boolean): void {
     const end = this.#elements.at(isLeft ? 0 : this.size - 1)?.name;
-    const writer = this.#writer();
+    const writer = writerOf(this.#log.dot);
     const position = end === undefined ? firstPosition(writer) : outerPosition(end, isLeft, writer);
     const { length } = values;
     for (let index = 0; index < length; index++) {
@@ -79,7 +83,7 @@ export class List implements LoadedCollection {
       this.push([value], index === 0);
       return;
     }
-    this.#elements.insert(index, this.#log.element(positionBetween(before, after, this.#writer()), value));
+    this.#elements.insert(index, this.#log.element(positionBetween(before, after, writerOf(this.#log.dot)), value));
   }
 
   remove(index: number): Buffer | undefined {
@@ -109,7 +113,7 @@ export class List implements LoadedCollection {
    * empty.
    */
   namedForAppend(elements: Iterable<Element>): Iterable<Element> {
-    const writer = this.#writer();
+    const writer = writerOf(this.#log.dot);
     const position = outerPosition(this.#elements.at(this.size - 1)?.name ?? firstPosition(writer), false, writer);
     return (function* () {
       let index = 0;
@@ -124,12 +128,6 @@ export class List implements LoadedCollection {
 
   setGap(gap: Gap | undefined): void {
     this.#elements.setGap(gap);
-  }
-
-  #writer(): number {
-    const { actor, counter } = this.#log.dot;
-    if (actor !== lastWriter.actor) lastWriter = { actor, offset: Number.parseInt(actor.slice(0, 6), 16) };
-    return counter + lastWriter.offset;
   }
 }
 

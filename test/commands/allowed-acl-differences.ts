@@ -24,6 +24,11 @@ export const aclDifferences: readonly AllowedDifference[] = [
     normalize: sharedNames,
   },
   {
+    reason: 'the recorded Redis has no JSON module, which would add its category',
+    when: /^ACL CAT$/,
+    normalize: (reply) => reply.replace(/^\*23(.*)\$4\r\njson\r\n$/s, '*22$1'),
+  },
+  {
     reason: 'DELEX is also in @keyspace, so that existing rules keep their meaning',
     when: /^(?:ACL CAT keyspace|COMMAND INFO delex)$/,
     normalize: (reply) =>

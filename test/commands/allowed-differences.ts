@@ -46,9 +46,9 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     normalize: (reply) => reply.replace(/^([$=])\d+.*Redis ver\. [\d.]+\s*$/s, '$1'),
   },
   {
-    reason: 'we have no modules, while Redis has vector sets built in',
+    reason: 'we report JSON as a module, and the recorded Redis has only vector sets',
     when: /^MODULE LIST$/i,
-    normalize: either(/^\*1\r\n.*vectorset/s, /^\*0\r\n$/),
+    normalize: either(/^\*1\r\n.*vectorset/s, /^\*1\r\n.*ReJSON/s),
   },
   {
     reason: 'Redis checks a client name only up to a NUL byte',
@@ -110,7 +110,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     normalize: (reply) => reply.replace(/^:\d+/, ':number'),
   },
   {
-    reason: 'we report cluster mode with several nodes, and have no modules; client IDs differ',
+    reason: 'we report cluster mode with several nodes, and other modules; client IDs differ',
     when: /^HELLO/i,
     normalize: (reply) =>
       reply
@@ -209,7 +209,8 @@ export const allowedDifferences: readonly AllowedDifference[] = [
       const payload = treeOf(reply);
       const value = typeof payload === 'string' ? restored(Buffer.from(payload, 'latin1'), 2 ** 30) : 'none';
       if (typeof value === 'string') return reply;
-      if (value.type === 'stream' || value.type === 'array') return dumped(value).toString('latin1');
+      if (value.type === 'stream' || value.type === 'array' || value.type === 'ReJSON-RL')
+        return dumped(value).toString('latin1');
       const texts = value.words.map((word) => word.toString('latin1'));
       const pairs = texts.flatMap((text, at) => (at % 2 === 0 ? [JSON.stringify([text, texts[at + 1]])] : []));
       // Only the elements of lists have an order.

@@ -34,7 +34,15 @@ const named = (name: string, count: number): string[] =>
 function referenceKey(): (words: Words) => string {
   let counter = 0;
   const nextDot = () => ({ actor: '0a'.repeat(8) as ActorId, counter: ++counter });
-  const key = { ...NO_DOTS, nextDot, nowMs: 1_000_000, random: new Prng(1), position: 0, isManyRows: false };
+  const key = {
+    ...NO_DOTS,
+    nextDot,
+    nowMs: 1_000_000,
+    random: new Prng(1),
+    position: 0,
+    valueBytesMax: 2 ** 20,
+    isManyRows: false,
+  };
   const commands = commandSetOf(keyFunctions);
   let live: OneRow | undefined;
   return (words) => {

@@ -180,6 +180,7 @@ export class ScriptedNode {
       writes: new WritesInFlight(replica, 1000),
       clockEntriesMax,
       objectBytesMax: 1_000_000,
+      valueBytesMax: 2 ** 20,
       thresholds: THRESHOLDS,
       paths: newPathCounts(),
       getLatency: world.latencies.recorder('coordinator get'),

@@ -1,10 +1,20 @@
 /** HOT PATH. Encodes a small collection after a write, together with its history. Pure. */
+
 import type { ActorId } from '../actor.js';
 import type { Written } from '../codec.js';
-import { type CollectionType, collectionClock, decodeCollection, type Element, encodeSeen } from '../collection.js';
+import {
+  type CollectionType,
+  collectionClock,
+  decodeCollection,
+  documentRoot,
+  type Element,
+  encodeSeen,
+} from '../collection.js';
 import { encodeWithExpiry, keyExpiryOf } from '../collection-expiry.js';
+import { JSON_TYPE } from '../json-type.js';
 import { COLLECTION } from '../kinds.js';
-import { joinClocks, type Sibling, type VersionVector } from '../object.js';
+import type { Dot } from '../object.js';
+import { isSameDot, joinClocks, type Sibling, type VersionVector } from '../object.js';
 import { isStagingActor } from '../staged-rows.js';
 import { MergedCollection } from './collection-parts.js';
 import { continued, emptied } from './collection-start.js';
@@ -51,6 +61,10 @@ export function writeCollection(
   if (elements.length === 0) return deleteCollections(siblings, revision);
   const { type } = write;
   const [first] = siblings;
+  // A change to a document is flushed with its root, and is ordered among concurrent values by it.
+  const origin = type === JSON_TYPE ? documentRoot(elements)?.dot : undefined;
+  if (origin !== undefined && !isSameDot(origin, revision.dot))
+    return encodeRevised(type, elements, withOrigin(reviseCollection(siblings, write, revision), origin), revision);
   if (siblings.length === 1 && first.history !== undefined && holdsOnlyTtls(first.history) && isPlain(write)) {
     const clock = collectionClock(first.value).set(revision.dot.actor, revision.dot.counter);
     if (clock.size <= UNPRUNED_ACTORS_MAX) return written({ type, clock, elements }, keyExpiryOf(first), first.history);
@@ -68,7 +82,7 @@ export function expireCollection(
   const { type, elements } = decodeCollection(merged.value);
   const revised = reviseCollection(siblings, { type, isNew: false, writes: [], lapsed: [], expiryMs }, revision);
   const { dot: origin } = new MergedCollection(type, siblings.map(asPart), revision.nowMs);
-  return encodeRevised(type, elements, { ...revised, history: { ...revised.history, origin } }, revision);
+  return encodeRevised(type, elements, withOrigin(revised, origin), revision);
 }
 
 /** Returns the tombstone that removes all collections among the siblings. */
@@ -112,6 +126,10 @@ export function reviseCollection(
       replaced: replaced && { ...replaced, isAwaiting: replaced.isAwaiting && replaced.header.type === type },
     },
   };
+}
+
+function withOrigin(revised: RevisedCollection, origin: Dot): RevisedCollection {
+  return { ...revised, history: { ...revised.history, origin } };
 }
 
 function isPlain({ isNew, writes, lapsed, expiryMs }: CollectionWrite): boolean {

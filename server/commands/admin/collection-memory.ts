@@ -4,6 +4,7 @@
  */
 import { type Collection, decodeCollection } from '../../../cluster/versioning/collection.js';
 import { parseInteger } from '../../../cluster/versioning/decimal.js';
+import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { arrayUsage } from '../arrays/arinfo.js';
 import { stringBytes } from '../redis-memory.js';
 
@@ -42,6 +43,7 @@ export function collectionUsage(stored: Buffer, encoding: string, totalCount = 0
   const { type, elements } = decodeCollection(stored);
   const count = Math.max(totalCount, elements.length);
   const scaled = (bytes: number): number => Math.round((bytes * count) / Math.max(1, elements.length));
+  if (type === JSON_TYPE) return stored.length;
   if (type === 'array') return scaled(arrayUsage(elements));
   const entries = elements.flatMap((element) => entriesOf(type, element));
   switch (encoding) {

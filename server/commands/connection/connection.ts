@@ -10,6 +10,7 @@ import { afterAuth, allFrom } from '../arguments/secret-arguments.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
+import { MODULES } from '../modules.js';
 import { withBarrier } from '../pipeline-barrier.js';
 import { OK, respond, simple } from '../reply.js';
 import type { Server } from '../server.js';
@@ -109,7 +110,7 @@ function writeHello(server: Server, connection: ClientConnection, slot: ReplySlo
     id: connection.id,
     mode: announcedMode(server),
     role: 'master',
-    modules: [],
+    modules: MODULES,
   });
 }
 

@@ -1,9 +1,11 @@
 /** The `INFO` sections about this process. Field names match Redis, because tools depend on them. */
+
 import { release, type } from 'node:os';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { replicaFields } from '../../migration/from-redis/link-state.js';
 import { versionText } from '../../protocol/product-version.js';
 import { announcedMode } from '../announced-mode.js';
+import { MODULES } from '../modules.js';
 import type { Server } from '../server.js';
 import type { InfoField, InfoSection } from './info-section.js';
 import { usageSections } from './info-usage.js';
@@ -177,7 +179,15 @@ export const processSections: readonly InfoSection[] = [
   ...usageSections,
   { name: 'replication', isDefault: true, fields: replicationFields },
   { name: 'cpu', isDefault: true, fields: cpuFields },
-  { name: 'modules', isDefault: true, fields: () => [] },
+  {
+    name: 'modules',
+    isDefault: true,
+    fields: () =>
+      MODULES.map(({ name, ver }) => [
+        'module',
+        `name=${name},ver=${ver},api=1,filters=0,usedby=[],using=[],options=[]`,
+      ]),
+  },
 ];
 
 /** The last section, as in Redis. */

@@ -4,6 +4,8 @@ import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
 import { type Element, encodeCollection } from '../../../cluster/versioning/collection.js';
+import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import { flattened } from '../../datatypes/json/document.js';
 import { namedFunction } from '../../datatypes/key-function.js';
 import { replaceCollection } from '../../datatypes/replace-collection.js';
 import { callNow, integerIn } from '../function-call.js';
@@ -30,7 +32,7 @@ export function* copyCollection(
   replaces: boolean,
   isSourceStable: () => boolean,
 ): Work<boolean> {
-  const parts = chunksOf(source.each(), ELEMENTS_PER_STEP);
+  const parts = chunksOf(source.type === JSON_TYPE ? [flattened(source.each())] : source.each(), ELEMENTS_PER_STEP);
   const create = (elements: readonly Element[]): boolean => {
     const clock = new Map(elements.map(({ dot }) => [dot.actor, dot.counter]));
     const collection = encodeCollection({ type: source.type, clock, elements });

@@ -39,7 +39,8 @@ const SYNC_PARSE_BYTES_MAX = 32 * 1024;
 const PAYLOAD_ERRORS: Readonly<Record<Exclude<PayloadError, 'too long'>, string>> = {
   footer: 'ERR DUMP payload version or checksum are wrong',
   data: 'ERR Bad data format',
-  module: 'ERR Bad data format: this is the value of a module, and there are no modules here',
+  module:
+    'ERR Bad data format: this is the value of a module, and only JSON documents of RedisJSON 2.0 to 8.8 are supported',
   'unknown type': 'ERR Bad data format: values of this type are not known here',
 };
 

@@ -1,5 +1,6 @@
 /** The `OBJECT ENCODING` that Redis 8.8 would report. Cartwheel does not use these encodings itself. */
 import { type Collection, decodeCollection } from '../../../cluster/versioning/collection.js';
+import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { type ForeignValues, numericOption } from '../../config/redis-options.js';
 import type { StoredValue } from '../../datatypes/rdb/stored-value.js';
 import { parseInt64 } from '../arguments/words.js';
@@ -26,11 +27,13 @@ function collectionEncoding(
   { type, elements }: Pick<Collection, 'type' | 'elements'>,
   count: number,
   options: ForeignValues,
-): 'sliced-array' | 'stream' | 'quicklist' | 'intset' | 'listpack' | 'listpackex' | 'hashtable' | 'skiplist' {
+): 'raw' | 'sliced-array' | 'stream' | 'quicklist' | 'intset' | 'listpack' | 'listpackex' | 'hashtable' | 'skiplist' {
   const fits = (entries: string, bytes = Number.POSITIVE_INFINITY): boolean =>
     Math.max(count, elements.length) <= numericOption(options, entries) &&
     elements.every(({ name, value }) => name.length <= bytes && value.length <= bytes);
   switch (type) {
+    case JSON_TYPE:
+      return 'raw';
     case 'stream':
       return 'stream';
     case 'array':

@@ -99,7 +99,7 @@ async function keysOfType(
           const address = job.addressOf(Buffer.from(key, 'latin1'));
           job.keys.get(address, undefined, (_state, failure, object) => {
             failed ??= failure;
-            resolve(failure === undefined && visibleType(server, address, object, job.nowMs()) === type.toLowerCase());
+            resolve(failure === undefined && visibleType(server, address, object, job.nowMs())?.toUpperCase() === type);
           });
         }),
     ),

@@ -50,7 +50,9 @@ export function KeyPanel({ named }: { named: NamedKey }) {
             <>
               <KeySummary of={key} />
               {key.type === 'string' && <Siblings named={named} view={key} written={() => reload(true)} />}
-              {key.type !== 'string' && key.length !== null && <Elements named={named} view={key} />}
+              {key.type !== 'string' && (key.length !== null || key.type === 'ReJSON-RL') && (
+                <Elements named={named} view={key} />
+              )}
             </>
           )}
         </QueryResult>

@@ -9,7 +9,7 @@ import { Pager, usePages } from './pagination.js';
 import { goTo, linkTo, linkToKey, type Route } from './route.js';
 import type { ViewProps } from './view-props.js';
 
-const TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'array'];
+const TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'array', 'ReJSON-RL'];
 const PREFIXES_MAX = 12;
 /** Pause between the requests of a search for siblings, which leaves the nodes time for clients. */
 const SEARCH_PAUSE_MS = 500;

@@ -2,9 +2,12 @@
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import { ARRAY_CURSOR, type CollectionType, type Element } from '../../../cluster/versioning/collection.js';
+import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import { flattened } from '../json/document.js';
 import type { Stream } from '../stream.js';
 import { ITEMS_PER_STEP } from '../work.js';
 import { ARRAY_FORM, arrayHeader, writeArrayElement } from './array-value.js';
+import { encodeDocument } from './json-value.js';
 import { appendFooterInSteps } from './payload.js';
 import { PayloadWriter } from './payload-writer.js';
 import { encodeLength } from './rdb-writer.js';
@@ -16,23 +19,28 @@ const BYTES_PER_STEP = 1024 * 1024;
 
 type Named = Pick<Element, 'name' | 'value'>;
 
-export const WRITERS: Readonly<Record<Exclude<CollectionType, 'stream'>, (to: PayloadWriter, element: Named) => void>> =
-  {
-    list: (to, { value }) => to.string(value),
-    set: (to, { name }) => to.text(name),
-    hash(to, { name, value }) {
-      to.text(name);
-      to.string(value);
-    },
-    zset(to, { name, value }) {
-      to.text(name);
-      to.raw(value);
-    },
-    array: writeArrayElement,
-  };
+export const WRITERS: Readonly<
+  Record<Exclude<CollectionType, 'stream' | typeof JSON_TYPE>, (to: PayloadWriter, element: Named) => void>
+> = {
+  list: (to, { value }) => to.string(value),
+  set: (to, { name }) => to.text(name),
+  hash(to, { name, value }) {
+    to.text(name);
+    to.string(value);
+  },
+  zset(to, { name, value }) {
+    to.text(name);
+    to.raw(value);
+  },
+  array: writeArrayElement,
+};
 
 /** Returns the payload as consecutive buffers. Hash field TTLs are omitted. */
-export function* elementsPayload(type: keyof typeof WRITERS, elements: Iterable<Named>): Work<readonly Buffer[]> {
+export function* elementsPayload(
+  type: Exclude<CollectionType, 'stream'>,
+  elements: Iterable<Named>,
+): Work<readonly Buffer[]> {
+  if (type === JSON_TYPE) return yield* appendFooterInSteps(encodeDocument(flattened(elements).value));
   const to = new PayloadWriter();
   const write = WRITERS[type];
   let count = 0;

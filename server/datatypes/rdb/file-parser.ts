@@ -13,8 +13,10 @@
  *             type u8 | name, a string | value
  * ```
  */
+
 import { crc64 } from './crc64.js';
 import { type ForeignKind, foreignKind, skipForeign, skipKeyMetadata, skipModule } from './foreign-values.js';
+import { MODULE } from './json-value.js';
 import { EndOfBytes, LENGTH_6_MAX, MalformedData, RdbReader } from './rdb-reader.js';
 import { isValkey, type ValueForm } from './value-form.js';
 import { isKnown, skipValue, UnknownType, WRITTEN_TYPES } from './value-types.js';
@@ -120,7 +122,7 @@ export class FileParser {
   #hasEnded = false;
   #error: UnreadableFile | undefined;
 
-  /** With `onlyCounts`, keys of supported types are validated and counted but not returned. */
+  /** With `onlyCounts`, keys that have no module type are validated and counted but not returned. */
   constructor(onlyCounts = false) {
     this.#onlyCounts = onlyCounts;
   }
@@ -238,11 +240,11 @@ export class FileParser {
         return this.#readEnd(reader);
     }
     const form = { type: code, version: this.#version };
-    const foreign = foreignKind(form);
-    if (foreign === undefined && !isKnown(form)) throw new UnknownType(form);
-    if (foreign === undefined && this.#onlyCounts) return this.#count(reader, form);
+    if (!isKnown(form)) throw new UnknownType(form);
+    if (code !== MODULE && this.#onlyCounts) return this.#count(reader, form);
     const name = reader.string();
     const start = reader.at;
+    const foreign = foreignKind(form, reader.bytes, start);
     const other = foreign && { kind: foreign, db: this.#db, name, typeName: skipForeign(reader) };
     if (other === undefined) skipValue(reader, form);
     const expiryMs = this.#expiryMs;

@@ -1,5 +1,5 @@
 /**
- * Identifies and skips values of unsupported types, i.e. module types.
+ * Identifies and skips values of unsupported types: all module types but JSON.
  *
  * ```
  *   7    id of the module's type | part … | 0                                       part: code | data, see below
@@ -7,10 +7,11 @@
  *
  * A module type ID consists of nine 6-bit characters and a 10-bit version.
  */
+import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import { isDocumentAt, MODULE } from './json-value.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
 import type { ValueForm } from './value-form.js';
 
-const MODULE = 7;
 const NAME_CHARS = 9;
 const CHARS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 const VERSION_BITS = 10n;
@@ -30,14 +31,17 @@ const MODULE_PARTS: ReadonlyMap<number, (reader: RdbReader) => void> = new Map([
 
 export type ForeignKind = 'module';
 
-/** Returns undefined for built-in and unknown types. */
-export function foreignKind(form: ValueForm): ForeignKind | undefined {
-  return form.type === MODULE ? 'module' : undefined;
+/** Returns undefined for supported and unknown types. The value starts at `at`. */
+export function foreignKind(form: ValueForm, bytes: Buffer, at: number): ForeignKind | undefined {
+  return form.type === MODULE && !isDocumentAt(bytes, at) ? 'module' : undefined;
 }
 
 /** Skips a module value and returns a description of its type. */
 export function skipForeign(reader: RdbReader): string {
-  return `${skipModule(reader)}, a module type`;
+  const name = skipModule(reader);
+  return name === JSON_TYPE
+    ? `${name}, in an encoding that only RedisJSON before 2.0 or after 8.8 writes`
+    : `${name}, a module type`;
 }
 
 /** Skips a module's type ID and data. Returns the type name. */

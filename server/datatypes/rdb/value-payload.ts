@@ -64,7 +64,7 @@ export function readForm(reader: RdbReader, version: number): ValueForm | Foreig
     skipKeyMetadata(reader);
     type = reader.byte();
   }
-  return foreignKind({ type, version }) ?? { type, version };
+  return foreignKind({ type, version }, reader.bytes, reader.at) ?? { type, version };
 }
 
 /** Maps a decoding exception to a `PayloadError`. Rethrows anything else. */

@@ -2,7 +2,10 @@
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
+import { JSON_ROOT, JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { ARRAY_FORM, arrayElements, isArray, skipArray } from './array-value.js';
+import { skipModule } from './foreign-values.js';
+import { MODULE, readDocument } from './json-value.js';
 import { NameSet } from './name-set.js';
 import { intsetElements, listpackElements, ziplistElements, zipmapElements } from './packed.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
@@ -12,7 +15,7 @@ import type { ValueForm } from './value-form.js';
 
 /**
  * A decoded value. `words` holds a single string, list or set members, or alternating pairs: field and value (hash),
- * member and 8-byte score (sorted set), or element name and value (stream, array).
+ * member and 8-byte score (sorted set), or element name and value (stream, array, JSON document).
  */
 export interface RdbValue {
   readonly type: 'string' | CollectionType;
@@ -56,6 +59,7 @@ const CONTAINER: Part = {
   skip: (reader) => void reader.length(),
 };
 const ONE_ELEMENT = 1;
+const DOCUMENT: Part = { read: readDocument, skip: (reader) => void skipModule(reader) };
 
 const packed = (type: CollectionType, elements: (bytes: Buffer) => Buffer[], isCounted = false): Layout => ({
   type,
@@ -66,7 +70,7 @@ const packed = (type: CollectionType, elements: (bytes: Buffer) => Buffer[], isC
 
 const TYPE_STRING = 0;
 /**
- * The type bytes that Cartwheel writes. Redis 7.0 reads all except arrays, and picks its own in-memory encoding on
+ * The type bytes that Cartwheel writes. Redis 7.0 reads all except arrays and documents, and picks its own in-memory encoding on
  * load.
  */
 export const WRITTEN_TYPES: Readonly<Record<RdbValue['type'], number>> = {
@@ -77,6 +81,7 @@ export const WRITTEN_TYPES: Readonly<Record<RdbValue['type'], number>> = {
   zset: 5,
   stream: 19,
   array: ARRAY_FORM.type,
+  [JSON_TYPE]: MODULE,
 };
 
 const LAYOUTS: ReadonlyMap<number, Layout> = new Map([
@@ -86,6 +91,10 @@ const LAYOUTS: ReadonlyMap<number, Layout> = new Map([
   [3, { type: 'zset', item: [STRING, SCORE_TEXT], isCounted: true }],
   [4, { type: 'hash', item: [STRING, STRING], isCounted: true }],
   [5, { type: 'zset', item: [STRING, SCORE], isCounted: true }],
+  [
+    MODULE,
+    { type: JSON_TYPE, item: [DOCUMENT], isCounted: false, unpack: (text) => [Buffer.from(JSON_ROOT), ...text] },
+  ],
   [9, packed('hash', zipmapElements)],
   [10, packed('list', ziplistElements)],
   [11, packed('set', intsetElements)],

@@ -41,6 +41,7 @@ export class TouchedKeys {
   }
 
   #knownKeys(name: string, words: readonly Buffer[]): readonly Buffer[] | undefined {
+    if (name.startsWith('json.')) return name === 'json.mset' ? words.filter((_, at) => at % 3 === 1) : [words[1]];
     if (!this.#rows.has(name)) {
       const row = redisCommand(name);
       const isPlain = row?.keys !== undefined && !row.flags.includes('movablekeys');
@@ -60,9 +61,11 @@ export class TouchedKeys {
 
 const collectionCommands = new Map<string, boolean>();
 
-/** Whether a command works only on hashes, lists, sets, sorted sets or streams. */
+/** Whether a command works only on hashes, lists, sets, sorted sets, streams or JSON documents. */
 export function isCollectionCommand(name: string): boolean {
-  const known = collectionCommands.get(name) ?? COLLECTION_GROUPS.includes(redisCommand(name)?.group ?? '');
+  const known =
+    collectionCommands.get(name) ??
+    (name.startsWith('json.') || COLLECTION_GROUPS.includes(redisCommand(name)?.group ?? ''));
   collectionCommands.set(name, known);
   return known;
 }

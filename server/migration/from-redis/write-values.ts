@@ -55,7 +55,7 @@ async function writeValue(
   }
   const form = { type: body.bytes[0], version: body.version };
   target.expiry.noteValue(key.name, expiryMs, form);
-  if (foreignKind(form) !== undefined) {
+  if (foreignKind(form, body.bytes, 1) !== undefined) {
     target.refused.add(key, 'its type belongs to a module');
     return false;
   }

@@ -5,6 +5,7 @@ import type { NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
 import { crc64, crc64WithStart } from '../../datatypes/rdb/crc64.js';
 import { SIBLING_AUX, SIBLING_EXPIRY_AUX } from '../../datatypes/rdb/file-parser.js';
+import { MODULE } from '../../datatypes/rdb/json-value.js';
 import { FOOTER_BYTES, stripFooter } from '../../datatypes/rdb/payload.js';
 import { encodeLength, encodeString } from '../../datatypes/rdb/rdb-writer.js';
 import { STREAM_FORMS } from '../../datatypes/rdb/stream-writer.js';
@@ -50,6 +51,8 @@ export class KeyExport {
   arrays = 0;
   /** Written keys that only Redis 8.8 and later can load. */
   forRedis88 = 0;
+  /** Written JSON documents. A server without a JSON module refuses a file that has one. */
+  documents = 0;
   /** The newest RDB version among the written values. */
   neededVersion: number = RDB_VERSION.redis70;
   /** The databases that have keys, whether written or omitted. */
@@ -162,6 +165,7 @@ export class KeyExport {
     if (snapshot === undefined) return [];
     const { bytes, version } = bodyOf(snapshot.payload);
     this.#count(db, name, snapshot.losses, version);
+    if (bytes[0] === MODULE) this.documents++;
     return snapshot.losses.includes('array') ? [] : this.#entry(db, name, snapshot, bytes);
   }
 

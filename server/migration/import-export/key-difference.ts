@@ -2,6 +2,10 @@
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
+import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import { flattened } from '../../datatypes/json/document.js';
+import { parseJson } from '../../datatypes/json/text.js';
+import { areEqual } from '../../datatypes/json/value.js';
 import { streamPayload } from '../../datatypes/rdb/collection-payload.js';
 import type { BackupSibling, FileKey } from '../../datatypes/rdb/file-parser.js';
 import { appendFooter } from '../../datatypes/rdb/payload.js';
@@ -53,6 +57,10 @@ function stringDifference(all: BackupSibling[], allFound: BackupSibling[], nowMs
 }
 
 function collectionDifference(wanted: Collection, found: Collection, nowMs: number): KeyDifference | undefined {
+  if (wanted.type === JSON_TYPE) {
+    const [a, b] = [wanted, found].map(({ each }) => parseJson(flattened(each()).value));
+    return areEqual(a, b) ? undefined : other('another value');
+  }
   if (wanted.type === 'stream') {
     const canonical = ({ each }: Collection): Buffer =>
       Buffer.concat(runToCompletion(streamPayload(streamOf(each()), 'redis88', nowMs)));

@@ -5,6 +5,7 @@
 
 import { chunksOf } from '../../../cluster/bytes/chunks.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
+import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
 import type { Pending } from '../../datatypes/pending-entry.js';
@@ -16,7 +17,7 @@ import { partsOf, type RdbValue, typeOf } from '../../datatypes/rdb/value-types.
 import { idText } from '../../datatypes/stream-id.js';
 import { StreamSteps } from './stream-steps.js';
 
-type StepType = Exclude<CollectionType, 'stream'>;
+type StepType = Exclude<CollectionType, 'stream' | typeof JSON_TYPE>;
 /** The elements sent in one command. */
 type Step = Pick<RdbValue, 'words' | 'expiriesMs'>;
 
@@ -43,7 +44,7 @@ const ADD_COMMANDS: Readonly<Record<StepType, string>> = {
 
 /** Whether a value must be written in steps. */
 export function isLargeCollection(key: FileKey): boolean {
-  if (key.value.length < LARGE_BYTES || typeOf(key) === 'string') return false;
+  if (key.value.length < LARGE_BYTES || typeOf(key) === 'string' || typeOf(key) === JSON_TYPE) return false;
   return typeOf(key) !== 'stream' || key.value.length >= LARGE_STREAM_BYTES;
 }
 
@@ -59,7 +60,7 @@ function partialExpiry(): number {
 export class LargeCollectionImport {
   readonly #client: NodeClient;
   readonly #key: FileKey;
-  readonly #type: CollectionType;
+  readonly #type: StepType | 'stream';
   #provisionalExpiryMs = 0;
   /** Number of words (names and values), or of stream entries, written so far. */
   #written = 0;
@@ -67,7 +68,7 @@ export class LargeCollectionImport {
   constructor(client: NodeClient, key: FileKey) {
     this.#client = client;
     this.#key = key;
-    this.#type = typeOf(key) as CollectionType;
+    this.#type = typeOf(key) as StepType | 'stream';
   }
 
   /** Writes the collection. Like `RESTORE`, resolves to an error reply on failure. */

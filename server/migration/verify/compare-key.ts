@@ -1,7 +1,9 @@
 /** Compares one key: existence, type, value and expiry. */
 
 import type { Semaphore } from '../../../cluster/background/semaphore.js';
+import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { compareArrays, compareHashes, compareLists, compareSets, compareSortedSets } from './compare-collections.js';
+import { compareDocuments } from './compare-documents.js';
 import { compareStreams } from './compare-streams.js';
 import { compareStrings } from './compare-strings.js';
 import { type Difference, EXTRA, MISSING, mismatch } from './difference.js';
@@ -24,6 +26,7 @@ const COLLECTIONS: ReadonlyMap<string, CompareValues> = new Map([
   ['zset', compareSortedSets],
   ['stream', compareStreams],
   ['array', compareArrays],
+  [JSON_TYPE, compareDocuments],
 ]);
 
 /**

@@ -1,4 +1,5 @@
 /** Computes the size of a key from its main row. Pure. */
+
 import type { Address } from '../../../cluster/ring/address.js';
 import { type ObjectBytes, siblingKind } from '../../../cluster/versioning/codec.js';
 import {
@@ -12,6 +13,7 @@ import {
 } from '../../../cluster/versioning/collection.js';
 import { objectLength, storedValue } from '../../../cluster/versioning/encoded.js';
 import { foldedObject, visibleSibling } from '../../../cluster/versioning/folded.js';
+import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
 import { decodeHeader, type LargeHeader } from '../../../cluster/versioning/large-collection.js';
 
@@ -43,6 +45,7 @@ export function sizeOf(
     return { type: header.type, bytes, elements: 0, header };
   }
   const type = collectionTypeOf(value);
+  if (type === JSON_TYPE) return { type, bytes, elements: null };
   const hasMetadata = type === 'stream' || type === 'array';
   const elements = hasMetadata ? lengthOf(type, decodeCollection(value).elements) : elementCount(value);
   return { type, bytes, elements };

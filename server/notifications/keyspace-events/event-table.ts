@@ -84,6 +84,14 @@ const CAUSES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     arring: 'arring',
     arseek: 'arseek',
   },
+  d: {
+    'json.del': 'json.del json.forget',
+    ...Object.fromEntries(
+      'set mset merge clear toggle numincrby nummultby numpowby strappend arrappend arrinsert arrpop arrtrim'
+        .split(' ')
+        .map((name) => [`json.${name}`, `json.${name}`]),
+    ),
+  },
   g: { del: 'getdel getex delex delifeq', restore: 'restore restore-asking', copy_to: 'copy' },
 };
 
@@ -221,7 +229,7 @@ function namesOf(access: KeyAccess, command: string): EventName[] {
   if (has(access, TRIMMED)) names.push('t xtrim');
   if (has(access, NEW_CONSUMER)) names.push('t xgroup-createconsumer');
   names.splice(cause === 'msetex' ? -1 : names.length, 0, ...expiryNames(access, command));
-  if (has(access, IS_MISSING)) names.push('g del');
+  if (has(access, IS_MISSING) && event !== 'd json.del') names.push('g del');
   return names;
 }
 

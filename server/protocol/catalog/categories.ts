@@ -22,6 +22,7 @@ export const CATEGORIES = [
   'connection',
   'transaction',
   'scripting',
+  'json',
 ] as const;
 
 export type Category = (typeof CATEGORIES)[number];

@@ -64,7 +64,7 @@ const ARGUMENT =
   /([^\s()~]+):([a-z-]+)(?:~"(.*?)")?(?:=(?:"(.*?)"|([\w.-]+)))?(?:#(\d))?(?:@([\d.]+))?(?:!([\d.]+))?([?*+]*)(\()?|(\))/g;
 const ARGUMENT_FLAGS = { '?': 'optional', '*': 'multiple', '+': 'multiple_token' } as const;
 
-function argumentsOf(text: string): readonly ArgumentRow[] {
+export function argumentsOf(text: string): readonly ArgumentRow[] {
   const outermost: ArgumentRow[] = [];
   const open = [outermost];
   for (const [

@@ -1,4 +1,4 @@
-/** Tests redis-om entities stored as hashes. Search and JSON documents need Redis modules and are not tested. */
+/** Tests redis-om entities stored as hashes. */
 import test, { type ExecutionContext } from 'ava';
 import { Client, type Entity, EntityId, type Repository, Schema } from 'redis-om';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';

@@ -87,6 +87,7 @@ for (const { type, value, length, perRow } of KINDS) {
           nowMs,
           random: nodeRandom,
           position: 0,
+          valueBytesMax: 2 ** 20,
           isManyRows: true,
           ...NO_DOTS,
           nextDot,

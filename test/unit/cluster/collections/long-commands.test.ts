@@ -16,7 +16,15 @@ import { COMMANDS, heldOf, requestOf } from './partition-side.js';
 
 const SIZE = 4 * ITEMS_PER_STEP;
 const dot = { actor: '0a'.repeat(8) as ActorId, counter: 1 };
-const KEY: KeyContext = { nowMs: 1, random: nodeRandom, position: 0, isManyRows: true, ...NO_DOTS, nextDot: () => dot };
+const KEY: KeyContext = {
+  nowMs: 1,
+  random: nodeRandom,
+  position: 0,
+  valueBytesMax: 2 ** 20,
+  isManyRows: true,
+  ...NO_DOTS,
+  nextDot: () => dot,
+};
 
 function emptyValue(type: CollectionType, held = heldOf(null)): LiveValue {
   const live = OneRow.open(dataTypeOf(COMMANDS, type), held, KEY);

@@ -42,6 +42,7 @@ export class Side implements KeyContext {
   readonly nowMs = 1;
   readonly random = nodeRandom;
   readonly isManyRows = false;
+  readonly valueBytesMax = 2 ** 20;
   readonly writesHistories = true;
   object: ObjectBytes | null = null;
 

@@ -1,0 +1,185 @@
+/** The JSON commands that read values of any type: `JSON.GET`, `JSON.MGET`, `JSON.TYPE`, `JSON.RESP` and `JSON.DEBUG`. */
+
+import { isInt64 } from '../../../cluster/versioning/decimal.js';
+import type { Budget } from '../../datatypes/json/budget.js';
+import { LEGACY_ROOT, type Path, parsePath } from '../../datatypes/json/path-parser.js';
+import { COMPACT, type Layout, printJson } from '../../datatypes/json/text.js';
+import { arrayOf, isContainer, isNumber, type Json, kindOf } from '../../datatypes/json/value.js';
+import { namedFunction } from '../../datatypes/key-function.js';
+import { keysAt } from '../arguments/key-argument.js';
+import { keyword } from '../arguments/words.js';
+import { type CommandRow, type Handler, runSubcommand } from '../command.js';
+import { CommandError, SYNTAX_ERROR } from '../command-error.js';
+import { callAll, type FunctionCall, SHARED_READ } from '../function-call.js';
+import { runDirectly } from '../program.js';
+import { double, encoded, type Reply, simple } from '../reply.js';
+import { keyedSubcommand } from '../streams/keyed-subcommand.js';
+import { HELP_ROW } from '../subcommand-help.js';
+import { described, type JsonCall, jsonCommand, jsonFunction, NO_PATH, refuseJson } from './json-command.js';
+
+export const NO_FORMAT = 'ERR FORMAT is not supported';
+const LAYOUT_OPTIONS: ReadonlyMap<string, keyof Layout> = new Map([
+  ['INDENT', 'indent'],
+  ['NEWLINE', 'newline'],
+  ['SPACE', 'space'],
+]);
+const [OPEN, CLOSE] = [Buffer.from('['), Buffer.from(']')];
+
+/** HOT PATH for the whole document, which is returned without being parsed. */
+function textAt(call: JsonCall, path: Path, layout: Layout): Buffer {
+  if (path.steps.length > 0 || layout !== COMPACT) return printJson(selected(call, path), layout, call.budget);
+  return path.isLegacy ? call.document.text() : Buffer.concat([OPEN, call.document.text(), CLOSE]);
+}
+
+function selected(call: JsonCall, path: Path): Json {
+  const matches = call.matches(path);
+  return path.isLegacy ? (matches[0] ?? refuseJson(NO_PATH)).value : arrayOf(matches.map(({ value }) => value));
+}
+
+function get(call: JsonCall): Reply {
+  const { args } = call;
+  const paths = new Map<string, Path>();
+  let [layout, count] = [COMPACT, 0];
+  for (let at = 2; at < args.length; at++) {
+    const word = keyword(args[at]);
+    const option = LAYOUT_OPTIONS.get(word);
+    if (word === 'FORMAT') refuseJson(NO_FORMAT);
+    if (option !== undefined) layout = { ...layout, [option]: `${args[++at] ?? refuseJson(SYNTAX_ERROR)}` };
+    else if (word !== 'NOESCAPE') {
+      paths.set(args[at].toString(), parsePath(args[at]));
+      count++;
+    }
+  }
+  if (call.isMissing) return undefined;
+  const all = [...paths.values()];
+  if (count <= 1) return textAt(call, all[0] ?? LEGACY_ROOT, layout);
+  const isLegacy = all.every((path) => path.isLegacy);
+  const values = all.map(({ steps }) => selected(call, { steps, isLegacy }));
+  return printJson({ names: [...paths.keys()], values }, layout, call.budget);
+}
+
+const getOne = jsonFunction((call) => (call.isMissing ? undefined : textAt(call, call.pathAt(2), COMPACT)));
+const GET_ONE = namedFunction('json.mget', getOne);
+
+/** A key of another type, or one without the legacy path, gives nil. */
+const mget: Handler = (call) => {
+  const request: FunctionCall = [GET_ONE, call.args[call.args.length - 1]];
+  const calls = keysAt(call, 1, -1).map((address) => [address, request] as const);
+  runDirectly(call, function* (keys) {
+    return (yield* callAll(keys, calls, call.slot.out.resp, SHARED_READ)).map((reply) => {
+      if (!(reply instanceof CommandError)) return encoded(reply);
+      if (reply.text === NO_PATH || reply.text.startsWith('WRONGTYPE')) return undefined;
+      throw reply;
+    });
+  });
+};
+
+function type(call: JsonCall): Reply {
+  const path = call.pathAt(2);
+  const reply = call.isMissing ? undefined : call.readEach(path, kindOf, { allowsNoMatch: true });
+  return call.isResp3 ? [reply] : reply;
+}
+
+export function numberReply(value: bigint | number): Reply {
+  return typeof value === 'bigint' && isInt64(value) ? value : double(Number(value));
+}
+
+function respOf(value: Json, budget: Budget): Reply {
+  budget.spend(1, typeof value === 'string' ? value.length : 0);
+  if (isNumber(value)) return numberReply(value);
+  if (!isContainer(value)) return typeof value === 'boolean' ? simple(`${value}`) : (value ?? undefined);
+  const { names, values } = value;
+  if (names === undefined) return [simple('['), ...values.map((child) => respOf(child, budget))];
+  return [simple('{'), ...names.flatMap((name, at) => [respOf(name, budget), respOf(values[at], budget)])];
+}
+
+/** The internal call `json.debug key MEMORY [path]`. */
+const memory = jsonFunction((call) => {
+  const path = call.pathAt(3);
+  if (call.isMissing) return path.isLegacy ? 0 : [];
+  const { document, budget } = call;
+  return call.readEach(
+    path,
+    (value) => (path.steps.length === 0 ? document.storedBytes : printJson(value, COMPACT, budget).length),
+    {},
+  );
+});
+
+const PATH = 'path:string?';
+const {
+  keys: _keys,
+  arguments: _arguments,
+  ...DEBUG
+} = described({
+  name: 'json.debug',
+  arity: -2,
+  access: 'reads',
+  syntax: '',
+  summary: 'A container for commands that inspect a JSON document',
+});
+
+export const jsonReadCommands: readonly CommandRow[] = [
+  jsonCommand(
+    {
+      name: 'json.get',
+      arity: -2,
+      access: 'reads',
+      syntax: 'indent:string=INDENT? newline:string=NEWLINE? space:string=SPACE? path:string?*',
+      summary: 'Get the values at one or more paths of a JSON document, as JSON text',
+    },
+    get,
+  ),
+  {
+    ...described({
+      name: 'json.mget',
+      arity: -3,
+      access: 'reads',
+      syntax: 'key:key* path:string',
+      summary: 'Get the values at one path of several JSON documents',
+      keys: { first: 1, last: -2, step: 1 },
+    }),
+    onKey: getOne,
+    run: mget,
+  },
+  jsonCommand(
+    {
+      name: 'json.type',
+      arity: -2,
+      wordsMax: 3,
+      access: 'reads',
+      syntax: PATH,
+      summary: 'Get the types of JSON values',
+    },
+    type,
+  ),
+  jsonCommand(
+    {
+      name: 'json.resp',
+      arity: -2,
+      wordsMax: 3,
+      access: 'reads',
+      syntax: PATH,
+      summary: 'Get JSON values as nested replies',
+    },
+    (call) => (call.isMissing ? undefined : call.readEach(call.pathAt(2), (value) => respOf(value, call.budget), {})),
+  ),
+  {
+    ...DEBUG,
+    onKey: memory,
+    subcommands: [
+      { ...DEBUG, ...HELP_ROW, arity: 2 },
+      {
+        ...described({
+          name: 'memory',
+          arity: -3,
+          access: 'reads',
+          syntax: `key:key ${PATH}`,
+          summary: 'Returns the stored bytes of a document, or the length of the text at a path',
+          keys: { first: 2, last: 2, step: 1 },
+        }),
+        run: keyedSubcommand(namedFunction('json.debug', memory)),
+      },
+    ],
+    run: runSubcommand,
+  },
+];

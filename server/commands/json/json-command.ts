@@ -1,0 +1,181 @@
+/** What the JSON commands share: their definitions, their errors, and how the two path dialects shape a reply. */
+
+import { Budget } from '../../datatypes/json/budget.js';
+import { JSON_DOCUMENT, type JsonDocument, NOT_UPGRADED } from '../../datatypes/json/document.js';
+import { Edit } from '../../datatypes/json/edit.js';
+import { JsonError } from '../../datatypes/json/json-error.js';
+import type { JsonNode } from '../../datatypes/json/node.js';
+import { type Match, matchesOf } from '../../datatypes/json/path-matches.js';
+import { LEGACY_ROOT, type Path, parsePath } from '../../datatypes/json/path-parser.js';
+import type { Json } from '../../datatypes/json/value.js';
+import type { KeyCall, KeyFunction } from '../../datatypes/key-type.js';
+import type { DescribedCommand } from '../../protocol/catalog/described-command.js';
+import { argumentsOf } from '../../protocol/catalog/redis-commands.js';
+import { parseInt64 } from '../arguments/words.js';
+import type { CommandRow } from '../command.js';
+import { NOT_AN_INTEGER, wrongArity } from '../command-error.js';
+import { onKey } from '../on-key.js';
+import { type Reply, writeReply } from '../reply.js';
+
+const NO_KEY = "ERR could not perform this operation on a key that doesn't exist";
+export const NO_PATH = 'ERR Path does not exist';
+/** Added to the length of each argument, so that it pays for being written. */
+const ARGUMENT_BYTES = 16;
+const WRONG_KEY_TYPE = 'WRONGTYPE Existing key has wrong Redis type';
+
+export function refuseJson(text: string): never {
+  throw new JsonError(text);
+}
+
+/** One call of a command on its document. Its methods throw `JsonError`. */
+export class JsonCall {
+  readonly args: readonly Buffer[];
+  readonly isResp3: boolean;
+  readonly budget: Budget;
+  #edit: Edit | undefined;
+
+  constructor(
+    readonly document: JsonDocument,
+    private readonly call: KeyCall,
+  ) {
+    this.args = call.args;
+    this.isResp3 = call.out.resp === 3;
+    this.budget = new Budget(document.writtenBytes);
+  }
+
+  get isMissing(): boolean {
+    return this.document.size === 0;
+  }
+
+  get edit(): Edit {
+    if (!this.document.log.source.writesHistories) refuseJson(NOT_UPGRADED);
+    if (this.#edit === undefined)
+      this.budget.extend(this.args.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, 0));
+    this.#edit ??= new Edit(this.document, this.budget, this.call.valueBytesMax);
+    return this.#edit;
+  }
+
+  pathAt(index: number): Path {
+    return index < this.args.length ? parsePath(this.args[index]) : LEGACY_ROOT;
+  }
+
+  integerAt(index: number, absent = 0): number {
+    return index < this.args.length ? Number(parseInt64(this.args[index]) ?? refuseJson(NOT_AN_INTEGER)) : absent;
+  }
+
+  matches({ steps }: Pick<Path, 'steps'>): Match[] {
+    return matchesOf(steps, (this.document.root ?? refuseJson(NO_KEY)).value, this.budget);
+  }
+
+  nodes(path: Pick<Path, 'steps'>): JsonNode[] {
+    return this.matches(path).map((match) => this.edit.nodeAt(match));
+  }
+
+  /** JSONPath gets a reply for each match, and a legacy path for the first. `read` returns undefined for a wrong type. */
+  readEach(path: Path, read: (value: Json) => Reply, legacy: { wrongType?: string; allowsNoMatch?: boolean }): Reply {
+    const matches = this.matches(path);
+    if (!path.isLegacy) return matches.map(({ value }) => read(value));
+    if (matches.length === 0) return legacy.allowsNoMatch ? undefined : refuseJson(NO_PATH);
+    return read(matches[0].value) ?? (legacy.wrongType === undefined ? undefined : refuseJson(legacy.wrongType));
+  }
+
+  /**
+   * Changes each match that `accepts` its value. Returns a result for each match, or for a legacy path the last result.
+   * `otherwise` completes the error of a legacy path that changes nothing.
+   */
+  writeEach<V extends Json, R>(
+    path: Path,
+    accepts: (value: Json) => value is V,
+    otherwise: string,
+    write: (node: JsonNode, value: V) => R,
+  ): (R | undefined)[] | R | undefined {
+    let last: { readonly result: R } | undefined;
+    const results = this.nodes(path).map((matched) => {
+      const node = this.edit.current(matched);
+      const value = node?.value ?? null;
+      if (node === undefined || !accepts(value)) return undefined;
+      last = { result: write(node, value) };
+      return last.result;
+    });
+    return path.isLegacy ? (last ?? refuseJson(`${NO_PATH} or ${otherwise}`)).result : results;
+  }
+
+  /** Writes the reply, or returns the error. */
+  run(command: (call: JsonCall) => Reply): string | undefined {
+    try {
+      const reply = command(this);
+      this.#edit?.end();
+      writeReply(this.call.out, reply);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof JsonError)) throw error;
+      this.#edit?.abort();
+      return error.message;
+    }
+  }
+}
+
+export function jsonFunction(command: (call: JsonCall) => Reply): KeyFunction<JsonDocument> {
+  return {
+    type: JSON_DOCUMENT,
+    wrongType: WRONG_KEY_TYPE,
+    run: (document, call) => new JsonCall(document, call).run(command),
+  };
+}
+
+const ACCESS = {
+  reads: { flags: ['readonly'], keyFlags: ['RO', 'access'] },
+  grows: { flags: ['write', 'denyoom'], keyFlags: ['RW', 'access', 'update'] },
+  overwrites: { flags: ['write', 'denyoom'], keyFlags: ['RW', 'update'] },
+  shrinks: { flags: ['write'], keyFlags: ['RW', 'access', 'delete'] },
+} as const;
+
+interface Description {
+  readonly name: string;
+  readonly arity: number;
+  readonly access: keyof typeof ACCESS;
+  /** In the notation of `redis-table.ts`. */
+  readonly syntax: string;
+  readonly summary: string;
+  readonly keys?: { readonly first: number; readonly last: number; readonly step: number };
+}
+
+/** The metadata of a JSON command, which Redis's own table lacks. */
+export function described({
+  access,
+  syntax,
+  keys,
+  ...own
+}: Description): Omit<DescribedCommand, 'run' | 'subcommands'> {
+  const { flags, keyFlags } = ACCESS[access];
+  return {
+    ...own,
+    flags,
+    keys: { first: 1, last: 1, step: 1, ...keys, flags: keyFlags },
+    categories: [access === 'reads' ? '@read' : '@write', '@json'],
+    since: '8.0.0',
+    group: 'json',
+    complexity: 'O(N) where N is the size of the document',
+    arguments: argumentsOf(syntax),
+    ...(syntax.includes('*') && { takesMany: true }),
+  };
+}
+
+/** Defines a command on one document. `wordsMax` limits a command with optional arguments. */
+export function jsonCommand(
+  { wordsMax = Number.POSITIVE_INFINITY, ...description }: Description & { readonly wordsMax?: number },
+  command: (call: JsonCall) => Reply,
+): CommandRow {
+  const { run, wrongType } = jsonFunction(command);
+  const check = (args: readonly Buffer[]) => (args.length > wordsMax ? wrongArity(description.name) : undefined);
+  return onKey(JSON_DOCUMENT, {
+    ...described({ ...description, syntax: `key:key ${description.syntax}` }),
+    check,
+    run,
+    wrongType,
+  });
+}
+
+export function expected(kind: string): string {
+  return `WRONGTYPE wrong type of path value - expected ${kind}`;
+}

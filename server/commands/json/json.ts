@@ -1,0 +1,14 @@
+/** The commands of RedisJSON. */
+
+import type { CommandRow } from '../command.js';
+import { jsonContainerCommands } from './containers.js';
+import { jsonReadCommands } from './get-mget-type.js';
+import { jsonScalarCommands } from './scalars.js';
+import { jsonWriteCommands } from './set-merge-del.js';
+
+export const jsonCommands: readonly CommandRow[] = [
+  ...jsonWriteCommands,
+  ...jsonReadCommands,
+  ...jsonScalarCommands,
+  ...jsonContainerCommands,
+];

@@ -1,0 +1,2 @@
+/** The message is the error reply. */
+export class JsonError extends Error {}

@@ -1,0 +1,170 @@
+/** Parses the two path dialects of RedisJSON. A *legacy* path is JSONPath without its `$`. Pure. */
+
+import { JsonError } from './json-error.js';
+import { FILTER_DEPTH_MAX, PATH_BYTES_MAX } from './limits.js';
+import { type Json, numberOf } from './value.js';
+
+export type Selector =
+  | { readonly kind: 'all' }
+  | { readonly kind: 'names'; readonly names: readonly string[] }
+  | { readonly kind: 'indexes'; readonly indexes: readonly number[] }
+  | { readonly kind: 'slice'; readonly start: number; readonly end: number; readonly stride: number }
+  | { readonly kind: 'filter'; readonly filter: Filter };
+
+export interface Step {
+  readonly selector: Selector;
+  /** After `..`: the selector applies to the value and to everything below it. */
+  readonly isRecursive: boolean;
+}
+
+export type Operator = '==' | '!=' | '<=' | '>=' | '<' | '>' | '=~';
+export type Term = { readonly from: '@' | '$'; readonly steps: readonly Step[] } | { readonly literal: Json };
+export type Filter =
+  | { readonly kind: '&&' | '||'; readonly parts: readonly Filter[] }
+  | { readonly kind: 'exists'; readonly term: Term }
+  | { readonly kind: 'compare'; readonly left: Term; readonly operator: Operator; readonly right: Term };
+
+export interface Path {
+  readonly isLegacy: boolean;
+  readonly steps: readonly Step[];
+}
+
+export const LEGACY_ROOT: Path = { isLegacy: true, steps: [] };
+const ROOT: Path = { isLegacy: false, steps: [] };
+
+const ALL: Selector = { kind: 'all' };
+const OPERATORS: readonly Operator[] = ['==', '!=', '<=', '>=', '<', '>', '=~'];
+const KEYWORDS: readonly Json[] = [true, false, null];
+const NAME = /[\w\-:/$#%^+~`\u0080-\uffff]+/y;
+const INDEX = /-?(?:0|[1-9]\d*)/y;
+const STRIDE = /[1-9]\d*/y;
+const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?/y;
+const QUOTED = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/sy;
+
+/** Throws `JsonError`. */
+export function parsePath(bytes: Buffer): Path {
+  if (bytes.length > PATH_BYTES_MAX) throw new JsonError(`ERR a path may have at most ${PATH_BYTES_MAX} bytes`);
+  const text = bytes.toString();
+  if (text === '$' || text === '.') return text === '$' ? ROOT : LEGACY_ROOT;
+  const isLegacy = !/^\$[.[]/.test(text);
+  const prefix = isLegacy && !text.startsWith('.') ? '.' : '';
+  const parser = new PathParser(prefix + text, isLegacy ? 0 : 1, prefix.length);
+  return { isLegacy, steps: parser.whole() };
+}
+
+class PathParser {
+  #depth = 0;
+
+  constructor(
+    private readonly text: string,
+    private at: number,
+    private readonly prefixChars: number,
+  ) {}
+
+  whole(): Step[] {
+    const steps = this.#steps();
+    return this.at === this.text.length ? steps : this.#fail('a dot or a bracket');
+  }
+
+  #steps(): Step[] {
+    const steps: Step[] = [];
+    for (;;) {
+      const isRecursive = this.#takes('..');
+      const hasDot = isRecursive || this.#takes('.');
+      if (this.#takes('[')) steps.push({ isRecursive, selector: this.#closed(this.#bracketed(), ']') });
+      else if (!hasDot) return steps;
+      else if (this.#takes('*')) steps.push({ isRecursive, selector: ALL });
+      else steps.push({ isRecursive, selector: { kind: 'names', names: [this.#match(NAME) ?? this.#fail('a name')] } });
+    }
+  }
+
+  #bracketed(): Selector {
+    if (this.#takes('*')) return ALL;
+    if (this.#takes('?')) return { kind: 'filter', filter: this.#filter() };
+    const name = this.#quoted();
+    if (name !== undefined) return { kind: 'names', names: this.#list(name, () => this.#quoted(), 'a quoted name') };
+    const start = this.#number(INDEX);
+    if (this.#takes(':')) {
+      const end = this.#number(INDEX) ?? Number.POSITIVE_INFINITY;
+      return { kind: 'slice', start: start ?? 0, end, stride: (this.#takes(':') && this.#number(STRIDE)) || 1 };
+    }
+    const first = start ?? this.#fail('an index, a slice, a quoted name, * or a filter');
+    return { kind: 'indexes', indexes: this.#list(first, () => this.#number(INDEX), 'an index') };
+  }
+
+  #filter(): Filter {
+    if (++this.#depth > FILTER_DEPTH_MAX) this.#fail(`at most ${FILTER_DEPTH_MAX} nested filters and parentheses`);
+    const filter = this.#joined('||', () => this.#joined('&&', () => this.#condition()));
+    this.#depth--;
+    return filter;
+  }
+
+  #joined(kind: '&&' | '||', next: () => Filter): Filter {
+    const parts = [next()];
+    while (this.#takes(kind)) parts.push(next());
+    return parts.length === 1 ? parts[0] : { kind, parts };
+  }
+
+  #condition(): Filter {
+    if (this.#takes('(')) return this.#closed(this.#filter(), ')');
+    const left = this.#term();
+    const operator = OPERATORS.find((each) => this.#takes(each));
+    return operator === undefined
+      ? { kind: 'exists', term: left }
+      : { kind: 'compare', left, operator, right: this.#term() };
+  }
+
+  #term(): Term {
+    const from = (['@', '$'] as const).find((each) => this.#takes(each));
+    if (from !== undefined) return { from, steps: this.#steps() };
+    const number = this.#match(NUMBER);
+    if (number !== undefined) return { literal: numberOf(number) };
+    const literal = this.#quoted() ?? KEYWORDS.find((each) => this.#takes(`${each}`));
+    return literal === undefined ? this.#fail('@, $ or a value') : { literal };
+  }
+
+  #list<T>(first: T, next: () => T | undefined, expected: string): T[] {
+    const items = [first];
+    while (this.#takes(',')) items.push(next() ?? this.#fail(expected));
+    return items;
+  }
+
+  /** A backslash escapes only quotes and itself, so that regular expressions keep theirs. */
+  #quoted(): string | undefined {
+    return this.#match(QUOTED)
+      ?.slice(1, -1)
+      .replace(/\\(["'\\])/g, '$1');
+  }
+
+  #number(pattern: RegExp): number | undefined {
+    const digits = this.#match(pattern);
+    return digits === undefined ? undefined : Number(digits);
+  }
+
+  #closed<T>(inner: T, closing: string): T {
+    return this.#takes(closing) ? inner : this.#fail(closing);
+  }
+
+  #takes(token: string): boolean {
+    this.#skipSpaces();
+    const isNext = this.text.startsWith(token, this.at);
+    if (isNext) this.at += token.length;
+    return isNext;
+  }
+
+  #match(pattern: RegExp): string | undefined {
+    this.#skipSpaces();
+    pattern.lastIndex = this.at;
+    const found = pattern.exec(this.text)?.[0];
+    this.at += found?.length ?? 0;
+    return found;
+  }
+
+  #skipSpaces(): void {
+    while (this.text[this.at] === ' ') this.at++;
+  }
+
+  #fail(expected: string): never {
+    throw new JsonError(`ERR invalid JSON path: expected ${expected} at position ${this.at + 1 - this.prefixChars}`);
+  }
+}

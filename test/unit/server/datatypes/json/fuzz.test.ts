@@ -1,0 +1,175 @@
+/** Seeded fuzzing of JSON text, paths and both RDB encodings. Valid input round-trips, and damaged input gets an error. */
+import test from 'ava';
+import { encode, Token, Type } from 'cborg';
+import fc from 'fast-check';
+import { Budget } from '../../../../../server/datatypes/json/budget.js';
+import { FLOAT_WIDTHS, floatOf, narrowed } from '../../../../../server/datatypes/json/float-widths.js';
+import { JsonError } from '../../../../../server/datatypes/json/json-error.js';
+import { matchesOf } from '../../../../../server/datatypes/json/path-matches.js';
+import { parsePath } from '../../../../../server/datatypes/json/path-parser.js';
+import { parseJson, printJson } from '../../../../../server/datatypes/json/text.js';
+import { arrayOf, isContainer, type Json } from '../../../../../server/datatypes/json/value.js';
+import { FileParser } from '../../../../../server/datatypes/rdb/file-parser.js';
+import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
+import { encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js';
+import { dumped, restored } from '../../../../../server/datatypes/rdb/value-payload.js';
+import { byMode } from '../../../../run-mode.js';
+
+const RUNS = { numRuns: byMode(1_500, 100_000) };
+const text = fc.string({ unit: 'binary', maxLength: 5 });
+const { json } = fc.letrec<{ json: Json }>((tie) => ({
+  json: fc.oneof(
+    { maxDepth: 3 },
+    fc.constantFrom<Json>(null, true, false, 1, 1n),
+    fc.bigInt(-(2n ** 63n), 2n ** 64n - 1n),
+    fc.double({ noNaN: true, noDefaultInfinity: true }),
+    text,
+    fc.array(tie('json'), { maxLength: 4 }).map(arrayOf),
+    fc
+      .uniqueArray(fc.tuple(text, tie('json')), { maxLength: 4, selector: ([name]) => name })
+      .map((members) => ({ names: members.map(([name]) => name), values: members.map(([, value]) => value) })),
+  ),
+}));
+const damage = fc.array(fc.tuple(fc.nat(), fc.nat(2), fc.uint8Array({ maxLength: 2 })), { minLength: 1, maxLength: 3 });
+
+function damaged(bytes: Buffer, edits: readonly [number, number, Uint8Array][]): Buffer {
+  return edits.reduce((last, [at, cut, added]) => {
+    const from = at % (last.length + 1);
+    return Buffer.concat([last.subarray(0, from), added, last.subarray(from + cut)]);
+  }, bytes);
+}
+
+function tokensOf(value: Json): Token[] {
+  if (!isContainer(value)) {
+    if (typeof value === 'bigint') return [new Token(value < 0n ? Type.negint : Type.uint, value)];
+    if (typeof value === 'boolean' || value === null) return [new Token(Type[`${value}`], value)];
+    return [new Token(typeof value === 'string' ? Type.string : Type.float, value)];
+  }
+  const { names, values } = value;
+  const children = values.flatMap((child, at) => [...(names ? tokensOf(names[at]) : []), ...tokensOf(child)]);
+  return [new Token(names ? Type.map : Type.array, values.length), ...children];
+}
+
+const cborOf = (value: Json): Buffer => Buffer.from(encode({}, { typeEncoders: { Object: () => tokensOf(value) } }));
+const moduleValue = (encoding: number, content: Buffer): Buffer =>
+  Buffer.concat([Buffer.from(`8145e25238df912c0${encoding}05`, 'hex'), ...encodeString(content), Buffer.of(0)]);
+
+function restoredText(value: Buffer): string {
+  const result = restored(appendFooter([Buffer.of(7), value]), 1e6);
+  return typeof result === 'string' ? `error: ${result}` : `${result.words[1]}`;
+}
+
+function orError<T>(run: () => T): T | JsonError {
+  try {
+    return run();
+  } catch (error) {
+    if (error instanceof JsonError) return error;
+    throw error;
+  }
+}
+
+test('a value survives as text, and in both RDB encodings', (t) => {
+  const property = fc.property(json, (value) => {
+    const printed = printJson(value);
+    t.deepEqual(parseJson(printed), value);
+    t.is(restoredText(moduleValue(3, printed)), `${printed}`);
+    t.is(restoredText(moduleValue(4, cborOf(value))), `${printed}`);
+    const payload = dumped({ type: 'ReJSON-RL', words: [Buffer.from('R'), printed] });
+    t.deepEqual(payload, appendFooter([Buffer.of(7), moduleValue(3, printed)]));
+  });
+  fc.assert(property, RUNS);
+});
+
+test('the parser accepts no text that JSON.parse refuses', (t) => {
+  const property = fc.property(json, damage, (value, edits) => {
+    const bytes = damaged(printJson(value), edits);
+    const parsed = orError(() => parseJson(bytes));
+    if (parsed instanceof JsonError) t.regex(parsed.message, /^ERR [ -~]+$/);
+    else t.deepEqual(JSON.parse(`${printJson(parsed)}`), JSON.parse(`${bytes}`));
+  });
+  fc.assert(property, RUNS);
+});
+
+test('a damaged payload is refused, or gives valid JSON', (t) => {
+  const property = fc.property(json, damage, fc.boolean(), fc.boolean(), (value, edits, isCbor, isInside) => {
+    const [encoding, content] = isCbor ? [4, cborOf(value)] : [3, printJson(value)];
+    const result = restoredText(
+      isInside ? moduleValue(encoding, damaged(content, edits)) : damaged(moduleValue(encoding, content), edits),
+    );
+    if (result.startsWith('error')) t.regex(result, /: (data|module|too long)$/);
+    else t.is(`${printJson(parseJson(Buffer.from(result)))}`, result);
+  });
+  fc.assert(property, RUNS);
+});
+
+test('packed arrays are read at their own width', (t) => {
+  for (const [hex, expected] of [
+    ['d8404201ff', '[1,255]'],
+    ['d8454200ff', '[65280]'],
+    ['d84644ffffffff', '[4294967295]'],
+    ['d84748ffffffffffffffff', '[18446744073709551615]'],
+    ['d84841ff', '[-1]'],
+    ['d84d420080', '[-32768]'],
+    ['d84e4400000080', '[-2147483648]'],
+    ['d84f480000000000000080', '[-9223372036854775808]'],
+    ['d85444003c662e', '[1.0,0.1]'],
+    ['d85544cdcccc3d', '[0.1]'],
+    ['d856489a9999999999b93f', '[0.1]'],
+    ['da0001000042cd3d', '[0.1]'],
+    ['d85442007c', 'error: data'],
+    ['d85543000000', 'error: data'],
+    ['81'.repeat(10_000), 'error: data'],
+    ['9b7fffffffffffffff', 'error: data'],
+  ])
+    t.is(restoredText(moduleValue(4, Buffer.from(hex, 'hex'))), expected, hex.slice(0, 30));
+  const single = fc.property(fc.float({ noNaN: true, noDefaultInfinity: true }), (value) => {
+    const bits = new Uint32Array(Float32Array.of(value).buffer)[0];
+    t.is(Math.fround(narrowed(floatOf(bits, FLOAT_WIDTHS.FP32), FLOAT_WIDTHS.FP32)), value);
+  });
+  fc.assert(single, RUNS);
+});
+
+test('a file names the encodings that can not be read', (t) => {
+  const key = (encoding: number): Buffer[] => [Buffer.from('\x07\x01k'), moduleValue(encoding, Buffer.from('1'))];
+  const file = Buffer.concat([Buffer.from('REDIS0012'), ...key(2), ...key(3), Buffer.of(255), Buffer.alloc(8)]);
+  const parser = new FileParser();
+  const entries = [...file].flatMap((byte) => parser.push(Buffer.of(byte))).concat(parser.flush());
+  t.like(entries, [{ kind: 'module' }, { kind: 'key', type: 7 }]);
+  t.regex(JSON.stringify(entries[0]), /ReJSON-RL, in an encoding that only RedisJSON before 2.0/);
+});
+
+test('any path gives an error or matches that lead to their values', (t) => {
+  const tokens =
+    '$ @ . .. * [ ] [?( )] ( ) , : 0 1 -1 a "" \'a\' "(" == != < >= =~ && || true null 1.5 \\ é [*] [0] ["a"]'.split(
+      ' ',
+    );
+  const path = fc.array(fc.constantFrom(' ', ...tokens), { maxLength: 12 }).map((parts) => parts.join(''));
+  const property = fc.property(fc.constantFrom('', '$', '$..[?(@', '$.*'), path, json, (start, rest, root) => {
+    const matches = orError(() =>
+      matchesOf(parsePath(Buffer.from(start + rest + (start.endsWith('@') ? ')]' : ''))).steps, root, new Budget(0)),
+    );
+    if (matches instanceof JsonError) return void t.regex(matches.message, /^ERR invalid JSON path: expected/);
+    for (const { value, parent, index } of matches)
+      t.is(value, isContainer(parent?.value) ? parent.value.values[index] : root);
+  });
+  fc.assert(property, { numRuns: 10 * RUNS.numRuns });
+});
+
+test('the path of each value selects it in both dialects, and $..* selects them all', (t) => {
+  function* pathsIn(value: Json, path: string): Generator<[string, Json]> {
+    for (const [at, child] of isContainer(value) ? value.values.entries() : []) {
+      const name = isContainer(value) ? value.names?.[at] : undefined;
+      const inner = `${path}[${name === undefined ? at : `'${name.replace(/['\\]/g, '\\$&')}'`}]`;
+      yield [inner, child];
+      yield* pathsIn(child, inner);
+    }
+  }
+  const property = fc.property(json, (root) => {
+    const select = (path: string): Json[] =>
+      matchesOf(parsePath(Buffer.from(path)).steps, root, new Budget(0)).map(({ value }) => value);
+    const all = [...pathsIn(root, '')];
+    for (const [path, value] of all) t.deepEqual([select(`$${path}`), select(path)], [[value], [value]]);
+    t.is(select('$..*').length, all.length);
+  });
+  fc.assert(property, RUNS);
+});
