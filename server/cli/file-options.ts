@@ -15,6 +15,8 @@ export interface FileOptions {
   readonly replaces: boolean;
   /** Import: write the readable part of a damaged file, instead of nothing. */
   readonly allowsDamaged: boolean;
+  /** Import: succeed although data of modules is left behind. */
+  readonly skipsModules: boolean;
   /** Import: only read the file, without contacting a node. */
   readonly checksOnly: boolean;
   /** Export: the newest RDB version that the target server can load. */
@@ -32,12 +34,13 @@ const COMMON_USAGE = `  --list-all   names every key that differs, not only the 
   --timeout S  fails if the node does not reply for S seconds (60)
 ${CONNECTION_USAGE}`;
 
-export const IMPORT_USAGE: string = `Usage: cartwheel import FILE [--check] [--replace] [--damaged] [--port P] [--host H] [--user U] [--pass W] [--tls …]
+export const IMPORT_USAGE: string = `Usage: cartwheel import FILE [--check] [--replace] [--damaged] [--skip-modules] [--port P] [--host H] [--user U] [--pass W] [--tls …]
 Writes a backup, or an RDB file of Redis (up to 8.8) or Valkey (up to 9.1), into a running cluster. Also called cartwheel restore.
 Exits with 0 only if the cluster then has every key as the file has it. Run it again to resume an interrupted import.
   --check    only reads the file and counts its keys; exit code 1 if it is damaged
   --replace  overwrites existing keys and function libraries; without it they stay, and those that differ are named
   --damaged  imports the readable part of a damaged file, whose values may be wrong; without it such a file changes nothing
+  --skip-modules  exits with 0 although search indexes, module values or other data of modules are left behind
 ${COMMON_USAGE}`;
 
 export const EXPORT_USAGE: string = `Usage: cartwheel export FILE [--version 7|7.4|8] [--port P] [--host H] [--user U] [--pass W] [--tls …]
@@ -67,6 +70,7 @@ const IMPORT_OPTIONS = {
   check: { type: 'boolean', default: false },
   replace: { type: 'boolean', default: false },
   damaged: { type: 'boolean', default: false },
+  'skip-modules': { type: 'boolean', default: false },
 } as const;
 
 /** Returns an error message for invalid arguments, or '' for `--help`. */
@@ -96,6 +100,7 @@ export function readFileOptions(
       checksOnly,
       replaces,
       allowsDamaged,
+      skipsModules: values['skip-modules'],
       version,
       fitsVersion,
       listsAll,

@@ -1,4 +1,5 @@
 /** `cartwheel follow`: copies a running Redis into a running cluster, and keeps the copy current until the cut-over. */
+
 import { tmpdir } from 'node:os';
 import { messageOf, RemoteServerError } from '../client/connection-options.js';
 import type { NodeClient } from '../client/node-client.js';
@@ -8,6 +9,7 @@ import { FollowRun } from '../migration/from-redis/follow-run.js';
 import { readFollowState, reportFailure } from '../migration/from-redis/follow-state.js';
 import { SourceNodes } from '../migration/from-redis/source-nodes.js';
 import { TargetNodes } from '../migration/from-redis/target-nodes.js';
+import { SKIP_ADVICE } from '../migration/import-export/left-behind.js';
 import { mayEvict } from '../migration/import-export/missing-keys.js';
 import { refuseOtherServer } from '../migration/import-export/other-server.js';
 import { countText } from '../monitoring/status/format.js';
@@ -54,7 +56,8 @@ function warn(message: string): void {
   printError('cartwheel follow', message);
 }
 
-async function follow({ source, address, mode }: FollowOptions, clusterState: ClusterState): Promise<number> {
+async function follow(options: FollowOptions, clusterState: ClusterState): Promise<number> {
+  const { source, address, mode, skipsModules } = options;
   // The source is checked first, so that a wrong address changes nothing in the cluster.
   const nodes = await SourceNodes.of(source, warn).catch((error: unknown) => {
     throw new RemoteServerError(error);
@@ -85,6 +88,7 @@ async function follow({ source, address, mode }: FollowOptions, clusterState: Cl
     id,
     state,
     directory: tmpdir(),
+    skipsModules,
     warn,
   });
   const line = new StateLine(process.stderr, replication);
@@ -150,5 +154,9 @@ function printResult({ target, followers, incompleteReason }: FollowRun): number
     for (const [name, count] of unknown) print(`commands unknown here: ${name}`, count);
   for (const refusal of target.refused.lines()) warn(refusal);
   if (incompleteReason !== undefined) warn(incompleteReason);
-  return incompleteReason === undefined && target.refused.size === 0 ? 0 : 1;
+  const { descriptions } = target.leftBehind;
+  for (const description of descriptions) process.stdout.write(`left behind: ${description}\n`);
+  const failsForModules = descriptions.length > 0 && !target.skipsModules;
+  if (failsForModules) warn(SKIP_ADVICE);
+  return incompleteReason === undefined && target.refused.size === 0 && !failsForModules ? 0 : 1;
 }

@@ -1,4 +1,5 @@
 /** `cartwheel import` and `cartwheel restore`: write the keys of an RDB file into a running cluster. */
+
 import { readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { messageOf } from '../client/connection-options.js';
@@ -7,6 +8,7 @@ import { type FileEntry, FileParser, UnreadableFile } from '../datatypes/rdb/fil
 import { DatabaseWatch } from '../migration/import-export/database-watch.js';
 import { type ImportCounts, KeyImport, nameOf } from '../migration/import-export/import-keys.js';
 import { KeyReport } from '../migration/import-export/key-report.js';
+import { SKIP_ADVICE } from '../migration/import-export/left-behind.js';
 import { findMissing, mayEvict } from '../migration/import-export/missing-keys.js';
 import { readEntries } from '../migration/import-export/read-file.js';
 import { countText } from '../monitoring/status/format.js';
@@ -30,7 +32,7 @@ const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[
 const warn = (text: string): void => printError('cartwheel import', text);
 const print = (label: string, count: number): void => void process.stdout.write(`${label}: ${countText(count)}\n`);
 
-/** Returns the exit code: 0 if every key of the file is in the cluster with the same value, otherwise 1. */
+/** Returns the exit code: 0 if every key of the file is in the cluster with the same value and nothing is left behind, otherwise 1. */
 export async function runImport(argv: readonly string[]): Promise<number> {
   const options = readFileOptions(argv, process.env, 'import');
   if (typeof options === 'string') {
@@ -71,7 +73,8 @@ async function check({ file, checksOnly }: FileOptions): Promise<void> {
 }
 
 /** Prints warnings about a fully parsed file. */
-function warnAbout(file: string, { isVerified, isAofBase }: FileParser): void {
+function warnAbout(file: string, { isVerified, isAofBase, moduleData }: FileParser): void {
+  for (const description of moduleData) warn(`left behind: ${description}`);
   if (!isVerified) warn(`${file} has no checksum, so damage inside its keys and values can not be detected`);
   if (isAofBase)
     warn(`${file} is the base of an append-only directory, and lacks the later writes in the .incr.aof files`);
@@ -85,7 +88,8 @@ async function laterWrites(baseFile: string): Promise<string[]> {
   return names.filter((_, index) => sizes[index] > 0);
 }
 
-async function importFile({ file, replaces, listsAll }: FileOptions, client: NodeClient): Promise<number> {
+async function importFile(options: FileOptions, client: NodeClient): Promise<number> {
+  const { file, replaces, listsAll, skipsModules } = options;
   const report = new KeyReport(warn, listsAll);
   const keys = new KeyImport(client, replaces);
   keys.onRefused = (entry, reason) =>
@@ -124,7 +128,10 @@ async function importFile({ file, replaces, listsAll }: FileOptions, client: Nod
     const databases = keys.usedDatabases.map((db) => `db${db}`).join(', ');
     process.stdout.write(`databases that were not empty (keys not in the file were kept): ${databases}\n`);
   }
-  return report.count === 0 && change === undefined && later.length === 0 ? 0 : 1;
+  const failsForModules = !skipsModules && counts.ofModules + parser.moduleData.size > 0;
+  if (failsForModules) warn(SKIP_ADVICE);
+  const isComplete = report.count === counts.ofModules && change === undefined && later.length === 0;
+  return isComplete && !failsForModules ? 0 : 1;
 }
 
 function failureText(error: unknown, { isVerified }: FileParser): string {

@@ -19,11 +19,12 @@ export interface VerifyOptions extends ComparisonRules {
 
 export const VERIFY_USAGE = `Usage: cartwheel verify redis://[USER:PASSWORD@]HOST:PORT [--port P] [--host H] [--user U] [--pass W] [--tls …]
 Compares a Redis, a Valkey, a Redis Cluster or another Cartwheel (the source) with a running cluster: the keys, types, values and TTLs
-of all databases, and the function libraries. It lists each difference and writes nothing.
+of all databases, the function libraries and the search indexes. It lists each difference and writes nothing.
 Exit code: 0 if there is no difference, 1 if a key differs or could not be verified, 2 if the comparison could not be completed.
   --allow-extra cluster   accepts keys and libraries that only the cluster has, as after follow --merge
   --allow-extra source    accepts those that only the source has, as after follow --to … --merge
   --ignore-siblings       compares only the newest value of a key that has siblings
+  --skip-modules          accepts search indexes and module values that only the source has, and lists them as skipped
   --ttl-tolerance-ms N    accepts expiry times that are up to N ms apart (0)
   --recheck-delay-ms N    waits N ms before it checks a differing key again (1000)
   --timeout-ms N          fails if a server does not answer for N ms (30000)
@@ -35,6 +36,7 @@ const OPTIONS = {
   ...REMOTE_SOURCE.options,
   'allow-extra': { type: 'string' },
   'ignore-siblings': { type: 'boolean', default: false },
+  'skip-modules': { type: 'boolean', default: false },
   'ttl-tolerance-ms': { type: 'string', default: '0' },
   'recheck-delay-ms': { type: 'string', default: '1000' },
   'timeout-ms': { type: 'string', default: '30000' },
@@ -67,6 +69,7 @@ export function readVerifyOptions(argv: readonly string[], environment: Environm
     cluster,
     allowsExtraIn,
     ignoresSiblings: values['ignore-siblings'],
+    skipsModules: values['skip-modules'],
     ttlToleranceMs: Number(values['ttl-tolerance-ms']),
     recheckDelayMs: Number(values['recheck-delay-ms']),
     timeoutMs: Number(values['timeout-ms']),

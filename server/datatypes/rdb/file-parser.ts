@@ -15,7 +15,7 @@
  */
 
 import { crc64 } from './crc64.js';
-import { type ForeignKind, foreignKind, skipForeign, skipKeyMetadata, skipModule } from './foreign-values.js';
+import { type ForeignKind, foreignKind, skipForeign, skipKeyMetadata, skipModuleData } from './foreign-values.js';
 import { MODULE } from './json-value.js';
 import { EndOfBytes, LENGTH_6_MAX, MalformedData, RdbReader } from './rdb-reader.js';
 import { isValkey, type ValueForm } from './value-form.js';
@@ -102,6 +102,8 @@ export class FileParser {
   isVerified = false;
   /** Whether the file is the base of an append-only directory, whose other files hold later writes. */
   isAofBase = false;
+  /** Describes the skipped data that modules keep outside keys, such as search indexes. */
+  readonly moduleData = new Set<string>();
   /** A value is held in memory as a whole, and takes up to four times its size while it is read. */
   valueBytesMax = VALUE_BYTES_MAX;
   readonly #onlyCounts: boolean;
@@ -207,14 +209,16 @@ export class FileParser {
         throw new MalformedData('functions of a release candidate of Redis 7.0 can not be read');
       case MIGRATION_OR_METADATA:
         if (isValkey({ version: this.#version })) skipMigration(reader);
-        else skipKeyMetadata(reader);
+        else if (skipKeyMetadata(reader)) this.moduleData.add('metadata that modules have attached to keys');
         return undefined;
       case SLOT:
         for (let left = 3; left > 0; left--) reader.length();
         return undefined;
-      case MODULE_DATA:
-        skipModule(reader);
+      case MODULE_DATA: {
+        const description = skipModuleData(reader);
+        if (description !== undefined) this.moduleData.add(description);
         return undefined;
+      }
       case IDLE:
         reader.length();
         return undefined;

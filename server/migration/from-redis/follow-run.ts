@@ -2,11 +2,13 @@
  * Replicates a Redis server, or all masters of a Redis Cluster, into the Cartwheel cluster, and stores the progress
  * there.
  */
+
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { slotOf } from '../../../cluster/ring/slots.js';
 import type { NodeAddress } from '../../client/connection-options.js';
 import type { NodeClient } from '../../client/node-client.js';
+import { LeftBehind } from '../import-export/left-behind.js';
 import type { ClusterKeys } from './cluster-keys.js';
 import { ClusterWatch } from './cluster-watch.js';
 import { CopyNeeded, FatalFollowError, TAKEN_OVER, TakenOver } from './errors.js';
@@ -41,6 +43,8 @@ export interface FollowRunDeps {
   readonly state: FollowState;
   /** Directory for the spool and, in a merge, the list of the cluster's pre-existing keys. */
   readonly directory: string;
+  /** Whether module values are left behind instead of counting as refused. */
+  readonly skipsModules?: boolean;
   readonly warn: (message: string) => void;
   /** Called when `problem` changes. */
   readonly onProblem?: (problem: string) => void;
@@ -68,7 +72,9 @@ export class FollowRun {
   constructor(parts: FollowRunDeps) {
     this.#parts = parts;
     const { keyspaces, note } = parts.state;
-    this.target = new ClusterTarget((use) => this.#open(use), keyspaces, new RefusedKeys(note?.refused));
+    const refused = new RefusedKeys(note?.refused);
+    const leftBehind = new LeftBehind((description) => parts.warn(`left behind: ${description}`), note?.leftBehind);
+    this.target = new ClusterTarget((use) => this.#open(use), keyspaces, refused, leftBehind, parts.skipsModules);
   }
 
   get isFinishing(): boolean {
@@ -272,6 +278,7 @@ export class FollowRun {
       links,
       problem,
       refused: target.refused.note,
+      leftBehind: target.leftBehind.descriptions,
       ownKeys: target.own?.token,
     };
     const reply = await client.call('DYNAMO', 'FOLLOW', 'NOTE', this.#parts.id, JSON.stringify(note)).catch(() => null);
@@ -304,6 +311,7 @@ export class FollowRun {
     if (!this.#hasOnlyOwnKeys) await eraseCopy(this.target);
     this.#hasOnlyOwnKeys = false;
     this.target.refused.clear();
+    this.target.leftBehind.clear();
   }
 }
 

@@ -47,6 +47,8 @@ export interface FollowProgress {
   /** Why the cluster is not in sync. */
   readonly problem?: string | undefined;
   readonly refused?: RefusedSummary | undefined;
+  /** Describes the source's data that no key holds here, such as search indexes. */
+  readonly leftBehind?: readonly string[] | undefined;
   /** In a merge, the token that names the `OwnKeys` file. */
   readonly ownKeys?: string | undefined;
 }

@@ -5,6 +5,7 @@
  * it fails, or can't safely run here, its keys are read from the source instead. Such a value is ahead of the stream, so the commands that it
  * already includes are skipped.
  */
+import { isSearchCommand } from '../import-export/left-behind.js';
 import { type PlannedCommand, runBatch } from './batch.js';
 import type { ShardView } from './cluster-keys.js';
 import { CopyNeeded, FatalFollowError } from './errors.js';
@@ -108,7 +109,8 @@ export class Replay {
     const commands: PlannedCommand[] = [];
     for (const each of all) {
       if (each.name === 'select') db = Number(wordsOf(each)[1]);
-      if (!IGNORED.includes(each.name) && !this.#parts.shard?.isControlCommand(each))
+      if (isSearchCommand(each.name)) this.#parts.target.leftBehind.addCommand(each.name, wordsOf(each)[1]);
+      else if (!IGNORED.includes(each.name) && !this.#parts.shard?.isControlCommand(each))
         commands.push(await this.#plan(each, db));
     }
     const after = { offset: command.end, db };
@@ -268,6 +270,10 @@ export class Replay {
     this.#outcomes = this.#outcomes.then(async () => {
       const { failed, unknown } = await running;
       for (const name of unknown) this.#countUnknown(name);
+      // An unknown command with keys is replaced by reading them. One without keys is lost.
+      for (const { name, keys } of failed) {
+        if (keys.length === 0 && unknown.includes(name)) this.#parts.target.leftBehind.addCommand(name);
+      }
       this.#handleOutcome(batch, failed);
       this.count += batch.commands.length;
       this.#inFlight--;

@@ -39,6 +39,7 @@ export class SnapshotImport {
   async end(): Promise<void> {
     await this.#writeAll(this.#parser.flush());
     this.#parser.end();
+    for (const description of this.#parser.moduleData) this.#target.leftBehind.add(description);
     await this.#target.exclusively(() => this.#withRetry((keys) => keys.end()));
   }
 

@@ -1,7 +1,9 @@
 /** Follows one server: copies its snapshot, applies its replication stream, and resumes after a lost link. */
+
 import { setTimeout } from 'node:timers/promises';
 import type { NodeAddress } from '../../client/connection-options.js';
 import { UnreadableFile } from '../../datatypes/rdb/file-parser.js';
+import { listSearchIndexes } from '../import-export/left-behind.js';
 import type { ClusterKeys, ShardView } from './cluster-keys.js';
 import { CopyNeeded, FatalFollowError } from './errors.js';
 import type { LinkProgress } from './following.js';
@@ -214,7 +216,10 @@ export class SourceFollower {
       case 'further':
         await this.#resume(event.id);
     }
-    await this.lag.poll();
+    // The snapshot has reported any indexes already, so a failure only loses their names.
+    const { leftBehind } = this.#parts.target;
+    const listing = listSearchIndexes((...words) => this.reader.call(...words)).catch(() => []);
+    await Promise.all([listing.then((listed) => leftBehind.addIndexes(listed)), this.lag.poll()]);
     this.state = 'following';
   }
 

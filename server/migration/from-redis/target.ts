@@ -1,8 +1,11 @@
 /** The cluster that receives the copy: connections that are reopened when a node dies, and what is known about its keys. */
+
 import { setTimeout } from 'node:timers/promises';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
 import { KeyImport } from '../import-export/import-keys.js';
+import { shownName } from '../import-export/key-report.js';
+import { LeftBehind } from '../import-export/left-behind.js';
 import { FatalFollowError } from './errors.js';
 import { ExpiryGuard } from './expiry-guard.js';
 import type { KeyspaceRule } from './following.js';
@@ -36,6 +39,8 @@ export class ClusterTarget {
     open: (use: ConnectionUse) => Promise<NodeClient>,
     keyspaces: readonly KeyspaceRule[] = [],
     refused: RefusedKeys = new RefusedKeys(),
+    readonly leftBehind: LeftBehind = new LeftBehind(),
+    readonly skipsModules = false,
   ) {
     this.#open = open;
     this.#keyspaces = keyspaces;
@@ -94,11 +99,20 @@ export class ClusterTarget {
     if (!this.#importing?.client.isOpen) {
       const client = await this.#connect('values');
       const keys = new KeyImport(client, true, 'source');
-      keys.onRefused = (entry, reason) => this.refused.add(entry.kind === 'library' ? FUNCTIONS : entry, reason);
+      keys.onRefused = (entry, reason) => {
+        if (entry.kind === 'module') this.omitModuleValue(entry, reason);
+        else this.refused.add(entry.kind === 'library' ? FUNCTIONS : entry, reason);
+      };
       this.#importing = { client, keys };
       this.#imports.push(keys);
     }
     return this.#importing.keys;
+  }
+
+  /** Records a key of a module's type, which makes the copy incomplete unless such keys are skipped. */
+  omitModuleValue(key: DbKey, reason: string): void {
+    if (this.skipsModules) this.leftBehind.add(`the module value ${shownName(key.name)} in database ${key.db}`);
+    else this.refused.add(key, reason);
   }
 
   close(): void {

@@ -56,7 +56,7 @@ async function writeValue(
   const form = { type: body.bytes[0], version: body.version };
   target.expiry.noteValue(key.name, expiryMs, form);
   if (foreignKind(form, body.bytes, 1) !== undefined) {
-    target.refused.add(key, 'its type belongs to a module');
+    target.omitModuleValue(key, 'its type belongs to a module');
     return false;
   }
   await keys.take({ kind: 'key', ...key, ...form, value: body.bytes.subarray(1), expiryMs });

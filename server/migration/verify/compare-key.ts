@@ -47,7 +47,7 @@ export async function compareKey(
   const compareCollections = COLLECTIONS.get(type);
   if (type !== 'string' && compareCollections === undefined) {
     const reason = `the module type ${type} cannot be compared`;
-    if (clusterType === 'none') return { ...MISSING, reason: `${MISSING.reason}; ${reason}` };
+    if (clusterType === 'none') return { ...MISSING, isOfModule: true, reason: `${MISSING.reason}; ${reason}` };
     throw new UnreadableKey(reason);
   }
   if (clusterType === 'none') return MISSING;

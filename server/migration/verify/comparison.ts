@@ -14,6 +14,8 @@ export interface ComparisonRules extends CompareRules {
   readonly recheckDelayMs: number;
   /** The side that may have keys and libraries that the other lacks. */
   readonly allowsExtraIn: Difference['onlyIn'];
+  /** Whether search indexes and module values may be missing in the cluster. */
+  readonly skipsModules: boolean;
 }
 
 export class Comparison {
@@ -54,6 +56,7 @@ export class Comparison {
       if (has.every(Boolean)) shared.add(database);
     }
     await this.#compareFunctions();
+    await this.#compareIndexes();
     for (const database of databases) {
       if (shared.has(database)) await this.#compareDatabase(database);
       else if (atSource.includes(database)) await this.#listAll(source, database, MISSING);
@@ -72,6 +75,17 @@ export class Comparison {
       await this.#startRecheck(`function library ${name}`, first, async () =>
         this.#unlessAllowed((await compareFunctions(this.#source, this.#cluster)).get(name)),
       );
+    }
+  }
+
+  async #compareIndexes(): Promise<void> {
+    if (this.#unlessAllowed(MISSING) === undefined) return;
+    const [atSource, inCluster] = await Promise.all([this.#source.searchIndexes(), this.#cluster.searchIndexes()]);
+    for (const index of atSource) {
+      if (inCluster.has(index)) continue;
+      if (this.#rules.skipsModules) this.#report.skip(index);
+      else
+        this.#report.add(index, { verdict: 'different', reason: `${MISSING.reason}, which does not support search` });
     }
   }
 
@@ -109,7 +123,10 @@ export class Comparison {
 
   async #check(database: number, key: Buffer): Promise<Observation> {
     const pair = [new KeyReader(this.#source, database, key), new KeyReader(this.#cluster, database, key)] as const;
-    return this.#unlessAllowed(await compareKey(pair, this.#rules, this.#valueBytes));
+    const difference = this.#unlessAllowed(await compareKey(pair, this.#rules, this.#valueBytes));
+    if (difference?.isOfModule !== true || !this.#rules.skipsModules) return difference;
+    this.#report.skip(keyName(database, key));
+    return undefined;
   }
 
   /** Resolves once the recheck is queued. It finishes in the background. */

@@ -1,9 +1,11 @@
 /** One side of a comparison: a single Redis or Valkey, all masters of a Redis Cluster, or a Cartwheel cluster. Read-only. */
+
 import { slotOf } from '../../../cluster/ring/slots.js';
 import type { NodeAddress } from '../../client/connection-options.js';
 import { type InfoFields, readInfo } from '../../client/info-text.js';
 import type { NodeReply } from '../../client/node-client.js';
 import { SourceNodes } from '../from-redis/source-nodes.js';
+import { listSearchIndexes } from '../import-export/left-behind.js';
 import { type Argument, Connection } from './connection.js';
 import { SCAN_COUNT } from './limits.js';
 
@@ -127,6 +129,13 @@ export class Dataset {
    */
   requestAll(args: readonly Argument[], ifUnknown?: NodeReply): Promise<NodeReply[]> {
     return Promise.all(this.#servers.map((server) => requestOrThrow(server, 0, args, ifUnknown)));
+  }
+
+  /** Describes the search indexes of all masters. */
+  async searchIndexes(): Promise<ReadonlySet<string>> {
+    if (this.isCartwheel) return new Set();
+    const lists = this.#servers.map((server) => listSearchIndexes((...words) => server.request(0, words)));
+    return new Set((await Promise.all(lists)).flat());
   }
 
   /** Rejects if the scans may have missed keys or read stale ones. Call it after the comparison. */

@@ -11,6 +11,8 @@ export interface Difference {
   readonly evidence?: string;
   /** Set if the key or library exists on this side only. */
   readonly onlyIn?: 'source' | 'cluster';
+  /** Set if it is missing because it belongs to a module. */
+  readonly isOfModule?: true;
 }
 
 export const MISSING: Difference = { reason: 'missing in the cluster', onlyIn: 'source' };

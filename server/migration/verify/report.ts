@@ -45,6 +45,13 @@ export class Report {
     this.#output.write(`${verdict}: ${name}: ${reason}\n`);
   }
 
+  /** Names something that the operator has chosen to leave behind. */
+  skip(name: string): void {
+    if (this.#isStopped) return;
+    this.#eraseProgress();
+    this.#output.write(`skipped: ${name}\n`);
+  }
+
   /** Prints the summary. Nothing is printed afterwards. */
   finish(isComplete: boolean): void {
     this.#isStopped = true;

@@ -12,6 +12,7 @@ test('follow takes the source as a URL and the Cartwheel node as options', (t) =
     },
     address: { host: '127.0.0.1', port: 7001, credentials: undefined, tls: undefined },
     mode: 'MERGE',
+    skipsModules: false,
   });
 });
 
