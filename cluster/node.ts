@@ -44,6 +44,7 @@ import { EarlyReaper } from './repair/tombstones/early-reaper.js';
 import { ElementSweep } from './repair/tombstones/element-sweep.js';
 import { ExpiryNotifier } from './repair/tombstones/expiry-notifier.js';
 import { ExpirySweep } from './repair/tombstones/expiry-sweep.js';
+import { type FieldListener, FieldNotifier } from './repair/tombstones/field-notifier.js';
 import type { PartitionValidator } from './repair/tombstones/partition-validator.js';
 import type { TombstoneReaper } from './repair/tombstones/tombstone-reaper.js';
 import { RepairServices } from './repair-services.js';
@@ -176,6 +177,7 @@ export class ClusterNode {
   readonly #keys: ClusterKeys;
   readonly #windows: KeyWindows;
   readonly #expiredKeys: ExpiryNotifier;
+  readonly #expiredFields: FieldNotifier;
   readonly #tasks: readonly BackgroundTask[];
   #wasDialled = false;
 
@@ -348,6 +350,7 @@ export class ClusterNode {
     this.walk = new KeyspaceWalk(quorum, scanResponder, core.openSession());
     const { queries } = this;
     this.#expiredKeys = new ExpiryNotifier(world, this.peers, routes, keyspaces, membership.self.id);
+    this.#expiredFields = new FieldNotifier(quorum);
     this.#greetPeers(shared, forwarding);
     this.blockedClients = new BlockedClients(quorum, this.peers, membership.self.id, upgrade);
     this.#registerQueries(scanResponder, clockRounds, forwarding);
@@ -427,6 +430,11 @@ export class ClusterNode {
     this.replica.expiry.onExpired = listener && this.#expiredKeys.keyExpired;
   }
 
+  /** Like `onExpired`, for hash fields. */
+  onFieldsExpired(listener: FieldListener | undefined): void {
+    this.#expiredFields.setListener(listener);
+  }
+
   /** Live keys of database `db` in the whole cluster; `missing`: partitions that no reachable node holds. */
   countKeys(db: number, done: (count: number, missing: number) => void): void {
     countKeys(this.#quorum, db, done);
@@ -500,6 +508,7 @@ export class ClusterNode {
     this.#leaders.stop();
     this.#throttle.stop();
     this.#windows.stop();
+    this.#expiredFields.setListener(undefined);
     this.blockedClients.stop();
     this.pubSub.stop();
     this.tracking.stop();

@@ -18,7 +18,7 @@ export class ElementExpiries {
   }
 
   /** Tracks those of the given elements that have an expiry. */
-  add(elements: Iterable<Element | undefined>): void {
+  add(elements: Iterable<Pick<Element, 'name' | 'expiryMs'> | undefined>): void {
     for (const element of elements) {
       if (element === undefined || element.expiryMs === 0) continue;
       const { name, expiryMs } = element;

@@ -39,6 +39,7 @@ import { refersToRows } from '../../versioning/merging/history.js';
 import type { Sibling } from '../../versioning/object.js';
 import { type Dot, hasSeen, isLive, type VersionVector } from '../../versioning/object.js';
 import { awaitsHeader, EVERY_ACTOR, withoutCutoff } from '../../versioning/staged-rows.js';
+import { HashDeadlines } from './hash-deadlines.js';
 import {
   DELETED_POLL_MS,
   LOW_MEMORY_SHARE,
@@ -70,6 +71,9 @@ const OPEN_ONLY: KeyCommand = {
   run: () => Buffer.alloc(0),
 };
 
+/** Like `OPEN_ONLY`, but loads the elements, because the count of rows includes expired fields. */
+const LOAD_ONLY: KeyCommand = { ...OPEN_ONLY, need: () => ({ kind: 'all' }) };
+
 /** The dependencies that the sweep needs to serialise its work with client jobs on the same key. */
 interface SweepLocks extends Pick<LockDependencies, 'reader' | 'strict' | 'table'> {
   readonly executor: Executor;
@@ -79,6 +83,7 @@ export class ElementSweep extends BackgroundLoop {
   /** The header with which each large collection was last swept. An unchanged header needs no new sweep. */
   #sweptHeaders = new Map<string, Buffer>();
   readonly #settled: SettledKeys;
+  readonly #deadlines = new HashDeadlines();
   /** Empty collections whose headers stay until the earlier writes of other sites have arrived. */
   readonly #emptied = new Map<string, { readonly owner: Address; readonly at: number }>();
 
@@ -90,11 +95,12 @@ export class ElementSweep extends BackgroundLoop {
   ) {
     super(node.world.timers);
     this.#settled = new SettledKeys(node);
+    node.replica.expired.onExpiringField = (owner, ms) => this.#deadlines.note(owner, ms, node.world.clock.nowMs());
   }
 
   protected async run(): Promise<void> {
     await this.node.replica.whenWarm();
-    const sweeps = Promise.all([this.#sweepAll(), this.#sweepDeleted(), this.#sweepExpired()]);
+    const sweeps = Promise.all([this.#sweepAll(), this.#sweepDeleted(), this.#sweepExpired(), this.#sweepDueHashes()]);
     // Bound the wait at shutdown: a transaction may never release a lock that the sweep is waiting for.
     await Promise.race([sweeps, this.pause.whenStoppedFor(STOP_MS_MAX)]);
   }
@@ -118,6 +124,21 @@ export class ElementSweep extends BackgroundLoop {
           if (!(await this.throttle.admit('expiry', batch.length))) return;
           await this.#withLock(owner, () => this.#deleteExpired(batch));
         }
+        const isEmptied = this.node.replica.elements.knownSummary(owner)?.count === 0;
+        if (isEmptied && this.#isLeader(owner)) await this.#deleteIfEmpty(owner);
+      }
+    }
+  }
+
+  /** Deletes the hashes whose last field has expired. Deleting their rows first would take long, because it is throttled. */
+  async #sweepDueHashes(): Promise<void> {
+    const { replica, world } = this.node;
+    while (await this.pause.sleep(DELETED_POLL_MS)) {
+      for (const { owner, fields } of this.#deadlines.takeDue(world.clock.nowMs())) {
+        if (this.pause.isStopped) return;
+        // A hash is loaded only if all its fields may have a TTL. The writes that set them then pay for the load.
+        const mayBeEmpty = fields >= (replica.elements.knownSummary(owner)?.count ?? Number.POSITIVE_INFINITY);
+        if (mayBeEmpty && this.#isLeader(owner)) await this.#deleteIfEmpty(owner, LOAD_ONLY);
       }
     }
   }
@@ -276,10 +297,10 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   /** Deletes the key if its collection has no element left. */
-  #deleteIfEmpty(owner: Address): Promise<unknown> {
+  #deleteIfEmpty(owner: Address, open = OPEN_ONLY): Promise<unknown> {
     const { executor, strict } = this.locks;
     if (strict.covers(owner)) return strict.touch(owner);
-    return new Promise((resolve) => executor.submit(new CommandsJob(owner, [OPEN_ONLY], resolve), owner));
+    return new Promise((resolve) => executor.submit(new CommandsJob(owner, [open], resolve), owner));
   }
 
   /**

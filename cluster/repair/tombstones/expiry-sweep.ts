@@ -30,7 +30,8 @@ export class ExpirySweep extends BackgroundLoop {
 
   /** Whether any client subscribes to expiry events or uses client-side caching. */
   get #hasListeners(): boolean {
-    return this.replica.expiry.onExpired !== undefined || this.replica.isTracked;
+    const { onExpired, onFieldExpired } = this.replica.expiry;
+    return (onExpired ?? onFieldExpired) !== undefined || this.replica.isTracked;
   }
 
   async #sweepMemory(): Promise<void> {

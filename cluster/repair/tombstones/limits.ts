@@ -28,6 +28,9 @@ export const EXPIRED_PER_UNIT = 8;
 /** Maximum announced expiries remembered for deduplication, and maximum key bytes per report to another node. */
 export const EXPIRED_NOTIFIED_MAX = 50_000;
 export const EXPIRED_REPORT_BYTES = 64 * 1024;
+/** How often expired hash fields are announced, and for how many fields of small hashes a node remembers the expiry. */
+export const FIELD_POLL_MS = 100;
+export const WATCHED_FIELDS_MAX = 500_000;
 
 /**
  * Interval of early reaping when eviction is on. A tombstone is reaped in the second round that finds it, when no older
@@ -101,5 +104,8 @@ export const LOW_MEMORY_SHARE = 0.8;
 export const SWEEP_FULL_PERIOD_MS = 500;
 /** The sweep's minimum pause after a step that deleted rows. */
 export const SWEEP_PAUSE_MS = 1;
+/** Maximum large hashes with a scheduled check for their last field, and how far ahead such a check may be. */
+export const HASH_DEADLINES_MAX = 50_000;
+export const HASH_DEADLINE_MS_MAX = 86_400_000;
 /** How long a stopping node waits for the sweep. */
 export const STOP_MS_MAX = 1_000;

@@ -38,6 +38,10 @@ export class ObjectCache {
   readonly usage = new Usage();
   /** No value in memory expires before this time, in ms since 1970. */
   firstExpiryMs = Number.POSITIVE_INFINITY;
+  /** Called when an entry's record is written or loaded. */
+  onRecord: ((entry: Entry, record: Buffer) => void) | undefined;
+  /** The same, only for records with an expiry. */
+  onExpiring: (entry: Entry, record: Buffer) => void = () => undefined;
   /** Called when an entry with an expiry is dropped from the cache. */
   onExpiringRemoved: (entry: Entry) => void = () => undefined;
   /** Called when any entry is dropped from the cache. */
@@ -119,6 +123,8 @@ export class ObjectCache {
       this.#updateExpiry(entry, record);
     else entry.expiresMs = 0;
     this.#resized(entry, bytesBefore);
+    if (liveness === EXPIRING) this.onExpiring(entry, record);
+    this.onRecord?.(entry, record);
   }
 
   /** Marks the key as absent. The entry stays until the deletion is persisted. */

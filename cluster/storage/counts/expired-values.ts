@@ -5,7 +5,7 @@ import type { Partition } from '../../ring/slots.js';
 import { siblingCount } from '../../versioning/encoded.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { DEAD } from '../cache/record.js';
+import { DEAD, recordExpiryMs } from '../cache/record.js';
 import type { LoadWaiter } from '../cache/waiters.js';
 import type { ExpiryKey } from '../disk/layout.js';
 import { ExpiryIndex } from './expiry-index.js';
@@ -24,6 +24,8 @@ interface ExpiringReplica {
 /** Active expiry: finds a node's expired values incrementally and drops them. */
 export class ExpiredValues {
   readonly stored: ExpiryIndex;
+  /** Called when a field of a large hash is written or loaded with a TTL. */
+  onExpiringField: ((owner: Address, expiryMs: number) => void) | undefined;
   readonly #clock: World['clock'];
   readonly #cache: ObjectCache;
   readonly #replica: ExpiringReplica;
@@ -44,11 +46,19 @@ export class ExpiredValues {
     this.#clock = clock;
     this.#cache = cache;
     this.#replica = replica;
+    cache.onExpiring = (entry, record) => {
+      if (isElement(entry)) this.onExpiringField?.(entry.address.owner, recordExpiryMs(record));
+    };
     cache.onExpiringRemoved = ({ address, expiresMs, liveness, record }) => {
       // Data that is kept for a renewal, or that a sibling has renewed, stays due. It is checked at doubling intervals.
       const staysDue = liveness === DEAD || (record !== undefined && siblingCount(record) > 1);
       this.stored.add(address, staysDue ? Math.max(expiresMs, 2 * clock.nowMs() - expiresMs) : expiresMs);
     };
+  }
+
+  /** Sets or clears the listener for records that are written or loaded. */
+  watchRecords(listener: ObjectCache['onRecord']): void {
+    this.#cache.onRecord = listener;
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { Address, KeyCursor } from '../../ring/address.js';
+import { type Address, isElement, type KeyCursor } from '../../ring/address.js';
 import type { Entry } from '../cache/entry.js';
 import { EXPIRING, recordExpiryMs } from '../cache/record.js';
 import { EXPIRY_SAMPLE_STEPS } from './limits.js';
@@ -17,6 +17,8 @@ export class ExpiryStats {
   expiredBySweep = 0;
   /** Called for each expired key, during the write that replaces or removes it. */
   onExpired: ((address: Address, expiryMs: number) => void) | undefined = undefined;
+  /** The same for each expired field of a large hash. */
+  onFieldExpired: ((address: Address, expiryMs: number) => void) | undefined = undefined;
   /** Returns the counter from which the row's expired data is kept (see `Settling.renewable`). */
   renewable: (row: KeyCursor) => number = () => 0;
   readonly #averagesMs = new Map<number, number>();
@@ -29,12 +31,14 @@ export class ExpiryStats {
   ) {}
 
   /** HOT PATH for keys with an expiry. Called when the key's record is removed, or replaced by `next`. */
-  recordRemoval(key: Pick<Entry, 'address'>, record: Buffer, next: Buffer | undefined): void {
+  recordRemoval(key: Pick<Entry, 'address' | 'db'>, record: Buffer, next: Buffer | undefined): void {
+    const isField = isElement(key);
+    if (isField && this.onFieldExpired === undefined) return;
     const expiryMs = recordExpiryMs(record);
     // A merge can replace the record by one with the same expired value. That does not count.
     if (expiryMs > this.nowMs() || (next !== undefined && recordExpiryMs(next) === expiryMs)) return;
-    this.expired++;
-    this.onExpired?.(key.address, expiryMs);
+    if (!isField) this.expired++;
+    (isField ? this.onFieldExpired : this.onExpired)?.(key.address, expiryMs);
   }
 
   /**

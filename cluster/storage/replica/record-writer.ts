@@ -230,7 +230,7 @@ export class RecordWriter {
   /** Replaces the entry's current record, `replaced`, in memory. The caller must queue the write. */
   #put(entry: Entry, replaced: Buffer | undefined, object: Buffer, length: number): void {
     const isHeld = replaced !== undefined && !this.#watermarks.isFlushed(entry.db, replaced);
-    if (isHeld && entry.liveness === EXPIRING && !isElement(entry)) this.#expiry.recordRemoval(entry, replaced, object);
+    if (isHeld && entry.liveness === EXPIRING) this.#expiry.recordRemoval(entry, replaced, object);
     const fingerprint = fingerprintOf(entry, replaced);
     const bytesBefore = entry.bytes;
     this.#beforeReplace(entry, isHeld);
@@ -332,7 +332,7 @@ export class RecordWriter {
     this.#recordRemoval(entry, record);
     this.#counts.add(entry.partition, entry.db, entry.liveness, -1);
     if (isElement(entry)) this.#countElement(entry.address, entry.record, -1, 0, entry.fingerprint);
-    if (entry.liveness === EXPIRING && !isElement(entry)) this.#expiry.recordRemoval(entry, record, undefined);
+    if (entry.liveness === EXPIRING) this.#expiry.recordRemoval(entry, record, undefined);
     this.#queue.remove(entry, waiter);
   }
 

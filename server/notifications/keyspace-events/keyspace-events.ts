@@ -2,9 +2,11 @@
  * Keyspace notifications (`notify-keyspace-events`), on the same channels as in Redis. Each event is published once: a
  * command's by the client's node, an expiry by one of the key's replicas, and an eviction by the evicting node.
  */
+
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
+import type { FieldListener } from '../../../cluster/repair/tombstones/field-notifier.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
 import { siblingExpiryMs, siblingKind } from '../../../cluster/versioning/codec.js';
@@ -115,6 +117,11 @@ export class KeyspaceEvents {
         : undefined;
     this.isOn = hasChannels && /[^KESTIVxe]/.test(this.#classes);
     node.onExpired(emitter('x', 'x expired'));
+    const emitFields: FieldListener = (address, fields, isEmptied) => {
+      this.#emit({ name: 'h hexpired', address, fields }, publish);
+      if (isEmptied) this.#emit({ name: 'g del', address }, publish);
+    };
+    node.onFieldsExpired(hasChannels && /[gh]/.test(this.#classes) ? emitFields : undefined);
     node.evictor.onEvicted = emitter('e', 'e evicted');
   }
 

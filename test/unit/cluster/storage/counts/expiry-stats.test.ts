@@ -10,7 +10,7 @@ import { encodeObject } from '../../../../../cluster/versioning/codec.js';
 import { addressAt } from '../../../address-at.js';
 
 const NOW_MS = 1_000_000;
-const KEY = { address: addressAt(0 as Partition, 0, 'k') };
+const KEY = { db: 0, address: addressAt(0 as Partition, 0, 'k') };
 const TABLE = new EntryTable();
 
 function recordOf(expiryMs: number, counter = 1): Buffer {

@@ -48,3 +48,57 @@ test("each expiry is published once per cluster, on Redis's keyspace and keyeven
   const all = [...expected, '__keyevent@3__:expired list', '__keyspace@3__:list expired', 'end x', 'end x', 'end x'];
   t.deepEqual([...received].sort(), all.sort());
 });
+
+test('a large hash is deleted with its last field, without waiting for the throttled sweep of its rows', async (t) => {
+  const live = await LiveServer.start({ backgroundRateMin: 1, backgroundRateMax: 1 });
+  const client = new Redis({ port: live.port });
+  t.teardown(() => {
+    client.disconnect();
+    return live.stop();
+  });
+  const fields = Array.from({ length: 2_000 }, (_, at) => `f${at}`);
+  await client.hset('large', ...fields.flatMap((field) => [field, 1]));
+  await client.call('HPEXPIRE', 'large', TTL_MS, 'FIELDS', fields.length, ...fields);
+  await waitUntil('the hash is gone', DEADLINE_MS, async () => (await client.exists('large')) === 0 || 'it exists');
+  t.pass();
+});
+
+test('expired hash fields are announced once, and a hash of any size is deleted with its last field', async (t) => {
+  const cluster = await LiveServer.startCluster(3, { notifyKeyspaceEvents: 'EThg' });
+  const [client, subscriber] = cluster.slice(1).map(({ port }) => new Redis({ port }));
+  t.teardown(async () => {
+    for (const each of [client, subscriber]) each.disconnect();
+    for (const live of cluster) await live.stop();
+  });
+  const received: string[] = [];
+  subscriber.on('message', (channel: string, message: string) => {
+    const [key, fields] = message.replace(/^\d+:/, '').split('|');
+    if (channel.endsWith('del')) received.push(`${key} del`);
+    else received.push(...fields.split(',').map((field) => `${key} ${field.split(':')[1]}`));
+  });
+  await subscriber.subscribe('__subkeyevent@0__:hexpired', '__keyevent@0__:del');
+  const expected: string[] = [];
+  for (const [key, size, expiring] of [
+    ['small', 3, 3],
+    ['partly', 3, 1],
+    ['large', 600, 600],
+    ['mostly', 600, 599],
+  ] as const) {
+    const fields = Array.from({ length: size }, (_, at) => `f${at}`);
+    await client.hset(key, ...fields.flatMap((field) => [field, 1]));
+    await client.call('HPEXPIRE', key, TTL_MS, 'FIELDS', expiring, ...fields.slice(0, expiring));
+    expected.push(
+      ...[...fields.slice(0, expiring), ...(size === expiring ? ['del'] : [])].map((each) => `${key} ${each}`),
+    );
+  }
+  await client.call('HSETEX', 'renewed', 'PX', TTL_MS, 'FIELDS', 1, 'f', 1);
+  await client.call('HPERSIST', 'renewed', 'FIELDS', 1, 'f');
+  await waitUntil('the events arrive', DEADLINE_MS, () => received.length >= expected.length || `${received.length}`);
+  await waitUntil(
+    'the hashes are gone',
+    DEADLINE_MS,
+    async () => (await client.exists('small', 'large')) === 0 || 'no',
+  );
+  t.deepEqual(received.sort(), expected.sort());
+  t.is(await client.exists('partly', 'mostly', 'renewed'), 3);
+});

@@ -1,0 +1,166 @@
+/**
+ * Announces expired hash fields. Every replica notices them, and the key's leader announces them.
+ *
+ * A field of a large hash has a row, and is noticed when that row is replaced. The fields of a small hash expire without
+ * any write, so their deadlines are remembered when the hash is written or loaded.
+ */
+
+import { ElementExpiries } from '../../collections/element-expiries.js';
+import type { Timer } from '../../ports/timers.js';
+import type { QuorumDependencies } from '../../quorum/dependencies.js';
+import { isLeader } from '../../quorum/key-placement.js';
+import { type Address, elementName, isElement } from '../../ring/address.js';
+import type { Entry } from '../../storage/cache/entry.js';
+import { siblingExpiryMs, siblingKind } from '../../versioning/codec.js';
+import { collectionTypeOf, decodeCollection } from '../../versioning/collection.js';
+import { hasKind, siblingsOffset, storedValue } from '../../versioning/encoded.js';
+import { foldedObject, visibleSibling } from '../../versioning/folded.js';
+import { COLLECTION } from '../../versioning/kinds.js';
+import { FIELD_POLL_MS, WATCHED_FIELDS_MAX } from './limits.js';
+
+/** `fields` are binary strings. `isEmptied` is true if they were the last ones. */
+export type FieldListener = (address: Address, fields: readonly string[], isEmptied: boolean) => void;
+
+interface Deadline {
+  readonly name: string;
+  readonly expiryMs: number;
+}
+
+interface SmallHash {
+  readonly address: Address;
+  /** The earliest first. Never empty. */
+  readonly deadlines: Deadline[];
+  /** Whether the hash has no other fields. */
+  readonly isAll: boolean;
+  /** The database's flush watermark when the hash was seen. */
+  readonly flushedUpTo: number;
+}
+
+interface Expired {
+  readonly address: Address;
+  readonly fields: string[];
+  /** Undefined for a large hash, whose rows are counted later. */
+  isEmptied: boolean | undefined;
+}
+
+export class FieldNotifier {
+  #listener: FieldListener | undefined;
+  #timer: Timer | undefined;
+  /** Keyed by address name, like `#checks` and `#expired`. */
+  readonly #hashes = new Map<string, SmallHash>();
+  #checks = new ElementExpiries();
+  #expired = new Map<string, Expired>();
+  /** The expired rows of large hashes. They are reported during a write, when the replica must not be read. */
+  readonly #rows: { readonly row: Address; readonly expiryMs: number }[] = [];
+  #watchedCount = 0;
+
+  constructor(private readonly node: QuorumDependencies) {}
+
+  /** Sets or clears the listener. Without one, the notifier does no work. */
+  setListener(listener: FieldListener | undefined): void {
+    const { replica, world } = this.node;
+    this.#listener = listener;
+    replica.expiry.onFieldExpired = listener && this.#rowExpired;
+    replica.expired.watchRecords(listener && this.#watch);
+    this.#timer?.stop();
+    this.#timer = listener && world.timers.every(FIELD_POLL_MS, () => this.#announce());
+    if (listener !== undefined) return;
+    this.#hashes.clear();
+    this.#expired.clear();
+    this.#rows.length = 0;
+    this.#checks = new ElementExpiries();
+    this.#watchedCount = 0;
+  }
+
+  readonly #rowExpired = (row: Address, expiryMs: number): void => {
+    this.#rows.push({ row, expiryMs });
+  };
+
+  readonly #watch = (entry: Entry, record: Buffer): void => {
+    const isCollection = hasKind(record, COLLECTION);
+    if ((!isCollection && this.#hashes.size === 0) || isElement(entry)) return;
+    const { address } = entry;
+    const nowMs = this.node.world.clock.nowMs();
+    const before = this.#hashes.get(address.name);
+    if (before !== undefined) {
+      // The write drops the fields that have expired since the last check.
+      this.#takeDue(before, nowMs);
+      this.#forget(before);
+    }
+    const flushedUpTo = this.node.replica.flushedUpTo(address.db);
+    const hash = isCollection ? smallHash(address, record, nowMs, flushedUpTo) : undefined;
+    if (hash === undefined || this.#watchedCount + hash.deadlines.length > WATCHED_FIELDS_MAX) return;
+    this.#watchedCount += hash.deadlines.length;
+    this.#hashes.set(address.name, hash);
+    this.#checks.add([{ name: address.name, expiryMs: hash.deadlines[0].expiryMs }]);
+  };
+
+  #announce(): void {
+    const { replica, world } = this.node;
+    const nowMs = world.clock.nowMs();
+    for (const name of this.#checks.popDue(nowMs)) {
+      const hash = this.#hashes.get(name);
+      if (hash === undefined) continue;
+      this.#takeDue(hash, nowMs);
+      if (hash.deadlines.length === 0) this.#forget(hash);
+      else this.#checks.add([{ name, expiryMs: hash.deadlines[0].expiryMs }]);
+    }
+    for (const { row, expiryMs } of this.#rows.splice(0)) {
+      const header = replica.peek(row.owner);
+      const keyExpiryMs = header ? siblingExpiryMs(header, siblingsOffset(header)) : 0;
+      // The rows of an expired key are swept later, when their own deadlines may have passed too.
+      if (keyExpiryMs === 0 || keyExpiryMs > expiryMs) this.#expiredOf(row.owner).fields.push(elementName(row));
+    }
+    const all = this.#expired;
+    this.#expired = new Map();
+    for (const { address, fields, isEmptied } of all.values()) {
+      if (isLeader(this.node, address)) this.#listener?.(address, fields, isEmptied ?? this.#hasNoRows(address));
+    }
+  }
+
+  /** A deleted hash keeps hidden rows until all its fields have been announced. */
+  #hasNoRows(owner: Address): boolean {
+    const { elements } = this.node.replica;
+    return elements.knownSummary(owner)?.count === 0 && !elements.hasHidden(owner);
+  }
+
+  #takeDue({ address, deadlines, isAll, flushedUpTo }: SmallHash, nowMs: number): void {
+    const due = deadlines.splice(0, deadlines.findLastIndex(({ expiryMs }) => expiryMs <= nowMs) + 1);
+    this.#watchedCount -= due.length;
+    if (due.length === 0 || flushedUpTo !== this.node.replica.flushedUpTo(address.db)) return;
+    const expired = this.#expiredOf(address);
+    for (const { name } of due) expired.fields.push(name);
+    expired.isEmptied = isAll && deadlines.length === 0;
+  }
+
+  #forget({ address, deadlines }: SmallHash): void {
+    this.#watchedCount -= deadlines.length;
+    this.#hashes.delete(address.name);
+  }
+
+  #expiredOf(address: Address): Expired {
+    const expired = this.#expired.get(address.name) ?? { address, fields: [], isEmptied: undefined };
+    this.#expired.set(address.name, expired);
+    return expired;
+  }
+}
+
+/** Returns undefined unless the record holds a small hash with fields that expire before the key. */
+function smallHash(address: Address, record: Buffer, nowMs: number, flushedUpTo: number): SmallHash | undefined {
+  const object = foldedObject(record, nowMs);
+  const at = visibleSibling(object, nowMs, true);
+  if (at < 0 || siblingKind(object, at) !== COLLECTION) return undefined;
+  const value = storedValue(object, at);
+  if (collectionTypeOf(value) !== 'hash') return undefined;
+  const { elements, keyExpiryMs = siblingExpiryMs(object, at) } = decodeCollection(value);
+  const live = elements.filter(
+    ({ expiryMs, dot }) => (expiryMs === 0 || expiryMs > nowMs) && dot.counter > flushedUpTo,
+  );
+  const deadlines = live
+    .filter(({ expiryMs }) => expiryMs !== 0 && (keyExpiryMs === 0 || expiryMs < keyExpiryMs))
+    .map(({ name, expiryMs }) => ({ name, expiryMs }))
+    .sort((a, b) => a.expiryMs - b.expiryMs);
+  return deadlines.length === 0
+    ? undefined
+    : { address, deadlines, flushedUpTo, isAll: deadlines.length === live.length };
+}
