@@ -226,6 +226,11 @@ export class Batch {
     return this.#undo.length;
   }
 
+  /** The slots in the undo log, including speculative ones. */
+  writtenSlots(): ReadonlySet<Slot> {
+    return new Set(this.#undo.map(({ slot }) => slot));
+  }
+
   rollback(savepoint: number): void {
     for (const { slot, object, oneRow, live, length } of this.#undo.splice(savepoint).reverse()) {
       live?.rollback(length);

@@ -35,6 +35,8 @@ export abstract class Job {
   notAfterUs = NEVER_US;
   /** Whether the job is slow enough to need a batch of its own. */
   isLong = false;
+  /** Awaited before the next run. See `Keys.rerunAfter`. */
+  fetch: (() => Promise<unknown>) | undefined;
   /** Set if a run has found that the program should move to this node (`job-hosts.ts`). */
   host: Peer | undefined;
   /** 'run' means that the job has run and has not been rolled back. */

@@ -84,6 +84,12 @@ export interface ForwardableProgram {
   markUnsuitable(): void;
 }
 
+/** A key that a transaction has written. `before` is its committed object. */
+export interface WrittenKey {
+  readonly address: Address;
+  readonly before: ObjectBytes | undefined;
+}
+
 export type TransactionBody = (tx: Keys, end: () => void) => void;
 
 /**
@@ -109,6 +115,11 @@ export interface Keys {
    * immediately: it is rolled back and rerun in a batch of its own.
    */
   requireOwnBatch(): boolean;
+  /**
+   * In a transaction: ends this run, which is rolled back. The job keeps its place in its client's order, and reruns
+   * after `fetch`, during which it holds no locks. `fetch` must not reject, and may be skipped.
+   */
+  rerunAfter?(fetch: () => Promise<unknown>): void;
   /** Returns a function that rolls back all later changes. Returns undefined outside a transaction. */
   savepoint(): (() => void) | undefined;
   /** Prefetches the keys of requests that arrived together. */
@@ -143,6 +154,8 @@ export interface Keys {
   elementsClock(address: Address): VersionVector;
   /** In a transaction: the type of the key's collection, if that is decoded and cannot expire. Otherwise the caller must read the key. */
   liveType?(address: Address): CollectionType | undefined;
+  /** In a transaction: the keys that may have uncommitted writes. */
+  writtenKeys?(): readonly WrittenKey[];
   /**
    * Whether the key's collection is already decoded or is stored in many rows. If so, read-only commands should use
    * `command` instead of `get`.

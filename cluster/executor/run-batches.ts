@@ -100,6 +100,12 @@ export class BatchRunner {
       ]);
       return [];
     }
+    const { fetch } = first;
+    if (fetch !== undefined) {
+      first.fetch = undefined;
+      await fetch();
+      return jobs;
+    }
     if (strict.isOn) for (const job of jobs) job.keys = withoutOtherGuesses(strict, job.keys);
     const wanted = keysOf(jobs);
     const blocked = strict.isOn ? strictBlocker(strict, wanted) : undefined;

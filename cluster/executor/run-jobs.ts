@@ -57,6 +57,7 @@ export async function runJobs(batch: Batch, jobs: readonly Job[], hosts: JobHost
       if (tx?.needsOwnBatch === true) {
         rollback(batch, savepoint, [job]);
         job.isLong = true;
+        job.fetch = tx.fetch;
         end = at;
         continue;
       }

@@ -49,6 +49,7 @@ import type {
   PutsDone,
   TransactionBody,
   WriteDone,
+  WrittenKey,
 } from './keys.js';
 import type { WantedKey } from './locked-key.js';
 import type { Slot } from './slot.js';
@@ -76,6 +77,8 @@ export class Tx implements Keys {
   failure: Failure | undefined;
   /** Whether the job is long-running and must be rerun in its own batch. */
   needsOwnBatch = false;
+  /** What the job must await before that rerun. */
+  fetch: (() => Promise<unknown>) | undefined;
   hasEnded = false;
   onEnd: (() => void) | undefined;
   /** The slot of the most recently accessed key. */
@@ -114,6 +117,12 @@ export class Tx implements Keys {
     if (this.#isAlone) this.#batch.keepAlive();
     else this.isStuck = this.needsOwnBatch = true;
     return this.#isAlone;
+  }
+
+  rerunAfter(fetch: () => Promise<unknown>): void {
+    if (this.isStuck) return;
+    this.fetch = fetch;
+    this.isStuck = this.needsOwnBatch = true;
   }
 
   /** Calls `resume` after other requests have run. */
@@ -203,6 +212,10 @@ export class Tx implements Keys {
     const slot = this.#slot(address);
     const live = slot?.oneRow;
     return live === undefined || live.isMissing || slot?.held.newest?.expiryMs ? undefined : live.type.name;
+  }
+
+  writtenKeys(): readonly WrittenKey[] {
+    return [...this.#batch.writtenSlots()].map(({ address, key }) => ({ address, before: key.object ?? undefined }));
   }
 
   isOpen(address: Address): boolean {

@@ -166,6 +166,12 @@ export class Session implements Keys, JobClient {
     this.#forward({ kind: 'get', address }, state, done);
   }
 
+  /** Like `get`, but never waits for a job: a strict key gets a plain quorum read, which may miss a write in flight. */
+  getWithoutWaiting<T>(address: Address, state: T, done: ReadDone<T>): void {
+    if (this.#isStrict(address)) new GetOperation(this.#node, address, state, done).start();
+    else this.get(address, state, done);
+  }
+
   /** Reads several keys, with one request per remote replica (`multi-get.ts`). */
   getMany(addresses: readonly Address[], done: ReadDone<number>): void {
     const { keyspaces, replica, routes } = this.#node;

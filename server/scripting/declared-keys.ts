@@ -8,7 +8,7 @@
  */
 
 import type { CommandTable } from '../protocol/catalog/command-table.js';
-import { keyPositions } from '../protocol/catalog/described-command.js';
+import { KEY_LISTINGS, keyPositions } from '../protocol/catalog/described-command.js';
 import { argumentsAt, closingAt, isName, type Span, tokensOf } from './lua-tokens.js';
 import type { Script } from './script-host.js';
 
@@ -20,7 +20,7 @@ const TOKENS_MAX = 2_000;
 /** These give access to `redis` or `KEYS` without naming them. */
 const REFLECTION: readonly string[] = ['_G', 'getfenv', 'setfenv', 'load', 'loadstring'];
 /** These commands use another database, or keys that are not among their arguments. */
-const REACHES_FURTHER: readonly string[] = ['select', 'move', 'copy'];
+const REACHES_FURTHER: readonly string[] = ['select', 'move', 'copy', ...KEY_LISTINGS];
 /** Functions that only read the table passed to them. */
 const TABLE_READERS: readonly string[] = ['ipairs', 'pairs', 'unpack'];
 /** A final argument can expand to several. This many more reveal any further key positions. */

@@ -2,6 +2,7 @@
 
 import type { Failure } from '../../failure.js';
 import type { ReadDependencies } from '../../quorum/dependencies.js';
+import type { ReadDone } from '../../quorum/get.js';
 import { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Session } from '../../routing/session.js';
@@ -69,6 +70,11 @@ export class KeyspaceWalk {
   siblingsStep(db: number, from: ScanPosition, count: number, isWalked = ALL): Promise<WalkStep | Failure> {
     const search = { db, findsSiblings: true };
     return this.#scheduler.run(count * EXAMINED_PER_KEY_MAX, () => this.#step(search, from, count, isWalked));
+  }
+
+  /** Reads a key for a scan. It waits for no job, because a script that has declared the key may await the scan. */
+  read(address: Address, done: ReadDone<undefined>): void {
+    this.session.getWithoutWaiting(address, undefined, done);
   }
 
   async #step(search: Search, from: ScanPosition, count: number, isWalked: IsWalked): Promise<WalkStep | Failure> {
@@ -163,7 +169,7 @@ export class KeyspaceWalk {
   #matches(address: Address, { findsSiblings }: Search): Promise<boolean | Failure> {
     const { keyspaces, world } = this.node;
     return new Promise((resolve) => {
-      this.session.get(address, undefined, (_state, failure, object) => {
+      this.read(address, (_state, failure, object) => {
         const nowMs = world.clock.nowMs();
         if (failure !== undefined) resolve(failure);
         else if (object === undefined || !isVisible(keyspaces, address.key, object, nowMs)) resolve(false);

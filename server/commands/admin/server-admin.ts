@@ -3,6 +3,7 @@ import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { respond } from '../reply.js';
 import { isNodeScopedFor } from '../scan-scope.js';
+import type { Server } from '../server.js';
 
 function time({ job, slot }: Call) {
   const nowMs = job.nowMs();
@@ -19,12 +20,18 @@ function databaseSize({ server, connection, job, slot }: Call) {
       respond(slot, server.node.countLedKeys(job.db));
       return;
     }
-    server.node.countKeys(job.db, (count, missing) => {
-      if (missing > 0) {
-        return refuse(server, slot, `CLUSTERDOWN no reachable node holds ${missing} of the partitions: can't count`);
-      }
-      respond(slot, count);
-    });
+    void countAllKeys(server, job.db).then((count) =>
+      typeof count === 'string' ? refuse(server, slot, count) : respond(slot, count),
+    );
+  });
+}
+
+/** Returns the number of keys in the cluster, or an error message. */
+export function countAllKeys({ node }: Server, db: number): Promise<number | string> {
+  return new Promise((resolve) => {
+    node.countKeys(db, (count, missing) =>
+      resolve(missing === 0 ? count : `CLUSTERDOWN no reachable node holds ${missing} of the partitions: can't count`),
+    );
   });
 }
 

@@ -26,12 +26,12 @@ import type { Server } from '../server.js';
 import { visibleType } from '../visible-sibling.js';
 
 /** Maximum keys per `SCAN` reply, regardless of COUNT. */
-const COUNT_MAX = 1_000;
+export const COUNT_MAX = 1_000;
 /**
  * Default COUNT of the first `SCAN` call (10 in Redis). Later calls default to `COUNT_MAX`: a client that continues
  * probably wants all keys, and every page costs round trips to other nodes.
  */
-const COUNT_FIRST = 100;
+export const COUNT_FIRST = 100;
 /** Keys fetched per scan step of `KEYS`. */
 const KEYS_PER_STEP = 1_000;
 /** Keys written to the `KEYS` reply per event loop tick. */
@@ -85,7 +85,7 @@ function runScan(call: Call, args: readonly Buffer[], scope?: Slot | 'cluster'):
 }
 
 /** Filters keys by type. Reads every key, as Redis does. */
-async function keysOfType(
+export async function keysOfType(
   server: Server,
   job: JobContext,
   keys: readonly string[],
@@ -97,7 +97,7 @@ async function keysOfType(
       (key) =>
         new Promise<boolean>((resolve) => {
           const address = job.addressOf(Buffer.from(key, 'latin1'));
-          job.keys.get(address, undefined, (_state, failure, object) => {
+          server.node.walk.read(address, (_state, failure, object) => {
             failed ??= failure;
             resolve(failure === undefined && visibleType(server, address, object, job.nowMs())?.toUpperCase() === type);
           });
@@ -111,10 +111,10 @@ function writeScan(slot: ReplySlot, next: ScanPosition | undefined, keys: readon
   respond(slot, [String(cursorOf(next)), keys.map(binary)]);
 }
 
-const keys: Handler = (call) => {
-  const { server, slot, connection, args } = call;
+const keys: Handler = ({ server, slot, connection, job, args }) => {
   connection.requests.runExclusive(slot, () => {
-    void matchingKeys(call, args[1].toString('latin1')).then((found) => {
+    const led = isNodeScoped(server, connection) ? new Set(server.node.leadership.led()) : undefined;
+    void matchingKeys(server, job.db, args[1].toString('latin1'), led).then((found) => {
       if (typeof found === 'string') refuse(server, slot, found);
       else if (!refusesWalk(server, slot, found)) void writeManyKeys(server, slot, found.keys);
     });
@@ -131,16 +131,19 @@ async function writeManyKeys({ timers }: Server, slot: ReplySlot, keys: readonly
   slot.complete();
 }
 
-/** Returns all matching keys, a cluster failure, or an error message if the reply would be too large. */
-async function matchingKeys(
-  { server, connection, job }: Call,
+/**
+ * Returns all matching keys, a cluster failure, or an error message if the reply would be too large. `partitions`
+ * defaults to all.
+ */
+export async function matchingKeys(
+  server: Server,
+  db: number,
   pattern: string,
+  partitions?: ReadonlySet<Partition>,
 ): Promise<{ readonly keys: readonly string[] } | Failure | string> {
   const matches = filterOf(pattern);
-  const { walk, leadership } = server.node;
-  const { db } = job;
-  const led = isNodeScoped(server, connection) ? new Set(leadership.led()) : undefined;
-  const isWalked = led && ((partition: Partition) => led.has(partition));
+  const { walk } = server.node;
+  const isWalked = partitions && ((partition: Partition) => partitions.has(partition));
   const found: string[] = [];
   let bytes = 0;
   let position: ScanPosition | undefined = FIRST_POSITION;

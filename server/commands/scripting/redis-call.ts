@@ -6,17 +6,18 @@ import type { ClientConnection } from '../../net/connection/connection.js';
 import { Caller, type JobContext } from '../../net/connection/job-context.js';
 import { ReplySlot } from '../../net/connection/reply-queue.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
-import { repliesSynchronously } from '../../protocol/catalog/described-command.js';
+import { KEY_LISTINGS, repliesSynchronously } from '../../protocol/catalog/described-command.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { InterruptPoint, ScriptHost, Stop } from '../../scripting/script-host.js';
 import type { TimeBudget } from '../../scripting/time-budget.js';
-import type { Handler } from '../command.js';
+import { type Call, finish, type Handler } from '../command.js';
 import { failureText } from '../errors.js';
 import type { RemoteCaller } from '../forwarding/run-requests.js';
 import type { ScriptRecord } from '../forwarding/script-record.js';
 import { homeRefusal } from '../home-check.js';
 import { unconfirmedPatternError } from '../pattern-check.js';
 import type { Server } from '../server.js';
+import { KeyListings } from './key-listings.js';
 
 const WRONG_COUNT = 'ERR Wrong number of args calling Redis command from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
@@ -32,6 +33,8 @@ export interface ScriptRights {
   /** Called with each command's first argument, which is usually its key. */
   readonly uses: ((key: Buffer) => void) | undefined;
   readonly record: ScriptRecord;
+  /** The request that runs the script. */
+  readonly request: readonly Buffer[];
   /** Set if another node has forwarded the script. */
   readonly remote: RemoteCaller | undefined;
 }
@@ -40,6 +43,7 @@ export interface ScriptRights {
 interface Traits {
   readonly run: Handler;
   readonly isAllowed: boolean;
+  readonly listsKeys: boolean;
   readonly writes: boolean;
   readonly publishes: boolean;
   readonly needsMemory: boolean;
@@ -103,8 +107,10 @@ export class ScriptCalls extends Caller implements ScriptHost {
     // Track keys for client-side caching before they are read, since the script may not have declared them.
     if (connection.tracker !== undefined) server.tracking.trackReads(connection, connection.tracker, args);
     if (args[1] !== undefined) this.rights.uses?.(args[1]);
-    const observed = server.events.isOn ? server.events.observe(job, command) : job;
-    traits.run({ server, connection, caller: this, job: observed, args, slot });
+    const observed = server.events.isOn && !traits.listsKeys ? server.events.observe(job, command) : job;
+    const call = { server, connection, caller: this, job: observed, args, slot };
+    if (traits.listsKeys) this.#listKeys(command, call);
+    else traits.run(call);
     const { sent } = slot;
     slot.sent = undefined;
     if (job.keys.isStuck) {
@@ -141,6 +147,13 @@ export class ScriptCalls extends Caller implements ScriptHost {
     return this.budget.hasTimeLeft;
   }
 
+  #listKeys({ fullName }: Command, call: Call): void {
+    const { remote, request } = this.rights;
+    // Only the origin can wait for a listing: a forwarded job shares its batch with others.
+    if (remote !== undefined) remote.giveUp();
+    else finish(call, KeyListings.of(this.server, request).replyTo(fullName, call.args, call.job));
+  }
+
   #newSlot(): ScriptSlot {
     const slot = new ScriptSlot(this.connection.replies.newBuffer());
     SLOTS.set(this.server, slot);
@@ -155,9 +168,11 @@ export class ScriptCalls extends Caller implements ScriptHost {
   #traits(command: Command, args: readonly Buffer[]): Traits {
     const { flags, name } = command.row;
     const container = this.server.commands.find(args[0]);
+    const listsKeys = KEY_LISTINGS.includes(command.fullName);
     const traits = {
       run: command.row.run as Handler,
-      isAllowed: [command, container].some((each) => each && repliesSynchronously(each.row)),
+      listsKeys,
+      isAllowed: listsKeys || [command, container].some((each) => each && repliesSynchronously(each.row)),
       writes: flags.includes('write'),
       publishes: PUBLISHING.includes(name),
       needsMemory: flags.includes('denyoom'),

@@ -46,7 +46,8 @@ export class ScriptExecution {
   execute(within: Keys, end: () => void, uses: ScriptRights['uses']): void {
     const { server, connection } = this.call;
     const { script, keys, args, command, isReadonly, allowsOom } = this.invocation;
-    const rights = { isReadonly, writesAnyway: allowsOom, uses, record: this.record, remote: this.#remote };
+    const { record } = this;
+    const rights = { isReadonly, writesAnyway: allowsOom, uses, record, request: command, remote: this.#remote };
     const job = this.call.job.nested('script', within, this.outbox);
     server.scripting.runner.run({
       script,
