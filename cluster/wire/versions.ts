@@ -12,6 +12,9 @@ export const VERSION_SITES = 14;
 /** Version 15 commits every batch with a record, and enables disk format 11. */
 export const VERSION_MAX = 15;
 
+/** Version 15 also adds the query for the connections of a node. */
+export const VERSION_CLIENT_LIST = 15;
+
 /** The reason for refusing a peer whose highest version is below `VERSION_MIN`. */
 export function unsupportedVersion(version: number): string {
   return `peer protocol ${version} is not supported: upgrade every node to release adab4175 (protocol 11) first`;

@@ -18,7 +18,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'connection',
     'connection',
-    '`CLIENT` applies to the node you are connected to, but [`CLIENT TRACKING`](#client-side-caching) reports changes made through any node',
+    '`CLIENT` applies to the node you are connected to, but [`CLIENT TRACKING`](#client-side-caching) reports changes made through any node, and `CLIENT LIST` [can cover all nodes](#commands-for-one-node)',
   ],
   [
     'server',

@@ -303,6 +303,13 @@ export const OPTION_ROWS = [
     { mutable: true },
   ),
   row(
+    'client-list-scope',
+    oneOf('node', 'cluster'),
+    'node',
+    "Scope of `CLIENT LIST`. `cluster` adds the connections of [all other nodes](commands.md#commands-for-one-node), which BullMQ's `getWorkers()` needs.",
+    { mutable: true },
+  ),
+  row(
     'protocol-version-max',
     integer(1, VERSION_MAX),
     VERSION_MAX,

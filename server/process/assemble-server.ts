@@ -1,7 +1,9 @@
 /** Builds the Redis interface on a cluster node. The process and the simulator share this assembly. */
+
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Clock } from '../../cluster/ports/clock.js';
 import { AccessControl } from '../acl/access-control.js';
+import { serveClientLists } from '../commands/connection/client-list.js';
 import { Dispatcher } from '../commands/dispatch.js';
 import { registerCopiesHandler } from '../commands/dynamo/dynamo-can-stop.js';
 import { registerStatusHandler } from '../commands/dynamo/dynamo-status.js';
@@ -44,6 +46,7 @@ export function prepareServer(parts: ServerParts): (node: ClusterNode) => Assemb
     registerCopiesHandler(server);
     const listener = new ClientListener(parts, clients, limits, new Dispatcher(server, commands));
     receiveJobs(server, listener);
+    serveClientLists(server);
     return { server, listener };
   };
 }

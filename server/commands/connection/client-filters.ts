@@ -95,10 +95,10 @@ const RULES = {
 } as const;
 type Rules = (typeof RULES)[keyof typeof RULES];
 
-/** Returns the clients that match all filters in `args`. */
+/** Returns the clients that match all filters in `args`. `caller` is undefined if it is connected to another node. */
 export function filteredClients(
   server: Server,
-  caller: ClientConnection,
+  caller: ClientConnection | undefined,
   args: readonly Buffer[],
   command: keyof typeof RULES,
 ): ClientConnection[] {
@@ -113,7 +113,8 @@ export function filteredClients(
     let filter: Filter;
     if (bare === 'ID') {
       const ids = idsFrom(args, at + 1, rules);
-      filter = ({ id }) => ids.includes(BigInt(id));
+      // The caller's ids name clients of its own node.
+      filter = ({ id }) => caller !== undefined && ids.includes(BigInt(id));
       at += 1 + ids.length;
     } else {
       const maker = MAKERS.get(bare) ?? AGES.get(option);

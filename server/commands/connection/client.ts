@@ -7,6 +7,7 @@ import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { OK, respond, verbatim } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { filteredClients } from './client-filters.js';
+import { listClients } from './client-list.js';
 import { pauseSubcommands } from './client-pause.js';
 import { trackingSubcommands } from './client-tracking.js';
 
@@ -16,12 +17,6 @@ function id({ connection, slot }: Call) {
 
 function info({ server, connection, slot }: Call) {
   respond(slot, verbatim(`${formatClientInfo(connection, server.clock.monotonicUs())}\n`));
-}
-
-function list({ server, connection, args, slot }: Call) {
-  const listed = filteredClients(server, connection, args, 'LIST');
-  const nowUs = server.clock.monotonicUs();
-  respond(slot, verbatim(listed.map((client) => `${formatClientInfo(client, nowUs)}\n`).join('')));
 }
 
 function kill(call: Call) {
@@ -109,7 +104,12 @@ const PER_CLIENT = 'O(N) where N is the number of clients';
 const subcommands: readonly CommandRow[] = [
   { name: 'id', summary: 'Returns the id of this connection', run: id },
   { name: 'info', summary: 'Describes this connection', run: info },
-  { name: 'list', complexity: PER_CLIENT, summary: 'Describes the connections of this node', run: list },
+  {
+    name: 'list',
+    complexity: PER_CLIENT,
+    summary: 'Describes the connections of this node, or of all (`client-list-scope`)',
+    run: listClients,
+  },
   { name: 'kill', complexity: PER_CLIENT, summary: 'Closes connections of this node', run: kill },
   { name: 'getname', summary: 'Returns the name of this connection', run: getName },
   { name: 'setname', summary: 'Names this connection', run: setName },
