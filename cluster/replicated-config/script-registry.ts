@@ -22,6 +22,8 @@ const COUNT_MAX = 100_000;
 export class ScriptRegistry {
   /** Number of scripts evicted because of the limits. */
   evicted = 0;
+  /** Called after a flush through any node. */
+  onFlush: (() => void) | undefined;
   readonly #peers: { values(): Iterable<Peer> };
   /** In LRU order, most recently used last. */
   readonly #texts = new Map<string, Buffer>();
@@ -95,5 +97,6 @@ export class ScriptRegistry {
   #clear(): void {
     this.#texts.clear();
     this.#bytes = 0;
+    this.onFlush?.();
   }
 }

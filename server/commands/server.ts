@@ -137,6 +137,7 @@ export class Server {
     this.lostPeers = new LostPeers(deps.node, deps.host, deps.log);
     this.saves = new Saves(deps.node, deps.clock);
     this.scripting = new Scripting(deps.timers, deps.host.cpuUs);
+    deps.node.scripts.onFlush = () => this.scripting.engine.reset();
     this.allNodes = new ScatterGather(deps.node, deps.timers, deps.log);
     this.slowLog = new SlowLog(deps.clock, () => this.config.slowlogMaxLen);
     this.insight = new ClusterReports({ ...deps, disk: this.disk }, this.slowLog, this.allNodes);
@@ -155,6 +156,7 @@ export class Server {
       keysMax: () => this.config.trackingTableMaxKeys,
       commitNow: () => deps.node.commitNow(),
     });
+    deps.settings.onChange(() => this.tracking.evictKeys());
   }
 
   /** Stops the server's background work. The injected components must be stopped by their owner. */

@@ -44,6 +44,7 @@ export class FunctionRegistry {
   /** Keyed by buffer identity: library code is replaced, never mutated. */
   readonly #loaded = new WeakMap<Buffer, KnownLibrary | string>();
   readonly #indices = new WeakMap<ConfigState, FunctionIndex>();
+  #flushedUpTo = 0;
 
   constructor(private readonly engine: ScriptEngine) {}
 
@@ -63,6 +64,8 @@ export class FunctionRegistry {
   of(state: ConfigState, onError: (reason: string) => void): FunctionIndex {
     const known = this.#indices.get(state);
     if (known !== undefined) return known;
+    if (state.flushedUpTo > this.#flushedUpTo) this.engine.reset();
+    this.#flushedUpTo = state.flushedUpTo;
     const libraries: KnownLibrary[] = [];
     const versions = [...state.versions.values()].sort((a, b) => a.stamp - b.stamp || (a.node < b.node ? -1 : 1));
     for (const { text: code } of versions) {

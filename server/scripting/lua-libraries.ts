@@ -9,7 +9,7 @@ import struct from './lua/struct.lua.js';
 /**
  * The libraries that Redis adds to Lua 5.1, and its modified `math`. Each is a self-contained chunk, with shared
  * helpers prepended, that returns the library's table. Each chunk receives `cjson.null` (a NULL light userdata, as in
- * Redis) and `MsgpackReader.read`.
+ * Redis), `MsgpackReader.read` and the metatable of decoded JSON arrays.
  */
 export const LUA_LIBRARIES = {
   bit: argumentsOfC + bit,

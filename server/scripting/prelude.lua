@@ -38,15 +38,24 @@ local function real(t)
   return behind[t] or t
 end
 
+local function nextOfReal(t, key)
+  return next(real(t), key)
+end
+
+-- The metatable that marks decoded JSON arrays. Scripts see only its read-only proxy.
+local arrayMeta = { __is_cjson_array = true }
+local arrayMetaProxy = protected(arrayMeta)
+
 local globals = {
   _VERSION = _VERSION,
   assert = assert,
   collectgarbage = collectgarbage,
   error = error,
   gcinfo = gcinfo,
-  ipairs = function(t) return ipairs(real(t)) end,
-  next = function(t, key) return next(real(t), key) end,
-  pairs = function(t) return next, real(t) end,
+  ipairs = function(t) return ipairs(t) end,
+  next = nextOfReal,
+  -- Returning the real table would let the script write to it.
+  pairs = function(t) return behind[t] and nextOfReal or next, t end,
   rawequal = rawequal,
   rawget = function(t, key) return rawget(real(t), key) end,
   select = select,
@@ -75,7 +84,7 @@ end
 
 function globals.setmetatable(t, meta)
   if behind[t] then error('Attempt to modify a readonly table', 0) end
-  return setmetatable(t, meta)
+  return setmetatable(t, meta == arrayMetaProxy and arrayMeta or meta)
 end
 
 -- A script must not be able to catch its own abort with `pcall`.
@@ -240,7 +249,8 @@ globals.os = protected({ clock = host.clock })
 local tables, insert = {}, table.insert
 for name, run in pairs(table) do tables[name] = run end
 function tables.insert(...)
-  local _, position = ...
+  local list, position = ...
+  if behind[list] then error('Attempt to modify a readonly table', 0) end
   if select('#', ...) == 3 then
     -- Inserting moves every index from the position on. A position beyond 32 bits is taken as -2^31.
     position = tonumber(position) or 0
@@ -252,7 +262,7 @@ globals.table = protected(tables)
 -- `cjson.null` is a NULL pointer, which the C library of this interpreter would print as 0.
 debug.setmetatable(host.null, { __tostring = function() return 'userdata: (nil)' end, __metatable = false })
 for name, text in pairs(host.libraries) do
-  globals[name] = protected(loadstring(text, '@' .. name)(host.null, host.readMsgpack))
+  globals[name] = protected(loadstring(text, '@' .. name)(host.null, host.readMsgpack, arrayMeta))
 end
 
 local function missing(_, name)
@@ -279,11 +289,13 @@ function globals.load(read, name)
 end
 
 local metatableOfTexts = protected({ __index = globals.string })
+local metatableOfGlobals = protected({ __index = missing })
 
 function globals.getmetatable(value)
-  if value == environment then return {} end
+  if value == environment then return metatableOfGlobals end
   if type(value) == 'string' then return metatableOfTexts end
-  return getmetatable(value) or nil
+  local meta = getmetatable(value)
+  return meta == arrayMeta and arrayMetaProxy or meta or nil
 end
 
 local function setArguments(keys, arguments)

@@ -1,6 +1,6 @@
 /**
  * Runs Lua scripts and library functions as Redis does. Their only access to the outside is the synchronous
- * `redis.call`. No Lua state carries over between scripts, except a library's local variables, as in Redis.
+ * `redis.call`. As in Redis, only a library's local variables and the settings of `cjson` and `math` outlast a script.
  */
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import { luaBinary } from './lua-binary.js';
@@ -28,6 +28,15 @@ export class ScriptEngine {
   readonly #spare: ScriptMachine[] = [];
   /** The interpreter that most recently started a script or loaded a library. */
   #usedLast: ScriptMachine | undefined;
+  /** The interpreters that were created since the last reset. */
+  #current = new WeakSet<ScriptMachine>();
+
+  /** Discards all Lua state. Paused scripts finish in their interpreters, which are then dropped. */
+  reset(): void {
+    this.#machine = this.#usedLast = undefined;
+    this.#spare.length = 0;
+    this.#current = new WeakSet();
+  }
 
   /** Returns the compile error, or undefined if the script compiles. */
   compileError(script: Script): string | undefined {
@@ -83,7 +92,7 @@ export class ScriptEngine {
   }
 
   #release(machine: ScriptMachine): void {
-    if (machine.memoryBytes > REUSE_BYTES_MAX) return;
+    if (machine.memoryBytes > REUSE_BYTES_MAX || !this.#current.has(machine)) return;
     if (this.#machine === undefined) this.#machine = machine;
     else if (this.#spare.reduce((sum, one) => sum + one.memoryBytes, machine.memoryBytes) <= SPARE_BYTES_MAX) {
       this.#spare.push(machine);
@@ -92,12 +101,18 @@ export class ScriptEngine {
 
   #acquire(): ScriptMachine {
     if ((this.#machine?.memoryBytes ?? 0) > REUSE_BYTES_MAX) this.#machine = undefined;
-    compiledLua ??= new WebAssembly.Module(luaBinary());
-    this.#machine ??= this.#spare.pop() ?? new ScriptMachine(new LuaMachine(compiledLua, MEMORY_BYTES_MAX));
+    this.#machine ??= this.#spare.pop() ?? this.#create();
     // Reload libraries when switching interpreters: their variables may be reset, but must not revert to stale values.
     if (this.#machine !== this.#usedLast) this.#machine.unloadFunctions();
     this.#usedLast = this.#machine;
     return this.#machine;
+  }
+
+  #create(): ScriptMachine {
+    compiledLua ??= new WebAssembly.Module(luaBinary());
+    const machine = new ScriptMachine(new LuaMachine(compiledLua, MEMORY_BYTES_MAX));
+    this.#current.add(machine);
+    return machine;
   }
 }
 

@@ -79,7 +79,7 @@ export class ScriptRunner {
   readonly #mayPause = (): boolean => this.#sliced.size < PAUSED_MAX;
 
   constructor(
-    private readonly engine: ScriptEngine,
+    private readonly engineOf: (script: Script) => ScriptEngine,
     private readonly timers: Timers,
     private readonly cpuUs: () => number,
   ) {}
@@ -94,7 +94,7 @@ export class ScriptRunner {
     const undo = within.savepoint();
     const budget = new TimeBudget(job.clock, this.cpuUs, wasLong ? SLICE_US_MIN : FIRST_SLICE_US, this.#mayPause);
     job.begin();
-    const end = this.engine.run(script, job.keys, job.args, job.host(budget), job.reply);
+    const end = this.engineOf(script).run(script, job.keys, job.args, job.host(budget), job.reply);
     if (end === 'long') this.#runInWorker(job, budget, undo, job.limitMs);
     else if (typeof end === 'object') this.#onPaused({ job, paused: end, budget, undo });
     else this.#finish(job, budget, end);

@@ -2,16 +2,21 @@ import type { Timers } from '../../cluster/ports/timers.js';
 import { FunctionRegistry } from './function-index.js';
 import { KeyPredictor } from './key-predictor.js';
 import { ScriptEngine } from './script-engine.js';
+import type { Script } from './script-host.js';
 import { ScriptRunner } from './script-runner.js';
 
 /** A server's Lua interpreters, and what it has learned about the scripts that it has run. */
 export class Scripting {
+  /** As in Redis, scripts and functions have separate interpreters, and so separate settings. */
   readonly engine = new ScriptEngine();
-  readonly functions = new FunctionRegistry(this.engine);
+  readonly #functionEngine = new ScriptEngine();
+  readonly functions = new FunctionRegistry(this.#functionEngine);
   readonly keyPredictor = new KeyPredictor();
   readonly runner: ScriptRunner;
 
   constructor(timers: Timers, cpuUs: () => number) {
-    this.runner = new ScriptRunner(this.engine, timers, cpuUs);
+    const engineOf = ({ functionName }: Script): ScriptEngine =>
+      functionName === undefined ? this.engine : this.#functionEngine;
+    this.runner = new ScriptRunner(engineOf, timers, cpuUs);
   }
 }

@@ -11,6 +11,8 @@ import { TrackedKeys } from './tracked-keys.js';
 /** Script commands count as reads of their declared keys, which are fetched before the script accesses them. */
 const SCRIPTS: readonly string[] = ['eval', 'evalsha', 'fcall', 'eval_ro', 'evalsha_ro', 'fcall_ro'];
 
+const EVICTED_PER_TICK = 10_000;
+
 interface TrackingParts {
   readonly timers: Timers;
   /** The feed of writes from all nodes. */
@@ -42,6 +44,7 @@ export class TrackedClients implements WriteListener {
   #changes = 0;
   /** The tracker of the client whose command is currently on the call stack. */
   #running: Tracker | undefined;
+  #isEvictionDue = false;
 
   constructor(parts: TrackingParts) {
     this.#parts = parts;
@@ -151,7 +154,25 @@ export class TrackedClients implements WriteListener {
     } else for (const name of names) slot.reads.names.push(name);
     if (tracker.options.isBroadcast) return;
     for (const name of names) this.#keys.add(name, tracker);
-    this.#evictKeys();
+    this.evictKeys();
+  }
+
+  /** Invalidates the oldest keys while the table exceeds its limit. A large excess takes several ticks. */
+  evictKeys(): void {
+    const keysMax = this.#parts.keysMax();
+    if (keysMax === 0 || this.#keys.size <= keysMax || this.#isEvictionDue) return;
+    let left = EVICTED_PER_TICK;
+    for (const name of this.#keys.names()) {
+      const change = ++this.#changes;
+      for (const tracker of this.#keys.take(name)) tracker.changed(name, '', change, false);
+      if (this.#keys.size <= keysMax) return;
+      if (--left === 0) break;
+    }
+    this.#isEvictionDue = true;
+    this.#parts.timers.endOfTick(() => {
+      this.#isEvictionDue = false;
+      this.evictKeys();
+    });
   }
 
   written(name: string, version: number): void {
@@ -200,16 +221,6 @@ export class TrackedClients implements WriteListener {
    */
   #endCallback(client: ClientConnection): () => void {
     return () => this.end(client);
-  }
-
-  /** Invalidates the oldest keys while the table exceeds its limit. */
-  #evictKeys(): void {
-    const keysMax = this.#parts.keysMax();
-    while (keysMax > 0 && this.#keys.size > keysMax) {
-      const name = this.#keys.oldest() ?? '';
-      const change = ++this.#changes;
-      for (const tracker of this.#keys.take(name)) tracker.changed(name, '', change, false);
-    }
   }
 
   /**

@@ -58,9 +58,9 @@ export class TrackedKeys<T extends object> {
     return all;
   }
 
-  /** Returns the key that has been tracked longest. */
-  oldest(): string | undefined {
-    return this.#holders.keys().next().value;
+  /** Iterates over the keys, starting with the one that has been tracked longest. */
+  names(): Iterable<string> {
+    return this.#holders.keys();
   }
 
   clear(): void {

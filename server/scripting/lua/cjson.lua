@@ -1,6 +1,6 @@
 -- `cjson`: JSON encoding and decoding (hot path). The host passes in `cjson.null`, a null light userdata,
 -- because Lua code cannot create one.
-local null = ...
+local null, _, arrayMeta = ...
 local byte, find, format, gsub, match, sub = string.byte, string.find, string.format, string.gsub, string.match, string.sub
 local char, concat, huge, ipairs, next, rawget, select = string.char, table.concat, math.huge, ipairs, next, rawget, select
 
@@ -302,7 +302,7 @@ local function new()
     elseif first == 91 then
       checkDepth(depth + 1, at)
       local array, length = {}, 0
-      if marksArrays then setmetatable(array, { __is_cjson_array = true }) end
+      if marksArrays then setmetatable(array, arrayMeta) end
       at = skip(text, at + 1)
       if byte(text, at) == 93 then return array, at + 1 end
       while true do

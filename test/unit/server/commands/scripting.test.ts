@@ -261,3 +261,37 @@ test.serial('different scripts of the same length are not confused', async (t) =
   const client = await (await serverOf(t)).connect();
   for (const number of [1, 2, 2, 1]) t.is(await run(client, `return ${number}`, '0'), `:${number}\r\n`);
 });
+
+test.serial('scripts and functions have separate settings, which a flush through any node resets', async (t) => {
+  const cluster = await LiveServer.startCluster(2);
+  t.teardown(() => Promise.all(cluster.map((live) => live.stop())));
+  const [client, other] = await Promise.all(cluster.map((live) => live.connect()));
+  const precision = 'return cjson.encode_number_precision(tonumber(ARGV[1]))';
+  const load = `FUNCTION LOAD "#!lua name=a\\nredis.register_function('f', function(_, ARGV) ${precision} end)"`;
+  await client.ask(load);
+  t.is(await client.ask('FCALL f 0 3'), ':3\r\n');
+  t.is(await run(client, precision), ':14\r\n');
+  await run(client, precision, '0', '5');
+  t.is(await run(client, precision), ':5\r\n');
+  await other.ask('SCRIPT FLUSH');
+  t.is(await run(client, precision), ':14\r\n');
+  t.is(await client.ask('FCALL f 0'), ':3\r\n');
+  await other.ask(`FUNCTION FLUSH\r\n${load}`);
+  t.is(await client.ask('FCALL f 0'), ':14\r\n');
+});
+
+test.serial('a script cannot modify shared tables through metatables, iterators or table.insert', async (t) => {
+  const client = await (await serverOf(t)).connect();
+  const arrayMeta =
+    "local json = cjson.new() json.decode_array_with_array_mt(true) local meta = getmetatable(json.decode('[]'))";
+  for (const script of [
+    'getmetatable(_G).note = 1',
+    'select(2, pairs(_G)).note = 1',
+    'select(2, ipairs(cjson)).note = 1',
+    'table.insert(redis, 1)',
+    `${arrayMeta} meta.note = 1`,
+  ])
+    t.regex(await run(client, script), /Attempt to modify a readonly table/, script);
+  t.is(await run(client, `${arrayMeta} return cjson.encode(setmetatable({}, meta))`), bulk('[]'));
+  t.is(await run(client, 'local n = 0 for _ in pairs(os) do n = n + 1 end return n'), ':1\r\n');
+});

@@ -6,14 +6,14 @@ test('a tracked key records each client once, and take removes them', (t) => {
   const [a, b] = [{ id: 'a' }, { id: 'b' }];
   for (const holder of [a, a, b, b]) keys.add('both', holder);
   keys.add('one', b);
-  t.deepEqual([keys.size, keys.items, keys.oldest()], [2, 3, 'both']);
+  t.deepEqual([keys.size, keys.items, [...keys.names()][0]], [2, 3, 'both']);
   t.deepEqual(keys.take('both'), [a, b]);
   t.deepEqual(keys.take('both'), []);
   t.deepEqual([keys.size, keys.items], [1, 1]);
   t.deepEqual(keys.take('one'), [b]);
   keys.add('again', a);
   keys.clear();
-  t.deepEqual([keys.size, keys.items, keys.oldest()], [0, 0, undefined]);
+  t.deepEqual([keys.size, keys.items, [...keys.names()][0]], [0, 0, undefined]);
 });
 
 test('disconnected clients do not accumulate in the tracking table', (t) => {
