@@ -20,6 +20,7 @@ import { failureText } from './errors.js';
 import { homeRefusal } from './home-check.js';
 import { KeyPipeline } from './key-pipeline.js';
 import { unconfirmedPatternError } from './pattern-check.js';
+import { declaresNoWrites } from './scripting/eval-script.js';
 import type { Server } from './server.js';
 import { tryAsTransaction } from './strict-transaction.js';
 
@@ -148,7 +149,7 @@ export class Dispatcher implements RequestHandler {
     }
     const { pause } = this.#server;
     // Commands inside `EXEC` are never paused, so a `CLIENT PAUSE` within a transaction takes effect after it.
-    if (pause.isOn && !job.isNested && pause.appliesTo(connection, mayWrite(connection, command))) {
+    if (pause.isOn && !job.isNested && pause.appliesTo(connection, mayWrite(call, command))) {
       this.#pause(call, command);
     } else {
       this.#proceed(call, command);
@@ -253,7 +254,7 @@ export class Dispatcher implements RequestHandler {
     const { connection } = call;
     const { requests, tracker } = connection;
     const { events, node } = this.#server;
-    if (node.pubSub.isFull && !requests.isExclusive && mayWrite(connection, command)) {
+    if (node.pubSub.isFull && !requests.isExclusive && mayWrite(call, command)) {
       const run = (): void => this.#runWithEvents(call, command);
       requests.runExclusive(call.slot, () => node.pubSub.whenWritable(run));
       return;
@@ -269,13 +270,13 @@ export class Dispatcher implements RequestHandler {
 
   /** Queues a command until `EXEC`. */
   #queue(call: Request, transaction: QueuedRequests, command: RunnableCommand): void {
-    const { connection, args, slot } = call;
+    const { args, slot } = call;
     if (command.row.flags.includes('no_multi')) {
       this.#reject(call, 'ERR Command not allowed inside a transaction', command);
     } else if (command.row.hasValidForm?.(args) === false) {
       this.#reject(call, wrongArity(command.fullName), command);
     } else if (transaction.add(args)) {
-      if (mayWrite(connection, command)) transaction.writes = true;
+      transaction.writes ||= mayWrite(call, command);
       if (takesMemory(call, command)) transaction.mayGrowMemory = true;
       slot.out.simple('QUEUED');
       slot.complete();
@@ -344,18 +345,17 @@ function refusesSubscriber({ connection, job }: Call, { fullName }: Command): bo
   return connection.resp === 2 && !job.isNested && !SUBSCRIBER_COMMANDS.includes(fullName);
 }
 
-/**
- * Commands treated as writes although they lack the flag: scripts may write, and Redis propagates the others to its
- * replicas.
- */
-const ALSO_WRITES = ['eval', 'evalsha', 'fcall', 'publish', 'spublish', 'pfcount'];
+/** Commands treated as writes although they lack the flag, because Redis propagates them to its replicas. */
+const ALSO_WRITES = ['publish', 'spublish', 'pfcount'];
+const WRITING_SCRIPTS = ['eval', 'evalsha', 'fcall'];
 
 function isWrite({ row }: Command): boolean {
   return row.flags.includes('write');
 }
 
-function mayWrite({ transaction }: ClientConnection, command: Command): boolean {
+function mayWrite({ server, connection: { transaction }, args }: Call, command: Command): boolean {
   const { fullName } = command;
+  if (WRITING_SCRIPTS.includes(fullName)) return !declaresNoWrites(server, command, args);
   return isWrite(command) || ALSO_WRITES.includes(fullName) || (transaction?.writes === true && fullName === 'exec');
 }
 

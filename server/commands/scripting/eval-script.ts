@@ -47,6 +47,14 @@ export function knownScriptOf(server: Server, { fullName }: Command, args: reado
   return typeof heading === 'object' ? heading.script : undefined;
 }
 
+/** Whether a request calls a script or function that declares `no-writes`. False if this node does not know it. */
+export function declaresNoWrites(server: Server, { fullName }: Command, args: readonly Buffer[]): boolean {
+  if (fullName === 'fcall') return functionOf(server, args[1])?.flags.includes('no-writes') === true;
+  const text = fullName === 'evalsha' ? server.node.scripts.get(binaryText(args[1]).toLowerCase()) : args[1];
+  const heading = text && parseScriptShebang({ sha: '', text });
+  return typeof heading === 'object' && heading.flags?.includes('no-writes') === true;
+}
+
 function evalShaHandler(isReadonly: boolean): Handler {
   return (call) => {
     const { server, connection, slot, args } = call;

@@ -194,3 +194,16 @@ test('CLIENT PAUSE in a transaction takes effect after the transaction', async (
   await admin.ask('CLIENT UNPAUSE');
   t.is(await reply, '+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n');
 });
+
+test('CLIENT PAUSE WRITE does not hold scripts and functions that declare no-writes', async (t) => {
+  const live = await LiveServer.start();
+  t.teardown(() => live.stop());
+  const client = await live.connect();
+  const script = '"#!lua flags=no-writes\\nreturn 1"';
+  const registered = "function_name='f', callback=function() return 1 end, flags={'no-writes'}";
+  await client.ask(`FUNCTION LOAD "#!lua name=a\\nredis.register_function{${registered}}"`);
+  const sha = (await client.ask(`SCRIPT LOAD ${script}`)).split('\r\n')[1];
+  await client.ask('CLIENT PAUSE 600000 WRITE');
+  for (const call of [`EVAL ${script} 0`, `EVALSHA ${sha} 0`, 'FCALL f 0'])
+    t.is(await client.ask(`${call}\r\nMULTI\r\n${call}\r\nEXEC`), ':1\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n');
+});
