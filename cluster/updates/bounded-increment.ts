@@ -5,6 +5,7 @@
 
 import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { type Decimal, decimalText, isInt64, parseDecimal, unitsAt } from '../versioning/decimal.js';
+import type { Sibling } from '../versioning/object.js';
 import { applyIncrement } from './increment.js';
 import { type Operation, type OperationUpdate, operate } from './operation.js';
 import { refused, type UpdateOutcome, unchanged } from './update-kind.js';
@@ -54,6 +55,11 @@ function readNumber(reader: FieldReader): Decimal {
   return number;
 }
 
+function isInfinite(live: Sibling | undefined): boolean {
+  return live !== undefined && live.kind === undefined && parseDecimal(live.value) === 'infinite';
+}
+
+const INFINITE = 'value cannot be Infinity';
 const SCALE = 17;
 const sum = (one: Decimal, other: Decimal): Decimal => ({
   units: unitsAt(one, SCALE) + unitsAt(other, SCALE),
@@ -73,7 +79,7 @@ export const BOUNDED_INCREMENT: Operation = {
     const zero: Decimal = { units: 0n, scale: 0 };
     // Adding zero reads the current value and checks that it is numeric.
     const before = applyIncrement(state, { by: zero, isFloat }, env);
-    if (before.refusal !== undefined) return before;
+    if (before.refusal !== undefined) return isFloat && isInfinite(state.live[0]) ? refused(INFINITE) : before;
     const oldValue = parseDecimal(before.previous ?? Buffer.alloc(0));
     if (oldValue === undefined || oldValue === 'infinite') throw new Error('counter value is not a finite number');
     const wanted = sum(oldValue, by);

@@ -50,4 +50,11 @@ export class Space {
     const entry = this.#cache.find(address);
     return entry === undefined ? 0 : this.#cache.usage.frequency(entry.usage);
   }
+
+  /** Sets the key's LFU counter. Does nothing if the key is not cached, or outside LFU mode. */
+  setFrequency(address: Address, count: number): void {
+    const { usage } = this.#cache;
+    const entry = usage.isLfu ? this.#cache.find(address) : undefined;
+    if (entry !== undefined) entry.usage = usage.withFrequency(count);
+  }
 }

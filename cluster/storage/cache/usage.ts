@@ -49,6 +49,11 @@ export class Usage {
     return this.#count(usage);
   }
 
+  /** Returns the usage value for an LFU counter. */
+  withFrequency(count: number): number {
+    return this.#packed(count);
+  }
+
   #idleTicks(usage: number): number {
     return (this.#ticks - usage + TICKS) % TICKS;
   }

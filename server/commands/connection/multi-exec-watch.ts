@@ -81,8 +81,9 @@ const exec: Handler = (call) => {
   const { keys } = watched;
   const execReplies = connection.replies.newBuffer();
   execReplies.resp = slot.resp;
-  // An earlier `WATCH` may still be in flight.
-  const isShort = watched.isComplete && areShort(server, requests, keys.length);
+  // An earlier `WATCH` may still be in flight. A subscriber gets the reply before the messages that it publishes.
+  const isShort =
+    watched.isComplete && connection.subscriptions === undefined && areShort(server, requests, keys.length);
   const begin = (): void => {
     runTransaction(call, execReplies, { requests, watched: keys }, (outcome) => {
       show();
@@ -170,7 +171,10 @@ function runTransaction(
       }
       const caller = new Caller(job.nested('transaction', keys, outbox));
       connection.execution = { caller, commandCount: requests.length, replies: execReplies };
+      const logged = server.slowLog.addedCount;
       runAll(call, caller, execReplies, requests, () => {
+        // As in Redis, slow commands are logged in place of their `EXEC`.
+        if (server.slowLog.addedCount > logged) call.slot.skipsSlowLog = true;
         connection.execution = undefined;
         selected = caller.job.selected;
         end();

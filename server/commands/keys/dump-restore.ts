@@ -17,7 +17,7 @@ import type { Call, CommandRow, Handler } from '../command.js';
 import { asCommandError, CommandError, fail, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { DELETE, putString, readRow, update } from '../key-access.js';
 import { type Program, runAtomically, runDirectly, type Steps } from '../program.js';
-import { OK, type Reply } from '../reply.js';
+import { OK, type Reply, writeReply } from '../reply.js';
 import type { Server } from '../server.js';
 import { EMPTY_CONTEXT, setIfAbsent } from '../strings/put-string.js';
 import { hasVisibleValue, keepsSiblings } from '../visible-sibling.js';
@@ -71,14 +71,16 @@ const dump: Handler = (call) => {
 interface RestoreOptions {
   readonly replaces: boolean;
   readonly isAbsolute: boolean;
+  readonly frequency: number | undefined;
   /** Older concurrent values, newest first. */
   readonly siblings: readonly BackupSibling[];
 }
 
-/** `IDLETIME` and `FREQ` are validated but ignored. */
+/** `IDLETIME` is validated but ignored. */
 function parseOptions(args: readonly Buffer[]): RestoreOptions {
   let replaces = false;
   let isAbsolute = false;
+  let frequency: number | undefined;
   const siblings: BackupSibling[] = [];
   let given: 'IDLETIME' | 'FREQ' | undefined;
   for (let i = FIRST_OPTION; i < args.length; i++) {
@@ -97,12 +99,13 @@ function parseOptions(args: readonly Buffer[]): RestoreOptions {
       const value = integerOf(args[++i]);
       if (word === 'IDLETIME' && value < 0n) fail('ERR Invalid IDLETIME value, must be >= 0');
       if (word === 'FREQ' && (value < 0n || value > FREQ_MAX)) fail('ERR Invalid FREQ value, must be >= 0 and <= 255');
+      if (word === 'FREQ') frequency = Number(value);
       given = word;
     } else {
       fail(SYNTAX_ERROR);
     }
   }
-  return { replaces, isAbsolute, siblings };
+  return { replaces, isAbsolute, frequency, siblings };
 }
 
 const restore: Handler = (call) => {
@@ -120,13 +123,13 @@ const restore: Handler = (call) => {
   }
   if (args[3].length > SYNC_PARSE_BYTES_MAX && args[3][0] !== WRITTEN_TYPES.string) {
     return runAtomically(call, [address], function* (tx) {
-      return yield* restoreKey(server, tx, address, yield* parse(), replaces);
+      return yield* restoreKey(server, tx, address, yield* parse(), options);
     });
   }
   const given = runToCompletion(parse());
   // Charge the parse to the time slice: it is slower than most commands, and thousands of payloads may be pipelined.
   connection.context.scheduler.recordReply(server.clock.monotonicUs());
-  const program: Program = (keys) => restoreKey(server, keys, address, given, replaces);
+  const program: Program = (keys) => restoreKey(server, keys, address, given, options);
   // A string is restored with a single write, so it needs no transaction.
   if (given instanceof CommandError || given.value.type === 'string') runDirectly(call, program);
   // Read the key first: if it is missing, a large collection's elements can be written directly to their own rows.
@@ -181,6 +184,22 @@ function* parseRestore({ server, job, args }: Call, { isAbsolute }: RestoreOptio
 }
 
 function* restoreKey(
+  server: Server,
+  keys: Keys,
+  address: Address,
+  given: Restorable | CommandError,
+  { replaces, frequency }: RestoreOptions,
+): Steps<Reply> {
+  const reply = yield* writeRestored(server, keys, address, given, replaces);
+  if (frequency === undefined) return reply;
+  // A new key enters the cache with the commit, which precedes the reply.
+  return (out) => {
+    server.node.replica.space.setFrequency(address, frequency);
+    writeReply(out, reply);
+  };
+}
+
+function* writeRestored(
   server: Server,
   keys: Keys,
   address: Address,

@@ -83,7 +83,10 @@ export function runScript(call: Call, count: number, { script, flags, isReadonly
     if (outer === undefined) send = outboxSender(server, connection);
     job.keys.transact(wanted, run, done, mayNeedMore, forwarded);
   };
-  if (mayNeedMore && !job.isNested) requests.runAsScript(slot, start);
+  if (job.isNested) start();
+  // A subscriber gets the reply before the messages that it publishes.
+  else if (connection.subscriptions !== undefined) requests.runExclusive(slot, start);
+  else if (mayNeedMore) requests.runAsScript(slot, start);
   else start();
 }
 

@@ -3,8 +3,11 @@
 import { type MemberSet, SET } from '../../datatypes/member-set.js';
 import { eachOf } from '../../datatypes/work.js';
 import type { CommandRow } from '../command.js';
-import { elementScan } from '../element-scan.js';
+import { elementScan, isPacked } from '../element-scan.js';
 import { onKey } from '../on-key.js';
+
+/** The default `set-max-listpack-entries` of Redis. */
+const PACKED_MEMBERS_MAX = 128;
 
 export const setCommands: readonly CommandRow[] = [
   onKey(SET, {
@@ -76,7 +79,7 @@ export const setCommands: readonly CommandRow[] = [
       'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
     summary: 'Iterate over the members of a set. A scan can continue at any node',
     ...elementScan<MemberSet>(
-      (set) => set.isOrdered,
+      (set) => isPacked(set, PACKED_MEMBERS_MAX) || set.isOrdered,
       () => [],
     ),
   }),

@@ -20,8 +20,8 @@ import { listpackElements } from './packed.js';
 import { MalformedData } from './rdb-reader.js';
 
 /** `stream-node-max-entries` and `stream-node-max-bytes` of Redis. */
-const NODE_ENTRIES_MAX = 100;
-const NODE_BYTES_MAX = 4096;
+export const NODE_ENTRIES_MAX = 100;
+export const NODE_BYTES_MAX = 4096;
 const DELETED = 1n;
 const SAME_FIELDS = 2n;
 

@@ -57,13 +57,14 @@ export class CommandTimings {
     us: number,
     client: { readonly address: string; readonly name: string },
     replyBytes: number,
+    skipsSlowLog = false,
   ): void {
     command.totalUs += us;
     if (this.#isTracking) (command.recording ?? this.#createRecording(command)).record(us);
     if (this.listener !== undefined) this.listener(command, args, us, replyBytes);
     if (us < this.#detailThresholdUs) return;
     this.slotStats?.record(command, args, us, replyBytes);
-    if (us >= this.#slowThresholdUs) this.#recordSlow(command, args, us, client);
+    if (us >= this.#slowThresholdUs && !skipsSlowLog) this.#recordSlow(command, args, us, client);
   }
 
   #createRecording(command: Command): Recording {
@@ -79,7 +80,7 @@ export class CommandTimings {
     { address, name }: { readonly address: string; readonly name: string },
   ): void {
     // Cluster reports have `skip_slowlog` because they wait for all nodes, and an open console would flood the log.
-    // `EXEC` has the flag in Redis, but is logged here because it can itself be slow.
+    // `EXEC` has the flag in Redis, but is logged here if the time went to locks or replicas instead of its commands.
     if (command.row.flags.includes('skip_slowlog') && command.fullName !== 'exec') return;
     this.spikes.record(command.row.flags.includes('fast') ? 'fast-command' : 'command', us);
     if (us < this.#logThresholdUs) return;

@@ -41,6 +41,11 @@ export class SlowLog {
     return this.#entries.length - this.#first;
   }
 
+  /** The number of entries ever added. */
+  get addedCount(): number {
+    return this.#nextId;
+  }
+
   /** Up to `count` entries, the newest first. */
   newest(count: number): readonly SlowEntry[] {
     this.#store();

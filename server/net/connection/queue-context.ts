@@ -26,6 +26,7 @@ export interface QueueContext {
       us: number,
       client: { readonly address: string; readonly name: string },
       replyBytes: number,
+      skipsSlowLog: boolean,
     ): void;
   };
 }

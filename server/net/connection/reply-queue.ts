@@ -57,6 +57,7 @@ export class ReplySlot {
   command: Command | undefined = undefined;
   /** The request, kept until the reply is complete, for the slow log. */
   args: readonly Buffer[] = NO_ARGUMENTS;
+  skipsSlowLog = false;
   /** Size of the values that the reply was computed from, if much larger than the reply. */
   readBytes = 0;
 
@@ -130,6 +131,7 @@ export class ReplySlot {
     this.next = undefined;
     this.isComplete = false;
     this.delaysFlush = false;
+    this.skipsSlowLog = false;
     this.isMuted = isMuted;
     this.resp = resp;
     this.bytesInBefore = bytesInBefore;
@@ -333,7 +335,7 @@ export class ReplyQueue {
     scheduler.recordReply(nowUs);
     this.#client.lastReplyUs = nowUs;
     const replyBytes = this.#head === slot ? this.out.length - this.#replyEnd : slot.bufferedBytes;
-    timings.observe(command, slot.args, nowUs - slot.startedUs, this.#client, replyBytes);
+    timings.observe(command, slot.args, nowUs - slot.startedUs, this.#client, replyBytes, slot.skipsSlowLog);
   }
 
   /** Schedules `flush` for the end of the tick. */

@@ -17,7 +17,8 @@ const COLLECTIONS: readonly (readonly [
 ])[] = [
   ['integers', 'SADD', 512, String, true],
   ['many integers', 'SADD', 513, String, false],
-  ['words', 'SADD', 20, (number) => `m${number}`, false],
+  ['words', 'SADD', 128, (number) => `m${number}`, true],
+  ['many words', 'SADD', 129, (number) => `m${number}`, false],
   ['long members', 'SADD', 100, (number) => String(number).padStart(65, 'm'), false],
   ['short fields', 'HSET', 512, (number) => `${number} v`, true],
   ['many fields', 'HSET', 513, (number) => `${number} v`, false],
