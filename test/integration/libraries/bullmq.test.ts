@@ -193,3 +193,16 @@ longTest('BullMQ: every job completes when a node without workers is killed', as
   );
   t.like(await queue.getJobCounts(), { waiting: 0, active: 0, delayed: 0, completed: ROUNDS, failed: 0 });
 });
+
+test.serial('BullMQ: getWorkers() finds the workers of all nodes with client-list-scope cluster', async (t) => {
+  const queue = openQueue(t, 'staffed', 0);
+  const admin = new Redis({ port: cluster.node(0).port });
+  t.teardown(async () => {
+    await admin.config('SET', 'client-list-scope', 'node');
+    admin.disconnect();
+  });
+  await admin.config('SET', 'client-list-scope', 'cluster');
+  for (const index of [0, 1, 2]) work(t, 'staffed', index, () => Promise.resolve());
+  await waitUntil('all workers are listed', READY_MS, async () => (await queue.getWorkers()).length === 3 || 'not yet');
+  t.pass();
+});
