@@ -9,6 +9,8 @@ export const SMALL_ELEMENTS_MAX = 512;
 export const LOADED_IDLE_MS = 60_000;
 /** Idle collections are unloaded until this fraction of the budget is left in use, which makes room for busy ones. */
 export const IDLE_SHARE_MAX = 0.75;
+/** A list or stream keeps what was appended up to this fraction of the budget. Its ends are quick to load again. */
+export const QUEUE_SHARE_MAX = 1 / 8;
 /** An upper estimate of a loaded element's memory, without its name and value. */
 export const LOADED_ELEMENT_BYTES = 200;
 /** Collections smaller than this are cheap to reload, so they may be unloaded even if recently used. */

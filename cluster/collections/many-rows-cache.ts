@@ -7,7 +7,7 @@
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
 import { mayHaveRows } from './key-state.js';
-import { CHEAP_ELEMENTS_MAX, IDLE_SHARE_MAX, LOADED_IDLE_MS, RELOADED } from './limits.js';
+import { CHEAP_ELEMENTS_MAX, IDLE_SHARE_MAX, LOADED_IDLE_MS, QUEUE_SHARE_MAX, RELOADED } from './limits.js';
 import type { CollectionOptions, ManyRows } from './many-rows.js';
 
 export class ManyRowsCache {
@@ -52,8 +52,9 @@ export class ManyRowsCache {
   }
 
   /** HOT PATH. Whether the collection has accumulated so much more than its commands need that it should be loaded afresh. */
-  isOversized({ chargedBytes, neededBytes }: ManyRows, factor = 1): boolean {
-    return chargedBytes > factor * Math.max(this.collectionBytesMax, 2 * neededBytes);
+  isOversized({ chargedBytes, neededBytes, runs }: ManyRows, factor = 1): boolean {
+    const unneededMax = runs === undefined ? this.collectionBytesMax : this.#budget * QUEUE_SHARE_MAX;
+    return chargedBytes > factor * Math.max(unneededMax, 2 * neededBytes);
   }
 
   /** HOT PATH. Adds a collection, or updates its accounted size if it is already cached. */

@@ -17,8 +17,8 @@ const FREED_SHARE_MIN = 0.5;
 const FALLING_SHARE = 0.05;
 const BUFFERS_POLL_MS = 100;
 const PILED_BYTES_MIN = 24 * 1024 * 1024;
-/** A fifth more than the formula of `server/docs/sizing.md`. */
-const SIZING = { factor: 1.2 * 1.725, baseBytes: 1.2 * 200 * 1024 * 1024 };
+/** The formula of `server/docs/sizing.md`. */
+const SIZING = { factor: 1.725, baseBytes: 200 * 1024 * 1024 };
 
 /**
  * `heldBytes` returns the memory used by records and loaded collections. Calls `collect` once when that has dropped

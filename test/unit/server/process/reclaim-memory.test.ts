@@ -57,5 +57,5 @@ test('dead buffers are collected only if they pile up in a process that exceeds 
     for (let left = 50; left > 0; left--, bufferMib++) poll();
     return count;
   };
-  t.deepEqual([collectionsOf(380, 30), collectionsOf(360, 30), collectionsOf(380, 200)], [2, 0, 0]);
+  t.deepEqual([collectionsOf(320, 30), collectionsOf(300, 30), collectionsOf(320, 200)], [2, 0, 0]);
 });
