@@ -37,7 +37,7 @@ ${CONNECTION_USAGE}`;
 export const IMPORT_USAGE: string = `Usage: cartwheel import FILE [--check] [--replace] [--damaged] [--skip-modules] [--port P] [--host H] [--user U] [--pass W] [--tls …]
 Writes a backup, or an RDB file of Redis (up to 8.8) or Valkey (up to 9.1), into a running cluster. Also called cartwheel restore.
 Exits with 0 only if the cluster then has every key as the file has it. Run it again to resume an interrupted import.
-  --check    only reads the file and counts its keys; exit code 1 if it is damaged
+  --check    only reads the file, counts its keys and names what an import would leave behind; exit code 1 only if it is damaged
   --replace  overwrites existing keys and function libraries; without it they stay, and those that differ are named
   --damaged  imports the readable part of a damaged file, whose values may be wrong; without it such a file changes nothing
   --skip-modules  exits with 0 although search indexes, module values or other data of modules are left behind

@@ -55,10 +55,14 @@ export async function runImport(argv: readonly string[]): Promise<number> {
 }
 
 /** Reads the whole file, and rejects if it is damaged. With `--check` it prints what the file holds. */
-async function check({ file, checksOnly }: FileOptions): Promise<void> {
+async function check({ file, checksOnly, listsAll }: FileOptions): Promise<void> {
   const parser = new FileParser(true);
   const counts = { keys: 0, libraries: 0 };
-  const count = ({ kind }: FileEntry): void => void counts[kind === 'library' ? 'libraries' : 'keys']++;
+  const report = new KeyReport(warn, listsAll);
+  const count = (entry: FileEntry): void => {
+    counts[entry.kind === 'library' ? 'libraries' : 'keys']++;
+    if (checksOnly && entry.kind === 'module') report.add(entry.db, entry.name, `its type is ${entry.typeName}`);
+  };
   try {
     await readEntries(file, parser, count, () => 'checked');
   } catch (error) {
@@ -67,6 +71,7 @@ async function check({ file, checksOnly }: FileOptions): Promise<void> {
     throw new Error(`${file}: ${error.message}. Nothing was written${hint}`);
   }
   if (!checksOnly) return;
+  report.end();
   warnAbout(file, parser);
   print('function libraries', counts.libraries);
   print('keys', counts.keys + parser.counted);

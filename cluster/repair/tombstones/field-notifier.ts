@@ -15,7 +15,7 @@ import { siblingExpiryMs, siblingKind } from '../../versioning/codec.js';
 import { collectionTypeOf, decodeCollection } from '../../versioning/collection.js';
 import { hasKind, siblingsOffset, storedValue } from '../../versioning/encoded.js';
 import { foldedObject, visibleSibling } from '../../versioning/folded.js';
-import { COLLECTION } from '../../versioning/kinds.js';
+import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import { FIELD_POLL_MS, WATCHED_FIELDS_MAX } from './limits.js';
 
 /** `fields` are binary strings. `isEmptied` is true if they were the last ones. */
@@ -53,6 +53,8 @@ export class FieldNotifier {
   /** The expired rows of large hashes. They are reported during a write, when the replica must not be read. */
   readonly #rows: { readonly row: Address; readonly expiryMs: number }[] = [];
   #watchedCount = 0;
+  /** The hashes that were forgotten since `#checks` was built. It keeps their names until their deadlines. */
+  #forgottenCount = 0;
 
   constructor(private readonly node: QuorumDependencies) {}
 
@@ -98,6 +100,7 @@ export class FieldNotifier {
   #announce(): void {
     const { replica, world } = this.node;
     const nowMs = world.clock.nowMs();
+    if (this.#forgottenCount > this.#hashes.size) this.#rebuildChecks();
     for (const name of this.#checks.popDue(nowMs)) {
       const hash = this.#hashes.get(name);
       if (hash === undefined) continue;
@@ -118,9 +121,21 @@ export class FieldNotifier {
     }
   }
 
+  #rebuildChecks(): void {
+    this.#checks = new ElementExpiries();
+    for (const [name, { deadlines }] of this.#hashes) this.#checks.add([{ name, expiryMs: deadlines[0].expiryMs }]);
+    this.#forgottenCount = 0;
+  }
+
   /** A deleted hash keeps hidden rows until all its fields have been announced. */
   #hasNoRows(owner: Address): boolean {
-    const { elements } = this.node.replica;
+    const { replica, world } = this.node;
+    const { elements } = replica;
+    const record = replica.peek(owner);
+    const object = record ? foldedObject(record, world.clock.nowMs()) : undefined;
+    const at = object === undefined ? -1 : visibleSibling(object, world.clock.nowMs(), true);
+    // A client has created the key again, and its new value has no rows.
+    if (object !== undefined && at >= 0 && siblingKind(object, at) !== LARGE) return false;
     return elements.knownSummary(owner)?.count === 0 && !elements.hasHidden(owner);
   }
 
@@ -136,6 +151,7 @@ export class FieldNotifier {
   #forget({ address, deadlines }: SmallHash): void {
     this.#watchedCount -= deadlines.length;
     this.#hashes.delete(address.name);
+    this.#forgottenCount++;
   }
 
   #expiredOf(address: Address): Expired {

@@ -102,3 +102,30 @@ test('expired hash fields are announced once, and a hash of any size is deleted 
   t.deepEqual(received.sort(), expected.sort());
   t.is(await client.exists('partly', 'mostly', 'renewed'), 3);
 });
+
+test('no del is announced for a large hash that was created again before its expired fields were swept', async (t) => {
+  const live = await LiveServer.start({ notifyKeyspaceEvents: 'EThg' });
+  const [client, subscriber] = [new Redis({ port: live.port }), new Redis({ port: live.port })];
+  t.teardown(() => {
+    for (const each of [client, subscriber]) each.disconnect();
+    return live.stop();
+  });
+  let [expired, last] = [0, ''];
+  subscriber.on('message', (channel: string, message: string) => {
+    if (channel.endsWith('hexpired')) expired += message.split(',').length;
+    else last = channel.split(':')[1];
+  });
+  await subscriber.subscribe('__subkeyevent@0__:hexpired', '__keyevent@0__:del', '__keyevent@0__:hset');
+  const fields = Array.from({ length: 600 }, (_, at) => `f${at}`);
+  await client.hset('large', ...fields.flatMap((field) => [field, 1]));
+  await client.call('HPEXPIRE', 'large', 500, 'FIELDS', fields.length, ...fields);
+  await waitUntil(
+    'the fields have expired',
+    DEADLINE_MS,
+    async () => (await client.hget('large', 'f0')) === null || 'no',
+  );
+  await client.hset('large', 'new', 1);
+  await waitUntil('all fields are announced', DEADLINE_MS, async () => expired >= fields.length || `${expired}`);
+  await subscriber.ping();
+  t.is(last, 'hset');
+});
