@@ -333,6 +333,10 @@ export class LargeCollections<P extends Preloading = Preloading> {
       const hasSample = await loader.loadSample(summary.count);
       if (hasSample !== false) return hasSample === true ? rows : hasSample;
     }
+    const miscounted = isPartial && rows.runs === undefined ? (loader.miscountedRows ?? []) : [];
+    const unread =
+      miscounted.length === 0 ? undefined : await rows.source.load(miscounted.map((name) => address.element(name)));
+    if (unread !== undefined) return unread;
     if (isPartial && rows.runs === undefined && this.#policy.beginByName(rows, summary.count))
       return this.#extended(key, rows, needs);
     const ends = needs.some(({ kind }) => kind === 'all') ? undefined : loader.loadEnds();

@@ -64,13 +64,28 @@ export class RowLoader {
     this.#reader.add(rows);
   }
 
-  /** Starts loading by name, with all `count` elements unloaded. Returns false if the collection must be loaded completely. */
+  /**
+   * The rows that the replica may count wrongly, because a staged row is a sibling of a visible element. Undefined if
+   * they are not known.
+   */
+  get miscountedRows(): readonly string[] | undefined {
+    const { header, source } = this.rows;
+    if (!hasStagedRows(source.clock(), header)) return [];
+    const extent = source.isLocal ? source.extent(this.options.flushedUpTo) : undefined;
+    return extent && (extent.irregular ?? []);
+  }
+
+  /**
+   * Starts loading by name, with all `count` elements unloaded. `miscountedRows` must be in memory. Returns false if the
+   * collection must be loaded completely.
+   */
   beginByName(count: number): boolean {
-    const { header, runs, source } = this.rows;
-    if (runs !== undefined || this.#needsFullLoad(count) || hasStagedRows(source.clock(), header)) return false;
+    const { address, runs, source } = this.rows;
+    const first = runs !== undefined || this.#needsFullLoad(count) ? undefined : this.miscountedRows;
+    if (first === undefined || first.some((name) => source.peek(address.element(name)) === undefined)) return false;
     this.#named = new Set();
     this.unloadedCount = count;
-    this.loadNamed([]);
+    this.loadNamed(first);
     return true;
   }
 
@@ -155,10 +170,7 @@ export class RowLoader {
   }
 }
 
-/**
- * Whether any staged rows are still waiting for their header. They may be siblings of visible elements, which makes the
- * count unreliable.
- */
+/** Whether any staged rows are waiting for their header. After an interrupted conversion, it never comes. */
 function hasStagedRows(clock: VersionVector, { hidden }: LargeHeader): boolean {
   for (const [actor, counter] of clock) if (awaitsHeader(hidden, { actor, counter })) return true;
   return false;

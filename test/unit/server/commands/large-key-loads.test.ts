@@ -1,6 +1,12 @@
 /** Counts the rows that commands read of large collections that are not loaded, or that compete for memory. */
+
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
+import type { ActorId } from '../../../../cluster/versioning/actor.js';
+import { actorBytes } from '../../../../cluster/versioning/actor.js';
+import { encodeReplacing } from '../../../../cluster/versioning/encoded.js';
+import { COUNTERS_PER_MS } from '../../../../cluster/versioning/hybrid-clock.js';
+import { stagingActor } from '../../../../cluster/versioning/staged-rows.js';
 import { LiveServer } from './live-server.js';
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
@@ -23,7 +29,7 @@ async function start(t: ExecutionContext, loadedBytesMin: number) {
     counted.rows += rows.length;
     return rows;
   };
-  return { client, counted };
+  return { client, counted, node: live.server.node };
 }
 
 test('a script can scan a hash that exceeds the cache in more steps than it may be rerun', async (t) => {
@@ -64,4 +70,29 @@ test('LINDEX in the middle of a list of long pushes passes each row once', async
     t.is(Number(await client.lindex('l', index)), index);
     t.true(counted.rows < 2_000, `${counted.rows} of about 2,000 rows`);
   }
+});
+
+test('a hash with the rows of an interrupted conversion is counted exactly, without being loaded', async (t) => {
+  const { client, counted, node } = await start(t, 100_000);
+  for (const part of numbers(4))
+    await client.hset(
+      'h',
+      numbers(500).flatMap((at) => [500 * part + at, 'v'.repeat(100)]),
+    );
+  const keys = node.openSession();
+  const owner = keys.addressOf(keys.storedDatabase(0), Buffer.from('h'));
+  const actor = actorBytes(stagingActor('1'.repeat(16) as ActorId, new Map()));
+  const staged = encodeReplacing(undefined, actor, (Date.now() + 1) * COUNTERS_PER_MS, {
+    tombstone: false,
+    expiryMs: 0,
+    value: Buffer.from('staged'),
+  });
+  for (const name of ['7', '8', 'new'])
+    node.replica.merge(owner.element(name), staged, 0, { stored: () => undefined });
+  counted.rows = 0;
+  t.deepEqual(await client.hmget('h', '7', 'new'), ['v'.repeat(100), null]);
+  t.is(await client.hlen('h'), 2_000);
+  t.is(await client.hdel('h', '8', 'new'), 1);
+  t.is(await client.hlen('h'), 1_999);
+  t.is(counted.rows, 0);
 });
