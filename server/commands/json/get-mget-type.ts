@@ -106,17 +106,8 @@ const memory = jsonFunction((call) => {
 });
 
 const PATH = 'path:string?';
-const {
-  keys: _keys,
-  arguments: _arguments,
-  ...DEBUG
-} = described({
-  name: 'json.debug',
-  arity: -2,
-  access: 'reads',
-  syntax: '',
-  summary: 'A container for commands that inspect a JSON document',
-});
+/** As in Redis, a container and its help need no permission to read. */
+const CONTAINER = { flags: [], categories: ['@json'], since: '8.0.0', group: 'json' } as const;
 
 export const jsonReadCommands: readonly CommandRow[] = [
   jsonCommand(
@@ -164,10 +155,13 @@ export const jsonReadCommands: readonly CommandRow[] = [
     (call) => (call.isMissing ? undefined : call.readEach(call.pathAt(2), (value) => respOf(value, call.budget), {})),
   ),
   {
-    ...DEBUG,
+    ...CONTAINER,
+    name: 'json.debug',
+    arity: -2,
+    summary: 'A container for commands that inspect a JSON document',
     onKey: memory,
     subcommands: [
-      { ...DEBUG, ...HELP_ROW, arity: 2 },
+      { ...CONTAINER, ...HELP_ROW, arity: 2 },
       {
         ...described({
           name: 'memory',

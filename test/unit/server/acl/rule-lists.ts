@@ -13,7 +13,7 @@ const sign = fc.constantFrom('+', '-');
 const command = fc.tuple(sign, fc.constantFrom(...REDIS_NAMES)).map((parts) => parts.join(''));
 const container = fc.tuple(sign, fc.constantFrom(...CONTAINERS)).map((parts) => parts.join(''));
 /** The categories that exist in Redis 7.0. */
-const SHARED_CATEGORIES = CATEGORIES.filter((name) => name !== 'array');
+const SHARED_CATEGORIES = CATEGORIES.filter((name) => name !== 'array' && name !== 'json');
 const category = fc.tuple(sign, fc.constantFrom('all', ...SHARED_CATEGORIES)).map((parts) => parts.join('@'));
 const firstArgument = fc
   .tuple(fc.constantFrom(...PLAIN), fc.constantFrom('0', 'x', 'X', 'load'))
