@@ -107,7 +107,7 @@ const memory = jsonFunction((call) => {
 
 const PATH = 'path:string?';
 /** As in Redis, a container and its help need no permission to read. */
-const CONTAINER = { flags: [], categories: ['@json'], since: '8.0.0', group: 'json' } as const;
+const CONTAINER = { flags: [], categories: ['@slow', '@json'], since: '8.0.0', group: 'json' } as const;
 
 export const jsonReadCommands: readonly CommandRow[] = [
   jsonCommand(

@@ -152,7 +152,7 @@ export function described({
     ...own,
     flags,
     keys: { first: 1, last: 1, step: 1, ...keys, flags: keyFlags },
-    categories: [access === 'reads' ? '@read' : '@write', '@json'],
+    categories: [access === 'reads' ? '@read' : '@write', '@slow', '@json'],
     since: '8.0.0',
     group: 'json',
     complexity: 'O(N) where N is the size of the document',

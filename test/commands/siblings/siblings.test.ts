@@ -54,9 +54,10 @@ test('every command that takes a key has a request for keys with siblings', (t) 
     .filter(({ keys }) => keys !== undefined && !keys.flags.includes('not_key'))
     .map(({ name }) => name);
   t.true(names.includes('object encoding'));
+  // A JSON document has no large form. Its siblings are tested in `test/simulation/sites/json.test.ts`.
   const isCovered = (name: string): boolean => lines.some((line) => line.toLowerCase().startsWith(`${name} `));
   t.deepEqual(
-    names.filter((name) => !isCovered(name) && !UNMERGED.includes(name)),
+    names.filter((name) => !isCovered(name) && !UNMERGED.includes(name) && !name.startsWith('json.')),
     [],
   );
 });

@@ -27,9 +27,9 @@ test('a value of a module never counts as equal', async (t) => {
   const reader = (type: string) =>
     ({ request: async () => type, requestIfSupported: async () => -1 }) as unknown as KeyReader;
   const compare = (type: string) =>
-    compareKey([reader('ReJSON-RL'), reader(type)], { ttlToleranceMs: 0, ignoresSiblings: false }, new Semaphore(1));
-  t.regex(String((await compare('none'))?.reason), /^missing .* ReJSON-RL cannot be compared/);
-  await t.throwsAsync(compare('ReJSON-RL'), { instanceOf: UnreadableKey, message: /cannot be compared/ });
+    compareKey([reader('TSDB-TYPE'), reader(type)], { ttlToleranceMs: 0, ignoresSiblings: false }, new Semaphore(1));
+  t.regex(String((await compare('none'))?.reason), /^missing .* TSDB-TYPE cannot be compared/);
+  await t.throwsAsync(compare('TSDB-TYPE'), { instanceOf: UnreadableKey, message: /cannot be compared/ });
 });
 
 test('an incomplete comparison never reports "no differences", and leaves no progress line on a terminal', (t) => {

@@ -49,7 +49,7 @@ test('a duplicate command name throws', (t) => {
 test('command definitions are complete and consistent', (t) => {
   for (const command of table.withSubcommands()) {
     const { row, fullName } = command;
-    t.regex(row.name, /^[a-z_-]+$/, fullName);
+    t.regex(row.name, /^[a-z_.-]+$/, fullName);
     t.not(row.arity, 0, fullName);
     t.true(row.summary.length > 0 && !row.summary.endsWith('.'), fullName);
     t.true(row.complexity.length > 0 && row.since.length > 0 && row.group.length > 0, fullName);
