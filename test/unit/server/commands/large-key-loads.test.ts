@@ -87,8 +87,7 @@ test('a hash with the rows of an interrupted conversion is counted exactly, with
     expiryMs: 0,
     value: Buffer.from('staged'),
   });
-  for (const name of ['7', '8', 'new'])
-    node.replica.merge(owner.element(name), staged, 0, { stored: () => undefined });
+  for (const name of ['7', '8', 'new']) node.replica.merge(owner.element(name), staged, 0, { stored: () => undefined });
   counted.rows = 0;
   t.deepEqual(await client.hmget('h', '7', 'new'), ['v'.repeat(100), null]);
   t.is(await client.hlen('h'), 2_000);
