@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { PAGE, ROOT } from './setup.mjs';
+import { ensureInstalled, PAGE, ROOT } from './setup.mjs';
 
 const TYPES = { name: 'types', tool: 'typescript/bin/tsc', args: ['--noEmit', '--incremental', 'false'] };
 
@@ -33,6 +33,7 @@ function passes({ tool, args }) {
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
+  ensureInstalled();
   const failed = await runChecks([TYPES, ...CHECKS_AFTER_BUILD]);
   if (failed.length > 0) console.error(`Failed: ${failed.join(', ')}.`);
   process.exitCode = failed.length === 0 ? 0 : 1;
