@@ -63,6 +63,7 @@ import type { Session } from './routing/session.js';
 import { Backfill } from './services/backfill.js';
 import { BlockedClients } from './services/blocking/blocked-clients.js';
 import { Copies } from './services/copies.js';
+import { drain } from './services/drain.js';
 import { Evictor } from './services/eviction/evictor.js';
 import { inspectReplicas, type ReplicaState } from './services/inspect-replicas.js';
 import { ClusterPubSub } from './services/pubsub/cluster-pubsub.js';
@@ -320,6 +321,7 @@ export class ClusterNode {
       votesOn: this.strict.votesOn,
       awaitsVote: (group) => this.strict.voterState(group) === 'pending',
       isReadyFor: (partition) => core.large.preloader.isReadyFor(partition),
+      isCatchUpWith: (peer) => !this.#leaders.isCaughtUp || this.#leaders.isKnownToLag(peer),
     });
     this.reaper = repair.reaper;
     this.antiEntropy = repair.antiEntropy;
@@ -494,6 +496,11 @@ export class ClusterNode {
    */
   takeHeldBytes(): number {
     return this.replica.stats().bytes + this.#core.takeDecodedBytes();
+  }
+
+  /** Call before `close`, once this node has no clients. Takes a bounded time. */
+  drain(): Promise<void> {
+    return drain(this.#world.timers, this.writes);
   }
 
   /** Stops, after everything that was acknowledged is in the store. The store itself stays open. */

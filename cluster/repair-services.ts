@@ -19,6 +19,7 @@ import { reapingAgeMs } from './repair/tombstones/reapable.js';
 import { ReapingRounds } from './repair/tombstones/reaping-rounds.js';
 import { areLinksStable } from './repair/tombstones/stable-links.js';
 import { TombstoneReaper } from './repair/tombstones/tombstone-reaper.js';
+import type { NodeId } from './ring/ring.js';
 import type { Partition } from './ring/slots.js';
 import type { StartupState } from './startup.js';
 import type { sharedSync } from './storage/disk/sync-store.js';
@@ -32,6 +33,7 @@ interface RepairDependencies {
   readonly votesOn: (group: ReplicationGroup) => boolean;
   readonly awaitsVote: (group: ReplicationGroup) => boolean;
   readonly isReadyFor: (partition: Partition) => boolean;
+  readonly isCatchUpWith: (peer: NodeId) => boolean;
 }
 
 export class RepairServices {
@@ -48,7 +50,7 @@ export class RepairServices {
     { forest, heldBack, hybridClock, identity, membership, world }: StartupState,
     options: NodeOptions,
     private readonly handoff: HandoffNode,
-    { awaitsVote, hints, isReadyFor, site, sync, votesOn }: RepairDependencies,
+    { awaitsVote, hints, isCatchUpWith, isReadyFor, site, sync, votesOn }: RepairDependencies,
   ) {
     const { counters, keyspaces, peers, replica, routes, store, throttle } = handoff;
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
@@ -76,7 +78,7 @@ export class RepairServices {
       tombstoneGraceMs,
       ageMs,
     );
-    this.antiEntropy = new AntiEntropy({ ...handoff, world, forest }, options.exchangePeriodMs);
+    this.antiEntropy = new AntiEntropy({ ...handoff, world, forest, isCatchUpWith }, options.exchangePeriodMs);
     this.validator = new PartitionValidator(
       {
         world,

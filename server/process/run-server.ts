@@ -132,6 +132,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     webConsole?.stopServing();
     await listener.close(CLIENT_GRACE_MS);
     await sentinel?.close();
+    await node.drain();
     server.close();
     await node.close();
     await store.close();

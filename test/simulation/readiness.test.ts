@@ -48,3 +48,18 @@ test.serial('a restarted node becomes ready only when it has the writes that it 
   );
   t.false(restarted.node?.isCatchingUp);
 });
+
+test.serial('a node drains until its slowest replica has its writes, and not for ever', async (t) => {
+  const scenario = await Scenario.begin([ROW], 3);
+  const [key, stopping, , slow] = scenario.key();
+  await scenario.advance(DETECTED_MS);
+  scenario.delay(stopping, slow, 300);
+  await scenario.run(stopping, 'set', key, 'v');
+  t.false(scenario.holds(slow, key));
+  await scenario.waitFor(Promise.resolve(stopping.node?.drain()));
+  t.true(scenario.holds(slow, key));
+
+  scenario.cut(stopping, slow);
+  await scenario.run(stopping, 'set', key, 'w');
+  await scenario.waitFor(Promise.resolve(stopping.node?.drain()));
+});

@@ -3,6 +3,7 @@ import type { Counters } from '../../counters.js';
 import type { PeerSet } from '../../membership/peers.js';
 import type { Routes } from '../../placement/routes.js';
 import type { World } from '../../ports/world.js';
+import type { NodeId } from '../../ring/ring.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import type { MerkleForest } from './merkle-forest.js';
@@ -17,4 +18,6 @@ export interface ExchangeNode {
   readonly hybridClock: HybridClock;
   readonly counters: Counters;
   readonly throttle: Throttle;
+  /** Whether this node or the peer is catching up after downtime. Defaults to false. */
+  readonly isCatchUpWith?: (peer: NodeId) => boolean;
 }

@@ -14,7 +14,7 @@ import { compareTrees, type SharedTree } from './comparison.js';
 import { ExchangeError, type ExchangeErrorReason } from './exchange-error.js';
 import type { ExchangeNode } from './exchange-node.js';
 import { type LeafKeys, type LeafPage, readLeafPage } from './leaf-page.js';
-import { PAGE_KEYS, RECENT_MS, REFILL_KEYS_PER_UNIT, REPAIR_BYTES, REPAIR_KEYS } from './limits.js';
+import { PAGE_KEYS, RECENT_MS, REPAIR_BYTES, REPAIR_KEYS, URGENT_KEYS_PER_UNIT } from './limits.js';
 import { type Difference, differences, type Repaired, repair } from './repair.js';
 import { TreePeer } from './tree-peer.js';
 
@@ -87,12 +87,13 @@ export function nodesSharingTrees({ routes, forest }: ExchangeNode, only?: Parti
 }
 
 /** The throttle's charge for reading a page of the tree's keys in an exchange with `peer`. */
-export function pageUnits({ forest, routes }: ExchangeNode, { n, partition }: SharedTree, peer: NodeId): number {
+export function pageUnits(node: ExchangeNode, { n, partition }: SharedTree, peer: NodeId): number {
+  const { forest, routes } = node;
   const keys = Math.min(PAGE_KEYS, forest.keys(partition)) + 1;
   const placement = routes.placement(partition, n);
   const receivers = placement.targets.slice(placement.n, placement.n + placement.receivers);
   const isRefill = placement.n < n && receivers.some((target) => target.id === peer || target.peer === undefined);
-  return isRefill ? Math.ceil(keys / REFILL_KEYS_PER_UNIT) : keys;
+  return isRefill || node.isCatchUpWith?.(peer) ? Math.ceil(keys / URGENT_KEYS_PER_UNIT) : keys;
 }
 
 export class Exchange {

@@ -8,8 +8,11 @@ export const PAGE_KEYS = 1_024;
 export const PAGE_RECORD_BYTES = 4 * 1024 * 1024;
 export const PAGE_RESPONSE_BYTES = 128 * 1024;
 
-/** Keys scanned per unit of the throttle to verify a missing copy. One differing key makes a node scan the partition. */
-export const REFILL_KEYS_PER_UNIT = 64;
+/**
+ * Keys scanned per unit of the throttle while a node waits for the result to become ready. One differing key makes
+ * both nodes scan its partition.
+ */
+export const URGENT_KEYS_PER_UNIT = 64;
 
 /**
  * How long a page request waits for the throttle before it gets "busy", and how long the requester then waits to retry.

@@ -1,5 +1,4 @@
 /** Compares how soon a node is ready after a clean stop, with few keys and with many. */
-import { median } from '../throughput/median.js';
 import { SizedCluster } from './cluster.js';
 
 const FEW_SHARE = 0.01;
@@ -9,7 +8,7 @@ const FACTOR_MAX = 3;
 
 export async function runRestart(keys: number): Promise<boolean> {
   const cluster = await SizedCluster.start();
-  const medians: number[] = [];
+  const slowest: number[] = [];
   const few = Math.ceil(keys * FEW_SHARE);
   for (const [from, to] of [
     [0, few],
@@ -24,10 +23,10 @@ export async function runRestart(keys: number): Promise<boolean> {
       await cluster.whenReady(node);
       times.push(Math.round(performance.now() - startMs));
     }
-    medians.push(median(times));
+    slowest.push(Math.max(...times));
     console.log(`${to} keys: ready after ${times.join(', ')} ms`);
   }
   await cluster.stop();
-  console.log(`ratio of the medians ${(medians[1] / medians[0]).toFixed(2)}, allowed ${FACTOR_MAX}`);
-  return medians[1] <= FACTOR_MAX * medians[0];
+  console.log(`ratio of the slowest restarts ${(slowest[1] / slowest[0]).toFixed(2)}, allowed ${FACTOR_MAX}`);
+  return slowest[1] <= FACTOR_MAX * slowest[0];
 }

@@ -110,6 +110,23 @@ test('an exchange pulls exactly the missed keys', async (t) => {
   t.is(cluster.node(0).counters.exchange_keys_pushed, 0);
 });
 
+test('a catch-up is charged far less than a periodic exchange for scanning partitions', async (t) => {
+  const charges = [];
+  for (const isCatchUp of [false, true]) {
+    const cluster = await ExchangeCluster.open();
+    for (const node of cluster.nodes) {
+      node.isCatchUp = isCatchUp;
+      await cluster.until(Promise.all(Array.from({ length: 4_000 }, (_, i) => node.hold(`key ${i}`, version(1, 1)))));
+    }
+    await cluster.until(cluster.node(1).hold('missed', version(1, 1)));
+    await cluster.age();
+    await cluster.exchange();
+    t.is(cluster.node(0).counters.exchange_keys_pulled, 1);
+    charges.push(cluster.node(0).throttle.units + cluster.node(1).throttle.units);
+  }
+  t.true(charges[1] * 10 < charges[0], `${charges}`);
+});
+
 // `npm run exchange` measures this for 1,000 missed keys out of a million.
 longTest('one key in a thousand that was missed costs under 1,000 bytes beyond its object', async (t) => {
   const cluster = await ExchangeCluster.open();

@@ -68,6 +68,7 @@ export class LoopNode {
   readonly counters = new Counters();
   readonly queries = new Queries();
   readonly throttle = new OpenThrottle();
+  isCatchUp = false;
   readonly peers = new Map<NodeId, Peer>();
   readonly id: NodeId;
   antiEntropy: AntiEntropy | undefined;
@@ -114,9 +115,10 @@ export class LoopNode {
     }
     const { world, replica, forest, peers, hybridClock, counters, throttle, membership } = this;
     const routes = new Routes(membership, peers);
+    const isCatchUpWith = () => this.isCatchUp;
     // No transport is needed, because the fake peers deliver messages directly.
     const fullWorld = { transport: undefined, ...world } as unknown as World;
-    const node = { world: fullWorld, replica, forest, peers, routes, hybridClock, counters, throttle };
+    const node = { world: fullWorld, replica, forest, peers, routes, hybridClock, counters, throttle, isCatchUpWith };
     this.antiEntropy = new AntiEntropy(node, this.options.exchangePeriodMs ?? 0);
     this.antiEntropy.registerQueries(this.queries);
     this.antiEntropy.start();
