@@ -2,19 +2,20 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, ensureInstalled, ROOT, runScript, SetupError } from './setup.mjs';
-import { ensureRedis8, ensureRedisTools } from './test-tools.mjs';
+import { ensureRedis8, ensureRedisTools, ensureReferenceSystems } from './test-tools.mjs';
 
 /** Scripts that need redis-server, redis-cli or redis-benchmark. */
 const NEED_REDIS_TOOLS = [
   'bench/throughput/main',
   'bench/growth/main',
   'bench/import-speed',
-  'bench/load/main',
   'bench/profile/main',
   'bench/sites/main',
 ];
 
 const NEED_REDIS_8 = ['verify/compare/main', 'verify/record/main'];
+/** For each script, the flag with which it compares Cartwheel with Redis, Valkey and Kvrocks. */
+const NEED_REFERENCE_SYSTEMS = { 'bench/load/main': '--compare', 'bench/throughput/main': '--systems' };
 
 await runScript(async () => {
   const name = process.argv[2] ?? '';
@@ -25,6 +26,7 @@ await runScript(async () => {
   if (NEED_REDIS_TOOLS.includes(name) || process.argv.includes('--redis')) ensureRedisTools();
   if (NEED_REDIS_8.includes(name) && !process.argv.some((arg) => /^--(redis|help)/.test(arg)))
     process.env.REDIS_8_SERVER = ensureRedis8();
+  if (process.argv.includes(NEED_REFERENCE_SYSTEMS[name])) Object.assign(process.env, ensureReferenceSystems());
   build();
   process.argv.splice(1, 2, join(ROOT, 'dist', 'scripts', `${name}.js`));
   await import(`../../dist/scripts/${name}.js`);

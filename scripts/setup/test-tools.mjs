@@ -63,6 +63,15 @@ export function ensureDeployTools() {
   };
 }
 
+/** Returns the variables that give benchmarks the paths of Redis 8.8, Valkey and Kvrocks. */
+export function ensureReferenceSystems() {
+  return {
+    REDIS_8_SERVER: ensureRedis8(),
+    VALKEY_SERVER: ensureCondaProgram('VALKEY_SERVER', 'valkey-server', 'valkey-server=9', 'valkey-9'),
+    KVROCKS: ensureCondaProgram('KVROCKS', 'kvrocks', 'kvrocks=2', 'kvrocks-2'),
+  };
+}
+
 /** Returns the path in `variable`, or else installs conda-forge's package `spec` and returns the path of its program `name`. */
 function ensureCondaProgram(variable, name, spec, cacheName) {
   if (process.env[variable] !== undefined) return process.env[variable];

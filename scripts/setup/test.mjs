@@ -11,7 +11,7 @@ import { CHECKS_AFTER_BUILD, runChecks } from './checks.mjs';
 import { portableEnvironment } from './portable-environment.mjs';
 import { build, ensureInstalled, ROOT, SetupError } from './setup.mjs';
 import { testEntryPoints } from './test-groups.mjs';
-import { ensureDeployTools, ensureRedis8, ensureTestTools } from './test-tools.mjs';
+import { ensureDeployTools, ensureReferenceSystems, ensureTestTools } from './test-tools.mjs';
 
 /** The lines of ava's summary that mean a failure. */
 const FAILURE_LINE =
@@ -81,7 +81,7 @@ function prepareLongRun() {
   return {
     ...prepareSystemRun(),
     ...ensureDeployTools(),
-    REDIS_8_SERVER: ensureRedis8(),
+    ...ensureReferenceSystems(),
     TEST_MODE: 'long',
     TEST_SEED: process.env.TEST_SEED ?? `${randomInt(SEED_END)}`,
   };

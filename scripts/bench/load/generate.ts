@@ -9,10 +9,13 @@ const PROGRAM = fileURLToPath(new URL('./generator.js', import.meta.url));
 /** The load generator failed. The message is its error output. */
 export class GeneratorError extends Error {}
 
-/** Resolves to the generator's results, or rejects with `GeneratorError`. Calls `measuring` when the warm-up ends. */
-export function generate(traffic: Traffic, measuring: () => void = () => undefined): Promise<Tally> {
+/**
+ * Resolves to the generator's results, or rejects with `GeneratorError`. Calls `measuring` when the warm-up ends, and
+ * measures at least until it resolves.
+ */
+export function generate(traffic: Traffic, measuring: () => unknown = () => undefined): Promise<Tally> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [PROGRAM, JSON.stringify(traffic)], { stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(process.execPath, [PROGRAM, JSON.stringify(traffic)]);
     const kill = (): void => {
       child.kill('SIGKILL');
     };
@@ -21,13 +24,15 @@ export function generate(traffic: Traffic, measuring: () => void = () => undefin
     let errors = '';
     createInterface(child.stdout).on('line', (line) => {
       const report = JSON.parse(line) as Report;
-      if (report.event === 'measuring') measuring();
+      if (report.event === 'measuring') Promise.resolve(measuring()).then(() => child.stdin.end(), reject);
       else tally = report.tally;
     });
     child.stderr.setEncoding('utf8').on('data', (text: string) => {
       errors += text;
     });
     child.on('error', reject);
+    // If the generator has died, its error output says why.
+    child.stdin.on('error', () => undefined);
     child.on('close', (code, signal) => {
       process.off('exit', kill);
       if (tally !== undefined && code === 0) resolve(tally);

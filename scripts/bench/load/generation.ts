@@ -49,21 +49,21 @@ export class Generation {
     );
   }
 
-  /** Runs the fill, warm-up and measurement. Calls `measuring` when the warm-up ends. */
-  async run(measuring: () => void): Promise<Tally> {
+  /** Runs the fill, warm-up and measurement. Calls `measuring` when the warm-up ends, and measures at least until it resolves. */
+  async run(measuring: () => unknown): Promise<Tally> {
     const { connections, rate, warmUpSeconds, seconds, fill } = this.#traffic;
     await this.#connections.open(connections);
     if (fill) await this.#fill();
     const stop = rate === undefined ? this.#startClosedLoop() : this.#startOpenLoop(rate);
     await pause(warmUpSeconds * 1000);
     this.#fromUs = nowUs();
-    this.#untilUs = this.#fromUs + seconds * 1_000_000;
-    measuring();
-    await pause(seconds * 1000);
+    await measuring();
+    this.#untilUs = Math.max(nowUs(), this.#fromUs + seconds * 1_000_000);
+    await pause(Math.ceil((this.#untilUs - nowUs()) / 1000));
     await stop();
     await this.#drain();
     return {
-      seconds,
+      seconds: (this.#untilUs - this.#fromUs) / 1_000_000,
       latencies: encode(this.#latencies.all),
       p99sMs: this.#latencies.p99sMs,
       lateness: encode(this.#lateness),

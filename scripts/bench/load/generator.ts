@@ -1,8 +1,9 @@
 /**
  * The load generator process: `node generator.js TRAFFIC`, where TRAFFIC is JSON. Reports progress and results on
- * stdout.
+ * stdout. The measurement lasts at least until stdin ends.
  */
 import { writeFileSync } from 'node:fs';
+import { finished } from 'node:stream/promises';
 import { UnreachableError } from '../../harness/load/connections.js';
 import { Generation } from './generation.js';
 import type { Report, Traffic } from './traffic.js';
@@ -18,6 +19,7 @@ try {
   const tally = await generation.run(() => {
     startMs = Date.now();
     emit({ event: 'measuring' });
+    return finished(process.stdin.resume());
   });
   if (traffic.logPath !== undefined) writeFileSync(traffic.logPath, generation.log(startMs));
   emit({ event: 'done', tally });

@@ -1,44 +1,37 @@
-/** Three nodes on this machine, one of which is killed and comes back, and a fourth that joins them. */
+/** Three nodes on this machine, and the events that they go through under load. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { joiningNode, localNodes, type NodePorts, startAll } from '../../harness/processes/local-nodes.js';
+import { joiningNode, localNodes, type NodePorts } from '../../harness/processes/local-nodes.js';
 import type { NodeProcess } from '../../harness/processes/node-process.js';
 import { freePorts } from '../../harness/processes/ports.js';
-import { DeadlineError, waitUntil } from '../../harness/processes/wait.js';
-import { nodeStats } from '../background/node-stats.js';
+import { infoField } from '../../harness/processes/send-command.js';
+import { waitUntil } from '../../harness/processes/wait.js';
 
 const NODES = 3;
-const READY_MS = 60_000;
-const REPAIR_TIMEOUT_MS = 120_000;
+const READY_MS = 600_000;
+/** Frequent polling would take CPU from the measured requests. */
+const READY_POLL_MS = 250;
 const STOP_MS = 20_000;
-const NODE_ARGS = ['--n', '3', '--r', '2', '--w', '2'];
-/** A short anti-entropy period, so that the benchmark measures exchanges rather than the pauses between them. */
-const EXCHANGE_ARGS = ['--exchange-period-ms', '1000'];
-/** Fraction of another node's object count that counts as repaired. */
-const EQUAL_SHARE = 0.999;
 
 export class LoadedCluster {
-  readonly #dir: string;
-  readonly #ports: readonly NodePorts[];
-  readonly #args: readonly string[];
   readonly #nodes: readonly NodeProcess[];
-  #joined: NodeProcess | undefined;
+  readonly #joiner: NodeProcess;
 
-  private constructor(dir: string, ports: readonly NodePorts[], durability: string) {
-    this.#dir = dir;
-    this.#ports = ports;
-    this.#args = [...NODE_ARGS, '--durability', durability, ...EXCHANGE_ARGS];
-    this.#nodes = localNodes(dir, ports.slice(0, NODES), this.#args);
+  private constructor(
+    private readonly dir: string,
+    ports: readonly NodePorts[],
+    args: readonly string[],
+  ) {
+    const founders = ports.slice(0, NODES);
+    this.#nodes = localNodes(dir, founders, args);
+    this.#joiner = joiningNode(dir, ports[NODES], founders, args);
   }
 
   /** Creates the nodes, with data under `dir`, without starting them. */
   static async make(dir: string, durability: string): Promise<LoadedCluster> {
     const ports = await freePorts((NODES + 1) * 2);
-    const pairs = Array.from({ length: NODES + 1 }, (_, k) => ({
-      port: ports[2 * k] ?? 0,
-      peerPort: ports[2 * k + 1] ?? 0,
-    }));
-    return new LoadedCluster(dir, pairs, durability);
+    const pairs = Array.from({ length: NODES + 1 }, (_, k) => ({ port: ports[2 * k], peerPort: ports[2 * k + 1] }));
+    return new LoadedCluster(dir, pairs, ['--durability', durability]);
   }
 
   /** Client ports of the three original nodes. */
@@ -46,68 +39,55 @@ export class LoadedCluster {
     return this.#nodes.map(({ port }) => port);
   }
 
-  /** The running nodes. */
-  get processes(): readonly NodeProcess[] {
-    const all = this.#joined === undefined ? this.#nodes : [...this.#nodes, this.#joined];
-    return all.filter(({ pid }) => pid !== undefined);
+  async start(): Promise<void> {
+    await Promise.all(this.#nodes.map(launchUntilReady));
   }
 
-  start(): Promise<void> {
-    return startAll(this.#nodes, READY_MS);
-  }
-
-  /** Sends SIGKILL to the last node. */
-  killOne(): void {
-    this.#last.signal('SIGKILL');
-  }
-
-  /** Deletes the killed node's data directory. */
-  async wipeKilled(): Promise<void> {
-    await this.#last.kill();
-    rmSync(join(this.#dir, String(this.#last.port)), { recursive: true, force: true });
-  }
-
-  restartKilled(): void {
-    void this.#last.launch();
-  }
-
-  /**
-   * Waits until the restarted node has about as many objects as the first node. A timeout is only logged, since the
-   * measurements remain valid.
-   */
-  async waitForRepair(): Promise<void> {
-    const [first = 0] = this.ports;
-    try {
-      await this.#last.ready(NODES - 1, READY_MS);
-      await waitUntil('the node is repaired', REPAIR_TIMEOUT_MS, async () => {
-        const [own = 0, others = 0] = await Promise.all([objectsOf(this.#last.port), objectsOf(first)]);
-        return own >= others * EQUAL_SHARE || `${own} of ${others} objects`;
-      });
-    } catch (error) {
-      if (!(error instanceof DeadlineError)) throw error;
-      console.error(`… ${error.message}`);
+  /** Stops and starts each node, as soon as the previous one is ready. */
+  async restartEach(): Promise<void> {
+    for (const node of this.#nodes) {
+      await node.stop(STOP_MS, () => console.error(`… node ${node.port} did not stop, and is killed`));
+      await launchUntilReady(node);
     }
   }
 
-  /** Starts a node that joins. */
-  addOne(): void {
-    const own = this.#ports[NODES];
-    if (own === undefined) throw new Error('no port is left');
-    this.#joined = joiningNode(this.#dir, own, this.#ports.slice(0, NODES), this.#args);
-    void this.#joined.launch();
+  killLast(): Promise<void> {
+    return this.#last.kill();
   }
 
-  async stop(): Promise<void> {
-    await Promise.all(this.processes.map((node) => node.stop(STOP_MS, () => undefined)));
+  /** Kills the last node and deletes its data directory. */
+  async wipeLast(): Promise<void> {
+    await this.#last.kill();
+    rmSync(join(this.dir, String(this.#last.port)), { recursive: true, force: true });
+  }
+
+  startLast(): Promise<void> {
+    return launchUntilReady(this.#last);
+  }
+
+  /** Resolves once the new node has received its partitions. */
+  async addOne(): Promise<void> {
+    await launchUntilReady(this.#joiner);
+    await waitForField(this.#joiner, 'membership', 'partitions_to_receive', '0');
+  }
+
+  kill(): void {
+    for (const node of [...this.#nodes, this.#joiner]) node.signal('SIGKILL');
   }
 
   get #last(): NodeProcess {
-    const node = this.#nodes.at(-1);
-    if (node === undefined) throw new Error('the cluster has no nodes');
-    return node;
+    return this.#nodes[NODES - 1];
   }
 }
 
-async function objectsOf(port: number): Promise<number> {
-  return (await nodeStats(port)).get('cached_objects') ?? 0;
+function launchUntilReady(node: NodeProcess): Promise<void> {
+  void node.launch();
+  return waitForField(node, 'health', 'readiness', 'ready');
+}
+
+async function waitForField(node: NodeProcess, section: string, name: string, value: string): Promise<void> {
+  const isReached = async (): Promise<true | string> =>
+    node.pid === undefined || (await infoField(node.port, section, name)) === value || 'not yet';
+  await waitUntil(`node ${node.port} has ${name}:${value}`, READY_MS, isReached, READY_POLL_MS);
+  if (node.pid === undefined) throw new Error(`node ${node.port} has ended:\n${node.logTail()}`);
 }

@@ -22,7 +22,7 @@ const HEADER = [
   'p99, median second',
   'refused',
   'lost',
-  'sent late, p99',
+  'sent late, p99.9',
 ];
 /** Plot points per "nine" on the percentile axis (90, 99, 99.9, …). */
 const POINTS_PER_NINE = 30;
@@ -44,7 +44,7 @@ export function outcomeTable(outcomes: readonly Outcome[]): string {
         (tally.p99sMs.length === 0 ? 0 : median(tally.p99sMs)).toFixed(2),
         String(tally.refused),
         String(tally.lost),
-        percentileMs(decode(tally.lateness), 99).toFixed(2),
+        percentileMs(decode(tally.lateness), 99.9).toFixed(2),
       ];
     }),
   );

@@ -2,23 +2,29 @@
 import { parseArgs } from 'node:util';
 import type { Address } from '../../harness/load/connections.js';
 import { HELP } from '../../harness/processes/command-line.js';
-import type { Traffic } from './traffic.js';
+import { REFERENCE_SYSTEMS } from '../../harness/processes/reference-systems.js';
+import { SCENARIOS } from './scenarios.js';
+import { COMMANDS, type Traffic } from './traffic.js';
 
 const LOCALHOST = '127.0.0.1';
+const RUN_NAMES = [...REFERENCE_SYSTEMS, ...SCENARIOS].map(({ name }) => name);
 
 export const USAGE = `Usage: npm run load -- --target NAME=PORT,HOST:PORT… [--target …] --rate R [options]
        npm run load -- --compare [--durability D] [--rate R] [options]
   --target T       a named group of running servers; multiple targets are measured one after another
-  --rate R         requests per second (open loop). Defaults to a closed loop, or with --compare to half the
-                   cluster's capacity
-  --compare        measure redis-server and three local nodes: healthy, and during a failure, a repair and a join
-  --durability D   passed to the local nodes (buffer)
+  --rate R         requests per second (open loop). Defaults to a closed loop, or with --compare to a third of
+                   the cluster's capacity
+  --compare        measure Redis, Valkey, Kvrocks and three local nodes: healthy, and during a rolling restart,
+                   a failure, a refill and a join
+  --only NAMES     with --compare, only some of ${RUN_NAMES.join()}
+  --durability D   passed to the local nodes (log)
+  --commands C     equally frequent commands, of ${COMMANDS.join()} (all with --compare)
   --connections C  total connections per target (200)
   --arrivals A     even or poisson (poisson)
-  --get-share G    fraction of GETs, 0 to 1; the rest are SETs (0.5)
+  --get-share G    instead of --commands: the fraction of GETs, 0 to 1; the rest are SETs (0.5)
   --keys K         number of distinct keys (100000)
   --value-bytes B  value size (100)
-  --seconds S      measurement time (20)
+  --seconds S      measurement time (20); a scenario is measured until its event is over
   --warm-up S      warm-up time (3)
   --fill           write every key first
   --out FOLDER     directory for NAME.hlog and percentiles.svg (load)
@@ -32,6 +38,8 @@ export interface Target {
 export interface Options {
   readonly targets: readonly Target[];
   readonly isComparison: boolean;
+  /** The reference systems and scenarios of a comparison. */
+  readonly only: readonly string[];
   readonly durability: string;
   readonly traffic: Omit<Traffic, 'addresses' | 'logPath'>;
   readonly dir: string;
@@ -58,15 +66,21 @@ export function parseOptions(argv: readonly string[]): Options | string {
     keys: Number(values.keys ?? (quick ? 5000 : 100_000)),
     seconds: Number(values.seconds ?? (quick ? 2 : 20)),
     warmUp: Number(values['warm-up'] ?? (quick ? 0.5 : 3)),
-    getShare: Number(values['get-share']),
+    getShare: Number(values['get-share'] ?? 0.5),
     valueBytes: Number(values['value-bytes']),
   };
   const error = rangeError(numbers);
   if (error !== undefined) return error;
   const { rate, connections, keys, seconds, warmUp, getShare, valueBytes } = numbers;
-  const mix = { keys, valueBytes, getShare };
+  const only = values.only?.split(',') ?? RUN_NAMES;
+  if (!only.every((name) => RUN_NAMES.includes(name))) return `--only: expected some of ${RUN_NAMES.join()}`;
+  if (values.commands !== undefined && values['get-share'] !== undefined) return 'expected --commands or --get-share';
+  const names = values.commands?.split(',') ?? (values.compare && !values['get-share'] ? COMMANDS : undefined);
+  const commands = names?.flatMap((name) => COMMANDS.filter((command) => command === name));
+  if (commands?.length !== names?.length) return `--commands: expected some of ${COMMANDS.join()}`;
+  const mix = { keys, valueBytes, getShare, commands };
   const traffic = { connections, mix, rate, arrivals, warmUpSeconds: warmUp, seconds, fill: values.fill } as const;
-  return { targets, isComparison: values.compare, durability: values.durability, traffic, dir: values.out };
+  return { targets, isComparison: values.compare, only, durability: values.durability, traffic, dir: values.out };
 }
 
 /** Minimum and maximum of each numeric option. */
@@ -111,10 +125,12 @@ function parse(argv: readonly string[]) {
         target: { type: 'string', multiple: true, default: [] },
         rate: { type: 'string' },
         compare: { type: 'boolean', default: false },
-        durability: { type: 'string', default: 'buffer' },
+        only: { type: 'string' },
+        durability: { type: 'string', default: 'log' },
+        commands: { type: 'string' },
         connections: { type: 'string' },
         arrivals: { type: 'string', default: 'poisson' },
-        'get-share': { type: 'string', default: '0.5' },
+        'get-share': { type: 'string' },
         keys: { type: 'string' },
         'value-bytes': { type: 'string', default: '100' },
         seconds: { type: 'string' },

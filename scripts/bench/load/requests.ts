@@ -1,8 +1,18 @@
 /** Generates the RESP-encoded commands of a load. */
 import { requestOf } from '../../harness/load/request-pipe.js';
-import type { Mix } from './traffic.js';
+import type { Command, Mix } from './traffic.js';
 
 const KEY_DIGITS = 12;
+/** A rate limiter. */
+const SCRIPT = "redis.call('incr', KEYS[1]) return redis.call('expire', KEYS[1], 600)";
+
+const REQUESTS: Readonly<Record<Command, (key: string, value: string) => string>> = {
+  get: (key) => requestOf('GET', key),
+  set: (key, value) => requestOf('SET', key, value),
+  incr: (key) => requestOf('INCR', `count:${key}`),
+  hset: (key, value) => requestOf('HSET', `hash:${key}`, 'field', value),
+  script: (key) => requestOf('EVAL', SCRIPT, '1', `rate:${key}`),
+};
 
 export class Requests {
   readonly #mix: Mix;
@@ -16,10 +26,13 @@ export class Requests {
     this.#random = random;
   }
 
-  /** Returns a GET or SET of a random key. */
+  /** Returns a request for a random key. */
   next(): string {
-    const key = keyOf(Math.floor(this.#random() * this.#mix.keys));
-    return this.#random() < this.#mix.getShare ? requestOf('GET', key) : requestOf('SET', key, this.#value);
+    const { commands, getShare, keys } = this.#mix;
+    const key = keyOf(Math.floor(this.#random() * keys));
+    const draw = this.#random();
+    const command = commands?.[Math.floor(draw * commands.length)] ?? (draw < getShare ? 'get' : 'set');
+    return REQUESTS[command](key, this.#value);
   }
 
   /** Returns a SET of the key with this zero-based index. */

@@ -7,35 +7,31 @@ export interface Scenario {
   readonly description: string;
   /** When to trigger the event, as a fraction of the measurement time. */
   readonly at: number;
-  readonly trigger: (cluster: LoadedCluster) => void | Promise<void>;
-  /** Awaited before the next scenario starts. */
-  readonly after: (cluster: LoadedCluster) => Promise<void>;
+  /** Takes a healthy cluster to the scenario's initial state. */
+  readonly before?: (cluster: LoadedCluster) => Promise<void>;
+  /** Resolves when the event is over. */
+  readonly trigger?: (cluster: LoadedCluster) => Promise<void>;
+  /** Makes the cluster healthy again. */
+  readonly after?: (cluster: LoadedCluster) => Promise<void>;
 }
 
-const NOOP = async (): Promise<void> => undefined;
-
-/** Order matters: each scenario starts from the state left by the previous one. */
+/** The join comes last, because its node stays. */
 export const SCENARIOS: readonly Scenario[] = [
-  { name: 'quiet', description: 'three nodes, quiet', at: 0, trigger: NOOP, after: NOOP },
+  { name: 'healthy', description: 'Cartwheel, healthy', at: 0 },
+  { name: 'restart', description: 'rolling restart', at: 0, trigger: (cluster) => cluster.restartEach() },
   {
     name: 'killed',
-    description: 'one of three nodes killed in the middle',
+    description: 'a node is killed',
     at: 0.5,
-    trigger: (cluster) => cluster.killOne(),
-    after: (cluster) => cluster.wipeKilled(),
+    trigger: (cluster) => cluster.killLast(),
+    after: (cluster) => cluster.startLast(),
   },
   {
-    name: 'healing',
-    description: 'the killed node comes back with an empty folder',
+    name: 'refill',
+    description: 'an empty disk is refilled',
     at: 0,
-    trigger: (cluster) => cluster.restartKilled(),
-    after: (cluster) => cluster.waitForRepair(),
+    before: (cluster) => cluster.wipeLast(),
+    trigger: (cluster) => cluster.startLast(),
   },
-  {
-    name: 'joining',
-    description: 'a fourth node joins',
-    at: 0,
-    trigger: (cluster) => cluster.addOne(),
-    after: NOOP,
-  },
+  { name: 'join', description: 'a fourth node joins', at: 0, trigger: (cluster) => cluster.addOne() },
 ];

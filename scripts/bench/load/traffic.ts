@@ -1,8 +1,13 @@
 /** The load generator's input and output types. */
 import type { Address } from '../../harness/load/connections.js';
 
-/** The requests of a load: gets and puts of random keys. */
+export const COMMANDS = ['get', 'set', 'incr', 'hset', 'script'] as const;
+export type Command = (typeof COMMANDS)[number];
+
+/** The requests of a load, on random keys. */
 export interface Mix {
+  /** Equally frequent commands. If omitted, `getShare` divides the requests between GET and SET. */
+  readonly commands?: readonly Command[] | undefined;
   readonly keys: number;
   readonly valueBytes: number;
   /** The share of gets: 0 to 1. */

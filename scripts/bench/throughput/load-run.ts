@@ -63,6 +63,27 @@ export async function runLoad(
   return meter(() => runRequests(targetPort, load, test, requests));
 }
 
+/** Divides the connections and requests among the ports, and sends to all at once. The run lasts as long as its slowest part. */
+export function runSpread(
+  ports: readonly number[],
+  load: Load,
+  test: Test,
+  requests: number,
+  meter: Meter = (part) => part(),
+): Promise<Measurement> {
+  const share = { ...load, connections: Math.ceil(load.connections / ports.length) };
+  return meter(async () => {
+    const parts = await Promise.all(
+      ports.map((port) => runRequests(port, share, test, Math.ceil(requests / ports.length))),
+    );
+    return {
+      operationsPerSecond: ports.length * Math.min(...parts.map((part) => part.operationsPerSecond)),
+      p50Ms: Math.max(...parts.map((part) => part.p50Ms)),
+      p99Ms: Math.max(...parts.map((part) => part.p99Ms)),
+    };
+  });
+}
+
 async function runRequests(port: number, load: Load, test: Test, requests: number): Promise<Measurement> {
   if (test === 'EXEC') return runTransactions(port, load, requests);
   if (test === 'PUBLISH') return runMessages(port, load, requests);

@@ -23,6 +23,7 @@ import { type MemoryResult, memoryTable, type Result, ratioOf, resultTable } fro
 import { type BuiltRevision, buildRevision, RevisionError } from './revision.js';
 import { runRounds, type TestRuns, warmUp } from './rounds.js';
 import { strictStores, strictTable } from './strict.js';
+import { systemsTable } from './systems.js';
 
 const READY_MS = 30_000;
 const STOP_MS = 10_000;
@@ -111,6 +112,7 @@ async function run(options: Options): Promise<void> {
     stop();
     removeDir(dir);
   });
+  if (options.comparesSystems) return console.log(await systemsTable(dir, options.length, progress));
   if (options.isStrict) {
     const stores = await strictStores(dir);
     stop = () => {

@@ -6,7 +6,7 @@ import { CLUSTER_CONFIGS, CLUSTER_LOADS, type ClusterConfig, GROUPS, LOADS, LONG
 import type { RunLength } from './rounds.js';
 
 export const USAGE = `Usage: npm run bench -- [--quick] [--only buffer3,log3,single] [--loads NAMES] [--tests NAMES] [--rounds N]
-                       [--seconds S] [--cluster] [--strict] [--compare REV] [--json FILE]
+                       [--seconds S] [--cluster] [--strict] [--systems] [--compare REV] [--json FILE]
   --quick        smoke test: one round of short runs, about two minutes
   --only         clusters to measure (all): three nodes with durability buffer or log, or a single node
   --loads        loads to run, e.g. plain,'-P 16' (all except large values, collections and queues); plain: 50 connections
@@ -20,6 +20,7 @@ export const USAGE = `Usage: npm run bench -- [--quick] [--only buffer3,log3,sin
   --seconds S    approximate duration of each run (3)
   --cluster      also run redis-benchmark --cluster, which sends requests to the nodes that hold the keys
   --strict       only compare strict SET and GET with durability fsync, Redis with WAIT, and etcd if it is on the PATH
+  --systems      only compare one, three and five nodes, with clients on all of them, with Redis, Valkey and Kvrocks
   --compare REV  also build this git revision, and compare it with the working tree and redis-server
   --json FILE    also write the results to a file`;
 
@@ -30,6 +31,7 @@ export interface Options {
   /** Smoke test mode, which also shortens the warm-up. */
   readonly isQuick: boolean;
   readonly isStrict: boolean;
+  readonly comparesSystems: boolean;
   /** A git revision to compare with. */
   readonly revision: string | undefined;
   readonly jsonPath: string | undefined;
@@ -60,6 +62,7 @@ export function parseOptions(argv: readonly string[]): Options | string {
     length,
     isQuick: values.quick,
     isStrict: values.strict,
+    comparesSystems: values.systems,
     revision: values.compare,
     jsonPath: values.json,
   };
@@ -88,6 +91,7 @@ function parse(argv: readonly string[]) {
         quick: { type: 'boolean', default: false },
         cluster: { type: 'boolean', default: false },
         strict: { type: 'boolean', default: false },
+        systems: { type: 'boolean', default: false },
         only: { type: 'string' },
         loads: { type: 'string' },
         tests: { type: 'string' },

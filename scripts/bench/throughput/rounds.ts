@@ -1,8 +1,9 @@
 /** Runs the same load on several servers in interleaved rounds, so that machine noise affects them all. */
 import { cpuTimeUs } from '../../harness/processes/cpu-time.js';
-import { runLoad } from './load-run.js';
+import { runLoad, runSpread } from './load-run.js';
 import type { Measurement } from './measurement.js';
 import { DUE_JOBS, isQueueTest, type Load, type Test } from './plan.js';
+import type { Meter } from './queue-load.js';
 
 const REQUESTS_MIN = 20_000;
 const JOBS_MIN = 400;
@@ -17,6 +18,8 @@ const ATTEMPTS = 4;
 export interface BenchTarget {
   readonly name: string;
   readonly port: number;
+  /** If set, the clients are spread over these ports instead. */
+  readonly allPorts?: readonly number[];
   readonly pids: readonly number[];
   /** Whether `redis-benchmark --cluster` can be used. */
   readonly isCluster: boolean;
@@ -80,7 +83,7 @@ export async function warmUp(
 ): Promise<void> {
   for (const test of load.tests) {
     for (const target of targets) {
-      await withRetries(() => runLoad(target.port, loadFor(target, load), test, requests), progress);
+      await withRetries(() => runOn(target, load, test, requests), progress);
     }
   }
 }
@@ -105,7 +108,7 @@ export function rotated<T>(all: readonly T[], round: number): T[] {
 
 async function measure(target: BenchTarget, load: Load, test: Test, requests: number): Promise<Run> {
   let cpuUs: number | undefined;
-  const measured = await runLoad(target.port, loadFor(target, load), test, requests, async (part) => {
+  const measured = await runOn(target, load, test, requests, async (part) => {
     const beforeUs = cpuTimeUs(target.pids);
     const measurement = await part();
     const afterUs = cpuTimeUs(target.pids);
@@ -130,7 +133,7 @@ async function requestsOfAll(
   const counts = new Map<BenchTarget, number>();
   for (const target of targets) {
     const probe = Math.ceil(requestsMin * PROBE_SHARE) * Math.min(load.pipeline, 4);
-    const probed = (): Promise<Measurement> => runLoad(target.port, loadFor(target, load), test, probe);
+    const probed = (): Promise<Measurement> => runOn(target, load, test, probe);
     const { operationsPerSecond } = await withRetries(probed, progress);
     const wanted = Math.round(operationsPerSecond * runSeconds);
     counts.set(target, Math.min(REQUESTS_MAX, Math.max(requestsMin, wanted)));
@@ -141,7 +144,8 @@ async function requestsOfAll(
   return counts;
 }
 
-/** For standalone redis-server, turns off cluster mode and uses one thread. */
-function loadFor({ isCluster }: BenchTarget, load: Load): Load {
-  return isCluster ? load : { ...load, cluster: false, threads: 1 };
+function runOn(target: BenchTarget, load: Load, test: Test, requests: number, meter?: Meter): Promise<Measurement> {
+  if (target.allPorts !== undefined) return runSpread(target.allPorts, load, test, requests, meter);
+  // A standalone server has no cluster mode, and gets one thread.
+  return runLoad(target.port, target.isCluster ? load : { ...load, cluster: false, threads: 1 }, test, requests, meter);
 }

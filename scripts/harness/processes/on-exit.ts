@@ -1,5 +1,5 @@
-/** Runs `cleanUp` when this process exits, including on SIGINT, SIGTERM and SIGHUP. */
+/** Runs `cleanUp` when this process exits, including on SIGINT, SIGTERM and SIGHUP. The latest clean-up runs first. */
 export function onExit(cleanUp: () => void): void {
-  process.on('exit', cleanUp);
+  process.prependListener('exit', cleanUp);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1));
 }

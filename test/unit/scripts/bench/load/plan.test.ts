@@ -41,5 +41,7 @@ test('the load generator reports invalid options', (t) => {
   t.regex(String(parseOptions(['--compare', '--rate', '0'])), /^--rate: expected 1 to/);
   t.regex(String(parseOptions(['--compare', '--value-bytes', '1.5'])), /^--value-bytes: expected 0 to/);
   t.regex(String(parseOptions(['--compare', '--arrivals', 'never'])), /^--arrivals/);
+  t.regex(String(parseOptions(['--compare', '--commands', 'get,del'])), /^--commands/);
+  t.regex(String(parseOptions(['--compare', '--only', 'none'])), /^--only/);
   t.is(parseOptions([HELP]), HELP);
 });

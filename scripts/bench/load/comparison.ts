@@ -1,0 +1,83 @@
+/** Measures a local cluster in each scenario, and the reference systems at the same rate. */
+import { mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { decode } from '../../harness/load/latencies.js';
+import { onExit } from '../../harness/processes/on-exit.js';
+import { REFERENCE_SYSTEMS, ReferenceSystem } from '../../harness/processes/reference-systems.js';
+import { removeDir } from '../../harness/processes/remove-dir.js';
+import { pause } from '../../harness/processes/wait.js';
+import { generate } from './generate.js';
+import { LoadedCluster } from './loaded-cluster.js';
+import type { Outcome } from './outcomes.js';
+import type { Options } from './plan.js';
+import { SCENARIOS, type Scenario } from './scenarios.js';
+import type { Tally, Traffic } from './traffic.js';
+
+const CAPACITY_SHARE = 1 / 3;
+const CAPACITY_SECONDS = 5;
+/** The first run lasts this many times as long, so that V8 has compiled the nodes' code. */
+const WARM_UP_FACTOR = 3;
+const HOST = '127.0.0.1';
+
+type Progress = (text: string) => void;
+
+export async function compare(options: Options, progress: Progress): Promise<Outcome[]> {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-load-'));
+  const cluster = await LoadedCluster.make(dir, options.durability);
+  onExit(() => {
+    cluster.kill();
+    removeDir(dir);
+  });
+  progress(`three nodes, with ${options.traffic.mix.keys} keys`);
+  await cluster.start();
+  const addresses = cluster.ports.map((port) => ({ host: HOST, port }));
+  const rate = await warmUp({ ...options.traffic, addresses, logPath: undefined }, progress);
+  const isChosen = ({ name }: { name: string }): boolean => options.only.includes(name);
+  const trafficOf = ({ name, description }: { name: string; description: string }): Traffic => {
+    progress(`${description}: ${rate} requests a second`);
+    return { ...options.traffic, addresses, rate, fill: false, logPath: resolve(options.dir, `${name}.hlog`) };
+  };
+  const ours: Outcome[] = [];
+  for (const scenario of SCENARIOS.filter(isChosen)) {
+    const tally = await runScenario(scenario, cluster, trafficOf(scenario), progress);
+    ours.push({ name: scenario.description, tally });
+  }
+  cluster.kill();
+  const others: Outcome[] = [];
+  for (const kind of REFERENCE_SYSTEMS.filter(isChosen)) {
+    const system = await ReferenceSystem.start(kind, dir);
+    const tally = await generate({ ...trafficOf(kind), fill: true, addresses: [{ host: HOST, port: system.port }] });
+    others.push({ name: kind.description, tally });
+    system.kill();
+  }
+  return [...others, ...ours];
+}
+
+/** Writes the keys and runs a closed loop. Returns the rate for the measurements. */
+async function warmUp(traffic: Traffic, progress: Progress): Promise<number> {
+  const seconds = Math.min(CAPACITY_SECONDS, traffic.seconds);
+  const closed = { ...traffic, rate: undefined, seconds, warmUpSeconds: WARM_UP_FACTOR * seconds, fill: true };
+  const capacity = decode((await generate(closed)).latencies).totalCount / seconds;
+  progress(`the capacity is ${Math.round(capacity)} requests a second`);
+  return traffic.rate ?? Math.max(1, Math.round(capacity * CAPACITY_SHARE));
+}
+
+async function runScenario(
+  { at, before, trigger, after }: Scenario,
+  cluster: LoadedCluster,
+  traffic: Traffic,
+  progress: Progress,
+): Promise<Tally> {
+  await before?.(cluster);
+  const runEvent = async (): Promise<void> => {
+    if (trigger === undefined) return;
+    await pause(at * traffic.seconds * 1000);
+    const startMs = performance.now();
+    await trigger(cluster);
+    progress(`the event took ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+  };
+  const tally = await generate(traffic, runEvent);
+  await after?.(cluster);
+  return tally;
+}
