@@ -6,7 +6,7 @@ import { decode } from '../../harness/load/latencies.js';
 import { onExit } from '../../harness/processes/on-exit.js';
 import { REFERENCE_SYSTEMS, ReferenceSystem } from '../../harness/processes/reference-systems.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
-import { pause } from '../../harness/processes/wait.js';
+import { pause, within } from '../../harness/processes/wait.js';
 import { generate } from './generate.js';
 import { LoadedCluster } from './loaded-cluster.js';
 import type { Outcome } from './outcomes.js';
@@ -18,6 +18,8 @@ const CAPACITY_SHARE = 1 / 3;
 const CAPACITY_SECONDS = 5;
 /** The first run lasts this many times as long, so that V8 has compiled the nodes' code. */
 const WARM_UP_FACTOR = 3;
+/** An event is measured until it is over, but at most this many times as long as a healthy cluster. */
+const EVENT_FACTOR = 3;
 const HOST = '127.0.0.1';
 
 type Progress = (text: string) => void;
@@ -77,7 +79,12 @@ async function runScenario(
     await trigger(cluster);
     progress(`the event took ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
   };
-  const tally = await generate(traffic, runEvent);
+  let event = Promise.resolve();
+  const tally = await generate(traffic, () => {
+    event = runEvent();
+    return within(event, EVENT_FACTOR * traffic.seconds * 1000);
+  });
+  await event;
   await after?.(cluster);
   return tally;
 }

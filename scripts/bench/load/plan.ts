@@ -24,7 +24,7 @@ export const USAGE = `Usage: npm run load -- --target NAME=PORT,HOST:PORT… [--
   --get-share G    instead of --commands: the fraction of GETs, 0 to 1; the rest are SETs (0.5)
   --keys K         number of distinct keys (100000)
   --value-bytes B  value size (100)
-  --seconds S      measurement time (20); a scenario is measured until its event is over
+  --seconds S      measurement time (20); up to three times as long while a scenario's event lasts
   --warm-up S      warm-up time (3)
   --fill           write every key first
   --out FOLDER     directory for NAME.hlog and percentiles.svg (load)
