@@ -6,6 +6,7 @@ import { ConfigError } from '../config/config-lines.js';
 import { loadConfig } from '../config/load-config.js';
 import { ListenError } from '../net/listen-error.js';
 import { TlsError } from '../net/tls/tls-files.js';
+import { lowerBackgroundPriority } from './background-priority.js';
 import { enableBatchScheduling } from './batch-scheduling.js';
 import { openStore } from './open-store.js';
 import { printError } from './print-error.js';
@@ -45,6 +46,7 @@ export async function serve(argv: readonly string[]): Promise<void> {
     const opening = openStore(config, storeLost);
     const { runServer } = await import('./run-server.js');
     server = await runServer(config, opening, shutDown);
+    lowerBackgroundPriority();
   } catch (error) {
     fail(error);
   }
