@@ -188,7 +188,8 @@ export class ClusterNode {
    * address can't be bound.
    */
   static async open(machine: World, disk: Store, options: NodeOptions): Promise<ClusterNode> {
-    const node = new ClusterNode(await loadStartupState(machine, disk, options), options);
+    const startup = await loadStartupState(machine, disk, options);
+    const node = new ClusterNode(startup, options);
     await node.replica.restoreCounts();
     await node.#core.intentLog.load();
     const { preloader } = node.#core.large;
@@ -197,7 +198,7 @@ export class ClusterNode {
     await node.rebalancer?.prepare();
     if (options.listen !== undefined) await node.#service.listen(options.listen);
     if (node.sites !== undefined) await node.sites.listen();
-    node.#leaders.start(() => preloader.isRecovering);
+    node.#leaders.start(() => preloader.isRecovering, startup.isClusterBusy);
     node.#upgrade.watch(node.peers, node.sites?.onUpgraded);
     node.peers.start();
     for (const task of node.#tasks) task.start();
@@ -500,7 +501,7 @@ export class ClusterNode {
 
   /** Call before `close`, once this node has no clients. Takes a bounded time. */
   drain(): Promise<void> {
-    return drain(this.#world.timers, this.writes);
+    return drain(this.#world, this.#leaders, this.writes);
   }
 
   /** Stops, after everything that was acknowledged is in the store. The store itself stays open. */

@@ -81,6 +81,8 @@ export class QuorumServices {
           replica.isDiskShort &&
           keyspaces.rows().every(({ n }) => routes.own(n).every((partition) => routes.placement(partition, n).n > 1)),
         hintCountFor: (id) => this.hints.hintCountFor(id),
+        allowsShares: () => upgrade.hasCommitRecords && keyspaces.rows().every(({ n, r, w }) => r + w > n),
+        hasClientTraffic: () => this.throttle.load().isBusy,
         hasHeavyKeys: (prefix) => hasHeavyKeys(replica, prefix),
       },
       deps.leaderWork,

@@ -13,6 +13,7 @@ import { Keyspaces } from './placement/keyspaces/keyspaces.js';
 import { PlacementPatterns } from './placement/placement-patterns.js';
 import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
+import { BUSY_QUERY } from './quorum/eligibility/eligibility-message.js';
 import { MerkleForest } from './repair/anti-entropy/merkle-forest.js';
 import { resetIncomingTransfers } from './repair/rebalance/transfer-rows.js';
 import { type DerivedKeys, loadClusterKeys } from './replicated-config/cluster-keys.js';
@@ -35,6 +36,8 @@ import { removeSavedTrees } from './upgrade/legacy-cleanup.js';
 import { Upgrade } from './upgrade/upgrade.js';
 import { INCARNATION_BYTES, makeActor } from './versioning/actor.js';
 import { HybridClock } from './versioning/hybrid-clock.js';
+import { QUERY_KIND } from './wire/queries.js';
+import type { SeedPeer } from './wire/seed-peer.js';
 import type { WireOptions } from './wire/wire-options.js';
 
 export interface StartupState {
@@ -43,6 +46,8 @@ export interface StartupState {
   readonly hybridClock: HybridClock;
   /** How many peers have answered during startup. */
   readonly reachedPeerCount: number;
+  /** Whether a peer has advised this node to take over its keys gradually. */
+  readonly isClusterBusy: boolean;
   readonly membership: Membership;
   readonly patterns: PlacementPatterns;
   readonly identity: Identity;
@@ -85,7 +90,13 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
   const membership = await membershipOf(machine, store, options, wireAs, contacted);
   const clock = new WallClock(machine.clock);
   const world = { ...machine, clock };
-  const { hybridClock, reachedPeerCount } = await hybridClockOf(machine, clock, store, membership, wireAs);
+  const { hybridClock, reachedPeerCount, isClusterBusy } = await hybridClockOf(
+    machine,
+    clock,
+    store,
+    membership,
+    wireAs,
+  );
   await patterns.start();
   // A single node cannot have missed any deletions, however long it was down.
   const downtimeMaxMs = membership.members().length > 1 ? options.tombstoneGraceMs : Number.POSITIVE_INFINITY;
@@ -130,6 +141,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     store,
     hybridClock,
     reachedPeerCount: Math.max(reachedPeerCount, contacted.size),
+    isClusterBusy,
     membership,
     patterns,
     identity,
@@ -159,17 +171,29 @@ async function hybridClockOf(
   store: Store,
   membership: Membership,
   wireAs: WireAs,
-): Promise<{ readonly hybridClock: HybridClock; readonly reachedPeerCount: number }> {
+): Promise<Pick<StartupState, 'hybridClock' | 'reachedPeerCount' | 'isClusterBusy'>> {
   const { self } = membership;
   const others = membership.nodes().filter(({ id }) => id !== self.id);
   if (others.length > 0) wall.expectPeers();
   const wire = wireAs(self.id);
-  const [watermark, peerTimes] = await Promise.all([loadCounters(store), fetchPeerTimes(world, wire, others, wall)]);
+  let isClusterBusy = false;
+  const queryBusy = async (seed: SeedPeer): Promise<void> => {
+    const response = await seed.query(QUERY_KIND.leaders, BUSY_QUERY);
+    isClusterBusy ||= response[0] === 1;
+  };
+  const [watermark, peerTimes] = await Promise.all([
+    loadCounters(store),
+    fetchPeerTimes(world, wire, others, wall, queryBusy),
+  ]);
   const [first] = peerTimes;
   const start = startAfter(watermark, wall.nowMs());
   const clock = new HybridClock(world.clock, first === undefined ? start : { ...start, atUs: first.us });
   for (const { us, leaps } of peerTimes) clock.follow(us, leaps);
-  return { hybridClock: clock, reachedPeerCount: peerTimes.length };
+  return {
+    hybridClock: clock,
+    reachedPeerCount: peerTimes.length,
+    isClusterBusy,
+  };
 }
 
 /** Loads the cluster membership at startup. Adds the nodes that answer meanwhile to `contacted`. */

@@ -21,6 +21,7 @@
  * that have the write.
  */
 import type { NodeId } from '../ring/ring.js';
+import type { Partition } from '../ring/slots.js';
 import type { Target } from './target.js';
 
 /**
@@ -28,6 +29,7 @@ import type { Target } from './target.js';
  * ownership changes.
  */
 export interface Placement {
+  readonly partition: Partition;
   /** In order: primaries, nodes receiving the partition, former primaries that still hold it, and fallbacks. */
   readonly targets: readonly Target[];
   /** The number of primaries. */

@@ -166,6 +166,7 @@ export class Routes {
     const written = ids.length - fallbacks.length;
     const ownPosition = ids.indexOf(this.#selfId);
     return {
+      partition,
       targets: ids.map((id) => this.#target(id)),
       n: primaries.length,
       receivers: receivers.length,

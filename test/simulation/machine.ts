@@ -199,6 +199,14 @@ export class Machine {
     this.#disk = disk;
   }
 
+  /** Lets the node hand over its keys, as a server does before it stops. */
+  drain(): Promise<void> {
+    const { incarnation } = this;
+    return new Promise((resolve) => {
+      this.#deps.scheduler.after(0, incarnation, () => resolve(incarnation?.node?.drain()));
+    });
+  }
+
   /** Shuts the node down cleanly, then calls `done`. */
   stop(done: () => void): void {
     const { incarnation } = this;

@@ -17,18 +17,19 @@ const NO_TIME = Buffer.alloc(9);
 
 /**
  * Queries up to `STARTUP_PEERS_MAX` nodes once each, and feeds their wall clocks into `wall`. Resolves to their hybrid
- * clock times within `STARTUP_TIMEOUT_MS` of resolving their names.
+ * clock times within `STARTUP_TIMEOUT_MS` of resolving their names. `alsoQuery` may use each link meanwhile.
  */
 export async function fetchPeerTimes(
   world: World,
   wire: WireOptions,
   nodes: readonly Member[],
   wall: WallClock,
+  alsoQuery: (seed: SeedPeer) => Promise<void>,
 ): Promise<ReportedTime[]> {
   const { clock } = world;
   const reported = await Promise.all(
     nodes.slice(0, STARTUP_PEERS_MAX).map(async (node) => {
-      const time = await queryPeer(world, wire, node, wall);
+      const time = await queryPeer(world, wire, node, wall, alsoQuery);
       return { time, atUs: clock.monotonicUs() };
     }),
   );
@@ -42,12 +43,13 @@ async function queryPeer(
   wire: WireOptions,
   { id, host, peerPort }: Member,
   wall: WallClock,
+  alsoQuery: (seed: SeedPeer) => Promise<void>,
 ): Promise<ReportedTime | undefined> {
   // Rejections are not logged here. The regular link, dialled later, logs them.
   const seed = await SeedPeer.dial(world, wire, { host, port: peerPort }, undefined, STARTUP_TIMEOUT_MS);
   if (typeof seed === 'string') return undefined;
   const sentUs = world.clock.monotonicUs();
-  const response = await seed.query(QUERY_KIND.clock, NO_TIME);
+  const [response] = await Promise.all([seed.query(QUERY_KIND.clock, NO_TIME), alsoQuery(seed)]);
   seed.close();
   const clocks = typeof response === 'string' ? undefined : decodeClocks(response);
   if (clocks !== undefined) wall.addSample(id, clocks.wallUs, sentUs);

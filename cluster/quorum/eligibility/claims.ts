@@ -17,6 +17,8 @@ export interface Claim {
 export interface ClaimList {
   readonly version: number;
   readonly list: readonly Claim[];
+  /** Set while the node leads only a part of its partitions (`shares.ts`). */
+  readonly share?: number | undefined;
 }
 
 export interface LiveClaim extends Claim {

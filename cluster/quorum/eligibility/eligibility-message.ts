@@ -6,11 +6,15 @@
  *                    members: digest of membership and ownership. last 1: confirm even if the digests differ
  *             u8 4 | the same, and after each entry: 0, or 1 | version u64 | count u32 | count × (prefix text, number u64)
  *                    protocol 13: a note with prefix claims
+ *             u8 5 | the same, and after each list of claims: 0, or 1 | share u8
+ *                    protocol 15: a note with shares
  *   response  a note. last 1: confirmed; 0: the nodes must synchronize their membership first
  *   reach     u8 2 | node 20        can the receiver reach that node?
  *   response  u8: 1 if it can
  *   owed      u8 3                  how many hints does the receiver hold for the sender?
  *   response  u32
+ *   busy      u8 6                  protocol 15: should a starting node take over its keys gradually?
+ *   response  u8: 1 if it should
  * ```
  */
 
@@ -24,6 +28,7 @@ import {
   oneOf,
   rawOf,
   TEXT,
+  U8,
   U32,
   U64,
   type ValueOf,
@@ -34,23 +39,29 @@ import type { Claim, ClaimList } from './claims.js';
 import type { Eligibility, EligibilityTable } from './eligibility-table.js';
 
 const ELIGIBILITY = { node: NODE_ID, epoch: U64, revoked: U64, caughtUp: U64 };
-const CLAIMS = fieldsOf<ClaimList>({ version: U64, list: listOf(fieldsOf<Claim>({ prefix: TEXT, number: U64 })) });
+const CLAIM_LIST = { version: U64, list: listOf(fieldsOf<Claim>({ prefix: TEXT, number: U64 })) };
+const CLAIMS = fieldsOf<Omit<ClaimList, 'share'>>(CLAIM_LIST);
+const SHARES = fieldsOf<ClaimList>({ ...CLAIM_LIST, share: maybe(U8) });
 const NOTE = { isLast: FLAG, members: rawOf(16) };
 const MESSAGE = oneOf('kind', {
   note: [1, { ...NOTE, eligibility: listOf(fieldsOf<Omit<Eligibility, 'claims'>>(ELIGIBILITY)) }],
   reach: [2, { node: NODE_ID }],
   owed: [3, {}],
   claims: [4, { ...NOTE, eligibility: listOf(fieldsOf<Eligibility>({ ...ELIGIBILITY, claims: maybe(CLAIMS) })) }],
+  shares: [5, { ...NOTE, eligibility: listOf(fieldsOf<Eligibility>({ ...ELIGIBILITY, claims: maybe(SHARES) })) }],
+  busy: [6, {}],
 });
 
 export type EligibilityMessage = ValueOf<typeof MESSAGE>;
 
 export const HINT_COUNT_QUERY = encode(MESSAGE, { kind: 'owed' });
+export const BUSY_QUERY = encode(MESSAGE, { kind: 'busy' });
 
 /** Includes only entries that changed after view version `after`, which the receiver has confirmed. */
 export function encodeNote(eligibility: EligibilityTable, members: Buffer, isLast: boolean, after = 0): Buffer {
   const changed = eligibility.changedSince(after);
-  const kind = changed.some(({ claims }) => claims !== undefined) ? 'claims' : 'note';
+  const lists = changed.flatMap(({ claims }) => claims ?? []);
+  const kind = lists.some(({ share }) => share !== undefined) ? 'shares' : lists.length > 0 ? 'claims' : 'note';
   return encode(MESSAGE, { kind, isLast, members, eligibility: changed });
 }
 

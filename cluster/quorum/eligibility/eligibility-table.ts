@@ -76,6 +76,11 @@ export class EligibilityTable {
     return affectsEligibility ? 'eligibility' : 'caught up';
   }
 
+  /** HOT PATH. Undefined for a full share. */
+  shareOf(node: NodeId): number | undefined {
+    return this.#byNode.get(node)?.claims?.share;
+  }
+
   /** The claims of a node, if it is eligible. */
   claimsOf(node: NodeId): LiveClaim[] {
     return this.isEligible(node) ? (this.of(node).claims?.list ?? []).map((claim) => ({ ...claim, node })) : [];

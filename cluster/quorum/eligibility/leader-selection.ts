@@ -1,6 +1,6 @@
 /**
  * Leader selection. Every read-modify-write runs at its key's leader: the first eligible primary
- * (`eligibility-table.ts`), unless another primary has claimed the key's prefix (`claims.ts`). A node acts as leader
+ * (`eligibility-table.ts`) whose share includes the partition (`shares.ts`), unless another primary has claimed the key's prefix (`claims.ts`). A node acts as leader
  * only after all reachable nodes have confirmed its view:
  *
  * ```
@@ -45,6 +45,7 @@ import {
 } from './limits.js';
 import { LostLinks } from './lost-links.js';
 import { queryOrRelay } from './relay.js';
+import { isInShare, ShareRamp } from './shares.js';
 
 interface Peers {
   get(id: NodeId): Peer | undefined;
@@ -77,13 +78,19 @@ interface SelectionDependencies extends ClaimDependencies {
   readonly lacksSpace: () => boolean;
   /** The number of hints held for a node, or undefined until hints are loaded. */
   readonly hintCountFor: (id: NodeId) => number | undefined;
+  /** Whether every node knows shares, and every keyspace has R + W > N, so that a new leader sees earlier writes. */
+  readonly allowsShares: () => boolean;
+  readonly hasClientTraffic: () => boolean;
 }
 
 export class LeaderSelection implements LeaderView {
   readonly #eligibility = new EligibilityTable();
   #claims = new ClaimIndex([]);
   readonly #policy: ClaimPolicy;
-  /** The view version at which this node last changed its claims. */
+  /** Set if this node has started under load. */
+  #ramp: ShareRamp | undefined;
+  #hasResigned = false;
+  /** The view version at which this node last changed its claims or its share. */
   #claimedAt = 0;
   /** Incremented to invalidate cached leadership decisions (see `Placement.ledAt`). */
   #stamp = 1;
@@ -134,13 +141,16 @@ export class LeaderSelection implements LeaderView {
 
   /**
    * Call before any peer is connected. This node stays ineligible while `isUnready` returns true, unless a peer is down
-   * or not caught up.
+   * or not caught up. With `isGradual`, it takes over its partitions step by step.
    */
-  start(isUnready: () => boolean = () => false): void {
+  start(isUnready: () => boolean = () => false, isGradual = false): void {
     const { memberCount, others, world } = this.deps;
+    if (isGradual) this.#ramp = new ShareRamp(world.clock.monotonicUs() / 1000);
     this.#timer = world.timers.every(STALL_CHECK_MS, () => {
       this.checkStall();
-      this.#policy.review(this.#checkedUs / 1000);
+      if (this.#hasResigned) return;
+      if (this.#ramp?.advance(this.#checkedUs / 1000, this.isCaughtUp)) this.setClaims(this.claimed);
+      if (this.#share === undefined) this.#policy.review(this.#checkedUs / 1000);
     });
     this.#staysIneligible = () => this.yieldsForSpace || (isUnready() && this.#canPeersLead());
     this.#becomeEligible();
@@ -165,6 +175,16 @@ export class LeaderSelection implements LeaderView {
     this.#lostLinks.stop();
     this.#timer?.stop();
     this.#eligibleTimer?.stop();
+  }
+
+  /** Before a shutdown: gives this node's keys to the other primaries. Resolves once its work on them has ended. */
+  async resign(): Promise<void> {
+    const { allowsShares, self, world } = this.deps;
+    if (!allowsShares() || !this.#eligibility.isEligible(self)) return;
+    this.#hasResigned = true;
+    this.setClaims([]);
+    await this.#announceToAll();
+    await whenTransferred(world.timers, this.work(), (key) => this.#leaderOfKey(key)?.peer !== undefined);
   }
 
   /** Announces the full view to a peer that has reconnected. */
@@ -203,7 +223,7 @@ export class LeaderSelection implements LeaderView {
       (prefix) => claims?.list.find((old) => old.prefix === prefix) ?? { prefix, number: version },
     );
     this.#claimedAt = this.#viewVersion + 1;
-    this.#publish({ node: self, epoch: last, claims: { version, list } });
+    this.#publish({ node: self, epoch: last, claims: { version, list, share: this.#share } });
   }
 
   /** HOT PATH. The claim that decides who leads the key. */
@@ -215,12 +235,15 @@ export class LeaderSelection implements LeaderView {
   leaderOf(placement: Placement, address?: Address): Target | undefined {
     const claim = address && this.claimOn(placement, address);
     if (claim !== undefined) return primaryOf(placement, claim.node);
-    const { targets, n } = placement;
+    const { targets, n, partition } = placement;
+    let lastResort: Target | undefined;
     for (let position = 0; position < n; position++) {
       const target = targets[position];
-      if (target !== undefined && this.#eligibility.isEligible(target.id)) return target;
+      if (target === undefined || !this.#eligibility.isEligible(target.id)) continue;
+      if (isInShare(partition, this.#eligibility.shareOf(target.id))) return target;
+      lastResort ??= target;
     }
-    return undefined;
+    return lastResort;
   }
 
   isIneligible(id: NodeId): boolean {
@@ -368,6 +391,10 @@ export class LeaderSelection implements LeaderView {
       void this.#lostLinks.reaches(message.node).then((isReachable) => answer(Buffer.of(isReachable ? 1 : 0)));
       return;
     }
+    if (message.kind === 'busy') {
+      answer(Buffer.of(Number(this.deps.allowsShares() && this.deps.hasClientTraffic())));
+      return;
+    }
     if (message.kind === 'owed') {
       answer(encodeHintCount(this.deps.hintCountFor(from)));
       return;
@@ -380,6 +407,10 @@ export class LeaderSelection implements LeaderView {
     if (isKnown) this.deps.world.timers.endOfTick(() => void this.transferTo(from).then(noted));
     else noted();
   };
+
+  get #share(): number | undefined {
+    return this.#hasResigned ? 0 : this.#ramp?.share;
+  }
 
   #refreshCaughtUp(): void {
     this.#areAllCaughtUp =
@@ -455,7 +486,8 @@ export class LeaderSelection implements LeaderView {
     const { hybridClock, self } = this.deps;
     const { epoch: last, revoked } = this.#eligibility.of(self);
     this.#isIneligibleSinceStart = false;
-    this.#publish({ node: self, epoch: Math.max(hybridClock.next(), last + 1, revoked + 1) });
+    const [epoch, share] = [Math.max(hybridClock.next(), last + 1, revoked + 1), this.#share];
+    this.#publish({ node: self, epoch, claims: share === undefined ? undefined : { version: 1, list: [], share } });
     this.#onEligible();
   }
 
@@ -558,7 +590,7 @@ export class LeaderSelection implements LeaderView {
       }
       if (typeof reply === 'string') return !this.#mustConfirm(peer);
       const answer = tryDecode(() => readEligibilityMessage(reply));
-      if (answer?.kind !== 'note' && answer?.kind !== 'claims') {
+      if (answer === undefined || !('eligibility' in answer)) {
         world.log.error({ peer: peer.id }, 'invalid response to a leader eligibility announcement');
         return false;
       }

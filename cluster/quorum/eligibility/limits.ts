@@ -69,3 +69,13 @@ export const CLAIM = {
   changeMs: 1_000,
   idleMs: 60_000,
 } as const;
+
+export const SHARE = {
+  /** A share counts sixteenths of the partitions. This is part of the peer protocol. */
+  parts: 16,
+  /** The shares of a starting node, before it gets its full one. */
+  steps: [0, 1, 2, 4, 8, 12],
+  stepMs: 2_000,
+  /** The first step waits this long at most for the node to catch up. */
+  catchUpMsMax: 30_000,
+} as const;

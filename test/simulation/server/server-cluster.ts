@@ -95,6 +95,7 @@ export class ServerCluster {
   async stop(machine: Machine): Promise<void> {
     const server = this.#withdraw(machine);
     await server.close();
+    await machine.drain();
     await new Promise<void>((stopped) => machine.stop(stopped));
     for (const notify of server.onExit) notify();
   }

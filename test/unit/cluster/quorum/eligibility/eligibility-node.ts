@@ -80,6 +80,8 @@ export class EligibilityNode {
         memberCount: () => nodes,
         evicts: () => false,
         lacksSpace: () => false,
+        allowsShares: () => true,
+        hasClientTraffic: () => false,
         hintCountFor: () => 0,
       },
       () => ({

@@ -1,0 +1,39 @@
+/**
+ * A node's share of its partitions (see `README.md`). A node that starts under load raises its share step by step,
+ * because its cache is empty and V8 has not compiled its code yet. Pure.
+ */
+import type { Partition } from '../../ring/slots.js';
+import { SHARE } from './limits.js';
+
+const GOLDEN_RATIO = 0x9e3779b1;
+
+/** HOT PATH. Whether a node with this share wants to lead the partition. No share stands for the full one. */
+export function isInShare(partition: Partition, share: number | undefined): boolean {
+  // Multiplicative hashing, so that the parts do not line up with the order in which the ring deals out partitions.
+  return share === undefined || ((Math.imul(partition, GOLDEN_RATIO) >>> 0) / 2 ** 32) * SHARE.parts < share;
+}
+
+/** Decides when a starting node's share grows. */
+export class ShareRamp {
+  #step = 0;
+  #stepMs: number;
+
+  /** Times are monotonic. */
+  constructor(startMs: number) {
+    this.#stepMs = startMs;
+  }
+
+  /** Undefined once the node has its full share. */
+  get share(): number | undefined {
+    return SHARE.steps[this.#step];
+  }
+
+  /** Returns whether the share has grown. */
+  advance(nowMs: number, isCaughtUp: boolean): boolean {
+    const waitMs = this.#step > 0 || isCaughtUp ? SHARE.stepMs : SHARE.catchUpMsMax;
+    if (this.share === undefined || nowMs - this.#stepMs < waitMs) return false;
+    this.#step++;
+    this.#stepMs = nowMs;
+    return true;
+  }
+}

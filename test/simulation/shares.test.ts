@@ -1,0 +1,69 @@
+/** A node hands over its keys before it stops, and takes them back step by step. Serial, because `begin` replaces a method. */
+import test from 'ava';
+import { SHARE } from '../../cluster/quorum/eligibility/limits.js';
+import { VERSION_SITES } from '../../cluster/wire/versions.js';
+import { begin, Pipelines } from './leader-pipelines.js';
+import type { Machine } from './machine.js';
+import type { Scenario } from './scenario.js';
+
+async function restart(scenario: Scenario, machine: Machine): Promise<void> {
+  await scenario.waitFor(new Promise<void>((stopped) => machine.stop(stopped)));
+  await scenario.advance(500);
+  machine.start();
+  await scenario.until('the node is up', () => machine.node !== undefined);
+  await scenario.advance(500);
+}
+
+for (const nodes of [3, 5]) {
+  test.serial(`under load, a restarted node of ${nodes} takes over its keys step by step`, async (t) => {
+    const { scenario, leadersOf } = await begin(t, nodes);
+    const machine = scenario.node(1);
+    const keys = Array.from({ length: 100 }, () => scenario.keyLedBy(machine));
+    const countLed = () => keys.filter((key) => leadersOf([key]).has(machine.id)).length;
+    const pipelines = new Pipelines(scenario, ['a', 'b'], 200);
+    await scenario.advance(2_000);
+    await scenario.waitFor(machine.drain());
+    t.is(countLed(), 0);
+    t.is(pipelines.failures, 0);
+    await restart(scenario, machine);
+    const counts = [countLed()];
+    for (let step = 0; step < SHARE.steps.length + 2; step++) {
+      await scenario.advance(SHARE.stepMs);
+      counts.push(countLed());
+    }
+    t.deepEqual(
+      counts,
+      counts.toSorted((a, b) => a - b),
+    );
+    t.deepEqual([counts[0], counts.at(-1)], [0, keys.length]);
+    t.true(new Set(counts).size > 2, `${counts}`);
+    t.deepEqual(await pipelines.end(), []);
+  });
+}
+
+test.serial('in an idle cluster, a restarted node leads its keys at once', async (t) => {
+  const { scenario, leadersOf } = await begin(t);
+  const machine = scenario.node(1);
+  await restart(scenario, machine);
+  const keys = Array.from({ length: 20 }, () => scenario.keyLedBy(machine));
+  t.deepEqual([...leadersOf(keys)], [machine.id]);
+});
+
+test.serial('a node without a share leads a key that has no other eligible primary', async (t) => {
+  const { scenario, leadersOf } = await begin(t, 5);
+  const [key, first, second, third] = scenario.key();
+  await scenario.advance(2_000);
+  await scenario.waitFor(first.drain());
+  t.deepEqual([...leadersOf([key])], [second.id]);
+  for (const machine of [second, third]) machine.crash('process');
+  await scenario.advance(5_000);
+  t.deepEqual([...leadersOf([key])], [first.id]);
+});
+
+test.serial('shares are not used before the upgrade has ended', async (t) => {
+  const { scenario, leadersOf } = await begin(t, 3, { protocolVersionMax: VERSION_SITES });
+  const [key, first] = scenario.key();
+  await scenario.advance(2_000);
+  await scenario.waitFor(first.drain());
+  t.deepEqual([...leadersOf([key])], [first.id]);
+});
