@@ -17,5 +17,5 @@ export const VERSION_CLIENT_LIST = 15;
 
 /** The reason for refusing a peer whose highest version is below `VERSION_MIN`. */
 export function unsupportedVersion(version: number): string {
-  return `peer protocol ${version} is not supported: upgrade every node to release adab4175 (protocol 11) first`;
+  return `peer protocol ${version} is not supported: upgrade every node to release 0.3.0 (protocol 11) first`;
 }

@@ -121,7 +121,7 @@ export class UserStore {
     return this.#replaceUsers(users);
   }
 
-  /** Whether two serialized definitions mean the same. Release adab4175 serialized rules in another form. */
+  /** Whether two serialized definitions mean the same. Release 0.3.0 serialized rules in another form. */
   areEquivalent(a: Buffer, b: Buffer): boolean {
     return this.#parse('', a).describeEffect() === this.#parse('', b).describeEffect();
   }

@@ -1,4 +1,4 @@
-/** The data directories of adab4175 and 1.0.0 (disk formats 8 to 10) open without loss. `released/README.md` describes them. */
+/** The data directories of 0.3.0 to 1.0.0 (disk formats 8 to 10) open without loss. `released/README.md` describes them. */
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { Redis } from 'ioredis';
@@ -50,7 +50,7 @@ for (const { format, basePort, replyCount } of FORMATS) {
 
 function recordedReplies(archive: string): readonly (readonly [Command, unknown])[] {
   const text = execFileSync('tar', ['xzOf', archivePath(archive), 'replies.json'], { encoding: 'utf8' });
-  // Release adab4175 did not list a user's default payload flag.
+  // Release 0.3.0 did not list a user's default payload flag.
   return JSON.parse(text.replace(/"flags",\s*\[\s*"on"(?=\s*\])/, '$&,"sanitize-payload"'));
 }
 

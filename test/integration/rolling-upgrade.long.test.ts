@@ -28,10 +28,10 @@ import {
   type Workload,
 } from './upgrade-workloads.js';
 
-const ADAB4175 = { name: 'adab4175', commit: 'adab41750786b35eef004fbda695a292804f3375', protocol: 11 };
-const VERSION_1 = { name: '1.0.0', commit: '3aa24c2e59ef2fdd057defe1e920bf1fefcf4eed', protocol: 13 };
-const WITH_SITES = { name: 'b428d464', commit: 'b428d4648cfb9e84fdd73289f87ada85498c36db', protocol: 14 };
-type Release = typeof VERSION_1;
+const RELEASE_0_3 = { name: '0.3.0', commit: 'adab41750786b35eef004fbda695a292804f3375', protocol: 11 };
+const PRE_RELEASE_1_0 = { name: '1.0.0-pre', commit: '3aa24c2e59ef2fdd057defe1e920bf1fefcf4eed', protocol: 13 };
+const RELEASE_1_0 = { name: '1.0.0', commit: 'b428d4648cfb9e84fdd73289f87ada85498c36db', protocol: 14 };
+type Release = typeof PRE_RELEASE_1_0;
 const NODE_COUNT = 3;
 /** The minimum of acknowledged requests per operation and node, while all nodes are up and while one is down. */
 const REQUESTS_ALL_UP = 80;
@@ -59,10 +59,10 @@ async function programOf(release: Release): Promise<string> {
 test.after.always(() => removeDir(buildDir));
 
 for (const [release, shutdown] of [
-  [ADAB4175, 'stopped'],
-  [ADAB4175, 'killed'],
-  [VERSION_1, 'killed'],
-  [WITH_SITES, 'stopped'],
+  [RELEASE_0_3, 'stopped'],
+  [RELEASE_0_3, 'killed'],
+  [PRE_RELEASE_1_0, 'killed'],
+  [RELEASE_1_0, 'stopped'],
 ] as const) {
   test.serial(
     `a rolling upgrade from ${release.name} loses and repeats no write when the old nodes are ${shutdown}`,
@@ -123,9 +123,9 @@ for (const [release, shutdown] of [
   );
 }
 
-test.serial('1.0.0 can return until the upgrade is finalized, and only then can the cluster be linked', async (t) => {
+test.serial('1.0.0-pre can return until finalization, and only then can the cluster be linked', async (t) => {
   t.timeout(TEST_MS);
-  const program = await programOf(VERSION_1);
+  const program = await programOf(PRE_RELEASE_1_0);
   const cluster = await TestCluster.start({ nodeCount: 2, program });
   t.teardown(() => cluster.close());
   const old = cluster.node(0);
@@ -169,7 +169,7 @@ test.serial('1.0.0 can return until the upgrade is finalized, and only then can 
   t.teardown(() => empty.kill());
   void empty.launch();
   await waitUntil(
-    '1.0.0 is refused',
+    '1.0.0-pre is refused',
     READY_MS,
     () => empty.logTail().includes('no common protocol version') || empty.logTail(),
   );

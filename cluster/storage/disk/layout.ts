@@ -34,7 +34,7 @@ import type { Partition } from '../../ring/slots.js';
 
 /**
  * The disk format version that this code writes, recorded in the store (see `upgrade.ts`). A directory created before
- * version 7 may lack checksums and may have journal rows in RocksDB. Version 8 only locks out commit 89bfc78, which
+ * version 7 may lack checksums and may have journal rows in RocksDB. Version 8 only locks out release 0.1.0, which
  * accepts any version 7 directory and drops its collections. In version 9, a collection header may have a second clock
  * (`cluster/versioning/large-collection.ts`). Version 10 adds the site table, and counters and sums that are grouped by
  * site (`cluster/versioning/format-10/site-groups.ts`). Version 11 adds the intent log

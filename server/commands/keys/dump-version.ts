@@ -88,7 +88,7 @@ function* readVersioned(
     if (response === undefined) return undefined;
     const large = decodeVersioned(response);
     if (large !== undefined) return { key, ...large };
-    // A leader running release adab4175 supports only the Redis 7.0 format, so read the full value instead.
+    // A leader running release 0.3.0 supports only the Redis 7.0 format, so read the full value instead.
     key = yield* readComplete(server, keys, address);
   }
   const stored = visibleValueOf(key);

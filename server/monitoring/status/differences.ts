@@ -21,7 +21,7 @@ export function differingUsers(responses: Responses): DifferingUser[] {
   const reported = [...responses].flatMap(([id, { users }]): [string, ReadonlyMap<string, string>][] =>
     users === undefined ? [] : [[id, users]],
   );
-  // Release adab4175 omits the default payload flag and rewrites command rules, so a mixed cluster ignores both.
+  // Release 0.3.0 omits the default payload flag and rewrites command rules, so a mixed cluster ignores both.
   const isOlder = reported.map(([, users]) => [...users.values()].some((rules) => !rules.includes('sanitize-payload')));
   const isMixed = new Set(isOlder).size > 1;
   const comparable = (rules: string): string =>

@@ -11,16 +11,16 @@ import { connect } from '../migration/follow-fixtures.js';
 import { READY_MS, STOP_MS, temporaryDir } from '../processes.js';
 import { addLink, launchNode, startSite } from './site-fixtures.js';
 
-const WITH_SITES = 'b428d4648cfb9e84fdd73289f87ada85498c36db';
+const RELEASE_1_0 = 'b428d4648cfb9e84fdd73289f87ada85498c36db';
 /** Enough for the collections to become large in the middle of the upgrade. */
 const ROUNDS_PER_STATE = 60;
 const TEST_MS = 900_000;
 
-test('two sites of b428d464 with unmerged writes are upgraded one after the other, and lose nothing', async (t) => {
+test('two sites of release 1.0.0 with unmerged writes are upgraded one after the other, and lose nothing', async (t) => {
   t.timeout(TEST_MS);
   const buildDir = temporaryDir();
   t.teardown(() => removeDir(buildDir));
-  const { program: released } = await buildRevision(WITH_SITES, buildDir);
+  const { program: released } = await buildRevision(RELEASE_1_0, buildDir);
   const sites = [await startSite(t, 'fra', [], released), await startSite(t, 'nyc', [], released)];
   await addLink(sites[1], sites[0].linkPort);
   const nodes = sites.map(({ node }) => node);

@@ -18,7 +18,7 @@ function formatIn(store: MemoryStore): number | undefined {
 }
 
 for (const [rows, reason] of [
-  [[row('format', 6)], /has format 6, .* start it once with commit 89bfc78/],
+  [[row('format', 6)], /has format 6, .* start it once with release 0.1.0/],
   [[row('format', DISK_FORMAT + 1)], /has format \d+, .* start the newer version/],
   [[row('format', 8), row('spoken', VERSION_MAX + 1)], /speaks version \d+ .* start the newer one/],
 ] as const) {
@@ -40,7 +40,7 @@ test('a new data directory starts with the latest format', async (t) => {
 
 for (const [name, rows] of [
   ['of format 7', [row('format', 7)]],
-  ['of release adab4175', [row('format', 8), row('spoken', 11)]],
+  ['of release 0.3.0', [row('format', 8), row('spoken', 11)]],
   ['whose last upgrade ended at an unsupported version', [row('format', 8), row('spoken', VERSION_MIN - 1)]],
 ] as const) {
   test(`a single node finishes the upgrade of a data directory ${name}`, async (t) => {
@@ -90,8 +90,8 @@ test('protocol-version-max has no effect once the upgrade has ended, and the log
 });
 
 for (const [name, rows, format] of [
-  ['a directory of 1.0.0', [row('format', 9), row('spoken', 13)], 9],
-  ['a directory of adab4175', [row('format', 8), row('spoken', 11)], 9],
+  ['a directory of the 1.0.0 pre-release', [row('format', 9), row('spoken', 13)], 9],
+  ['a directory of 0.3.0', [row('format', 8), row('spoken', 11)], 9],
   ['a new directory', [], DISK_FORMAT],
 ] as const) {
   test(`${name} uses all of protocol 13 while held at it, and supports sites once 14 is on disk`, async (t) => {

@@ -8,12 +8,12 @@ import { DIALLER, DIALLER_NONCE, LISTENER, LISTENER_NONCE } from './parties.js';
 
 const CURRENT = { versionMin: VERSION_MIN, versionMax: VERSION_MAX };
 
-/** The ranges that the releases 89bfc78 and 99bf5fdb offer. */
+/** The ranges that the releases 0.1.0 and 0.2.0 offer. */
 for (const older of [
   { versionMin: 1, versionMax: 5 },
   { versionMin: 5, versionMax: 9 },
 ]) {
-  const reason = `peer protocol ${older.versionMax} is not supported: upgrade every node to release adab4175 (protocol 11) first`;
+  const reason = `peer protocol ${older.versionMax} is not supported: upgrade every node to release 0.3.0 (protocol 11) first`;
   for (const [role, dialler, listener] of [
     ['dialler', older, CURRENT],
     ['listener', CURRENT, older],

@@ -1,4 +1,4 @@
-/** Release adab4175 stored configured users in another form, which must not count as an edit of the configuration. */
+/** Release 0.3.0 stored configured users in another form, which must not count as an edit of the configuration. */
 import test, { type ExecutionContext } from 'ava';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';

@@ -144,7 +144,7 @@ test.serial('DUMP and RESTORE reject invalid versions and siblings', async (t) =
   t.is(await ask('DUMP', 'k', 'VERSION', 14), null);
 });
 
-test.serial('a backup of release adab4175 restores, with the TTL of the key on every sibling', async (t) => {
+test.serial('a backup of release 0.3.0 restores, with the TTL of the key on every sibling', async (t) => {
   const fixture = await startFixture(t, { reconcile: 'siblings' });
   writeFileSync(fixture.file, Buffer.from(RELEASED_BACKUP, 'base64'));
   t.like(await cartwheel('import', fixture.file, '-p', fixture.port), { code: 0 });

@@ -103,7 +103,7 @@ test('status reports a server that is not a Cartwheel node', (t) => {
   t.is(parseResponse([new Error('NOAUTH Authentication required.'), [], '']), 'NOAUTH Authentication required.');
 });
 
-test('users do not differ just because release adab4175 lists their rules in another form', (t) => {
+test('users do not differ just because release 0.3.0 lists their rules in another form', (t) => {
   const listed = 'user alice on sanitize-payload ~a:* resetchannels -@all +set +get (~b resetchannels -@all +ttl +get)';
   const older = 'user alice on ~a:* resetchannels -@all +get +set (~b resetchannels -@all +get +ttl)';
   const view = { ...responseFrom(1, LINES), ...parsedUsers([listed]) };
