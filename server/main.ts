@@ -34,11 +34,12 @@ else await runClient(action);
 
 /** Runs a CLI subcommand. Imports only its own modules, not the storage engine or the server. */
 async function runClient(
-  name: 'status' | 'import' | 'export' | 'backup' | 'follow' | 'verify' | 'link',
+  name: 'status' | 'import' | 'restore' | 'export' | 'backup' | 'follow' | 'verify' | 'link',
 ): Promise<void> {
   const programs = {
     status: async () => (await import('./cli/status.js')).runStatus,
     import: async () => (await import('./cli/import.js')).runImport,
+    restore: async () => (await import('./cli/import.js')).runRestore,
     export: async () => (await import('./cli/export.js')).runExport,
     backup: async () => (await import('./cli/export.js')).runBackup,
     verify: async () => (await import('./cli/verify.js')).runVerify,

@@ -11,7 +11,7 @@ import { refuseOtherServer } from '../migration/import-export/other-server.js';
 import { ProgressLine } from '../migration/import-export/progress-line.js';
 import { countText } from '../monitoring/status/format.js';
 import { printError } from '../process/print-error.js';
-import { EXPORT_USAGE, type FileOptions, readFileOptions } from './file-options.js';
+import { type ExportCommand, exportUsage, type FileOptions, readFileOptions } from './file-options.js';
 
 /** For each kind of data loss: the message printed per key, and the label of its total. */
 const LOSS_TEXTS: Readonly<Record<Loss, readonly [reason: string, label: string]>> = {
@@ -26,12 +26,12 @@ const LOSS_TEXTS: Readonly<Record<Loss, readonly [reason: string, label: string]
 };
 
 /** Returns the exit code: 0 on success, or 1 if the export failed or is incomplete. */
-export async function runExport(argv: readonly string[], command: 'export' | 'backup' = 'export'): Promise<number> {
+export async function runExport(argv: readonly string[], command: ExportCommand = 'export'): Promise<number> {
   const warn = (text: string): void => printError(`cartwheel ${command}`, text);
   const options = readFileOptions(argv, process.env, command);
   if (typeof options === 'string') {
-    if (options === '') process.stdout.write(EXPORT_USAGE);
-    else warn(`${options}\n\n${EXPORT_USAGE.trimEnd()}`);
+    if (options === '') process.stdout.write(exportUsage(command));
+    else warn(`${options}\n\n${exportUsage(command).trimEnd()}`);
     return options === '' ? 0 : 1;
   }
   let client: NodeClient | undefined;

@@ -8,8 +8,10 @@ import {
 } from '../client/connection-options.js';
 import { RDB_VERSION } from '../datatypes/rdb/versioned-payload.js';
 
-/** The options of `cartwheel import`, `export` and `backup`. */
+/** The options of `cartwheel import`, `restore`, `export` and `backup`. */
 export interface FileOptions {
+  /** The name under which the tool was started, for its messages. */
+  readonly command: ImportCommand | ExportCommand;
   readonly file: string;
   /** Import: overwrite existing keys. */
   readonly replaces: boolean;
@@ -34,23 +36,35 @@ const COMMON_USAGE = `  --list-all   names every key that differs, not only the 
   --timeout S  fails if the node does not reply for S seconds (60)
 ${CONNECTION_USAGE}`;
 
-export const IMPORT_USAGE: string = `Usage: cartwheel import FILE [--check] [--replace] [--damaged] [--skip-modules] [--port P] [--host H] [--user U] [--pass W] [--tls …]
-Writes a backup, or an RDB file of Redis (up to 8.8) or Valkey (up to 9.1), into a running cluster. Also called cartwheel restore.
-Exits with 0 only if the cluster then has every key as the file has it. Run it again to resume an interrupted import.
-  --check    only reads the file, counts its keys and names what an import would leave behind; exit code 1 only if it is damaged
+/** `restore` is another name for `import`. */
+export type ImportCommand = 'import' | 'restore';
+export type ExportCommand = 'export' | 'backup';
+
+export function importUsage(command: ImportCommand): string {
+  return `Usage: cartwheel ${command} FILE [--check] [--replace] [--damaged] [--skip-modules] [--port P] [--host H] [--user U] [--pass W] [--tls …]
+Writes a backup, or an RDB file of Redis (up to 8.8) or Valkey (up to 9.1), into a running cluster.
+Exits with 0 only if the cluster then has every key as the file has it. Run it again to resume an interrupted ${command}.
+  --check    only reads the file, counts its keys and names what would be left behind; exit code 1 only if it is damaged
   --replace  overwrites existing keys and function libraries; without it they stay, and those that differ are named
-  --damaged  imports the readable part of a damaged file, whose values may be wrong; without it such a file changes nothing
+  --damaged  loads the readable part of a damaged file, whose values may be wrong; without it such a file changes nothing
   --skip-modules  exits with 0 although search indexes, module values or other data of modules are left behind
 ${COMMON_USAGE}`;
+}
 
-export const EXPORT_USAGE: string = `Usage: cartwheel export FILE [--version 7|7.4|8] [--port P] [--host H] [--user U] [--pass W] [--tls …]
-       cartwheel backup FILE [--port P] [--host H] [--user U] [--pass W] [--tls …]
-Writes all keys of a running cluster into an RDB file. FILE must not exist. Names what the file can not carry, and then exits with 1.
-  --version 7    for Redis 7.0 and Valkey; the default of export
+const DEFAULT_VERSION_USAGE: Readonly<Record<ExportCommand, string>> = {
+  export: 'The default is --version 7.',
+  backup: 'Without --version, backup uses the oldest format that the keys need, and says which Redis loads the file.',
+};
+
+export function exportUsage(command: ExportCommand): string {
+  return `Usage: cartwheel ${command} FILE [--version 7|7.4|8] [--port P] [--host H] [--user U] [--pass W] [--tls …]
+Writes all keys of a running cluster into an RDB file. FILE must not exist. Names what the file cannot hold, and then exits with 1.
+  --version 7    for Redis 7.0 and Valkey
   --version 7.4  also keeps the TTLs of hash fields
   --version 8    keeps everything. Arrays, XNACK and IDMP state need Redis 8.8
-Without --version, backup uses the oldest format that the keys need, and says which Redis loads the file.
+${DEFAULT_VERSION_USAGE[command]}
 ${COMMON_USAGE}`;
+}
 
 const VERSIONS: ReadonlyMap<string, number> = new Map([
   ['7', RDB_VERSION.redis70],
@@ -77,9 +91,10 @@ const IMPORT_OPTIONS = {
 export function readFileOptions(
   argv: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
-  command: 'import' | 'export' | 'backup',
+  command: ImportCommand | ExportCommand,
 ): FileOptions | string {
-  const usageError = unknownArgumentError(argv, command === 'import' ? IMPORT_OPTIONS : EXPORT_OPTIONS, 1);
+  const isImport = command === 'import' || command === 'restore';
+  const usageError = unknownArgumentError(argv, isImport ? IMPORT_OPTIONS : EXPORT_OPTIONS, 1);
   if (usageError !== undefined) return usageError;
   try {
     const every = { ...EXPORT_OPTIONS, ...IMPORT_OPTIONS };
@@ -96,6 +111,7 @@ export function readFileOptions(
     const { check: checksOnly, replace: replaces, damaged: allowsDamaged, 'list-all': listsAll } = values;
     const fitsVersion = command === 'backup' && values.version === undefined;
     return {
+      command,
       file,
       checksOnly,
       replaces,

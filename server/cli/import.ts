@@ -13,7 +13,7 @@ import { findMissing, mayEvict } from '../migration/import-export/missing-keys.j
 import { readEntries } from '../migration/import-export/read-file.js';
 import { countText } from '../monitoring/status/format.js';
 import { printError } from '../process/print-error.js';
-import { type FileOptions, IMPORT_USAGE, readFileOptions } from './file-options.js';
+import { type FileOptions, type ImportCommand, importUsage, readFileOptions } from './file-options.js';
 
 /** The labels of the counts, in the order in which they are printed. */
 const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[] = [
@@ -29,23 +29,25 @@ const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[
   ['librariesRefused', 'function libraries refused'],
 ];
 
-const warn = (text: string): void => printError('cartwheel import', text);
+type Warn = (text: string) => void;
+
 const print = (label: string, count: number): void => void process.stdout.write(`${label}: ${countText(count)}\n`);
 
 /** Returns the exit code: 0 if every key of the file is in the cluster with the same value and nothing is left behind, otherwise 1. */
-export async function runImport(argv: readonly string[]): Promise<number> {
-  const options = readFileOptions(argv, process.env, 'import');
+export async function runImport(argv: readonly string[], command: ImportCommand = 'import'): Promise<number> {
+  const warn: Warn = (text) => printError(`cartwheel ${command}`, text);
+  const options = readFileOptions(argv, process.env, command);
   if (typeof options === 'string') {
-    if (options === '') process.stdout.write(IMPORT_USAGE);
-    else warn(`${options}\n\n${IMPORT_USAGE.trimEnd()}`);
+    if (options === '') process.stdout.write(importUsage(command));
+    else warn(`${options}\n\n${importUsage(command).trimEnd()}`);
     return options === '' ? 0 : 1;
   }
   let client: NodeClient | undefined;
   try {
-    if (options.checksOnly || !options.allowsDamaged) await check(options);
+    if (options.checksOnly || !options.allowsDamaged) await check(options, warn);
     if (options.checksOnly) return 0;
     client = await NodeClient.open(options.address, undefined, options.timeoutMs);
-    return await importFile(options, client);
+    return await importFile(options, client, warn);
   } catch (error) {
     warn(messageOf(error));
     return 1;
@@ -54,8 +56,13 @@ export async function runImport(argv: readonly string[]): Promise<number> {
   }
 }
 
+/** The same as `runImport`, under the name that goes with `backup`. */
+export function runRestore(argv: readonly string[]): Promise<number> {
+  return runImport(argv, 'restore');
+}
+
 /** Reads the whole file, and rejects if it is damaged. With `--check` it prints what the file holds. */
-async function check({ file, checksOnly, listsAll }: FileOptions): Promise<void> {
+async function check({ file, checksOnly, listsAll }: FileOptions, warn: Warn): Promise<void> {
   const parser = new FileParser(true);
   const counts = { keys: 0, libraries: 0 };
   const report = new KeyReport(warn, listsAll);
@@ -67,18 +74,18 @@ async function check({ file, checksOnly, listsAll }: FileOptions): Promise<void>
     await readEntries(file, parser, count, () => 'checked');
   } catch (error) {
     if (!(error instanceof UnreadableFile)) throw error;
-    const hint = counts.keys + counts.libraries + parser.counted > 0 ? ' (--damaged imports the readable part)' : '';
+    const hint = counts.keys + counts.libraries + parser.counted > 0 ? ' (--damaged loads the readable part)' : '';
     throw new Error(`${file}: ${error.message}. Nothing was written${hint}`);
   }
   if (!checksOnly) return;
   report.end();
-  warnAbout(file, parser);
+  warnAbout(file, parser, warn);
   print('function libraries', counts.libraries);
   print('keys', counts.keys + parser.counted);
 }
 
 /** Prints warnings about a fully parsed file. */
-function warnAbout(file: string, { isVerified, isAofBase, moduleData }: FileParser): void {
+function warnAbout(file: string, { isVerified, isAofBase, moduleData }: FileParser, warn: Warn): void {
   for (const description of moduleData) warn(`left behind: ${description}`);
   if (!isVerified) warn(`${file} has no checksum, so damage inside its keys and values can not be detected`);
   if (isAofBase)
@@ -93,8 +100,8 @@ async function laterWrites(baseFile: string): Promise<string[]> {
   return names.filter((_, index) => sizes[index] > 0);
 }
 
-async function importFile(options: FileOptions, client: NodeClient): Promise<number> {
-  const { file, replaces, listsAll, skipsModules } = options;
+async function importFile(options: FileOptions, client: NodeClient, warn: Warn): Promise<number> {
+  const { command, file, replaces, listsAll, skipsModules } = options;
   const report = new KeyReport(warn, listsAll);
   const keys = new KeyImport(client, replaces);
   keys.onRefused = (entry, reason) =>
@@ -111,22 +118,22 @@ async function importFile(options: FileOptions, client: NodeClient): Promise<num
   for (const [name, text] of COUNT_TEXTS) if (counts[name] > 0 || name === 'written') print(text, counts[name]);
   if (failures.length > 0) {
     report.end();
-    warn(`${file}: ${failureText(failures[0], parser)}`);
+    warn(`${file}: ${failureText(failures[0], parser, command)}`);
     return 1;
   }
-  warnAbout(file, parser);
+  warnAbout(file, parser, warn);
   const later = parser.isAofBase ? await laterWrites(file) : [];
   if (later.length > 0)
-    warn(`not imported: ${later.join(', ')}. Load the directory in redis-server, run SAVE, and import that dump`);
+    warn(`not loaded: ${later.join(', ')}. Load the directory in redis-server, run SAVE, and ${command} that dump`);
   const change = await watch.change();
-  if (change !== undefined) warn(`${change} during the import: run it again`);
+  if (change !== undefined) warn(`${change} during the ${command}: run it again`);
   if (change !== undefined || watch.refusal !== undefined || (await mayEvict(client))) {
     let missing = 0;
     await findMissing(file, client, ({ db, name }) => {
       missing++;
-      report.add(db, name, 'it is missing after the import');
+      report.add(db, name, `it is missing after the ${command}`);
     });
-    if (missing > 0) print('keys missing after the import (refused, evicted at maxmemory, or deleted)', missing);
+    if (missing > 0) print(`keys missing after the ${command} (refused, evicted at maxmemory, or deleted)`, missing);
   }
   report.end();
   if (keys.usedDatabases.length > 0) {
@@ -139,9 +146,9 @@ async function importFile(options: FileOptions, client: NodeClient): Promise<num
   return isComplete && !failsForModules ? 0 : 1;
 }
 
-function failureText(error: unknown, { isVerified }: FileParser): string {
+function failureText(error: unknown, { isVerified }: FileParser, command: string): string {
   if (!(error instanceof UnreadableFile))
-    return `${messageOf(error)}. The import is incomplete: run it again to resume`;
-  if (isVerified) return `${error.message}. Only the RDB part was imported`;
+    return `${messageOf(error)}. The ${command} is incomplete: run it again to resume`;
+  if (isVerified) return `${error.message}. Only the RDB part was loaded`;
   return `${error.message}. Keys and values that were written may be damaged too: no checksum confirms them`;
 }

@@ -33,7 +33,7 @@ const SUBCOMMANDS = {
   export: 'export',
   follow: 'follow',
   verify: 'verify',
-  restore: 'import',
+  restore: 'restore',
   backup: 'backup',
   link: 'link',
   pod: 'pod',

@@ -18,7 +18,7 @@ export async function findMissing(file: string, node: CommandClient, onMissing: 
   const inFlight = new InFlight();
   const call = async (...words: readonly (Buffer | string)[]) => {
     const reply = await withRetries(() => node.call(...words));
-    if (reply instanceof Error) throw new Error(`the imported keys could not be read back: ${reply.message}`);
+    if (reply instanceof Error) throw new Error(`the written keys could not be read back: ${reply.message}`);
     return reply;
   };
   let db: number | undefined;

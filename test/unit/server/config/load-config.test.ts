@@ -382,7 +382,7 @@ test('the first argument selects help, version or a subcommand', (t) => {
   t.is(subcommandOf(['--help']), 'help');
   t.is(subcommandOf(['-v']), 'version');
   t.is(subcommandOf(['backup', 'night.rdb']), 'backup');
-  t.is(subcommandOf(['restore', 'night.rdb']), 'import');
+  t.is(subcommandOf(['restore', 'night.rdb']), 'restore');
   t.is(subcommandOf(['c.conf']), undefined);
   t.is(subcommandOf([]), undefined);
 });

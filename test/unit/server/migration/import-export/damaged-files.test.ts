@@ -77,7 +77,7 @@ test('--damaged imports the RDB part of an append-only file, and fails', async (
   const { whole: intact, run, ask } = await prepare(t);
   const { code, text } = await run(Buffer.concat([intact, COMMAND]), '--damaged');
   t.deepEqual([code, await ask('MGET', 'first', 'late')], [1, ['balance=1000', null]]);
-  t.regex(text, /Only the RDB part was imported/);
+  t.regex(text, /Only the RDB part was loaded/);
 });
 
 test('a file without a checksum is imported with a warning', async (t) => {
@@ -102,7 +102,7 @@ test('importing an AOF base file fails if an incremental file has later writes',
   writeFileSync(`${file}.1.incr.aof`, COMMAND);
   const outdated = await run(base);
   t.is(outdated.code, 1);
-  t.regex(outdated.text, /not imported: .*\.1\.incr\.aof/);
+  t.regex(outdated.text, /not loaded: .*\.1\.incr\.aof/);
 });
 
 test('a directory is refused as such, and --damaged is not suggested for a file without keys', async (t) => {

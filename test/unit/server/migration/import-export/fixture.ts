@@ -1,4 +1,4 @@
-/** Runs `cartwheel import`, `export`, `backup`, `follow` and `verify` inside the test's process, against in-memory servers. */
+/** Runs `cartwheel import`, `restore`, `export`, `backup`, `follow` and `verify` inside the test's process, against in-memory servers. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import type { ExecutionContext } from 'ava';
 import { FaultyProxy } from '../../../../../scripts/harness/faulty-proxy.js';
 import { runBackup, runExport } from '../../../../../server/cli/export.js';
 import { runFollow } from '../../../../../server/cli/follow.js';
-import { runImport } from '../../../../../server/cli/import.js';
+import { runImport, runRestore } from '../../../../../server/cli/import.js';
 import { runVerify } from '../../../../../server/cli/verify.js';
 import { NodeClient, type NodeReply } from '../../../../../server/client/node-client.js';
 import { LiveServer } from '../../commands/live-server.js';
@@ -15,7 +15,14 @@ import { LiveServer } from '../../commands/live-server.js';
 type Word = string | number | Buffer;
 
 export const FAR_MS: number = 4_102_444_800_000;
-const COMMANDS = { follow: runFollow, import: runImport, export: runExport, backup: runBackup, verify: runVerify };
+const COMMANDS = {
+  follow: runFollow,
+  import: runImport,
+  restore: runRestore,
+  export: runExport,
+  backup: runBackup,
+  verify: runVerify,
+};
 
 export interface Run {
   readonly code: number;
