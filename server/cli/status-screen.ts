@@ -74,8 +74,8 @@ export function screenLines(status: ClusterStatus): string[] {
 function verdictLines(status: ClusterStatus): string[] {
   const { stopped, atRisk } = writeWarnings(status);
   const warnings = [stopped, atRisk].flatMap((text) => (text === undefined ? [] : `WARNING: ${text}`));
-  if (status.faults.length > 0) return [`NOT WELL: ${status.faults.join('; ')}`, ...warnings];
-  return stopped === undefined ? ['all is well', ...warnings] : warnings;
+  if (status.faults.length > 0) return [`UNHEALTHY: ${status.faults.join('; ')}`, ...warnings];
+  return stopped === undefined ? ['healthy', ...warnings] : warnings;
 }
 
 function headline({

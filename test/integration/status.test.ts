@@ -9,7 +9,7 @@ import type { ClusterStatus } from '../../server/monitoring/status/status-fields
 import { longTest } from '../long-test.js';
 import { READY_MS, runProgram, TestCluster } from './processes.js';
 
-const HEALTHY = /^all is well\ncluster as .* sees it: 3 nodes, 256 partitions, 20 keys, no transfers/;
+const HEALTHY = /^healthy\ncluster as .* sees it: 3 nodes, 256 partitions, 20 keys, no transfers/;
 const STATUS = [...nodeFlags(), NODE_PROGRAM, 'status'];
 
 test.serial('cartwheel status reports all nodes and the key count, as text and as JSON', async (t) => {
@@ -106,7 +106,7 @@ longTest('status --watch shows a node failure and exits with code 0 on Ctrl-C', 
   const { length } = printed;
   await waitUntil('the first line and the exit code report the failure', READY_MS, async () => {
     const { code, output } = await runProgram(process.execPath, [...STATUS, '--port', port]);
-    return (code === 2 && /^NOT WELL: 127\.0\.0\.1:\d+ is down\n/.test(output)) || `${code}: ${output}`;
+    return (code === 2 && /^UNHEALTHY: 127\.0\.0\.1:\d+ is down\n/.test(output)) || `${code}: ${output}`;
   });
   await waitUntil(
     'the watch shows the node as down',

@@ -49,7 +49,7 @@ try {
   void shop.work();
   await pause(HISTORY_MS);
   const page = await openPage(browser, 'cluster', 1100, 'light');
-  await screenshot(page, 'All is well', 'well');
+  await screenshot(page, 'Cluster is healthy', 'well');
   void fourth.launch();
   await page
     .getByText(/[1-9]\d* of \d+ partitions/)

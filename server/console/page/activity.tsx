@@ -29,10 +29,11 @@ export function Activity({ status }: { status: StatusReport }) {
       const hintCount = hints.reduce((sum, { count }) => sum + count, 0);
       const awaited = awaits.map((other) => nameOf(other, nodes)).join(', ');
       return [
-        hintCount > 0 && `${reachable ? 'is getting' : 'has missed'} ${countOf(hintCount, 'write')}, kept as hints`,
+        hintCount > 0 && `${reachable ? 'is receiving' : 'has missed'} ${countOf(hintCount, 'write')}, kept as hints`,
         catchesUp &&
           (readiness === 'refilling' ? 'is refilling its empty disk' : 'is catching up through anti-entropy'),
-        unsettled && `does not serve ${countOf(unsettled, 'partition')} yet${awaited && `: it waits for ${awaited}`}`,
+        unsettled &&
+          `does not serve ${countOf(unsettled, 'partition')} yet${awaited && `: it is waiting for ${awaited}`}`,
         state === 'leaving' && `is leaving and still holds ${countOf(held, 'partition')}`,
       ].flatMap((what) =>
         what ? (
@@ -72,5 +73,5 @@ function progressText(transfer: TransferStatus): string {
   if (waitsSince !== null) {
     return `${done}. Stalled since ${timeText(waitsSince)}: start that node, or remove it with \`CLUSTER FORGET ${to}\``;
   }
-  return `${done}, ${bytesText(bytesPerSecond)}/s${etaSeconds === null ? '' : `, ready in ${durationText(etaSeconds)}`}`;
+  return `${done}, ${bytesText(bytesPerSecond)}/s${etaSeconds === null ? '' : `, done in ${durationText(etaSeconds)}`}`;
 }

@@ -34,7 +34,7 @@ export async function callApi<Name extends keyof Api>(
 ): Promise<Api[Name][1]> {
   const token = storedLogin()?.token ?? '';
   const throwUnreachable = (): never => {
-    throw new ApiError(0, 'This node does not answer.');
+    throw new ApiError(0, 'This node is not responding.');
   };
   const response = await fetch(`api/${name}`, {
     method: 'POST',

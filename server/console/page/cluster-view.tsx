@@ -2,7 +2,7 @@ import type { StatusReport } from '../../monitoring/cluster/status-report.js';
 import { countText, latencyText } from '../../monitoring/status/format.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { Activity } from './activity.js';
-import { Card, type Column, NodeName, QueryResult, sinceText, Table } from './components.js';
+import { Card, type Column, countOf, NodeName, QueryResult, sinceText, Table } from './components.js';
 import { Keyspaces } from './keyspaces.js';
 import { Reachability } from './reachability.js';
 import { Ring } from './ring.js';
@@ -20,7 +20,7 @@ export function ClusterView({ status }: ViewProps) {
   return (
     <>
       <div class="beside">
-        <Card title="Ring" note={`as ${data.asked} sees it`}>
+        <Card title="Ring" note={`as seen by ${data.asked}`}>
           <Ring status={data} />
         </Card>
         <div class="stack">
@@ -43,12 +43,12 @@ function isHealthy(node: NodeStatus): boolean {
 
 function stateOf(node: NodeStatus): readonly [kind: string, text: string] {
   if (!node.reachable) return ['bad', 'down'];
-  if (!node.answered) return ['bad', 'silent'];
+  if (!node.answered) return ['bad', 'not responding'];
   if (node.troubles[0] !== undefined) return ['poor', node.troubles[0]];
   if (node.clock !== null && node.clock !== 'right') return ['poor', `clock ${node.clock}`];
   if (node.state === 'leaving') return ['busy', 'leaving'];
-  if (node.readiness === 'refilling') return ['poor', `refilling, ${node.toReceive} left`];
-  if (node.toReceive > 0) return ['busy', `receiving ${node.toReceive}`];
+  if (node.readiness === 'refilling') return ['poor', `refilling, ${countOf(node.toReceive, 'partition')} left`];
+  if (node.toReceive > 0) return ['busy', `receiving ${countOf(node.toReceive, 'partition')}`];
   return node.catchesUp ? ['busy', 'catching up'] : ['good', 'up'];
 }
 
@@ -91,7 +91,7 @@ function columnsOf({ nodes, views, at }: StatusReport, versions: readonly string
     number('keys owned', ({ keys }) => keys),
     number('clients', ({ id }) => views[id]?.clients),
     number('commands/s', ({ id }) => views[id]?.commandsPerSecond),
-    number('hints kept', ({ hints }) => hints),
+    number('pending hints', ({ hints }) => hints),
     number('read p99.9', ({ getP999Us }) => getP999Us, latencyText),
     number('write p99.9', ({ putP999Us }) => putP999Us, latencyText),
     {

@@ -14,7 +14,13 @@ const FAULTS_SHOWN = 3;
 
 export function HealthBanner({ status: { data, failure } }: { status: QueryState<StatusReport> }) {
   if (failure?.status === 403) {
-    return <Banner kind="unknown" title="Your user may not see whether all is well" more="It needs +dynamo|status." />;
+    return (
+      <Banner
+        kind="unknown"
+        title="Your user may not view the cluster's health"
+        more="It needs the permission +dynamo|status."
+      />
+    );
   }
   if (failure !== undefined)
     return <Banner kind="bad" title={failure.message} more={data && <OtherConsoles status={data} />} />;
@@ -30,7 +36,7 @@ function Verdict({ status }: { status: StatusReport }) {
   const isWritable = stopped === undefined;
   if (isWritable && status.faults.length === 0) {
     return (
-      <Banner kind="good" title="All is well" more={summaryOf(status)}>
+      <Banner kind="good" title="Cluster is healthy" more={summaryOf(status)}>
         {warning}
       </Banner>
     );
@@ -47,8 +53,8 @@ function Verdict({ status }: { status: StatusReport }) {
   return (
     <Banner
       kind={isWritable ? 'poor' : 'bad'}
-      title="Not well"
-      more={isWritable ? 'The cluster takes writes.' : 'Clients get errors.'}
+      title="Cluster is unhealthy"
+      more={isWritable ? 'Writes are still accepted.' : 'Clients are receiving errors.'}
     >
       {stopped && <p class="writes fault">{stopped}.</p>}
       {warning}
@@ -80,7 +86,7 @@ function summaryOf({ nodes, keys, views, site }: StatusReport): string {
   return [
     countOf(nodes.length, 'node'),
     countOf(keys, 'key'),
-    `${countText(sum('commandsPerSecond'))} commands a second`,
+    `${countText(sum('commandsPerSecond'))} commands per second`,
     ...(moves ? ['partitions are moving'] : []),
     ...(site?.links ?? []).flatMap(({ name, state }) =>
       state === 'catching-up' ? `the link to ${name} is catching up` : [],
@@ -93,7 +99,7 @@ function OtherConsoles({ status: { nodes, views, askedId, at } }: { status: Stat
   const others = nodes.filter(({ id }) => id !== askedId && (views[id]?.consolePort ?? 0) > 0).slice(0, FAULTS_SHOWN);
   return (
     <>
-      Last updated at {timeText(at)}. {others.length > 0 && 'Look at another node:'}
+      Last updated at {timeText(at)}. {others.length > 0 && "Open another node's console:"}
       {others.map((node) => {
         const address = addressOf({ ...node, port: views[node.id]?.consolePort ?? 0 });
         return <a href={`//${address}/`}>{address}</a>;

@@ -38,7 +38,7 @@ export function KeyPanel({ named }: { named: NamedKey }) {
   };
   const reloadButton = (
     <button type="button" onClick={() => reload(false)}>
-      Read again
+      Reload
     </button>
   );
   return (
@@ -125,7 +125,7 @@ function Replicas({ view }: { view: KeyDetails }) {
           {versions.map((version) => (
             <VersionLine version={version} view={view} />
           ))}
-          {missing > 0 && <span class="tag poor">lacks {countOf(missing, 'version')}</span>}
+          {missing > 0 && <span class="tag poor">missing {countOf(missing, 'version')}</span>}
         </>
       ),
     },

@@ -94,14 +94,14 @@ function History({ report, route, nodes }: { report: HistoryReport; route: Route
     { title: 'calls', kind: 'number', cell: ({ calls }) => countText(calls) },
   ];
   const markColumns: Column<TimelineEvent>[] = [
-    { title: 'at', cell: ({ atMs }) => timeText(atMs) },
+    { title: 'time', cell: ({ atMs }) => timeText(atMs) },
     {
       title: 'node',
       cell: ({ node, what, detail }) =>
         what === 'left' || what === 'forgotten' ? detail : <NodeName id={node} nodes={nodes} />,
     },
     {
-      title: 'what',
+      title: 'event',
       cell: ({ what, detail }) => (
         <>
           <span class={`tag ${MARK_KINDS[what]}`}>{EVENT_LABELS[what]}</span> {what === 'changed' && detail}
@@ -116,7 +116,7 @@ function History({ report, route, nodes }: { report: HistoryReport; route: Route
         <Card title="Throughput">
           <Chart timesMs={timesMs} marks={marks} lines={rate} text={rateText} />
         </Card>
-        <Card title="Latency" note="from arrival to answer">
+        <Card title="Latency" note="from request to reply">
           <Chart timesMs={timesMs} marks={marks} lines={latencies} text={latencyText} isLogarithmic />
         </Card>
       </div>
@@ -137,7 +137,7 @@ function History({ report, route, nodes }: { report: HistoryReport; route: Route
         <Card title="Commands" note="in the last hour">
           <Table rows={commands} columns={commandColumns} empty="None." />
         </Card>
-        <Card title="What happened" note="marked in the charts">
+        <Card title="Events" note="marked in the charts">
           <Table rows={marks.toReversed()} columns={markColumns} empty="Nothing in the last hour." />
         </Card>
       </div>
@@ -173,8 +173,8 @@ function commandText(name: string): string {
 
 function slowColumns(nodes: readonly NodeStatus[]): Column<SlowRequest>[] {
   return [
-    { title: 'at', cell: ({ atMs }) => timeText(atMs) },
-    { title: 'took', kind: 'number', cell: ({ us }) => latencyText(us) },
+    { title: 'time', cell: ({ atMs }) => timeText(atMs) },
+    { title: 'duration', kind: 'number', cell: ({ us }) => latencyText(us) },
     { title: 'request', kind: 'bytes', cell: ({ args }) => <Name of={args.join(' ')} /> },
     { title: 'node', cell: ({ node }) => <NodeName id={node} nodes={nodes} /> },
     { title: 'client', cell: ({ client }) => escaped(client) },

@@ -47,7 +47,7 @@ export function LoggedIn({ children }: { children: (welcome: LoginInfo, logOut: 
         <img src="icon.svg" alt="" />
         Cartwheel
       </h1>
-      <p class="quiet">Log in as with AUTH.</p>
+      <p class="quiet">Log in with an ACL user and password.</p>
       <label>
         User
         <input name="user" placeholder="default" autocomplete="username" autocapitalize="none" />

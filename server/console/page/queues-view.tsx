@@ -15,7 +15,7 @@ const QUEUE_COLUMNS: readonly Column<Queue>[] = [
   { title: 'key', kind: 'bytes', cell: (key) => <KeyLink to={key} /> },
   { title: 'type', cell: ({ type }) => <span class="tag">{type}</span> },
   { title: 'length', kind: 'number', cell: ({ length }) => countText(length) },
-  { title: 'clients waiting', kind: 'number', cell: ({ waiting }) => countText(waiting) },
+  { title: 'blocked clients', kind: 'number', cell: ({ waiting }) => countText(waiting) },
 ];
 
 const GROUP_COLUMNS: readonly Column<Group>[] = [
@@ -36,7 +36,7 @@ export function QueuesView({ nodes }: ViewProps) {
   const streams = (queues.data?.queues ?? []).filter(({ type }) => type === 'stream').slice(0, STREAMS_MAX);
   return (
     <>
-      <Card title="Queues" note="the longest lists and streams, and all keys that clients wait for">
+      <Card title="Queues" note="the longest lists and streams, and keys with blocked clients">
         <QueryResult query={queues}>
           {(report) => (
             <>
@@ -59,7 +59,7 @@ export function Groups({ of }: { of: readonly (NamedKey & { readonly length: num
   const streams = wanted.map(({ db, key }) => ({ db, key })).sort((a, b) => a.db - b.db || (a.key < b.key ? -1 : 1));
   const groups = useQuery(() => callApi('groups', { streams }), streams, POLL_MS);
   return (
-    <Card title="Consumer groups" note="pending: delivered, and not acknowledged">
+    <Card title="Consumer groups" note="pending: delivered but not acknowledged">
       {wanted.length > 0 && (
         <QueryResult query={groups}>
           {(rows) => <Table rows={rows} columns={GROUP_COLUMNS} empty="No groups." />}

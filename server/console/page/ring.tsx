@@ -48,14 +48,16 @@ export function Ring({ status }: { status: StatusReport }) {
         </text>
         <text class="below" y="16">
           {chosen
-            ? `${(chosen.share * 100).toFixed(1)} %, ${chosen.reachable ? `holds ${chosen.held}` : 'down'}`
+            ? `${(chosen.share * 100).toFixed(1)} %, ${chosen.reachable ? countOf(chosen.held, 'partition') : 'down'}`
             : countOf(partitions, 'partition')}
         </text>
       </svg>
       <figcaption>
-        <span>The stripes are partitions, the arcs the nodes' shares.</span>
-        {ring.moving.length > 0 && <span class="legend moving">{ring.moving.length} moving</span>}
-        {ring.short.length > 0 && <span class="legend short">{ring.short.length} lack a copy</span>}
+        <span>Stripes are partitions. Arcs are the nodes' shares.</span>
+        {ring.moving.length > 0 && <span class="legend moving">{countOf(ring.moving.length, 'partition')} moving</span>}
+        {ring.short.length > 0 && (
+          <span class="legend short">{countOf(ring.short.length, 'partition')} under-replicated</span>
+        )}
       </figcaption>
     </figure>
   );

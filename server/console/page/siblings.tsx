@@ -23,7 +23,9 @@ export function Siblings({ named, view, written }: { named: NamedKey; view: KeyD
   const value = (sibling: ShownSibling) => (
     <>
       <pre class="written">{textOf(sibling)}</pre>
-      {sibling.bytes.length < sibling.length && <Quiet>The first {bytesText(sibling.bytes.length)} of it.</Quiet>}
+      {sibling.bytes.length < sibling.length && (
+        <Quiet>Only the first {bytesText(sibling.bytes.length)} are shown.</Quiet>
+      )}
     </>
   );
   if (siblings.length < 2) return <>{siblings.map(value)}</>;
@@ -50,7 +52,7 @@ export function Siblings({ named, view, written }: { named: NamedKey; view: KeyD
               </span>
               {token !== null && (
                 <button type="button" onClick={() => setMerged(textOf(sibling))}>
-                  Begin with {letterOf(at)}
+                  Start from {letterOf(at)}
                 </button>
               )}
             </header>
@@ -66,7 +68,7 @@ export function Siblings({ named, view, written }: { named: NamedKey; view: KeyD
             Merged value{hasEscapes && ', with escapes such as \\x00, \\n and \\\\'}
             <textarea
               rows={5}
-              placeholder="Type the merged value, or begin with a sibling."
+              placeholder="Type the merged value, or start from a sibling."
               spellcheck={false}
               value={merged}
               onInput={({ currentTarget }) => setMerged(currentTarget.value)}
@@ -89,7 +91,7 @@ export function Siblings({ named, view, written }: { named: NamedKey; view: KeyD
             disabled={state.isWriting || (isBlank && !allowsBlank)}
             onClick={() => write(token)}
           >
-            Replace these {siblings.length}
+            Replace {siblings.length} siblings
           </button>
           <span class="quiet">Values written since you loaded these siblings are kept.</span>
         </div>

@@ -49,11 +49,11 @@ export function SitesView({ status: { data } }: ViewProps) {
   return (
     <>
       <div class="beside">
-        <Card title="Mesh" note={`as ${data.asked} sees it`}>
+        <Card title="Mesh" note={`as seen by ${data.asked}`}>
           <Mesh site={site} />
         </Card>
         <div class="stack">
-          <Card title="Homes" note="Only its home writes the keys of a prefix">
+          <Card title="Homes" note="Only a prefix's home site can write its keys">
             <Table rows={site.homes} columns={HOME_COLUMNS} empty="No prefix has a home." />
           </Card>
           <Card title="Retention" note="Deleted data that is kept for sites that are behind">

@@ -31,7 +31,7 @@ test.serial(
     };
     const page = await openTab(t, browser);
     await page.goto(address);
-    await waitForVerdict(page, 'All is well');
+    await waitForVerdict(page, 'Cluster is healthy');
     await waitForCard(page, 'Nodes', /version.*\d\.\d+\.\d/);
     for (const row of [
       'default322sloppytolerate 1 failure',

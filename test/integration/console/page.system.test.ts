@@ -42,7 +42,7 @@ longTest('the console shows a node going down, its restart, and a fourth node jo
   const { cluster, consolePorts, address, client } = await startConsoleCluster(t, 3);
   const page = await openTab(t, browser);
   await page.goto(address);
-  await waitForVerdict(page, 'All is well');
+  await waitForVerdict(page, 'Cluster is healthy');
   await waitForCard(page, 'Reachability', 'Each node reaches all others');
   const dead = `127.0.0.1:${cluster.node(2).port}`;
 
@@ -51,11 +51,11 @@ longTest('the console shows a node going down, its restart, and a fourth node jo
   await client.mset('a', 1, 'b', 2, 'c', 3);
   await waitForCard(page, 'In progress', new RegExp(`${dead} has missed \\d+ writes`));
   await waitForCard(page, 'Reachability', `No responding node can reach ${dead}`);
-  await waitForCard(page, 'Ring', '256 lack a copy');
+  await waitForCard(page, 'Ring', '256 partitions under-replicated');
   t.is(await page.locator('.ring .owner.down').count(), 1);
 
   await cluster.revive(2);
-  await waitForVerdict(page, 'All is well');
+  await waitForVerdict(page, 'Cluster is healthy');
   await waitForCard(page, 'In progress', 'No transfers, no hints');
 
   const fourth = await cluster.join();
@@ -64,9 +64,9 @@ longTest('the console shows a node going down, its restart, and a fourth node jo
 
   await client.config('SET', 'slowlog-max-len', '64');
   await open(page, 'Load');
-  await waitForCard(page, 'What happened', `${dead}went down`);
-  await waitForCard(page, 'What happened', `:${fourth.port}joined`);
-  await waitForCard(page, 'What happened', 'was changed slowlog-max-len');
+  await waitForCard(page, 'Events', `${dead}went down`);
+  await waitForCard(page, 'Events', `:${fourth.port}joined`);
+  await waitForCard(page, 'Events', 'was changed slowlog-max-len');
   await waitForCard(page, 'Commands', 'MSET1');
   await waitForCard(page, 'Memory', /MB of .* [MGT]B/);
   await page.getByRole('link', { name: 'MSET' }).click();
@@ -79,7 +79,7 @@ longTest('the console shows a node going down, its restart, and a fourth node jo
   );
 
   await cluster.node(0).kill();
-  await waitForVerdict(page, 'This node does not answer');
+  await waitForVerdict(page, 'This node is not responding');
   await page.getByRole('link', { name: `127.0.0.1:${consolePorts[1]}` }).click();
   await waitForVerdict(page, `127.0.0.1:${cluster.node(0).port} has been down since`);
 });
@@ -98,7 +98,7 @@ test.serial('merging two siblings in the console preserves a concurrently writte
   t.deepEqual((await page.locator('.siblings pre').allTextContents()).sort(), ['milk,bread', 'milk,eggs']);
   t.is(await page.getByRole('row', { name: /replica/ }).count(), 3);
 
-  const replace = page.getByRole('button', { name: 'Replace these 2' });
+  const replace = page.getByRole('button', { name: 'Replace 2 siblings' });
   t.is(await page.getByLabel('Merged value').inputValue(), '');
   t.true(await replace.isDisabled());
   await page.getByLabel('Merged value').fill(' \n');
@@ -106,12 +106,12 @@ test.serial('merging two siblings in the console preserves a concurrently writte
   await page.getByLabel('Merged value').fill('milk,bread,eggs');
   const [seenByOther] = (await client.call('GET', 'cart:42', 'CONTEXT')) as [string];
   await client.call('SET', 'cart:42', 'tea', 'CONTEXT', seenByOther);
-  await page.getByRole('button', { name: 'Replace these 2' }).click();
+  await page.getByRole('button', { name: 'Replace 2 siblings' }).click();
   await waitForCard(page, 'cart:42', 'Your value was saved');
   t.deepEqual(await siblingsOf(client, 'cart:42'), ['milk,bread,eggs', 'tea']);
 
   await page.getByLabel('Merged value').fill('Tee für alle');
-  await page.getByRole('button', { name: 'Replace these 2' }).click();
+  await page.getByRole('button', { name: 'Replace 2 siblings' }).click();
   await page.locator('pre', { hasText: 'Tee für alle' }).waitFor();
   t.is(await client.get('cart:42'), 'Tee für alle');
   t.is((await siblingsOf(client, 'cart:42')).length, 1);
@@ -119,7 +119,7 @@ test.serial('merging two siblings in the console preserves a concurrently writte
   await writeSiblings(client, 'raw', [Buffer.from('\0\xff\r\n\\', 'latin1'), 'plain']);
   await page.goto(`${address}#view=keys&key=raw`);
   await page.locator('.siblings > div', { hasText: '\\x00' }).getByRole('button').click();
-  await page.getByRole('button', { name: 'Replace these 2' }).click();
+  await page.getByRole('button', { name: 'Replace 2 siblings' }).click();
   await waitForCard(page, 'raw', 'Your value was saved');
   t.deepEqual(await siblingsOf(client, 'raw'), ['\0\xff\r\n\\']);
 
@@ -220,7 +220,7 @@ longTest('the console enforces ACLs, and a user without permissions sees no data
   await page.getByText('Wrong user or password').waitFor();
 
   await logIn(page, 'nobody', 'pw');
-  await waitForVerdict(page, 'may not see');
+  await waitForVerdict(page, 'may not view');
   for (const view of ['cluster', 'load', 'top', 'queues', 'keys', 'keys&type=siblings', 'keys&key=cart:1']) {
     await page.goto(`${address}#view=${view}`);
     await page.locator('main', { hasText: 'NOPERM', hasNotText: 'Loading' }).waitFor();
@@ -238,7 +238,7 @@ longTest('the console enforces ACLs, and a user without permissions sees no data
   t.notRegex((await Promise.all(bodies)).join(), /dominate/);
 
   await client.call('ACL', 'DELUSER', 'reader');
-  await page.getByRole('button', { name: 'Read again' }).click();
+  await page.getByRole('button', { name: 'Reload' }).click();
   await page.getByText('Your session has ended').waitFor();
 });
 
@@ -263,7 +263,7 @@ longTest('the console rejects cross-site requests and unlisted host names that r
   t.notRegex(String(await client.client('LIST')), /name=console/);
   await client.config('SET', 'console-hosts', 'other.test');
   await page.reload();
-  await page.getByText('All is well').waitFor({ timeout: READY_MS });
+  await page.getByText('Cluster is healthy').waitFor({ timeout: READY_MS });
   t.regex(String(await client.client('LIST')), /name=console/);
 });
 

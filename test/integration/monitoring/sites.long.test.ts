@@ -119,7 +119,7 @@ test.serial('the console shows local keyspaces, the mesh and the homes, until th
   await waitForVerdict(page, 'the link to site fra is down');
   await waitForCard(page, 'Links', 'fradown');
   await sendCommand(port, 'DYNAMO', 'LINK', 'REMOVE', 'fra', 'LOST');
-  await waitForVerdict(page, 'All is well');
+  await waitForVerdict(page, 'Cluster is healthy');
   t.is(await page.getByRole('link', { name: 'Sites' }).count(), 0);
   await until('ALERTS{alertname="CartwheelSiteLinkRemoved", remote_site="fra"}');
 });

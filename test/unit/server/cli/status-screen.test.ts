@@ -14,7 +14,7 @@ test('the status screen of an idle cluster has one line per node', (t) => {
   t.is(
     screen(responseFrom(1, lines), [2, responseFrom(2)]),
     `
-all is well
+healthy
 cluster as 10.0.0.1:7001 sees it: 2 nodes, 256 partitions, 2,010 keys, no transfers, membership agreed
 
   node              share  state   link   keys  hints  get p99.9  put p99.9
@@ -73,7 +73,7 @@ test('the status screen lists ACL users that differ between nodes', (t) => {
     [2, { ...responseFrom(2), ...parsedUsers(users('bob off', 'default on')) }],
     [3, { ...responseFrom(3), ...parsedUsers(users('bob off', 'default on')) }],
   ).split('\n');
-  t.is(lines[1], 'NOT WELL: user alice is not the same on all nodes; user bob is not the same on all nodes');
+  t.is(lines[1], 'UNHEALTHY: user alice is not the same on all nodes; user bob is not the same on all nodes');
   t.deepEqual(lines.slice(lines.indexOf('users that differ') + 1, -1), [
     '  alice: there on 10.0.0.1:7001',
     '  alice: not there on 10.0.0.1:7002, 10.0.0.1:7003',
@@ -109,7 +109,7 @@ test('transfers have progress bars while nodes join and leave', (t) => {
   t.is(
     screen(view, [2, receiver]),
     `
-NOT WELL: 10.0.0.1:7003 does not answer; 10.0.0.1:7004 is down
+UNHEALTHY: 10.0.0.1:7003 does not answer; 10.0.0.1:7004 is down
 cluster as 10.0.0.1:7001 sees it: 3 nodes and 1 leaving, 256 partitions, 2,010 keys on 2 responding nodes, 1 transfer in progress, membership agreed
 
   node             zone  weight   share  state             link         keys  hints  get p99.9  put p99.9

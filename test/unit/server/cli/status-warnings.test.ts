@@ -25,12 +25,12 @@ function marginLine(name: string, tolerated: number, stopped = 0): string {
 test('a lone node gets no warning, and two nodes that need each other get one that is not a fault', (t) => {
   t.notRegex(screenLines(statusWith([marginLine('default', 0)])).join(), /WARNING/);
   t.deepEqual(screenLines(statusWith([memberLine(2), marginLine('default', 0)])).slice(0, 2), [
-    'all is well',
+    'healthy',
     'WARNING: a single node failure can stop writes',
   ]);
 });
 
-test('writes that have stopped with all nodes up replace "all is well", but add no fault', (t) => {
+test('writes that have stopped with all nodes up replace "healthy", but add no fault', (t) => {
   const status = statusWith([memberLine(2), marginLine('cart%3A', 0, 3), marginLine('default', 1)]);
   t.is(screenLines(status)[0], 'WARNING: writes have stopped for some keys in keyspace "cart:"');
   t.deepEqual(status.faults, []);
