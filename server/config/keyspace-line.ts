@@ -2,13 +2,12 @@ import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js
 import { ConfigError, splitWords } from './config-lines.js';
 import type { OptionType } from './option-types.js';
 import type { OptionRow, OptionValues } from './options.js';
-import { OPTION_ROWS } from './options.js';
+import { KEYSPACE_SETTINGS, KEYSPACE_SYNTAX, OPTION_ROWS } from './options.js';
 import { decodeUtf8 } from './text-lines.js';
 
-const SETTINGS = ['n', 'r', 'w', 'sloppy', 'reconcile', 'durability', 'strict', 'write-zones', 'link'] as const;
-type Setting = (typeof SETTINGS)[number];
+type Setting = (typeof KEYSPACE_SETTINGS)[number];
 
-const SYNTAX_HINT = `expected a prefix, then some of ${SETTINGS.join('=, ')}=, as in 'cart: n=3 r=2 w=2'`;
+const SYNTAX_HINT = `expected ${KEYSPACE_SYNTAX}, as in 'cart: n=3 r=2 w=2'`;
 
 /** The default keyspace and one for each `keyspace` line; a later line for the same prefix replaces the earlier one. Throws ConfigError. */
 export function parseKeyspaces(options: OptionValues): readonly KeyspaceRow[] {
@@ -34,7 +33,7 @@ function parseKeyspace(line: string, defaults: KeyspaceRow): KeyspaceRow {
   const shown = decodeUtf8(line).trim();
   const source = `keyspace ${shown}`;
   const [prefix, ...words] = splitWords(line, source);
-  if (prefix === undefined || prefix === '' || SETTINGS.some((name) => prefix.startsWith(`${name}=`))) {
+  if (prefix === undefined || prefix === '' || KEYSPACE_SETTINGS.some((name) => prefix.startsWith(`${name}=`))) {
     throw new ConfigError(`bad value '${shown}' for option 'keyspace': the key prefix is missing; ${SYNTAX_HINT}`);
   }
   if (words.length === 0) {
@@ -43,9 +42,11 @@ function parseKeyspace(line: string, defaults: KeyspaceRow): KeyspaceRow {
   const given: Partial<Record<Setting, unknown>> = {};
   for (const word of words) {
     const [, name = word, value = ''] = /^([^=]*)=(.*)$/s.exec(word) ?? [];
-    const setting = SETTINGS.find((known) => known === name);
+    const setting = KEYSPACE_SETTINGS.find((known) => known === name);
     if (setting === undefined) {
-      throw new ConfigError(`unknown setting '${decodeUtf8(name)}' in '${source}': expected ${SETTINGS.join('=, ')}=`);
+      throw new ConfigError(
+        `unknown setting '${decodeUtf8(name)}' in '${source}': expected ${KEYSPACE_SETTINGS.join('=, ')}=`,
+      );
     }
     if (setting in given) throw new ConfigError(`setting '${name}' is given twice in '${source}'`);
     given[setting] = parseSetting(setting, value, source);

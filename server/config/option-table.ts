@@ -20,10 +20,10 @@ const HEADINGS: Readonly<Partial<Record<string, string>>> = {
   n: 'Replicas, quorums and keyspaces',
   'site-name': 'Sites',
   databases: 'Data',
-  maxclients: 'Connections of clients',
+  maxclients: 'Client connections',
   'protocol-version-max': 'Between nodes',
   requirepass: 'Users',
-  'slowlog-log-slower-than': 'Monitoring',
+  'notify-keyspace-events': 'Events, monitoring and scripts',
 };
 
 /** All options as Markdown tables: name, default, bounds, whether `CONFIG SET` changes it, and what it does. */

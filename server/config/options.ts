@@ -58,6 +58,20 @@ const percentile = listOf(
   (item) => String(Number(Number(item).toFixed(6))),
 );
 
+/** What a `keyspace` line can set. Each setting except `link` overrides the option of the same name. */
+export const KEYSPACE_SETTINGS = [
+  'n',
+  'r',
+  'w',
+  'sloppy',
+  'reconcile',
+  'durability',
+  'strict',
+  'write-zones',
+  'link',
+] as const;
+export const KEYSPACE_SYNTAX: string = `a prefix, then some of ${KEYSPACE_SETTINGS.join('=, ')}=`;
+
 /** All options, in documentation order. The table in docs/options.md is generated from this list. */
 export const OPTION_ROWS = [
   row('port', integer(0, PORT_MAX), 6379, 'Port for Redis clients; 0 lets the system choose.'),
@@ -225,9 +239,9 @@ export const OPTION_ROWS = [
   row(
     'keyspace',
     // Parsed later, once the options that supply its defaults are known.
-    bytes(65536, 'a prefix, then some of n=, r=, w=, sloppy=, reconcile=, durability=, strict=, write-zones='),
+    bytes(65536, KEYSPACE_SYNTAX),
     '',
-    'Settings for keys with a given prefix: `keyspace cart: n=3 r=2 w=2 sloppy=yes reconcile=siblings durability=log`. Omitted settings use the global options.',
+    'Settings for keys with a given prefix: `keyspace cart: n=3 r=2 w=2 sloppy=yes reconcile=siblings durability=log`. Omitted settings use the global options. `link=no` keeps the keys out of replication between sites.',
     { repeatable: true, defaultDoc: 'none' },
   ),
   ...LINK_OPTION_ROWS,

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { PAGES, replaceSection, withTables } from '../../../../scripts/docs/tables.js';
+import { KEYSPACE_SETTINGS } from '../../../../server/config/options.js';
 
 for (const page of Object.keys(PAGES)) {
   test(`the tables in ${page} match the code (regenerate with npm run docs)`, (t) => {
@@ -8,6 +9,11 @@ for (const page of Object.keys(PAGES)) {
     t.is(withTables(page, text), text);
   });
 }
+
+test('options.md explains every keyspace setting', (t) => {
+  const [, section = ''] = /^## Keyspaces$(.*?)^## /ms.exec(readFileSync('server/docs/options.md', 'utf8')) ?? [];
+  for (const name of KEYSPACE_SETTINGS) t.regex(section, new RegExp(`\`${name}[\`=]`), name);
+});
 
 test('a section is replaced between its markers and nowhere else', (t) => {
   const text = 'a\n<!-- x:begin -->\nold\n<!-- x:end -->\nb\n<!-- y:begin --><!-- y:end -->\n';
