@@ -4,7 +4,7 @@ import type { Caller, JobContext } from '../net/connection/job-context.js';
 import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { ArgumentRow, DescribedCommand } from '../protocol/catalog/described-command.js';
 import { redisCommand } from '../protocol/catalog/redis-commands.js';
-import { asCommandError, CommandError } from './command-error.js';
+import { asCommandError, CommandError, fail } from './command-error.js';
 import { type Reply, respond } from './reply.js';
 import type { Server } from './server.js';
 
@@ -100,6 +100,11 @@ export function finish({ server, slot }: Call, result: Reply | CommandError): vo
 /** The handler of a command that always has the same reply. */
 export function always(reply: Reply): Handler {
   return ({ slot }) => respond(slot, reply);
+}
+
+/** The definition of a command that answers every call with `error`. `reason` appears in `COMMAND DOCS` and the manual. */
+export function alwaysRefused(name: string, reason: string, error: string): CommandRow {
+  return { name, summary: `Always refused: ${reason}`, isAlwaysRefused: true, run: () => fail(error) };
 }
 
 /** Placeholder handler for container commands. It never runs, because `dispatch` calls the subcommand directly. */

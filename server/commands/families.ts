@@ -18,29 +18,29 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'connection',
     'connection',
-    '`CLIENT` applies to the node you are connected to, but [`CLIENT TRACKING`](#client-side-caching) reports changes made through any node, and `CLIENT LIST` [can cover all nodes](#commands-for-one-node)',
+    '`CLIENT` [applies to one node](#commands-for-one-node), but [`CLIENT TRACKING`](#client-side-caching) reports changes made through any node',
   ],
   [
     'server',
     'server',
-    'These apply to the node you are connected to, with exceptions: `ACL` users are replicated (`cluster-users`), `DBSIZE` is an estimate for the cluster, and `FLUSHDB`, `FLUSHALL` and `SWAPDB` reach all nodes, including those that are down. `REPLICAOF` also applies to the whole cluster. Modules can not be loaded',
+    'Most [apply to one node](#commands-for-one-node). `ACL` users, `DBSIZE`, `FLUSHDB`, `FLUSHALL`, `SWAPDB`, `REPLICAOF`, `SYNC` and `PSYNC` cover the cluster',
   ],
   [
     'cluster',
     'cluster',
-    'The node that coordinates a slot is shown as its master. No node sends `MOVED`. Slots are assigned automatically by the ring',
+    'The node that coordinates a slot is shown as its master. No node sends `MOVED`. Slots are assigned and moved automatically',
   ],
   [
     'list',
     'lists',
-    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. `LMOVE` and `LMPOP` are atomic. [Concurrent changes merge](conflicts.md)',
+    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. [Concurrent changes merge](conflicts.md)',
   ],
   ['hash', 'hashes', '[Concurrent changes merge](conflicts.md)'],
   ['set', 'sets', '[Concurrent changes merge](conflicts.md)'],
   [
     'sorted-set',
     'sorted sets',
-    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. Commands on several sorted sets are atomic. [Concurrent changes merge](conflicts.md)',
+    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. [Concurrent changes merge](conflicts.md)',
   ],
   [
     'stream',
@@ -64,7 +64,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
     '[Atomic](#transactions), as in Redis, unless they contain a command that covers all keys',
   ],
   ['scripting', 'scripting', '[Scripts](#scripts) and [functions](#functions) are atomic, like transactions'],
-  ['geo', 'geo', 'Distances that `STOREDIST` stores can differ in their last digit'],
+  ['geo', 'geo', 'Distances that `STOREDIST` stores can differ in their last digits'],
   [
     'hyperloglog',
     'hyperloglog',
@@ -72,19 +72,27 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   ],
 ];
 
-/** Returns a Markdown table with each family's supported commands, differences from Redis, and missing commands. */
+/**
+ * Returns a Markdown table with each family's supported commands, its differences from Redis, and the commands that
+ * always get an error, because they are stubs or unknown.
+ */
 export function familyTable(rows: readonly DescribedCommand[]): string {
-  const own = new Set(
-    rows.flatMap(({ name, subcommands = [] }) => [name, ...subcommands.map((s) => `${name}|${s.name}`)]),
-  );
+  const all = rows.flatMap((row) => [
+    row,
+    ...(row.subcommands ?? []).map((sub) => ({ ...sub, name: `${row.name}|${sub.name}`, group: row.group })),
+  ]);
+  const own = new Set(all.map(({ name }) => name));
   const lines = FAMILIES.map(([group, family, differences = '']) => {
-    const supported = rows.filter((row) => row.group === group).map(({ name }) => name);
+    const supported = rows.filter((row) => row.group === group && !row.isAlwaysRefused).map(({ name }) => name);
+    const stubs = all.filter((row) => row.group === group && row.isAlwaysRefused).map(({ name }) => name);
     const missing = REDIS_NAMES.filter((name) => redisCommand(name)?.group === group && !own.has(name))
       // If a container command is missing, don't also list its subcommands.
       .filter((name) => !name.includes('|') || own.has(name.replace(/\|.*/, '')));
-    return `| ${family} | ${formatNames(supported)} | ${differences} | ${supported.length === 0 ? 'all' : formatNames(missing)} |`;
+    const refused = [...stubs, ...missing].sort();
+    return `| ${family} | ${formatNames(supported)} | ${differences} | ${supported.length === 0 ? 'all' : formatNames(refused)} |`;
   });
-  return ['| family | supported | different from Redis | not yet |', '|---|---|---|---|', ...lines, ''].join('\n');
+  const header = ['| family | supported | different from Redis | always refused |', '|---|---|---|---|'];
+  return [...header, ...lines, ''].join('\n');
 }
 
 function formatNames(names: readonly string[]): string {

@@ -168,9 +168,13 @@ export const keyFunctions: ReadonlyMap<string, NamedFunction> = new Map([
 
 /** Returns a Markdown table of all commands: name, group, arity, first Redis version and summary. */
 export function commandTable(): string {
-  const lines = commandRows.map(({ name, group, arity, since, summary, subcommands }) => {
-    const inner = (subcommands ?? []).map((subcommand) => subcommand.name.toUpperCase()).join(', ');
-    const about = inner === '' ? summary : `${summary}: ${inner}`;
+  const lines = commandRows.map(({ name, group, arity, since, summary, subcommands = [] }) => {
+    const namesOf = (isRefused: boolean): string =>
+      subcommands
+        .flatMap(({ name, isAlwaysRefused = false }) => (isAlwaysRefused === isRefused ? name.toUpperCase() : []))
+        .join(', ');
+    const [working, refused] = [namesOf(false), namesOf(true)];
+    const about = `${summary}${working && `: ${working}`}${refused && `. Always refused: ${refused}`}`;
     const count = arity < 0 ? `${-arity}+` : `${arity}`;
     return `| \`${name.toUpperCase()}\` | ${group} | ${count} | ${since} | ${about} |`;
   });

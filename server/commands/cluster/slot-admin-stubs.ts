@@ -3,18 +3,14 @@
  * automatically, so the stubs reply as Redis does when there is nothing to do.
  */
 import { keyword } from '../arguments/words.js';
-import { always, type Call, type CommandRow } from '../command.js';
+import { always, alwaysRefused, type Call, type CommandRow } from '../command.js';
 import { fail } from '../command-error.js';
 import { OK, respond, simple } from '../reply.js';
 
 const SLOTS_ARE_AUTOMATIC = 'ERR The ring assigns the slots. Nodes come and go with CLUSTER MEET and CLUSTER FORGET.';
 
 function refused(name: string, error = SLOTS_ARE_AUTOMATIC): CommandRow {
-  return {
-    name,
-    summary: 'Always fails: the cluster does this automatically',
-    run: () => fail(error),
-  };
+  return alwaysRefused(name, 'the cluster does this automatically', error);
 }
 
 function busy(name: string): CommandRow {

@@ -102,6 +102,8 @@ export interface DescribedCommand<Run = unknown> {
   readonly deprecated?: { readonly since: string; readonly replacedBy: string };
   /** `COMMAND DOCS` says that this command is only for operators. */
   readonly isForSystem?: true;
+  /** The command exists only for compatibility, and every call gets an error. The manual lists it as such. */
+  readonly isAlwaysRefused?: true;
   /** A container's subcommands. A container with an arity of -1 also runs by itself. */
   readonly subcommands?: readonly DescribedCommand<Run>[];
   /**
