@@ -160,8 +160,7 @@ export class Upgrade {
 /** Returns the reason this release cannot open the directory, or undefined if it can. */
 function compatibilityError(format: number, spoken: number): string | undefined {
   const reads = `the data directory has format ${format}, and this version reads ${DISK_FORMAT_MIN} to ${DISK_FORMAT}`;
-  if (format < DISK_FORMAT_MIN)
-    return `${reads}: start it once with release 0.1.0, which converts it to format 7`;
+  if (format < DISK_FORMAT_MIN) return `${reads}: start it once with release 0.1.0, which converts it to format 7`;
   if (format > DISK_FORMAT) return `${reads}: start the newer version that wrote it`;
   if (spoken <= VERSION_MAX) return undefined;
   return `the data directory belongs to a cluster that speaks version ${spoken} of the peer protocol, and this version supports up to ${VERSION_MAX}: start the newer one`;
