@@ -293,8 +293,8 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 
   /**
-   * Loads elements without first counting the rows or comparing them across replicas, which takes seconds for a million
-   * rows after a restart or outage. Commands that access elements by name need neither step.
+   * Loads elements without first counting the rows or comparing them across replicas, which reads every row
+   * after a restart or outage. Commands that access elements by name need neither step.
    */
   async #loadUnverified(key: LargeKey, needs: readonly Need[]): Promise<ManyRows | Failure | undefined> {
     const { address } = key;

@@ -98,7 +98,7 @@ export const SYNCED_MAX = 10_000;
 
 /** A converted row keeps only this many of the newest entries of its collection's clock. */
 export const ROW_CLOCK_ENTRIES_MAX = 8;
-/** How long a batch may work on its keys. Copying ten million elements takes several minutes. */
+/** How long a batch may work on its keys. It must suffice to copy the largest collection. */
 export const WORK_MS_MAX = 15 * 60_000;
 /** After this time, the header for staged rows can no longer arrive. */
 export const STAGED_MS_MAX = WORK_MS_MAX + 2 * WRITE_MS_MAX;

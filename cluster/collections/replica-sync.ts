@@ -302,7 +302,7 @@ export function hideByLocalHeader({ replica, world }: ReadDependencies, owner: A
 
 /**
  * Fetches a replica's count and checksum of a collection's rows. Returns undefined if the replica is unavailable, or
- * 'late' if it may still be counting: a million rows take longer than the request timeout.
+ * 'late' if it may still be counting: a large collection can take longer than the request timeout.
  */
 export async function summaryAt(
   node: ReadDependencies,

@@ -1,6 +1,6 @@
 /**
  * Gossip (Dynamo §4.8.1). Every second a node compares digests with one peer, and both fetch the entries that they
- * lack. Without changes this costs about 100 bytes at any cluster size. Updates trigger extra rounds, so the number of
+ * lack. Without changes this costs the same at any cluster size. Updates trigger extra rounds, so the number of
  * informed nodes doubles several times per second.
  */
 

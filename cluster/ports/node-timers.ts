@@ -1,7 +1,7 @@
 /**
  * HOT PATH. Timers on Node's event loop. Each tick has three stages: read all ready sockets, process the input, and
  * send the results. A stage runs the same code on similar data, which keeps the CPU caches warm; processing each socket
- * right after its read costs 10 % more CPU per request. Journal writes, replies and peer frames go last, in up to three
+ * right after its read costs more CPU per request. Journal writes, replies and peer frames go last, in up to three
  * rounds, so that a write is acknowledged in the tick in which it arrived.
  */
 import type { Timer, Timers } from './timers.js';

@@ -32,7 +32,7 @@ export type ReadDone<T> = (state: T, failure: Failure | undefined, object: Objec
 
 /**
  * Fast path for a get that needs only the local replica. Returns null if the key is missing, and undefined if a
- * `GetOperation` is needed. Takes under a microsecond, so the latency is recorded as 0.
+ * `GetOperation` is needed. It never waits, so the latency is recorded as 0.
  */
 export function readLocally(node: ReadDependencies, address: Address): ObjectBytes | null | undefined {
   const { counters, getLatency, replica } = node;

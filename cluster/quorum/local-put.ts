@@ -15,7 +15,7 @@ import type { FinalRow } from './write-all.js';
 /**
  * HOT PATH. Synchronous put without a context. Applies if this node is the key's only replica, has it in memory, and
  * may acknowledge immediately. Returns the new record, or undefined if nothing was written and the caller must use
- * `replicate`. Takes under a microsecond, so the latency is recorded as 0.
+ * `replicate`. It never waits, so the latency is recorded as 0.
  */
 export function putLocally(
   node: WriteDependencies,

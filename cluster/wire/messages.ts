@@ -96,7 +96,7 @@ const MISSING = 0;
 const SAME = 1;
 const OBJECT = 2;
 /**
- * Copying a whole Buffer is several times faster than copying a range. An object with a short trailer (record metadata)
+ * Copying a whole Buffer is faster than copying a range. An object with a short trailer (record metadata)
  * is therefore copied whole, and the next frame overwrites the trailer.
  */
 const TAIL_BYTES_MAX = 64;

@@ -1,6 +1,6 @@
 /**
  * HOT PATH. Makes all sockets read into one shared buffer. By default Node allocates 64 KiB for each read on an
- * accepted socket, so short requests land in memory outside the CPU cache, which costs at least 10% of their CPU time.
+ * accepted socket, so short requests land in memory outside the CPU cache, which makes them slower to parse.
  * `net.connect` avoids this with `onread`, but servers lack that option. Short reads are batched and delivered once all
  * ready sockets have been read (`ports/node-timers.ts`).
  */

@@ -1,7 +1,4 @@
-/**
- * A collection is preloaded once it reaches this multiple of the one-row element limit. At that size, loading takes
- * half a second.
- */
+/** A collection is preloaded once it reaches this multiple of the one-row element limit. Smaller ones load quickly. */
 export const PRELOAD_SIZE_FACTOR = 100;
 /**
  * Refresh interval of a preloaded collection, and the fraction of changed elements above which it is reloaded instead.

@@ -1,5 +1,5 @@
 /**
- * Loads large collections before a command needs them, since loading a million elements takes seconds. This applies to
+ * Loads large collections before a command needs them, since loading reads every element. This applies to
  * sorted sets, and to hashes and sets that commands iterate over (see `README.md`). It is only an
  * optimization: each command batch still validates the collection against the replica.
  */

@@ -1,6 +1,6 @@
 /**
  * Bulk-loads short strings into an initially empty database, many per request and without reading each key first. Costs
- * about a fifth as much as one `RESTORE` per key.
+ * much less than one `RESTORE` per key.
  */
 
 import type { NodeClient, NodeReply } from '../../client/node-client.js';

@@ -3,7 +3,7 @@
  *
  * The prom-client package is not used because its histograms and summaries accept only individual observations, whereas
  * `INFO` and `LATENCY HISTOGRAM` supply finished percentiles and bucket counts. Its formatter alone, fed through an
- * undocumented interface, took twice as long (version 15.1, 2,000 samples), and clients wait while it runs.
+ * undocumented interface, is slower than this one, and clients wait while it runs.
  */
 
 export type Labels = Readonly<Record<string, string>>;

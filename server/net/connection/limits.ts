@@ -27,8 +27,7 @@ export interface MessageLimits {
 export const OUTSTANDING_MAX = 1024;
 /**
  * While the in-flight commands of all clients exceed `ALL_OUTSTANDING_MAX`, each client is limited to
- * `OUTSTANDING_SMALL`. Otherwise command objects live long enough for V8's garbage collector to copy them repeatedly,
- * which costs a fifth of a node's time.
+ * `OUTSTANDING_SMALL`. Otherwise command objects live long enough for V8's garbage collector to copy them repeatedly.
  */
 export const ALL_OUTSTANDING_MAX = 2048;
 export const OUTSTANDING_SMALL = 64;

@@ -35,7 +35,7 @@ end
 -- Number formats that are not valid JSON.
 local INVALID_NUMBERS = { '^%+', '^%-?0[xX%d]', '^%-?[iI][nN][fF]', '^%-?[nN][aA][nN]' }
 
--- The pattern for strings without escapes lists the most common character ranges first, which halves matching time.
+-- The pattern for strings without escapes lists the most common character ranges first, which speeds up matching.
 local function quote(text)
   if not find(text, '^[]-~0-[#-. !\128-\255]*$') then text = gsub(text, '[%c"\\/]', ESCAPES) end
   return '"' .. text .. '"'
