@@ -83,7 +83,7 @@ const REQUESTS: readonly MetricRow[] = [
   metric('transactions_total', 'transactions', 'Transactions, scripts and other multi-key operations.'),
   metric('transactions_run_again_total', 'transactions_run_again', 'Transaction retries.'),
   metric('transactions_given_up_total', 'transactions_given_up', 'Transactions aborted while waiting for key locks.'),
-  metric('transactions_sent_total', 'transactions_sent', 'Scripts that were forwarded to the leader of their keys.'),
+  metric('transactions_sent_total', 'transactions_sent', 'Scripts and transactions forwarded to another node.'),
   metric('writes_under_way_bytes', 'writes_under_way_bytes', 'Bytes of writes not yet acknowledged by replicas.'),
   metric('waiting_writes', 'waiting_writes', 'Client writes queued by backpressure.'),
   metric('waiting_writes_refused_total', 'waiting_writes_refused', 'Queued client writes that were rejected.'),
