@@ -8,7 +8,6 @@ import { ensureRedis8, ensureRedisTools, ensureReferenceSystems } from './test-t
 const NEED_REDIS_TOOLS = [
   'bench/throughput/main',
   'bench/growth/main',
-  'bench/import-speed',
   'bench/profile/main',
   'bench/sites/main',
 ];
