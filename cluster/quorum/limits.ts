@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { BATCH_BYTES_MAX } from '../storage/journal/limits.js';
 import { DIRTY_SHARE_MAX, PINNED_SHARE_MAX } from '../storage/replica/limits.js';
+import { ENCODABLE_CLOCK_ENTRIES_MAX } from '../versioning/object.js';
 import { OUTSTANDING_MAX } from '../wire/limits.js';
 
 /** An object stores the number of its siblings in 16 bits. */
 const ENCODABLE_SIBLINGS_MAX = 65_535;
-/** An object stores the number of its clock entries in 8 bits. */
-const ENCODABLE_CLOCK_ENTRIES_MAX = 255;
 
 /**
  * Maximum siblings per key. A put that would increase the count beyond this is rejected, because each sibling slows

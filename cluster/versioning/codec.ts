@@ -22,7 +22,13 @@ import { copyBytes, partOf } from '../bytes/short-bytes.js';
 import { copyShort, readU16, readU32, readU64, readWord, writeU32, writeU64 } from '../bytes/words.js';
 import { ACTOR_BYTES, type ActorId, readActor, sharedActorBytes } from './actor.js';
 import { VALIDATORS } from './kinds.js';
-import { newerDotFirst, type Sibling, type VersionedObject, type VersionVector } from './object.js';
+import {
+  ENCODABLE_CLOCK_ENTRIES_MAX,
+  newerDotFirst,
+  type Sibling,
+  type VersionedObject,
+  type VersionVector,
+} from './object.js';
 
 /** An encoded object starting at offset 0. Other bytes, such as record metadata, may follow it. */
 export type ObjectBytes = Buffer;
@@ -34,7 +40,6 @@ export const SIBLING_HEADER_BYTES = 29;
 export const FLAG_TOMBSTONE = 1;
 const HAS_HISTORY = 128;
 const HISTORY_LENGTH_BYTES = 4;
-const CLOCK_ENTRIES_MAX = 255;
 const SIBLINGS_MAX = 65_535;
 
 const FLAGS_OFFSET = 16;
@@ -135,7 +140,7 @@ export function siblingValueBytes(bytes: Buffer, offset: number): number {
 }
 
 export function encodeObject(object: VersionedObject): ObjectBytes {
-  assert(object.clock.size <= CLOCK_ENTRIES_MAX, 'too many clock entries to encode');
+  assert(object.clock.size <= ENCODABLE_CLOCK_ENTRIES_MAX, 'too many clock entries to encode');
   assert(object.siblings.length <= SIBLINGS_MAX, 'too many siblings to encode');
   let size = OBJECT_HEADER_BYTES + object.clock.size * CLOCK_ENTRY_BYTES;
   for (const sibling of object.siblings) size += SIBLING_HEADER_BYTES + contentBytes(sibling);

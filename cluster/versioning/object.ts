@@ -4,6 +4,9 @@
  */
 import { type ActorId, NO_ACTOR } from './actor.js';
 
+/** An object stores the number of its clock entries in 8 bits. */
+export const ENCODABLE_CLOCK_ENTRIES_MAX = 255;
+
 const EMPTY = Buffer.alloc(0);
 
 /** Identifies one write. `counter` is a hybrid logical time. */
@@ -94,7 +97,9 @@ export function join(a: VersionedObject, b: VersionedObject): VersionedObject {
     if (findSibling(a, sibling.dot) === undefined && !hasSeen(a.clock, sibling.dot)) siblings.push(sibling);
   }
   siblings.sort((x, y) => newerDotFirst(x.dot, y.dot));
-  return { clock: joinClocks(a.clock, b.clock), siblings };
+  // A replica that never coordinates the key collects an entry for each of its leader's restarts. All replicas keep the
+  // same newest entries, so they still converge.
+  return truncateClock({ clock: joinClocks(a.clock, b.clock), siblings }, ENCODABLE_CLOCK_ENTRIES_MAX, () => true);
 }
 
 /**
@@ -132,8 +137,8 @@ export function contextAfterPut(context: VersionVector, object: VersionedObject)
 
 /**
  * Caps the clock at `entriesMax` entries (Dynamo §4.4: about 10). Drops actors that left the cluster first, then the
- * oldest entries, but never a sibling's actor. Only a coordinated put may truncate: replicas that truncate on merge
- * would exchange the dropped entries forever (riak_core#613).
+ * oldest entries, but never a sibling's actor. Only a coordinated put may truncate to less than can be encoded:
+ * replicas that do so on merge would exchange the dropped entries forever (riak_core#613).
  */
 export function truncateClock(
   object: VersionedObject,
