@@ -322,7 +322,7 @@ export class ClusterNode {
       votesOn: this.strict.votesOn,
       awaitsVote: (group) => this.strict.voterState(group) === 'pending',
       isReadyFor: (partition) => core.large.preloader.isReadyFor(partition),
-      isCatchUpWith: (peer) => !this.#leaders.isCaughtUp || this.#leaders.isKnownToLag(peer),
+      isCatchUpWith: (peer) => [membership.self.id, peer].some((id) => this.#leaders.isCatchingUp(id)),
     });
     this.reaper = repair.reaper;
     this.antiEntropy = repair.antiEntropy;

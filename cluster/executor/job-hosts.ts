@@ -93,6 +93,7 @@ export class JobHosts {
       const leader = leaderOf(quorum, address);
       for (const target of this.#primariesOf(address)) {
         if (!isReachable(target) || quorum.leaders.isIneligible(target.id)) continue;
+        if (target.id !== leader?.id && !quorum.leaders.hasFullShare(target.id)) continue;
         scores.set(target, (scores.get(target) ?? 0) + addresses.length + 1 + Number(target.id === leader?.id));
       }
     }

@@ -4,6 +4,7 @@ import { SHARE } from '../../cluster/quorum/eligibility/limits.js';
 import { VERSION_SITES } from '../../cluster/wire/versions.js';
 import { begin, Pipelines } from './leader-pipelines.js';
 import type { Machine } from './machine.js';
+import { DB } from './row-name.js';
 import type { Scenario } from './scenario.js';
 
 async function restart(scenario: Scenario, machine: Machine): Promise<void> {
@@ -66,4 +67,18 @@ test.serial('shares are not used before the upgrade has ended', async (t) => {
   await scenario.advance(2_000);
   await scenario.waitFor(first.drain());
   t.deepEqual([...leadersOf([key])], [first.id]);
+});
+
+test.serial('blocked clients register at once with the node that takes over their key', async (t) => {
+  const { scenario } = await begin(t);
+  const [key, first, , origin] = scenario.key();
+  await scenario.advance(2_000);
+  const { node } = origin;
+  if (node === undefined) throw new Error('the node is down');
+  const addresses = [node.openSession().addressOf(DB, Buffer.from(key))];
+  const attempt = () => Promise.resolve('nothing' as const);
+  await scenario.waitFor(node.blockedClients.begin({ id: 1, type: 'list', addresses: () => addresses, attempt }));
+  await scenario.waitFor(first.drain());
+  await scenario.advance(20);
+  t.deepEqual([...(await scenario.waitFor(node.blockedClients.contested(2, 'list', addresses)))], [key]);
 });

@@ -20,6 +20,8 @@ export class FakeLeaders implements LeaderView {
   readonly epoch = 1;
   readonly stalls = 0;
   readonly termOf = () => 1;
+  readonly hasFullShare = () => true;
+  readonly onChange = () => undefined;
   readonly noteJob = () => undefined;
 
   peersKnownTo(): number {

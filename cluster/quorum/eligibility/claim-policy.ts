@@ -24,7 +24,7 @@ export interface ClaimDependencies {
 }
 
 interface Claimant extends Pick<LeaderView, 'leaderOf'> {
-  readonly isCaughtUp: boolean;
+  readonly mayClaim: boolean;
   readonly claimed: readonly string[];
   claimOn(placement: Placement, address: Address): LiveClaim | undefined;
   setClaims(prefixes: readonly string[]): void;
@@ -92,7 +92,7 @@ export class ClaimPolicy {
       this.#counts.clear();
       this.#windowEndMs = nowMs + CLAIM.windowMs;
     }
-    const { claimed, isCaughtUp } = this.leaders;
+    const { claimed, mayClaim } = this.leaders;
     if (nowMs < this.#nextChangeMs) return;
     const busy = nowMs < this.#trafficEndMs ? [] : this.#reviewTraffic(nowMs, claimed);
     if (claimed.length + this.#candidates.size + busy.length === 0) return;
@@ -100,7 +100,7 @@ export class ClaimPolicy {
     const kept = claimed.filter((prefix) => nowMs - usedMs(prefix) < CLAIM.idleMs && this.#isAllowed(prefix));
     const ofPrograms = [...this.#candidates].filter(([, keys]) => this.#wouldHelp(keys)).map(([prefix]) => prefix);
     const added = [...new Set([...ofPrograms, ...busy])]
-      .filter((prefix) => isCaughtUp && this.#isAllowed(prefix))
+      .filter((prefix) => mayClaim && this.#isAllowed(prefix))
       .slice(0, CLAIM.perNodeMax - kept.length);
     this.#candidates.clear();
     this.#usedMs = new Map(kept.map((prefix) => [prefix, usedMs(prefix)]));
@@ -123,9 +123,7 @@ export class ClaimPolicy {
       if (nowMs - ms > CLAIM.idleMs && !claimed.includes(prefix)) considered.delete(prefix);
     for (const prefix of shared)
       if (considered.has(prefix) && claimed.includes(prefix)) this.#usedMs.set(prefix, Number.NEGATIVE_INFINITY);
-    const fresh = own.filter(
-      (prefix) => this.leaders.isCaughtUp && !considered.has(prefix) && !claimed.includes(prefix),
-    );
+    const fresh = own.filter((prefix) => this.leaders.mayClaim && !considered.has(prefix) && !claimed.includes(prefix));
     for (const prefix of fresh) considered.set(prefix, nowMs);
     return fresh.filter((prefix) => !this.deps.hasHeavyKeys(prefix));
   }

@@ -110,6 +110,7 @@ export class LeaderSelection implements LeaderView {
   #writtenAt = 0;
   readonly #lostLinks: LostLinks;
   readonly #waiting: LeaderWaiter[] = [];
+  readonly #changeListeners: (() => void)[] = [];
   #announcing: Promise<void> | undefined;
   /** Whether the current announcement has taken longer than `WAIT_TO_LEAD_MS`. */
   #isSlow = false;
@@ -150,7 +151,7 @@ export class LeaderSelection implements LeaderView {
       this.checkStall();
       if (this.#hasResigned) return;
       if (this.#ramp?.advance(this.#checkedUs / 1000, this.isCaughtUp)) this.setClaims(this.claimed);
-      if (this.#share === undefined) this.#policy.review(this.#checkedUs / 1000);
+      this.#policy.review(this.#checkedUs / 1000);
     });
     this.#staysIneligible = () => this.yieldsForSpace || (isUnready() && this.#canPeersLead());
     this.#becomeEligible();
@@ -180,8 +181,8 @@ export class LeaderSelection implements LeaderView {
   /** Before a shutdown: gives this node's keys to the other primaries. Resolves once its work on them has ended. */
   async resign(): Promise<void> {
     const { allowsShares, self, world } = this.deps;
-    if (!allowsShares() || !this.#eligibility.isEligible(self)) return;
-    this.#hasResigned = true;
+    this.#hasResigned = allowsShares();
+    if (!this.#hasResigned || !this.#eligibility.isEligible(self)) return;
     this.setClaims([]);
     await this.#announceToAll();
     await whenTransferred(world.timers, this.work(), (key) => this.#leaderOfKey(key)?.peer !== undefined);
@@ -248,6 +249,24 @@ export class LeaderSelection implements LeaderView {
 
   isIneligible(id: NodeId): boolean {
     return this.#eligibility.isIneligible(id);
+  }
+
+  hasFullShare(id: NodeId): boolean {
+    return this.#eligibility.shareOf(id) === undefined;
+  }
+
+  onChange(listener: () => void): void {
+    this.#changeListeners.push(listener);
+  }
+
+  /** Whether this node is ready to lead more than its own keys. */
+  get mayClaim(): boolean {
+    return this.isCaughtUp && this.#share === undefined;
+  }
+
+  /** Whether the node is eligible, and has not caught up yet. */
+  isCatchingUp(id: NodeId): boolean {
+    return this.#eligibility.isEligible(id) && !this.#eligibility.isCaughtUp(id);
   }
 
   peersKnownTo(id: NodeId): number {
@@ -525,6 +544,7 @@ export class LeaderSelection implements LeaderView {
     for (const peer of this.#awaited()) {
       this.deps.world.timers.after(RECOVERY_DETECTION_MS, () => void this.#lostLinks.lost(peer));
     }
+    for (const listener of this.#changeListeners) listener();
     this.#retryWaiters();
   }
 

@@ -37,6 +37,10 @@ export interface LeaderView {
   noteProgram(keys: readonly ProgramKey[]): void;
   /** HOT PATH. Whether node `id` is known to be ineligible for leadership. */
   isIneligible(id: NodeId): boolean;
+  /** False while node `id` is taking over its keys after a start, or is about to stop. */
+  hasFullShare(id: NodeId): boolean;
+  /** Adds a listener for each change of eligibility, claims or shares. */
+  onChange(listener: () => void): void;
   /** HOT PATH. Counts a job towards prefix claims. `isReceived` means that another node forwarded it. */
   noteJob(address: Address, isReceived: boolean): void;
   /** This node's epoch: the number of its latest period of eligibility. */

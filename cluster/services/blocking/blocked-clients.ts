@@ -90,7 +90,8 @@ export class BlockedClients {
       wake: (waiter, { key }) => this.#wake(waiter, key),
       listen: (written) => node.replica.onKeyWritten('waiting', written),
     });
-    // Leaders may change when a peer goes up or down, so register again.
+    // Register again whenever leaders may have changed.
+    node.leaders.onChange(() => this.#renewSoon());
     peers.onAdded((peer) => peer.onReachableChange(() => this.#renewSoon()));
   }
 

@@ -352,9 +352,11 @@ export class Preloader implements Preloading {
     const nowMs = node.world.clock.nowMs();
     if (isFilling || nowMs - (idleSinceMs ?? nowMs) > LOADED_IDLE_MS || !isLeader(node, address)) return;
     const { targets, n, receivers } = placementOf(node, address);
-    const next = targets.slice(0, n).find(({ peer }) => peer?.reachable() === true);
+    const others = targets.slice(0, n).filter(({ peer }) => peer?.reachable() === true);
+    // A node without its full share may be passed over.
+    const next = new Set([others[0], others.find(({ id }) => node.leaders.hasFullShare(id))]);
     const query = encode(collectionQuery(node.routes.partitionCount), { kind: 'ahead', owner: address });
-    for (const target of [next, ...targets.slice(n, n + receivers)]) {
+    for (const target of [...next, ...targets.slice(n, n + receivers)]) {
       if (target?.peer?.reachable() === true) void queryPeer(target.peer, QUERY_KIND.collection, query);
     }
   }
