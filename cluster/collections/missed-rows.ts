@@ -16,7 +16,14 @@ import { MISSED, queryCollection } from './summary-message.js';
 /** The reachable primaries of a key, and the fallbacks that may have accepted writes for them. */
 export function possibleHolders(node: ReadDependencies, address: Address): Peer[] {
   const { targets, n } = placementOf(node, address);
-  return targets.slice(0, 2 * n).flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
+  const holders = mayBeAnywhere(node, address) ? targets : targets.slice(0, 2 * n);
+  return holders.flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
+}
+
+/** While a primary is down, any node that coordinates a write counts its own copy. With W = 1 that may be the only one. */
+export function mayBeAnywhere(node: ReadDependencies, address: Address): boolean {
+  const { w, sloppy } = node.keyspaces.ofRow(address);
+  return sloppy && w === 1;
 }
 
 export interface HintedRows {

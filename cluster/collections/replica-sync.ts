@@ -29,7 +29,14 @@ import {
   SYNC_TRIES_MAX,
   SYNCED_MAX,
 } from './limits.js';
-import { canReadMissWrites, fetchFromAll, fetchHintedRows, type HintedRows, possibleHolders } from './missed-rows.js';
+import {
+  canReadMissWrites,
+  fetchFromAll,
+  fetchHintedRows,
+  type HintedRows,
+  mayBeAnywhere,
+  possibleHolders,
+} from './missed-rows.js';
 import { loadRows, storeFailure } from './row-source.js';
 import { JOINED_CLOCK, NAMES, queryCollection, SUMMARY } from './summary-message.js';
 
@@ -72,7 +79,8 @@ export class ReplicaSync {
   #reachesAllWrites(address: Address): boolean {
     const { targets, n, written } = placementOf(this.#node, address);
     const { w, sloppy } = this.#node.keyspaces.ofRow(address);
-    const holders = Math.min(targets.length, sloppy ? written + n : written);
+    const nearest = Math.min(targets.length, sloppy ? written + n : written);
+    const holders = mayBeAnywhere(this.#node, address) ? targets.length : nearest;
     return holders - countReachable(targets, 0, holders) < (this.#node.replica.mayLackOwnWrites ? 1 : w);
   }
 
