@@ -209,8 +209,16 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     leaders.checkStall();
     if (further.length > 0) this.#sendFurther(further);
     // After a stall, silence may mean that the others have fenced the record and closed their links.
-    else if (mayGoOn && isQuorumAlone(this.route) && leaders.stalls === this.#stalls) this.#accept();
+    else if (mayGoOn && this.#decidesAlone() && leaders.stalls === this.#stalls) this.#accept();
     else this.#refuse();
+  }
+
+  /** A sole witness that has crashed keeps its share but forgets the record, so only this node can write the rest. */
+  #decidesAlone(): boolean {
+    const { peers } = this.route;
+    const mayBePartial =
+      this.#mayBeApplied && this.#state === 'sent' && peers.length === 1 && this.#shareOf(peers[0]) !== undefined;
+    return mayBePartial || isQuorumAlone(this.route);
   }
 
   #sendFurther(witnesses: readonly Peer[]): void {
