@@ -5,12 +5,7 @@ import { build, ensureInstalled, ROOT, runScript, SetupError } from './setup.mjs
 import { ensureRedis8, ensureRedisTools, ensureReferenceSystems } from './test-tools.mjs';
 
 /** Scripts that need redis-server, redis-cli or redis-benchmark. */
-const NEED_REDIS_TOOLS = [
-  'bench/throughput/main',
-  'bench/growth/main',
-  'bench/profile/main',
-  'bench/sites/main',
-];
+const NEED_REDIS_TOOLS = ['bench/throughput/main', 'bench/growth/main', 'bench/profile/main', 'bench/sites/main'];
 
 const NEED_REDIS_8 = ['verify/compare/main', 'verify/record/main'];
 /** For each script, the flag with which it compares Cartwheel with Redis, Valkey and Kvrocks. */
