@@ -49,7 +49,7 @@ test.serial('a restarted node becomes ready only when it has the writes that it 
   t.false(restarted.node?.isCatchingUp);
 });
 
-test.serial('a node drains until its slowest replica has its writes, and not for ever', async (t) => {
+test.serial('a node drains until its slowest replica has its writes, or until a time limit', async (t) => {
   const scenario = await Scenario.begin([ROW], 3);
   const [key, stopping, , slow] = scenario.key();
   await scenario.advance(DETECTED_MS);

@@ -74,7 +74,7 @@ function addMember(call: JsonCall, path: Path, value: NewValue): Reply {
   return OK;
 }
 
-/** Returns how many of the nodes were still in the document at their turn. */
+/** Returns how many of the nodes were still in the document when they were processed. */
 function eachCurrent({ edit }: JsonCall, nodes: readonly JsonNode[], write: (node: JsonNode) => void): number {
   let count = 0;
   for (const matched of nodes) {

@@ -18,7 +18,7 @@ const VERSION_BITS = 10n;
 const UNSIGNED = 2;
 const STRING = 5;
 const LEADING_PARTS = 3;
-/** Starts each description that stands for several indexes. */
+/** The prefix of each description that covers several indexes. */
 export const SEARCH_INDEXES = 'search indexes';
 
 const skipLength = (reader: RdbReader): void => void reader.length();
