@@ -10,6 +10,7 @@ import { countText } from '../monitoring/status/format.js';
 import { printError } from '../process/print-error.js';
 import { FOLLOW_TO_USAGE, readFollowToOptions } from './follow-to-options.js';
 import { StateLine } from './follow-to-progress.js';
+import { withStopHandler } from './stop-handler.js';
 
 const NAME = 'cartwheel follow';
 const EXIT_ABORTED = 130;
@@ -26,11 +27,9 @@ export async function runFollowTo(argv: readonly string[]): Promise<number> {
   }
   const replication = new CopyRun(options.from, options.to, options.mode);
   const line = new StateLine(process.stderr, replication);
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    process.on(signal, () => (replication.isStopped ? replication.abort() : replication.stop()));
-  }
+  const onSignal = (): void => (replication.isStopped ? replication.abort() : replication.stop());
   try {
-    await replication.run().finally(() => {
+    await withStopHandler(onSignal, () => replication.run()).finally(() => {
       line.end();
       listDifferences(replication.state);
     });

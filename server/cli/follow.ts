@@ -30,6 +30,15 @@ interface ClusterState {
   isReadOnly: boolean;
 }
 
+/** A copy that the cluster has agreed to receive. */
+interface Copy {
+  readonly cluster: TargetNodes;
+  readonly replication: FollowRun;
+  readonly line: StateLine;
+  readonly id: string;
+  readonly wasWritable: boolean;
+}
+
 /** Returns the exit code: 0 if the copy is complete and current. */
 export async function runFollow(argv: readonly string[]): Promise<number> {
   if (argv[0] === INSIDE) return runReplicaofChild();
@@ -96,7 +105,14 @@ async function follow(options: FollowOptions, clusterState: ClusterState): Promi
     line.clear();
     warn(message);
   };
-  new StopSignals(replication, interrupt, (code) => process.exit(warnIfReadOnly(code, clusterState))).listen();
+  const signals = new StopSignals(replication, interrupt, (code) => process.exit(warnIfReadOnly(code, clusterState)));
+  return signals.during(() => copy({ cluster, replication, line, id, wasWritable }, clusterState));
+}
+
+async function copy(
+  { cluster, replication, line, id, wasWritable }: Copy,
+  clusterState: ClusterState,
+): Promise<number> {
   try {
     await replication.run().finally(() => line.end());
   } catch (error) {

@@ -2,6 +2,7 @@
  * Handles Ctrl-C and SIGTERM for `cartwheel follow`: reports what the shutdown is waiting for, and exits if it stalls.
  */
 import type { FollowRun } from '../migration/from-redis/follow-run.js';
+import { type StopSignal, withStopHandler } from './stop-handler.js';
 
 const EXIT_ABORTED = 130;
 /** Seconds without progress before exiting. Longer than the wait for slot migrations at the source. */
@@ -24,12 +25,13 @@ export class StopSignals {
     this.#exit = exit;
   }
 
-  listen(): void {
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => this.onSignal(signal));
-    setInterval(() => this.tick(), TICK_MS).unref();
+  /** Handles signals until `work` has settled. */
+  during<T>(work: () => Promise<T>): Promise<T> {
+    const timer = setInterval(() => this.tick(), TICK_MS).unref();
+    return withStopHandler((signal) => this.onSignal(signal), work).finally(() => clearInterval(timer));
   }
 
-  onSignal(signal: 'SIGINT' | 'SIGTERM'): void {
+  onSignal(signal: StopSignal): void {
     if (this.#isSignalled) {
       this.#warn('aborted: the copy may not be complete');
       this.#exit(EXIT_ABORTED);

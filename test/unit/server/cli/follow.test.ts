@@ -34,7 +34,9 @@ test.serial('a source that rejects PSYNC leaves the cluster unchanged', async (t
   const stderr = captureStderr(t);
   const received: string[] = [];
   const source = await startFakeSource(t, '+OK\r\n', received);
+  const handlers = process.listeners('SIGINT');
   t.is(await runFollow([`redis://127.0.0.1:${source}`, '-p', `${node.port}`, '--replace']), 1);
+  t.deepEqual(process.listeners('SIGINT'), handlers, 'a finished run ignores later signals');
   t.regex(stderr.join(''), /NOPERM/);
   t.is(await client.ask('APPEND key s'), ':6\r\n');
   // Valkey 9 sends hashes with field TTLs only to replicas that announce version 9.

@@ -112,7 +112,6 @@ for (const flags of [[], ['--skip-modules']]) {
       INFO: bulk(`role:master\r\nmaster_replid:${id}\r\nmaster_repl_offset:${stream.length}\r\n`),
       'FT._LIST': bulks('books'),
     });
-    t.teardown(() => void process.removeAllListeners('SIGINT').removeAllListeners('SIGTERM'));
     const running = cartwheel('follow', url, '-p', port, ...flags);
     await waitUntil('the stream is applied', DEADLINE_MS, async () => (await ask('GET', 'last')) === '1' || 'not yet');
     process.emit('SIGINT', 'SIGINT');
