@@ -1,17 +1,8 @@
 /**
  * Leader selection. Every read-modify-write runs at its key's leader: the first eligible primary
- * (`eligibility-table.ts`) whose share includes the partition (`shares.ts`), unless another primary has claimed the key's prefix (`claims.ts`). A node acts as leader
- * only after all reachable nodes have confirmed its view:
- *
- * ```
- *   this node                                  each reachable node
- *   finds that it should lead some keys
- *   ──── eligibility table, ring digest ─────> merges the table; drains its in-flight work on those keys
- *   starts leading <────────────────────────── confirms
- * ```
- *
- * The view is announced again after every change, and as the first message on each new link. The same protocol
- * therefore transfers leadership when a partition moves and when a leader returns.
+ * (`eligibility-table.ts`) whose share includes the partition (`shares.ts`), unless another primary has claimed the
+ * key's prefix (`claims.ts`). A node acts as leader only after all reachable nodes have confirmed its view
+ * (`view-confirmation.ts`).
  */
 
 import { tryDecode } from '../../bytes/byte-fields.js';
@@ -26,39 +17,22 @@ import type { NodeId } from '../../ring/ring.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import { RECOVERY_DETECTION_MS } from '../../wire/limits.js';
 import type { Peer } from '../../wire/peer.js';
-import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
+import type { QueryResponder } from '../../wire/queries.js';
 import { type ClaimDependencies, ClaimPolicy } from './claim-policy.js';
 import { ClaimIndex, type LiveClaim, primaryOf } from './claims.js';
-import { encodeHintCount, encodeNote, readEligibilityMessage } from './eligibility-message.js';
+import { encodeHintCount, readEligibilityMessage } from './eligibility-message.js';
 import { EligibilityTable, type EligibilityUpdate } from './eligibility-table.js';
 import type { LeaderView, LeaderWaiter, ProgramKey } from './leader-view.js';
 import { type LeaderWork, whenTransferred } from './leadership-transfer.js';
-import {
-  ANNOUNCE_RETRY_MS,
-  ELIGIBLE_DELAY_MS,
-  LINK_POLL_MS,
-  MEMBERSHIP_SYNCS_MAX,
-  STALL_CHECK_MS,
-  STALL_MS,
-  STEP_DOWN_MS,
-  WAIT_TO_LEAD_MS,
-} from './limits.js';
+import { ELIGIBLE_DELAY_MS, LINK_POLL_MS, STALL_CHECK_MS, STALL_MS, STEP_DOWN_MS } from './limits.js';
 import { LostLinks } from './lost-links.js';
-import { queryOrRelay } from './relay.js';
 import { isInShare, ShareRamp } from './shares.js';
+import { type KnownMembers, ViewConfirmation } from './view-confirmation.js';
 
 interface Peers {
   get(id: NodeId): Peer | undefined;
   values(): Iterable<Peer>;
   onAdded(callback: (peer: Peer) => void): void;
-}
-
-/** This node's view of membership and partition ownership. */
-export interface KnownMembers {
-  /** Two nodes with the same view have equal digests. */
-  digest(): Buffer;
-  /** Merges views with that node, in both directions. */
-  compareWith(id: NodeId): Promise<unknown>;
 }
 
 interface SelectionDependencies extends ClaimDependencies {
@@ -90,31 +64,11 @@ export class LeaderSelection implements LeaderView {
   /** Set if this node has started under load. */
   #ramp: ShareRamp | undefined;
   #hasResigned = false;
-  /** The view version at which this node last changed its claims or its share. */
-  #claimedAt = 0;
   /** Incremented to invalidate cached leadership decisions (see `Placement.ledAt`). */
   #stamp = 1;
-  /** Incremented on every change of eligibility, membership or ownership. */
-  #viewVersion = 1;
-  /** The latest view version that each peer has confirmed. */
-  readonly #confirmed = new Map<NodeId, number>();
-  /** For an ineligible peer, the view version that it has failed to confirm within the request timeout. */
-  readonly #excused = new Map<NodeId, number>();
-  /**
-   * Peer ids in discovery order. `#peersKnown` maps each peer to the length of the prefix of this list that it is
-   * confirmed to know.
-   */
-  readonly #peerIds: NodeId[] = [];
-  readonly #peersKnown = new Map<NodeId, number>();
-  /** The view version at which this node last finished writing all commits known to it. */
-  #writtenAt = 0;
+  readonly #view: ViewConfirmation;
   readonly #lostLinks: LostLinks;
-  readonly #waiting: LeaderWaiter[] = [];
   readonly #changeListeners: (() => void)[] = [];
-  #announcing: Promise<void> | undefined;
-  /** Whether the current announcement has taken longer than `WAIT_TO_LEAD_MS`. */
-  #isSlow = false;
-  #hasStalled = false;
   #onEligible: () => void = () => undefined;
   #staysIneligible: () => boolean = () => false;
   #isIneligibleSinceStart = false;
@@ -138,6 +92,12 @@ export class LeaderSelection implements LeaderView {
       isEligible: (id) => this.#eligibility.isEligible(id),
       revoke: (id) => this.#publish({ node: id, revoked: this.#eligibility.of(id).epoch }),
     });
+    this.#view = new ViewConfirmation(deps, this.#eligibility, this.#lostLinks, {
+      isStopped: () => this.isStopped,
+      merge: (eligibility) => this.#merge(eligibility),
+      whenCommitted: () => this.work().whenCommitted((key) => this.#leaderOfKey(key)?.peer === undefined),
+      begin: (waiter) => this.begin(waiter),
+    });
   }
 
   /**
@@ -158,16 +118,16 @@ export class LeaderSelection implements LeaderView {
     this.#isIneligibleSinceStart = isUnready() && memberCount() > 1;
     if (this.#isIneligibleSinceStart) this.stepDown();
     others.onAdded((peer) => {
-      if (!this.#peerIds.includes(peer.id)) this.#peerIds.push(peer.id);
+      this.#view.addPeer(peer.id);
       peer.onReachableChange((reachable) => {
         if (reachable) this.linked(peer);
         else {
-          this.#confirmed.delete(peer.id);
+          this.#view.discardConfirmation(peer.id);
           void this.#lostLinks.lost(peer);
         }
       });
       // A revoked peer may still consider itself a leader, so notify it on its first link, even during probation.
-      peer.onProbation(() => void this.#announce(peer));
+      peer.onProbation(() => void this.#view.announce(peer));
     });
   }
 
@@ -184,22 +144,22 @@ export class LeaderSelection implements LeaderView {
     this.#hasResigned = allowsShares();
     if (!this.#hasResigned || !this.#eligibility.isEligible(self)) return;
     this.setClaims([]);
-    await this.#announceToAll();
+    await this.#view.announceToAll();
     await whenTransferred(world.timers, this.work(), (key) => this.#leaderOfKey(key)?.peer !== undefined);
   }
 
   /** Announces the full view to a peer that has reconnected. */
   linked(peer: Peer): void {
-    this.#confirmed.delete(peer.id);
+    this.#view.discardConfirmation(peer.id);
     this.#stamp++;
     // The announcement must be the first message on this link.
-    void this.#announce(peer);
+    void this.#view.announce(peer);
   }
 
   /** Call when the ring or partition ownership has changed. */
   membersChanged(): void {
-    this.#viewVersion++;
-    this.#retryWaiters();
+    this.#view.version++;
+    this.#view.retryWaiters();
   }
 
   noteProgram(keys: readonly ProgramKey[]): void {
@@ -223,7 +183,7 @@ export class LeaderSelection implements LeaderView {
     const list = prefixes.map(
       (prefix) => claims?.list.find((old) => old.prefix === prefix) ?? { prefix, number: version },
     );
-    this.#claimedAt = this.#viewVersion + 1;
+    this.#view.requireNextVersion();
     this.#publish({ node: self, epoch: last, claims: { version, list, share: this.#share } });
   }
 
@@ -270,11 +230,11 @@ export class LeaderSelection implements LeaderView {
   }
 
   peersKnownTo(id: NodeId): number {
-    return this.#peersKnown.get(id) ?? this.#peerIds.length;
+    return this.#view.peersKnownTo(id);
   }
 
   isNewerPeer(id: NodeId, known: number): boolean {
-    return this.#peerIds.includes(id, known);
+    return this.#view.isNewerPeer(id, known);
   }
 
   isInEpoch(epoch: number): boolean {
@@ -293,7 +253,7 @@ export class LeaderSelection implements LeaderView {
 
   canLead(placement: Placement, address: Address): boolean {
     if (placement.ledAt === this.#stamp) return this.#claims.isEmpty || this.#isLeader(placement, address);
-    if (!this.#isLeader(placement, address) || !this.#isViewConfirmed()) return false;
+    if (!this.#isLeader(placement, address) || !this.#view.isConfirmed) return false;
     placement.ledAt = this.#stamp;
     placement.ledSinceUs = this.deps.world.clock.monotonicUs();
     return true;
@@ -303,16 +263,13 @@ export class LeaderSelection implements LeaderView {
     this.checkStall();
     const placement = this.deps.placementOf(waiter.address);
     if (this.canLead(placement, waiter.address)) waiter.begin();
-    else if (this.#isSlow || this.isStopped || !this.#isLeader(placement, waiter.address)) waiter.redirect();
-    else {
-      this.#waiting.push(waiter);
-      void this.#announceToAll();
-    }
+    else if (this.#view.isSlow || this.isStopped || !this.#isLeader(placement, waiter.address)) waiter.redirect();
+    else this.#view.wait(waiter);
   }
 
   whenReconfirmed(): Promise<void> | undefined {
     this.checkStall();
-    return this.#hasStalled ? this.#announceToAll() : undefined;
+    return this.#view.hasStalled ? this.#view.announceToAll() : undefined;
   }
 
   via(id: NodeId): Peer | undefined {
@@ -391,7 +348,7 @@ export class LeaderSelection implements LeaderView {
   /** Marks this node as caught up in epoch `since`, and notifies reachable peers without waiting for them. */
   markCaughtUp(since: number): void {
     this.#merge([{ node: this.deps.self, caughtUp: since }]);
-    for (const peer of this.#reachablePeers()) void this.#announce(peer);
+    for (const peer of this.#reachablePeers()) void this.#view.announce(peer);
   }
 
   /** Resolves once this node has no work in flight on the keys that `leader` now leads. */
@@ -419,9 +376,8 @@ export class LeaderSelection implements LeaderView {
       return;
     }
     this.#merge(message.eligibility);
-    const isKnown = message.isLast || message.members.equals(this.#digest());
-    const noted = (): void =>
-      answer(encodeNote(this.#eligibility, this.#digest(), isKnown, this.#confirmed.get(from) ?? 0));
+    const isKnown = message.isLast || message.members.equals(this.#view.digest);
+    const noted = (): void => answer(this.#view.noteFor(from, isKnown));
     // Membership changes take effect at the end of the tick, so wait until then.
     if (isKnown) this.deps.world.timers.endOfTick(() => void this.transferTo(from).then(noted));
     else noted();
@@ -437,17 +393,6 @@ export class LeaderSelection implements LeaderView {
     this.#caughtUpAt = this.#stamp;
   }
 
-  /**
-   * Whether the peer must confirm this node's view: it is reachable directly or through a relay. An eligible peer whose
-   * link state is uncertain also counts, because it may be leading this node's keys.
-   */
-  #mustConfirm(peer: Peer): boolean {
-    if (this.#excused.get(peer.id) === this.#viewVersion) return false;
-    const isUnsure = peer.version() === undefined || peer.isOnProbation() || this.#lostLinks.isUnsure(peer.id);
-    const isAwaited = isUnsure && this.#eligibility.isEligible(peer.id);
-    return peer.reachable() || this.via(peer.id) !== undefined || isAwaited;
-  }
-
   #canPeersLead(): boolean {
     return [...this.deps.others.values()].every((peer) => peer.reachable() && this.#eligibility.isCaughtUp(peer.id));
   }
@@ -460,14 +405,6 @@ export class LeaderSelection implements LeaderView {
   #isLeader(placement: Placement, address: Address): boolean {
     const leader = this.leaderOf(placement, address);
     return leader === undefined || leader.peer === undefined;
-  }
-
-  #isViewConfirmed(): boolean {
-    if (this.#hasStalled || this.#writtenAt !== this.#viewVersion) return false;
-    for (const peer of this.deps.others.values()) {
-      if (this.#mustConfirm(peer) && this.#confirmed.get(peer.id) !== this.#viewVersion) return false;
-    }
-    return true;
   }
 
   /**
@@ -513,28 +450,28 @@ export class LeaderSelection implements LeaderView {
   /** Applies an eligibility update and announces it to all peers. */
   #publish(update: EligibilityUpdate): void {
     this.#merge([update]);
-    void this.#announceToAll();
+    void this.#view.announceToAll();
   }
 
   #merge(eligibility: readonly EligibilityUpdate[]): void {
     const changed: NodeId[] = [];
     for (const update of eligibility) {
-      const viewVersion = this.#eligibility.merge(update, this.#viewVersion + 1);
-      if (viewVersion !== undefined) this.#caughtUpAt = 0;
-      if (viewVersion === 'eligibility') changed.push(update.node);
+      const change = this.#eligibility.merge(update, this.#view.version + 1);
+      if (change !== undefined) this.#caughtUpAt = 0;
+      if (change === 'eligibility') changed.push(update.node);
     }
     if (changed.length === 0) return;
     this.#claims = new ClaimIndex(
       this.#eligibility.changedSince(0).flatMap(({ node }) => this.#eligibility.claimsOf(node)),
     );
     if (this.#isIneligibleSinceStart) this.#becomeEligibleIfPeersLag();
-    this.#viewVersion++;
+    this.#view.version++;
     this.#stamp++;
     // A peer may have become eligible while its link was on probation. No other node would notify it that it has been
     // revoked again.
     for (const id of changed) {
       const peer = this.deps.others.get(id);
-      if (peer?.isOnProbation() === true && this.isIneligible(id)) void this.#announce(peer);
+      if (peer?.isOnProbation() === true && this.isIneligible(id)) void this.#view.announce(peer);
     }
     if (!this.#eligibility.isEligible(this.deps.self) && this.#timer !== undefined) {
       this.work().revoke(() => true);
@@ -545,88 +482,7 @@ export class LeaderSelection implements LeaderView {
       this.deps.world.timers.after(RECOVERY_DETECTION_MS, () => void this.#lostLinks.lost(peer));
     }
     for (const listener of this.#changeListeners) listener();
-    this.#retryWaiters();
-  }
-
-  /** Starts the waiting requests, or redirects them if another node now leads their keys. */
-  #retryWaiters(): void {
-    for (const waiter of this.#waiting.splice(0)) this.begin(waiter);
-  }
-
-  /** Resolves once all reachable peers have confirmed this node's view. */
-  #announceToAll(): Promise<void> {
-    if (this.#announcing !== undefined) return this.#announcing;
-    const limit = this.deps.world.timers.after(WAIT_TO_LEAD_MS, () => {
-      this.#isSlow = true;
-      this.#retryWaiters();
-    });
-    this.#announcing = this.#announceUntilConfirmed().then(() => {
-      limit.stop();
-      this.#announcing = undefined;
-      this.#isSlow = false;
-      this.#retryWaiters();
-    });
-    return this.#announcing;
-  }
-
-  async #announceUntilConfirmed(): Promise<void> {
-    const { others, world } = this.deps;
-    for (;;) {
-      const unconfirmed = [...others.values()].filter(
-        (peer) => this.#mustConfirm(peer) && (this.#hasStalled || this.#confirmed.get(peer.id) !== this.#viewVersion),
-      );
-      const hasStalled = this.#hasStalled;
-      const viewVersion = this.#viewVersion;
-      const confirmed = await Promise.all(unconfirmed.map((peer) => this.#announce(peer)));
-      const allConfirmed = confirmed.every(Boolean);
-      // Write all known commits, as the peers did before they confirmed.
-      if (allConfirmed && !this.isStopped && this.#writtenAt !== viewVersion)
-        await this.work().whenCommitted((key) => this.#leaderOfKey(key)?.peer === undefined);
-      if (allConfirmed) this.#writtenAt = viewVersion;
-      if (this.isStopped) return;
-      if (allConfirmed && hasStalled && viewVersion === this.#viewVersion) this.#hasStalled = false;
-      // Until a released claim is announced, this node and the next leader forward requests to each other and neither
-      // waits for confirmation, so announce it now.
-      if (allConfirmed && viewVersion < this.#claimedAt) continue;
-      // Announce changes that arrived meanwhile only if a request or a stall is waiting for confirmation.
-      if (allConfirmed && (this.#isViewConfirmed() || (this.#waiting.length === 0 && !this.#hasStalled))) return;
-      if (!allConfirmed) await new Promise<void>((resolve) => void world.timers.after(ANNOUNCE_RETRY_MS, resolve));
-    }
-  }
-
-  /** Sends this node's view to a peer. Returns false if the attempt failed and must be retried. */
-  async #announce(peer: Peer): Promise<boolean> {
-    const { members, world } = this.deps;
-    const viewVersion = this.#viewVersion;
-    const confirmed = this.#confirmed.get(peer.id) ?? 0;
-    const peerCount = this.#peerIds.length;
-    for (let compared = 0; ; compared++) {
-      const isLast = members === undefined || compared >= MEMBERSHIP_SYNCS_MAX;
-      const note = encodeNote(this.#eligibility, this.#digest(), isLast, confirmed);
-      const reply = await queryOrRelay(this, peer, QUERY_KIND.leaders, note);
-      // A starved node can keep its link alive without ever confirming. It leads nothing, so treat it as unreachable.
-      if (reply === 'timeout' && viewVersion === this.#viewVersion && this.isIneligible(peer.id)) {
-        this.#excused.set(peer.id, viewVersion);
-      }
-      if (typeof reply === 'string') return !this.#mustConfirm(peer);
-      const answer = tryDecode(() => readEligibilityMessage(reply));
-      if (answer === undefined || !('eligibility' in answer)) {
-        world.log.error({ peer: peer.id }, 'invalid response to a leader eligibility announcement');
-        return false;
-      }
-      this.#merge(answer.eligibility);
-      // The view has changed meanwhile, so this confirmation is outdated.
-      if (viewVersion !== this.#viewVersion) return true;
-      if (answer.isLast) {
-        this.#confirmed.set(peer.id, viewVersion);
-        this.#peersKnown.set(peer.id, peerCount);
-        return true;
-      }
-      await members?.compareWith(peer.id);
-      // Wait for the merged membership to take effect.
-      await new Promise<void>((resolve) => world.timers.endOfTick(resolve));
-      if (viewVersion !== this.#viewVersion) return true;
-    }
+    this.#view.retryWaiters();
   }
 
   /** `name` is an address name. */
@@ -639,14 +495,8 @@ export class LeaderSelection implements LeaderView {
 
   /** Other nodes may have taken over this node's keys. Their responses to the announcement will reveal that. */
   #handleStall(): void {
-    this.#hasStalled = true;
+    this.#view.hasStalled = true;
     this.#stamp++;
-    void this.#announceToAll();
-  }
-
-  #digest(): Buffer {
-    return this.deps.members?.digest() ?? NO_DIGEST;
+    void this.#view.announceToAll();
   }
 }
-
-const NO_DIGEST = Buffer.alloc(16);

@@ -11,8 +11,9 @@ import {
   readEligibilityMessage,
 } from '../../../../../cluster/quorum/eligibility/eligibility-message.js';
 import { EligibilityTable } from '../../../../../cluster/quorum/eligibility/eligibility-table.js';
-import { type KnownMembers, LeaderSelection } from '../../../../../cluster/quorum/eligibility/leader-selection.js';
+import { LeaderSelection } from '../../../../../cluster/quorum/eligibility/leader-selection.js';
 import type { LeaderWaiter } from '../../../../../cluster/quorum/eligibility/leader-view.js';
+import type { KnownMembers } from '../../../../../cluster/quorum/eligibility/view-confirmation.js';
 import { WritesInFlight } from '../../../../../cluster/quorum/writes-in-flight.js';
 import type { Address } from '../../../../../cluster/ring/address.js';
 import { Partitioner } from '../../../../../cluster/ring/partitioner.js';
