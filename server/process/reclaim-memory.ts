@@ -5,6 +5,7 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Timer, Timers } from '../../cluster/ports/timers.js';
+import { usageNow } from '../monitoring/node/memory-meter.js';
 
 const POLL_PERIOD_MS = 2_000;
 /**
@@ -50,7 +51,7 @@ export interface MemoryUse {
 
 function memoryUse(): MemoryUse {
   const { external_memory: bufferBytes, used_heap_size: heapBytes } = getHeapStatistics();
-  return { bufferBytes, heapBytes, residentBytes: process.memoryUsage.rss };
+  return { bufferBytes, heapBytes, residentBytes: () => usageNow().rss };
 }
 
 /** Calls `collect` whenever buffers pile up in a process that already takes more than the sizing guide gives for `maxmemory`. */
