@@ -71,10 +71,10 @@ function mapOf(reply: unknown): ReadonlyMap<unknown, unknown> {
   return new Map(list.flatMap((name, at) => (at % 2 === 0 ? [[name, list[at + 1]] as const] : [])));
 }
 
-test.serial('Redis Insight finds a cluster without sentinels or modules', async (t) => {
+test.serial('Redis Insight finds a cluster without sentinels, and with JSON', async (t) => {
   await t.throwsAsync(plain.call('SENTINEL', 'MASTERS'));
   t.is(readInfo(await plain.cluster('INFO')).get('cluster_state'), 'ok');
-  t.deepEqual(await plain.module('LIST'), []);
+  t.like(await plain.module('LIST'), [['name', 'ReJSON']]);
   t.deepEqual(await plain.config('GET', 'databases'), ['databases', '16']);
   t.deepEqual(await plain.config('GET', 'io-threads'), ['io-threads', '1']);
 });
