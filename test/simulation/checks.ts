@@ -1,6 +1,7 @@
 /** The invariants of a simulation run. Each check only reads the recorded history and reports through `violation`. */
-import { decodeObject } from '../../cluster/versioning/codec.js';
+import { decodeObject, encodeObject } from '../../cluster/versioning/codec.js';
 import { withoutExpired } from '../../cluster/versioning/expired.js';
+import { foldSiblings } from '../../cluster/versioning/folded.js';
 import { isLive, type VersionedObject } from '../../cluster/versioning/object.js';
 import type { History, Request } from './history.js';
 import { type DotName, dotName, type Ledger } from './ledger.js';
@@ -84,9 +85,7 @@ export function checkConvergence(
   violation: Violation,
 ): void {
   for (const [key, byHost] of replicas) {
-    // Ignore values with a TTL. Each replica expires them by its own idea of the time, which can be wrong if most
-    // clocks were.
-    const [first, ...others] = [...byHost.values()].map((bytes) => bytes && withoutExpired(bytes, END_OF_TIME_MS));
+    const [first, ...others] = [...byHost.values()].map((bytes) => bytes && lastingPart(bytes));
     const same = others.every((other) =>
       first === undefined || other === undefined ? first === other : first.equals(other),
     );
@@ -95,6 +94,17 @@ export function checkConvergence(
       `no convergence: ${key}: ${[...byHost].map(([host, bytes]) => `${host} ${summarize(bytes)}`).join('; ')}`,
     );
   }
+}
+
+/**
+ * A record without the data that a TTL ends, followed by the values that readers see once all TTLs have passed. Each
+ * replica strips expired data by its own clock, and may have done so before a concurrent sibling arrived.
+ */
+function lastingPart(bytes: Buffer): Buffer {
+  const { clock, siblings } = decodeObject(withoutExpired(bytes, END_OF_TIME_MS));
+  const stripped = siblings.map((each) => withoutExpired(encodeObject({ clock, siblings: [each] }), END_OF_TIME_MS));
+  const visible = foldSiblings(siblings, END_OF_TIME_MS).filter((value) => isLive(value, END_OF_TIME_MS));
+  return Buffer.concat([encodeObject({ clock, siblings: visible }), ...stripped]);
 }
 
 /** Formats a record as its version vector and sibling dots, without values. */
