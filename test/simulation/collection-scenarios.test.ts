@@ -472,12 +472,15 @@ longTest('a hash is reloaded in batches when very many of its fields expire at o
   const [key, leader] = scenario.key();
   const names = Array.from({ length: CHANGED_MAX + 1 }, (_, at) => `f${at}`);
   await scenario.run(leader, 'hset', key, 'stays', 'x', ...names.flatMap((name) => [name, 'x']));
+  // HRANDFIELD loads the hash, whereas HLEN would use the stored count.
+  await scenario.run(leader, 'hrandfield', key);
   t.is(await scenario.run(leader, 'hlen', key), `:${names.length + 1}`);
   await scenario.run(leader, 'hpexpire', key, '1000', 'fields', `${names.length}`, ...names);
   const elements = leader.node?.replica.elements;
   if (elements === undefined) return t.fail('the leader is not running');
   const reads = recordReads(elements);
   await scenario.advance(SECOND_MS + 10);
+  t.regex(await scenario.run(leader, 'hrandfield', key), /stays/);
   t.is(await scenario.run(leader, 'hlen', key), ':1');
   t.true(reads.length > 0 && reads.every((rows) => rows <= LOAD_BATCH_SIZE));
   return undefined;

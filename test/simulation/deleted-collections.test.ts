@@ -105,39 +105,34 @@ for (const [size, count] of [
   });
 }
 
-longTest(
-  'the sweep locks a key for only one page of rows at a time, even if an earlier sweep left many tombstones',
-  async (t) => {
-    t.timeout(TEST_TIMEOUT_MS);
-    const scenario = await Scenario.begin(undefined, 3);
-    const [key, leader, second] = scenario.key();
-    const members = (start: string, length: number): string[] => Array.from({ length }, (_, at) => start + at);
-    await scenario.run(leader, 'sadd', key, ...members('a', 5 * PAGE_ROWS_MAX));
-    await scenario.run(leader, 'del', key);
-    await scenario.advance(LONG_MS);
-    await scenario.run(leader, 'sadd', key, '0', ...members('b', 600));
-    const store = leader.incarnation?.store;
-    if (store === undefined) return t.fail('the leader is not running');
-    const scan = store.scan.bind(store);
-    let rowsMax = 0;
-    store.scan = (...args) => {
-      const { next, close } = scan(...args);
-      let rows = 0;
-      const counted: typeof next = async (count) => {
-        const some = await next(count);
-        rows += some.length;
-        rowsMax = Math.max(rowsMax, rows);
-        return some;
-      };
-      return { next: counted, close };
+longTest('the sweep does not read the tombstones that an earlier sweep left', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin(undefined, 3);
+  const [key, leader, second] = scenario.key();
+  const members = (start: string, length: number): string[] => Array.from({ length }, (_, at) => start + at);
+  await scenario.run(leader, 'sadd', key, ...members('a', 5 * PAGE_ROWS_MAX));
+  await scenario.run(leader, 'del', key);
+  await scenario.advance(LONG_MS);
+  await scenario.run(leader, 'sadd', key, '0', ...members('b', 600));
+  const store = leader.incarnation?.store;
+  if (store === undefined) return t.fail('the leader is not running');
+  const scan = store.scan.bind(store);
+  const batches: number[] = [];
+  store.scan = (...args) => {
+    const { next, close } = scan(...args);
+    const counted: typeof next = async (count) => {
+      const some = await next(count);
+      batches.push(some.length);
+      return some;
     };
-    // The new set's rows sort both before and after the old tombstones.
-    await scenario.run(second, 'del', key);
-    await scenario.advance(2 * LONG_MS);
-    t.is(rowsMax, PAGE_ROWS_MAX);
-    t.deepEqual(leader.node?.replica.elements.owners(), []);
-  },
-);
+    return { next: counted, close };
+  };
+  // The new set's rows sort both before and after the old tombstones.
+  await scenario.run(second, 'del', key);
+  await scenario.advance(2 * LONG_MS);
+  t.true(batches.length > 0 && batches.reduce((sum, rows) => sum + rows) < PAGE_ROWS_MAX, `${batches}`);
+  t.deepEqual(leader.node?.replica.elements.owners(), []);
+});
 
 test.serial('a loaded collection counts towards the memory of its leader until it is deleted', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
