@@ -320,7 +320,7 @@ const DOCUMENTED = ['since', 'group', 'doc_flags', 'deprecated_since', 'replaced
 function documented(reply: string): unknown {
   const [args, ...texts] = valuesOf(documentation(reply), ['arguments', ...DOCUMENTED]);
   const own = (argument: unknown): boolean =>
-    /CONTEXT|WITHMETA|MERGE|SIBLING|rdb-version/.test(JSON.stringify(argument));
+    /CONTEXT|WITHMETA|MERGE|SIBLING|rdb-version|"CURSOR"/.test(JSON.stringify(argument));
   return [...texts, typeof args === 'string' ? args : args?.filter((argument) => !own(argument)).map(withoutSummaries)];
 }
 

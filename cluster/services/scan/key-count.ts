@@ -39,9 +39,13 @@ export function keyCountHandler(replica: Replica): QueryResponder {
     for (let bit = 0; bit < (body.length - DB_BYTES) * 8; bit++) {
       if ((body.readUInt8(DB_BYTES + (bit >> 3)) & (1 << (bit & 7))) !== 0) partitions.push(bit as Partition);
     }
-    const reply = Buffer.alloc(RESPONSE_BYTES);
-    writeU64(reply, 0, replica.counts.live(body.readUInt8(0), partitions));
-    respond(reply);
+    const db = body.readUInt8(0);
+    // Other replicas may have acknowledged a write that still waits for its key to be loaded here.
+    replica.afterHeldWrites(() => {
+      const reply = Buffer.alloc(RESPONSE_BYTES);
+      writeU64(reply, 0, replica.counts.live(db, partitions));
+      respond(reply);
+    });
   };
 }
 

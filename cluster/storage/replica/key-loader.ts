@@ -103,6 +103,20 @@ export class KeyLoader {
     return undefined;
   }
 
+  /** Calls `done` once the writes that wait now have been applied or have failed, or at once if there are none. */
+  afterHeldWrites(done: () => void): void {
+    let left = 1;
+    const loaded = (): void => {
+      if (--left === 0) done();
+    };
+    for (const operations of this.#waiting.values()) {
+      if (operations.every(({ kind }) => kind === 'load')) continue;
+      left++;
+      operations.push({ kind: 'load', waiter: { loaded } });
+    }
+    loaded();
+  }
+
   /** Resolves when nothing is being read. */
   whenIdle(): Promise<void> {
     if (this.loadsInFlight === 0) return Promise.resolve();

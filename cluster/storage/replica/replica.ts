@@ -339,6 +339,11 @@ export class Replica {
     return this.#loader.loadsInFlight > 0 && this.#cache.peek(address)?.loading === true;
   }
 
+  /** See `KeyLoader.afterHeldWrites`. */
+  afterHeldWrites(done: () => void): void {
+    this.#loader.afterHeldWrites(done);
+  }
+
   /** Drops the entry's expired values. */
   dropExpired(entry: Entry): void {
     if (!this.#closed) this.#writer.dropExpired(entry);

@@ -2,8 +2,9 @@ import test from 'ava';
 import { readU64, writeU64 } from '../../../../../cluster/bytes/words.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import { countKeys, keyCountHandler } from '../../../../../cluster/services/scan/key-count.js';
-import type { Replica } from '../../../../../cluster/storage/replica/replica.js';
+import { BUFFER, type Replica } from '../../../../../cluster/storage/replica/replica.js';
 import { QUERY_KIND, Queries } from '../../../../../cluster/wire/queries.js';
+import { addressAt } from '../../../address-at.js';
 import {
   actorNamed,
   objectWith,
@@ -12,6 +13,8 @@ import {
   SLOT_OF_OWN,
   SLOT_OF_PEER,
 } from '../../../scripted-node.js';
+import { ManualWorld } from '../../storage/disk/manual-world.js';
+import { Acknowledgement, OpenedReplica } from '../../storage/replica/opened-replica.js';
 
 function responseOf(count: number): Buffer {
   const response = Buffer.alloc(8);
@@ -108,4 +111,19 @@ test('unknown or out-of-range count queries do not throw', async (t) => {
   t.is(handleQuery(node.replica, Buffer.from([99, 0, 255])).length, 0);
   t.is(handleQuery(node.replica, Buffer.from([1])).length, 0);
   t.notThrows(() => handleQuery(node.replica, Buffer.concat([Buffer.from([1, 255]), Buffer.alloc(64, 255)])));
+});
+
+test('a count includes an earlier write that waits for its key to be loaded', async (t) => {
+  const before = await OpenedReplica.openWarm(new ManualWorld());
+  await before.put('other', 'value');
+  const { replica, world } = await OpenedReplica.open(new ManualWorld(), { disk: await before.stop(), starts: false });
+  const counts: number[] = [];
+  const query = (): void =>
+    keyCountHandler(replica)('another' as NodeId, Buffer.of(1, 1), (reply) => counts.push(readU64(reply, 0)));
+  replica.merge(addressAt(0, 1, 'new'), OBJECT, BUFFER, new Acknowledgement());
+  query();
+  t.deepEqual(counts, []);
+  await world.timers.advance(5);
+  query();
+  t.deepEqual(counts, [1, 1]);
 });
