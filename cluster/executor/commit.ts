@@ -20,11 +20,11 @@ import { placementOf } from '../quorum/key-placement.js';
 import { localOnlyDurability, storeLocally } from '../quorum/local-put.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import { type WriteProgress, writeAll } from '../quorum/write-all.js';
-import { STORED } from '../storage/cache/waiters.js';
 import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import { CommitChecks } from './commit-checks.js';
 import { CommitRows } from './commit-rows.js';
+import { awaitsEarlyWrites } from './early-writes.js';
 import type { Job } from './job.js';
 import { LEADER_GONE } from './locked-key.js';
 import type { Slot } from './slot.js';
@@ -44,6 +44,7 @@ export class Commit implements BatchListener {
   #mayBeApplied = false;
   /** Whether remote leaders hold locks that the record itself does not release. */
   #owesUnlocks = false;
+  #hasAwaitedWrites = false;
 
   /**
    * `ended` is called once; unless the failure says otherwise, nothing was written. `unlocked` is called if the next
@@ -167,6 +168,7 @@ export class Commit implements BatchListener {
 
   #follow(path: WritePath): void {
     const { deps, remote } = this.batch;
+    if ('route' in path && this.#awaitsEarlyWrites()) return;
     switch (path.kind) {
       case 'record':
         this.#sendRecord(path.route, path.content);
@@ -199,7 +201,7 @@ export class Commit implements BatchListener {
       batch.outlastTick();
       batch.locks.workingSinceUs = undefined;
       void this.#checks.verify().then((stale) => this.#abort(stale));
-    } else if (!this.#awaitsDurability()) this.#abort(undefined);
+    } else if (!awaitsEarlyWrites(batch.deps.quorum, batch.slots.values(), this.done)) this.#abort(undefined);
     else {
       batch.abort();
       this.#state = 'applied';
@@ -216,18 +218,16 @@ export class Commit implements BatchListener {
     );
   }
 
-  /**
-   * A write that needs no witness is visible before it is durable. A job that may have read one replies only after it,
-   * or a crash could undo what the job has shown.
-   */
-  #awaitsDurability(): boolean {
-    const { quorum } = this.batch.deps;
-    for (const { address } of this.batch.slots.values()) {
-      const { w, durability } = quorum.keyspaces.ofRow(address);
-      if (durability === 'buffer' || Math.min(w, placementOf(quorum, address).n) > 1) continue;
-      return quorum.replica.afterAwaitedWrites({ stored: this.done }) !== STORED;
-    }
-    return false;
+  /** Returns whether the commit has been postponed until the writes that it may have read are durable. */
+  #awaitsEarlyWrites(): boolean {
+    const { deps, slots } = this.batch;
+    if (this.#hasAwaitedWrites) return false;
+    this.#hasAwaitedWrites = true;
+    const resume: Done = (failure) => (failure === undefined ? void this.#prepare([], false) : this.#abort(NOT_STORED));
+    if (!awaitsEarlyWrites(deps.quorum, slots.values(), resume)) return false;
+    this.#state = 'preparing';
+    this.batch.outlastTick();
+    return true;
   }
 
   #sendRecord(route: BatchRoute, content: BatchContent): void {

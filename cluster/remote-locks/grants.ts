@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { hiddenBy } from '../collections/element-rows.js';
 import { mayHaveRows } from '../collections/key-state.js';
+import { awaitsEarlyWrites } from '../executor/early-writes.js';
 import { type LockDependencies, LockSet } from '../executor/lock-set.js';
 import type { Granted, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
@@ -84,6 +85,9 @@ export class Grants {
     grant.isStrict ||= wanted[0]?.isStrict === true;
     grant.isGranting = true;
     const granted = await grant.granted;
+    const unstored = await new Promise<Failure | undefined>((resolve) => {
+      if (!awaitsEarlyWrites(this.deps.quorum, wanted, resolve)) resolve(undefined);
+    });
     grant.isGranting = false;
     if ('code' in granted)
       return 'code' in granted && ['NotLeader', 'LeaderGone', 'RowsChanged'].includes(granted.code)
@@ -91,7 +95,7 @@ export class Grants {
         : granted;
     for (const { address, object } of granted.keys)
       if (object !== null && mayHaveRows(object)) grant.headers.set(address.name, object);
-    return granted.keys.find(({ readFailure }) => readFailure !== undefined)?.readFailure ?? granted;
+    return granted.keys.find(({ readFailure }) => readFailure !== undefined)?.readFailure ?? unstored ?? granted;
   }
 
   /** Registers a grant. Also used for the local locks of this node's own batches. */
