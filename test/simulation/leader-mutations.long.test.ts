@@ -14,7 +14,7 @@ import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { FAULT_CASES, runFaultCase } from './leader-faults.js';
 import { REFUSED, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
-import { stubMethod } from './stub-method.js';
+import { stubGetter, stubMethod } from './stub-method.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const SECOND_MS = 1_000;
@@ -155,6 +155,12 @@ const refusalInAnyEpoch: typeof refusal = function (this: BatchReplica, leader, 
   return refusal.call(this, leader, { ...batch, epoch: Number.POSITIVE_INFINITY }, checks);
 };
 
+/** Lets replicas accept the writes of a revoked leader. Their refusal would mask some mutations. */
+function disableFencing(t: ExecutionContext): void {
+  stubMethod(t, InboundRequests.prototype, 'rejectsLeader', () => false);
+  stubMethod(t, BatchReplica.prototype, 'refusal', refusalInAnyEpoch);
+}
+
 /**
  * Defines a test that runs a fault case with one rule disabled and expects a violation. `leader-faults.test.ts` runs
  * the same cases with all rules. `seed` is the first one to try, in place of the fault case's own.
@@ -165,14 +171,18 @@ function detects<K extends PropertyKey, T extends Record<K, unknown>>(
   prototype: T,
   name: K,
   broken: T[K],
-  { seed }: { readonly seed?: number } = {},
+  { seed, isUnfenced = false }: { readonly seed?: number; readonly isUnfenced?: boolean } = {},
 ): void {
   test.serial(title, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const faultCase = FAULT_CASES[when];
     if (faultCase === undefined) return t.fail(`unknown fault case: ${when}`);
-    stubMethod(t, prototype, name, broken);
     const first = seed ?? faultCase.seed ?? 1;
+    if (isUnfenced) {
+      disableFencing(t);
+      t.deepEqual(await runFaultCase({ ...faultCase, seed: first }), []);
+    }
+    stubMethod(t, prototype, name, broken);
     let violations: readonly string[] = [];
     for (let next = first; next < first + SEEDS_MAX && violations.length === 0; next++) {
       violations = (await runFaultCase({ ...faultCase, seed: next })).filter((violation) =>
@@ -207,9 +217,8 @@ detects(
 
 test.serial('detects a leader that does not notify its peers again after a reconnect', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  // These rules would mask the mutation.
-  stubMethod(t, InboundRequests.prototype, 'rejectsLeader', () => false);
-  stubMethod(t, BatchReplica.prototype, 'refusal', refusalInAnyEpoch);
+  disableFencing(t);
+  // These rules would mask the mutation too.
   stubMethod(t, Peer.prototype, 'onProbation', () => undefined);
   stubMethod(t, Peer.prototype, 'isOnProbation', () => false);
   t.false(await splitsAfterReconnect());
@@ -237,7 +246,7 @@ detects(
   LeaderSelection.prototype,
   'checkStall',
   () => undefined,
-  { seed: 279 },
+  { seed: 12, isUnfenced: true },
 );
 
 detects(
@@ -264,6 +273,7 @@ test.serial('detects a leadership transfer that does not wait for requests in fl
   t.regex(await valueAfterTransfer(eligibleAfterMs), /^(ab|ba)$/);
   // A batch also checks its leaders before the commit, which would hide the fault.
   stubMethod(t, Batch.prototype, 'holdsLocks', () => Promise.resolve(true));
+  stubGetter(t, Batch.prototype, 'hasSameLeaders', true);
   t.is(await valueAfterTransfer(eligibleAfterMs), 'ab');
   stubMethod(t, LeaderSelection.prototype, 'transferTo', () => Promise.resolve());
   t.is((await valueAfterTransfer(eligibleAfterMs)).length, 1);

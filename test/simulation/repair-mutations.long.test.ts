@@ -45,7 +45,7 @@ const EARLY_REAPING: MutationOptions = {
 test.serial('detects resurrected values when the reaper ignores what other primaries hold', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   agreeToAll(t);
-  t.truthy(await findViolation(t, { ...EARLY_REAPING, times: SHORT_GRACE, firstSeed: 7_003 }, /^resurrection/));
+  t.truthy(await findViolation(t, { ...EARLY_REAPING, times: SHORT_GRACE, firstSeed: 7_072 }, /^resurrection/));
 });
 
 test.serial(
