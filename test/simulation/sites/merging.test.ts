@@ -9,8 +9,10 @@ import { TOKEN_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { SiteExchange } from '../../../cluster/sites/site-exchange.js';
 import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { isLiveRecord } from '../../../cluster/storage/cache/record.js';
+import { VERSION_MAX } from '../../../cluster/wire/versions.js';
 import type { Scenario } from '../scenario.js';
 import { stubGetter, stubMethod } from '../stub-method.js';
+import type { SiteSetup } from '../wide-area.js';
 import {
   caughtUp,
   converge,
@@ -31,6 +33,8 @@ import {
 import { testHistories } from './test-histories.js';
 
 const LARGE_SITE = { ...SINGLE, smallElementsMax: 2 };
+/** Such a site writes format 10, in which a deletion does not await late rows. */
+const NOT_UPGRADED = { protocolVersionMax: VERSION_MAX - 1 };
 /** Long enough for two sweeps and the margin of the horizon. */
 const SWEEPS_MS = 35_000;
 /** The form that a key's leader receives, with two empty options at the end. */
@@ -43,8 +47,13 @@ async function hasRow(sites: readonly Scenario[]): Promise<boolean[]> {
 }
 
 /** Site b gets one part of a large list an hour before the rest, and runs `line` meanwhile. */
-async function partialList(isLate: (address: Address) => boolean, line: string, expected: string): Promise<void> {
-  const [area, a, b] = await linkedSites([LARGE_SITE, LARGE_SITE]);
+async function partialList(
+  isLate: (address: Address) => boolean,
+  line: string,
+  expected: string,
+  setup: SiteSetup = LARGE_SITE,
+): Promise<void> {
+  const [area, a, b] = await linkedSites([setup, setup]);
   const release = holdBack(isLate);
   try {
     // Converting an empty list leaves nothing in the header's base, from which site b could take late rows.
@@ -62,6 +71,23 @@ async function partialList(isLate: (address: Address) => boolean, line: string, 
   }
   await converge(a, b);
   await expectAt([a, b], 'lrange list 0 -1', expected);
+}
+
+async function sumsOfManyActors(setup: SiteSetup): Promise<void> {
+  const site = { ...SINGLE, ...LOGGED, ...setup };
+  const [area, a, b] = await linkedSites([site, site]);
+  const increments = ['incrby count 1', 'hincrby hash field 1', 'zincrby zset 1 member'];
+  for (const line of increments) await send(a, line);
+  await caughtUp(a, b);
+  area.cut(a, b, FOREVER_MS);
+  for (let at = 0; at < 140; at++) {
+    const writer = [a, b][at % 2];
+    await restartAll(writer);
+    for (const line of increments) await send(writer, line);
+  }
+  a.heal();
+  await converge(a, b);
+  for (const line of ['get count', 'hget hash field', 'zscore zset member']) await expectAt([a, b], line, '141');
 }
 
 testHistories({
@@ -127,35 +153,18 @@ testHistories({
       await expectAt([a, b], 'get count', '11');
     },
     mutations: {
-      'a new counter ignores reaped tombstones': (t) => {
-        const original = Slot.prototype.updateContext;
-        stubMethod(t, Slot.prototype, 'updateContext', function (this: Slot) {
-          return { ...original.call(this), site: undefined };
-        });
-      },
+      'a new counter ignores reaped tombstones': (t) => stubGetter(t, Slot.prototype, 'reapedBefore', undefined),
     },
   },
 
   'sums stay exact when both sites pass 64 actors during a cut': {
     isLong: true,
-    async run() {
-      const [area, a, b] = await linkedSites([
-        { ...SINGLE, ...LOGGED },
-        { ...SINGLE, ...LOGGED },
-      ]);
-      const increments = ['incrby count 1', 'hincrby hash field 1', 'zincrby zset 1 member'];
-      for (const line of increments) await send(a, line);
-      await caughtUp(a, b);
-      area.cut(a, b, FOREVER_MS);
-      for (let at = 0; at < 140; at++) {
-        const site = [a, b][at % 2];
-        await restartAll(site);
-        for (const line of increments) await send(site, line);
-      }
-      a.heal();
-      await converge(a, b);
-      for (const line of ['get count', 'hget hash field', 'zscore zset member']) await expectAt([a, b], line, '141');
-    },
+    run: () => sumsOfManyActors({}),
+  },
+
+  'before the upgrade too, sums stay exact when both sites pass 64 actors': {
+    isLong: true,
+    run: () => sumsOfManyActors(NOT_UPGRADED),
     mutations: { 'totals are not grouped by site': (t) => stubGetter(t, Slot.prototype, 'siteId', undefined) },
   },
 
@@ -190,6 +199,11 @@ testHistories({
 
   'a header that arrives an hour before its rows survives a read': {
     run: () => partialList(isElement, 'llen list', 'p q r s'),
+  },
+
+  'before the upgrade too, a header that arrives an hour before its rows survives a read': {
+    isLong: true,
+    run: () => partialList(isElement, 'llen list', 'p q r s', { ...LARGE_SITE, ...NOT_UPGRADED }),
     mutations: {
       'an empty header is deleted at once': (t) => stubMethod(t, SiteView.prototype, 'mayLackRows', () => false),
     },
