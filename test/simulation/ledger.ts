@@ -131,6 +131,8 @@ export class Ledger {
     let repeated: readonly string[] = [];
     watchBatches(replica, {
       sent: ({ address, object }) => {
+        // A sender whose witnesses are silent offers the same rows to other nodes.
+        if (this.#sent.has(rowName(address, object))) return;
         const [atMs, held, record] = [nowMs(), replica.peek(address), Buffer.from(object)];
         const before = held ? Buffer.from(held) : undefined;
         this.#sent.set(rowName(address, record), () => {
