@@ -56,7 +56,7 @@ test.serial(
     t.truthy(
       await findViolation(
         t,
-        { ...EARLY_REAPING, times: DEFAULT_TIMES, evicts: true, firstSeed: 7_034 },
+        { ...EARLY_REAPING, times: DEFAULT_TIMES, evicts: true, firstSeed: 7_143 },
         /^resurrection/,
       ),
     );

@@ -1,7 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { Assumptions } from '../../cluster/executor/assumptions.js';
 import { LockTable } from '../../cluster/executor/lock-table.js';
-import { Tails } from '../../cluster/quorum/batches/tails.js';
 import { Grants } from '../../cluster/remote-locks/grants.js';
 import { longTest } from '../long-test.js';
 import { byMode, sampledVariants } from '../run-mode.js';
@@ -14,8 +13,6 @@ type Variant = Omit<TransactionsOptions, 'seed' | 'durationMs'>;
 const FIRST_SEED = 9_000;
 const SEEDS = byMode(1, 2);
 const DURATION_MS = 3_000;
-/** One of the few seeds that expose a partial commit. */
-const PARTIAL_COMMIT_SEED = 9_026;
 /** The maximum number of seeds tried to detect a mutation. */
 const MUTATION_SEEDS_MAX = 60;
 /** Violations caused by a transaction overwriting another that it did not see. */
@@ -42,11 +39,10 @@ async function detectsMutation<K extends PropertyKey, T extends Record<K, unknow
   broken: T[K],
   variant: Variant,
   expected: RegExp,
-  firstSeed = FIRST_SEED,
 ): Promise<void> {
   t.timeout(TEST_TIMEOUT_MS);
   stubMethod(t, prototype, name, broken);
-  for (let seed = firstSeed; seed < firstSeed + MUTATION_SEEDS_MAX; seed++) {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + MUTATION_SEEDS_MAX; seed++) {
     const { violations } = await simulateTransactions({ seed, durationMs: DURATION_MS, ...variant });
     const found = violations.find((violation) => expected.test(violation));
     if (found === undefined) continue;
@@ -78,9 +74,4 @@ longTest('a batch that does not check its assumptions is detected', async (t) =>
   };
   const variant = { load: 'appended', faults: ['pauses'], namesOneKey: true } as const;
   await detectsMutation(t, Assumptions.prototype, 'confirm', unchecked, variant, LOST);
-});
-
-longTest('witnesses that do not complete a record are detected', async (t) => {
-  const variant = { load: 'merged', faults: ['kills'] } as const;
-  await detectsMutation(t, Tails.prototype, 'complete', async () => false, variant, /^in part/, PARTIAL_COMMIT_SEED);
 });

@@ -1,10 +1,15 @@
 import test from 'ava';
+import { Tails } from '../../../cluster/quorum/batches/tails.js';
+import { longTest } from '../../long-test.js';
 import { byMode } from '../../run-mode.js';
+import { stubMethod } from '../stub-method.js';
 import { TEST_TIMEOUT_MS } from '../test-timeout.js';
 import { simulateServer } from './run.js';
 
 const SEEDS = byMode(12, 1_000);
 const REPEATED_SEEDS = byMode(3, 60);
+/** One of the few seeds that kill a sender between two messages of a record. */
+const PARTIAL_COMMIT_SEED = 187;
 
 test.serial(`the server keeps its guarantees under the faults of ${SEEDS} seeds`, async (t) => {
   for (let seed = 1; seed <= SEEDS; seed++) {
@@ -26,4 +31,14 @@ test.serial(`each of ${REPEATED_SEEDS} seeds determines its whole run of the ser
   // In another order, so that state which leaks from one run into the next changes a trace.
   t.deepEqual((await hashes(seeds.toReversed())).toReversed(), first);
   t.is(new Set(first).size, REPEATED_SEEDS);
+});
+
+longTest('the checkers detect witnesses that do not complete a record', async (t) => {
+  stubMethod(t, Tails.prototype, 'complete', async () => false);
+  let isDetected = false;
+  for (let seed = PARTIAL_COMMIT_SEED; seed < PARTIAL_COMMIT_SEED + SEEDS && !isDetected; seed++) {
+    t.timeout(TEST_TIMEOUT_MS);
+    isDetected = (await simulateServer({ seed })).violations.some((violation) => violation.startsWith('partial'));
+  }
+  t.true(isDetected);
 });
