@@ -78,6 +78,8 @@ export interface ForwardableProgram {
   readonly spansLeaders: boolean;
   /** True after `markUnsuitable`. */
   readonly isUnsuited: boolean;
+  /** True once `acceptReply` has succeeded. The effects of earlier runs at this node are then void. */
+  readonly hasRunElsewhere: boolean;
   encode(leader: NodeId): Buffer;
   /** Receives the reply and side effects of the committed run. Returns false if they are malformed. */
   acceptReply(reply: Buffer): boolean;

@@ -31,6 +31,7 @@ async function begin() {
       encode: () => Buffer.alloc(0),
       markUnsuitable: () => undefined,
       isUnsuited: false,
+      hasRunElsewhere: false,
       spansLeaders: false,
       acceptReply: (bytes) => {
         reply = bytes.toString();

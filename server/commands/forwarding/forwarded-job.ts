@@ -74,6 +74,10 @@ export class ForwardedJob implements ForwardableProgram {
     return forwarded.#collect() && !forwarding.backsOff(forwarded.name) ? forwarded : undefined;
   }
 
+  get hasRunElsewhere(): boolean {
+    return this.result !== undefined;
+  }
+
   encode(leader: NodeId): Buffer {
     const { server, connection } = this.call;
     const forwarding = JobForwarding.of(server);

@@ -187,7 +187,7 @@ export class ObservedKeys implements Keys {
       access.after = { type: collectionTypeOf(Buffer.from(leading[4], 'latin1')), expiryMs: Number(leading[3]) };
   }
 
-  /** A transaction is one step. It may be retried with more keys, which discards the accesses recorded so far. */
+  /** A transaction is one step. A retry, here or at another node, discards the accesses recorded so far. */
   transact(
     wanted: readonly WantedKey[],
     run: TransactionBody,
@@ -204,7 +204,7 @@ export class ObservedKeys implements Keys {
         run(new ObservedKeys(within, this.#observer, step), end);
       },
       (failure) => {
-        if (failure !== undefined) step.accesses.length = before;
+        if (failure !== undefined || portable?.hasRunElsewhere === true) step.accesses.length = before;
         this.#end(step);
         done(failure);
       },
