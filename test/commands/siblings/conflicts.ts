@@ -59,6 +59,14 @@ export function conflictsOf(type: KeyType, prng: Prng): Conflict[] {
   );
 }
 
+/**
+ * Whether a deadline hides all rows of a large collection whose writer had not seen it. Commands that read only the
+ * header still find such a key ("Empty large collections" in `conflicts.md`).
+ */
+export function leavesOnlyHeader({ type, base, older, newer }: Conflict): boolean {
+  return type !== 'string' && base === 'small' && older === 'large' && newer === 'expired';
+}
+
 export function linesOf({ type, base, older, newer, other }: Conflict): Record<'base' | 'older' | 'newer', string[]> {
   const group = type === 'stream' ? ['XGROUP CREATE $key g 0', 'XREADGROUP GROUP g c COUNT 1 STREAMS $key >'] : [];
   return {

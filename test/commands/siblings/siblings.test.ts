@@ -6,7 +6,14 @@ import { byMode, SEED } from '../../run-mode.js';
 import { Prng } from '../../simulation/prng.js';
 import { cartwheel, startFixture } from '../../unit/server/migration/import-export/fixture.js';
 import { COMMAND_LINES, type KeyType } from './command-lines.js';
-import { type Conflict, conflictsOf, KEY_TYPES, otherTypes, SMALL_ELEMENTS_MAX } from './conflicts.js';
+import {
+  type Conflict,
+  conflictsOf,
+  KEY_TYPES,
+  leavesOnlyHeader,
+  otherTypes,
+  SMALL_ELEMENTS_MAX,
+} from './conflicts.js';
 import { KeyClient, type KeyValue, quoted } from './key-client.js';
 import { Stage, TAG } from './stage.js';
 import { ROUTES, type Route, Twins } from './twins.js';
@@ -30,7 +37,7 @@ async function compare(
 ): Promise<void> {
   const pair = await twins.pairOf(conflict);
   for (const [type, lines] of Object.entries(COMMAND_LINES)) {
-    if (!['any', conflict.type, pair.value.type].includes(type)) continue;
+    if (!['any', conflict.type, pair.value.type].includes(type) || (type === 'any' && pair.isOnlyHeader)) continue;
     for (const line of lines) {
       for (const route of routesOf(line)) {
         const [actual, expected] = await twins.outcomes(pair, line, route);
@@ -117,7 +124,7 @@ test.serial('key listings, and a backup with its restore, have the merged value 
     ...byMode(otherTypes(type).slice(0, 1), otherTypes(type)).map(
       (other): Conflict => ({ type, base: 'small', older: 'large of another type', newer: 'large', other }),
     ),
-    ...conflictsOf(type, prng).filter(() => prng.chance(byMode(0.015, 1))),
+    ...conflictsOf(type, prng).filter((conflict) => prng.chance(byMode(0.015, 1)) && !leavesOnlyHeader(conflict)),
   ]);
   conflicts.push({ ...grownBesideWrite('string'), newer: 'deleted' });
   const db = 5;

@@ -2,7 +2,7 @@
 import assert from 'node:assert';
 import type { ReplyTree } from '../reply-tree.js';
 import { TYPE_SCRIPT } from './command-lines.js';
-import { type Conflict, serialLinesOf } from './conflicts.js';
+import { type Conflict, leavesOnlyHeader, serialLinesOf } from './conflicts.js';
 import { comparable, type KeyClient, type KeyValue, quoted } from './key-client.js';
 import { ROLES, type Rows, type Stage } from './stage.js';
 
@@ -19,6 +19,7 @@ redis.register_function{function_name='type', callback=function(KEYS) ${TYPE_SCR
 
 export interface Pair {
   readonly value: KeyValue;
+  readonly isOnlyHeader: boolean;
   /** By database. */
   readonly rows: readonly Rows[];
 }
@@ -51,18 +52,19 @@ export class Twins {
     const { stage } = this;
     const [[client]] = this.clients;
     const rows = await stage.rowsOfConflict(conflict);
-    const value = await client.read(await this.#planted(rows));
+    const isOnlyHeader = leavesOnlyHeader(conflict);
+    const value = await readKey(client, await this.#planted(rows), isOnlyHeader);
     const dump = await client.run(`DUMP ${await this.#planted(rows)}`);
     const restore = `RESTORE $key ${Math.max(0, Number(value.expiry))} ${quoted(dump)} ABSTTL`;
     const twin = await stage.rowsAfter(dump === '$-1' ? [] : [restore]);
     const serial = serialLinesOf(conflict);
     for (const expected of serial ? [twin, await stage.rowsAfter(serial)] : [twin])
       assert.deepEqual({ conflict, ...value }, { conflict, ...(await client.read(await this.#planted(expected))) });
-    return { value, rows: [rows, twin] };
+    return { value, isOnlyHeader, rows: [rows, twin] };
   }
 
   /** Returns, for the key and for its twin, the reply and the values that the request leaves. */
-  outcomes({ rows }: Pair, line: string, { role, form }: Route): Promise<unknown[]> {
+  outcomes({ rows, isOnlyHeader }: Pair, line: string, { role, form }: Route): Promise<unknown[]> {
     const prefix = this.stage.newName();
     const running = this.clients[ROLES.indexOf(role)].map(async (client, db) => {
       const [key, target] = [`${prefix}key`, this.targets[db]];
@@ -81,7 +83,7 @@ export class Twins {
       if (line.startsWith('MOVE'))
         await client.run(`SELECT ${target.db}`, `COPY ${key} ${prefix}new DB ${db}`, `SELECT ${db}`);
       if (/\$new|^MOVE/.test(line)) outcome.push(await client.read(`${prefix}new`));
-      return [...outcome, await client.read(key)];
+      return [...outcome, await readKey(client, key, isOnlyHeader)];
     });
     return Promise.all(running);
   }
@@ -91,6 +93,12 @@ export class Twins {
     await this.stage.plant(0, key, rows);
     return key;
   }
+}
+
+/** With `mayBeOnlyHeader`, a collection without elements reads as absent. */
+async function readKey(client: KeyClient, key: string, mayBeOnlyHeader: boolean): Promise<KeyValue> {
+  const value = await client.read(key);
+  return mayBeOnlyHeader && value.content.length === 0 ? client.read(`${key}:absent`) : value;
 }
 
 async function send(client: KeyClient, request: string, key: string, form: Route['form']): Promise<ReplyTree> {
