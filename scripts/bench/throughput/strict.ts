@@ -41,9 +41,8 @@ export async function strictTable(
     // The first round only warms up.
     for (let round = 0; round <= rounds; round++) {
       for (const [at, store] of stores.entries()) {
-        const untilMs = performance.now() + runSeconds * 1000;
-        const one = await run(store, test, () =>
-          performance.now() < untilMs ? Math.floor(Math.random() * keys) : undefined,
+        const one = await run(store, test, (elapsedMs) =>
+          elapsedMs < runSeconds * 1000 ? Math.floor(Math.random() * keys) : undefined,
         );
         if (round > 0) runs[at].push(one);
       }
@@ -64,14 +63,18 @@ export async function strictTable(
   return textTable(['three nodes', 'a second', 'ratio', 'p50 ms', 'p99 ms', 'CPU µs each'], rows);
 }
 
-/** Runs the test until `nextKey` returns undefined. */
-async function run(store: DurableStore, test: (typeof TESTS)[number], nextKey: () => number | undefined): Promise<Run> {
+/** Runs the test until `nextKey` returns undefined. Its argument is 0 for the first request of each connection. */
+async function run(
+  store: DurableStore,
+  test: (typeof TESTS)[number],
+  nextKey: (elapsedMs: number) => number | undefined,
+): Promise<Run> {
   const clients = await Promise.all(Array.from({ length: PLAIN.connections }, store.open));
   const usedUs = (): number | undefined => cpuTimeUs(store.pids().filter((pid) => pid !== undefined));
   const [latenciesMs, beganMs, beforeUs] = [[] as number[], performance.now(), usedUs()];
   await Promise.all(
     clients.map(async (client) => {
-      for (let key = nextKey(); key !== undefined; key = nextKey()) {
+      for (let key = nextKey(0); key !== undefined; key = nextKey(performance.now() - beganMs)) {
         const sentMs = performance.now();
         await client[test](`key:${key}`, VALUE);
         latenciesMs.push(performance.now() - sentMs);
