@@ -1,6 +1,6 @@
 /**
- * A write that needs no witness is visible before it is durable. Nothing derived from it may leave this node until
- * then, be it a reply, a grant or a commit record, because a crash would undo the write and leave its effects.
+ * A write that needs no witness is visible before it is durable. Replies, grants and commit records wait for such
+ * writes, because a crash could otherwise undo a write and keep what was derived from it.
  */
 import type { Failure } from '../failure.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
@@ -10,7 +10,7 @@ import { STORED } from '../storage/cache/waiters.js';
 
 type Keys = Iterable<{ readonly address: Address }>;
 
-/** HOT PATH. Returns false if the keys have no such write. Otherwise calls `done` later, with the store's failure if any. */
+/** HOT PATH. Returns whether the caller must wait. If so, `done` is called once the writes are stored or have failed. */
 export function awaitsEarlyWrites(
   quorum: QuorumDependencies,
   keys: Keys,

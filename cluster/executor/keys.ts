@@ -78,7 +78,7 @@ export interface ForwardableProgram {
   readonly spansLeaders: boolean;
   /** True after `markUnsuitable`. */
   readonly isUnsuited: boolean;
-  /** True once `acceptReply` has succeeded. The effects of earlier runs at this node are then void. */
+  /** True once `acceptReply` has succeeded. Earlier runs at this node must then have no effect. */
   readonly hasRunElsewhere: boolean;
   encode(leader: NodeId): Buffer;
   /** Receives the reply and side effects of the committed run. Returns false if they are malformed. */

@@ -1,6 +1,5 @@
 /**
- * Has this node's view of eligibility, membership and ownership confirmed by all reachable nodes, which it needs before
- * it acts as leader:
+ * Before this node acts as leader, all reachable nodes must confirm its view of eligibility, membership and ownership:
  *
  * ```
  *   this node                                  each reachable node

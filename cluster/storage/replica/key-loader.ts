@@ -103,7 +103,7 @@ export class KeyLoader {
     return undefined;
   }
 
-  /** Calls `done` once the writes that wait now have been applied or have failed, or at once if there are none. */
+  /** Calls `done` when the currently held writes have been applied or have failed. With none, it is called at once. */
   afterHeldWrites(done: () => void): void {
     let left = 1;
     const loaded = (): void => {
