@@ -88,6 +88,8 @@ class Collection implements Span {
   readonly clock = new Map<ActorId, number>();
   /** Lower bound on the write counters of visible elements, by actor. */
   readonly oldest = new Map<ActorId, number>();
+  /** Lower bound on the write counters of staged rows that await a header, by actor. Undefined if there are none. */
+  staged: Map<ActorId, number> | undefined;
   /** Undefined if every row seen had one version of one element. */
   runs: RunStats | undefined;
   /** Rows written ahead of their header, all with the same dot. */
@@ -112,6 +114,21 @@ class Collection implements Span {
 
   constructor(flushes: number) {
     this.flushes = flushes;
+  }
+
+  /** Call when `hidden` has changed. Returns each actor's oldest staged dot that no longer awaits a header. */
+  takeAwaited(): Dot[] {
+    const { clock, hidden, staged } = this;
+    if (staged === undefined) return [];
+    const oldest = Array.from(staged, ([actor, counter]) => ({ actor, counter }));
+    const awaited = oldest.filter((dot) => !awaitsHeader(hidden, dot));
+    for (const { actor } of awaited) {
+      const lowest = (hidden.get(actor) ?? 0) + 2;
+      if ((clock.get(actor) ?? 0) >= lowest) staged.set(actor, lowest);
+      else staged.delete(actor);
+    }
+    if (staged.size === 0) this.staged = undefined;
+    return awaited;
   }
 
   /** Estimates the size of `rows` rows of this collection. */
@@ -198,10 +215,7 @@ export class CollectionCounts {
     const flushes = this.#flushesOf(owner);
     const known = visible.counted(flushes);
     const hidesNoOther = [...oldest].every(([actor, counter]) => !isObsolete(hidden, { actor, counter }));
-    const awaited = [...clock].filter(([actor, counter]) => {
-      const dot = { actor, counter };
-      return awaitsHeader(before, dot) && !awaitsHeader(hidden, dot);
-    });
+    const awaited = collection.takeAwaited();
     if (isSuperset && known !== undefined && hidesNoOther && awaited.length === 0) {
       if (visible !== all) return;
       collection.visible = new Tally();
@@ -212,7 +226,8 @@ export class CollectionCounts {
     if (ahead !== undefined && !awaitsHeader(hidden, ahead.dot)) collection.ahead = undefined;
     collection.visible = new Tally();
     // When a collection grows, the rows written ahead become visible in addition to the elements that kept their dots.
-    const isGrowth = awaited.length === 1 && awaited[0][0] === ahead?.dot.actor && !isHidden(hidden, ahead.dot);
+    const isGrowth =
+      ahead !== undefined && awaited.length === 1 && isSameDot(awaited[0], ahead.dot) && !isHidden(hidden, ahead.dot);
     const added = isGrowth && isSuperset && hidesNoOther ? ahead.tally.counted(flushes) : undefined;
     if (known !== undefined && added !== undefined && ahead !== undefined) {
       const both = { count: known.count + added.count, sum: known.sum ^ added.sum, extra: known.extra + added.extra };
@@ -340,7 +355,11 @@ export class CollectionCounts {
       if (awaitsHeader(hidden, dot)) this.#beginAhead(collection, dot, element, owner);
       clock.set(actor, counter);
     }
-    if (isLive && counter < (oldest.get(actor) ?? Number.POSITIVE_INFINITY) && !isHidden(hidden, dot)) {
+    if (!isLive) return;
+    if (awaitsHeader(hidden, dot)) {
+      collection.staged ??= new Map();
+      collection.staged.set(actor, Math.min(counter, collection.staged.get(actor) ?? counter));
+    } else if (counter < (oldest.get(actor) ?? Number.POSITIVE_INFINITY) && !isObsolete(hidden, dot)) {
       oldest.set(actor, counter);
     }
   }
@@ -462,9 +481,10 @@ export class CollectionCounts {
     const saved: SavedCollectionCount[] = [];
     for (const owner of this.owners()) {
       const collection = this.#collectionOf(owner.partition, owner);
-      const { hidden, clock, oldest, first, last, ahead, runs = new RunStats() } = collection;
+      const { hidden, clock, oldest, first, last, ahead, staged, runs = new RunStats() } = collection;
       const [all, visible] = [collection.all, collection.visible].map((tally) => tally.counted(this.#flushesOf(owner)));
-      if (all === undefined || visible === undefined || ahead !== undefined || visible.count < SAVED_ROWS_MIN) continue;
+      if (all === undefined || visible === undefined || visible.count < SAVED_ROWS_MIN) continue;
+      if (ahead !== undefined || staged !== undefined) continue;
       const counts = { all, visible: collection.visible === collection.all ? undefined : visible };
       const rest = { hidden, clock, oldest, first, last, reach: runs.reachMax, oldestInRuns: runs.oldest };
       const more = { irregular: [...runs.irregular], rowBytes: Math.ceil(collection.bytesOf(1)) };
