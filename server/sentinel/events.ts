@@ -4,7 +4,7 @@ import { type Instance, otherSentinelsOf, replicasOf, type View } from './view.j
 
 export type SentinelEvent = readonly [channel: string, message: string];
 
-/** Some clients, such as node-redis, react to `+sdown` and `+slave` rather than to `+switch-master`. */
+/** All events but `+switch-master`. Some clients, such as node-redis, react to `+sdown` and `+slave` instead. */
 export function eventsBetween(before: View, after: View): SentinelEvent[] {
   const events: SentinelEvent[] = [];
   const earlier = new Map(before.instances.map((instance) => [instance.id, instance]));
@@ -12,14 +12,19 @@ export function eventsBetween(before: View, after: View): SentinelEvent[] {
     if (earlier.get(instance.id)?.isReady === !instance.isReady)
       events.push([instance.isReady ? '-sdown' : '+sdown', describe(before, instance)]);
   }
-  const [from, to] = [addressOf(before.master), addressOf(after.master)];
-  const isSwitch = from !== to;
-  if (isSwitch) events.push(['+switch-master', `${after.name} ${from} ${to}`]);
+  const to = addressOf(after.master);
+  const isSwitch = addressOf(before.master) !== to;
   for (const replica of replicasOf(after))
     if (isSwitch || !earlier.has(replica.id)) events.push(['+slave', describe(after, replica)]);
   for (const { id, host, sentinelPort } of otherSentinelsOf(after))
     if (!earlier.has(id)) events.push(['+sentinel', `sentinel ${id} ${host} ${sentinelPort} @ ${after.name} ${to}`]);
   return events;
+}
+
+/** Returns no event if `former` is still the master. */
+export function switchEvents(former: Instance, { name, master }: View): SentinelEvent[] {
+  const [from, to] = [addressOf(former), addressOf(master)];
+  return from === to ? [] : [['+switch-master', `${name} ${from} ${to}`]];
 }
 
 function describe({ name, master }: View, instance: Instance): string {

@@ -6,6 +6,11 @@ export const CHECK_PERIOD_MS = 100;
 export const CHECKS_PER_REPEAT = 30;
 /** A node disconnects its clients after this long without a quorum. A brief stall should not cost them their connections. */
 export const ISOLATED_MS = 2_000;
+/**
+ * Delay of `+switch-master` if the former master may have died. Its clients are then reconnecting, BullMQ's after a
+ * second, and an ioredis client that gets the event while it asks for the master closes for good.
+ */
+export const SWITCH_DELAY_MS = 1_300;
 export const REQUEST_LIMITS: RequestLimits = { bulkBytesMax: 8 * 1024, queryBufferBytesMax: 64 * 1024 };
 /** A client with more unread replies than this is disconnected. */
 export const OUTPUT_BYTES_MAX = 1024 * 1024;

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import type { Timer } from '../../cluster/ports/timers.js';
 import type { LoginDelay } from '../acl/login-delay.js';
 import { hashPassword, verifyPassword } from '../acl/password.js';
 import { DEFAULT_USER } from '../acl/user-store.js';
@@ -13,8 +14,8 @@ import { BufferPool } from '../protocol/resp/reply-memory.js';
 import { RequestReader } from '../protocol/resp/request-reader.js';
 import { runCommand, type SentinelClient } from './command.js';
 import { CONNECTION_COMMANDS, LOGIN_NEEDED, pushes } from './connection-commands.js';
-import { eventsBetween } from './events.js';
-import { OUTPUT_BYTES_MAX, REQUEST_LIMITS } from './limits.js';
+import { eventsBetween, type SentinelEvent, switchEvents } from './events.js';
+import { OUTPUT_BYTES_MAX, REQUEST_LIMITS, SWITCH_DELAY_MS } from './limits.js';
 import type { Candidate, Choice, MasterChoice } from './master-choice.js';
 import { SENTINEL_COMMANDS } from './sentinel-commands.js';
 import type { Instance, View } from './view.js';
@@ -35,6 +36,9 @@ export class SentinelConnection implements SentinelClient {
   isQuitting = false;
   readonly #reader: RequestReader;
   readonly #host: string;
+  /** The master that the client was last told about, while a `+switch-master` is delayed. */
+  #formerMaster: Instance | undefined;
+  #switchTimer: Timer | undefined;
 
   constructor(
     readonly server: Server,
@@ -55,7 +59,10 @@ export class SentinelConnection implements SentinelClient {
     socket.on('data', (chunk: Buffer) => this.#reader.feed(chunk));
     socket.on('end', () => socket.destroySoon());
     socket.on('error', () => socket.destroy());
-    socket.on('close', () => this.#reader.stop());
+    socket.on('close', () => {
+      this.#reader.stop();
+      this.#switchTimer?.stop();
+    });
   }
 
   view({ master, candidates }: Choice = this.choice.current): View {
@@ -85,7 +92,22 @@ export class SentinelConnection implements SentinelClient {
 
   publishChangesSince(before: Choice): void {
     if (this.channels.size + this.patterns.size === 0) return;
-    for (const [channel, message] of eventsBetween(this.view(before), this.view())) {
+    const [earlier, view] = [this.view(before), this.view()];
+    this.#publish(eventsBetween(earlier, view));
+    if (switchEvents(earlier.master, view).length === 0) return;
+    this.#formerMaster ??= earlier.master;
+    this.#switchTimer?.stop();
+    if (view.instances.some(({ id, isReachable }) => id === earlier.master.id && isReachable)) this.#publishSwitch();
+    else this.#switchTimer = this.server.timers.after(SWITCH_DELAY_MS, () => this.#publishSwitch());
+  }
+
+  #publishSwitch(): void {
+    if (this.#formerMaster !== undefined) this.#publish(switchEvents(this.#formerMaster, this.view()));
+    this.#formerMaster = undefined;
+  }
+
+  #publish(events: readonly SentinelEvent[]): void {
+    for (const [channel, message] of events) {
       if (this.channels.has(channel)) this.#send(pushes([['message', channel, message]]));
       for (const pattern of this.patterns)
         if (compileExactGlob(pattern)(channel)) this.#send(pushes([['pmessage', binary(pattern), channel, message]]));

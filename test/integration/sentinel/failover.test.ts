@@ -25,6 +25,7 @@ test.serial(
     const second = await agreedMaster(first);
     former.signal('SIGCONT');
     t.is(await agreedMaster(), second);
+    await waitUntil('the switch is published', READY_MS, () => events.has('+switch-master') || 'not yet');
     await subscriber.ping();
     t.deepEqual([...events].sort(), ['+sdown', '+slave', '+switch-master', '-sdown']);
     t.deepEqual(await sendCommand(cluster.ports[second], 'ROLE'), ['master', 0, []]);
@@ -78,4 +79,24 @@ test.serial('a node that refills an empty disk is not named, even if all others 
   }
   await waitUntil('its Sentinel hangs up', READY_MS, () => ask().catch(() => true));
   t.is(await sendCommand(cluster.ports[emptied], 'PING'), 'PONG');
+});
+
+test.serial('after a crash, `+switch-master` waits until the clients have reconnected by themselves', async (t) => {
+  const { cluster, ports, agreedMaster } = await startWithSentinels(t);
+  const first = await agreedMaster();
+  const subscribe = async (): Promise<number[]> => {
+    const subscriber = new Redis(ports[(first + 1) % 3]).on('error', ignore);
+    t.teardown(() => subscriber.disconnect());
+    const timesMs: number[] = [];
+    await subscriber.on('message', () => timesMs.push(performance.now())).subscribe('+switch-master');
+    return timesMs;
+  };
+  const early = await subscribe();
+  const killedMs = performance.now();
+  await cluster.node(first).kill();
+  await agreedMaster(first);
+  const reconnected = await subscribe();
+  await waitUntil('the switch is published', READY_MS, () => early.length > 0 || 'not yet');
+  t.true(early[0] - killedMs > 1_000, 'BullMQ reconnects after a second');
+  t.deepEqual(reconnected, []);
 });

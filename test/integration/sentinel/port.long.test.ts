@@ -33,6 +33,7 @@ test.serial('the nodes name another master when it is cut off or drains, and do 
   await t.throwsAsync(sendCommand(ports[first], 'PING'));
   await cluster.dropTraffic([cluster.node(first)], 0);
   t.is(await agreedMaster(), second);
+  await waitUntil('the switch is published', READY_MS, () => switches.length > 0 || 'not yet');
 
   cluster.node(second).signal('SIGTERM');
   const third = await agreedMaster(second);
