@@ -1,7 +1,7 @@
 /** Histories of sites that are upgraded. */
 import assert from 'node:assert/strict';
 import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
-import { VERSION_BATCHES, VERSION_MAX } from '../../../cluster/wire/versions.js';
+import { VERSION_BATCHES, VERSION_MAX, VERSION_SITES } from '../../../cluster/wire/versions.js';
 import { byMode } from '../../run-mode.js';
 import type { Machine } from '../machine.js';
 import type { Scenario } from '../scenario.js';
@@ -34,6 +34,15 @@ testHistories({
       assert.equal(await tryLink(b, a), undefined);
       await converge(a, b);
       await expectAt([a, b], 'get count', '1');
+    },
+  },
+  'a site without the protocol of links cannot link to a site of the next release': {
+    async run() {
+      const area = new WideArea(1);
+      const a = await area.add('a', OLD);
+      const b = await area.add('b', { ...SINGLE, protocolVersionMax: VERSION_SITES });
+      assert.match((await tryLink(a, b)) ?? 'linked', /has not finished its upgrade/);
+      assert.match((await tryLink(b, a)) ?? 'linked', /has not finished its upgrade/);
     },
     mutations: {
       'admission ignores an unfinished upgrade': (t) => stubGetter(t, Upgrade.prototype, 'supportsSites', true),

@@ -6,7 +6,8 @@ const LOAD: SimulatedLoad = {
   seed: 1,
   nodes: 4,
   clients: 20,
-  measured: 40,
+  // Replies come in batches, so the rate is reliable only over several transactions per client.
+  measured: 600,
   times: {
     origin: { transaction: 60, key: 10, leader: 30 },
     leader: { part: 60, key: 10, unlock: 40 },

@@ -63,12 +63,25 @@ function countScriptRuns(t: ExecutionContext): { count: number } {
   return starts;
 }
 
-longTest('a script with many calls runs once and does not block other clients', async (t) => {
+test.serial('a script with many calls runs once and does not block other clients', async (t) => {
   const live = await serverOf(t);
   const [client, other] = [await live.connect(), await live.connect()];
   await client.ask('CONFIG SET lua-time-limit 0');
+  // Each reading takes a millisecond, so the script needs many slices on a machine of any speed.
+  const { clock } = live.server;
+  const { cpuUsage } = process;
+  let nowUs = clock.monotonicUs();
+  const monotonicUs = (): number => {
+    nowUs += 1_000;
+    return nowUs;
+  };
+  Object.defineProperty(live.server, 'clock', { value: { nowMs: () => clock.nowMs(), monotonicUs } });
+  process.cpuUsage = () => ({ user: nowUs, system: 0 });
+  t.teardown(() => {
+    process.cpuUsage = cpuUsage;
+  });
   const starts = countScriptRuns(t);
-  const loop = 'for i = 1, 20000 do redis.call("hincrby", KEYS[1], "n", 1) end';
+  const loop = 'for i = 1, 1000 do redis.call("hincrby", KEYS[1], "n", 1) end';
   for (const [key, body] of Object.entries({ plain: loop, caught: `pcall(function() ${loop} end)` })) {
     starts.count = 0;
     let isDone = false;
@@ -77,7 +90,7 @@ longTest('a script with many calls runs once and does not block other clients', 
     });
     const seen: string[] = [];
     while (!isDone) seen.push(await other.ask('PING'));
-    t.is(await sum, bulk('20000'));
+    t.is(await sum, bulk('1000'));
     t.is(starts.count, 1);
     t.true(seen.length > 1);
   }
