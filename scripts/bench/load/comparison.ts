@@ -16,7 +16,7 @@ import type { Tally, Traffic } from './traffic.js';
 
 const CAPACITY_SHARE = 1 / 3;
 const CAPACITY_SECONDS = 5;
-/** The first run lasts this many times as long, so that V8 has compiled the nodes' code. */
+/** The warm-up lasts this many times as long, so that V8 has compiled the nodes' code. */
 const WARM_UP_FACTOR = 3;
 /** An event is measured until it is over, but at most this many times as long as a healthy cluster. */
 const EVENT_FACTOR = 3;
@@ -34,14 +34,18 @@ export async function compare(options: Options, progress: Progress): Promise<Out
   progress(`three nodes, with ${options.traffic.mix.keys} keys`);
   await cluster.start();
   const addresses = cluster.ports.map((port) => ({ host: HOST, port }));
-  const rate = await warmUp({ ...options.traffic, addresses, logPath: undefined }, progress);
+  const traffic = { ...options.traffic, addresses, logPath: undefined };
+  const rate = await warmUp(traffic, progress);
   const isChosen = ({ name }: { name: string }): boolean => options.only.includes(name);
   const trafficOf = ({ name, description }: { name: string; description: string }): Traffic => {
     progress(`${description}: ${rate} requests a second`);
     return { ...options.traffic, addresses, rate, fill: false, logPath: resolve(options.dir, `${name}.hlog`) };
   };
   const ours: Outcome[] = [];
-  for (const scenario of SCENARIOS.filter(isChosen)) {
+  const scenarios = SCENARIOS.filter(isChosen);
+  for (const [at, scenario] of scenarios.entries()) {
+    // The previous scenario has restarted nodes.
+    if (scenarios[at - 1]?.trigger !== undefined) await generate({ ...closedLoop(traffic), fill: false });
     const tally = await runScenario(scenario, cluster, trafficOf(scenario), progress);
     ours.push({ name: scenario.description, tally });
   }
@@ -58,11 +62,15 @@ export async function compare(options: Options, progress: Progress): Promise<Out
 
 /** Writes the keys and runs a closed loop. Returns the rate for the measurements. */
 async function warmUp(traffic: Traffic, progress: Progress): Promise<number> {
-  const seconds = Math.min(CAPACITY_SECONDS, traffic.seconds);
-  const closed = { ...traffic, rate: undefined, seconds, warmUpSeconds: WARM_UP_FACTOR * seconds, fill: true };
-  const capacity = decode((await generate(closed)).latencies).totalCount / seconds;
+  const closed = closedLoop(traffic);
+  const capacity = decode((await generate(closed)).latencies).totalCount / closed.seconds;
   progress(`the capacity is ${Math.round(capacity)} requests a second`);
   return traffic.rate ?? Math.max(1, Math.round(capacity * CAPACITY_SHARE));
+}
+
+function closedLoop(traffic: Traffic): Traffic {
+  const seconds = Math.min(CAPACITY_SECONDS, traffic.seconds);
+  return { ...traffic, rate: undefined, seconds, warmUpSeconds: WARM_UP_FACTOR * seconds, fill: true };
 }
 
 async function runScenario(
