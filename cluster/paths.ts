@@ -19,6 +19,7 @@ export function newPathCounts() {
     'record refused': 0,
     'record sent to further witnesses': 0,
     'record completed with puts': 0,
+    'record copied to a moving partition': 0,
     'record completed by a witness': 0,
     'large record completed by a witness': 0,
     'large record completed after a restart': 0,

@@ -112,8 +112,8 @@ export function canCheck(
   { r, w }: KeyspaceRow,
   placement: Placement,
 ): boolean {
-  const { isPrimary, n, ownPosition, targets, written } = placement;
-  if (!isPrimary || written > n || Math.min(r, n) !== 2 || w < 2 || replica.mayLackOwnWrites) return false;
+  const { isPrimary, n, ownPosition, targets } = placement;
+  if (!isPrimary || Math.min(r, n) !== 2 || w < 2 || replica.mayLackOwnWrites) return false;
   return leaders.isNodeCaughtUp(targets[ownPosition]) && countReachable(targets, 0, n) >= Math.min(w, n);
 }
 

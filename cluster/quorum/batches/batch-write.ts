@@ -35,6 +35,7 @@ import {
 import type { BatchSender, OwnRecord } from './batch-sender.js';
 import { Completion } from './completion.js';
 import { BATCH_RESENDS_MAX } from './limits.js';
+import { reachesTransitional, TransitionalPuts } from './transitional-puts.js';
 
 /** Why no witness accepted a record. `declined` means that none objected to it. */
 export type BatchRefusal = Exclude<BatchVerdict, 'stored' | 'store failed'>;
@@ -82,9 +83,11 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   #refusal: BatchRefusal = 'declined';
   #mayBeApplied = false;
   #isMerged = false;
+  #hasMissedPrimary = false;
   #isStoredLocally = false;
   #resends = 0;
   #completion: Completion | undefined;
+  #transitional: TransitionalPuts | undefined;
   #onEnd: (() => void) | undefined;
 
   constructor(
@@ -192,6 +195,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
       if (!isPrimaryIn(placement, peer)) continue;
       if (isStored) tally.count();
       else tally.discard();
+      this.#hasMissedPrimary ||= !isStored;
       if (isStored && tally.zonesNeeded > 0) tally.countZone(zoneOf(placement, id));
     }
   }
@@ -247,9 +251,20 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     const needsPuts = this.#state === 'sent further' || this.#needsPuts();
     this.#state = 'accepted';
     if (!needsPuts) this.listener.store(() => this.#merge());
-    if (this.#isMerged) this.#repairAbsent();
-    else this.#complete();
+    if (this.#isMerged) {
+      this.#repairAbsent();
+      this.#copyToTransitional();
+    } else this.#complete();
     this.#decide();
+  }
+
+  #copyToTransitional(): void {
+    const [{ placement }] = this.route.sets;
+    if (placement.written === placement.n) return;
+    this.#transitional = new TransitionalPuts(this.#node, placement, this.content, this.#tallies[0], () =>
+      this.#decide(),
+    );
+    this.#transitional.send(this.#remoteDurability);
   }
 
   #repairAbsent(): void {
@@ -270,11 +285,12 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     return true;
   }
 
-  /** Unlike records, ordinary puts also reach fallbacks and the extra replicas of a moving partition. */
+  /** Unlike records, ordinary puts also reach fallbacks, and handle the failures of a moving partition's replicas. */
   #needsPuts(): boolean {
     for (const { address, keyspace, placement } of this.route.sets) {
       const { group, n, targets, written } = placement;
-      if (written > n || placementOf(this.#node, address).group !== group) return true;
+      if (placementOf(this.#node, address).group !== group) return true;
+      if (written > n && !(reachesTransitional(this.route) && this.#hasAllPrimaries(placement))) return true;
       if (keyspace.sloppy && targets.length > n && !this.#hasAllPrimaries(placement)) return true;
     }
     return false;
@@ -311,7 +327,8 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
 
   #decide(): void {
     if (this.#state !== 'accepted') return;
-    let hasFailed = false;
+    // A moving partition needs more than W copies, so every failure is made up for.
+    let hasFailed = this.#transitional !== undefined && (this.#transitional.hasFailed || this.#hasMissedPrimary);
     let isMet = this.#isStoredLocally || !this.#isLocalRequired;
     for (let at = 0; at < this.#tallies.length; at++) {
       const { keyspace, placement } = this.route.sets[at];
