@@ -198,7 +198,7 @@ export class ClusterNode {
     await node.rebalancer?.prepare();
     if (options.listen !== undefined) await node.#service.listen(options.listen);
     if (node.sites !== undefined) await node.sites.listen();
-    node.#leaders.start(() => preloader.isRecovering, startup.isClusterBusy);
+    node.#leaders.start(() => preloader.isRecovering, startup.startsGradually);
     node.#upgrade.watch(node.peers, node.sites?.onUpgraded);
     node.peers.start();
     for (const task of node.#tasks) task.start();

@@ -22,6 +22,7 @@ import type { ConfigState } from './replicated-config/config-state.js';
 import type { StoredDatabases } from './replicated-config/databases/database-message.js';
 import { loadDatabases } from './replicated-config/databases/database-row.js';
 import type { NodeId } from './ring/ring.js';
+import type { Partition } from './ring/slots.js';
 import { loadSiteState } from './sites/registry.js';
 import { type SiteState, UNLINKED } from './sites/site-state.js';
 import { decodeShutdownState } from './storage/counts/shutdown-state.js';
@@ -46,8 +47,8 @@ export interface StartupState {
   readonly hybridClock: HybridClock;
   /** How many peers have answered during startup. */
   readonly reachedPeerCount: number;
-  /** Whether a peer has advised this node to take over its keys gradually. */
-  readonly isClusterBusy: boolean;
+  /** Whether this node takes over its keys step by step. One that holds no partition gets them gradually anyway. */
+  readonly startsGradually: boolean;
   readonly membership: Membership;
   readonly patterns: PlacementPatterns;
   readonly identity: Identity;
@@ -141,7 +142,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     store,
     hybridClock,
     reachedPeerCount: Math.max(reachedPeerCount, contacted.size),
-    isClusterBusy,
+    startsGradually: isClusterBusy && holdsAny(membership, forest),
     membership,
     patterns,
     identity,
@@ -171,7 +172,7 @@ async function hybridClockOf(
   store: Store,
   membership: Membership,
   wireAs: WireAs,
-): Promise<Pick<StartupState, 'hybridClock' | 'reachedPeerCount' | 'isClusterBusy'>> {
+): Promise<Pick<StartupState, 'hybridClock' | 'reachedPeerCount'> & { isClusterBusy: boolean }> {
   const { self } = membership;
   const others = membership.nodes().filter(({ id }) => id !== self.id);
   if (others.length > 0) wall.expectPeers();
@@ -218,4 +219,10 @@ async function membershipOf(
       return node;
     },
   });
+}
+
+function holdsAny(membership: Membership, { ns, partitionCount }: MerkleForest): boolean {
+  for (let partition = 0 as Partition; partition < partitionCount; partition++)
+    if (ns.some((n) => membership.holds(membership.self.id, partition, n))) return true;
+  return false;
 }

@@ -59,6 +59,11 @@ export class Routes {
     return this.#placements[n]?.[partition] ?? this.#cachePlacement(partition, n);
   }
 
+  /** Every object that `placement` may return again. */
+  cachedPlacements(): Placement[] {
+    return [...this.#placements, ...this.#previous].flat().filter((placement) => placement !== undefined);
+  }
+
   /**
    * The partitions that this node serves as a primary or receiver for keys with N = `n`, or whose keys it still holds.
    */

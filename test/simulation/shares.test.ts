@@ -82,3 +82,41 @@ test.serial('blocked clients register at once with the node that takes over thei
   await scenario.advance(20);
   t.deepEqual([...(await scenario.waitFor(node.blockedClients.contested(2, 'list', addresses)))], [key]);
 });
+
+test.serial('a change of share does not interrupt the leaders of other keys', async (t) => {
+  const { scenario } = await begin(t);
+  const [key, first, second, third] = scenario.key();
+  await scenario.advance(2_000);
+  await scenario.run(first, 'incrby', key, '1');
+  // A new view could not be confirmed in time.
+  scenario.delay(third, first, 400);
+  void second.drain();
+  await scenario.advance(50);
+  const increment = scenario.command(first, 'incrby', key, '1');
+  await scenario.advance(50);
+  t.is(increment.answer, '2');
+});
+
+test.serial('a request waits for a slow change of leader, instead of being sent again and again', async (t) => {
+  const { scenario } = await begin(t);
+  const [key, first, second, third] = scenario.key();
+  await scenario.advance(2_000);
+  scenario.delay(second, first, 700);
+  void first.drain();
+  await scenario.advance(50);
+  const before = third.node?.counters.forwarded ?? 0;
+  t.is(await scenario.run(third, 'incrby', key, '1'), '1');
+  const attempts = (third.node?.counters.forwarded ?? 0) - before;
+  t.true(attempts > 1 && attempts < 6, `${attempts} attempts`);
+});
+
+test.serial('a node that joins under load announces no shares', async (t) => {
+  const { scenario, leadersAt } = await begin(t, 3, { isElastic: true });
+  const pipelines = new Pipelines(scenario, ['a'], 200);
+  await scenario.advance(2_000);
+  scenario.join();
+  await scenario.until('the node is up', () => scenario.machines.at(3)?.node !== undefined);
+  const joiner = scenario.machines[3];
+  t.true(leadersAt(joiner).hasFullShare(joiner.id));
+  t.deepEqual(await pipelines.end(), []);
+});

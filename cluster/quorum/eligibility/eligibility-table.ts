@@ -2,6 +2,7 @@
  * The leader eligibility of all known nodes. A node declares itself eligible with an increasing epoch number, and a
  * revocation names the epoch that it ends. Late or duplicate messages therefore have no effect. Pure.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../ring/ring.js';
 import type { ClaimList, LiveClaim } from './claims.js';
 
@@ -51,9 +52,9 @@ export class EligibilityTable {
 
   /**
    * Merges an update about a node under sequence number `at`, and returns what changed. A change of prefix claims is
-   * reported as `eligibility`.
+   * reported as `eligibility`, and a change of nothing but the share as `share`.
    */
-  merge({ node, ...update }: EligibilityUpdate, at = 1): 'eligibility' | 'caught up' | undefined {
+  merge({ node, ...update }: EligibilityUpdate, at = 1): 'eligibility' | 'share' | 'caught up' | undefined {
     const known = this.of(node);
     const { epoch: last, revoked, caughtUp } = { ...UNKNOWN, ...update };
     const isLater = (last - known.epoch || (update.claims?.version ?? 0) - (known.claims?.version ?? 0)) > 0;
@@ -73,7 +74,10 @@ export class EligibilityTable {
       ...(claims && { claims }),
     });
     this.#changedAt.set(node, at);
-    return affectsEligibility ? 'eligibility' : 'caught up';
+    if (!affectsEligibility) return 'caught up';
+    const isSameTerm = nextEpoch === known.epoch && nextRevoked === known.revoked;
+    const hasSameClaims = isDeepStrictEqual(claims?.list ?? [], known.claims?.list ?? []);
+    return isSameTerm && hasSameClaims && claims?.share !== known.claims?.share ? 'share' : 'eligibility';
   }
 
   /** HOT PATH. Undefined for a full share. */

@@ -263,7 +263,7 @@ export class LeaderSelection implements LeaderView {
     this.checkStall();
     const placement = this.deps.placementOf(waiter.address);
     if (this.canLead(placement, waiter.address)) waiter.begin();
-    else if (this.#view.isSlow || this.isStopped || !this.#isLeader(placement, waiter.address)) waiter.redirect();
+    else if (this.isStopped || !this.#isLeader(placement, waiter.address)) waiter.redirect();
     else this.#view.wait(waiter);
   }
 
@@ -455,18 +455,22 @@ export class LeaderSelection implements LeaderView {
 
   #merge(eligibility: readonly EligibilityUpdate[]): void {
     const changed: NodeId[] = [];
+    const formerShares = new Map<NodeId, number | undefined>();
     for (const update of eligibility) {
+      const share = this.#eligibility.shareOf(update.node);
       const change = this.#eligibility.merge(update, this.#view.version + 1);
       if (change !== undefined) this.#caughtUpAt = 0;
       if (change === 'eligibility') changed.push(update.node);
+      if (change === 'share') formerShares.set(update.node, share);
     }
-    if (changed.length === 0) return;
+    if (changed.length + formerShares.size === 0) return;
     this.#claims = new ClaimIndex(
       this.#eligibility.changedSince(0).flatMap(({ node }) => this.#eligibility.claimsOf(node)),
     );
     if (this.#isIneligibleSinceStart) this.#becomeEligibleIfPeersLag();
     this.#view.version++;
-    this.#stamp++;
+    if (changed.length > 0) this.#stamp++;
+    else for (const [id, share] of formerShares) this.#shareChanged(id, share);
     // A peer may have become eligible while its link was on probation. No other node would notify it that it has been
     // revoked again.
     for (const id of changed) {
@@ -483,6 +487,19 @@ export class LeaderSelection implements LeaderView {
     }
     for (const listener of this.#changeListeners) listener();
     this.#view.retryWaiters();
+  }
+
+  /** Only the partitions that may have another leader now wait for the view to be confirmed. */
+  #shareChanged(id: NodeId, former: number | undefined): void {
+    const { routes, self } = this.deps;
+    const [share, own] = [this.#eligibility.shareOf(id), this.#eligibility.shareOf(self)];
+    for (const placement of routes.cachedPlacements()) {
+      const { n, ownPosition, partition, targets } = placement;
+      if (isInShare(partition, former) === isInShare(partition, share)) continue;
+      const position = targets.findIndex((target) => target.id === id);
+      const isBehindSelf = placement.isPrimary && position > ownPosition && isInShare(partition, own);
+      if (position < n && !isBehindSelf) placement.ledAt = 0;
+    }
   }
 
   /** `name` is an address name. */

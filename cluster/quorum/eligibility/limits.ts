@@ -20,7 +20,7 @@ export const LINK_POLL_MS = 200;
 export const ANNOUNCE_RETRY_MS = 5;
 /**
  * Maximum time a request waits for peers to confirm this node's view. It is then declined, so that its origin retries
- * instead of timing out with an unknown outcome.
+ * instead of timing out with an unknown outcome. A retry waits again: declining it at once would multiply the load.
  */
 export const WAIT_TO_LEAD_MS = 200;
 /**
@@ -76,6 +76,9 @@ export const SHARE = {
   /** The shares of a starting node, before it gets its full one. */
   steps: [0, 1, 2, 4, 8, 12],
   stepMs: 2_000,
+  /** A node whose event loop was this late during the last `stepMs` postpones the next step, up to `stepMsMax`. */
+  lateMs: 50,
+  stepMsMax: 10_000,
   /** The first step waits this long at most for the node to catch up. */
   catchUpMsMax: 30_000,
 } as const;

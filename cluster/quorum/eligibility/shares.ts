@@ -3,7 +3,7 @@
  * because its cache is empty and V8 has not compiled its code yet. Pure.
  */
 import type { Partition } from '../../ring/slots.js';
-import { SHARE } from './limits.js';
+import { SHARE, STALL_CHECK_MS } from './limits.js';
 
 const GOLDEN_RATIO = 0x9e3779b1;
 
@@ -17,10 +17,13 @@ export function isInShare(partition: Partition, share: number | undefined): bool
 export class ShareRamp {
   #step = 0;
   #stepMs: number;
+  #checkedMs: number;
+  /** When the node last fell behind. */
+  #lateMs: number;
 
   /** Times are monotonic. */
   constructor(startMs: number) {
-    this.#stepMs = startMs;
+    this.#stepMs = this.#checkedMs = this.#lateMs = startMs;
   }
 
   /** Undefined once the node has its full share. */
@@ -28,9 +31,13 @@ export class ShareRamp {
     return SHARE.steps[this.#step];
   }
 
-  /** Returns whether the share has grown. */
+  /** Call every `STALL_CHECK_MS`. Returns whether the share has grown. */
   advance(nowMs: number, isCaughtUp: boolean): boolean {
-    const waitMs = this.#step > 0 || isCaughtUp ? SHARE.stepMs : SHARE.catchUpMsMax;
+    if (nowMs - this.#checkedMs > STALL_CHECK_MS + SHARE.lateMs) this.#lateMs = nowMs;
+    this.#checkedMs = nowMs;
+    const keepsUp = nowMs - this.#lateMs >= SHARE.stepMs;
+    const stepMs = keepsUp ? SHARE.stepMs : SHARE.stepMsMax;
+    const waitMs = this.#step > 0 || isCaughtUp ? stepMs : SHARE.catchUpMsMax;
     if (this.share === undefined || nowMs - this.#stepMs < waitMs) return false;
     this.#step++;
     this.#stepMs = nowMs;

@@ -52,8 +52,6 @@ interface Leader {
 export class ViewConfirmation {
   /** Incremented on every change of eligibility, membership or ownership. */
   version = 1;
-  /** Whether the current announcement has taken longer than `WAIT_TO_LEAD_MS`. */
-  isSlow = false;
   /** Set after a stall, until all peers have confirmed again. */
   hasStalled = false;
   /** Announcements continue up to this version, even if no request waits. */
@@ -117,7 +115,7 @@ export class ViewConfirmation {
     this.#dueVersion = this.version + 1;
   }
 
-  /** Holds a request until the view is confirmed or has changed, or the confirmation is slow. */
+  /** Holds a request until the view is confirmed or has changed, for `WAIT_TO_LEAD_MS` at most. */
   wait(waiter: LeaderWaiter): void {
     this.#waiting.push(waiter);
     void this.announceToAll();
@@ -135,14 +133,12 @@ export class ViewConfirmation {
   /** Resolves once all reachable peers have confirmed this node's view. */
   announceToAll(): Promise<void> {
     if (this.#announcing !== undefined) return this.#announcing;
-    const limit = this.deps.world.timers.after(WAIT_TO_LEAD_MS, () => {
-      this.isSlow = true;
-      this.retryWaiters();
+    const limit = this.deps.world.timers.every(WAIT_TO_LEAD_MS, () => {
+      for (const waiter of this.#waiting.splice(0)) waiter.redirect();
     });
     this.#announcing = this.#announceUntilConfirmed().then(() => {
       limit.stop();
       this.#announcing = undefined;
-      this.isSlow = false;
       this.retryWaiters();
     });
     return this.#announcing;
