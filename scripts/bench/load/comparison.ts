@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { decode } from '../../harness/load/latencies.js';
 import { onExit } from '../../harness/processes/on-exit.js';
-import { REFERENCE_SYSTEMS, ReferenceSystem } from '../../harness/processes/reference-systems.js';
+import { programOf, REFERENCE_SYSTEMS, ReferenceSystem } from '../../harness/processes/reference-systems.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
 import { pause, within } from '../../harness/processes/wait.js';
 import { generate } from './generate.js';
@@ -25,6 +25,9 @@ const HOST = '127.0.0.1';
 type Progress = (text: string) => void;
 
 export async function compare(options: Options, progress: Progress): Promise<Outcome[]> {
+  const isChosen = ({ name }: { name: string }): boolean => options.only.includes(name);
+  // The other systems are measured last, so look for them now.
+  for (const kind of REFERENCE_SYSTEMS.filter(isChosen)) programOf(kind);
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-load-'));
   const cluster = await LoadedCluster.make(dir, options.durability);
   onExit(() => {
@@ -36,7 +39,6 @@ export async function compare(options: Options, progress: Progress): Promise<Out
   const addresses = cluster.ports.map((port) => ({ host: HOST, port }));
   const traffic = { ...options.traffic, addresses, logPath: undefined };
   const rate = await warmUp(traffic, progress);
-  const isChosen = ({ name }: { name: string }): boolean => options.only.includes(name);
   const trafficOf = ({ name, description }: { name: string; description: string }): Traffic => {
     progress(`${description}: ${rate} requests a second`);
     return { ...options.traffic, addresses, rate, fill: false, logPath: resolve(options.dir, `${name}.hlog`) };

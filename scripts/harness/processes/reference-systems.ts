@@ -1,7 +1,7 @@
 /** The systems that benchmarks compare Cartwheel with. None of them waits for a replica before it replies. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync } from 'node:fs';
+import { join, sep } from 'node:path';
 import { onExit } from './on-exit.js';
 import { freePorts } from './ports.js';
 import { infoFields, sendCommand } from './send-command.js';
@@ -48,6 +48,15 @@ export const REFERENCE_SYSTEMS: readonly SystemKind[] = [
   },
 ];
 
+/** Throws unless the system is installed. */
+export function programOf({ variable }: SystemKind): string {
+  const program = process.env[variable];
+  if (program === undefined) throw new Error(`${variable} is not set`);
+  if (program.includes(sep) && !existsSync(program))
+    throw new Error(`${variable} names ${program}, which does not exist`);
+  return program;
+}
+
 /** A master and its replicas on 127.0.0.1. */
 export class ReferenceSystem {
   private constructor(
@@ -58,8 +67,7 @@ export class ReferenceSystem {
 
   /** Starts the servers, with data under `dir`, and waits until the replicas follow the master. */
   static async start(kind: SystemKind, dir: string): Promise<ReferenceSystem> {
-    const program = process.env[kind.variable];
-    if (program === undefined) throw new Error(`${kind.variable} is not set`);
+    const program = programOf(kind);
     const ports = await freePorts(1 + kind.replicas);
     const [master, ...replicas] = ports;
     const children = ports.map((port) => {
