@@ -68,7 +68,7 @@ export async function figure5(testbed: Testbed, { seconds, rate }: Plan): Promis
     stats,
   });
   const unmeasured = new LatencyStats();
-  for (const line of lines) await warmUp(clients, seconds, () => write(line, unmeasured));
+  for (const line of lines) await warmUp(clients, seconds / lines.length, () => write(line, unmeasured));
   // Interleave the durability modes, so that background noise on the machine affects all of them equally.
   for (let measured = 0; measured < seconds; measured += PERIOD_S) {
     for (const line of lines) {

@@ -18,7 +18,8 @@ const SLOW_US = 100_000;
  * is compiled.
  */
 const WARM_UP_RATE = 3_000;
-const WARM_UP_SECONDS_MAX = 5;
+/** The warm-up lasts this many times as long as a measurement. Five nodes on two cores compile for about twenty seconds. */
+const WARM_UP_FACTOR = 3;
 
 /** An encoded request, the port of its target node, and the statistics that record its latency. */
 export interface ScheduledRequest {
@@ -142,7 +143,7 @@ export async function runLoad(
   await clients.drain(DRAIN_TIMEOUT_MS);
 }
 
-/** Runs a high-rate warm-up load for a few seconds, capped at `seconds`. */
+/** Runs a high-rate load before a measurement of `seconds`. */
 export function warmUp(clients: Clients, seconds: number, next: () => ScheduledRequest): Promise<void> {
-  return runLoad(clients, WARM_UP_RATE, Math.min(WARM_UP_SECONDS_MAX, seconds), next);
+  return runLoad(clients, WARM_UP_RATE, WARM_UP_FACTOR * seconds, next);
 }
