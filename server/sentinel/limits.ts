@@ -7,8 +7,8 @@ export const CHECKS_PER_REPEAT = 30;
 /** A node disconnects its clients after this long without a quorum. A brief stall should not cost them their connections. */
 export const ISOLATED_MS = 2_000;
 /**
- * Delay of `+switch-master` if the former master may have died. Its clients are then reconnecting, BullMQ's after a
- * second, and an ioredis client that gets the event while it asks for the master closes for good.
+ * Delay of `+switch-master` if the former master is unreachable. Its clients reconnect meanwhile, which takes BullMQ a
+ * second. An ioredis client closes permanently if it gets the event while it reconnects.
  */
 export const SWITCH_DELAY_MS = 1_300;
 export const REQUEST_LIMITS: RequestLimits = { bulkBytesMax: 8 * 1024, queryBufferBytesMax: 64 * 1024 };

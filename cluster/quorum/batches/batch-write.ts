@@ -327,7 +327,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
 
   #decide(): void {
     if (this.#state !== 'accepted') return;
-    // A moving partition needs more than W copies, so every failure is made up for.
+    // A moving partition needs more than W copies, so ordinary puts follow any failure.
     let hasFailed = this.#transitional !== undefined && (this.#transitional.hasFailed || this.#hasMissedPrimary);
     let isMet = this.#isStoredLocally || !this.#isLocalRequired;
     for (let at = 0; at < this.#tallies.length; at++) {

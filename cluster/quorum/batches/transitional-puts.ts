@@ -1,4 +1,4 @@
-/** Copies the rows of an accepted record to the receivers and retiring holders of a moving partition, which are no witnesses. */
+/** Copies the rows of an accepted record to the receivers and retiring holders of a moving partition. */
 import { type Placement, roleAt } from '../../placement/placement.js';
 import { countReachable } from '../../placement/target.js';
 import type { Durability } from '../../storage/cache/waiters.js';
