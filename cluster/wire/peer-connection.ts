@@ -55,6 +55,8 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   receivedUs: number;
   /** Whether the link closed because of incompatible configurations, which only an operator can fix. */
   configMismatch = false;
+  /** Whether the established link ended without a reason from either node, as when the peer's process dies. */
+  wasReset = false;
   /** The node id that the other end claims. Unauthenticated until READY. */
   claimedId: NodeId | undefined;
   private readonly link: Link;
@@ -120,6 +122,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   }
 
   closed(reason: string): void {
+    this.wasReset = this.state === 'ready';
     this.state = 'closed';
     this.writer.stop();
     this.owner.closed(this, reason);

@@ -78,6 +78,8 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   active = false;
   /** Whether the last dial reached a different node at this address. */
   reachedWrongNode = false;
+  /** Whether the latest established link was reset, which suggests a crash rather than a stall or a network partition. */
+  wasReset = false;
   private connection: PeerConnection | undefined;
   /** The connection, from the end of its handshake until it is lost. */
   private ready: PeerConnection | undefined;
@@ -351,6 +353,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     this.readyUs = this.world.clock.monotonicUs();
     this.loggedMismatch = '';
     this.reachedWrongNode = false;
+    this.wasReset = false;
     const awayMs = this.reachability.forMs;
     if (this.reachability.linkEstablished(isNewIncarnation)) this.becameReachable(identity, awayMs);
     else for (const callback of this.probationCallbacks) callback();
@@ -493,6 +496,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   private lost(wasReachable: boolean): void {
     if (this.ready === undefined) return;
     this.lastReceivedUs = this.ready.receivedUs;
+    this.wasReset = this.ready.wasReset;
     this.ready = undefined;
     const { table } = this;
     this.table = new RequestTable(FIRST_REQUEST_ID);

@@ -13,6 +13,7 @@ export interface SentinelClient {
   name: string;
   resp: 2 | 3;
   isQuitting: boolean;
+  hasAskedForMaster: boolean;
   view(): View;
   /** Returns whether the credentials are right. */
   logIn(user: string, password: string): boolean;

@@ -6,11 +6,8 @@ export const CHECK_PERIOD_MS = 100;
 export const CHECKS_PER_REPEAT = 30;
 /** A node disconnects its clients after this long without a quorum. A brief stall should not cost them their connections. */
 export const ISOLATED_MS = 2_000;
-/**
- * Delay of `+switch-master` if the former master is unreachable. Its clients reconnect meanwhile, which takes BullMQ a
- * second. An ioredis client closes permanently if it gets the event while it reconnects.
- */
-export const SWITCH_DELAY_MS = 1_300;
+/** Delay of `+switch-master` after a crash. It must outlast a client's reconnection, even on an overloaded machine. */
+export const SWITCH_DELAY_MS = 10_000;
 export const REQUEST_LIMITS: RequestLimits = { bulkBytesMax: 8 * 1024, queryBufferBytesMax: 64 * 1024 };
 /** A client with more unread replies than this is disconnected. */
 export const OUTPUT_BYTES_MAX = 1024 * 1024;

@@ -96,6 +96,7 @@ function checkQuorum(_client: SentinelClient, { instances }: View): Reply {
 
 function masterAddress(client: SentinelClient, [wanted]: readonly string[]): Reply {
   const { name, master } = client.view();
+  client.hasAskedForMaster = true;
   return wanted === name ? [master.host, `${master.port}`] : NULL_ARRAY;
 }
 

@@ -34,6 +34,7 @@ export class SentinelConnection implements SentinelClient {
   resp: 2 | 3 = 2;
   needsAuth: boolean;
   isQuitting = false;
+  hasAskedForMaster = false;
   readonly #reader: RequestReader;
   readonly #host: string;
   /** The master that the client was last told about, while a `+switch-master` is delayed. */
@@ -97,8 +98,12 @@ export class SentinelConnection implements SentinelClient {
     if (switchEvents(earlier.master, view).length === 0) return;
     this.#formerMaster ??= earlier.master;
     this.#switchTimer?.stop();
-    if (view.instances.some(({ id, isReachable }) => id === earlier.master.id && isReachable)) this.#publishSwitch();
-    else this.#switchTimer = this.server.timers.after(SWITCH_DELAY_MS, () => this.#publishSwitch());
+    const { node, timers } = this.server;
+    // The README explains who gets the event late, and why.
+    const isDelayed =
+      node.peers.get(earlier.master.id)?.wasReset && !this.hasAskedForMaster && this.patterns.size === 0;
+    if (isDelayed) this.#switchTimer = timers.after(SWITCH_DELAY_MS, () => this.#publishSwitch());
+    else this.#publishSwitch();
   }
 
   #publishSwitch(): void {

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
@@ -25,7 +27,6 @@ test.serial(
     const second = await agreedMaster(first);
     former.signal('SIGCONT');
     t.is(await agreedMaster(), second);
-    await waitUntil('the switch is published', READY_MS, () => events.has('+switch-master') || 'not yet');
     await subscriber.ping();
     t.deepEqual([...events].sort(), ['+sdown', '+slave', '+switch-master', '-sdown']);
     t.deepEqual(await sendCommand(cluster.ports[second], 'ROLE'), ['master', 0, []]);
@@ -81,22 +82,37 @@ test.serial('a node that refills an empty disk is not named, even if all others 
   t.is(await sendCommand(cluster.ports[emptied], 'PING'), 'PONG');
 });
 
-test.serial('after a crash, `+switch-master` waits until the clients have reconnected by themselves', async (t) => {
-  const { cluster, ports, agreedMaster } = await startWithSentinels(t);
+test.serial('after a crash, `+switch-master` spares an ioredis client that is looking up the master', async (t) => {
+  const { cluster, sentinels, agreedMaster } = await startWithSentinels(t);
   const first = await agreedMaster();
-  const subscribe = async (): Promise<number[]> => {
-    const subscriber = new Redis(ports[(first + 1) % 3]).on('error', ignore);
-    t.teardown(() => subscriber.disconnect());
-    const timesMs: number[] = [];
-    await subscriber.on('message', () => timesMs.push(performance.now())).subscribe('+switch-master');
-    return timesMs;
-  };
-  const early = await subscribe();
-  const killedMs = performance.now();
+  const survivor = sentinels[(first + 1) % 3];
+  // This Sentinel never answers, so a lookup lasts until the test closes its connection.
+  const silent = createServer().listen(0, '127.0.0.1');
+  t.teardown(() => void silent.close());
+  await once(silent, 'listening');
+  silent.once('connection', (subscription) => subscription.destroy());
+  const client = new Redis({
+    name: 'mymaster',
+    sentinels: [sentinels[first], { host: '127.0.0.1', port: (silent.address() as AddressInfo).port }, survivor],
+    failoverDetector: true,
+    sentinelReconnectStrategy: () => null,
+    retryStrategy: () => 0,
+  }).on('error', ignore);
+  const [asking, plain] = [new Redis(survivor), new Redis(survivor)];
+  t.teardown(() => {
+    for (const each of [client, asking, plain]) each.disconnect();
+  });
+  await once(client, 'failoverSubscribed');
+  await asking.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster');
+  const notified = new Set<Redis>();
+  for (const each of [asking, plain]) await each.on('message', () => notified.add(each)).subscribe('+switch-master');
+
+  const lookup = new Promise<Socket>((resolve) => silent.once('connection', resolve));
   await cluster.node(first).kill();
-  await agreedMaster(first);
-  const reconnected = await subscribe();
-  await waitUntil('the switch is published', READY_MS, () => early.length > 0 || 'not yet');
-  t.true(early[0] - killedMs > 1_000, 'BullMQ reconnects after a second');
-  t.deepEqual(reconnected, []);
+  await waitUntil('the event is published', READY_MS, () => notified.has(asking) || 'not yet');
+  await plain.ping();
+  (await lookup).destroy();
+  silent.close();
+  t.is(await client.incr('key'), 1);
+  await waitUntil('the delayed event is published', READY_MS, () => notified.has(plain) || 'not yet');
 });

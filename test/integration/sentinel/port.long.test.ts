@@ -33,7 +33,8 @@ test.serial('the nodes name another master when it is cut off or drains, and do 
   await t.throwsAsync(sendCommand(ports[first], 'PING'));
   await cluster.dropTraffic([cluster.node(first)], 0);
   t.is(await agreedMaster(), second);
-  await waitUntil('the switch is published', READY_MS, () => switches.length > 0 || 'not yet');
+  await subscriber.ping();
+  t.is(switches.length, 1, 'the event is not delayed');
 
   cluster.node(second).signal('SIGTERM');
   const third = await agreedMaster(second);
