@@ -3,7 +3,7 @@
 import { keyStateOf, mayHaveRows } from '../../cluster/collections/key-state.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { clockIn, encodeClock, type ObjectBytes } from '../../cluster/versioning/codec.js';
+import { type ObjectBytes, siblingsIn } from '../../cluster/versioning/codec.js';
 import { decodeCollection } from '../../cluster/versioning/collection.js';
 import { hasKind } from '../../cluster/versioning/encoded.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
@@ -19,11 +19,15 @@ import { visibleString } from './visible-sibling.js';
 export const ABSENT_STATE = '';
 const VISIBLE = '+';
 
-/** Returns a fingerprint that changes whenever the key's version vector or visibility changes. */
+/**
+ * Returns a fingerprint that changes whenever the key's siblings or visibility change. It omits the version vector,
+ * which differs between replicas once a coordinator has truncated it.
+ */
 export function stateOf(server: Server, address: Address, object: ObjectBytes | undefined, nowMs: number): string {
   if (object === undefined) return ABSENT_STATE;
   const shown = visibleString(server, address, object, nowMs) === undefined ? '-' : VISIBLE;
-  return shown + encodeClock(clockIn(object)).toString('latin1');
+  const dots = siblingsIn(object).map(({ dot }) => `${dot.actor}${dot.counter}`);
+  return shown + dots.join();
 }
 
 export function isVisible(state: string): boolean {
