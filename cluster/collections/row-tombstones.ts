@@ -4,6 +4,7 @@ import { actorBytes } from '../versioning/actor.js';
 import type { Written } from '../versioning/codec.js';
 import { decodeObject, encodeObject, type ObjectBytes, siblingsIn } from '../versioning/codec.js';
 import {
+  clockEntryCount,
   encodeReplacing,
   hasHistory,
   highestCounter,
@@ -19,7 +20,13 @@ import { keepsField, rowHistoryOf } from '../versioning/merging/history.js';
 import { NO_MARKED_ENTRIES } from '../versioning/merging/idle-actors.js';
 import { absentRow, DELETED, entriesOfRow, freedRow, SWEEPER } from '../versioning/merging/row-entries.js';
 import { isSubtotal } from '../versioning/merging/subtotals.js';
-import type { Dot, Sibling, VersionVector } from '../versioning/object.js';
+import {
+  type Dot,
+  ENCODABLE_CLOCK_ENTRIES_MAX,
+  type Sibling,
+  truncateClock,
+  type VersionVector,
+} from '../versioning/object.js';
 import { isObsolete } from '../versioning/staged-rows.js';
 
 const SWEEPER_BYTES = actorBytes(SWEEPER);
@@ -30,10 +37,11 @@ const SWEEPER_BYTES = actorBytes(SWEEPER);
  */
 export function withoutObsolete(
   isSwept: (dot: Dot) => boolean,
-  object: ObjectBytes,
+  row: ObjectBytes,
   mint: (seen: number) => number,
 ): ObjectBytes | undefined {
-  if (newestLiveSibling(object, 0) < 0) return undefined;
+  if (newestLiveSibling(row, 0) < 0) return undefined;
+  const object = withRoomForSweeper(row);
   const deleted = (): ObjectBytes => encodeReplacing(object, SWEEPER_BYTES, mint(highestCounter(object)), DELETED);
   if (siblingCount(object) === 1 && !hasHistory(object)) return isSwept(newestDot(object)) ? deleted() : undefined;
   const { clock, siblings } = decodeObject(object);
@@ -64,6 +72,12 @@ export function withoutObsolete(
   const dot = { actor: SWEEPER, counter: mint(highestCounter(object)) };
   const kept = { dot, ...absentRow({ ...NO_MARKED_ENTRIES, entries: rest }) };
   return encodeObject({ clock: new Map(clock).set(SWEEPER, dot.counter), siblings: [kept, ...left] });
+}
+
+/** Merges can fill a row's clock, to which the sweep adds its own entry. */
+function withRoomForSweeper(row: ObjectBytes): ObjectBytes {
+  if (clockEntryCount(row) < ENCODABLE_CLOCK_ENTRIES_MAX) return row;
+  return encodeObject(truncateClock(decodeObject(row), ENCODABLE_CLOCK_ENTRIES_MAX - 1, () => true));
 }
 
 /**

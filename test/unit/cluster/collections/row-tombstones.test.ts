@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import { withoutObsolete } from '../../../../cluster/collections/row-tombstones.js';
 import { isLiveRecord } from '../../../../cluster/storage/cache/record.js';
+import type { ActorId } from '../../../../cluster/versioning/actor.js';
+import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { joinBytes } from '../../../../cluster/versioning/encoded.js';
-import type { Dot } from '../../../../cluster/versioning/object.js';
+import { type Dot, ENCODABLE_CLOCK_ENTRIES_MAX } from '../../../../cluster/versioning/object.js';
 import { foreignObject, visibleValue } from '../storage/replica/opened-replica.js';
 
 const LEADER = 'ff00000000000001';
@@ -40,4 +42,14 @@ test('a sweep keeps the sibling that is not obsolete', (t) => {
     withoutObsolete(isObsolete, fresh, () => 30),
     undefined,
   );
+});
+
+test('a sweep deletes a row whose version vector is full', (t) => {
+  const written = decodeObject(foreignObject(LEADER, 5, 'old'));
+  const clock = new Map(written.clock);
+  while (clock.size < ENCODABLE_CLOCK_ENTRIES_MAX) clock.set(clock.size.toString(16).padStart(16, '0') as ActorId, 1);
+  const old = encodeObject({ ...written, clock });
+  const tombstone = swept(old, 30);
+  t.is(objectError(tombstone), undefined);
+  t.false(isLiveRecord(joinBytes(old, tombstone)));
 });
