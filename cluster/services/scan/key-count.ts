@@ -77,11 +77,15 @@ class KeyCount {
   }
 
   #requestFrom(target: Target, partitions: readonly Partition[]): void {
+    this.#outstanding++;
     if (target.peer === undefined) {
-      this.#count += this.node.replica.counts.live(this.db, partitions);
+      const { replica } = this.node;
+      replica.afterHeldWrites(() => {
+        this.#count += replica.counts.live(this.db, partitions);
+        this.#finishOne();
+      });
       return;
     }
-    this.#outstanding++;
     const handler: QueryHandler = {
       forwardReplied: (_peer: Peer, body: Buffer) => {
         if (body.length === RESPONSE_BYTES) this.#count += readU64(body, 0);

@@ -127,3 +127,16 @@ test('a count includes an earlier write that waits for its key to be loaded', as
   query();
   t.deepEqual(counts, [1, 1]);
 });
+
+test("the count of a node's own partitions also includes a write that waits for its key to be loaded", async (t) => {
+  const before = await OpenedReplica.openWarm(new ManualWorld());
+  await before.put('other', 'value');
+  const { replica, world } = await OpenedReplica.open(new ManualWorld(), { disk: await before.stop(), starts: false });
+  const { node, peers } = await ScriptedNode.open();
+  const counts: number[] = [];
+  replica.merge(addressAt(0, 1, 'new'), OBJECT, BUFFER, new Acknowledgement());
+  countKeys({ ...node, replica }, 1, (keys) => counts.push(keys));
+  for (const peer of peers) peer.queries[0]?.reply(responseOf(0));
+  await world.timers.advance(5);
+  t.deepEqual(counts, [1]);
+});
