@@ -5,6 +5,7 @@ import { openBrowser } from '../../../scripts/harness/processes/browser.js';
 import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node-start.js';
 import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { gatherStatus } from '../../../server/monitoring/status/gather.js';
+import { retryOnTimeout } from '../../retry-on-timeout.js';
 import { READY_MS, runProgram, STOP_MS } from '../processes.js';
 import { openTab, startConsoleCluster, waitForCard, waitForVerdict, writeSiblings } from './console-fixtures.js';
 
@@ -26,7 +27,7 @@ test.serial(
     );
     const serving = cluster.node(0);
     const downSince = async (index: number): Promise<number> => {
-      const { nodes } = await gatherStatus('127.0.0.1', serving.port);
+      const { nodes } = await retryOnTimeout(() => gatherStatus('127.0.0.1', serving.port));
       return Date.parse(nodes.find(({ port }) => port === cluster.node(index).port)?.downSince ?? '');
     };
     const page = await openTab(t, browser);

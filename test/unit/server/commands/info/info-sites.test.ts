@@ -11,6 +11,7 @@ import { statusOf } from '../../../../../server/monitoring/status/cluster-status
 import { gatherStatus } from '../../../../../server/monitoring/status/gather.js';
 import { monitoringFile } from '../../../../integration/monitoring/prometheus.js';
 import { readSamples } from '../../../../integration/monitoring/samples.js';
+import { retryOnTimeout } from '../../../../retry-on-timeout.js';
 import { responseFrom } from '../../monitoring/status/fixtures.js';
 import { LiveServer } from '../live-server.js';
 
@@ -110,6 +111,6 @@ test('a node without links mentions sites only when asked', async (t) => {
   const run = (...args: string[]): Promise<unknown> => sendCommand(live.port, ...args);
   t.notRegex(String(await run('INFO', 'everything')), /^# Sites|^site_|link=/m);
   t.notRegex(await metricsText(run), /cartwheel_site/);
-  t.notRegex(JSON.stringify(await gatherStatus('127.0.0.1', live.port)), /"site"|isLocal/);
+  t.notRegex(JSON.stringify(await retryOnTimeout(() => gatherStatus('127.0.0.1', live.port))), /"site"|isLocal/);
   t.regex(String(await run('INFO', 'sites')), /^# Sites/);
 });

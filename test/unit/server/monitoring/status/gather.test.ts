@@ -12,19 +12,9 @@ import {
 } from '../../../../../server/monitoring/status/format.js';
 import { gatherStatus } from '../../../../../server/monitoring/status/gather.js';
 import type { ClusterStatus } from '../../../../../server/monitoring/status/status-fields.js';
+import { retryOnTimeout } from '../../../../retry-on-timeout.js';
 import { FakeMembership, memberAt, PARTITIONS } from '../../commands/fake-membership.js';
 import { LiveServer } from '../../commands/live-server.js';
-
-/** Retries on timeout, because client and node share one process that may stall for seconds. */
-async function retryOnTimeout<T>(request: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await request();
-    } catch (error) {
-      if (!(error instanceof Error) || !error.message.endsWith('does not answer')) throw error;
-    }
-  }
-}
 
 function gather(port: number, credentials?: Credentials): Promise<ClusterStatus> {
   return retryOnTimeout(() => gatherStatus('127.0.0.1', port, credentials));
