@@ -30,7 +30,7 @@ import { VoterCatchUp } from './voter-catch-up.js';
 import { type VoterState, voterStateOf } from './voter-state.js';
 import { Voting } from './voting.js';
 
-export interface StrictParts extends Omit<TransitionParts, 'bootstrap' | 'onComplete'> {
+export interface StrictParts extends Omit<TransitionParts, 'bootstrap' | 'isVoter' | 'onComplete'> {
   readonly node: Omit<StrictNode, 'rpc' | 'disk' | 'dirIds' | 'pause' | 'queries' | 'strict'>;
   readonly store: Store;
 }
@@ -76,8 +76,13 @@ export class Strict implements StrictKeys, BackgroundTask {
     this.answer = rpc.answer;
     this.#voting = new Voting(node, rows);
     serveRows(node, this.#voting);
-    const bootstrap = (n: number): Promise<boolean> => this.#bootstrap(n);
-    this.#transition = new Transition(node, { ...parts, bootstrap, onComplete: () => this.#resolveSiblings() }, rows);
+    const transitionParts: TransitionParts = {
+      ...parts,
+      bootstrap: (n) => this.#bootstrap(n),
+      isVoter: (n) => this.#isVoter(n),
+      onComplete: () => this.#resolveSiblings(),
+    };
+    this.#transition = new Transition(node, transitionParts, rows);
     this.#epochs = new Epochs(node, this.#voting, this.#transition);
     this.#maintenance = new Maintenance(node, this.#epochs, this.#voting, this.#transition);
     this.#catchUp = new VoterCatchUp(node);
@@ -241,14 +246,23 @@ export class Strict implements StrictKeys, BackgroundTask {
     };
   }
 
-  async #bootstrap(n: number): Promise<boolean> {
+  async #bootstrap(n: number): Promise<void> {
     const bootstrappedAt = this.#transition.bootstrappedAt(n);
     const isBootstrapped = (group: StrictGroup): boolean =>
       (this.#epochs.own.get(group)?.config.epoch ?? 0) >= bootstrappedAt;
     const groups = this.#maintenance.led(n);
     for (const group of groups) if (!isBootstrapped(group)) this.#epochs.release(group);
     await this.#epochs.begin(groups);
-    return groups.every(isBootstrapped);
+  }
+
+  #isVoter(n: number): boolean {
+    const { keyspaces, routes, self } = this.#node;
+    return (keyspaces.ns.includes(n) ? routes.own(n) : []).every((partition) => {
+      const placement = routes.placement(partition, n);
+      if (!placement.targets.slice(0, placement.n).some(({ id }) => id === self)) return true;
+      const epoch = this.#voting.configOf(strictGroup(partition, n))?.epoch ?? 0;
+      return epoch >= this.#transition.bootstrappedAt(n) && this.voterState({ partition, n }) === 'voter';
+    });
   }
 
   /**

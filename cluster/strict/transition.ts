@@ -37,8 +37,10 @@ export interface TransitionParts {
   readonly hasNoHints: () => boolean;
   /** Compares replicas with the peer. Resolves to whether both have the same rows. */
   readonly compare: (peer: Peer) => Promise<boolean>;
-  /** Starts epochs for the groups with this N that this node is leader of. Resolves to whether all have one. */
-  readonly bootstrap: (n: number) => Promise<boolean>;
+  /** Starts epochs for the groups with this N that this node is leader of. */
+  readonly bootstrap: (n: number) => Promise<void>;
+  /** Whether this node is a voter of every group with this N that it is a primary of. */
+  readonly isVoter: (n: number) => boolean;
   /** Called when keys have become strict. */
   readonly onComplete: () => Promise<void>;
 }
@@ -166,6 +168,9 @@ export class Transition implements Bootstrap {
       await this.#change('settled', encode(U64, id));
       return '';
     }
+    // Leaders can change during any step, and a partition that has voters finishes moving only if its leader has an epoch.
+    if (steps > 0) for (const n of this.#rules.bootstrapped.keys()) await this.parts.bootstrap(n);
+    if (id !== this.#rules.id) return '';
     if (this.#own.steps === steps && (await this.#step(id, steps))) return '';
     const [slowest = self, status] = [...all].find(([, each]) => each?.steps === steps) ?? [];
     return `${this.#nameOf(slowest)} is at step ${steps + 1} of ${STEPS.length}, ${status?.blocker || STEPS[steps]}`;
@@ -201,9 +206,9 @@ export class Transition implements Bootstrap {
 
   async #compare(): Promise<string> {
     const { disk, peers, replica } = this.node;
+    if (![...this.#rules.bootstrapped.keys()].every(this.parts.isVoter)) return 'finding voters';
     for (const peer of [...peers.values()]) if (!(await this.parts.compare(peer))) return STEPS[2];
     if ((await replica.writeDirty()) !== undefined || !(await disk.sync())) return 'where the store fails';
-    for (const n of this.#rules.bootstrapped.keys()) if (!(await this.parts.bootstrap(n))) return 'finding voters';
     return '';
   }
 

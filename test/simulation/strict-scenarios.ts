@@ -10,7 +10,7 @@ import { runCommand } from './run-handler.js';
 import { add, put, REFUSED, type Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
 import { STRICT_KEYS } from './strict.js';
-import { deliverAll, deliverOnlyTo, settle, strictScenario } from './strict-setup.js';
+import { deliverAll, deliverOnlyTo, restartWith, settle, strictScenario } from './strict-setup.js';
 
 const SECOND_MS = 1_000;
 /** Long enough to detect that a node is down. */
@@ -419,13 +419,6 @@ async function flush(scenario: Scenario, machine: Machine): Promise<string | und
   const { databases, strict } = nodeOf(machine);
   const change = () => databases.flush([DB]).then((outcome) => (typeof outcome === 'object' ? outcome : undefined));
   return (await scenario.waitFor(strict.atVoters(change)))?.code;
-}
-
-async function restartWith(scenario: Scenario, machine: Machine, strict: boolean): Promise<void> {
-  machine.crash('process');
-  machine.options = { ...machine.options, keyspaces: machine.options.keyspaces.map((row) => ({ ...row, strict })) };
-  machine.start();
-  await scenario.until('a start', () => machine.node !== undefined);
 }
 
 /**

@@ -14,14 +14,21 @@ type Name = Exclude<keyof Queries, 'kept' | 'given'>;
 
 const QUERIES = queriesOf(1);
 let isLost: (code: number, to: NodeId) => boolean = () => false;
+let refusedCode: number | undefined;
 
 const { on } = StrictRpc.prototype;
 StrictRpc.prototype.on = function losing(this: StrictRpc, query, handler) {
   const self = Reflect.get(this, 'self') as NodeId;
-  on.call(this, query, (request, from) =>
-    isLost(query.code, self) ? new Promise(() => undefined) : handler(request as never, from),
-  );
+  on.call(this, query, (request, from) => {
+    if (query.code === refusedCode) return Promise.resolve(undefined);
+    return isLost(query.code, self) ? new Promise(() => undefined) : handler(request as never, from);
+  });
 };
+
+/** Makes the named request fail at all nodes, until `deliverAll`. Unlike a lost request, it is retried. */
+export function refuse(name: Name): void {
+  refusedCode = QUERIES[name].code;
+}
 
 /** Delivers the named requests only to these machines, until the next call. */
 export function deliverOnlyTo(machines: readonly Machine[], ...names: readonly Name[]): void {
@@ -29,6 +36,7 @@ export function deliverOnlyTo(machines: readonly Machine[], ...names: readonly N
 }
 
 export function deliverAll(): void {
+  refusedCode = undefined;
   deliverOnlyTo([]);
 }
 
@@ -46,4 +54,12 @@ export async function strictScenario(
 export async function settle({ small }: Scenario): Promise<void> {
   const left = await awaitConvergence(small);
   if (left.length > 0) throw new Error(left.join('\n'));
+}
+
+/** Restarts a node with all its keyspaces strict, or with none. */
+export async function restartWith(scenario: Scenario, machine: Machine, strict: boolean): Promise<void> {
+  machine.crash('process');
+  machine.options = { ...machine.options, keyspaces: machine.options.keyspaces.map((row) => ({ ...row, strict })) };
+  machine.start();
+  await scenario.until('a start', () => machine.node !== undefined);
 }
