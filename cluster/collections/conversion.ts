@@ -4,10 +4,13 @@
  * a concurrent write.
  */
 
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { decodeObject, encodeObject, siblingsIn } from '../versioning/codec.js';
 import type { Collection, Element } from '../versioning/collection.js';
 import { decodeCollection } from '../versioning/collection.js';
+import { FLOOR, isDeleted, withFloor } from '../versioning/deletion-floor.js';
 import { siblingCount } from '../versioning/encoded.js';
 import { mergeCollections } from '../versioning/format-10/collection-fold.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
@@ -15,7 +18,7 @@ import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
 import type { Dot, Sibling, VersionVector } from '../versioning/object.js';
-import { hasSeen, isLive, joinClocks, newerDotFirst } from '../versioning/object.js';
+import { hasSeen, isLive, joinClocks, newerDotFirst, observeDot } from '../versioning/object.js';
 import { stagingActorsOf } from '../versioning/staged-rows.js';
 import type { KeyState } from './data-type.js';
 import { writtenOf } from './element-rows.js';
@@ -35,9 +38,14 @@ export function rowOfElement(element: Element, clock: VersionVector): ObjectByte
 /**
  * For a key that now holds a one-row collection, returns a clock covering its obsolete element rows: those that the
  * collection has seen, even if it still contains the element, and those of headers that it replaced. `stored` is the
- * clock of the stored rows.
+ * clock of the stored rows, and `before` the result of `forgottenBefore`.
  */
-export function supersededRows(key: VersionVector, collection: VersionVector, stored: VersionVector): VersionVector {
+export function supersededRows(
+  key: VersionVector,
+  collection: VersionVector,
+  stored: VersionVector,
+  before: number,
+): VersionVector {
   const superseded = new Map(collection);
   for (const [actor, counter] of key) {
     for (const ahead of stagingActorsOf(actor)) {
@@ -51,13 +59,31 @@ export function supersededRows(key: VersionVector, collection: VersionVector, st
     const lastRow = Math.min(stored.get(actor) ?? 0, counter + 2 * HEADER_REFRESH_MS * COUNTERS_PER_MS);
     superseded.set(actor, Math.max(counter, lastRow));
   }
-  return superseded;
+  for (const [actor, counter] of stored)
+    if (counter < before && !key.has(actor)) observeDot(superseded, { actor, counter });
+  return withFloor(superseded, before);
+}
+
+/**
+ * A key's clock that is full may have dropped the writers of replaced headers. Returns the time before which their rows
+ * are obsolete: the collection was `born` later, and no header for them is on its way. Returns 0 if the clock has room.
+ */
+export function forgottenBefore(
+  { clockEntriesMax, horizon }: Pick<QuorumDependencies, 'clockEntriesMax' | 'horizon'>,
+  owner: Address,
+  key: VersionVector,
+  born: number,
+): number {
+  return key.size < clockEntriesMax ? 0 : Math.min(born, horizon.of(owner));
 }
 
 /** Lowers `superseded` just enough that it hides none of the `kept` elements. */
 export function hiddenExcept(superseded: VersionVector, kept: readonly { readonly dot: Dot }[]): VersionVector {
   const hidden = new Map(superseded);
-  for (const { dot } of kept) if (hasSeen(hidden, dot)) hidden.set(dot.actor, dot.counter - 1);
+  for (const { dot } of kept) {
+    if (hasSeen(hidden, dot)) hidden.set(dot.actor, dot.counter - 1);
+    if (isDeleted(hidden, dot)) hidden.set(FLOOR, dot.counter - 1);
+  }
   return hidden;
 }
 
@@ -65,7 +91,7 @@ export function hiddenExcept(superseded: VersionVector, kept: readonly { readonl
 export function isSwept(stored: ObjectBytes, { dot }: Element, superseded: VersionVector): boolean {
   const { clock, siblings } = decodeObject(stored);
   const isCurrent = (sibling: Sibling): boolean =>
-    !sibling.tombstone && (newerDotFirst(sibling.dot, dot) === 0 || !hasSeen(superseded, sibling.dot));
+    !sibling.tombstone && (newerDotFirst(sibling.dot, dot) === 0 || !isDeleted(superseded, sibling.dot));
   return hasSeen(clock, dot) && !siblings.some(isCurrent);
 }
 

@@ -29,7 +29,7 @@ import type { HiddenRows } from '../versioning/merging/revision.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
 import { hasSeen, joinClocks } from '../versioning/object.js';
 import { stagingActor } from '../versioning/staged-rows.js';
-import { hiddenExcept, isSwept, rowOfElement, supersededRows, unseenElements } from './conversion.js';
+import { forgottenBefore, hiddenExcept, isSwept, rowOfElement, supersededRows, unseenElements } from './conversion.js';
 import { writtenOf } from './element-rows.js';
 import { ElementRuns, groupIntoRuns, writtenRun } from './element-runs.js';
 import {
@@ -64,6 +64,8 @@ export interface Growing {
   readonly committed: VersionVector;
   /** The vector clock of the object in the key's own row. */
   readonly keyClock: VersionVector;
+  /** When the collection was created, or 0 in format 10. */
+  readonly born: number;
   /** The `hidden` clock of the current header, if this collection replaces a many-row one. */
   readonly hiddenBefore: VersionVector;
   /** Iterates over the elements. Called twice if `committed` is not empty. */
@@ -110,7 +112,8 @@ export class Growth {
     const stored = await this.target.seen();
     if ('code' in stored) return beforeWriting(stored);
     const { keyClock, removed } = growing;
-    const own = removed?.isAwaiting ? clock : supersededRows(keyClock, clock, stored);
+    const before = forgottenBefore(this.quorum, address, keyClock, growing.born);
+    const own = removed?.isAwaiting ? clock : supersededRows(keyClock, clock, stored, before);
     const superseded = removed === undefined ? own : joinClocks(own, removed.clock);
     const special = new Set(growing.withEntries.map(({ name }) => name));
     const kept = await this.#keptElements(growing, special, superseded);

@@ -62,6 +62,7 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
     clock: revised?.clock ?? clockAfter(held, dot),
     committed: merges && before?.kind === COLLECTION ? collectionClock(before.value) : NO_MARKS,
     keyClock: slot.keyClock,
+    born: revised?.history.born ?? 0,
     hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? NO_MARKS,
     elements: () => live.each(),
     deferred: live.deferred ?? [],

@@ -10,7 +10,8 @@
  * ```
  */
 import { type ActorId, actorBytes } from './actor.js';
-import { type Dot, hasSeen, type VersionVector } from './object.js';
+import { floorOf, isDeleted } from './deletion-floor.js';
+import type { Dot, VersionVector } from './object.js';
 
 /** Prefix of staging actors. No node's random incarnation starts with it. */
 const STAGING_PREFIX = 'ffffffff';
@@ -40,7 +41,7 @@ export function isHidden(hidden: VersionVector, dot: Dot): boolean {
 
 /** Whether the header hides a row last written at `dot` because it was deleted or has expired. */
 export function isObsolete(hidden: VersionVector, dot: Dot): boolean {
-  return hasSeen(hidden, dot) || dot.counter <= (hidden.get(EVERY_ACTOR) ?? 0);
+  return isDeleted(hidden, dot) || dot.counter <= (hidden.get(EVERY_ACTOR) ?? 0);
 }
 
 /** Returns `hidden` without what only a passed deadline hides, which a renewal could still bring back. */
@@ -59,5 +60,5 @@ export function isStagingActor(actor: ActorId): boolean {
 
 /** Whether the row is staged and its header has not been written yet. */
 export function awaitsHeader(hidden: VersionVector, { actor, counter }: Dot): boolean {
-  return isStagingActor(actor) && (hidden.get(actor) ?? 0) < counter - 1;
+  return isStagingActor(actor) && (hidden.get(actor) ?? 0) < counter - 1 && counter > floorOf(hidden);
 }

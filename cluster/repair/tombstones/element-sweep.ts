@@ -7,7 +7,7 @@
 import { BackgroundLoop } from '../../background/loop.js';
 import type { Throttle } from '../../background/throttle.js';
 import { addTo } from '../../bytes/add-to.js';
-import { supersededRows } from '../../collections/conversion.js';
+import { forgottenBefore, supersededRows } from '../../collections/conversion.js';
 import { hiddenBy, valueOwningRows } from '../../collections/element-rows.js';
 import type { KeyCommand } from '../../collections/key-command.js';
 import { mayHaveRows } from '../../collections/key-state.js';
@@ -30,14 +30,15 @@ import { isRegular } from '../../storage/counts/collection-counts.js';
 import { normalizedValue } from '../../updates/strict-value.js';
 import { clockIn, decodeObject, type ObjectBytes } from '../../versioning/codec.js';
 import { decodeCollection, decodeSeen } from '../../versioning/collection.js';
+import { isDeleted } from '../../versioning/deletion-floor.js';
 import { hasKind, someHistory } from '../../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import { decodeHeader } from '../../versioning/large-collection.js';
 import { withoutSettledBase } from '../../versioning/merging/base.js';
-import { refersToRows } from '../../versioning/merging/history.js';
+import { historyOf, refersToRows } from '../../versioning/merging/history.js';
 import type { Sibling } from '../../versioning/object.js';
-import { type Dot, hasSeen, isLive, type VersionVector } from '../../versioning/object.js';
+import { type Dot, isLive, type VersionVector } from '../../versioning/object.js';
 import { awaitsHeader, EVERY_ACTOR, withoutCutoff } from '../../versioning/staged-rows.js';
 import { HashDeadlines } from './hash-deadlines.js';
 import {
@@ -389,7 +390,7 @@ export class ElementSweep extends BackgroundLoop {
     const { kind, tombstone, value, dot, expiryMs } = newest;
     if (tombstone && value.length > 0) {
       const seen = decodeSeen(value);
-      return (written) => hasSeen(seen, written) || isLate(written);
+      return (written) => isDeleted(seen, written) || isLate(written);
     }
     if (!isLive(newest, nowMs)) {
       const expiredForMs = expiryMs === 0 ? Number.POSITIVE_INFINITY : nowMs - expiryMs;
@@ -404,15 +405,17 @@ export class ElementSweep extends BackgroundLoop {
       if (isFirst && isTidy) return undefined;
       // Record the header only in the first step: one that arrives mid-sweep may hide rows that were already scanned.
       if (isFirst) this.#sweptHeaders.set(owner.name, Buffer.from(value));
-      return (written) => hasSeen(hidden, written) || isLate(written);
+      return (written) => isDeleted(hidden, written) || isLate(written);
     }
     if (header === null || kind !== COLLECTION) return (written) => written.counter < dot.counter || isLate(written);
     // If another node has split this collection into rows, they keep their old dots and may arrive before their header.
     // Age therefore proves nothing here.
     const { clock, elements } = decodeCollection(value);
-    const superseded = supersededRows(clockIn(header), clock, replica.elements.clock(owner));
+    const keyClock = clockIn(header);
+    const before = forgottenBefore(this.node, owner, keyClock, historyOf(newest)?.born ?? 0);
+    const superseded = supersededRows(keyClock, clock, replica.elements.clock(owner), before);
     const names = new Set(elements.map(({ name }) => name));
-    return (written, name) => (hasSeen(superseded, written) && !names.has(name)) || isLate(written);
+    return (written, name) => (isDeleted(superseded, written) && !names.has(name)) || isLate(written);
   }
 }
 

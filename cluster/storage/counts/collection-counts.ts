@@ -27,6 +27,7 @@ import {
 import type { Partition } from '../../ring/slots.js';
 import type { ActorId } from '../../versioning/actor.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
+import { floorOf } from '../../versioning/deletion-floor.js';
 import { newestDot, siblingCount } from '../../versioning/encoded.js';
 import { covers, type Dot, isSameDot, type VersionVector } from '../../versioning/object.js';
 import { awaitsHeader, EVERY_ACTOR, isHidden, isObsolete } from '../../versioning/staged-rows.js';
@@ -123,7 +124,7 @@ class Collection implements Span {
     const oldest = Array.from(staged, ([actor, counter]) => ({ actor, counter }));
     const awaited = oldest.filter((dot) => !awaitsHeader(hidden, dot));
     for (const { actor } of awaited) {
-      const lowest = (hidden.get(actor) ?? 0) + 2;
+      const lowest = Math.max((hidden.get(actor) ?? 0) + 2, floorOf(hidden) + 1);
       if ((clock.get(actor) ?? 0) >= lowest) staged.set(actor, lowest);
       else staged.delete(actor);
     }

@@ -1,6 +1,7 @@
 /** The state from which a write to a small collection starts: the merged siblings, or what their deletion leaves. Pure. */
 
 import { type CollectionType, collectionClock, decodeSeen } from '../collection.js';
+import { withFloor } from '../deletion-floor.js';
 import { decodeHeader, deletionClock } from '../large-collection.js';
 import { joinClocks, type Sibling } from '../object.js';
 import { isStagingActor } from '../staged-rows.js';
@@ -112,7 +113,7 @@ function replacedHeaders(headers: readonly Part[], { dot, key }: Revision): Repl
   for (const [actor, counter] of isAwaiting ? [] : decoded.flatMap((header) => [...header.hidden])) {
     if (isStagingActor(actor) && hidden.get(actor) === counter) hidden.set(actor, counter + 1);
   }
-  const header = { type: decoded[0].type, hidden, grownFrom: NO_MARKS };
+  const header = { type: decoded[0].type, hidden: withFloor(hidden, dot.counter), grownFrom: NO_MARKS };
   return { at: dot.counter, by: dot.actor, header, expiryMs: headers[0].sibling.expiryMs, isAwaiting };
 }
 

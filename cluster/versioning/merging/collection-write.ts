@@ -11,6 +11,7 @@ import {
   encodeSeen,
 } from '../collection.js';
 import { encodeWithExpiry, keyExpiryOf } from '../collection-expiry.js';
+import { FLOOR } from '../deletion-floor.js';
 import { JSON_TYPE } from '../json-type.js';
 import { COLLECTION } from '../kinds.js';
 import type { Dot } from '../object.js';
@@ -210,7 +211,7 @@ function mayBeRenewed(entries: readonly Entry[], { nowMs, renewable }: Revision)
   return entries.some((entry) => !isMarker(entry) && endOfUse(entry) >= renewable);
 }
 
-/** A clock with a staging actor hides the rows of an earlier large collection, which may not have been swept yet. */
+/** A clock with a floor or a staging actor hides the rows of an earlier large collection, which may not have been swept yet. */
 function pruned(
   type: CollectionType,
   marked: MarkedClock,
@@ -219,7 +220,7 @@ function pruned(
   revision: Revision,
 ): MarkedClock {
   const { clock } = marked;
-  if (clock.size <= UNPRUNED_ACTORS_MAX || [...clock.keys()].some(isStagingActor))
+  if (clock.size <= UNPRUNED_ACTORS_MAX || clock.has(FLOOR) || [...clock.keys()].some(isStagingActor))
     return { clock, idleSince: NO_MARKS };
   const active = new Set<ActorId>([revision.dot.actor]);
   for (const { dot } of elements) active.add(dot.actor);

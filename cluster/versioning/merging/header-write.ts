@@ -2,6 +2,7 @@
 
 import type { Written } from '../codec.js';
 import { type CollectionType, collectionClock } from '../collection.js';
+import { withFloor } from '../deletion-floor.js';
 import { LARGE } from '../kinds.js';
 import { encodeHeader, type LargeHeader } from '../large-collection.js';
 import { type Dot, joinClocks, observeDot, type Sibling, type VersionVector } from '../object.js';
@@ -110,5 +111,5 @@ function withoutExpiredRows(hidden: VersionVector, { key }: Revision): VersionVe
   for (const [actor, counter] of joinClocks(key.hiddenRows.clock, stagedDots(hidden))) {
     if (counter <= upTo || !isStagingActor(actor)) observeDot(purged, { actor, counter: Math.min(counter, upTo) });
   }
-  return purged;
+  return withFloor(purged, upTo + 1);
 }

@@ -72,6 +72,7 @@ async function growAndJoin(side: Side, sibling: Collection): Promise<{ grown: El
     clock,
     committed: clock,
     keyClock: clockIn(side.object),
+    born: 0,
     rowsWithHeaderMax: 0,
     hiddenBefore: new Map(),
     elements: () => elements,

@@ -1,0 +1,79 @@
+/** Removes and rebuilds large collections that have had more writers than their clocks keep. */
+import test from 'ava';
+import { ENCODABLE_CLOCK_ENTRIES_MAX } from '../../cluster/versioning/object.js';
+import { SEED } from '../run-mode.js';
+import { Prng } from './prng.js';
+import { Scenario } from './scenario.js';
+import { ROW } from './small-cluster.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
+
+/** The default of `clock-entries-max`. */
+const CLOCK_ENTRIES_MAX = 10;
+const SMALL_ELEMENTS_MAX = 4;
+const SWEPT_MS = 60_000;
+
+const TYPES = [
+  { add: (name: string) => ['sadd', name], count: 'scard' },
+  { add: (name: string) => ['rpush', name], count: 'llen' },
+  { add: (name: string) => ['hset', name, 'v'], count: 'hlen' },
+];
+const REMOVALS = [['del'], ['pexpire 1'], ['set v', 'del'], ['set v px 1']];
+
+const SETUPS = [
+  { nodes: 1, actorCount: CLOCK_ENTRIES_MAX + 5, strict: false },
+  { nodes: 5, actorCount: CLOCK_ENTRIES_MAX + 5, strict: true },
+  { nodes: 1, actorCount: ENCODABLE_CLOCK_ENTRIES_MAX + 15, strict: false },
+  { nodes: 5, actorCount: ENCODABLE_CLOCK_ENTRIES_MAX + 15, strict: false },
+];
+
+for (const { nodes, actorCount, strict } of SETUPS) {
+  test.serial(
+    `no element returns to a${strict ? ' strict' : ''} key that had ${actorCount} writers, in a cluster of ${nodes}`,
+    async (t) => {
+      t.timeout(TEST_TIMEOUT_MS);
+      const random = new Prng(SEED);
+      const options = {
+        clockEntriesMax: CLOCK_ENTRIES_MAX,
+        smallElementsMax: SMALL_ELEMENTS_MAX,
+        random: random.fork(),
+      };
+      const row = nodes === 1 ? { ...ROW, n: 1, r: 1, w: 1 } : ROW;
+      const scenario = await Scenario.begin([{ ...row, strict }], nodes, options);
+      const run = (key: string, [command, ...args]: readonly string[]) =>
+        scenario.run(random.pick(scenario.machines), command, key, ...args);
+      const cases = REMOVALS.flatMap((removal) =>
+        [false, true].map((isSwept) => ({ key: `${removal} ${isSwept}`, removal, isSwept, ...random.pick(TYPES) })),
+      );
+      for (let index = 0; index < actorCount + SMALL_ELEMENTS_MAX; index++) {
+        for (const { node } of scenario.machines) node?.replica.renewActor([]);
+        for (const { key, add } of cases) await run(key, add(`old${index}`));
+      }
+      const newCount = 2 * SMALL_ELEMENTS_MAX;
+      const rebuild = async ({ key, add }: (typeof cases)[number]) => {
+        for (let index = 0; index < newCount; index++) await run(key, add(`new${index}`));
+      };
+      const wrong: string[] = [];
+      const check = async ({ key, count }: (typeof cases)[number]) => {
+        const reply = await run(key, [count]);
+        if (reply !== `:${newCount}`) wrong.push(`${count} ${key}: ${reply}`);
+      };
+
+      for (const each of cases) {
+        for (const command of each.removal) await run(each.key, command.split(' '));
+        await scenario.advance(5);
+        if (each.isSwept) continue;
+        await rebuild(each);
+        await check(each);
+      }
+      await scenario.advance(SWEPT_MS);
+      for (const each of cases) {
+        const elements = scenario.small.cluster.primariesOf(each.key, row.n)[0].node?.replica.elements;
+        const owner = elements?.owners().find(({ key }) => key === each.key);
+        if (owner && (each.isSwept || elements?.hasHidden(owner))) wrong.push(`${each.key}: rows are left`);
+        if (each.isSwept) await rebuild(each);
+        await check(each);
+      }
+      t.deepEqual(wrong, []);
+    },
+  );
+}
