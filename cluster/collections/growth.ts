@@ -19,9 +19,10 @@ import type { FinalRow } from '../quorum/write-all.js';
 import { type Address, elementName } from '../ring/address.js';
 import { BULK_COLLECTION_MIN } from '../storage/replica/limits.js';
 import { actorBytes } from '../versioning/actor.js';
-import type { Written } from '../versioning/codec.js';
+import { siblingsIn, type Written } from '../versioning/codec.js';
 import type { Collection, CollectionType, Element } from '../versioning/collection.js';
 import { encodeReplacing, hasHistory } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import type { BaseElement } from '../versioning/merging/base.js';
 import { isMarker } from '../versioning/merging/entries.js';
@@ -41,6 +42,7 @@ import {
   LOAD_BATCH_SIZE,
   RUN_ELEMENTS_PER_STEP,
 } from './limits.js';
+import { readFromAll } from './missed-rows.js';
 import { sortByRowName } from './row-order.js';
 import type { RowSource } from './row-source.js';
 import { forEachVisibleRow } from './row-source.js';
@@ -112,7 +114,7 @@ export class Growth {
     const stored = await this.target.seen();
     if ('code' in stored) return beforeWriting(stored);
     const { keyClock, removed } = growing;
-    const before = forgottenBefore(this.quorum, address, keyClock, growing.born);
+    const before = await this.#forgottenBefore(growing, stored);
     const own = removed?.isAwaiting ? clock : supersededRows(keyClock, clock, stored, before);
     const superseded = removed === undefined ? own : joinClocks(own, removed.clock);
     const special = new Set(growing.withEntries.map(({ name }) => name));
@@ -180,6 +182,17 @@ export class Growth {
         GROWTH_ROWS_PER_STEP,
       ),
     );
+  }
+
+  /** The rows of an unknown actor are live if they belong to a header that the leader has missed, as it may with R + W <= N. */
+  async #forgottenBefore({ address, born, clock, keyClock }: Growing, stored: VersionVector): Promise<number> {
+    const { quorum } = this;
+    const before = forgottenBefore(quorum, address, keyClock, born);
+    const hidesMore = [...stored].some(([actor, counter]) => counter < before && !hasSeen(clock, { actor, counter }));
+    if (!hidesMore) return before;
+    const copies = [await readFromAll(quorum, address), quorum.replica.peek(address)];
+    const siblings = copies.flatMap((copy) => (copy ? siblingsIn(copy) : []));
+    return siblings.some(({ kind, dot }) => kind === LARGE && !hasSeen(keyClock, dot)) ? 0 : before;
   }
 
   /** Returns the previously committed elements that can keep their original dots in the conversion. */

@@ -2,6 +2,7 @@
 import test from 'ava';
 import { ENCODABLE_CLOCK_ENTRIES_MAX } from '../../cluster/versioning/object.js';
 import { SEED } from '../run-mode.js';
+import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
 import { Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
@@ -77,3 +78,38 @@ for (const { nodes, actorCount, strict } of SETUPS) {
     },
   );
 }
+
+const OPTIONS = { clockEntriesMax: CLOCK_ENTRIES_MAX, smallElementsMax: SMALL_ELEMENTS_MAX };
+const LARGE_COUNT = 2 * SMALL_ELEMENTS_MAX;
+const FAILOVER_MS = 4_000;
+
+function members(prefix: string, length = LARGE_COUNT): string[] {
+  return Array.from({ length }, (_, index) => prefix + index);
+}
+
+/** Adds `count` members to a set, each under a new actor. */
+async function addAsNewWriters(scenario: Scenario, leader: Machine, key: string, count: number): Promise<void> {
+  for (const member of members('old', count)) {
+    leader.node?.replica.renewActor([scenario.small.cluster.addressOf(key)]);
+    await scenario.run(leader, 'sadd', key, member);
+  }
+}
+
+test.serial('a leader that has missed the header of an old key keeps its elements, with W = 1', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([{ ...ROW, r: 1, w: 1, durability: 'log' }], 5, OPTIONS);
+  const [key, leader, second] = scenario.key();
+  await addAsNewWriters(scenario, leader, key, CLOCK_ENTRIES_MAX + 1);
+  await scenario.run(leader, 'del', key);
+  await scenario.advance(FAILOVER_MS);
+  leader.crash('process');
+  await scenario.advance(FAILOVER_MS);
+  t.is(await scenario.run(second, 'sadd', key, ...members('missed')), `:${LARGE_COUNT}`);
+  for (const { node } of scenario.machines) void node?.hints.stop();
+  leader.start();
+  await scenario.until('all nodes to see each other', () => scenario.small.cluster.isFullyConnected());
+  await scenario.advance(10);
+  t.is(await scenario.run(leader, 'sadd', key, ...members('new')), `:${LARGE_COUNT}`);
+  await scenario.advance(FAILOVER_MS);
+  t.is(await scenario.run(second, 'scard', key), `:${2 * LARGE_COUNT}`);
+});
