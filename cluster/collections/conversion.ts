@@ -61,7 +61,8 @@ export function supersededRows(
   }
   for (const [actor, counter] of stored)
     if (counter < before && !key.has(actor)) observeDot(superseded, { actor, counter });
-  return withFloor(superseded, before);
+  // A floor also hides the older rows of a site that is linked later, so it is set only if there are rows to hide.
+  return [...stored.values()].some((counter) => counter < before) ? withFloor(superseded, before) : superseded;
 }
 
 /**

@@ -5,8 +5,10 @@ import { SEED } from '../run-mode.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
 import { Scenario } from './scenario.js';
+import { caughtUp, send, tryLink } from './sites/linked-sites.js';
 import { ROW } from './small-cluster.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
+import { WideArea } from './wide-area.js';
 
 /** The default of `clock-entries-max`. */
 const CLOCK_ENTRIES_MAX = 10;
@@ -113,3 +115,21 @@ test.serial('a leader that has missed the header of an old key keeps its element
   await scenario.advance(FAILOVER_MS);
   t.is(await scenario.run(second, 'scard', key), `:${2 * LARGE_COUNT}`);
 });
+
+test.serial(
+  'a set that became large after many writers keeps the members of a site that is linked later',
+  async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [writerCount, count] = [200, 600];
+    const area = new WideArea(SEED);
+    const setup = { nodes: 1, clockEntriesMax: CLOCK_ENTRIES_MAX };
+    const [a, b] = [await area.add('a', setup), await area.add('b', setup)];
+    await b.run(b.node(1), 'sadd', 'k', ...members('b', count));
+    await b.advance(1_000);
+    await addAsNewWriters(a, a.node(1), 'k', writerCount);
+    await a.run(a.node(1), 'sadd', 'k', ...members('a', count));
+    t.is(await tryLink(b, a, true), undefined);
+    await caughtUp(a, b);
+    for (const site of [a, b]) t.is(await send(site, 'scard k'), `:${writerCount + 2 * count}`);
+  },
+);
