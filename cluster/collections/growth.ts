@@ -68,6 +68,7 @@ export interface Growing {
   readonly keyClock: VersionVector;
   /** When the collection was created, or 0 in format 10. */
   readonly born: number;
+  readonly isStrict: boolean;
   /** The `hidden` clock of the current header, if this collection replaces a many-row one. */
   readonly hiddenBefore: VersionVector;
   /** Iterates over the elements. Called twice if `committed` is not empty. */
@@ -185,8 +186,11 @@ export class Growth {
   }
 
   /** The rows of an unknown actor are live if they belong to a header that the leader has missed, as it may with R + W <= N. */
-  async #forgottenBefore({ address, born, clock, keyClock }: Growing, stored: VersionVector): Promise<number> {
+  async #forgottenBefore(growing: Growing, stored: VersionVector): Promise<number> {
     const { quorum } = this;
+    const { address, born, clock, isStrict, keyClock } = growing;
+    // A strict key has no concurrent writes, so no header can be on its way.
+    if (isStrict) return keyClock.size < quorum.clockEntriesMax ? 0 : born;
     const before = forgottenBefore(quorum, address, keyClock, born);
     const hidesMore = [...stored].some(([actor, counter]) => counter < before && !hasSeen(clock, { actor, counter }));
     if (!hidesMore) return before;

@@ -63,6 +63,7 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
     committed: merges && before?.kind === COLLECTION ? collectionClock(before.value) : NO_MARKS,
     keyClock: slot.keyClock,
     born: revised?.history.born ?? 0,
+    isStrict: !merges,
     hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? NO_MARKS,
     elements: () => live.each(),
     deferred: live.deferred ?? [],

@@ -133,3 +133,18 @@ test.serial(
     for (const site of [a, b]) t.is(await send(site, 'scard k'), `:${writerCount + 2 * count}`);
   },
 );
+
+test.serial('no element returns to an old strict key while two other nodes are down', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([{ ...ROW, strict: true }], 5, OPTIONS);
+  const [key, ...primaries] = scenario.key();
+  const [leader] = primaries;
+  t.is(await scenario.run(leader, 'scard', key), ':0');
+  for (const machine of scenario.machines) if (!primaries.includes(machine)) machine.crash('process');
+  await scenario.advance(FAILOVER_MS);
+  await addAsNewWriters(scenario, leader, key, ENCODABLE_CLOCK_ENTRIES_MAX + 15);
+  await scenario.run(leader, 'set', key, 'v');
+  await scenario.run(leader, 'del', key);
+  await scenario.run(leader, 'sadd', key, ...members('new'));
+  t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
+});

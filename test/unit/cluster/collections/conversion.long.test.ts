@@ -73,6 +73,7 @@ async function growAndJoin(side: Side, sibling: Collection): Promise<{ grown: El
     committed: clock,
     keyClock: clockIn(side.object),
     born: 0,
+    isStrict: false,
     rowsWithHeaderMax: 0,
     hiddenBefore: new Map(),
     elements: () => elements,
