@@ -19,10 +19,9 @@ import type { FinalRow } from '../quorum/write-all.js';
 import { type Address, elementName } from '../ring/address.js';
 import { BULK_COLLECTION_MIN } from '../storage/replica/limits.js';
 import { actorBytes } from '../versioning/actor.js';
-import { siblingsIn, type Written } from '../versioning/codec.js';
+import type { Written } from '../versioning/codec.js';
 import type { Collection, CollectionType, Element } from '../versioning/collection.js';
 import { encodeReplacing, hasHistory } from '../versioning/encoded.js';
-import { LARGE } from '../versioning/kinds.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import type { BaseElement } from '../versioning/merging/base.js';
 import { isMarker } from '../versioning/merging/entries.js';
@@ -42,7 +41,7 @@ import {
   LOAD_BATCH_SIZE,
   RUN_ELEMENTS_PER_STEP,
 } from './limits.js';
-import { readFromAll } from './missed-rows.js';
+import { mayLackHeader } from './missed-rows.js';
 import { sortByRowName } from './row-order.js';
 import type { RowSource } from './row-source.js';
 import { forEachVisibleRow } from './row-source.js';
@@ -193,10 +192,7 @@ export class Growth {
     if (isStrict) return keyClock.size < quorum.clockEntriesMax ? 0 : born;
     const before = forgottenBefore(quorum, address, keyClock, born);
     const hidesMore = [...stored].some(([actor, counter]) => counter < before && !hasSeen(clock, { actor, counter }));
-    if (!hidesMore) return before;
-    const copies = [await readFromAll(quorum, address), quorum.replica.peek(address)];
-    const siblings = copies.flatMap((copy) => (copy ? siblingsIn(copy) : []));
-    return siblings.some(({ kind, dot }) => kind === LARGE && !hasSeen(keyClock, dot)) ? 0 : before;
+    return hidesMore && (await mayLackHeader(quorum, address, keyClock)) ? 0 : before;
   }
 
   /** Returns the previously committed elements that can keep their original dots in the conversion. */

@@ -6,10 +6,12 @@ import type { ReadDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/replica/replica.js';
-import type { ObjectBytes } from '../versioning/codec.js';
+import { type ObjectBytes, siblingsIn } from '../versioning/codec.js';
 import { joinBytes } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
+import { hasSeen, type VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
-import { getFrom } from '../wire/peer-calls.js';
+import { type CallError, getFrom, type ReplicaResult } from '../wire/peer-calls.js';
 import { EXCHANGE_CONCURRENCY } from './limits.js';
 import { MISSED, queryCollection } from './summary-message.js';
 
@@ -60,9 +62,28 @@ export function canReadMissWrites(node: ReadDependencies, address: Address): boo
 
 /** Joins the versions that all possible holders have of a row. Undefined if none has it. */
 export async function readFromAll(node: ReadDependencies, address: Address): Promise<ObjectBytes | undefined> {
-  const copies = await Promise.all(possibleHolders(node, address).map((peer) => getFrom(peer, address, 0)));
+  return joinCopies(await askHolders(node, address));
+}
+
+function askHolders(node: ReadDependencies, address: Address): Promise<(ReplicaResult | CallError)[]> {
+  return Promise.all(possibleHolders(node, address).map((peer) => getFrom(peer, address, 0)));
+}
+
+function joinCopies(copies: readonly (ReplicaResult | CallError)[]): ObjectBytes | undefined {
   const objects = copies.filter((copy) => Buffer.isBuffer(copy)) as ObjectBytes[];
   return objects.length === 0 ? undefined : objects.reduce((all, one) => joinBytes(all, one));
+}
+
+/** Whether a node has a header that `keyClock` does not cover, or the nodes that fail to answer may have acknowledged one. */
+export async function mayLackHeader(node: ReadDependencies, owner: Address, keyClock: VersionVector): Promise<boolean> {
+  const unreachable = placementOf(node, owner).targets.filter(({ peer }) => peer?.reachable() === false).length;
+  const copies = await askHolders(node, owner);
+  const failed = copies.filter((copy) => copy === 'unreachable' || copy === 'timeout' || copy === 'refused').length;
+  // Unreachable nodes alone are no reason, because W of them stop the horizon.
+  if (failed > 0 && failed + unreachable >= node.keyspaces.ofRow(owner).w) return true;
+  return [joinCopies(copies), node.replica.peek(owner)]
+    .flatMap((copy) => (copy ? siblingsIn(copy) : []))
+    .some(({ kind, dot }) => kind === LARGE && !hasSeen(keyClock, dot));
 }
 
 /** Like `readFromAll`, and stores the results. */

@@ -97,24 +97,42 @@ async function addAsNewWriters(scenario: Scenario, leader: Machine, key: string,
   }
 }
 
-test.serial('a leader that has missed the header of an old key keeps its elements, with W = 1', async (t) => {
-  t.timeout(TEST_TIMEOUT_MS);
+/** Starts a cluster with W = 1, in which a deleted key has a full clock. */
+async function withDeletedOldKey(): Promise<[Scenario, string]> {
   const scenario = await Scenario.begin([{ ...ROW, r: 1, w: 1, durability: 'log' }], 5, OPTIONS);
-  const [key, leader, second] = scenario.key();
+  const [key, leader] = scenario.key();
   await addAsNewWriters(scenario, leader, key, CLOCK_ENTRIES_MAX + 1);
   await scenario.run(leader, 'del', key);
   await scenario.advance(FAILOVER_MS);
-  leader.crash('process');
-  await scenario.advance(FAILOVER_MS);
-  t.is(await scenario.run(second, 'sadd', key, ...members('missed')), `:${LARGE_COUNT}`);
-  for (const { node } of scenario.machines) void node?.hints.stop();
-  leader.start();
-  await scenario.until('all nodes to see each other', () => scenario.small.cluster.isFullyConnected());
-  await scenario.advance(10);
-  t.is(await scenario.run(leader, 'sadd', key, ...members('new')), `:${LARGE_COUNT}`);
-  await scenario.advance(FAILOVER_MS);
-  t.is(await scenario.run(second, 'scard', key), `:${2 * LARGE_COUNT}`);
-});
+  return [scenario, key];
+}
+
+/** By then a converting leader has the clock of the other replicas' rows, but has not yet asked for their headers. */
+const ROW_CLOCK_KNOWN_MS = 2.25;
+
+for (const isCutOff of [false, true]) {
+  const when = isCutOff ? 'if no peer answers' : 'with W = 1';
+  test.serial(`a leader that has missed the header of an old key keeps its elements, ${when}`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [scenario, key] = await withDeletedOldKey();
+    const [leader, second] = scenario.primariesOf(key);
+    leader.crash('process');
+    await scenario.advance(FAILOVER_MS);
+    t.is(await scenario.run(second, 'sadd', key, ...members('missed')), `:${LARGE_COUNT}`);
+    for (const { node } of scenario.machines) void node?.hints.stop();
+    leader.start();
+    await scenario.until('all nodes to see each other', () => scenario.small.cluster.isFullyConnected());
+    await scenario.advance(10);
+    const added = scenario.command(leader, 'sadd', key, ...members('new'));
+    await scenario.advance(ROW_CLOCK_KNOWN_MS);
+    if (isCutOff) scenario.cutOff(leader);
+    await scenario.advance(FAILOVER_MS);
+    t.is(added.answer, `:${LARGE_COUNT}`);
+    scenario.heal();
+    await scenario.advance(FAILOVER_MS);
+    t.is(await scenario.run(second, 'scard', key), `:${2 * LARGE_COUNT}`);
+  });
+}
 
 test.serial(
   'a set that became large after many writers keeps the members of a site that is linked later',
