@@ -1,5 +1,6 @@
 /** Removes and rebuilds large collections that have had more writers than their clocks keep. */
 import test from 'ava';
+import { SWEEP_PERIOD_MS } from '../../cluster/repair/tombstones/limits.js';
 import { ENCODABLE_CLOCK_ENTRIES_MAX } from '../../cluster/versioning/object.js';
 import { SEED } from '../run-mode.js';
 import type { Machine } from './machine.js';
@@ -133,6 +134,32 @@ for (const isCutOff of [false, true]) {
     t.is(await scenario.run(second, 'scard', key), `:${2 * LARGE_COUNT}`);
   });
 }
+
+test.serial('the sweep keeps the rows of an old key whose header is still on a fallback', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const count = 400;
+  const [scenario, key] = await withDeletedOldKey();
+  const { cluster } = scenario.small;
+  const primaries = scenario.primariesOf(key);
+  const [leader] = primaries;
+  const fallbacks = scenario.machines.filter((machine) => !primaries.includes(machine));
+  for (const machine of primaries) machine.crash('process');
+  await scenario.advance(FAILOVER_MS);
+  t.is(await scenario.run(fallbacks[0], 'sadd', key, ...members('missed', count)), `:${count}`);
+  for (const machine of primaries) machine.start();
+  await scenario.until('all nodes to see each other', () => cluster.isFullyConnected());
+  await scenario.advance(10);
+  t.is(await scenario.run(leader, 'sadd', key, 'new'), ':1');
+  const firstRow = cluster.addressOf(key).element('missed0');
+  await scenario.until('the first row to arrive', () => Boolean(leader.node?.replica.peek(firstRow)));
+  for (const { node } of fallbacks) void node?.hints.stop();
+  await scenario.advance(SWEEP_PERIOD_MS + FAILOVER_MS);
+  // A restart resumes the handoff.
+  for (const machine of fallbacks) machine.crash('process');
+  for (const machine of fallbacks) machine.start();
+  await scenario.advance(SWEEP_PERIOD_MS + FAILOVER_MS);
+  t.is(await scenario.run(leader, 'scard', key), `:${count + 1}`);
+});
 
 test.serial(
   'a set that became large after many writers keeps the members of a site that is linked later',

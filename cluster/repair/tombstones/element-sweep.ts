@@ -13,6 +13,7 @@ import type { KeyCommand } from '../../collections/key-command.js';
 import { mayHaveRows } from '../../collections/key-state.js';
 import type { LargeCollections } from '../../collections/large-collections.js';
 import { GROWTH_ROWS_PER_STEP, STAGED_MS_MAX } from '../../collections/limits.js';
+import { mayLackHeader } from '../../collections/missed-rows.js';
 import { storeFailure } from '../../collections/row-source.js';
 import { expiredField, newestClientWrite, sweepCounters, withoutObsolete } from '../../collections/row-tombstones.js';
 import type { Executor } from '../../executor/executor.js';
@@ -330,6 +331,7 @@ export class ElementSweep extends BackgroundLoop {
     const hidden = withoutCutoff(hiddenBy(header, node.world.clock.nowMs()) ?? NOTHING);
     const isObsolete = this.#obsoleteFilter(owner, header, hidden, from === '');
     if (isObsolete === undefined) return undefined;
+    if (!isStrict && (await this.#mayAwaitHandoff(owner, header))) return this.#abort(owner);
     // Read only one page: commands are waiting for the lock, and an earlier sweep may have left a million tombstones
     // here.
     const page = await node.replica.elements.page(owner, from, GROWTH_ROWS_PER_STEP).catch(storeFailure);
@@ -343,6 +345,13 @@ export class ElementSweep extends BackgroundLoop {
     const failure = await new Promise((resolve) => replicate(node, rows, { merges: true }, resolve));
     if (failure !== undefined) return this.#abort(owner);
     return page.next === undefined ? undefined : { from: page.next, hasDeleted: rows.length > 0 };
+  }
+
+  /** Under a full clock, the rows of unknown actors count as obsolete. Their header may still be on a fallback, though. */
+  async #mayAwaitHandoff(owner: Address, header: ObjectBytes | null): Promise<boolean> {
+    if (header === null || isConclusive(header)) return false;
+    const keyClock = clockIn(header);
+    return keyClock.size >= this.node.clockEntriesMax && mayLackHeader(this.node, owner, keyClock);
   }
 
   /** Aborts the sweep of a key, so that the next sweep rescans all its rows. */
