@@ -78,6 +78,11 @@ export function forgottenBefore(
   return key.size < clockEntriesMax ? 0 : Math.min(born, horizon.of(owner));
 }
 
+/** The time before which the actors that a full clock has dropped for their age wrote their last rows. */
+export function droppedBefore(key: VersionVector): number {
+  return Math.min(...key.values()) + 2 * HEADER_REFRESH_MS * COUNTERS_PER_MS;
+}
+
 /** Lowers `superseded` just enough that it hides none of the `kept` elements. */
 export function hiddenExcept(superseded: VersionVector, kept: readonly { readonly dot: Dot }[]): VersionVector {
   const hidden = new Map(superseded);

@@ -29,7 +29,15 @@ import type { HiddenRows } from '../versioning/merging/revision.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
 import { hasSeen, joinClocks } from '../versioning/object.js';
 import { stagingActor } from '../versioning/staged-rows.js';
-import { forgottenBefore, hiddenExcept, isSwept, rowOfElement, supersededRows, unseenElements } from './conversion.js';
+import {
+  droppedBefore,
+  forgottenBefore,
+  hiddenExcept,
+  isSwept,
+  rowOfElement,
+  supersededRows,
+  unseenElements,
+} from './conversion.js';
 import { writtenOf } from './element-rows.js';
 import { ElementRuns, groupIntoRuns, writtenRun } from './element-runs.js';
 import {
@@ -41,7 +49,7 @@ import {
   LOAD_BATCH_SIZE,
   RUN_ELEMENTS_PER_STEP,
 } from './limits.js';
-import { mayLackHeader } from './missed-rows.js';
+import { countUnreachable, mayLackHeader } from './missed-rows.js';
 import { sortByRowName } from './row-order.js';
 import type { RowSource } from './row-source.js';
 import { forEachVisibleRow } from './row-source.js';
@@ -190,7 +198,10 @@ export class Growth {
     const { address, born, clock, isStrict, keyClock } = growing;
     // A strict key has no concurrent writes, so no header can be on its way.
     if (isStrict) return keyClock.size < quorum.clockEntriesMax ? 0 : born;
-    const before = forgottenBefore(quorum, address, keyClock, born);
+    let before = forgottenBefore(quorum, address, keyClock, born);
+    // After a slow handoff, unreachable nodes may hold a header that is older than the horizon.
+    if (countUnreachable(quorum, address) >= quorum.keyspaces.ofRow(address).w)
+      before = Math.min(before, droppedBefore(keyClock));
     const hidesMore = [...stored].some(([actor, counter]) => counter < before && !hasSeen(clock, { actor, counter }));
     return hidesMore && (await mayLackHeader(quorum, address, keyClock)) ? 0 : before;
   }

@@ -74,9 +74,13 @@ function joinCopies(copies: readonly (ReplicaResult | CallError)[]): ObjectBytes
   return objects.length === 0 ? undefined : objects.reduce((all, one) => joinBytes(all, one));
 }
 
+export function countUnreachable(node: ReadDependencies, address: Address): number {
+  return placementOf(node, address).targets.filter(({ peer }) => peer?.reachable() === false).length;
+}
+
 /** Whether a node has a header that `keyClock` does not cover, or the nodes that fail to answer may have acknowledged one. */
 export async function mayLackHeader(node: ReadDependencies, owner: Address, keyClock: VersionVector): Promise<boolean> {
-  const unreachable = placementOf(node, owner).targets.filter(({ peer }) => peer?.reachable() === false).length;
+  const unreachable = countUnreachable(node, owner);
   const copies = await askHolders(node, owner);
   const failed = copies.filter((copy) => copy === 'unreachable' || copy === 'timeout' || copy === 'refused').length;
   // Unreachable nodes alone are no reason, because W of them stop the horizon.

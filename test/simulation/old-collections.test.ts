@@ -135,9 +135,8 @@ for (const isCutOff of [false, true]) {
   });
 }
 
-test.serial('the sweep keeps the rows of an old key whose header is still on a fallback', async (t) => {
-  t.timeout(TEST_TIMEOUT_MS);
-  const count = 400;
+/** Leaves the primaries of an old key with a set of one member, and with some rows of a set whose header is on a fallback. */
+async function withStalledHandoff(count: number) {
   const [scenario, key] = await withDeletedOldKey();
   const { cluster } = scenario.small;
   const primaries = scenario.primariesOf(key);
@@ -145,14 +144,49 @@ test.serial('the sweep keeps the rows of an old key whose header is still on a f
   const fallbacks = scenario.machines.filter((machine) => !primaries.includes(machine));
   for (const machine of primaries) machine.crash('process');
   await scenario.advance(FAILOVER_MS);
-  t.is(await scenario.run(fallbacks[0], 'sadd', key, ...members('missed', count)), `:${count}`);
+  await scenario.run(fallbacks[0], 'sadd', key, ...members('missed', count));
   for (const machine of primaries) machine.start();
   await scenario.until('all nodes to see each other', () => cluster.isFullyConnected());
   await scenario.advance(10);
-  t.is(await scenario.run(leader, 'sadd', key, 'new'), ':1');
+  await scenario.run(leader, 'sadd', key, 'new');
   const firstRow = cluster.addressOf(key).element('missed0');
   await scenario.until('the first row to arrive', () => Boolean(leader.node?.replica.peek(firstRow)));
   for (const { node } of fallbacks) void node?.hints.stop();
+  return { scenario, key, leader, fallbacks };
+}
+
+test.serial('a conversion keeps the rows of an old key whose header is on a fallback that is down', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const [count, horizonPassedMs] = [400, 45_000];
+  const { scenario, key, leader, fallbacks } = await withStalledHandoff(count);
+  await scenario.advance(horizonPassedMs);
+  for (const machine of fallbacks) machine.crash('process');
+  await scenario.advance(FAILOVER_MS);
+  await scenario.run(leader, 'sadd', key, ...members('new'));
+  for (const machine of fallbacks) machine.start();
+  await scenario.advance(SWEEP_PERIOD_MS + FAILOVER_MS);
+  t.is(await scenario.run(leader, 'scard', key), `:${count + 1 + LARGE_COUNT}`);
+});
+
+test.serial('no element returns to an old key that is overwritten while W nodes are down', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([ROW], 5, OPTIONS);
+  const [key, ...primaries] = scenario.key();
+  const [leader] = primaries;
+  await addAsNewWriters(scenario, leader, key, 2 * CLOCK_ENTRIES_MAX);
+  await scenario.advance(SWEPT_MS);
+  for (const machine of scenario.machines) if (!primaries.includes(machine)) machine.crash('process');
+  await scenario.advance(FAILOVER_MS);
+  await scenario.run(leader, 'set', key, 'v');
+  await scenario.run(leader, 'del', key);
+  await scenario.run(leader, 'sadd', key, ...members('new'));
+  t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
+});
+
+test.serial('the sweep keeps the rows of an old key whose header is still on a fallback', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const count = 400;
+  const { scenario, key, leader, fallbacks } = await withStalledHandoff(count);
   await scenario.advance(SWEEP_PERIOD_MS + FAILOVER_MS);
   // A restart resumes the handoff.
   for (const machine of fallbacks) machine.crash('process');
