@@ -49,7 +49,7 @@ import {
   LOAD_BATCH_SIZE,
   RUN_ELEMENTS_PER_STEP,
 } from './limits.js';
-import { countUnreachable, mayLackHeader } from './missed-rows.js';
+import { findMissedHeader } from './missed-rows.js';
 import { sortByRowName } from './row-order.js';
 import type { RowSource } from './row-source.js';
 import { forEachVisibleRow } from './row-source.js';
@@ -198,12 +198,11 @@ export class Growth {
     const { address, born, clock, isStrict, keyClock } = growing;
     // A strict key has no concurrent writes, so no header can be on its way.
     if (isStrict) return keyClock.size < quorum.clockEntriesMax ? 0 : born;
-    let before = forgottenBefore(quorum, address, keyClock, born);
-    // After a slow handoff, unreachable nodes may hold a header that is older than the horizon.
-    if (countUnreachable(quorum, address) >= quorum.keyspaces.ofRow(address).w)
-      before = Math.min(before, droppedBefore(keyClock));
+    const before = forgottenBefore(quorum, address, keyClock, born);
     const hidesMore = [...stored].some(([actor, counter]) => counter < before && !hasSeen(clock, { actor, counter }));
-    return hidesMore && (await mayLackHeader(quorum, address, keyClock)) ? 0 : before;
+    const missed = hidesMore ? await findMissedHeader(quorum, address, keyClock) : 'none';
+    if (missed === 'found') return 0;
+    return missed === 'none' ? before : Math.min(before, droppedBefore(keyClock));
   }
 
   /** Returns the previously committed elements that can keep their original dots in the conversion. */

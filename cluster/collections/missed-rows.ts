@@ -74,20 +74,18 @@ function joinCopies(copies: readonly (ReplicaResult | CallError)[]): ObjectBytes
   return objects.length === 0 ? undefined : objects.reduce((all, one) => joinBytes(all, one));
 }
 
-export function countUnreachable(node: ReadDependencies, address: Address): number {
-  return placementOf(node, address).targets.filter(({ peer }) => peer?.reachable() === false).length;
-}
-
-/** Whether a node has a header that `keyClock` does not cover, or the nodes that fail to answer may have acknowledged one. */
-export async function mayLackHeader(node: ReadDependencies, owner: Address, keyClock: VersionVector): Promise<boolean> {
-  const unreachable = countUnreachable(node, owner);
+/** Looks for a header that `keyClock` does not cover. `unknown`: the nodes that do not answer could have acknowledged one. */
+export async function findMissedHeader(
+  node: ReadDependencies,
+  owner: Address,
+  keyClock: VersionVector,
+): Promise<'found' | 'none' | 'unknown'> {
+  const unreachable = placementOf(node, owner).targets.filter(({ peer }) => peer?.reachable() === false).length;
   const copies = await askHolders(node, owner);
+  const siblings = [joinCopies(copies), node.replica.peek(owner)].flatMap((copy) => (copy ? siblingsIn(copy) : []));
+  if (siblings.some(({ kind, dot }) => kind === LARGE && !hasSeen(keyClock, dot))) return 'found';
   const failed = copies.filter((copy) => copy === 'unreachable' || copy === 'timeout' || copy === 'refused').length;
-  // Unreachable nodes alone are no reason, because W of them stop the horizon.
-  if (failed > 0 && failed + unreachable >= node.keyspaces.ofRow(owner).w) return true;
-  return [joinCopies(copies), node.replica.peek(owner)]
-    .flatMap((copy) => (copy ? siblingsIn(copy) : []))
-    .some(({ kind, dot }) => kind === LARGE && !hasSeen(keyClock, dot));
+  return failed + unreachable >= node.keyspaces.ofRow(owner).w ? 'unknown' : 'none';
 }
 
 /** Like `readFromAll`, and stores the results. */

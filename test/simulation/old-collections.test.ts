@@ -168,20 +168,21 @@ test.serial('a conversion keeps the rows of an old key whose header is on a fall
   t.is(await scenario.run(leader, 'scard', key), `:${count + 1 + LARGE_COUNT}`);
 });
 
-test.serial('no element returns to an old key that is overwritten while W nodes are down', async (t) => {
-  t.timeout(TEST_TIMEOUT_MS);
-  const scenario = await Scenario.begin([ROW], 5, OPTIONS);
-  const [key, ...primaries] = scenario.key();
-  const [leader] = primaries;
-  await addAsNewWriters(scenario, leader, key, 2 * CLOCK_ENTRIES_MAX);
-  await scenario.advance(SWEPT_MS);
-  for (const machine of scenario.machines) if (!primaries.includes(machine)) machine.crash('process');
-  await scenario.advance(FAILOVER_MS);
-  await scenario.run(leader, 'set', key, 'v');
-  await scenario.run(leader, 'del', key);
-  await scenario.run(leader, 'sadd', key, ...members('new'));
-  t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
-});
+for (const isDetected of [true, false])
+  test.serial(`no element returns to an old key while W nodes ${isDetected ? 'are down' : 'stall'}`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const scenario = await Scenario.begin([ROW], 5, OPTIONS);
+    const [key, ...primaries] = scenario.key();
+    const [leader] = primaries;
+    await addAsNewWriters(scenario, leader, key, 2 * CLOCK_ENTRIES_MAX);
+    await scenario.advance(SWEPT_MS);
+    for (const machine of scenario.machines) if (!primaries.includes(machine)) scenario.cutOff(machine);
+    if (isDetected) await scenario.advance(FAILOVER_MS);
+    await scenario.run(leader, 'set', key, 'v');
+    await scenario.run(leader, 'del', key);
+    await scenario.run(leader, 'sadd', key, ...members('new'));
+    t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
+  });
 
 test.serial('the sweep keeps the rows of an old key whose header is still on a fallback', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);

@@ -13,7 +13,7 @@ import type { KeyCommand } from '../../collections/key-command.js';
 import { mayHaveRows } from '../../collections/key-state.js';
 import type { LargeCollections } from '../../collections/large-collections.js';
 import { GROWTH_ROWS_PER_STEP, STAGED_MS_MAX } from '../../collections/limits.js';
-import { mayLackHeader } from '../../collections/missed-rows.js';
+import { findMissedHeader } from '../../collections/missed-rows.js';
 import { storeFailure } from '../../collections/row-source.js';
 import { expiredField, newestClientWrite, sweepCounters, withoutObsolete } from '../../collections/row-tombstones.js';
 import type { Executor } from '../../executor/executor.js';
@@ -351,7 +351,9 @@ export class ElementSweep extends BackgroundLoop {
   async #mayAwaitHandoff(owner: Address, header: ObjectBytes | null): Promise<boolean> {
     if (header === null || isConclusive(header)) return false;
     const keyClock = clockIn(header);
-    return keyClock.size >= this.node.clockEntriesMax && mayLackHeader(this.node, owner, keyClock);
+    return (
+      keyClock.size >= this.node.clockEntriesMax && (await findMissedHeader(this.node, owner, keyClock)) !== 'none'
+    );
   }
 
   /** Aborts the sweep of a key, so that the next sweep rescans all its rows. */
