@@ -312,7 +312,7 @@ export class ClusterNode {
     const sync = sharedSync(store, () => world.clock.nowMs());
     this.#replicaFsync = new ReplicaFsync(replica, sync);
     this.evictor = new Evictor(
-      { ...quorum, databases, strict: this.strict, openSession: () => core.openSession() },
+      { ...quorum, databases, strict: this.strict, table: core.routing.table, openSession: () => core.openSession() },
       options.evictionPolicy,
     );
     const repair = new RepairServices(startup, options, services.handoff, {

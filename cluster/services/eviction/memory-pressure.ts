@@ -4,6 +4,7 @@
  */
 
 import type { Keys } from '../../executor/keys.js';
+import type { LockTable } from '../../executor/lock-table.js';
 import type { StrictKeys } from '../../executor/strict-keys.js';
 import type { WriteDependencies } from '../../quorum/dependencies.js';
 import type { Databases } from '../../replicated-config/databases/databases.js';
@@ -14,6 +15,7 @@ const US_PER_MS = 1000;
 export interface EvictionDependencies extends WriteDependencies {
   readonly databases: Pick<Databases, 'stored' | 'unswept'>;
   readonly strict: Pick<StrictKeys, 'covers' | 'isOn'>;
+  readonly table: Pick<LockTable, 'isFree'>;
   openSession(): Keys;
 }
 

@@ -13,7 +13,7 @@ const SINGLE_NODE = { n: 1, r: 1, w: 1 } as const;
 
 function dependenciesOf({ node, core }: ScriptedNode, flushed: Unswept[] = []) {
   const databases = { ...core.routing.databases, unswept: () => flushed };
-  return { ...node, databases, strict: core.strict, openSession: () => core.openSession() };
+  return { ...node, databases, strict: core.strict, table: core.routing.table, openSession: () => core.openSession() };
 }
 
 async function openSingleNode(policy: EvictionPolicy) {
@@ -185,6 +185,22 @@ test('an eviction is replicated, and loses to a concurrent write on another node
   const concurrent = objectWith({ actor: actorNamed('f'), counter: written.counter + 1_000, value: 'new' });
   const joined = joinBytes(concurrent, put?.object ?? concurrent);
   t.is(valuesOf(joined)[0], 'new');
+});
+
+test('a key is not evicted while a command holds its lock', async (t) => {
+  const scripted = await ScriptedNode.open({ keyspace: { durability: 'buffer' } });
+  const dependencies = dependenciesOf(scripted);
+  const evictor = new Evictor(dependencies, 'allkeys-lru');
+  const record = objectWith({ actor: actorNamed('e'), counter: counterAt(scripted.world), value: 'old' });
+  scripted.hold('k', record);
+  await scripted.advance(10);
+  const victim = { address: addressAt(0, 0, 'k'), record, bytes: record.length };
+  t.true(dependencies.table.tryLock(victim.address.name));
+  evictor.evict(victim);
+  t.deepEqual(scripted.heldValues('k'), ['old']);
+  dependencies.table.unlock(victim.address.name);
+  evictor.evict(victim);
+  t.deepEqual(scripted.heldValues('k'), ['†']);
 });
 
 test('old keys that a burst pushed out of memory are still evicted', async (t) => {
