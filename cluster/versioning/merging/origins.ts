@@ -122,5 +122,5 @@ function liftValue(folded: FoldedSibling, countedAt: Dot): Part {
     ? { origin: counter.epoch, born: 0, aheadMs: 0, reapedBefore: counter.reapedBefore, own }
     : { origin: dot, born: dot.counter, aheadMs: 0, own };
   const sibling = { dot, tombstone: tombstone && !isStripped, expiryMs, value };
-  return { sibling, history, form: isStripped ? 'stripped' : 'stored', rank: RANK.inherited };
+  return { sibling, history, form: isStripped ? 'stripped' : 'stored', hasEnded: isStripped, rank: RANK.inherited };
 }

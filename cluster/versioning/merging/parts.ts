@@ -1,7 +1,7 @@
 /** The siblings that merge into one value are its *parts*. Their TTLs merge in the same way for all types. Pure. */
 
 import { keyExpiryMs } from '../key-expiry.js';
-import type { Dot, Sibling } from '../object.js';
+import { type Dot, isLive, type Sibling } from '../object.js';
 import { type EntrySet, isTtl, mergeEntries, RANK, type Ttl } from './entries.js';
 import { decodeExpired, type History, historyOf, NO_HISTORY } from './history.js';
 import { joinMarks, type MarkedEntries, NO_MARKED_ENTRIES } from './idle-actors.js';
@@ -15,6 +15,8 @@ export interface Part {
   readonly history: History;
   /** `kept`: the replica has replaced the expired value by a tombstone that still holds it. `stripped`: it is gone. */
   readonly form: 'stored' | 'kept' | 'stripped';
+  /** Whether the replica had found the value expired. False if it is kept, and a sibling's earlier deadline ended it. */
+  readonly hasEnded: boolean;
   /** The rank of the TTL that the sibling has inherited. */
   readonly rank: number;
 }
@@ -23,7 +25,8 @@ export function asPart(stored: Sibling): Part {
   const expired = stored.tombstone ? decodeExpired(stored) : undefined;
   const sibling = expired?.sibling ?? stored;
   const form = expired === undefined ? 'stored' : expired.isWhole ? 'kept' : 'stripped';
-  return { sibling, history: historyOf(sibling) ?? NO_HISTORY, form, rank: RANK.inherited };
+  const hasEnded = form === 'stripped' || (expired !== undefined && !isLive(sibling, expired.endedMs));
+  return { sibling, history: historyOf(sibling) ?? NO_HISTORY, form, hasEnded, rank: RANK.inherited };
 }
 
 export function hasData({ form }: Part): boolean {
@@ -51,7 +54,7 @@ export function keyLifetime(parts: readonly Part[], own: EntrySet, nowMs: number
 
 /** Whether the replica has found the value expired. It then stays so until another version arrives, whatever the time. */
 export function wasFoundExpired(parts: readonly Part[]): boolean {
-  return parts.length === 1 && parts[0].form !== 'stored';
+  return parts.length === 1 && parts[0].hasEnded;
 }
 
 /** The merged value of a key that was deleted, or has expired at `endedMs`. */

@@ -52,6 +52,26 @@ async function hasHistories(site: Scenario): Promise<boolean> {
 }
 
 testHistories({
+  'a HyperLogLog outlives the TTL of a concurrent one that was deleted before its deadline': {
+    async run() {
+      const [area, a, b] = await linkedSites([SINGLE, SINGLE]);
+      area.cut(a, b, FOREVER_MS);
+      const deliverToA = async (): Promise<void> => {
+        const rows = await rowsByKey({ scenario: b, machines: b.machines });
+        deliver({ scenario: a, machines: a.machines }, rows.get('log') ?? []);
+        await a.advance(10);
+      };
+      await send(a, 'pfadd log kept');
+      for (const line of ['pfadd log deleted', 'expire log 2']) await send(b, line);
+      await deliverToA();
+      for (const line of ['del log', 'pfadd log new']) await send(b, line);
+      await a.advance(12_000);
+      await expectAt([a], 'pfcount log', ':0');
+      await deliverToA();
+      await expectAt([a], 'pfcount log', ':2');
+    },
+  },
+
   'a deletion spares the members that have not arrived, although later ones have': {
     async run() {
       const [, a, b] = await linkedSites([LARGE, LARGE]);
