@@ -13,6 +13,8 @@ const SERVER_SPECIFIC =
   /^(?:\S+ HELP$|INFO|TIME|LASTSAVE|LOLWUT|ROLE|MEMORY|LATENCY|SLOWLOG|MODULE LIST|CONFIG GET|ACL (?:LOG|CAT)|COMMAND (?:COUNT|LIST|DOCS|INFO$)|CLIENT (?:ID|INFO|LIST)|OBJECT IDLETIME)/;
 const UNORDERED = /^(?:SMEMBERS|SINTER|SUNION|SDIFF|SPOP|KEYS|HKEYS|HVALS|S?SCAN|HSCAN .*NOVALUES)\b/i;
 const UNORDERED_PAIRS = /^(?:HGETALL|[HZ]SCAN) /;
+/** A `BY` pattern without `*` skips the sorting, and a set has no order of its own. */
+const UNSORTED_SET = /^SORT(?:_RO)? (?:set\d|\{t\}set) (?:.* )?BY [^* ]+(?: |$)/i;
 const CLAIMS = /^XREADGROUP .*CLAIM/i;
 const RANDOM = /^(?:[SZ]RANDMEMBER|HRANDFIELD|RANDOMKEY)\b/;
 
@@ -34,6 +36,7 @@ export function areEquivalent(
   if (SERVER_SPECIFIC.test(line) && same((reply) => (reply.startsWith('-') ? reply : reply.charAt(0)))) return true;
   if (UNORDERED.test(line) && same((reply) => sorted(reply, 1))) return true;
   if (UNORDERED_PAIRS.test(line) && same((reply) => sorted(reply, 2))) return true;
+  if (UNSORTED_SET.test(line) && same((reply) => sorted(reply, line.match(/ GET /gi)?.length ?? 1))) return true;
   // `SORT` converts a sorted set to a skiplist, whose scores Redis's `ZSCAN` prints with 17 digits.
   const maySeeSkiplist = line.startsWith('ZSCAN ') && history.some((earlier) => /\bSORT/.test(earlier));
   if (maySeeSkiplist && same((reply) => sorted(withShortestDecimals(reply), 2))) return true;
