@@ -31,7 +31,7 @@ export class MergedCollection {
   readonly parts: readonly Part[];
   readonly own: MarkedEntries;
   readonly lifetime: Lifetime;
-  /** Whether the key has a concurrent value of another type. */
+  /** Whether the key has a concurrent value of another type, even an expired one. */
   readonly #isMixed: boolean;
 
   /** `all` are all parts of the key, newest first. */
@@ -46,7 +46,7 @@ export class MergedCollection {
     this.own = mergeOwnEntries(this.parts);
     this.lifetime = format10Lifetime(this.parts, nowMs) ?? keyLifetime(this.parts, this.own, nowMs);
     // A string or a small collection may have replaced a large one whose rows are not yet swept.
-    this.#isMixed = all.some((part) => !isOwn(part) && !part.sibling.tombstone && part.form === 'stored');
+    this.#isMixed = all.some((part) => !isOwn(part) && !part.sibling.tombstone);
   }
 
   /** The write by which the value is ordered among those of other types. */

@@ -52,6 +52,22 @@ async function hasHistories(site: Scenario): Promise<boolean> {
 }
 
 testHistories({
+  'a large list does not count the rows of a concurrent set that has expired': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, LARGE]);
+      await send(a, 'sadd key a b c');
+      await caughtUp(a, b);
+      area.cut(a, b, FOREVER_MS);
+      for (const line of ['sadd key d e', 'pexpire key 1']) await send(a, line);
+      await a.advance(12_000);
+      for (const line of ['del key', 'rpush key x y z']) await send(b, line);
+      const rows = await rowsByKey({ scenario: a, machines: a.machines });
+      deliver({ scenario: b, machines: b.machines }, rows.get('key') ?? []);
+      await b.advance(10);
+      await expectAt([b], 'llen key', ':3');
+    },
+  },
+
   'a HyperLogLog outlives the TTL of a concurrent one that was deleted before its deadline': {
     async run() {
       const [area, a, b] = await linkedSites([SINGLE, SINGLE]);
