@@ -110,13 +110,16 @@ const exists: Handler = ({ server, slot, args }) => {
   });
 };
 
-const flush: Handler = ({ server, slot, args }) => {
+const flush: Handler = ({ server, connection, slot, args }) => {
   if (args.length > 3 || (args.length === 3 && !['SYNC', 'ASYNC'].includes(keyword(args[2])))) {
     return refuse(server, slot, 'ERR SCRIPT FLUSH only support SYNC|ASYNC option');
   }
-  void server.node.scripts.flush().then(() => {
-    slot.out.ok();
-    slot.complete();
+  // Wait for the client's earlier scripts: a leader caches each one that is forwarded to it.
+  connection.requests.runExclusive(slot, () => {
+    void server.node.scripts.flush().then(() => {
+      slot.out.ok();
+      slot.complete();
+    });
   });
 };
 
