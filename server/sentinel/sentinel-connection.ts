@@ -91,8 +91,15 @@ export class SentinelConnection implements SentinelClient {
     return isAccepted;
   }
 
+  get isSubscribed(): boolean {
+    return this.channels.size + this.patterns.size > 0;
+  }
+
+  publishFailuresSince(before: Choice): void {
+    this.#publish(eventsBetween(this.view(before), this.view()).filter(([channel]) => channel === '+sdown'));
+  }
+
   publishChangesSince(before: Choice): void {
-    if (this.channels.size + this.patterns.size === 0) return;
     const [earlier, view] = [this.view(before), this.view()];
     this.#publish(eventsBetween(earlier, view));
     if (switchEvents(earlier.master, view).length === 0) return;

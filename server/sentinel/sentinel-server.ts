@@ -6,7 +6,7 @@ import { LoginDelay } from '../acl/login-delay.js';
 import type { Server } from '../commands/server.js';
 import { OpenPorts } from '../net/connection/open-ports.js';
 import { acceptLikeClientPorts } from '../net/tls/mixed-port.js';
-import { ISOLATED_MS } from './limits.js';
+import { ISOLATED_MS, REPEAT_DELAYS_MS } from './limits.js';
 import { type Choice, MasterChoice } from './master-choice.js';
 import { SentinelConnection } from './sentinel-connection.js';
 
@@ -21,6 +21,7 @@ export class SentinelServer {
   /** All TCP sockets, including those in a TLS handshake. */
   readonly #sockets = new Set<Socket>();
   readonly #connections = new Set<SentinelConnection>();
+  readonly #repeatTimers = new Set<Timer>();
   #disconnectTimer: Timer | undefined;
 
   constructor(
@@ -59,6 +60,7 @@ export class SentinelServer {
   async close(): Promise<void> {
     this.#choice.stop();
     this.#disconnectTimer?.stop();
+    for (const timer of this.#repeatTimers) timer.stop();
     const closed = this.#ports.close();
     for (const socket of this.#sockets) socket.destroy();
     await closed;
@@ -75,7 +77,7 @@ export class SentinelServer {
     const { master } = this.#choice.current;
     const { id, host, isReady } = master;
     this.server.sentinelMaster = isReady && id !== node.membership.self.id ? master : undefined;
-    if (isReady) for (const connection of this.#connections) connection.publishChangesSince(before);
+    if (isReady) this.#publishChangesSince(before);
     else for (const socket of this.#sockets) socket.destroy();
     if (id !== before.master.id || isReady !== before.master.isReady) {
       if (isReady) log.info({ node: id, host }, 'the Sentinel port names a new master');
@@ -86,6 +88,26 @@ export class SentinelServer {
     if (!isSelfReady(before) || isSelfReady(this.#choice.current)) return;
     this.#disconnectTimer?.stop();
     this.#disconnectTimer = timers.after(ISOLATED_MS, () => this.#disconnectIfIsolated());
+  }
+
+  /** Also informs clients that are between their lookup and their subscription. The README explains the timers. */
+  #publishChangesSince(before: Choice): void {
+    const informed = new Set<SentinelConnection>();
+    const inform = (publish: (connection: SentinelConnection) => void): void => {
+      for (const connection of this.#connections) {
+        if (!connection.isSubscribed || informed.has(connection)) continue;
+        informed.add(connection);
+        publish(connection);
+      }
+    };
+    inform((connection) => connection.publishChangesSince(before));
+    for (const delayMs of REPEAT_DELAYS_MS) {
+      const timer = this.server.timers.after(delayMs, () => {
+        this.#repeatTimers.delete(timer);
+        inform((connection) => connection.publishFailuresSince(before));
+      });
+      this.#repeatTimers.add(timer);
+    }
   }
 
   /** Most clients ask for the master only when they reconnect, and would otherwise stay on a node without a quorum. */

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
@@ -115,4 +115,30 @@ test.serial('after a crash, `+switch-master` spares an ioredis client that is lo
   silent.close();
   t.is(await client.incr('key'), 1);
   await waitUntil('the delayed event is published', READY_MS, () => notified.has(plain) || 'not yet');
+});
+
+test.serial('node-redis leaves a master that fails between its lookup and its subscription', async (t) => {
+  const { cluster, ports, agreedMaster } = await startWithSentinels(t, { args: ['--enable-debug-command', 'yes'] });
+  const first = await agreedMaster();
+  const proxy = createServer((socket) => {
+    const survivor = connect(ports[(first + 1) % 3], '127.0.0.1');
+    survivor.on('error', ignore).pipe(socket).on('error', ignore);
+    socket.on('data', async (chunk) => {
+      if (/psubscribe/i.test(`${chunk}`)) {
+        await cluster.dropTraffic([cluster.node(first)], 2 * READY_MS);
+        await agreedMaster(first);
+      }
+      survivor.write(chunk);
+    });
+  }).listen(0, '127.0.0.1');
+  t.teardown(() => void proxy.close());
+  await once(proxy, 'listening');
+  const sentinelRootNodes = [{ host: '127.0.0.1', port: (proxy.address() as AddressInfo).port }];
+  const client = createSentinel({ name: 'mymaster', sentinelRootNodes }).on('error', ignore);
+  t.teardown(() => client.destroy());
+  await client.connect();
+
+  const port = cluster.ports[await agreedMaster(first)];
+  await waitUntil('the client moves', READY_MS, () => client.getMasterNode()?.port === port || 'not yet');
+  t.is(await client.incr('key'), 1);
 });
