@@ -167,7 +167,10 @@ export class LargeCollections<P extends Preloading = Preloading> {
     if (sync.isCurrent(address)) return new Map();
     // Earlier releases do not know the query for the clock, so their rows are compared.
     const clock = this.#quorum.leaders.areAllCaughtUp ? await sync.clockAtPeers(address) : undefined;
-    return clock ?? ((await sync.syncWithReplicas(address)) ? new Map() : KEEPS_CHANGING);
+    if (clock !== undefined) return clock;
+    if (await sync.syncWithReplicas(address)) return new Map();
+    // Equal rows can have different summaries: a restarted replica does not know what an overwritten header has hidden.
+    return (await sync.clockAtPeers(address)) ?? KEEPS_CHANGING;
   }
 
   recordGrown({ name }: Address, rowNames: readonly string[]): void {

@@ -228,3 +228,21 @@ test.serial('no element returns to an old strict key while two other nodes are d
   await scenario.run(leader, 'sadd', key, ...members('new'));
   t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
 });
+
+test.serial('an overwritten set becomes large again after its leader restarts while W nodes are down', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([{ ...ROW, durability: 'log' }], 5, OPTIONS);
+  const [key, ...primaries] = scenario.key();
+  const [leader] = primaries;
+  await scenario.run(leader, 'sadd', key, ...members('old'));
+  await scenario.advance(SWEPT_MS);
+  for (const machine of scenario.machines) if (!primaries.includes(machine)) machine.crash('process');
+  await scenario.advance(FAILOVER_MS);
+  leader.crash('process');
+  leader.start();
+  await scenario.advance(FAILOVER_MS);
+  await scenario.run(leader, 'set', key, 'v');
+  await scenario.run(leader, 'del', key);
+  await scenario.run(leader, 'sadd', key, ...members('new'));
+  t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
+});
