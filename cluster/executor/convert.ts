@@ -14,6 +14,7 @@ import { beforeWriting } from '../quorum/outcome.js';
 import type { SiteView } from '../quorum/site-view.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Written } from '../versioning/codec.js';
+import { clockIn } from '../versioning/codec.js';
 import { type CollectionType, collectionClock, type Element } from '../versioning/collection.js';
 import { clockCounter, joinBytes } from '../versioning/encoded.js';
 import { keyExpiryMs } from '../versioning/key-expiry.js';
@@ -61,7 +62,8 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
     type,
     clock: revised?.clock ?? clockAfter(held, dot),
     committed: merges && before?.kind === COLLECTION ? collectionClock(before.value) : NO_MARKS,
-    keyClock: slot.keyClock,
+    // An earlier write of the batch may have truncated the clock that was read from the replicas.
+    keyClock: key.object === null ? slot.keyClock : joinClocks(slot.keyClock, clockIn(key.object)),
     born: revised?.history.born ?? 0,
     isStrict: !merges,
     hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? NO_MARKS,

@@ -3,6 +3,7 @@ import test from 'ava';
 import { SWEEP_PERIOD_MS } from '../../cluster/repair/tombstones/limits.js';
 import { ENCODABLE_CLOCK_ENTRIES_MAX } from '../../cluster/versioning/object.js';
 import { SEED } from '../run-mode.js';
+import { call } from './commit-stage.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
 import { Scenario } from './scenario.js';
@@ -228,6 +229,40 @@ test.serial('no element returns to an old strict key while two other nodes are d
   await scenario.run(leader, 'sadd', key, ...members('new'));
   t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
 });
+
+for (const isRestarted of [false, true]) {
+  const when = isRestarted ? 'after a restart' : 'whose clock keeps an older writer than it has dropped';
+  test.serial(`no element returns if W nodes are down and a transaction rebuilds a key ${when}`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const scenario = await Scenario.begin([{ ...ROW, durability: 'log' }], 5, OPTIONS);
+    const [key, ...primaries] = scenario.key();
+    const [leader, second] = primaries;
+    leader.crash('process');
+    await scenario.advance(FAILOVER_MS);
+    await scenario.run(second, 'sadd', key, ...members('first'));
+    leader.start();
+    const restart = async () => {
+      await scenario.advance(FAILOVER_MS);
+      leader.crash('process');
+      leader.start();
+      await scenario.advance(FAILOVER_MS);
+    };
+    for (const member of members('old', CLOCK_ENTRIES_MAX + 2)) {
+      await restart();
+      await scenario.run(leader, 'sadd', key, member);
+    }
+    await scenario.advance(SWEPT_MS);
+    for (const machine of scenario.machines) if (!primaries.includes(machine)) machine.crash('process');
+    await (isRestarted ? restart() : scenario.advance(FAILOVER_MS));
+    await scenario.run(leader, 'set', key, 'v');
+    const rebuilt = scenario.transact(leader, [key], async (within) => {
+      await call(within, 'del', key);
+      await call(within, 'sadd', key, ...members('new'));
+    });
+    await scenario.until('the transaction to end', () => rebuilt.answer !== undefined);
+    t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
+  });
+}
 
 test.serial('an overwritten set becomes large again after its leader restarts while W nodes are down', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
