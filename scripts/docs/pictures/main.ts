@@ -61,7 +61,7 @@ try {
   await screenshot(page, 'kept as hints', 'node-down');
   await page.goto(addressOf('keys&type=siblings&key=cart:42'));
   await page.locator('.key-list a').first().waitFor();
-  await screenshot(page, '2 siblings', 'siblings');
+  await screenshot(page, 'Replace 2 siblings', 'siblings');
   if (options.all !== undefined) await screenshotAll(options.all);
 } finally {
   shop?.close();
