@@ -48,6 +48,8 @@ export const SYNC_TRIES_MAX = 40;
 export const SYNC_RETRY_MS = 5;
 /** Rows are exchanged only from this attempt on. Earlier differences may just be writes in flight. */
 export const EXCHANGE_FROM_TRY = 3;
+/** A comparison ends after this many complete exchanges that change neither summary. Each one reads all rows. */
+export const FUTILE_EXCHANGES_MAX = 2;
 /**
  * Row names of newly converted collections are cached until first use: maximum collections, and maximum rows per
  * collection.

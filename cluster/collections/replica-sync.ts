@@ -24,6 +24,7 @@ import { mayHaveRows } from './key-state.js';
 import {
   EXCHANGE_CONCURRENCY,
   EXCHANGE_FROM_TRY,
+  FUTILE_EXCHANGES_MAX,
   NAMES_PER_PAGE,
   SYNC_RETRY_MS,
   SYNC_TRIES_MAX,
@@ -221,17 +222,23 @@ export class ReplicaSync {
   /** With `isNeeded`, waits for a peer that is still counting its rows. */
   async #compare(peer: Peer, address: Address, mayExchange: boolean, isNeeded: boolean): Promise<boolean> {
     const { leaders, replica, world } = this.#node;
+    let exchanged: { readonly summaries: string; readonly times: number } | undefined;
     for (let tries = 0; tries < SYNC_TRIES_MAX; tries++) {
       const theirs = await summaryAt(this.#node, { peer }, address);
       if (theirs === 'late' && isNeeded && (peer.reachable() || leaders.via(peer.id) !== undefined)) continue;
       if (theirs === undefined || theirs === 'late') return false;
-      if (isSameSummary(theirs, await replica.elements.summary(address))) return true;
+      const ours = await replica.elements.summary(address);
+      if (isSameSummary(theirs, ours)) return true;
       // If this node was down recently, its peers hold hints for the rows that it missed.
       if (mayExchange && tries === 0 && (await this.#catchUp(address)).count > 0) continue;
       // The first attempts only wait, because the differing rows may still be in flight.
       if (tries >= EXCHANGE_FROM_TRY) {
         if (!mayExchange || (!isNeeded && tries > EXCHANGE_FROM_TRY)) return false;
+        const summaries = [ours.count, ours.sum, theirs.count, theirs.sum].join();
+        const times = exchanged?.summaries === summaries ? exchanged.times : 0;
+        if (times >= FUTILE_EXCHANGES_MAX) return false;
         const exchange = await this.#exchange(peer, address);
+        if (exchange === 'exchanged') exchanged = { summaries, times: times + 1 };
         // A replica that had no rows before the exchange has not yet recorded which rows the header hides.
         hideByLocalHeader(this.#node, address);
         // A peer with a full disk would never match.

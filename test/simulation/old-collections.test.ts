@@ -1,5 +1,7 @@
 /** Removes and rebuilds large collections that have had more writers than their clocks keep. */
+import assert from 'node:assert';
 import test from 'ava';
+import { SYNC_TRIES_MAX } from '../../cluster/collections/limits.js';
 import { SWEEP_PERIOD_MS } from '../../cluster/repair/tombstones/limits.js';
 import { ENCODABLE_CLOCK_ENTRIES_MAX } from '../../cluster/versioning/object.js';
 import { SEED } from '../run-mode.js';
@@ -278,6 +280,15 @@ test.serial('an overwritten set becomes large again after its leader restarts wh
   await scenario.advance(FAILOVER_MS);
   await scenario.run(leader, 'set', key, 'v');
   await scenario.run(leader, 'del', key);
+  assert(leader.node);
+  const { elements } = leader.node.replica;
+  const fingerprints = elements.fingerprints.bind(elements);
+  let exchanges = 0;
+  elements.fingerprints = (owner, range) => {
+    if (range.from === '') exchanges++;
+    return fingerprints(owner, range);
+  };
   await scenario.run(leader, 'sadd', key, ...members('new'));
   t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
+  t.true(exchanges < SYNC_TRIES_MAX / 2, `the rows were exchanged ${exchanges} times`);
 });
