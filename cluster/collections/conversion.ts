@@ -78,13 +78,9 @@ export function forgottenBefore(
   return key.size < clockEntriesMax ? 0 : Math.min(born, horizon.of(owner));
 }
 
-/**
- * The time before which the actors that a full clock has dropped wrote their last rows. The entry of a running process
- * does not bound it, because `truncateClock` drops those of ended processes first, even if they are newer.
- */
-export function droppedBefore(node: Pick<QuorumDependencies, 'isMember'>, key: VersionVector): number {
-  const ended = [...key].flatMap(([actor, counter]) => (node.isMember(actor) ? [] : [counter]));
-  return Math.min(...(ended.length > 0 ? ended : key.values())) + 2 * HEADER_REFRESH_MS * COUNTERS_PER_MS;
+/** The time before which the actors that a full clock has dropped for their age wrote their last rows. */
+export function droppedBefore(key: VersionVector): number {
+  return Math.min(...key.values()) + 2 * HEADER_REFRESH_MS * COUNTERS_PER_MS;
 }
 
 /** Lowers `superseded` just enough that it hides none of the `kept` elements. */

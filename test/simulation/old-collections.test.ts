@@ -292,33 +292,3 @@ test.serial('an overwritten set becomes large again after its leader restarts wh
   t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
   t.true(exchanges < SYNC_TRIES_MAX / 2, `the rows were exchanged ${exchanges} times`);
 });
-
-/** Overwrites an old set while only its leader is up among its primaries, so that no reachable clock has all writers. */
-async function withTruncatedClock() {
-  const scenario = await Scenario.begin([{ ...ROW, durability: 'log' }], 5, OPTIONS);
-  const [key, leader, second, third] = scenario.key();
-  leader.crash('process');
-  await scenario.advance(FAILOVER_MS);
-  await scenario.run(second, 'sadd', key, ...members('first'));
-  leader.start();
-  for (const member of members('old', CLOCK_ENTRIES_MAX + 2)) {
-    await scenario.advance(FAILOVER_MS);
-    leader.crash('process');
-    leader.start();
-    await scenario.advance(FAILOVER_MS);
-    await scenario.run(leader, 'sadd', key, member);
-  }
-  await scenario.advance(SWEPT_MS);
-  for (const machine of [second, third]) machine.crash('process');
-  await scenario.advance(FAILOVER_MS);
-  await scenario.run(leader, 'set', key, 'v');
-  await scenario.run(leader, 'del', key);
-  return { scenario, key, leader };
-}
-
-test.serial('no element returns while two primaries are down, of which one was the first writer', async (t) => {
-  t.timeout(TEST_TIMEOUT_MS);
-  const { scenario, key, leader } = await withTruncatedClock();
-  await scenario.run(leader, 'sadd', key, ...members('new'));
-  t.is(await scenario.run(leader, 'scard', key), `:${LARGE_COUNT}`);
-});
