@@ -138,9 +138,26 @@ for (const isCutOff of [false, true]) {
   });
 }
 
+/** Fills the key's clock with the actors of a fallback that keeps running. */
+async function withKeyDeletedByFallback(): Promise<[Scenario, string]> {
+  const scenario = await Scenario.begin([{ ...ROW, r: 1, w: 1, durability: 'log' }], 5, OPTIONS);
+  const [key, ...primaries] = scenario.key();
+  const fallbacks = scenario.machines.filter((machine) => !primaries.includes(machine));
+  for (const machine of primaries) machine.crash('process');
+  await scenario.advance(FAILOVER_MS);
+  for (const value of members('old', CLOCK_ENTRIES_MAX + 1)) {
+    for (const { node } of fallbacks) node?.replica.renewActor([scenario.small.cluster.addressOf(key)]);
+    await scenario.run(fallbacks[0], 'set', key, value);
+  }
+  await scenario.run(fallbacks[0], 'del', key);
+  for (const machine of primaries) machine.start();
+  await scenario.advance(FAILOVER_MS + 1_000);
+  return [scenario, key];
+}
+
 /** Leaves the primaries of an old key with a set of one member, and with some rows of a set whose header is on a fallback. */
-async function withStalledHandoff(count: number) {
-  const [scenario, key] = await withDeletedOldKey();
+async function withStalledHandoff(count: number, begin = withDeletedOldKey) {
+  const [scenario, key] = await begin();
   const { cluster } = scenario.small;
   const primaries = scenario.primariesOf(key);
   const [leader] = primaries;
@@ -161,8 +178,12 @@ async function withStalledHandoff(count: number) {
 test.serial('a conversion keeps the rows of an old key whose header is on a fallback that is down', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const [count, horizonPassedMs] = [400, 45_000];
-  const { scenario, key, leader, fallbacks } = await withStalledHandoff(count);
-  await scenario.advance(horizonPassedMs);
+  const { scenario, key, leader, fallbacks } = await withStalledHandoff(count, withKeyDeletedByFallback);
+  // After this restart, the only ended process in the key's clock is newer than the rows.
+  await scenario.advance(1_000);
+  leader.crash('process');
+  leader.start();
+  await scenario.advance(FAILOVER_MS + horizonPassedMs);
   for (const machine of fallbacks) machine.crash('process');
   await scenario.advance(FAILOVER_MS);
   await scenario.run(leader, 'sadd', key, ...members('new'));
