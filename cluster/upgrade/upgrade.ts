@@ -14,7 +14,7 @@ import type { Log } from '../ports/log.js';
 import { type Store, StoreError } from '../ports/store.js';
 import { DISK_FORMAT, DISK_FORMAT_MIN, STORAGE_KIND, storageKey } from '../storage/disk/layout.js';
 import { readRow, writeRows } from '../storage/disk/store-calls.js';
-import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN, VERSION_SITES } from '../wire/versions.js';
+import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN, VERSION_RECORDS, VERSION_SITES } from '../wire/versions.js';
 
 const FORMAT_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'format');
 const FINALIZED_VERSION_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'spoken');
@@ -23,6 +23,7 @@ const HISTORIES_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'histories');
 const FORMAT_BY_VERSION: ReadonlyMap<number, number> = new Map([
   [VERSION_BATCHES, 9],
   [VERSION_SITES, 10],
+  [VERSION_RECORDS, DISK_FORMAT],
   [VERSION_MAX, DISK_FORMAT],
 ]);
 
@@ -36,7 +37,7 @@ export class Upgrade {
   /** Value of the `spoken` row, which follows `#finalizedVersion`. */
   #storedVersion: number;
   #writesHistories = false;
-  #onLatest: (() => void) | undefined;
+  #onCommitRecords: (() => void) | undefined;
 
   private constructor(store: Store, log: Log, format: number, spoken: number, versionMax: number) {
     this.#store = store;
@@ -95,11 +96,16 @@ export class Upgrade {
 
   /** Whether the directory is marked so that no release before format 11 opens it. */
   get hasLatestFormat(): boolean {
-    return this.#formatAtStart === DISK_FORMAT || this.#storedVersion >= VERSION_MAX;
+    return this.#formatAtStart === DISK_FORMAT || this.#storedVersion >= VERSION_RECORDS;
   }
 
   /** Whether every node speaks at least protocol 15. */
   get hasCommitRecords(): boolean {
+    return this.#finalizedVersion >= VERSION_RECORDS;
+  }
+
+  /** Whether every node speaks at least protocol 16. */
+  get hasOrdering(): boolean {
     return this.#finalizedVersion >= VERSION_MAX;
   }
 
@@ -119,11 +125,11 @@ export class Upgrade {
 
   /**
    * Finalizes the highest version that all other nodes use, once they are reachable or one has finalized it. Calls
-   * `onLatest` once that is the latest version.
+   * `onCommitRecords` once that is 15 or later.
    */
-  watch(peers: PeerSet, onLatest: () => void = () => this.beginHistories()): void {
-    if (this.hasCommitRecords) onLatest();
-    else this.#onLatest = onLatest;
+  watch(peers: PeerSet, onCommitRecords: () => void = () => this.beginHistories()): void {
+    if (this.hasCommitRecords) onCommitRecords();
+    else this.#onCommitRecords = onCommitRecords;
     const check = (): void => {
       if (this.#finalizedVersion === this.#versionMax) return;
       let [common, finalizedByPeer] = [this.#versionMax, 0];
@@ -142,6 +148,7 @@ export class Upgrade {
   #finalize(version: number): void {
     const format = FORMAT_BY_VERSION.get(version);
     if (format === undefined || version <= this.#finalizedVersion) return;
+    const hadCommitRecords = this.hasCommitRecords;
     this.#finalizedVersion = version;
     const rows = [
       { key: FORMAT_KEY, value: u16(Math.max(format, this.#formatAtStart)) },
@@ -153,7 +160,7 @@ export class Upgrade {
     });
     const name = version === VERSION_MAX ? 'the latest version' : `version ${version}`;
     this.#log.info({ version }, `all nodes speak ${name}: older ones are refused from now on`);
-    if (version === VERSION_MAX) this.#onLatest?.();
+    if (this.hasCommitRecords && !hadCommitRecords) this.#onCommitRecords?.();
   }
 }
 

@@ -10,7 +10,9 @@ export const VERSION_BATCHES = 13;
 /** Version 14 adds the queries and rows of linked sites, and enables disk format 10. */
 export const VERSION_SITES = 14;
 /** Version 15 commits every batch with a record, and enables disk format 11. */
-export const VERSION_MAX = 15;
+export const VERSION_RECORDS = 15;
+/** Version 16 makes the keys of a healthy cluster linearizable. */
+export const VERSION_MAX = 16;
 
 /** Version 15 also adds the query for the connections of a node. */
 export const VERSION_CLIENT_LIST = 15;
