@@ -16,7 +16,9 @@ export const TICK_ATOMIC_WRITES_MAX = (GROUP_ROWS_MAX * 3) / 4;
  * Maximum keys that a transaction or script can lock. With more, it runs without locks, and other jobs can interleave
  * with its commands.
  */
-export const TRANSACTION_KEYS_MAX = 10_000;
+export const TRANSACTION_KEYS_MAX = 500_000;
+/** Maximum strict keys of a transaction, whose prepared write is one message. */
+export const STRICT_KEYS_MAX = 10_000;
 /** Maximum reruns of a job caused by undeclared keys. */
 export const TRANSACTION_RUNS_MAX = 1_000;
 /**

@@ -19,6 +19,7 @@ import {
   REFUSED_MS_MAX,
   RETRIES_MAX,
   RETRY_MS,
+  STRICT_KEYS_MAX,
   TRANSACTION_KEYS_MAX,
   TRANSACTION_RUNS_MAX,
   TRY_LOCK_MS_MAX,
@@ -38,7 +39,7 @@ const MIXED_STRICT_KEYS: Failure = {
 };
 const TOO_MANY_STRICT: Failure = {
   code: 'Refused',
-  reason: `a transaction may have at most ${TRANSACTION_KEYS_MAX} strict keys`,
+  reason: `a transaction may have at most ${STRICT_KEYS_MAX} strict keys`,
 };
 
 export interface ExecutorDependencies extends BatchDependencies {
@@ -266,7 +267,7 @@ function strictBlocker(
   const covered = wanted.filter(({ address }) => strict.covers(address));
   if (covered.length === 0) return undefined;
   if (covered.length < wanted.length) return { failure: MIXED_STRICT_KEYS };
-  if (covered.length > TRANSACTION_KEYS_MAX) return { failure: TOO_MANY_STRICT };
+  if (covered.length > STRICT_KEYS_MAX) return { failure: TOO_MANY_STRICT };
   for (const { address } of covered) {
     const failure = strict.blocker(address);
     if (failure !== undefined) return { failure, address };

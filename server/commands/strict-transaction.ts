@@ -3,7 +3,7 @@
  * implicit transaction, as if wrapped in `MULTI`. Write commands not listed here are already atomic.
  */
 
-import { TRANSACTION_KEYS_MAX } from '../../cluster/executor/limits.js';
+import { STRICT_KEYS_MAX } from '../../cluster/executor/limits.js';
 import type { WantedKey } from '../../cluster/executor/locked-key.js';
 import { ReplySlot } from '../net/connection/reply-queue.js';
 import type { Command } from '../protocol/catalog/command-table.js';
@@ -37,7 +37,7 @@ function isMultiRequest({ row }: Command, { args }: Call): boolean {
  */
 function strictKeysOf({ row }: Command, { server, job, args }: Call): WantedKey[] | undefined {
   const positions = keyPositions(row, args) ?? [];
-  if (positions.length === 0 || positions.length > TRANSACTION_KEYS_MAX) return undefined;
+  if (positions.length === 0 || positions.length > STRICT_KEYS_MAX) return undefined;
   const wanted = positions.map((at) => ({ address: job.addressOf(args[at]), reads: true }));
   return wanted.every(({ address }) => server.node.strict.covers(address)) ? wanted : undefined;
 }

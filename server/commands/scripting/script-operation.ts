@@ -21,7 +21,7 @@ import { RemoteCaller } from '../forwarding/run-requests.js';
 import { ScriptRecord } from '../forwarding/script-record.js';
 import { ScriptCalls, type ScriptRights } from './redis-call.js';
 
-const TOO_OLD = 'ERR a script may use 10,000 keys, and needs all nodes of the cluster to run this version';
+const TOO_OLD = 'ERR a script may use 500,000 keys, and needs all nodes of the cluster to run this version';
 
 /** Runs a script, and holds the reply and the effects of its last run. */
 export class ScriptExecution {
