@@ -12,6 +12,7 @@ export function replayCommand({
   isLarge,
   pace,
   only,
+  orderWorkload,
 }: SimulationOptions): string {
   const parts = [
     `npm run simulate -- --seed ${seed}`,
@@ -21,5 +22,6 @@ export function replayCommand({
   if (durability !== undefined && isLarge !== true) parts.push(`--durability ${durability}`);
   if (faults !== undefined && isLarge !== true) parts.push(`--faults ${faults.join(',')}`);
   if (only !== undefined) parts.push(`--only ${only}`);
+  if (orderWorkload !== undefined) parts.push(`--workload ${orderWorkload}`);
   return [...parts, '--trace'].join(' ');
 }

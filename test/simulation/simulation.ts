@@ -74,7 +74,9 @@ export interface SimulationOptions {
   readonly tampering?: Tampering;
   readonly print?: (line: string) => void;
   /** Selects just one of the simulations that are run for a seed (`scripts/verify/simulate/one-seed.ts`). */
-  readonly only?: 'leads' | 'once' | 'server' | 'strict';
+  readonly only?: 'leads' | 'once' | 'order' | 'server' | 'strict';
+  /** The only workload of the `order` simulation. Drawn from the seed if absent. */
+  readonly orderWorkload?: string;
 }
 
 export interface SimulationResult {

@@ -12,6 +12,8 @@
  *                                                join, leave and go down
  * npm run simulate -- --only once --seeds 10000  short runs that check exactly-once effects around faults
  * npm run simulate -- --only server --seeds 2000 RESP clients of the whole server, under one fault at a time
+ * npm run simulate -- --only order --seeds 5000  a healthy cluster must behave as one Redis; --workload NAME
+ *                                                runs only that workload
  * npm run simulate -- --nodes 100                ten minutes at about a dozen requests per second, while a
  *                                                few nodes join, leave and crash
  * ```
@@ -68,7 +70,9 @@ function* seeds(first: number, count: number, options: Plan['options']): Generat
 function report(result: SimulationResult, options: SimulationOptions, wasPrinted = false): void {
   console.log(`\nseed ${result.seed}: ${result.summary}`);
   for (const violation of result.violations) console.log(`  ${violation}`);
-  if (!wasPrinted) for (const line of result.recent.slice(-LINES_SHOWN)) console.log(`    ${line}`);
+  // The violations of `order` carry their own history.
+  if (!wasPrinted && options.only !== 'order')
+    for (const line of result.recent.slice(-LINES_SHOWN)) console.log(`    ${line}`);
   console.log(`  replay: ${replayCommand(options)}`);
 }
 

@@ -3,6 +3,7 @@ import { simulateOnce } from '../../../test/simulation/exactly-once.js';
 import { INJECTORS, type InjectorKind } from '../../../test/simulation/fault-injectors.js';
 import { simulateLeaders } from '../../../test/simulation/leaders.js';
 import { simulateMonotonicReads } from '../../../test/simulation/monotonic-reads.js';
+import { simulateOrder } from '../../../test/simulation/server/order/run.js';
 import { simulateServer } from '../../../test/simulation/server/run.js';
 import { type SimulationOptions, type SimulationResult, simulate } from '../../../test/simulation/simulation.js';
 import { simulateStrict } from '../../../test/simulation/strict.js';
@@ -25,6 +26,7 @@ const FOCUSED_RUNS = { leads: simulateLeaders, once: simulateOnce, strict: simul
  */
 export async function runSeed(options: SimulationOptions): Promise<SimulationResult> {
   if (options.only === 'server') return { ...(await simulateServer(options)), seed: options.seed };
+  if (options.only === 'order') return { ...(await simulateOrder(options)), seed: options.seed, paths: {} };
   if (options.only !== undefined) return runOnly(FOCUSED_RUNS[options.only], options);
   const result = await simulate(options);
   if (result.violations.length > 0 || options.faults !== undefined) return result;

@@ -1,6 +1,7 @@
 /** Command-line options of `npm run simulate`. */
 import { parseArgs } from 'node:util';
 import { FAULT_KINDS, type FaultKind } from '../../../test/simulation/faults.js';
+import { ORDER_WORKLOADS } from '../../../test/simulation/server/order/run.js';
 import type { SimulationOptions } from '../../../test/simulation/simulation.js';
 
 const MS_PER_MINUTE = 60_000;
@@ -43,6 +44,7 @@ export function readPlan(): Plan {
       durability: { type: 'string' },
       faults: { type: 'string' },
       only: { type: 'string' },
+      workload: { type: 'string' },
       trace: { type: 'boolean', default: false },
     },
   });
@@ -50,9 +52,12 @@ export function readPlan(): Plan {
   if (values.durability !== undefined && durability === undefined) {
     throw new RangeError(`--durability must be one of ${DURABILITIES.join(', ')}`);
   }
-  const only = (['leads', 'once', 'server', 'strict'] as const).find((name) => name === values.only);
+  const only = (['leads', 'once', 'order', 'server', 'strict'] as const).find((name) => name === values.only);
   if (values.only !== only)
-    throw new RangeError(`--only takes leads, once, server or strict, and not '${values.only}'`);
+    throw new RangeError(`--only takes leads, once, order, server or strict, and not '${values.only}'`);
+  const { workload } = values;
+  if (workload !== undefined && (only !== 'order' || !ORDER_WORKLOADS.has(workload)))
+    throw new RangeError(`--workload needs --only order, and takes one of ${[...ORDER_WORKLOADS.keys()].join(', ')}`);
   const count = numberIn('seeds', values.seeds, 1, 1e9);
   const nodes = values.nodes === undefined ? undefined : numberIn('nodes', values.nodes, 1, NODES_MAX);
   const isLarge = nodes !== undefined && nodes > SMALL_CLUSTER_NODES_MAX;
@@ -69,6 +74,7 @@ export function readPlan(): Plan {
       ...(isLarge && LARGE),
       ...(durability !== undefined && { durability }),
       ...(only !== undefined && { only }),
+      ...(workload !== undefined && { orderWorkload: workload }),
       ...(values.faults !== undefined && { faults: faultsIn(values.faults) }),
     },
   };

@@ -7,7 +7,7 @@ import { EXCHANGE_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
 import { hasHistory } from '../../../cluster/versioning/encoded.js';
-import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import { VERSION_MAX, VERSION_SITES } from '../../../cluster/wire/versions.js';
 import { call } from '../commit-stage.js';
 import { isCaughtUp } from '../leaks.js';
 import type { Machine } from '../machine.js';
@@ -36,7 +36,7 @@ import { stubGetter } from '../stub-method.js';
 import { clusterSides, deliver, rowsByKey } from './sides.js';
 
 const LARGE = { ...SINGLE, ...LOGGED, smallElementsMax: 2 };
-const OLD = { ...LARGE, protocolVersionMax: VERSION_MAX - 1 };
+const OLD = { ...LARGE, protocolVersionMax: VERSION_SITES };
 const FREED_MS = 150_000;
 const SWITCH_MS = 10_000;
 

@@ -8,6 +8,7 @@ import type { RunningServer } from './server-cluster.js';
 
 const DELAY_US = 100;
 const REFUSED = /^(?:NOREPLICAS|CLUSTERDOWN|TRYAGAIN) /;
+const PUSHES = ['message', 'pmessage', 'smessage'];
 const LOST = 'the connection was lost';
 
 export type Command = readonly (string | number)[];
@@ -21,10 +22,13 @@ export interface Reply {
   readonly outcome: Outcome;
   /** Undefined unless the outcome is `ok`. */
   readonly value: unknown;
+  /** The reply as it was parsed, including any errors. */
+  readonly raw: unknown;
   /** The error reply, or the first error within an array. */
   readonly error: string | undefined;
   /** Whether the connection ended before the reply. */
   readonly isLost: boolean;
+  readonly mixesTypes: boolean;
   readonly sentUs: number;
   readonly endedUs: number;
 }
@@ -37,6 +41,10 @@ interface Pending {
 
 export class Client {
   readonly machine: Machine;
+  /** Receives the messages that answer no request. */
+  onPush: ((push: unknown[]) => void) | undefined;
+  /** Whether the workload provokes type errors, and checks them itself. */
+  mixesTypes = false;
   readonly #socket: SimulatedSocket;
   readonly #pending: Pending[] = [];
   #isClosed = false;
@@ -96,6 +104,10 @@ export class Client {
   }
 
   #received(value: unknown): void {
+    if (this.onPush !== undefined && Array.isArray(value) && PUSHES.includes(value[0])) {
+      this.onPush(value);
+      return;
+    }
     const error = [value].flat().find((item) => item instanceof Error)?.message;
     // Other commands of an `EXEC` may have taken effect, so only its own error is a refusal.
     const isRefused = value instanceof Error && REFUSED.test(value.message);
@@ -116,7 +128,9 @@ export class Client {
       machine: this.machine,
       outcome,
       value: outcome === 'ok' ? value : undefined,
+      raw: value,
       error,
+      mixesTypes: this.mixesTypes,
       isLost: error === LOST,
       sentUs,
       endedUs: this.scheduler.nowUs,

@@ -1,10 +1,11 @@
 /** The configuration that a seed draws, and what `guarantees.md` promises for it. */
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Thresholds } from '../../../cluster/thresholds.js';
-import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import { VERSION_MAX, VERSION_RECORDS, VERSION_SITES } from '../../../cluster/wire/versions.js';
 import type { Prng } from '../prng.js';
 import { ROW } from '../small-cluster.js';
 
+const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 5, 6, 7];
 const SMALL_THRESHOLDS: Readonly<Record<keyof Thresholds, readonly number[]>> = {
   keyJobsMax: [1, 2, 5],
   programJobsMax: [1, 2, 5],
@@ -44,8 +45,7 @@ export interface Configuration {
   readonly hasRestrictedUser: boolean;
 }
 
-export function drawConfiguration(random: Prng): Configuration {
-  const nodes = random.pick([1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 5, 6, 7]);
+export function drawConfiguration(random: Prng, nodes = random.pick(NODE_COUNTS)): Configuration {
   const isUsual = nodes >= 3 && random.chance(0.75);
   const n = isUsual ? 3 : random.between(1, Math.min(nodes, 5));
   const [r, w] = isUsual ? [2, 2] : [random.between(1, n), random.between(1, n)];
@@ -63,7 +63,7 @@ export function drawConfiguration(random: Prng): Configuration {
     backgroundRate: random.pick([5, 50, 500, 50_000]),
     smallElementsMax: random.chance(0.8) ? random.pick([2, 4, 8]) : undefined,
     thresholds: Object.fromEntries(thresholds),
-    protocolVersionMax: random.chance(0.1) ? VERSION_MAX - 1 : VERSION_MAX,
+    protocolVersionMax: [VERSION_SITES, VERSION_RECORDS][random.below(10)] ?? VERSION_MAX,
     hasRestrictedUser: random.chance(0.2),
     stallUsMax: random.pick([0, 0, 4_000, 20_000]),
   };
@@ -86,7 +86,7 @@ export function survivesLeaderChange(configuration: Configuration): boolean {
 /** "A command takes effect once": whether a client gets its reply although another node fails. */
 export function recoversReplies({ nodes, keyspace: { n, r, w, sloppy }, protocolVersionMax }: Configuration): boolean {
   const hasSpareReplica = (sloppy ? nodes : n) > Math.max(r, w);
-  return w > 1 && hasSpareReplica && protocolVersionMax === VERSION_MAX;
+  return w > 1 && hasSpareReplica && protocolVersionMax >= VERSION_RECORDS;
 }
 
 export function describeConfiguration({ keyspace, thresholds, ...rest }: Configuration): string {

@@ -2,7 +2,7 @@
  * Injects one fault, and waits until the cluster has recovered from it. Clients send a burst of commands as the fault
  * begins, while it lasts, and as it ends. The fault begins at a random message of the first burst.
  */
-import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import { VERSION_RECORDS } from '../../../cluster/wire/versions.js';
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import type { Configuration } from './configuration.js';
@@ -40,10 +40,12 @@ const LINK_DOWN_US_MAX = 20_000_000;
 export function drawFaults(random: Prng, { nodes, protocolVersionMax }: Configuration): FaultKind[] {
   // Until an upgrade is finalized, a crash or a pause may apply part of a transaction (`rolling-restart.md`).
   const kinds: FaultKind[] =
-    protocolVersionMax < VERSION_MAX ? ['restart'] : ['crash', 'crash', 'crash', 'pause', 'pause', 'pause', 'restart'];
+    protocolVersionMax < VERSION_RECORDS
+      ? ['restart']
+      : ['crash', 'crash', 'crash', 'pause', 'pause', 'pause', 'restart'];
   // Between two nodes, a lost link is a network partition.
   if (nodes > 2) kinds.push('link loss');
-  if (protocolVersionMax === VERSION_MAX) kinds.push('full disk');
+  if (protocolVersionMax >= VERSION_RECORDS) kinds.push('full disk');
   return Array.from({ length: random.pick([0, 1, 1, 1, 2, 2, 2, 2, 3, 3]) }, () => random.pick(kinds));
 }
 

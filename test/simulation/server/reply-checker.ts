@@ -5,6 +5,8 @@ import { type Configuration, recoversReplies } from './configuration.js';
 
 /** Errors that the workloads provoke, and check themselves. */
 const PROVOKED = /^(?:NOPERM |NOSCRIPT |ERR no such key|ERR ACL failure|EXECABORT .* previous errors)/;
+/** Errors that depend on the value of a key. */
+const TYPE_ERROR = /^(?:WRONGTYPE |ERR value is not an integer)/;
 const CLUSTER_ERROR = /^(?:NOREPLICAS|CLUSTERDOWN|TRYAGAIN|INDOUBT) /;
 const NO_SPACE = /^(?:IOERR|OOM) /;
 /** After this time, a node with a full disk has passed on its keys. */
@@ -22,11 +24,12 @@ export interface Fault {
 
 /** Returns the kind of violation, if any. `faults` are those that overlapped the request. */
 export function replyViolation(
-  { error, isLost, machine, sentUs }: Reply,
+  { error, isLost, machine, sentUs, mixesTypes }: Reply,
   faults: readonly Fault[],
   configuration: Configuration,
 ): string | undefined {
   if (error === undefined || PROVOKED.test(error)) return undefined;
+  if (mixesTypes && TYPE_ERROR.test(error)) return undefined;
   // A client may send on a connection long after its node has ended.
   if (isLost) return undefined;
   const full = faults.find(({ kind }) => kind === 'full disk');

@@ -1,5 +1,5 @@
 /** What the workloads of a run share: connections, key names, time, and the record of faults and violations. */
-import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import { VERSION_RECORDS } from '../../../cluster/wire/versions.js';
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import { Client, type Command, type Reply } from './client.js';
@@ -42,7 +42,7 @@ export class Stage {
     const { machines } = cluster.small;
     // A lost link changes no leader. Before protocol 15, though, a commit cannot reach its leader through a relay.
     const losesOnlyLinks =
-      configuration.protocolVersionMax === VERSION_MAX && faults.every((kind) => kind === 'link loss');
+      configuration.protocolVersionMax >= VERSION_RECORDS && faults.every((kind) => kind === 'link loss');
     this.isOrdered = faults.length === 0 || losesOnlyLinks || survivesLeaderChange(configuration);
     this.focus = random.pick(machines);
     this.origins = machines.slice(0, configuration.origins);
@@ -111,6 +111,18 @@ export class Stage {
     const client = new Client(scheduler, this.random.pick(running()), (reply) => this.#onReply(name, reply));
     this.#clients.push(client);
     return client;
+  }
+
+  /** Like `connect`, but half of the clients log in as the restricted user, if there is one. */
+  async connectUser(machines = this.origins): Promise<Client> {
+    const client = await this.connect(machines);
+    const { name, password } = RESTRICTED_USER;
+    if (this.configuration.hasRestrictedUser && this.random.chance(0.5)) await client.call('AUTH', name, password);
+    return client;
+  }
+
+  connectUsers(count: number): Promise<Client[]> {
+    return Promise.all(Array.from({ length: count }, () => this.connectUser()));
   }
 
   sleep(us: number): Promise<void> {

@@ -9,7 +9,7 @@ import { TOKEN_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { SiteExchange } from '../../../cluster/sites/site-exchange.js';
 import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { isLiveRecord } from '../../../cluster/storage/cache/record.js';
-import { VERSION_MAX } from '../../../cluster/wire/versions.js';
+import { VERSION_SITES } from '../../../cluster/wire/versions.js';
 import type { Scenario } from '../scenario.js';
 import { stubGetter, stubMethod } from '../stub-method.js';
 import type { SiteSetup } from '../wide-area.js';
@@ -34,7 +34,7 @@ import { testHistories } from './test-histories.js';
 
 const LARGE_SITE = { ...SINGLE, smallElementsMax: 2 };
 /** Such a site writes format 10, in which a deletion does not await late rows. */
-const NOT_UPGRADED = { protocolVersionMax: VERSION_MAX - 1 };
+const NOT_UPGRADED = { protocolVersionMax: VERSION_SITES };
 /** Long enough for two sweeps and the margin of the horizon. */
 const SWEEPS_MS = 35_000;
 /** The form that a key's leader receives, with two empty options at the end. */

@@ -1,5 +1,5 @@
 /** Blocked clients receive what is pushed, each element goes to one client, and clients are served in arrival order. */
-import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
+import { VERSION_RECORDS } from '../../../../cluster/wire/versions.js';
 import { type Client, type Command, type Reply, stringsOf } from '../client.js';
 import type { Stage, Workload } from '../stage.js';
 
@@ -30,7 +30,7 @@ export function elementIn({ value }: Reply): string | undefined {
 export function blockedClients(stage: Stage): Workload {
   const { random } = stage;
   // Earlier releases cannot be asked whether a key has waiters (`rolling-restart.md`).
-  const queuesArrivals = stage.configuration.protocolVersionMax === VERSION_MAX;
+  const queuesArrivals = stage.configuration.protocolVersionMax >= VERSION_RECORDS;
 
   const step = async (early: Client): Promise<void> => {
     const [key] = stage.keys('b', 1);

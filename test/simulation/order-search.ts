@@ -1,0 +1,53 @@
+/**
+ * Searches for a sequential order that explains a short concurrent history. Like Porcupine, it backtracks, and visits
+ * each combination of placed operations and state once (Lowe, "Testing for linearizability", 2017).
+ */
+
+const VISITS_MAX = 500_000;
+
+export interface Specification<State, Op> {
+  readonly initial: State;
+  /** Returns the next state, or undefined if the operation would have had another reply. */
+  apply(state: State, op: Op): State | undefined;
+  /** Equal only for equal states. */
+  fingerprint(state: State): string;
+  mustPrecede(first: Op, second: Op): boolean;
+}
+
+export interface Order<State, Op> {
+  readonly isComplete: boolean;
+  /** The longest valid order, and the state after it. */
+  readonly ops: readonly Op[];
+  readonly state: State;
+}
+
+/** Tries the operations in the given order first. Throws if the history is too concurrent to decide. */
+export function findOrder<State, Op>(ops: readonly Op[], specification: Specification<State, Op>): Order<State, Op> {
+  const { initial, apply, fingerprint, mustPrecede } = specification;
+  const bits = ops.map((_, at) => 1n << BigInt(at));
+  const predecessors = ops.map((op) =>
+    ops.reduce((set, other, at) => (other !== op && mustPrecede(other, op) ? set | bits[at] : set), 0n),
+  );
+  const visited = new Set<string>();
+  const path: Op[] = [];
+  let longest = { ops: [...path], state: initial };
+
+  const extend = (placed: bigint, state: State): boolean => {
+    if (path.length > longest.ops.length) longest = { ops: [...path], state };
+    if (path.length === ops.length) return true;
+    const name = `${placed} ${fingerprint(state)}`;
+    if (visited.has(name)) return false;
+    if (visited.add(name).size > VISITS_MAX) throw new RangeError(`${ops.length} operations have too many orders`);
+    return ops.some((op, at) => {
+      if ((placed & bits[at]) !== 0n || (placed & predecessors[at]) !== predecessors[at]) return false;
+      const next = apply(state, op);
+      if (next === undefined) return false;
+      path.push(op);
+      const isFound = extend(placed | bits[at], next);
+      path.pop();
+      return isFound;
+    });
+  };
+  const isComplete = extend(0n, initial);
+  return { isComplete, ...longest };
+}

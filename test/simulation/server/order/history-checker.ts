@@ -1,0 +1,100 @@
+/** Decides whether a history keeps the promise that a healthy cluster behaves as one Redis. */
+import { findOrder, type Order } from '../../order-search.js';
+import { apply, describe, fingerprint, isReadOnly, keysIn, type Operation, partsOf, type State } from './operation.js';
+import type { Data } from './redis-model.js';
+
+const [ACQUIRE, ORDINARY, RELEASE] = [0, 1, 2];
+const ACQUIRES = ['SETNX', 'MSETNX', 'HSETNX', 'WATCH'];
+const RELEASES = ['DEL', 'LPUSH', 'RPUSH'];
+
+type Precedence = (first: Operation, second: Operation) => boolean;
+
+/** A part of the promise: these operations have an order that respects this precedence. */
+interface Claim {
+  readonly violation: string;
+  readonly ops: readonly Operation[];
+  readonly mustPrecede: Precedence;
+}
+
+export interface Verdict {
+  readonly violation?: string;
+  /** The final data, if one order explains the whole history. */
+  readonly data?: Data;
+}
+
+function classOf({ form, commands: [[name, ...args]] }: Operation): number {
+  if (form === 'transaction' || form === 'script' || RELEASES.includes(name)) return RELEASE;
+  return ACQUIRES.includes(name) || (name === 'SET' && args.includes('NX')) ? ACQUIRE : ORDINARY;
+}
+
+const isPlainRead = (op: Operation): boolean => classOf(op) !== RELEASE && isReadOnly(op);
+const shareKey: Precedence = (a, b) => keysIn(a).some((key) => keysIn(b).includes(key));
+const inRealTime: Precedence = (a, b) => a.endedUs <= b.sentUs;
+const inConnection: Precedence = (a, b) => a.connection === b.connection && a.sequence < b.sequence;
+const byClass: Precedence = (a, b) => inConnection(a, b) && classOf(a) < classOf(b);
+const inFullOrder: Precedence = (a, b) => inRealTime(a, b) || inConnection(a, b);
+const byKey: Precedence = (a, b) =>
+  (inRealTime(a, b) && !isPlainRead(a) && !isPlainRead(b)) || (inFullOrder(a, b) && shareKey(a, b));
+const byLocks: Precedence = (a, b) => byKey(a, b) || byClass(a, b);
+
+export function checkHistory(initial: Data, requests: readonly Operation[], isFullOrder: boolean): Verdict {
+  const ops = requests.flatMap((op) => partsOf(op, isFullOrder)).sort((a, b) => a.endedUs - b.endedUs);
+  const whole: Claim = {
+    violation: 'not in full order',
+    ops,
+    mustPrecede: isFullOrder ? inFullOrder : (a, b) => inRealTime(a, b) || byLocks(a, b),
+  };
+  const { isComplete, state } = search(initial, whole);
+  if (isComplete) return { data: state.data };
+  const broken = (isFullOrder ? [whole] : claimsOf(ops)).find((claim) => !search(initial, claim).isComplete);
+  return { violation: broken && explain(initial, shrink(initial, broken)) };
+}
+
+/** Plain reads may see a transaction's write to one key before its write to another, so each claim has those of one key. */
+function claimsOf(ops: readonly Operation[]): Claim[] {
+  const isCommittedWatch = (op: Operation): boolean =>
+    op.form === 'watch' && ops.find((exec) => exec.watched && inConnection(op, exec))?.replies !== null;
+  const isSerialized = (op: Operation): boolean => !isPlainRead(op) || isCommittedWatch(op);
+  const views = [...new Set(ops.flatMap(keysIn))].map((key) =>
+    ops.filter((op) => isSerialized(op) || keysIn(op).includes(key)),
+  );
+  return [
+    { violation: 'writes not serializable', ops: ops.filter(isSerialized), mustPrecede: byKey },
+    ...views.map((view) => ({ violation: 'key not linearizable', ops: view, mustPrecede: byKey })),
+    ...views.map((view) => ({ violation: 'connection out of order', ops: view, mustPrecede: byLocks })),
+  ];
+}
+
+function search(data: Data, { ops, mustPrecede }: Claim): Order<State, Operation> {
+  return findOrder(ops, { initial: { data, watches: {}, counts: {} }, apply, fingerprint, mustPrecede });
+}
+
+/** Drops the operations that no other depends on, as long as the claim stays broken. */
+function shrink(initial: Data, claim: Claim): Claim {
+  let { ops } = claim;
+  for (const op of claim.ops.toReversed()) {
+    const rest = ops.filter((other) => other !== op);
+    const isLast = rest.every((other) => !shareKey(other, op) || claim.mustPrecede(other, op));
+    const hasNoEffect = isReadOnly(op) && op.watched === undefined;
+    if ((isLast || hasNoEffect) && !search(initial, { ...claim, ops: rest }).isComplete) ops = rest;
+  }
+  return { ...claim, ops };
+}
+
+function explain(initial: Data, claim: Claim): string {
+  const { ops, state } = search(initial, claim);
+  const indented = (op: Operation): string => `  ${describe(op)}`;
+  return [
+    `${claim.violation}: from ${describeData(initial)}, the longest valid order is`,
+    ...ops.map(indented),
+    `which leaves ${describeData(state.data)}, and does not explain`,
+    ...claim.ops.filter((op) => !ops.includes(op)).map(indented),
+  ].join('\n    ');
+}
+
+function describeData(data: Data): string {
+  const keys = Object.entries(data).flatMap(([key, entry]) =>
+    entry ? `${key} = ${entry.type} ${entry.items.join(' ')}${entry.ttl < 0 ? '' : ` (TTL ${entry.ttl})`}` : [],
+  );
+  return keys.join(', ') || 'no keys';
+}

@@ -1,0 +1,74 @@
+/** One run that checks that a healthy cluster behaves as one Redis. Links have uneven delays, and stall all the time. */
+import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
+import { Prng } from '../../prng.js';
+import type { SimulationOptions } from '../../simulation.js';
+import { type Configuration, drawConfiguration } from '../configuration.js';
+import { stallLink } from '../faults.js';
+import { type CreateWorkload, runWorkloads, type ServerResult } from '../run-workloads.js';
+import type { Stage } from '../stage.js';
+import { fullOrder, histories } from '../workloads/histories.js';
+import { locks } from '../workloads/locks.js';
+import { messages } from '../workloads/messages.js';
+import { warmUpScript } from './scripts.js';
+
+/** Each workload with its weight. `--workload` takes the name of its function. */
+const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
+  [histories, 8],
+  [fullOrder, 0],
+  [locks, 1],
+  [messages, 2],
+];
+const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));
+export const ORDER_WORKLOADS = new Map(WEIGHTS.map(([create]) => [create.name, create]));
+
+const BURSTS = 3;
+const DISTANCES_US = [0, 0, 500, 3_000];
+
+export function simulateOrder({
+  seed,
+  print,
+  orderWorkload,
+}: Pick<SimulationOptions, 'seed' | 'print' | 'orderWorkload'>): Promise<ServerResult> {
+  const random = new Prng(seed);
+  const configuration = drawOverlappingQuorums(random);
+  const drawn = [...new Set([random.pick(WORKLOADS), random.pick(WORKLOADS)])];
+  const chosen = ORDER_WORKLOADS.get(orderWorkload ?? '');
+  return runWorkloads(
+    { random, configuration, faults: [], workloads: chosen ? [chosen] : drawn, print },
+    async (stage, burst) => {
+      if (random.chance(0.2)) await warmUpScript(stage);
+      if (random.chance(0.7)) spreadMachines(stage);
+      for (let left = BURSTS; left > 0; left--) await withStalls(stage, burst());
+    },
+  );
+}
+
+function drawOverlappingQuorums(random: Prng): Configuration {
+  const drawn = drawConfiguration(random, random.pick([1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 5, 5, 5, 6, 7]));
+  const { n, r, w } = drawn.keyspace;
+  return {
+    ...drawn,
+    keyspace: { ...drawn.keyspace, r: Math.max(r, n - w + 1) },
+    origins: drawn.nodes,
+    protocolVersionMax: VERSION_MAX,
+    hasRestrictedUser: random.chance(0.5),
+    stallUsMax: random.pick([0, 4_000, 10_000, 20_000]),
+  };
+}
+
+function spreadMachines({ random, cluster }: Stage): void {
+  const { network, machines } = cluster.small.cluster;
+  for (const [at, { host }] of machines.entries()) {
+    for (const other of machines.slice(0, at)) network.setDistance(host, other.host, random.pick(DISTANCES_US));
+  }
+}
+
+/** Keeps about a fifth of the links stalled until `work` is done. */
+async function withStalls(stage: Stage, work: Promise<unknown>): Promise<void> {
+  const { nodes, stallUsMax } = stage.configuration;
+  const done = work.then(() => true);
+  while (stallUsMax > 0 && !(await stage.within(stallUsMax / 2, done))) {
+    for (let left = nodes ** 2 / 5; left > 0; left--) stallLink(stage);
+  }
+  await done;
+}
