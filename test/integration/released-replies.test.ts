@@ -1,4 +1,4 @@
-/** The data directories of 0.3.0 to 1.0.0 (disk formats 8 to 10) open without loss. `released/README.md` describes them. */
+/** The data directories of 0.3.0 to 1.1.0 (disk formats 8 to 11) open without loss. `released/README.md` describes them. */
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { Redis } from 'ioredis';
@@ -9,13 +9,14 @@ const FORMATS = [
   { format: 8, basePort: 8600, replyCount: 25 },
   { format: 9, basePort: 8620, replyCount: 21 },
   { format: 10, basePort: 8600, replyCount: 25 },
+  { format: 11, basePort: 8600, replyCount: 32 },
 ];
 const KEYSPACES = ['--keyspace', 'cart: reconcile=siblings', '--keyspace', 'bank: strict=yes'];
 
 type Command = readonly [name: string, ...args: (string | number)[]];
 
 for (const { format, basePort, replyCount } of FORMATS) {
-  // Serial, because two archives have the same ports.
+  // Serial, because several archives have the same ports.
   test.serial(
     `a cluster of disk format ${format} serves its data, function library and user through every node`,
     async (t) => {

@@ -31,6 +31,7 @@ import {
 const RELEASE_0_3 = { name: '0.3.0', commit: 'adab41750786b35eef004fbda695a292804f3375', protocol: 11 };
 const PRE_RELEASE_1_0 = { name: '1.0.0-pre', commit: '3aa24c2e59ef2fdd057defe1e920bf1fefcf4eed', protocol: 13 };
 const RELEASE_1_0 = { name: '1.0.0', commit: 'b428d4648cfb9e84fdd73289f87ada85498c36db', protocol: 14 };
+const RELEASE_1_1 = { name: '1.1.0', commit: '85583302a195d449dcf4ce8bc148bb01eeddb834', protocol: 15 };
 type Release = typeof PRE_RELEASE_1_0;
 const NODE_COUNT = 3;
 /** The minimum of acknowledged requests per operation and node, while all nodes are up and while one is down. */
@@ -63,6 +64,8 @@ for (const [release, shutdown] of [
   [RELEASE_0_3, 'killed'],
   [PRE_RELEASE_1_0, 'killed'],
   [RELEASE_1_0, 'stopped'],
+  [RELEASE_1_1, 'stopped'],
+  [RELEASE_1_1, 'killed'],
 ] as const) {
   test.serial(
     `a rolling upgrade from ${release.name} loses and repeats no write when the old nodes are ${shutdown}`,

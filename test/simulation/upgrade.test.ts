@@ -4,7 +4,7 @@ import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../cluster/storage/dis
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import { LARGE } from '../../cluster/versioning/kinds.js';
 import { decodeHeader } from '../../cluster/versioning/large-collection.js';
-import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
+import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN, VERSION_RECORDS } from '../../cluster/wire/versions.js';
 import type { Machine } from './machine.js';
 import { add, type PendingRequest, Scenario } from './scenario.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
@@ -144,6 +144,26 @@ test.serial('nodes finalize protocol 13 while one of them speaks no later versio
   t.deepEqual(haveSecondClock(scenario, await growHash(scenario, upgraded[0])), [true, true, true]);
   await restart(scenario, old, VERSION_MAX);
   t.deepEqual(scenario.machines.map(formatOf), Array(NODES).fill(DISK_FORMAT));
+});
+
+test.serial('a cluster of protocol 15 can go back until its last node speaks 16', async (t) => {
+  const scenario = await Scenario.begin(undefined, NODES, { protocolVersionMax: VERSION_RECORDS });
+  const [first, second, last] = scenario.machines;
+  const key = scenario.keyLedBy(first);
+  let length = 0;
+  for (const [restarted, version, finalized] of [
+    [first, VERSION_MAX, VERSION_RECORDS],
+    [second, VERSION_MAX, VERSION_RECORDS],
+    [first, VERSION_RECORDS, VERSION_RECORDS],
+    [last, VERSION_MAX, VERSION_RECORDS],
+    [first, VERSION_MAX, VERSION_MAX],
+  ] as const) {
+    await restart(scenario, restarted, version);
+    for (const machine of scenario.machines) {
+      t.is(machine.disk?.synced.get(SPOKEN_ROW)?.readUInt16LE(0), finalized);
+      t.is(await scenario.run(machine, 'RPUSH', key, 'x'), `:${++length}`);
+    }
+  }
 });
 
 test.serial('a directory from before the upgrade gets the latest format even while a node is down', async (t) => {

@@ -3,7 +3,13 @@ import { StoreError } from '../../../../cluster/ports/store.js';
 import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
 import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { Upgrade } from '../../../../cluster/upgrade/upgrade.js';
-import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN } from '../../../../cluster/wire/versions.js';
+import {
+  VERSION_BATCHES,
+  VERSION_MAX,
+  VERSION_MIN,
+  VERSION_RECORDS,
+  VERSION_SITES,
+} from '../../../../cluster/wire/versions.js';
 import { ManualWorld } from '../storage/disk/manual-world.js';
 import { write } from '../storage/disk/store-contract.js';
 
@@ -34,7 +40,7 @@ for (const [rows, reason] of [
 test('a new data directory starts with the latest format', async (t) => {
   const world = new ManualWorld();
   const store = new MemoryStore(world.timers);
-  await world.timers.until(Upgrade.open(store, world.log, VERSION_MAX - 1));
+  await world.timers.until(Upgrade.open(store, world.log, VERSION_SITES));
   t.is(formatIn(store), DISK_FORMAT);
 });
 
@@ -109,5 +115,27 @@ for (const [name, rows, format] of [
     t.deepEqual(await stateAfterStart(VERSION_MAX), [true, false, format]);
     store.failWrites = undefined;
     t.deepEqual(await stateAfterStart(VERSION_MAX), [true, true, DISK_FORMAT]);
+  });
+}
+
+for (const [release, rows] of [
+  ['1.0.0', [row('format', 10), row('spoken', VERSION_SITES)]],
+  ['1.1.0', [row('format', 11), row('spoken', VERSION_RECORDS)]],
+] as const) {
+  test(`a directory of ${release} uses all of protocol 15 while held at it, and ordering only from 16`, async (t) => {
+    const world = new ManualWorld();
+    const store = new MemoryStore(world.timers);
+    await world.timers.until(write(store, rows));
+    const start = async (versionMax: number) => {
+      const upgrade = await world.timers.until(Upgrade.open(store, world.log, versionMax));
+      let calls = 0;
+      upgrade.watch(NO_PEERS, () => calls++);
+      await world.timers.advance(1_000);
+      t.deepEqual([calls, upgrade.hasCommitRecords, upgrade.hasLatestFormat, formatIn(store)], [1, true, true, 11]);
+      return upgrade;
+    };
+    t.like(await start(VERSION_RECORDS), { hasOrdering: false, versionMin: VERSION_RECORDS });
+    t.like(await start(VERSION_MAX), { hasOrdering: true, versionMin: VERSION_MAX });
+    t.like(await start(VERSION_RECORDS), { hasOrdering: true, versionMin: VERSION_MAX });
   });
 }
