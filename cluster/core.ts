@@ -84,14 +84,23 @@ export class Core<S extends StrictKeys = StrictKeys> {
     const openRequests = new OpenRequests(quorum, batches, receipts, peers);
     this.#batchReplica = new BatchReplica(quorum, receipts, {
       reaches: (id) => grants.reaches(id),
-      unlock: (sender, id, rows, stored) => grants.unlockCommitted(sender, id, rows, stored),
+      unlock: (sender, record, stored) => grants.recordStored(sender, record, stored),
     });
     const grants: Grants = new Grants(locking, peers, batches, this.#batchReplica);
     const remote = new LockClient(quorum, grants, self);
     const hosts = new JobHosts(quorum, (to, jobs) => forwardPrograms(this.routing, to, jobs));
     this.#deps = { ...locking, hosts, batches, receipts, oneRows, remote, databases, valueBytesMax, isCache };
     const executor = new Executor(this.#deps);
-    const routing = { quorum, executor, table, forwarding, deferredReplies, receipts, openRequests };
+    const routing = {
+      quorum,
+      features: options.features,
+      executor,
+      table,
+      forwarding,
+      deferredReplies,
+      receipts,
+      openRequests,
+    };
     this.#grants = grants;
     this.strict = strict;
     this.large = large;

@@ -3,6 +3,7 @@ export function newPathCounts() {
   return {
     'plain put': 0,
     'plain put, one replica': 0,
+    'plain put, as a job': 0,
     'batch, one replica': 0,
     'batch, W = 1': 0,
     record: 0,

@@ -82,6 +82,7 @@ export class QuorumServices {
           keyspaces.rows().every(({ n }) => routes.own(n).every((partition) => routes.placement(partition, n).n > 1)),
         hintCountFor: (id) => this.hints.hintCountFor(id),
         allowsShares: () => upgrade.hasCommitRecords && keyspaces.rows().every(({ n, r, w }) => r + w > n),
+        hasOrdering: () => upgrade.hasOrdering,
         hasClientTraffic: () => this.throttle.load().isBusy,
         hasHeavyKeys: (prefix) => hasHeavyKeys(replica, prefix),
       },

@@ -17,6 +17,7 @@ import {
 import { type BatchRefusal, confirmAtReplica } from '../quorum/batches/batch-write.js';
 import { encodeReceipts, type TrackedRequest } from '../quorum/batches/receipts.js';
 import { unreachableQuorum } from '../quorum/key-placement.js';
+import { holdersWanted } from '../quorum/linearizable.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { DISK_FULL } from '../storage/replica/replica.js';
@@ -86,9 +87,15 @@ export class CommitChecks {
     const [{ keyspace, placement }] = sets;
     if (sets.length > 1 || !canCheck(deps.quorum, keyspace, placement)) return NOT_ACCEPTED;
     const route = routeOf(deps.quorum, sets, () => true);
+    // One confirmation shows that two replicas have what the jobs have read.
+    const routes =
+      holdersWanted(keyspace, placement) > 2 ? route.peers.map((peer) => ({ ...route, peers: [peer] })) : [route];
     const { batchBytesMax } = deps.quorum.thresholds;
     for (const part of chunksByBytes(reads, readBytes, batchBytesMax)) {
-      const refusal = await confirmAtReplica(deps.batches, route, { reads: part, isChecked: true });
+      const confirmations = routes.map((each) =>
+        confirmAtReplica(deps.batches, each, { reads: part, isChecked: true }),
+      );
+      const refusal = (await Promise.all(confirmations)).find(Boolean);
       if (refusal !== undefined) return this.failureOf(refusal);
     }
     return undefined;

@@ -28,7 +28,7 @@ import { awaitsEarlyWrites } from './early-writes.js';
 import type { Job } from './job.js';
 import { LEADER_GONE } from './locked-key.js';
 import type { Slot } from './slot.js';
-import { type WritePath, writePathOf } from './write-path.js';
+import { keepsLocks, type WritePath, writePathOf } from './write-path.js';
 
 const TOO_SLOW: Failure = { code: 'Overloaded', reason: 'the transaction took too long' };
 const UNDECIDED: Failure = { code: 'OutcomeUnknown', reason: 'the replicas became unreachable during the commit' };
@@ -45,6 +45,9 @@ export class Commit implements BatchListener {
   /** Whether remote leaders hold locks that the record itself does not release. */
   #owesUnlocks = false;
   #hasAwaitedWrites = false;
+  /** See `keepsLocks`. `#isUnlockDue`: the local replica has its rows. */
+  #keepsLocks = false;
+  #isUnlockDue = false;
 
   /**
    * `ended` is called once; unless the failure says otherwise, nothing was written. `unlocked` is called if the next
@@ -78,7 +81,7 @@ export class Commit implements BatchListener {
 
   refused(refusal: BatchRefusal, mayBeApplied: boolean): void {
     const { deps, slots, unverified } = this.batch;
-    this.#owesUnlocks = false;
+    this.#owesUnlocks = this.#keepsLocks = false;
     this.#mayBeApplied = mayBeApplied;
     if (mayBeApplied) unverified.length = 0;
     // A witness that restarts keeps its rows, but no longer completes the record. With R = 1, no job would read them.
@@ -100,18 +103,19 @@ export class Commit implements BatchListener {
     const { rows, steps } = this.#rows;
     const isLarge = steps.length > 0;
     this.#apply(progress === 'local' && isLarge ? 'stored' : 'unsure');
-    if (progress === 'local') batch.unlock();
+    if (progress === 'local') this.#unlock();
     else if (isLarge) void batch.locks.abandon();
     else {
       const own = rows.filter(({ leader }) => leader.peer === undefined);
       batch.locks.unlockAfter(own, this.#mayBeApplied ? 'elsewhere' : progress);
     }
-    if (progress === 'local') this.unlocked();
   }
 
   readonly done: Done = (failure) => {
     assert(this.#state === 'applied', 'a commit ends while it holds collections');
     this.#state = 'ended';
+    if (this.#keepsLocks) this.batch.remote?.announceQuorum(this.batch.remoteLeaders ?? []);
+    if (this.#isUnlockDue) this.#unlock();
     const isUndecided = this.#mayBeApplied && failure !== undefined;
     // End this leadership epoch. Each witness then completes or permanently rejects the record before any node leads
     // its keys again.
@@ -238,7 +242,9 @@ export class Commit implements BatchListener {
     else paths.record++;
     const record = this.#beginRecord();
     this.batch.locks.workingSinceUs = undefined;
-    new BatchWrite(deps.batches, record, route, content, this).start();
+    this.#keepsLocks = keepsLocks(this.batch, this.#rows, route);
+    const sent = this.#keepsLocks ? { ...content, keepsLocks: true } : content;
+    new BatchWrite(deps.batches, record, route, sent, this).start();
   }
 
   #sendLargeRecord(route: BatchRoute, { receipts, storage }: BatchContent): void {
@@ -326,6 +332,12 @@ export class Commit implements BatchListener {
 
   #stored(): void {
     this.#apply(this.#rows.mute(false) ? 'quiet' : 'unsure');
+    this.#unlock();
+  }
+
+  #unlock(): void {
+    this.#isUnlockDue = this.#keepsLocks && this.#state !== 'ended';
+    if (this.#isUnlockDue) return;
     this.batch.unlock();
     this.unlocked();
   }

@@ -39,6 +39,8 @@ export interface RemoteLocks {
     hasRows: (leader: Target) => boolean,
     relay: (peer: Peer) => Promise<boolean>,
   ): void;
+  /** Lets the leaders release the locks that a record has kept. */
+  announceQuorum(leaders: readonly Peer[]): void;
   /** The outcome of the commit is unknown. The leaders must determine it before they release their locks. */
   disown(leaders: readonly Target[]): void;
   /**

@@ -24,6 +24,7 @@ import { placementOf } from '../quorum/key-placement.js';
 import { beforeWriting, isDiskFull } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { tryFastIncrement } from '../updates/increment.js';
+import { isBlind } from '../updates/set.js';
 import type { Update } from '../updates/update.js';
 import { applyRetry, applyUpdate } from '../updates/update.js';
 import type { UpdateOutcome } from '../updates/update-kind.js';
@@ -490,6 +491,7 @@ export class Tx implements Keys {
     if (!this.#isSingleKey || typeof use !== 'object') return false;
     if (failure.code !== 'ReadQuorumNotMet') return isDiskFull(failure) && 'kind' in use && use.kind === 'delete';
     if ('merges' in use) return use.merges;
+    if (use.kind === 'set') return isBlind(use);
     // The key may have been deleted on other replicas, so only a caught-up primary may increment it.
     const { quorum } = this.#batch.deps;
     const { isPrimary, ownPosition, targets } = placementOf(quorum, address);

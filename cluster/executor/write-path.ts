@@ -32,6 +32,17 @@ export function writePathOf(batch: Batch, rows: CommitRows, checks: CommitChecks
   return { kind: isOneMessage && !isLogged ? 'record' : 'large record', route, content };
 }
 
+/**
+ * Whether a record's keys stay locked until W replicas have every row. A client that pops a transaction's element, or
+ * takes the lock that it deleted, must find its other writes. With one leader and one replica set, the later job's
+ * messages follow the record on the same links.
+ */
+export function keepsLocks({ deps, remote }: Batch, { rows }: CommitRows, { sets }: BatchRoute): boolean {
+  if (!deps.batches.features.hasOrdering || (remote === undefined && sets.length === 1)) return false;
+  const { name } = rows[0].address.owner;
+  return rows.some(({ address }) => address.owner.name !== name);
+}
+
 /** With W = 1 a leader need not wait for another node, if every replica stores each job's rows in one step. */
 function needsNoWitness({ deps, remote, unverified }: Batch, all: CommitRows, route: BatchRoute): boolean {
   if (remote !== undefined || unverified.length > 0 || !all.areFew || !isQuorumAlone(route)) return false;

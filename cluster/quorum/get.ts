@@ -1,10 +1,13 @@
 /**
  * HOT PATH. One get (Dynamo §4.5). Reads the local replica and R - 1 others, returns the merge of their objects, and repairs replicas that
- * differ after the reply. Requests carry the fingerprint of the local version, and a replica that has the same version sends no value.
+ * differ. The reply waits for that if a later read could otherwise miss its result (`linearizable.ts`).
+ * Requests carry the fingerprint of the local version, and a replica that has the same version sends no value.
  * One more replica is read for each that fails or is late. Fallbacks replace unreachable primaries (Dynamo §4.6, sloppy quorum).
  */
 
 import type { Failure } from '../failure.js';
+import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
+import type { Placement } from '../placement/placement.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER, type Durability, LOG, type LoadWaiter } from '../storage/replica/replica.js';
 import type { ObjectBytes } from '../versioning/codec.js';
@@ -22,8 +25,10 @@ import { rejectsCounter } from './counter-overflow.js';
 import type { ReadDependencies } from './dependencies.js';
 import { localReplicaCounts, mayBeReaped, primaryCoveredLocally } from './fallbacks.js';
 import type { Hedgeable } from './hedge.js';
+import { holdersWanted, readersWanted } from './linearizable.js';
 import { nextPrimary, primaryToProbe } from './replica-choice.js';
 import { QUORUM_FAILED, QUORUM_MET, Tally } from './tally.js';
+import { WriteBack } from './write-back.js';
 
 /**
  * Receives the result of a get. `object` is undefined if no replica holds the key. Its buffer may have trailing bytes.
@@ -34,9 +39,16 @@ export type ReadDone<T> = (state: T, failure: Failure | undefined, object: Objec
  * Fast path for a get that needs only the local replica. Returns null if the key is missing, and undefined if a
  * `GetOperation` is needed. It never waits, so the latency is recorded as 0.
  */
-export function readLocally(node: ReadDependencies, address: Address): ObjectBytes | null | undefined {
-  const { counters, getLatency, replica } = node;
-  if (!replica.serves(address.partition)) return undefined;
+export function readLocally(
+  node: ReadDependencies,
+  address: Address,
+  keyspace: KeyspaceRow,
+  placement: Placement,
+): ObjectBytes | null | undefined {
+  const { counters, getLatency, leaders, replica } = node;
+  if (!placement.isPrimary || readersWanted(keyspace, placement) > 1 || holdersWanted(keyspace, placement) > 1)
+    return undefined;
+  if (!leaders.areAllCaughtUp || !replica.serves(address.partition)) return undefined;
   const object = replica.peek(address);
   if (object === undefined) return undefined;
   counters.coordinated_gets++;
@@ -48,6 +60,8 @@ export function readLocally(node: ReadDependencies, address: Address): ObjectByt
 export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   readonly #startedUs: number;
   readonly #r: number;
+  readonly #readersWanted: number;
+  readonly #holdersWanted: number;
   readonly #tally: Tally;
   #merged: ObjectBytes | null = null;
   #fingerprint = 0;
@@ -65,10 +79,12 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
    * lazily.
    */
   #different: (ObjectBytes | null | undefined)[] | undefined;
+  #writtenBack: { readonly peers: readonly Peer[]; readonly result: ObjectBytes } | undefined;
   #localFailure: Failure | undefined;
   /** The version that this get last read from, or merged into, the local replica. */
   #localVersion: ObjectBytes | null = null;
   #sending = false;
+  #hasLateReplica = false;
   #finished = false;
 
   constructor(
@@ -80,6 +96,8 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     private readonly placement = node.routes.placement(address.partition, keyspace.n),
   ) {
     this.#r = Math.min(keyspace.r, placement.n);
+    this.#readersWanted = readersWanted(keyspace, placement);
+    this.#holdersWanted = holdersWanted(keyspace, placement);
     this.#tally = new Tally(keyspace.sloppy);
     this.#nextFallback = placement.n;
     this.#startedUs = node.world.clock.monotonicUs();
@@ -107,9 +125,10 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
 
   late(peer: Peer): void {
     if (this.#finished || (this.#endedMask & bitOf(this.#positionOf(peer))) !== 0) return;
+    this.#hasLateReplica = true;
     // Fallbacks only replace primaries, so read at most N nodes in total.
-    if (this.#tally.attainable >= this.placement.n) return;
-    if (this.#queryNext(this.node.world.clock.monotonicUs())) this.node.counters.hedged_reads++;
+    if (this.#tally.attainable < this.placement.n && this.#queryNext(this.node.world.clock.monotonicUs()))
+      this.node.counters.hedged_reads++;
     this.#advance();
   }
 
@@ -143,7 +162,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     }
     this.#merged = local;
     this.#localVersion = local;
-    if (this.#tally.successes < this.#r) {
+    if (this.#tally.successes < this.#responsesWanted) {
       this.#fingerprint = local === null ? 0 : this.node.replica.fingerprint(this.address, local);
       this.#queryUntilQuorum(nowUs);
       this.#probeSlowReplica(nowUs);
@@ -166,20 +185,26 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     const primaries = targets.filter((_target, position) => {
       if (position >= n) return false;
       if (position === ownPosition) return this.#isLocalReadable();
-      return (this.#sameMask & bitOf(position)) !== 0 || this.#different?.[position] !== undefined;
+      return this.#hasResponded(position);
     });
     return leaders.readersNeeded(primaries, Math.min(w, n));
   }
 
   #queryUntilQuorum(nowUs: number): void {
     let sent = true;
-    while (sent && this.#tally.attainable < this.#r) sent = this.#queryNext(nowUs);
+    while (sent && this.#tally.attainable < this.#responsesWanted)
+      sent = this.#queryNext(nowUs, this.#tally.attainable < this.#r);
+  }
+
+  /** To learn that a replica has the result is cheaper than to send it, unless the replica is late. */
+  get #responsesWanted(): number {
+    return this.#hasLateReplica ? this.#readersWanted : Math.max(this.#readersWanted, this.#holdersWanted);
   }
 
   /** Reads one more reachable replica, the one expected to respond first. Returns whether there was one. */
-  #queryNext(nowUs: number): boolean {
+  #queryNext(nowUs: number, mayBeFallback = true): boolean {
     let position = nextPrimary(this.placement, this.#queriedMask, nowUs);
-    if (position < 0) position = this.#takeNextFallback();
+    if (position < 0 && mayBeFallback) position = this.#takeNextFallback();
     const peer = this.placement.targets[position]?.peer;
     if (peer === undefined) return false;
     this.#query(position, peer);
@@ -247,7 +272,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     if (verdict === QUORUM_FAILED) {
       this.#finish(this.#localFailure ?? { code: 'ReadQuorumNotMet', answered: tally.successes, needed: this.#r });
     }
-    if (verdict !== QUORUM_MET) return;
+    if (verdict !== QUORUM_MET || (tally.successes < this.#responsesWanted && tally.outstanding > 0)) return;
     const needed = this.#readersNeeded();
     if (tally.verdict(needed) === QUORUM_MET) this.#finish(undefined);
     else if (tally.outstanding === 0 && !this.#queryNext(this.node.world.clock.monotonicUs())) {
@@ -257,7 +282,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
 
   #finish(failure: Failure | undefined): void {
     this.#finished = true;
-    const { counters, getLatency, world } = this.node;
+    const { counters } = this.node;
     if (failure?.code === 'ReadQuorumNotMet') counters.read_quorum_failures++;
     if (failure === undefined) {
       this.#merged = this.#unflushed(this.#merged);
@@ -265,8 +290,44 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
       // Repair the local replica before replying, because the client's next SET must supersede what it read.
       this.#repairLocally();
     }
+    const result = failure === undefined ? (this.#merged ?? undefined) : undefined;
+    const isAgreed = this.#different === undefined && this.#tally.successes >= this.#holdersWanted;
+    if (result === undefined || isAgreed) this.#reply(failure, result);
+    else this.#writeBack(result);
+  }
+
+  #reply(failure: Failure | undefined, result: ObjectBytes | undefined): void {
+    const { getLatency, world } = this.node;
     getLatency.record(world.clock.monotonicUs() - this.#startedUs);
-    this.done(this.state, failure, failure === undefined ? (this.#merged ?? undefined) : undefined);
+    this.done(this.state, failure, result);
+  }
+
+  /** Replies once enough replicas have the result. It goes to those that lack it and, if they are too few, to the others. */
+  #writeBack(result: ObjectBytes): void {
+    const { isOwn, targets, written } = this.placement;
+    const lacking: Peer[] = [];
+    const unknown: Peer[] = [];
+    let missing = this.#holdersWanted - Number(isOwn);
+    for (const [position, { peer }] of targets.slice(0, written).entries()) {
+      if (peer?.reachable() !== true) continue;
+      if (!this.#hasResponded(position)) unknown.push(peer);
+      else if (this.#lacks(position, result, this.#different?.[position])) lacking.push(peer);
+      else missing--;
+    }
+    // Without enough reachable replicas, no wait could make the read linearizable.
+    if (missing <= 0 || missing > lacking.length + unknown.length) {
+      this.#reply(undefined, result);
+      return;
+    }
+    const peers = missing > lacking.length ? [...lacking, ...unknown] : lacking;
+    this.#writtenBack = { peers, result };
+    this.node.counters.read_repairs += lacking.length;
+    const writeBack = new WriteBack(peers.length, missing, () => this.#reply(undefined, result));
+    for (const peer of peers) peer.put(writeBack, this.address, this.#repairDurability(), result, objectLength(result));
+  }
+
+  #hasResponded(position: number): boolean {
+    return (this.#sameMask & bitOf(position)) !== 0 || this.#different?.[position] !== undefined;
   }
 
   /** Merges the result into the local replica, if that lacks any of it. */
@@ -297,9 +358,11 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     const length = objectLength(merged);
     const { n, targets } = this.placement;
     for (let position = 0; position < n; position++) {
-      if (!this.#lacks(position, merged, different[position])) continue;
+      const peer = targets[position]?.peer;
+      if (peer === undefined || !this.#lacks(position, merged, different[position])) continue;
+      if (this.#writtenBack?.result === merged && this.#writtenBack.peers.includes(peer)) continue;
       counters.read_repairs++;
-      targets[position]?.peer?.put(IGNORE_RESULT, this.address, durability, merged, length);
+      peer.put(IGNORE_RESULT, this.address, durability, merged, length);
     }
   }
 

@@ -14,6 +14,7 @@ import type { Peer, QueryHandler } from '../wire/peer.js';
 import type { ReadDependencies } from './dependencies.js';
 import { GetOperation, type ReadDone } from './get.js';
 import type { Hedgeable } from './hedge.js';
+import { holdersWanted, readersWanted } from './linearizable.js';
 import { anyPrimary } from './replica-choice.js';
 import { encodeSameVersions, type HeldVersion, isSame } from './same-versions.js';
 
@@ -44,8 +45,8 @@ export class MultiGet<T> {
    */
   tryAdd(address: Address, keyspace: KeyspaceRow, placement: Placement, state: T): boolean {
     const { leaders, replica } = this.node;
-    if (!placement.isPrimary || !leaders.areAllCaughtUp || Math.min(keyspace.r, placement.n) !== 2) return false;
-    if (!replica.serves(address.partition)) return false;
+    if (!placement.isPrimary || !leaders.areAllCaughtUp || readersWanted(keyspace, placement) !== 2) return false;
+    if (holdersWanted(keyspace, placement) > 2 || !replica.serves(address.partition)) return false;
     const object = replica.peek(address);
     if (object === undefined) return false;
     const check = this.#checkFor(placement);

@@ -11,6 +11,7 @@ import type { Granted, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import type { Peers } from '../membership/peers.js';
 import type { Timer } from '../ports/timers.js';
+import type { BatchMessage } from '../quorum/batches/batch-message.js';
 import type { BatchReplica } from '../quorum/batches/batch-replica.js';
 import type { BatchSender } from '../quorum/batches/batch-sender.js';
 import type { FinalRow } from '../quorum/write-all.js';
@@ -37,6 +38,9 @@ interface Grant {
   /** Strict keys have their own commit protocol, which needs no fence. */
   isStrict: boolean;
   isFencing: boolean;
+  /** Whether this node has its share of the batch's record, and whether W replicas have every row. */
+  isStored: boolean;
+  hasQuorum: boolean;
   /** Consecutive checks that found the origin node down. */
   failedChecks: number;
 }
@@ -110,6 +114,8 @@ export class Grants {
       headers: new Map(),
       isStrict: false,
       isFencing: false,
+      isStored: false,
+      hasQuorum: false,
       failedChecks: 0,
     };
     if (owner !== this.self) locks.onRevoke = () => void this.#takeBack(grant);
@@ -137,7 +143,7 @@ export class Grants {
    * HOT PATH. Unlocks the keys of a batch whose record this node has accepted, and of whose rows it has merged
    * `stored`. Returns false if it must keep the locks, because it is no primary of some of their rows.
    */
-  unlockCommitted(owner: NodeId, id: number, rows: readonly FinalRow[], stored: readonly FinalRow[]): boolean {
+  recordStored(owner: NodeId, { id, rows, keepsLocks }: BatchMessage, stored: readonly FinalRow[]): boolean {
     const grant = this.#grants.size === 0 ? undefined : this.#held(owner, id);
     if (grant === undefined) return true;
     if (stored.length < rows.length) {
@@ -147,8 +153,16 @@ export class Grants {
       if (countLocked(stored) < countLocked(rows)) return false;
     }
     for (const row of stored) if (this.#isNewCollection(grant, row)) this.deps.large.sync.invalidate(row.address);
-    this.unlock(owner, id);
+    grant.isStored = true;
+    if (keepsLocks !== true || grant.hasQuorum) this.unlock(owner, id);
     return true;
+  }
+
+  /** The sender of a record with `keepsLocks` has stopped waiting for its replicas. This node may be one of the slower. */
+  recordWritten(owner: NodeId, id: number): void {
+    const grant = this.#held(owner, id);
+    if (grant?.isStored === true) this.unlock(owner, id);
+    else if (grant !== undefined) grant.hasQuorum = true;
   }
 
   /** Only valid if the batch did not write the keys locked here, or this node has all of its rows. */

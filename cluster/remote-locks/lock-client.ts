@@ -6,6 +6,7 @@
  *   take ────> one leader at a time   waits for the locks
  *   more ────> a leader               locks undeclared keys
  *   release ─> a leader               unlocks, unless the commit record has done so
+ *   written ─> every leader           a record that keeps its locks has its quorum
  *   disown ──> every leader           the outcome of the commit is unknown
  * ```
  */
@@ -167,6 +168,10 @@ class BatchLocks implements RemoteLocks {
     };
     for (const leader of leaders) this.client.unlock(leader.peer, this.id, hasRows(leader), renewing);
     this.client.unlock(undefined, this.id, false);
+  }
+
+  announceQuorum(leaders: readonly Peer[]): void {
+    for (const peer of leaders) void this.client.deliver(peer, { kind: 'written', id: this.id });
   }
 
   disown(leaders: readonly Target[]): void {

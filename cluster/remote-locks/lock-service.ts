@@ -112,6 +112,10 @@ export function lockQueryHandler({
         }
         reply(DONE);
         break;
+      case 'written':
+        grants.recordWritten(from, query.id);
+        reply(DONE);
+        break;
       case 'disown':
         grants.disowned(from, query.id);
         reply(DONE);

@@ -1,19 +1,14 @@
-/**
- * HOT PATH. Preserves the order of one client's requests per key. A write also waits for in-flight gets of its key,
- * because it could otherwise overtake a forwarded or hedged read.
- */
+/** HOT PATH. Preserves the order of one client's requests per key. */
 
 import type { QueuePosition } from '../executor/executor.js';
 import { KeyOrder } from '../executor/key-order.js';
+import type { LockTable } from '../executor/lock-table.js';
 import type { WantedKey } from '../executor/locked-key.js';
 import type { Address } from '../ring/address.js';
 
-/** An in-flight get that queries other nodes; an entry in its client's linked list. */
-export class PendingRead {
-  before: PendingRead | undefined;
-  after: PendingRead | undefined;
-
-  constructor(readonly held: string) {}
+/** A waiting request with which later ones of its kind can be combined. */
+interface Queued {
+  readonly address: Address;
 }
 
 /** A pseudo-key that serializes transactions that may use undeclared keys. */
@@ -26,38 +21,45 @@ interface KeyTransactions {
   count: number;
 }
 
-/**
- * Keys are identified by `orderingKey`. `Last` is the type of a queued operation with which later ones can be combined.
- */
-export class ClientOrder<Last> extends KeyOrder {
-  readonly lastQueued = new Map<string, Last>();
-  #lastRead: PendingRead | undefined;
-  /** Keys on which a write is waiting for in-flight gets. */
-  readonly #awaitsReads = new Set<string>();
+/** Keys are identified by `orderingKey`. */
+export class ClientOrder extends KeyOrder {
+  readonly #lastQueued = new Map<string, Queued>();
   readonly #transactions = new Map<string, KeyTransactions>();
 
-  get isIdle(): boolean {
-    return this.isEmpty && this.#lastRead === undefined;
-  }
-
-  /** Whether a write of the key can start immediately. */
-  isWritable(held: string): boolean {
-    return this.isFree(held) && !this.#isRead(held);
+  /** Whether a new request on the key can start immediately. */
+  isUnused(address: Address): boolean {
+    return this.isEmpty || this.isFree(orderingKey(address));
   }
 
   override waits(held: string, retry: () => void): boolean {
     if (!super.waits(held, retry)) return false;
-    this.lastQueued.delete(held);
+    this.#lastQueued.delete(held);
     return true;
   }
 
-  /** Like `waits`, but also waits for in-flight gets of the key. */
-  waitsToWrite(held: string, retry: () => void): boolean {
-    if (this.waits(held, retry)) return true;
-    if (!this.#isRead(held)) return false;
-    this.holdWith(held, retry);
-    this.#awaitsReads.add(held);
-    return true;
+  /** Like `waits`. Until the request starts, or another queues behind it, `lastQueuedOn` returns it. */
+  queues(request: Queued, retry: () => void): boolean {
+    const held = orderingKey(request.address);
+    const waits = super.waits(held, retry);
+    if (waits) this.#lastQueued.set(held, request);
+    else if (this.lastQueuedOn(request.address) === request) this.#lastQueued.delete(held);
+    return waits;
+  }
+
+  lastQueuedOn(address: Address): Queued | undefined {
+    const last = this.#lastQueued.size === 0 ? undefined : this.#lastQueued.get(orderingKey(address));
+    return last?.address.db === address.db ? last : undefined;
+  }
+
+  /** Whether a batch has locked the key at this node. The client's later requests on the key wait too. */
+  waitsForLock(table: LockTable, address: Address, retry: () => void): boolean {
+    const held = orderingKey(address);
+    const isLocked = table.waits(address, () => {
+      this.holdWith(held, retry);
+      this.release(held);
+    });
+    if (isLocked) this.hold(held);
+    return isLocked;
   }
 
   /** Puts `next` at the front of the key's queue. Only for continuing an operation that has already started. */
@@ -78,37 +80,12 @@ export class ClientOrder<Last> extends KeyOrder {
       let missing = each.size;
       if (missing === 0) resolve();
       const enter = (held: string): void => {
-        if (this.waitsToWrite(held, () => enter(held))) return;
+        if (this.waits(held, () => enter(held))) return;
         this.hold(held);
         if (--missing === 0) resolve();
       };
       for (const held of each) enter(held);
     });
-  }
-
-  beginRead(read: PendingRead): void {
-    const last = this.#lastRead;
-    if (last !== undefined) last.after = read;
-    read.before = last;
-    this.#lastRead = read;
-  }
-
-  endRead(read: PendingRead): void {
-    const { before, after, held } = read;
-    if (before !== undefined) before.after = after;
-    if (after === undefined) this.#lastRead = before;
-    else after.before = before;
-    if (this.#awaitsReads.size === 0 || !this.#awaitsReads.has(held) || this.#isRead(held)) return;
-    this.#awaitsReads.delete(held);
-    this.release(held);
-  }
-
-  /**
-   * Whether a get of the key is in flight. A linear search is fine, because a connection has few requests in flight.
-   */
-  #isRead(held: string): boolean {
-    for (let read = this.#lastRead; read !== undefined; read = read.before) if (read.held === held) return true;
-    return false;
   }
 
   /**
@@ -119,7 +96,7 @@ export class ClientOrder<Last> extends KeyOrder {
   positionAfter(all: readonly string[]): QueuePosition | 'anywhere' | undefined {
     let last: QueuePosition | undefined;
     for (const held of all) {
-      if (this.isWritable(held)) continue;
+      if (this.isFree(held)) continue;
       const position = this.#transactions.get(held)?.position;
       if (position === undefined || this.isAwaited(held)) return undefined;
       if (last !== undefined && position.chain !== last.chain) return undefined;

@@ -8,31 +8,32 @@ import type { CommandDone, LargeRead, ModifyDone } from '../executor/keys.js';
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import type { Update } from '../updates/update.js';
-import { ClientOrder, orderingKey } from './client-order.js';
+import { type ClientOrder, orderingKey } from './client-order.js';
 import type { ClientCommand } from './commands-request.js';
 import { type IncrementDone, IncrementSum } from './increment-sum.js';
 import { UpdateRequest } from './leader-request.js';
 import type { RequestBatcher } from './request-batcher.js';
 
 export class ClientUpdates {
-  /** Also orders the client's gets and puts. */
-  readonly order = new ClientOrder<IncrementSum | CommandBatch>();
-
-  constructor(private readonly batcher: RequestBatcher) {}
+  constructor(
+    private readonly batcher: RequestBatcher,
+    private readonly order: ClientOrder,
+  ) {}
 
   /** See `Keys.modify`. */
   modify<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void {
-    if (this.order.isWritable(orderingKey(address)) || !this.#deferIfBusy(address, change, state, done))
+    if (this.order.isUnused(address) || !this.#deferIfBusy(address, change, state, done))
       this.#sendUpdate(address, change, state, done);
   }
 
   #deferIfBusy<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): boolean {
     if (change.kind !== 'increment')
-      return this.order.waitsToWrite(orderingKey(address), () => this.modify(address, change, state, done));
+      return this.order.waits(orderingKey(address), () => this.modify(address, change, state, done));
     const answer: IncrementDone = (failure, applied, value, object) => done(state, failure, applied, value, object);
-    const last = this.order.lastQueued.get(orderingKey(address));
-    if (last instanceof IncrementSum && last.address.db === address.db && last.tryAdd(change, answer)) return true;
-    return this.#enqueueIfBusy(new IncrementSum(address, change, answer));
+    const last = this.order.lastQueuedOn(address);
+    if (last instanceof IncrementSum && last.tryAdd(change, answer)) return true;
+    this.#run(new IncrementSum(address, change, answer));
+    return true;
   }
 
   #sendUpdate<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void {
@@ -41,14 +42,6 @@ export class ClientUpdates {
       done(state, failure, applied, previous, object);
       this.order.release(orderingKey(address));
     }).start();
-  }
-
-  /** Queues the request and returns true if its key is busy. Later requests may then be combined with it. */
-  #enqueueIfBusy(queued: IncrementSum | CommandBatch): boolean {
-    const held = orderingKey(queued.address);
-    const waits = this.order.waitsToWrite(held, () => this.#run(queued));
-    if (waits) this.order.lastQueued.set(held, queued);
-    return waits;
   }
 
   #sendSum(sum: IncrementSum): void {
@@ -65,20 +58,19 @@ export class ClientUpdates {
   command(address: Address, request: CommandRequest, done: CommandDone, read: LargeRead | undefined): void {
     const { order } = this;
     const isNext = read?.isContinuation === true;
-    const isFree = !isNext && order.isWritable(orderingKey(address));
-    const last = isNext || isFree ? undefined : order.lastQueued.get(orderingKey(address));
-    if (last instanceof CommandBatch && last.address.db === address.db && last.tryAdd(request, done, read)) return;
+    const isFree = !isNext && order.isUnused(address);
+    const last = isNext || isFree ? undefined : order.lastQueuedOn(address);
+    if (last instanceof CommandBatch && last.tryAdd(request, done, read)) return;
     const batch = new CommandBatch(address, order, this.batcher.node.quorum.thresholds.commandsPerRequestMax);
     batch.tryAdd(request, done, read);
     if (isNext) order.runNext(orderingKey(address), () => this.#run(batch));
-    else if (isFree || !this.#enqueueIfBusy(batch)) this.#send(batch);
+    else if (isFree) this.#send(batch);
+    else this.#run(batch);
   }
 
-  /** Runs the queued increments or commands. */
+  /** Sends increments or commands once their key is free. Until then, later ones may be combined with them. */
   #run(queued: IncrementSum | CommandBatch): void {
-    const held = orderingKey(queued.address);
-    if (this.order.lastQueued.get(held) === queued) this.order.lastQueued.delete(held);
-    if (this.order.waitsToWrite(held, () => this.#run(queued))) return;
+    if (this.order.queues(queued, () => this.#run(queued))) return;
     if (queued instanceof CommandBatch) this.#send(queued);
     else this.#sendSum(queued);
   }
@@ -98,7 +90,7 @@ class CommandBatch {
 
   constructor(
     readonly address: Address,
-    readonly order: Pick<ClientOrder<unknown>, 'release'>,
+    readonly order: Pick<ClientOrder, 'release'>,
     private readonly commandsMax: number,
   ) {}
 

@@ -1,5 +1,6 @@
 import type { Executor } from '../executor/executor.js';
 import type { LockTable } from '../executor/lock-table.js';
+import type { CommitFeatures } from '../quorum/batches/batch-sender.js';
 import type { Receipts } from '../quorum/batches/receipts.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { DeadlineTracker } from '../wire/forward-stamp.js';
@@ -18,6 +19,7 @@ export interface Forwarding {
 /** The parts of a node needed to forward requests and to serve forwarded ones. */
 export interface RoutingDependencies {
   readonly quorum: QuorumDependencies;
+  readonly features: CommitFeatures;
   readonly executor: Executor;
   readonly table: LockTable;
   readonly forwarding: Forwarding;

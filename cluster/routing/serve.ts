@@ -16,6 +16,8 @@ import { placementOf } from '../quorum/key-placement.js';
 import { replicate } from '../quorum/replicate.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
+import { isBlind } from '../updates/set.js';
+import type { Update } from '../updates/update.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import { commandsOf, encodeReplies } from './command-list.js';
@@ -67,7 +69,8 @@ export function runAtLeader(
   if (origin !== undefined) node.quorum.leaders.noteJob(address, true);
   // Commands that may have run already are answered like any operation whose outcome is unknown.
   const commands = isRetry ? undefined : commandsOf(change);
-  const job = commands === undefined ? updateJob(request, respond) : commandsJob(node, address, commands, respond);
+  const job =
+    commands === undefined ? updateJob(node, request, respond) : commandsJob(node, address, commands, respond);
   job.notAfterUs = notAfterUs;
   if (ticket !== undefined && origin !== undefined)
     job.request = new TrackedJob(node, job, origin, ticket.id, ticket.confirmed);
@@ -88,12 +91,9 @@ class TrackedJob implements TrackedRequest {
   writeReply(to: FieldWriter): void {
     const { job, node } = this;
     if (job instanceof UpdateJob)
-      job.report(to, (_to, failure, applied, previous, object) => {
-        // Only a context token is computed from the object.
-        const isNeeded = job.change.kind === 'set' && job.change.context !== undefined;
-        const isKept = isNeeded || (object?.length ?? 0) <= node.quorum.thresholds.replyObjectBytesMax;
-        writeReceipt(to, failure, applied, previous, isKept ? object : undefined);
-      });
+      job.report(to, (_to, failure, applied, previous, object) =>
+        writeReceipt(to, failure, applied, previous, objectToReturn(node, job.change, object)),
+      );
     else if (job.replies.reduce((sum, { length }) => sum + length, 0) <= RECEIPT_REPLY_BYTES_MAX) {
       writeReceipt(
         to,
@@ -115,9 +115,30 @@ const writeReceipt: ModifyDone<FieldWriter> = (to, failure, applied, previous, o
     writeReply(to, { failure, applied, previous, object });
 };
 
-function updateJob({ address, isRetry, acceptedAt, change }: Modification, respond: Respond): UpdateJob<Respond> {
+/** A large object is returned only if the client's context token is computed from it. */
+function objectToReturn(
+  { quorum }: RoutingDependencies,
+  change: Update,
+  object: ObjectBytes | undefined,
+): ObjectBytes | undefined {
+  const isNeeded = change.kind === 'set' && change.context !== undefined;
+  return isNeeded || (object?.length ?? 0) <= quorum.thresholds.replyObjectBytesMax ? object : undefined;
+}
+
+function updateJob(
+  node: RoutingDependencies,
+  { address, isRetry, acceptedAt, change }: Modification,
+  respond: Respond,
+): UpdateJob<Respond> {
+  const isPlain = change.kind === 'set' && isBlind(change);
   const job = new UpdateJob(address, change, respond, (reply, failure, applied, previous, object) =>
-    reply({ failure, applied, previous, object, isWritten: true }),
+    reply({
+      failure,
+      applied,
+      previous,
+      object: isPlain ? objectToReturn(node, change, object) : object,
+      isWritten: true,
+    }),
   );
   if (isRetry) job.ranSince = acceptedAt;
   return job;

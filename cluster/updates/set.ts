@@ -1,6 +1,7 @@
-/** Conditional `SET`, and other overwrites that depend on the current value. */
+/** `SET` at the key's leader, with or without a condition. */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
+import type { Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
 import { type Comparison, isMet, readComparison, writeComparison } from './comparison.js';
 import { readContext, writeContext } from './context-field.js';
@@ -26,6 +27,24 @@ export interface SetUpdate {
   readonly context: VersionVector | undefined;
   /** Whether the reply contains the old value. */
   readonly returnsPrevious: boolean;
+}
+
+/** The update of a plain `SET`. */
+export function overwrite({ value, expiryMs }: Written): SetUpdate {
+  return {
+    kind: 'set',
+    condition: 'always',
+    keepExpiry: false,
+    expiryMs,
+    value: Buffer.isBuffer(value) ? value : Buffer.from(value),
+    context: undefined,
+    returnsPrevious: false,
+  };
+}
+
+/** Whether neither the effect nor the reply depends on the old value. */
+export function isBlind({ condition, keepExpiry, context, returnsPrevious }: SetUpdate): boolean {
+  return condition === 'always' && !keepExpiry && !returnsPrevious && context === undefined;
 }
 
 // Indexes are sent on the wire, so only append.
@@ -94,7 +113,7 @@ function applySet({ live: [newest] }: UpdatedKey, update: SetUpdate): UpdateOutc
   const { condition, keepExpiry, value, context } = update;
   const compares = typeof condition !== 'string';
   if ((update.returnsPrevious || compares) && newest?.kind !== undefined) return refused(WRONG_TYPE);
-  const previous = newest?.value;
+  const previous = isBlind(update) ? undefined : newest?.value;
   const met = compares ? isMet(condition, previous) : condition === 'always' || (condition === 'absent') === !newest;
   if (typeof met === 'string') return refused(met);
   if (!met) return unchanged(previous);

@@ -199,7 +199,7 @@ export class ScriptedNode {
       loadedBytesMax: Number.POSITIVE_INFINITY,
       valueBytesMax: VALUE_BYTES_MAX,
       isCache: () => false,
-      features: { isFinalized: false, hasCommitRecords: false },
+      features: { isFinalized: false, hasCommitRecords: false, hasOrdering: false },
       store: opened.store,
       mayWriteFormat9: () => true,
       ...options.core,

@@ -39,6 +39,8 @@ export interface BatchContent {
   readonly receipts: readonly ReceiptList[];
   /** Whether a replica must reject the batch if it holds a version of any key that the leader has not seen. */
   readonly isChecked: boolean;
+  /** Whether leaders keep the batch's locks until they learn that the record has its quorum. Since protocol 16. */
+  readonly keepsLocks?: boolean;
   /** `whole`: a crash must leave all rows or none. `bulk`: they may bypass the journal. */
   readonly storage: 'whole' | 'separable' | 'bulk';
 }
@@ -75,6 +77,8 @@ export interface BatchMessage extends BatchContent {
 export const VERDICTS = ['stored', 'store failed', 'stale', 'ineligible', 'fenced', 'declined', 'disk full'] as const;
 export type BatchVerdict = (typeof VERDICTS)[number];
 
+const CHECKED = 1;
+const KEEPS_LOCKS = 2;
 const IDS = listOf(U64);
 const DURABILITY = enumOf<Durability>([BUFFER, LOG, FSYNC]);
 const STORAGE = enumOf(['whole', 'separable', 'bulk']);
@@ -89,13 +93,14 @@ const MEMORY = Buffer.allocUnsafeSlow(256 * 1024);
  * shared, and valid only until the next call of either function.
  */
 export function batchEncoder(
-  { rows, reads, receipts, isChecked, storage }: BatchContent,
+  { rows, reads, receipts, isChecked, keepsLocks, storage }: BatchContent,
   id: number,
   epoch: number,
   durability: Durability,
   partitionCount: number,
 ): (committed: readonly number[], portion?: Portion) => Buffer {
-  const writer = new FieldWriter(MEMORY).u8(QUERY_KIND.batch).u64(id).u64(epoch).u8(Number(isChecked));
+  const flags = (isChecked ? CHECKED : 0) | (keepsLocks === true ? KEEPS_LOCKS : 0);
+  const writer = new FieldWriter(MEMORY).u8(QUERY_KIND.batch).u64(id).u64(epoch).u8(flags);
   DURABILITY.write(writer, durability);
   STORAGE.write(writer, storage);
   writeRows(writer, rows, partitionCount);
@@ -117,10 +122,14 @@ export function batchEncoder(
 /** The result references `body` without copying. Throws `MalformedFields`. */
 export function decodeBatch(body: Buffer, partitionCount: number): BatchMessage {
   const reader = new FieldReader(body);
+  const id = reader.u64();
+  const epoch = reader.u64();
+  const flags = reader.u8();
   const message = {
-    id: reader.u64(),
-    epoch: reader.u64(),
-    isChecked: reader.u8() !== 0,
+    id,
+    epoch,
+    isChecked: (flags & CHECKED) !== 0,
+    keepsLocks: (flags & KEEPS_LOCKS) !== 0,
     durability: DURABILITY.read(reader),
     storage: STORAGE.read(reader),
     rows: readRows(reader, partitionCount),

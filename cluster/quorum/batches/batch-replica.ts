@@ -34,8 +34,8 @@ type Respond = (verdict: BatchVerdict) => void;
 export interface WitnessHost {
   /** Whether the node responds, directly or through a relay. */
   reaches(id: NodeId): boolean;
-  /** Releases the locks that this node has granted for the record. Returns false if it must keep them. */
-  unlock(sender: NodeId, id: number, rows: readonly FinalRow[], stored: readonly FinalRow[]): boolean;
+  /** Releases the record's locks at this node, now or once it has its quorum. Returns false if this node lacks their rows. */
+  unlock(sender: NodeId, record: BatchMessage, stored: readonly FinalRow[]): boolean;
 }
 
 /** The steps of a large record that have arrived so far, by number. */
@@ -88,7 +88,7 @@ export class BatchReplica {
   /** Why the record cannot be accepted now. */
   refusal(
     sender: NodeId,
-    { id, epoch, receipts, rows }: BatchMessage,
+    { id, epoch, reads, receipts, rows }: BatchMessage,
     checks: readonly ReadKey[],
   ): BatchVerdict | 'unloaded' | undefined {
     const { hybridClock, leaders, replica } = this.node;
@@ -99,6 +99,11 @@ export class BatchReplica {
       const held = replica.peek(address);
       if (held === undefined) return 'unloaded';
       if (held !== null && (object === null || !hasSeenSiblings(object, held))) return 'stale';
+    }
+    // A reply must not show a version that only the leader has, because a later plain read could miss it.
+    for (const { address, object } of reads) {
+      const held = replica.peek(address);
+      if (object !== null && (!held || highestCounter(held) < highestCounter(object))) return 'declined';
     }
     let counter = 0;
     for (const { object } of rows) counter = Math.max(counter, highestCounter(object));
@@ -143,7 +148,7 @@ export class BatchReplica {
     let isUnlocked: boolean | undefined;
     const waiter: WriteWaiter = {
       stored: (failure) => {
-        if (failure === undefined) isUnlocked ??= this.host.unlock(sender, id, rows, own);
+        if (failure === undefined) isUnlocked ??= this.host.unlock(sender, batch, own);
         respond(failure === undefined && isUnlocked === true ? 'stored' : 'store failed');
       },
     };
@@ -155,7 +160,7 @@ export class BatchReplica {
     replica.prefetcher.rewind();
     const inMemory =
       storage !== 'bulk' && replica.canBuffer ? replica.mergeInMemory(group, durability, waiter) : undefined;
-    if (inMemory !== undefined) isUnlocked = this.host.unlock(sender, id, rows, own);
+    if (inMemory !== undefined) isUnlocked = this.host.unlock(sender, batch, own);
     if ((inMemory ?? mergeTogether(replica, group, durability, waiter)) === STORED) waiter.stored(undefined);
   }
 

@@ -21,6 +21,8 @@ export interface CommitFeatures {
   readonly isFinalized: boolean;
   /** Protocol 15: records for every batch. */
   readonly hasCommitRecords: boolean;
+  /** Protocol 16: leaders order plain writes, and keep a transaction's locks until it has its quorum. */
+  readonly hasOrdering: boolean;
 }
 
 /** A record of this node that it is still sending or writing. */

@@ -8,6 +8,8 @@
  *                    protocol 13: a note with prefix claims
  *             u8 5 | the same, and after each list of claims: 0, or 1 | share u8
  *                    protocol 15: a note with shares
+ *             u8 7 | the same | counter u64
+ *                    protocol 16: a note with the sender's highest counter
  *   response  a note. last 1: confirmed; 0: the nodes must synchronize their membership first
  *   reach     u8 2 | node 20        can the receiver reach that node?
  *   response  u8: 1 if it can
@@ -42,14 +44,16 @@ const ELIGIBILITY = { node: NODE_ID, epoch: U64, revoked: U64, caughtUp: U64 };
 const CLAIM_LIST = { version: U64, list: listOf(fieldsOf<Claim>({ prefix: TEXT, number: U64 })) };
 const CLAIMS = fieldsOf<Omit<ClaimList, 'share'>>(CLAIM_LIST);
 const SHARES = fieldsOf<ClaimList>({ ...CLAIM_LIST, share: maybe(U8) });
+const WITH_SHARES = listOf(fieldsOf<Eligibility>({ ...ELIGIBILITY, claims: maybe(SHARES) }));
 const NOTE = { isLast: FLAG, members: rawOf(16) };
 const MESSAGE = oneOf('kind', {
   note: [1, { ...NOTE, eligibility: listOf(fieldsOf<Omit<Eligibility, 'claims'>>(ELIGIBILITY)) }],
   reach: [2, { node: NODE_ID }],
   owed: [3, {}],
   claims: [4, { ...NOTE, eligibility: listOf(fieldsOf<Eligibility>({ ...ELIGIBILITY, claims: maybe(CLAIMS) })) }],
-  shares: [5, { ...NOTE, eligibility: listOf(fieldsOf<Eligibility>({ ...ELIGIBILITY, claims: maybe(SHARES) })) }],
+  shares: [5, { ...NOTE, eligibility: WITH_SHARES }],
   busy: [6, {}],
+  clock: [7, { ...NOTE, eligibility: WITH_SHARES, counter: U64 }],
 });
 
 export type EligibilityMessage = ValueOf<typeof MESSAGE>;
@@ -58,8 +62,15 @@ export const HINT_COUNT_QUERY = encode(MESSAGE, { kind: 'owed' });
 export const BUSY_QUERY = encode(MESSAGE, { kind: 'busy' });
 
 /** Includes only entries that changed after view version `after`, which the receiver has confirmed. */
-export function encodeNote(eligibility: EligibilityTable, members: Buffer, isLast: boolean, after = 0): Buffer {
+export function encodeNote(
+  eligibility: EligibilityTable,
+  members: Buffer,
+  isLast: boolean,
+  after = 0,
+  counter?: number,
+): Buffer {
   const changed = eligibility.changedSince(after);
+  if (counter !== undefined) return encode(MESSAGE, { kind: 'clock', isLast, members, eligibility: changed, counter });
   const lists = changed.flatMap(({ claims }) => claims ?? []);
   const kind = lists.some(({ share }) => share !== undefined) ? 'shares' : lists.length > 0 ? 'claims' : 'note';
   return encode(MESSAGE, { kind, isLast, members, eligibility: changed });

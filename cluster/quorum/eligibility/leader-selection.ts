@@ -54,6 +54,8 @@ interface SelectionDependencies extends ClaimDependencies {
   readonly hintCountFor: (id: NodeId) => number | undefined;
   /** Whether every node knows shares, and every keyspace has R + W > N, so that a new leader sees earlier writes. */
   readonly allowsShares: () => boolean;
+  /** Whether every node speaks protocol 16. */
+  readonly hasOrdering: () => boolean;
   readonly hasClientTraffic: () => boolean;
 }
 

@@ -14,6 +14,7 @@
 import { tryDecode } from '../../bytes/byte-fields.js';
 import type { World } from '../../ports/world.js';
 import type { NodeId } from '../../ring/ring.js';
+import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { encodeNote, readEligibilityMessage } from './eligibility-message.js';
@@ -35,6 +36,8 @@ export interface KnownMembers {
 
 interface ConfirmationDependencies {
   readonly world: Pick<World, 'timers' | 'log'>;
+  readonly hybridClock: HybridClock;
+  readonly hasOrdering: () => boolean;
   readonly others: { values(): Iterable<Peer> };
   /** Undefined if membership is static. */
   readonly members: KnownMembers | undefined;
@@ -127,7 +130,8 @@ export class ViewConfirmation {
 
   /** Encodes what has changed since the peer last confirmed. `isLast` ends the comparison of memberships. */
   noteFor(id: NodeId, isLast: boolean, since = this.#confirmed.get(id) ?? 0): Buffer {
-    return encodeNote(this.eligibility, this.digest, isLast, since);
+    const { hasOrdering, hybridClock } = this.deps;
+    return encodeNote(this.eligibility, this.digest, isLast, since, hasOrdering() ? hybridClock.last : undefined);
   }
 
   /** Resolves once all reachable peers have confirmed this node's view. */
@@ -164,6 +168,8 @@ export class ViewConfirmation {
         world.log.error({ peer: peer.id }, 'invalid response to a leader eligibility announcement');
         return false;
       }
+      // A leader overwrites keys without reading them, so its writes must be newer than those of its predecessors.
+      if (answer.kind === 'clock') this.deps.hybridClock.observe(answer.counter);
       this.leader.merge(answer.eligibility);
       // The view has changed meanwhile, so this confirmation is outdated.
       if (version !== this.version) return true;

@@ -36,7 +36,7 @@ async function open() {
   const { large, strict } = core;
   const { table } = core.routing;
   const reader = new KeyReader(quorum, large, () => true);
-  const features = { isFinalized: true, hasCommitRecords: true };
+  const features = { isFinalized: true, hasCommitRecords: true, hasOrdering: true };
   const sender = new BatchSender(quorum, membership.self.id, features, new IntentLog(quorum, scripted.opened.store));
   const witness = { fence: async () => undefined, isFenced: () => false };
   const grants = new Grants({ quorum, table, large, strict, reader }, new FakePeers(peers), sender, witness);

@@ -82,6 +82,7 @@ export class EligibilityNode {
         evicts: () => false,
         lacksSpace: () => false,
         allowsShares: () => true,
+        hasOrdering: () => false,
         hasClientTraffic: () => false,
         hintCountFor: () => 0,
       },
