@@ -17,12 +17,14 @@ import { accessError } from './access-check.js';
 import type { Call, Handler } from './command.js';
 import { wrongArity } from './command-error.js';
 import { failureText } from './errors.js';
+import { joinsWaitingCommands } from './full-order.js';
 import { homeRefusal } from './home-check.js';
+import { tryAsTransaction } from './implicit-transaction.js';
 import { KeyPipeline } from './key-pipeline.js';
+import { hasFullOrder, type Start, startInOrder } from './ordering.js';
 import { unconfirmedPatternError } from './pattern-check.js';
 import { declaresNoWrites } from './scripting/eval-script.js';
 import type { Server } from './server.js';
-import { tryAsTransaction } from './strict-transaction.js';
 
 /** In the unknown-command error, Redis truncates the command name, and the combined arguments, to this length. */
 const QUOTED_BYTES_MAX = 128;
@@ -219,16 +221,20 @@ export class Dispatcher implements RequestHandler {
     slot.args = args;
     const { isShown } = command.row;
     if (server.monitors.isOn && isShown === 'first') server.monitors.feed(connection, command, args);
-    if (call.job.isNested || !this.#joinsPipeline(call, command)) {
-      if (server.events.isOn) this.#runWithEvents(call, command);
-      else if (connection.tracker === undefined) handle(command, call);
-      else this.#runTracking(call, connection.tracker, command);
-    }
+    if (call.job.isNested) this.#start(call, command);
+    else if (!this.#joinsOthers(call, command)) startInOrder(call, command, this.#start);
     if (server.monitors.isOn && isShown === undefined) server.monitors.feed(connection, command, args);
   }
 
-  /** Whether the command runs together with its neighbours. If not, those before it have been started. */
-  #joinsPipeline(call: Call, command: RunnableCommand): boolean {
+  readonly #start: Start = (call, command) => {
+    const { tracker } = call.connection;
+    if (this.#server.events.isOn) this.#runWithEvents(call, command);
+    else if (tracker === undefined) handle(command, call);
+    else this.#runTracking(call, tracker, command);
+  };
+
+  /** Whether the command runs together with its neighbours. If not, those before it have their place in the order. */
+  #joinsOthers(call: Call, command: RunnableCommand): boolean {
     const { server, connection } = call;
     const { requests } = connection;
     const isRepeated = command === requests.lastRun;
@@ -239,6 +245,7 @@ export class Dispatcher implements RequestHandler {
       return true;
     }
     if (pipeline !== undefined) requests.runPipeline();
+    if (hasFullOrder(call)) return joinsWaitingCommands(call, command, runAlone);
     // A long run of one command rarely ends with another on the same key, and is not worth delaying.
     if (isRepeated || !requests.hasMore || connection.tracker !== undefined) return false;
     if (server.events.isOn && server.node.pubSub.isFull) return false;
@@ -250,11 +257,16 @@ export class Dispatcher implements RequestHandler {
    * Runs a command with keyspace notifications enabled. If pub/sub is backed up, a write waits for capacity, as
    * `PUBLISH` does.
    */
-  #runWithEvents(call: Call, command: RunnableCommand): void {
+  #runWithEvents(call: Call, command: Command): void {
     const { connection } = call;
     const { requests, tracker } = connection;
     const { events, node } = this.#server;
-    if (node.pubSub.isFull && !requests.isExclusive && mayWrite(call, command)) {
+    if (
+      node.pubSub.isFull &&
+      connection.replies.last === call.slot &&
+      !requests.isExclusive &&
+      mayWrite(call, command)
+    ) {
       const run = (): void => this.#runWithEvents(call, command);
       requests.runExclusive(call.slot, () => node.pubSub.whenWritable(run));
       return;
@@ -264,7 +276,7 @@ export class Dispatcher implements RequestHandler {
     else this.#runTracking(observed, tracker, command);
   }
 
-  #runTracking(call: Call, tracker: Tracker, command: RunnableCommand): void {
+  #runTracking(call: Call, tracker: Tracker, command: Command): void {
     this.#server.tracking.run(call.connection, tracker, command, call.args, () => handle(command, call));
   }
 
@@ -329,11 +341,13 @@ export class Dispatcher implements RequestHandler {
 
 function runAlone(call: Call, command: Command): void {
   const { events } = call.server;
-  handle(command as RunnableCommand, events.isOn ? { ...call, job: events.observe(call.job, command) } : call);
+  handle(command, events.isOn ? { ...call, job: events.observe(call.job, command) } : call);
 }
 
-function handle(command: RunnableCommand, call: Call): void {
-  if (!call.server.node.strict.isOn || !tryAsTransaction(command, call)) command.row.run(call);
+function handle(admitted: Command, call: Call): void {
+  const command = admitted as RunnableCommand;
+  const mayNeedLocks = call.server.node.strict.isOn || hasFullOrder(call);
+  if (!mayNeedLocks || !tryAsTransaction(command, call)) command.row.run(call);
 }
 
 /** The transaction that queues the command. A running `EXEC` ignores a `MULTI` that was pipelined after it. */

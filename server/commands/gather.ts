@@ -55,7 +55,12 @@ export class Gather<T> implements Schedulable {
       parts(0, this.#count);
       return;
     }
-    const { requests } = this.#call.connection;
+    const { replies, requests } = this.#call.connection;
+    // A command that was delayed has few keys, and can no longer hold back the requests after it.
+    if (!this.#call.job.isNested && replies.last !== this.#call.slot) {
+      parts(0, this.#count);
+      return;
+    }
     this.#parts = parts;
     this.#batchSize = Math.max(1, Math.min(Math.floor(KEYS_PER_BATCH / keysEach), fitting));
     this.#next = 0;

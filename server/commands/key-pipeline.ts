@@ -3,33 +3,18 @@
  * of the one before it, so they run as one job instead.
  */
 
-import { hasSameBytes } from '../../cluster/bytes/short-bytes.js';
-import type { TransactionBody } from '../../cluster/executor/keys.js';
+import { binaryText, hasSameBytes } from '../../cluster/bytes/short-bytes.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
-import type { Failure } from '../../cluster/failure.js';
-import { Caller } from '../net/connection/job-context.js';
-import type { Outgoing } from '../net/connection/transaction.js';
+import { JOINED_COMMANDS_MAX } from '../net/connection/limits.js';
 import type { Command } from '../protocol/catalog/command-table.js';
-import { keyPositions } from '../protocol/catalog/described-command.js';
-import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
-import { usesOnlyDeclaredKeys } from '../scripting/declared-keys.js';
+import { ACQUIRE } from '../protocol/catalog/order-class.js';
 import type { Call } from './command.js';
-import { replyIfFailed } from './errors.js';
-import { ForwardedJob, type Request, sendReply } from './forwarding/forwarded-job.js';
+import { ForwardedJob, type Request } from './forwarding/forwarded-job.js';
 import { isPortable, isScript, mayTakeLong } from './forwarding/job-forwarding.js';
-import { runRequests } from './forwarding/run-requests.js';
-import { ScriptRecord } from './forwarding/script-record.js';
-import { outboxSender } from './pubsub/publish.js';
-import { knownScriptOf } from './scripting/eval-script.js';
+import { type Admitted, runJoined } from './joined-commands.js';
+import { delay, delayableKeys, type Start } from './ordering.js';
 
-const COMMANDS_MAX = 64;
-/** Without options, these need no leader. */
-const PLAIN_WRITES: readonly string[] = ['set', 'setex', 'psetex'];
 const SINGLE_KEY = new WeakMap<Command, boolean>();
-
-interface Admitted extends Request {
-  readonly call: Call;
-}
 
 export class KeyPipeline {
   readonly #admitted: Admitted[];
@@ -37,19 +22,19 @@ export class KeyPipeline {
   /** `runAlone` runs a command in the ordinary way. */
   private constructor(
     first: Admitted,
-    private readonly runAlone: (call: Call, command: Command) => void,
+    private readonly runAlone: Start,
   ) {
     this.#admitted = [first];
   }
 
-  static begin(call: Call, command: Command, runAlone: KeyPipeline['runAlone']): KeyPipeline | undefined {
+  static begin(call: Call, command: Command, runAlone: Start): KeyPipeline | undefined {
     return hasSingleKey(command) ? new KeyPipeline({ call, command, args: call.args }, runAlone) : undefined;
   }
 
   /** A script may hold the client's later requests, so it must start at once. */
   get isFull(): boolean {
     const admitted = this.#admitted;
-    return admitted.length >= COMMANDS_MAX || isScript(admitted[admitted.length - 1].command);
+    return admitted.length >= JOINED_COMMANDS_MAX || isScript(admitted[admitted.length - 1].command);
   }
 
   tryAdd(call: Call, command: Command): boolean {
@@ -60,7 +45,21 @@ export class KeyPipeline {
     return true;
   }
 
+  /** The commands wait together, for all that any of them must follow. */
   run(): void {
+    const admitted = this.#admitted;
+    const [first] = admitted;
+    const { order } = first.call.connection.requests;
+    const classes = admitted.map(({ command, args }) => command.orderClassFor(args) ?? ACQUIRE);
+    const rank = Math.max(...classes);
+    const waits = order.mayWait(rank);
+    if (waits) delay(first.call, rank, [binaryText(first.args[1])], () => this.#start());
+    for (let at = 0; at < admitted.length; at++) order.enter(admitted[at].call.slot, classes[at]);
+    if (waits) order.startReady();
+    else this.#start();
+  }
+
+  #start(): void {
     if (!this.#isMixed || !this.#runTogether())
       for (const { call, command } of this.#admitted) this.runAlone(call, command);
   }
@@ -74,7 +73,7 @@ export class KeyPipeline {
   #runTogether(): boolean {
     const admitted = this.#admitted;
     const [{ call, args }] = admitted;
-    const { server, connection, job, slot } = call;
+    const { server, connection, job } = call;
     const session = connection.clusterSession;
     const wanted = [toRead(job.addressOf(args[1]))];
     // Single commands can do without a leader or a read quorum in more cases.
@@ -83,32 +82,8 @@ export class KeyPipeline {
     const forwarded = leader.peer && ForwardedJob.of(call, wanted, admitted);
     if (forwarded !== undefined) forwarded.isSeparable = true;
     else if (leader.peer !== undefined) return false;
-    const { resp } = slot;
-    const replies: ReplyBuffer[] = [];
-    const outbox: Outgoing[] = [];
-    const send = outboxSender(server, connection);
-    const run: TransactionBody = (within, end) => {
-      for (const reply of replies.splice(0)) reply.clear();
-      outbox.length = 0;
-      const caller = new Caller(job.nested('transaction', within, outbox));
-      runRequests({ server, connection, caller, resp, replied: (reply) => replies.push(reply) }, admitted, end);
-    };
-    const done = (failure: Failure | undefined): void => {
-      const result = forwarded?.result;
-      send(failure === undefined ? (result?.outbox ?? outbox) : []);
-      for (const [at, { slot: each }] of admitted.map((request) => request.call).entries()) {
-        if (replyIfFailed(server, each, failure)) continue;
-        if (result !== undefined) sendReply(server, each, result.replies[at]);
-        else {
-          if (!isScript(admitted[at].command)) new ScriptRecord(server).ended(each.command, replies[at].first());
-          each.out.append(replies[at]);
-          each.complete();
-        }
-      }
-      for (const reply of replies) reply.clear();
-    };
     server.node.paths['commands on one key run as one job']++;
-    session.transact(wanted, run, done, false, forwarded);
+    runJoined(admitted, wanted, forwarded);
     return true;
   }
 }
@@ -130,12 +105,11 @@ function hasSingleKey(command: Command): boolean {
 }
 
 /** The key of a script that can use no other. */
-function scriptKeyOf({ server, args }: Call, command: Command): Buffer | undefined {
-  const positions = isScript(command) ? keyPositions(command.row, args) : undefined;
-  const script = positions?.length === 1 ? knownScriptOf(server, command, args) : undefined;
-  return positions && script && usesOnlyDeclaredKeys(script, server.commands) ? args[positions[0]] : undefined;
+function scriptKeyOf(call: Call, command: Command): Buffer | undefined {
+  const keys = isScript(command) ? delayableKeys(call, command) : undefined;
+  return keys?.length === 1 ? keys[0] : undefined;
 }
 
 function needsLeader({ command }: Request): boolean {
-  return isScript(command) || (command.row.flags.includes('write') && !PLAIN_WRITES.includes(command.fullName));
+  return isScript(command) || command.row.flags.includes('write');
 }

@@ -310,6 +310,13 @@ export const OPTION_ROWS = [
     { mutable: true, defaultDoc: '`normal 256mb 0 0 pubsub 32mb 8mb 60`' },
   ),
   row(
+    'command-order',
+    oneOf('locks', 'full'),
+    'locks',
+    "The [order of a connection's pipelined commands](guarantees.md#commands-of-one-connection-keep-their-order) on different keys. `locks`: locks, pushes, transactions and messages order the others. `full`: all run in order, and `MGET`, `EXISTS` and `DEL` are atomic. `DYNAMO ORDER` overrides it for one connection.",
+    { mutable: true },
+  ),
+  row(
     'scan-scope',
     oneOf('auto', 'node', 'cluster'),
     'auto',

@@ -127,6 +127,7 @@ function reset({ server, connection, slot }: Call) {
   connection.isAsking = false;
   connection.isNoEvict = false;
   connection.isNoTouch = false;
+  connection.requests.order.mode = undefined;
   connection.knowsMasters = false;
   connection.endTransaction();
   if (connection.isMonitor) server.monitors.remove(connection);

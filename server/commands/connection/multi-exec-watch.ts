@@ -5,6 +5,7 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
+import { AFTER_ALL } from '../../net/connection/command-order.js';
 import { Caller } from '../../net/connection/job-context.js';
 import {
   REQUESTS_PER_TICK,
@@ -15,6 +16,7 @@ import {
 import { ReplySlot } from '../../net/connection/reply-queue.js';
 import { type Outgoing, QueuedRequests, type WatchedKey, WatchedKeys } from '../../net/connection/transaction.js';
 import { repliesSynchronously } from '../../protocol/catalog/described-command.js';
+import { RELEASE } from '../../protocol/catalog/order-class.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
@@ -35,6 +37,7 @@ import {
   snapshotKey,
   stateOf,
 } from '../key-state.js';
+import { delay, hasFullOrder } from '../ordering.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
@@ -98,9 +101,22 @@ const exec: Handler = (call) => {
     });
   };
   slot.delaysFlush = true;
-  if (isShort) begin();
+  if (isShort) beginInOrder(call, { requests, watched: keys }, begin);
   else connection.requests.runExclusive(slot, begin);
 };
+
+function beginInOrder(call: Call, { requests, watched }: Queued, begin: () => void): void {
+  const { server, connection, job, slot } = call;
+  const { order } = connection.requests;
+  const rank = hasFullOrder(call) ? AFTER_ALL : RELEASE;
+  const keys = order.mayWait(rank)
+    ? keysOf(server, job, requests, watched).map(({ address }) => address.key)
+    : undefined;
+  if (keys !== undefined) delay(call, rank, keys, begin);
+  order.enter(slot, RELEASE);
+  if (keys === undefined) begin();
+  else order.startReady();
+}
 
 /** These commands change connection state or read keys that they do not name. */
 const EXCLUSIVE_COMMANDS: readonly string[] = ['select', 'sort', 'sort_ro'];
@@ -139,7 +155,7 @@ function runTransaction(
   let { selected } = job;
   let outcome: Outcome = 'done';
   const outbox: Outgoing[] = [];
-  const send = outboxSender(server, connection);
+  const send = outboxSender(call);
   const wanted = keysOf(server, job, requests, watched);
   const resolved = requests.flatMap((args) => {
     const command = server.commands.resolve(args);

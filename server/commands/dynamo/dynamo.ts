@@ -19,6 +19,7 @@ import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';
 import { insightSubcommands } from './dynamo-insight.js';
 import { LINK_ARGUMENTS, link, waitSites } from './dynamo-link.js';
+import { order } from './dynamo-order.js';
 import { type KeyLocation, writeOwners, writeVersions } from './dynamo-replies.js';
 import { status } from './dynamo-status.js';
 import { fence, strict } from './dynamo-strict.js';
@@ -278,6 +279,27 @@ const subcommands: readonly CommandRow[] = [
     tips: ['nondeterministic_output'],
     arguments: LINK_ARGUMENTS,
     run: link,
+  },
+  {
+    ...COMMON,
+    name: 'order',
+    categories: ['@fast', '@connection'],
+    since: '1.2.0',
+    arity: -2,
+    flags: ['noscript', 'loading', 'stale', 'fast'],
+    summary: "Returns or sets the order of this connection's pipelined commands",
+    arguments: [
+      {
+        name: 'order',
+        type: 'oneof',
+        flags: ['optional'],
+        arguments: [
+          { name: 'locks', type: 'pure-token', token: 'LOCKS' },
+          { name: 'full', type: 'pure-token', token: 'FULL' },
+        ],
+      },
+    ],
+    run: order,
   },
   {
     ...COMMON,

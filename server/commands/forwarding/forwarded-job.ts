@@ -148,13 +148,13 @@ export function transactCommand(
   run: TransactionBody,
   done: (failure: Failure | undefined) => void,
 ): void {
-  const { server, connection, job, args, slot } = call;
+  const { server, job, args, slot } = call;
   const forwarded = slot.command && ForwardedJob.of(call, wanted, [{ command: slot.command, args }]);
   if (forwarded === undefined) {
     job.keys.transact(wanted, run, done);
     return;
   }
-  const send = outboxSender(server, connection);
+  const send = outboxSender(call);
   const ended = (failure: Failure | undefined): void => {
     const result = failure === undefined ? forwarded.result : undefined;
     send(result?.outbox ?? []);

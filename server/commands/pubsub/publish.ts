@@ -2,7 +2,6 @@ import type { ChannelKind } from '../../../cluster/services/pubsub/topics.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { respond } from '../reply.js';
-import type { Server } from '../server.js';
 
 const NOTHING = Buffer.alloc(0);
 
@@ -28,19 +27,26 @@ function publishHandler(kind: ChannelKind): Handler {
 }
 
 /**
- * Call when a transaction or script begins. Returns a function to call once with its messages and keyspace events, which
- * keep their place among the events of the client's other requests.
+ * Call when a transaction or script begins. Returns a function to call once with its messages and keyspace events. They
+ * are published after the connection's earlier commands have replied, and keep their place among their events.
  */
-export function outboxSender(
-  { node, events }: Server,
-  { clusterSession }: Call['connection'],
-): (outgoing: readonly Outgoing[]) => void {
-  const send = (outgoing: readonly Outgoing[]): void => {
-    for (const { kind, channel, message } of outgoing) node.pubSub.publish(kind, channel, message);
+export function outboxSender({
+  server: { node, events },
+  connection,
+  slot,
+}: Call): (outgoing: readonly Outgoing[]) => void {
+  // Commands of lower classes have replied already.
+  const { sequence, number } = slot;
+  const inOrder = events.isOn
+    ? events.orderOf(connection.clusterSession).reserve()
+    : (publish: () => void) => publish();
+  return (outgoing) => {
+    const publish = (): void => {
+      for (const { kind, channel, message } of outgoing) node.pubSub.publish(kind, channel, message);
+    };
+    if (sequence === undefined || outgoing.length === 0) inOrder(publish);
+    else sequence.before(number, () => inOrder(publish));
   };
-  if (!events.isOn) return send;
-  const inOrder = events.orderOf(clusterSession).reserve();
-  return (outgoing) => inOrder(() => send(outgoing));
 }
 
 export const publishingCommands: readonly CommandRow[] = [

@@ -80,7 +80,7 @@ export function runScript(call: Call, count: number, { script, flags, isReadonly
   // requests in order.
   const mayNeedMore = !job.holdsLocks && (requests.hasScripts || !usesOnlyDeclaredKeys(script, server.commands));
   const start = (): void => {
-    if (outer === undefined) send = outboxSender(server, connection);
+    if (outer === undefined) send = outboxSender(call);
     job.keys.transact(wanted, run, done, mayNeedMore, forwarded);
   };
   if (job.isNested) start();

@@ -131,3 +131,8 @@ export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Lower bound for the estimated size of one value. */
 export const VALUE_BYTES_ESTIMATE_MIN = 32 * 1024;
+
+/** Maximum pipelined commands that run as one job. */
+export const JOINED_COMMANDS_MAX = 64;
+/** A command with more keys holds back the connection's later requests while it waits for earlier ones. */
+export const DELAYED_KEYS_MAX = 128;

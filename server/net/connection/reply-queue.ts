@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { SHARED_BYTES_MIN } from '../../protocol/resp/limits.js';
 import { ReplyBuffer, type RespVersion } from '../../protocol/resp/reply-buffer.js';
+import type { OrderedReply } from './command-order.js';
 import {
   ALL_OUTPUT_BYTES_MAX,
   ALL_OUTSTANDING_MAX,
@@ -20,6 +21,7 @@ import {
 } from './limits.js';
 import { PushedMessages } from './pushed-messages.js';
 import type { QueueContext } from './queue-context.js';
+import type { Sequence } from './sequence.js';
 import { SocketWriter } from './socket-writer.js';
 import type { ReadKeys } from './tracker.js';
 
@@ -35,7 +37,11 @@ interface ReplyClient {
   /** Total bytes received from the client. */
   readonly bytesIn: number;
   /** Notified of each completed reply. */
-  readonly requests: { readonly isExclusive: boolean; onReply(slot: ReplySlot): void };
+  readonly requests: {
+    readonly isExclusive: boolean;
+    onReply(slot: ReplySlot): void;
+    onDiscarded(slot: ReplySlot): void;
+  };
   /** Notified of each dequeued reply, with the tracked keys that it read. */
   readonly tracker: { onReply(reads: ReadKeys | undefined): void } | undefined;
   /** Continues work that was waiting for output to drain. */
@@ -50,7 +56,9 @@ type SlotQueue = Pick<ReplyQueue, 'out' | 'isNext' | 'newBuffer' | 'complete'>;
  * Reserves a reply's position in a connection's output. Replies are sent in the order in which their slots were opened.
  * Slots are reused: do not touch one after completing it.
  */
-export class ReplySlot {
+export class ReplySlot implements OrderedReply {
+  sequence: Sequence | undefined = undefined;
+  number = 0;
   /** When the request arrived, on the monotonic clock. */
   startedUs = 0;
   /** The command being executed. Set by the dispatcher, but not for commands called by a script. */
@@ -302,6 +310,7 @@ export class ReplyQueue {
     if (this.#isAbandoned) {
       slot.discard();
       this.out.clear();
+      this.#client.requests.onDiscarded(slot);
       return;
     }
     const isOverfull = slot.isOverfull || this.out.isOverfull;

@@ -4,6 +4,7 @@ import { ownCopy } from '../../protocol/resp/request-bytes.js';
 import { RequestReader } from '../../protocol/resp/request-reader.js';
 import type { Schedulable } from './client-scheduler.js';
 import type { ClientState } from './client-state.js';
+import { CommandOrder } from './command-order.js';
 import { BLOCKED_INPUT_BYTES_MAX, FULL_READ_BYTES, TICK_READ_BYTES_MAX } from './limits.js';
 import type { QueueContext } from './queue-context.js';
 import type { ReplyQueue, ReplySlot } from './reply-queue.js';
@@ -43,6 +44,7 @@ export class RequestQueue implements Schedulable {
   pipeline: { run(): void } | undefined;
   /** The command that was admitted last. */
   lastRun: unknown;
+  readonly order = new CommandOrder();
   readonly #connection: RequestingClient;
   readonly #socket: Duplex;
   readonly #context: QueueContext;
@@ -62,6 +64,8 @@ export class RequestQueue implements Schedulable {
   readonly #scripts = new Set<ReplySlot>();
   /** Whether a command is waiting for those scripts to finish. */
   #awaitsScripts = false;
+  /** Whether a command is waiting in `suspendInOrder`. */
+  #awaitsOrder = false;
   /** Whether dispatch is suspended while the socket is still read to detect a disconnect. */
   #isBlocked = false;
   /** Whether dispatch is paused until fewer replies are in flight. */
@@ -126,6 +130,16 @@ export class RequestQueue implements Schedulable {
     this.hold();
   }
 
+  /** Stops dispatch until it is the turn of `command`. See `CommandOrder.delay`. */
+  suspendInOrder(rank: number, command: () => void): void {
+    this.suspend();
+    this.#awaitsOrder = true;
+    this.order.delay(rank, undefined, () => {
+      this.#awaitsOrder = false;
+      this.resumeWith(command);
+    });
+  }
+
   /**
    * Like `suspend`, for long waits. Keeps reading up to a limit, because only a read detects a disconnect. As in Redis,
    * a half-close counts as a disconnect.
@@ -147,7 +161,7 @@ export class RequestQueue implements Schedulable {
   resume(): void {
     const connection = this.#connection;
     this.#isBlocked = false;
-    if (this.#exclusive !== undefined || this.#isBeginning) return;
+    if (this.#exclusive !== undefined || this.#isBeginning || this.#awaitsOrder) return;
     this.#awaitsScripts = false;
     this.#isSuspended = false;
     if (this.#isDraining) return;
@@ -205,6 +219,7 @@ export class RequestQueue implements Schedulable {
    * and its reply queue only.
    */
   onReply(slot: ReplySlot): void {
+    this.order.leave(slot);
     if (this.#scripts.size > 0) this.#scripts.delete(slot);
     // Resuming can reuse `slot` for another request, so compare it first.
     if (this.#exclusive?.slot === slot) {
@@ -215,9 +230,16 @@ export class RequestQueue implements Schedulable {
     } else if (this.#awaitsScripts && !this.hasScripts) {
       this.resume();
     }
+    this.order.startReady();
     if (!this.#awaitsReplies || this.#connection.replies.expectsTooMuch(0.5)) return;
     this.#awaitsReplies = false;
     this.#context.scheduler.defer(this);
+  }
+
+  /** Delayed writes still run after their client has disconnected. */
+  onDiscarded(slot: ReplySlot): void {
+    this.order.leave(slot);
+    this.order.startReady();
   }
 
   /** Handles input from the socket. `chunk` may be overwritten after this call. */

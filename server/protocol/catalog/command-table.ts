@@ -3,6 +3,7 @@
 import type { LatencyRecorder } from '../../../cluster/ports/latency.js';
 import { ARGUMENTS_MAX, FEW_ARGUMENTS } from '../resp/limits.js';
 import type { DescribedCommand } from './described-command.js';
+import { ACQUIRE, hasNxOption, type OrderClass, orderClassOf } from './order-class.js';
 
 /** A command's latency histogram, which monitoring/ provides. "Current" is the interval being recorded. */
 interface CommandLatencies extends LatencyRecorder {
@@ -24,6 +25,8 @@ export class Command<Run = unknown> {
   readonly subcommands: NameIndex<Command<Run>> | undefined;
   /** Maximum number of arguments, including the command name. */
   readonly argumentsMax: number;
+  /** Undefined for a command without keys. */
+  readonly orderClass: OrderClass | undefined;
   /** Copied from `row`, because rows have many object shapes, which makes property access slow in V8. */
   readonly #arity: number;
   /** Number of calls to the handler. */
@@ -42,10 +45,15 @@ export class Command<Run = unknown> {
   constructor(row: DescribedCommand<Run>, container?: string) {
     this.row = row;
     this.#arity = row.arity;
+    this.orderClass = orderClassOf(row);
     this.fullName = container === undefined ? row.name : `${container}|${row.name}`;
     this.argumentsMax = row.takesMany === true || row.keys?.last === -1 ? ARGUMENTS_MAX : FEW_ARGUMENTS;
     this.subcommands =
       row.subcommands && new NameIndex(row.subcommands.map((subcommand) => new Command(subcommand, row.name)));
+  }
+
+  orderClassFor(args: readonly Buffer[]): OrderClass | undefined {
+    return this.fullName === 'set' && hasNxOption(args) ? ACQUIRE : this.orderClass;
   }
 
   countSlow(us: number): void {

@@ -14,7 +14,7 @@ import { warmUpScript } from './scripts.js';
 /** Each workload with its weight. `--workload` takes the name of its function. */
 const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
   [histories, 8],
-  [fullOrder, 0],
+  [fullOrder, 3],
   [locks, 1],
   [messages, 2],
 ];

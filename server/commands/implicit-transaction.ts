@@ -1,6 +1,7 @@
 /**
- * Some commands make several requests: one per key, or one per page of a large value. On strict keys they run as an
- * implicit transaction, as if wrapped in `MULTI`. Write commands not listed here are already atomic.
+ * Some commands make several requests: one per key, or one per page of a large value. On strict keys, and with
+ * `command-order full`, they run as an implicit transaction, as if wrapped in `MULTI`.
+ * Write commands not listed here are already atomic.
  */
 
 import { STRICT_KEYS_MAX } from '../../cluster/executor/limits.js';
@@ -11,35 +12,34 @@ import { keyPositions, repliesSynchronously } from '../protocol/catalog/describe
 import { retainCall } from './blocking.js';
 import type { Call, Handler } from './command.js';
 import { replyIfFailed } from './errors.js';
+import { hasFullOrder } from './ordering.js';
 
 const MULTI_REQUEST_WRITES: readonly string[] = ['mset', 'del', 'unlink', 'sort'];
 /** These are flagged as writes, but only read unless they have a destination key. */
 const OPTIONAL_WRITES: readonly string[] = ['georadius', 'georadiusbymember'];
 
-/** Runs the command as a transaction if strict keys require it. Returns false if the caller should run it normally. */
+/** Runs the command as a transaction if its keys or its connection require it. Returns false if the caller should run it normally. */
 export function tryAsTransaction(command: Command<Handler>, call: Call): boolean {
-  const wanted = isMultiRequest(command, call) && !call.job.holdsLocks ? strictKeysOf(command, call) : undefined;
+  const wanted = isMultiRequest(command, call) && !call.job.holdsLocks ? keysToLock(command, call) : undefined;
   if (wanted !== undefined) runAsTransaction(command, retainCall(call), wanted);
   return wanted !== undefined;
 }
 
 function isMultiRequest({ row }: Command, { args }: Call): boolean {
   const { flags, name } = row;
-  if (name === 'get' || flags.includes('blocking') || flags.includes('stale') || !repliesSynchronously(row))
-    return false;
+  if (flags.includes('blocking') || flags.includes('stale') || !repliesSynchronously(row)) return false;
   if (OPTIONAL_WRITES.includes(name)) return keyPositions(row, args)?.length === 1;
   return flags.includes('readonly') || MULTI_REQUEST_WRITES.includes(name);
 }
 
-/**
- * Returns the command's keys if all are strict. Returns undefined if any is not, if there are none, or if there are too
- * many for a transaction.
- */
-function strictKeysOf({ row }: Command, { server, job, args }: Call): WantedKey[] | undefined {
-  const positions = keyPositions(row, args) ?? [];
-  if (positions.length === 0 || positions.length > STRICT_KEYS_MAX) return undefined;
-  const wanted = positions.map((at) => ({ address: job.addressOf(args[at]), reads: true }));
-  return wanted.every(({ address }) => server.node.strict.covers(address)) ? wanted : undefined;
+/** Strict keys cannot share a transaction with others, and a strict `GET` needs none. */
+function keysToLock({ row }: Command, call: Call): WantedKey[] | undefined {
+  const { server, job, args } = call;
+  if (row.name === 'get' && !hasFullOrder(call)) return undefined;
+  const wanted = (keyPositions(row, args) ?? []).map((at) => ({ address: job.addressOf(args[at]), reads: true }));
+  const strictCount = wanted.filter(({ address }) => server.node.strict.covers(address)).length;
+  if (strictCount === 0) return wanted.length > 0 && hasFullOrder(call) ? wanted : undefined;
+  return strictCount === wanted.length && strictCount <= STRICT_KEYS_MAX && row.name !== 'get' ? wanted : undefined;
 }
 
 function runAsTransaction(command: Command<Handler>, call: Call, wanted: readonly WantedKey[]): void {
