@@ -32,6 +32,9 @@ const TEST_PACKAGES = {
   'ruby-sidekiq': () => succeeds('/usr/bin/ruby', '-e', 'require "sidekiq"'),
 };
 
+/** The applications of `npm run bench -- apps` that need a package. */
+const APPLICATION_PACKAGES = { sidekiq: ['ruby-sidekiq'], celery: ['python3-celery', 'python3-redis'] };
+
 /** Packages that install a system service of the same name. */
 const SERVICES = ['redis-server', 'prometheus', 'prometheus-redis-exporter'];
 
@@ -39,6 +42,11 @@ const REDIS_8_VERSION = '8.8';
 
 export function ensureRedisTools() {
   ensure(REDIS_PACKAGES);
+}
+
+export function ensureApplicationTools(applications = Object.keys(APPLICATION_PACKAGES)) {
+  const names = ['redis-server', ...applications.flatMap((name) => APPLICATION_PACKAGES[name] ?? [])];
+  ensure(Object.fromEntries(Object.entries(TEST_PACKAGES).filter(([name]) => names.includes(name))));
 }
 
 export function ensureTestTools() {

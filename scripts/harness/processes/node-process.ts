@@ -31,7 +31,7 @@ interface Run {
 }
 
 /** Thrown when a node exits before becoming ready. `setup.mjs` recognizes this error by its `name`. */
-class NodeEnded extends Error {
+export class NodeEnded extends Error {
   override readonly name = 'NodeEnded';
 }
 

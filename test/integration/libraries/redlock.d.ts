@@ -1,5 +1,5 @@
 /**
- * Types for the part of Redlock that the tests use. The package ships types, but its `exports` hide them from the
+ * Types for the part of Redlock that tests and benchmarks use. The package ships types, but its `exports` hide them from the
  * compiler.
  */
 declare module 'redlock' {
@@ -23,6 +23,7 @@ declare module 'redlock' {
 
   export default class Redlock {
     constructor(clients: Iterable<Redis | Cluster>, settings?: Partial<Settings>);
+    on(event: 'error', listener: (error: Error) => void): this;
     acquire(resources: string[], durationMs: number, settings?: Partial<Settings>): Promise<Lock>;
     using<T>(resources: string[], durationMs: number, routine: () => Promise<T>): Promise<T>;
   }

@@ -1,0 +1,88 @@
+/** The tables and the verdict of the application benchmark. */
+import { textTable } from '../../harness/text-table.js';
+import { median } from '../throughput/median.js';
+import { type Outcome, problemsOf } from './application-run.js';
+
+export const LEGEND = `Cells: operations per second (CPU µs per operation, of all servers together); idle: percent of one core.
+Ratios: the working tree's rate (and CPU) divided by the other's. CPU time has a resolution of 10 ms per process.`;
+
+/** The rounds of one application on one target. */
+export interface Series {
+  readonly target: string;
+  readonly isBaseline: boolean;
+  readonly outcomes: readonly Outcome[];
+}
+
+export interface Result {
+  readonly application: string;
+  readonly nodeCount: number;
+  /** Redis is the first, and the working tree the last. */
+  readonly series: readonly Series[];
+}
+
+interface Cell {
+  readonly text: string;
+  readonly rate?: number;
+  readonly cpuUs?: number;
+}
+
+/** Renders the results of one cluster size, followed by their problems. */
+export function resultTable(results: readonly Result[]): string {
+  const [{ nodeCount, series }] = results;
+  const targets = series.map(({ target }) => target);
+  const header = [`nodes: ${nodeCount}`, 'operations', ...targets, ...targets.slice(0, -1).map((name) => `÷ ${name}`)];
+  return [textTable(header, results.flatMap(rowsOf)), ...results.flatMap(problemLines)].join('\n');
+}
+
+/** Whether Redis and the working tree gave the expected results in every round. */
+export function hasPassed(results: readonly Result[]): boolean {
+  return results
+    .flatMap(({ series }) => series)
+    .every(({ isBaseline, outcomes }) => isBaseline || outcomes.flatMap(problemsOf).length === 0);
+}
+
+function problemLines({ application, series }: Result): string[] {
+  return series.flatMap(({ target, outcomes }) =>
+    Array.from(new Set(outcomes.flatMap(problemsOf)), (problem) => `${application} on ${target}: ${problem}`),
+  );
+}
+
+function rowsOf({ application, series }: Result): string[][] {
+  const phases = series.flatMap(({ outcomes }) => outcomes).flatMap((outcome) => outcome.phases);
+  const operationsByName = new Map(phases.map(({ name, operations }) => [name, operations]));
+  return Array.from(operationsByName, ([name, operations], index) => {
+    const cells = series.map(({ outcomes }) => cellOf(outcomes, index));
+    const ratios = cells.slice(0, -1).map((other) => ratioText(cells[cells.length - 1], other));
+    return [
+      `${application}: ${name}`,
+      operations === 0 ? '' : format(operations),
+      ...cells.map(({ text }) => text),
+      ...ratios,
+    ];
+  });
+}
+
+/** The medians of the rounds in which the phase at `index` ended, marked if it had a problem in any round. */
+function cellOf(outcomes: readonly Outcome[], index: number): Cell {
+  const ended = outcomes.flatMap(({ phases }) => phases[index] ?? []);
+  const failure = outcomes.find(({ phases }) => phases.length === index)?.failure?.kind.toUpperCase();
+  if (ended.length === 0) return { text: failure ?? 'not run' };
+  const mark = failure ?? (ended.some(({ mismatch }) => mismatch !== undefined) ? 'WRONG' : '');
+  if (ended[0].operations === 0) {
+    const cores = median(ended.map(({ cpuUs = Number.NaN, seconds }) => cpuUs / 1e6 / seconds));
+    return { text: `${mark} ${format(100 * cores)} %`.trim() };
+  }
+  const rate = median(ended.map(({ operations, seconds }) => operations / seconds));
+  const cpuUs = median(ended.map(({ cpuUs = Number.NaN, operations }) => cpuUs / operations));
+  return { text: `${mark} ${format(rate)} (${format(cpuUs)})`.trim(), rate, cpuUs };
+}
+
+function ratioText(own: Cell, other: Cell): string {
+  if (own.rate === undefined || other.rate === undefined) return '';
+  return `${format(own.rate / other.rate)} (${format(own.cpuUs && other.cpuUs ? own.cpuUs / other.cpuUs : Number.NaN)})`;
+}
+
+function format(value: number): string {
+  if (!Number.isFinite(value)) return '-';
+  return value.toLocaleString('en-US', value < 10 ? { maximumSignificantDigits: 2 } : { maximumFractionDigits: 0 });
+}

@@ -1,0 +1,45 @@
+import test from 'ava';
+import type { Outcome } from '../../../../../scripts/bench/apps/application-run.js';
+import { hasPassed, type Result, resultTable } from '../../../../../scripts/bench/apps/report.js';
+
+const STALLED: Outcome = { phases: [], failure: { kind: 'stalled', message: 'in backlog' } };
+
+function took(seconds: number, mismatch?: string): Outcome {
+  return { phases: [{ name: 'backlog', operations: 1000, seconds, cpuUs: seconds * 1e5, mismatch }] };
+}
+
+function results(...rounds: Outcome[][]): Result[] {
+  const series = ['Redis', 'old', 'new'].map((target, index) => ({
+    target,
+    isBaseline: target === 'old',
+    outcomes: rounds[index],
+  }));
+  return [{ application: 'queue', nodeCount: 3, series }];
+}
+
+test('the table of applications shows medians and ratios, and marks a problem in any round', (t) => {
+  const cells = (...old: Outcome[]) =>
+    resultTable(results([took(1)], old, [took(9), took(4), took(3)]))
+      .split('\n')[2]
+      .split(/ {2,}/)
+      .slice(2);
+  t.deepEqual(cells(took(2), took(2, '1 instead of 0')), [
+    '1,000 (100)',
+    'WRONG 500 (200)',
+    '250 (400)',
+    '0.25 (4)',
+    '0.5 (2)',
+  ]);
+  t.deepEqual(cells(STALLED), ['1,000 (100)', 'STALLED', '250 (400)', '0.25 (4)']);
+  t.is(cells(took(2), STALLED)[1], 'STALLED 500 (200)');
+});
+
+test('only a baseline may stall or give a wrong result', (t) => {
+  const good = [took(1)];
+  for (const problem of [STALLED, took(1, '1 instead of 0')]) {
+    const bad = [...good, problem];
+    t.true(hasPassed(results(good, bad, good)));
+    t.false(hasPassed(results(bad, good, good)));
+    t.false(hasPassed(results(good, good, bad)));
+  }
+});
