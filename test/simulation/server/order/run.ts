@@ -9,7 +9,6 @@ import type { Stage } from '../stage.js';
 import { fullOrder, histories } from '../workloads/histories.js';
 import { locks } from '../workloads/locks.js';
 import { messages } from '../workloads/messages.js';
-import { warmUpScript } from './scripts.js';
 
 /** Each workload with its weight. `--workload` takes the name of its function. */
 const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
@@ -36,7 +35,6 @@ export function simulateOrder({
   return runWorkloads(
     { random, configuration, faults: [], workloads: chosen ? [chosen] : drawn, print },
     async (stage, burst) => {
-      if (random.chance(0.2)) await warmUpScript(stage);
       if (random.chance(0.7)) spreadMachines(stage);
       for (let left = BURSTS; left > 0; left--) await withStalls(stage, burst());
     },

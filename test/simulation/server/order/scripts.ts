@@ -1,24 +1,17 @@
-/** Wraps any commands in a script that returns their replies. */
 import type { Command } from '../client.js';
-import type { Stage } from '../stage.js';
 
-const RUN_ALL = `local replies = {}
-for at, words in ipairs(ARGV) do replies[at] = redis.pcall(unpack(cjson.decode(words))) end
-return replies`;
-/** A node treats a script differently once it has run a hundred times without an undeclared key. */
-const WARM_UP_RUNS = 101;
-
-/** The script declares the first `declaredCount` keys. */
+/**
+ * Wraps commands in a script that returns their replies. It declares the first `declaredCount` keys. If that is all of
+ * them, its source shows that it uses no others, so it may overlap with other requests of its connection.
+ */
 export function scriptOf(commands: readonly Command[], keys: readonly string[], declaredCount = keys.length): Command {
-  const source = declaredCount < keys.length ? `${RUN_ALL} -- undeclared` : RUN_ALL;
-  const args = commands.map((words) => JSON.stringify(words.map(String)));
-  return ['EVAL', source, declaredCount, ...keys.slice(0, declaredCount), ...args];
-}
-
-/** Lets one node learn that the script declares its keys. */
-export async function warmUpScript(stage: Stage): Promise<void> {
-  const client = await stage.connect();
-  const script = scriptOf([], stage.keys('warm', 1));
-  await client.pipeline(Array.from({ length: WARM_UP_RUNS }, () => script));
-  client.close();
+  const declared: Command = keys.slice(0, declaredCount);
+  const args: Command[number][] = [];
+  const calls = commands.map(([name, ...words]) => {
+    const terms = words.map((word) =>
+      declared.includes(word) ? `KEYS[${declared.indexOf(word) + 1}]` : `ARGV[${args.push(word)}]`,
+    );
+    return `redis.pcall('${name}', ${terms.join(', ')})`;
+  });
+  return ['EVAL', `return {${calls.join(', ')}}`, declared.length, ...declared, ...args];
 }
