@@ -7,7 +7,7 @@ const VISITS_MAX = 500_000;
 
 export interface Specification<State, Op> {
   readonly initial: State;
-  /** Returns the next state, or undefined if the operation would have had another reply. */
+  /** Returns the next state, or undefined if the reply would differ. Only a pure read may return `state` itself. */
   apply(state: State, op: Op): State | undefined;
   /** Equal only for equal states. */
   fingerprint(state: State): string;
@@ -38,11 +38,15 @@ export function findOrder<State, Op>(ops: readonly Op[], specification: Specific
     const name = `${placed} ${fingerprint(state)}`;
     if (visited.has(name)) return false;
     if (visited.add(name).size > VISITS_MAX) throw new RangeError(`${ops.length} operations have too many orders`);
-    return ops.some((op, at) => {
-      if ((placed & bits[at]) !== 0n || (placed & predecessors[at]) !== predecessors[at]) return false;
-      const next = apply(state, op);
-      if (next === undefined) return false;
-      path.push(op);
+    const moves = ops.flatMap((op, at) => {
+      const isReady = (placed & bits[at]) === 0n && (placed & predecessors[at]) === predecessors[at];
+      const next = isReady ? apply(state, op) : undefined;
+      return next === undefined ? [] : { at, next };
+    });
+    // Nothing is gained by postponing a read that fits.
+    const read = moves.find(({ next }) => next === state);
+    return (read ? [read] : moves).some(({ at, next }) => {
+      path.push(ops[at]);
       const isFound = extend(placed | bits[at], next);
       path.pop();
       return isFound;

@@ -12,6 +12,7 @@ export function replayCommand({
   isLarge,
   pace,
   only,
+  orderEvent,
   orderWorkload,
 }: SimulationOptions): string {
   const parts = [
@@ -23,5 +24,6 @@ export function replayCommand({
   if (faults !== undefined && isLarge !== true) parts.push(`--faults ${faults.join(',')}`);
   if (only !== undefined) parts.push(`--only ${only}`);
   if (orderWorkload !== undefined) parts.push(`--workload ${orderWorkload}`);
+  if (orderEvent !== undefined) parts.push(`--during ${orderEvent}`);
   return [...parts, '--trace'].join(' ');
 }

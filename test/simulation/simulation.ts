@@ -77,6 +77,8 @@ export interface SimulationOptions {
   readonly only?: 'leads' | 'once' | 'order' | 'server' | 'strict';
   /** The only workload of the `order` simulation. Drawn from the seed if absent. */
   readonly orderWorkload?: string;
+  /** What happens during the `order` simulation. Drawn from the seed if absent. */
+  readonly orderEvent?: string;
 }
 
 export interface SimulationResult {

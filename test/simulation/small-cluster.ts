@@ -31,6 +31,8 @@ export interface SmallClusterOptions {
   readonly delayUs?: number;
   /** The maximum random extra delay of a message. */
   readonly jitterUs?: number;
+  /** See `NetworkProfile`. */
+  readonly slowChance?: number;
   /** Defaults to `[ROW]`. */
   readonly keyspaces?: readonly KeyspaceRow[];
   /** Whether nodes may join and leave. */
@@ -69,7 +71,7 @@ export class SmallCluster {
     this.trace = site?.network.trace ?? new Trace(() => this.scheduler.nowUs, options.print);
     const clusterOptions = {
       ...GENTLE,
-      networkProfile: { ...GENTLE.networkProfile, delayUs, jitterUs },
+      networkProfile: { ...GENTLE.networkProfile, delayUs, jitterUs, slowChance: options.slowChance ?? 0 },
       nodes,
       site,
       zones: options.zones,

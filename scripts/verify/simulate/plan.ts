@@ -1,7 +1,7 @@
 /** Command-line options of `npm run simulate`. */
 import { parseArgs } from 'node:util';
 import { FAULT_KINDS, type FaultKind } from '../../../test/simulation/faults.js';
-import { ORDER_WORKLOADS } from '../../../test/simulation/server/order/run.js';
+import { ORDER_EVENTS, ORDER_WORKLOADS } from '../../../test/simulation/server/order/run.js';
 import type { SimulationOptions } from '../../../test/simulation/simulation.js';
 
 const MS_PER_MINUTE = 60_000;
@@ -45,19 +45,14 @@ export function readPlan(): Plan {
       faults: { type: 'string' },
       only: { type: 'string' },
       workload: { type: 'string' },
+      during: { type: 'string' },
       trace: { type: 'boolean', default: false },
     },
   });
-  const durability = DURABILITIES.find((known) => known === values.durability);
-  if (values.durability !== undefined && durability === undefined) {
-    throw new RangeError(`--durability must be one of ${DURABILITIES.join(', ')}`);
-  }
-  const only = (['leads', 'once', 'order', 'server', 'strict'] as const).find((name) => name === values.only);
-  if (values.only !== only)
-    throw new RangeError(`--only takes leads, once, order, server or strict, and not '${values.only}'`);
-  const { workload } = values;
-  if (workload !== undefined && (only !== 'order' || !ORDER_WORKLOADS.has(workload)))
-    throw new RangeError(`--workload needs --only order, and takes one of ${[...ORDER_WORKLOADS.keys()].join(', ')}`);
+  const durability = choiceIn('durability', values.durability, DURABILITIES);
+  const only = choiceIn('only', values.only, ['leads', 'once', 'order', 'server', 'strict'] as const);
+  if (only !== 'order' && (values.workload ?? values.during) !== undefined)
+    throw new RangeError('--workload and --during need --only order');
   const count = numberIn('seeds', values.seeds, 1, 1e9);
   const nodes = values.nodes === undefined ? undefined : numberIn('nodes', values.nodes, 1, NODES_MAX);
   const isLarge = nodes !== undefined && nodes > SMALL_CLUSTER_NODES_MAX;
@@ -74,10 +69,17 @@ export function readPlan(): Plan {
       ...(isLarge && LARGE),
       ...(durability !== undefined && { durability }),
       ...(only !== undefined && { only }),
-      ...(workload !== undefined && { orderWorkload: workload }),
+      orderWorkload: choiceIn('workload', values.workload, [...ORDER_WORKLOADS.keys()]),
+      orderEvent: choiceIn('during', values.during, ORDER_EVENTS),
       ...(values.faults !== undefined && { faults: faultsIn(values.faults) }),
     },
   };
+}
+
+function choiceIn<T extends string>(name: string, text: string | undefined, choices: readonly T[]): T | undefined {
+  const choice = choices.find((known) => known === text);
+  if (choice !== text) throw new RangeError(`--${name} must be one of ${choices.join(', ')}`);
+  return choice;
 }
 
 function faultsIn(text: string): FaultKind[] {

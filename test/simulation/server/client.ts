@@ -8,7 +8,7 @@ import type { RunningServer } from './server-cluster.js';
 
 const DELAY_US = 100;
 const REFUSED = /^(?:NOREPLICAS|CLUSTERDOWN|TRYAGAIN) /;
-const PUSHES = ['message', 'pmessage', 'smessage'];
+const PUSHES = ['message', 'pmessage', 'smessage', 'invalidate'];
 const LOST = 'the connection was lost';
 
 export type Command = readonly (string | number)[];
@@ -41,7 +41,7 @@ interface Pending {
 
 export class Client {
   readonly machine: Machine;
-  /** Receives the messages that answer no request. */
+  /** Receives the messages that answer no request. Only a client that sets it may use RESP3. */
   onPush: ((push: unknown[]) => void) | undefined;
   /** Whether the workload provokes type errors, and checks them itself. */
   mixesTypes = false;
@@ -62,7 +62,9 @@ export class Client {
     });
     this.#socket = new SimulatedSocket((bytes) =>
       server.process.output(() =>
-        scheduler.after(DELAY_US, undefined, () => (bytes === undefined ? this.#lost() : parser.execute(bytes))),
+        scheduler.after(DELAY_US, undefined, () =>
+          bytes === undefined ? this.#lost() : parser.execute(this.onPush ? asResp2(bytes) : bytes),
+        ),
       ),
     );
     server.onExit.push(() => scheduler.after(DELAY_US, undefined, () => this.#lost()));
@@ -138,6 +140,17 @@ export class Client {
     this.onReply(reply);
     resolve(reply);
   }
+}
+
+/** The parser knows only RESP2. The bytes must be whole lines, and no value may begin like a RESP3 type. */
+function asResp2(bytes: Buffer): Buffer {
+  const text = bytes
+    .toString('latin1')
+    .replaceAll(/^[>~]/gm, '*')
+    .replaceAll(/^,/gm, '+')
+    .replaceAll(/^_$/gm, () => '$-1')
+    .replaceAll(/^%(\d+)/gm, (_, pairs) => `*${2 * pairs}`);
+  return Buffer.from(text, 'latin1');
 }
 
 /** The items of an array reply. Empty for nil or an error. */

@@ -30,8 +30,12 @@ export interface Configuration {
   readonly keyspace: KeyspaceRow;
   /** Clients connect to this many of the nodes. */
   readonly origins: number;
+  /** Whether nodes can join. */
+  readonly isElastic?: boolean;
   readonly partitionCount: number;
   readonly jitterUs: number;
+  /** The chance that a message takes ten times as long. It delays only one of the connections between two nodes. */
+  readonly slowChance?: number;
   /** Now and then, one direction of a link stalls for up to this long. That is not a fault. */
   readonly stallUsMax: number;
   /** How long a reading of the clock takes. Unless it is 0, time passes during a script. */

@@ -64,6 +64,14 @@ export class ServerCluster {
     for (const machine of this.small.machines) machine.options = { ...machine.options, background };
   }
 
+  /** Returns a new machine, which joins the cluster once it is started. */
+  add(): Machine {
+    const { cluster, machines } = this.small;
+    const machine = cluster.add({ seeds: machines });
+    machine.options = { ...machine.options, background: machines[0].options.background };
+    return machine;
+  }
+
   /** Undefined while the machine accepts no clients. */
   serverOn(machine: Machine): RunningServer | undefined {
     return this.#running.get(machine);

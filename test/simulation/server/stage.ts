@@ -29,7 +29,7 @@ export class Stage {
   readonly isOrdered: boolean;
   /** Leads more keys, and suffers more faults, than the other machines. */
   readonly focus: Machine;
-  readonly origins: readonly Machine[];
+  readonly origins: Machine[];
   readonly #clients: Client[] = [];
   #uniqueCount = 0;
 
@@ -103,7 +103,7 @@ export class Stage {
   }
 
   /** Connects to one of `machines`, as soon as one accepts clients. */
-  async connect(machines = this.origins): Promise<Client> {
+  async connect(machines: readonly Machine[] = this.origins): Promise<Client> {
     const running = () => machines.flatMap((machine) => this.cluster.serverOn(machine) ?? []);
     while (running().length === 0) await this.until(() => running().length > 0);
     const name = this.unique('c');
@@ -114,7 +114,7 @@ export class Stage {
   }
 
   /** Like `connect`, but half of the clients log in as the restricted user, if there is one. */
-  async connectUser(machines = this.origins): Promise<Client> {
+  async connectUser(machines: readonly Machine[] = this.origins): Promise<Client> {
     const client = await this.connect(machines);
     const { name, password } = RESTRICTED_USER;
     if (this.configuration.hasRestrictedUser && this.random.chance(0.5)) await client.call('AUTH', name, password);
@@ -129,8 +129,10 @@ export class Stage {
     return new Promise((resolve) => void this.cluster.small.scheduler.after(us, undefined, resolve));
   }
 
-  async until(condition: () => boolean): Promise<void> {
-    for (let us = POLL_US.min; !condition(); us = Math.min(2 * us, POLL_US.max)) await this.sleep(us);
+  async until(condition: () => boolean, timeoutUs = Number.POSITIVE_INFINITY): Promise<void> {
+    const deadlineUs = this.nowUs + timeoutUs;
+    for (let us = POLL_US.min; !condition() && this.nowUs < deadlineUs; us = Math.min(2 * us, POLL_US.max))
+      await this.sleep(us);
   }
 
   /** Returns undefined if `promise` has not resolved after `us`. */

@@ -57,7 +57,8 @@ export function apply(state: State, op: Operation): State | undefined {
   const model = new RedisModel(state.data);
   const expected = commands.map((command) => model.run(command));
   for (const name in watches) watches[name] ||= model.touched.has(name.split(' ')[1]);
-  const next = { data: model.data, watches, counts: state.counts };
+  const isPure = isReadOnly(op) && op.watched === undefined;
+  const next = isPure ? state : { data: model.data, watches, counts: state.counts };
   if (op.partCount === undefined) return JSON.stringify(expected) === JSON.stringify(replies) ? next : undefined;
   const name = `${connection} ${op.sequence} ${expected}`;
   const count = (state.counts[name] ?? 0) + 1;

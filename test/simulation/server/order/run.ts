@@ -3,40 +3,54 @@ import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { Prng } from '../../prng.js';
 import type { SimulationOptions } from '../../simulation.js';
 import { type Configuration, drawConfiguration } from '../configuration.js';
-import { stallLink } from '../faults.js';
+import { type Burst, drawFaults, injectFault, stallLink } from '../faults.js';
 import { type CreateWorkload, runWorkloads, type ServerResult } from '../run-workloads.js';
 import type { Stage } from '../stage.js';
-import { fullOrder, histories } from '../workloads/histories.js';
+import { caching } from '../workloads/caching.js';
+import { fullOrder, histories, polledKeys } from '../workloads/histories.js';
 import { locks } from '../workloads/locks.js';
 import { messages } from '../workloads/messages.js';
+import { joinDuring } from './join.js';
 
 /** Each workload with its weight. `--workload` takes the name of its function. */
 const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
-  [histories, 8],
-  [fullOrder, 3],
+  [histories, 7],
+  [polledKeys, 2],
+  [fullOrder, 2],
   [locks, 1],
+  [caching, 1],
   [messages, 2],
 ];
 const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));
 export const ORDER_WORKLOADS = new Map(WEIGHTS.map(([create]) => [create.name, create]));
 
-const BURSTS = 3;
+/** What happens in the middle of a run. A join or a fault makes it several times as expensive. */
+export const ORDER_EVENTS = ['nothing', 'join', 'fault'];
+const EVENTS = [...ORDER_EVENTS, ...Array.from({ length: 9 }, () => 'nothing')];
 const DISTANCES_US = [0, 0, 500, 3_000];
 
 export function simulateOrder({
   seed,
   print,
   orderWorkload,
-}: Pick<SimulationOptions, 'seed' | 'print' | 'orderWorkload'>): Promise<ServerResult> {
+  orderEvent,
+}: Pick<SimulationOptions, 'seed' | 'print' | 'orderWorkload' | 'orderEvent'>): Promise<ServerResult> {
   const random = new Prng(seed);
-  const configuration = drawOverlappingQuorums(random);
+  const drawnEvent = random.pick(EVENTS);
+  const event = orderEvent ?? drawnEvent;
+  const configuration = { ...drawOverlappingQuorums(random), isElastic: event === 'join' };
+  const faults = event === 'fault' ? drawFaults(random, configuration).slice(0, 1) : [];
   const drawn = [...new Set([random.pick(WORKLOADS), random.pick(WORKLOADS)])];
   const chosen = ORDER_WORKLOADS.get(orderWorkload ?? '');
   return runWorkloads(
-    { random, configuration, faults: [], workloads: chosen ? [chosen] : drawn, print },
+    { random, configuration, faults, workloads: chosen ? [chosen] : drawn, print },
     async (stage, burst) => {
-      if (random.chance(0.7)) spreadMachines(stage);
-      for (let left = BURSTS; left > 0; left--) await withStalls(stage, burst());
+      if (random.chance(0.5)) spreadMachines(stage);
+      const stalledBurst: Burst = (machines) => withStalls(stage, burst(machines));
+      await stalledBurst();
+      if (event === 'join') await joinDuring(stage, stalledBurst);
+      for (const kind of faults) await injectFault(stage, kind, burst);
+      await stalledBurst();
     },
   );
 }
@@ -47,10 +61,11 @@ function drawOverlappingQuorums(random: Prng): Configuration {
   return {
     ...drawn,
     keyspace: { ...drawn.keyspace, r: Math.max(r, n - w + 1) },
+    slowChance: random.pick([0, 0.1, 0.2, 0.3]),
     origins: drawn.nodes,
     protocolVersionMax: VERSION_MAX,
     hasRestrictedUser: random.chance(0.5),
-    stallUsMax: random.pick([0, 4_000, 10_000, 20_000]),
+    stallUsMax: random.pick([0, 0, 4_000, 10_000, 20_000]),
   };
 }
 

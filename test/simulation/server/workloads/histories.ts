@@ -9,6 +9,9 @@ import { scriptOf } from '../order/scripts.js';
 import type { Stage, Workload } from '../stage.js';
 
 const REQUESTS_PER_HISTORY = 18;
+const POLLED_WRITES = 6;
+const POLLS_MAX = 16;
+const POLL_US_MAX = 1_000;
 const THINK_US_MAX = [1, 1_000, 4_000];
 
 interface Source {
@@ -43,30 +46,56 @@ const watch: Form = async (recorder, source) => {
   return [...sent, recorder.transaction(several(source), watched)];
 };
 
-function historiesOf(stage: Stage, isFullOrder: boolean): Workload {
+type Play = (stage: Stage, recorders: readonly Recorder[], source: Source) => Promise<unknown>;
+
+const mixRequests: Play = (stage, recorders, source) => {
+  const { random } = stage;
+  const forms = [command, ...stage.someOf([command, command, command, transaction, script, watch])];
+  const [pipelinedShare, thinkUsMax] = [random.pick([0, 0.4, 0.7]), random.pick(THINK_US_MAX)];
+  let left = random.between(recorders.length, REQUESTS_PER_HISTORY);
+  const sessions = recorders.map(async (recorder) => {
+    while (left > 0) {
+      await stage.sleep(random.below(thinkUsMax));
+      const sent: Promise<unknown>[] = [];
+      do sent.push(...(await random.pick(forms)(recorder, source)));
+      while (--left > 0 && random.chance(pipelinedShare));
+      await Promise.all(sent);
+    }
+  });
+  return Promise.all(sessions);
+};
+
+/** One client writes while the others keep reading one key, to catch a write that only some replicas have. */
+const pollKey: Play = async (stage, [writer, ...readers], source) => {
+  const {
+    random,
+    keys: [key],
+  } = source;
+  const drawn = Array.from({ length: 30 }, source.draw).filter((words) => words[1] === key);
+  const reads = [...drawn.filter(isRead), ['GET', key]].slice(0, 2);
+  const writes = drawn.filter((words) => !isRead(words)).slice(0, POLLED_WRITES);
+  let isOver = false;
+  const polls = readers.map(async (reader) => {
+    for (let left = POLLS_MAX; left > 0 && !isOver; left--) {
+      await reader.command(random.pick(reads));
+      await stage.sleep(random.below(POLL_US_MAX));
+    }
+  });
+  for (const words of writes)
+    await (random.chance(0.8) ? writer.command(words) : writer.transaction([words, source.draw()]));
+  isOver = true;
+  await Promise.all(polls);
+};
+
+async function readAll(recorder: Recorder, keys: Words): Promise<void> {
+  const types = await Promise.all(keys.map((key) => recorder.command(['TYPE', key])));
+  await recorder.transaction(keys.flatMap((key, at) => fullReads(key, types[at])));
+}
+
+function historiesOf(stage: Stage, play: Play, isFullOrder: boolean): Workload {
   const { random } = stage;
   /** The keys of finished histories, which later ones continue. */
   const idle: { keys: Words; data: Data }[] = [];
-
-  const play = async (recorders: readonly Recorder[], keys: Words): Promise<void> => {
-    const source = { random, keys, draw: randomCommands(random, keys) };
-    const forms = [command, ...stage.someOf([command, command, command, transaction, script, watch])];
-    const [pipelinedShare, thinkUsMax] = [random.pick([0, 0.4, 0.7]), random.pick(THINK_US_MAX)];
-    let left = random.between(recorders.length, REQUESTS_PER_HISTORY);
-    const sessions = recorders.map(async (recorder) => {
-      while (left > 0) {
-        await stage.sleep(random.below(thinkUsMax));
-        const sent: Promise<unknown>[] = [];
-        do sent.push(...(await random.pick(forms)(recorder, source)));
-        while (--left > 0 && random.chance(pipelinedShare));
-        await Promise.all(sent);
-      }
-    });
-    await Promise.all(sessions);
-    const last = random.pick(recorders);
-    const types = await Promise.all(keys.map((key) => last.command(['TYPE', key])));
-    await last.transaction(keys.flatMap((key, at) => fullReads(key, types[at])));
-  };
 
   return {
     async step(first) {
@@ -75,13 +104,12 @@ function historiesOf(stage: Stage, isFullOrder: boolean): Workload {
         keys: stage.keys('k', random.between(2, 3)),
         data: {},
       };
-      const clients = [first, ...(await stage.connectUsers(random.between(1, 4)))];
+      const clients = [first, ...(await stage.connectUsers(random.between(2, 4)))];
       if (isFullOrder) await Promise.all(clients.map((client) => client.call('DYNAMO', 'ORDER', 'FULL')));
       const history: Operation[] = [];
-      await play(
-        clients.map((client, at) => new Recorder(client, 'ABCDE'[at], history)),
-        keys,
-      );
+      const recorders = clients.map((client, at) => new Recorder(client, 'ABCDE'[at], history));
+      await play(stage, recorders, { random, keys, draw: randomCommands(random, keys) });
+      await readAll(random.pick(recorders), keys);
       for (const client of clients) client.close();
       if (!stage.isHealthySince(startUs)) return;
       const verdict = checkHistory(data, history, isFullOrder);
@@ -93,9 +121,13 @@ function historiesOf(stage: Stage, isFullOrder: boolean): Workload {
 }
 
 export function histories(stage: Stage): Workload {
-  return historiesOf(stage, false);
+  return historiesOf(stage, mixRequests, false);
+}
+
+export function polledKeys(stage: Stage): Workload {
+  return historiesOf(stage, pollKey, false);
 }
 
 export function fullOrder(stage: Stage): Workload {
-  return historiesOf(stage, true);
+  return historiesOf(stage, mixRequests, true);
 }

@@ -83,8 +83,7 @@ export function messages(stage: Stage): Workload {
 
     const inboxes = await Promise.all(subscribers.map(listen));
     const outboxes = await Promise.all([first, second].map(send));
-    const deadlineUs = stage.nowUs + DELIVERY_US_MAX;
-    await stage.until(() => stage.nowUs > deadlineUs || inboxes.every(({ length }) => length >= promised.size));
+    await stage.until(() => inboxes.every(({ length }) => length >= promised.size), DELIVERY_US_MAX);
     // A duplicate may still be in flight.
     await stage.sleep(stage.configuration.stallUsMax);
     await Promise.all(checks);
