@@ -39,7 +39,9 @@ import { Preloader } from './services/preloading/preloader.js';
 import type { StrictBase } from './strict/strict-node.js';
 import { QUERY_KIND, type Queries } from './wire/queries.js';
 
-export interface CoreOptions extends CollectionOptions, Pick<BatchDependencies, 'valueBytesMax' | 'isCache'> {
+export interface CoreOptions
+  extends CollectionOptions,
+    Pick<BatchDependencies, 'valueBytesMax' | 'freeHeapBytes' | 'isCache'> {
   readonly self: NodeId;
   readonly peers: Pick<Peers, 'get' | 'values'>;
   readonly databases: Pick<Databases, 'stored' | 'storedNumbers'>;
@@ -66,7 +68,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
    * construction.
    */
   constructor(quorum: QuorumDependencies, options: CoreOptions, makeStrict: (base: StrictBase) => S) {
-    const { self, peers, databases, forwarding, valueBytesMax, isCache } = options;
+    const { self, peers, databases, forwarding, valueBytesMax, freeHeapBytes, isCache } = options;
     const table = new LockTable(quorum.world);
     const large = new LargeCollections(quorum, options, (target) => new Preloader(quorum, target));
     const deferredReplies = new DeferredReplies(quorum.world.timers, self);
@@ -87,9 +89,10 @@ export class Core<S extends StrictKeys = StrictKeys> {
       unlock: (sender, record, stored) => grants.recordStored(sender, record, stored),
     });
     const grants: Grants = new Grants(locking, peers, batches, this.#batchReplica);
-    const remote = new LockClient(quorum, grants, self);
+    const remote = new LockClient(quorum, grants, self, options.features);
     const hosts = new JobHosts(quorum, (to, jobs) => forwardPrograms(this.routing, to, jobs));
-    this.#deps = { ...locking, hosts, batches, receipts, oneRows, remote, databases, valueBytesMax, isCache };
+    const limits = { valueBytesMax, freeHeapBytes };
+    this.#deps = { ...locking, ...limits, hosts, batches, receipts, oneRows, remote, databases, isCache };
     const executor = new Executor(this.#deps);
     const routing = {
       quorum,

@@ -564,6 +564,7 @@ export class ClusterNode {
       loadedElementsMax: options.loadedElementsMax ?? Number.POSITIVE_INFINITY,
       loadedBytesMax: options.loadedBytesMax ?? Number.POSITIVE_INFINITY,
       valueBytesMax: options.valueBytesMax,
+      freeHeapBytes: options.freeHeapBytes ?? (() => Number.POSITIVE_INFINITY),
       isCache: this.#isEvicting,
       features: upgrade,
       store,

@@ -32,6 +32,8 @@ export interface NodeOptions {
   readonly keyspaces: readonly KeyspaceRow[];
   /** The longest value that clients may write, in bytes. */
   readonly valueBytesMax: number;
+  /** How much more memory a large transaction may take. The default is unlimited. */
+  readonly freeHeapBytes?: () => number;
   readonly requestTimeoutMs: number;
   /** How long a peer may be silent before it counts as down. The default and minimum is `SILENT_MAX_MS`. */
   readonly peerTimeoutMs?: number;

@@ -11,6 +11,8 @@ export function newPathCounts() {
     'record, remote locks': 0,
     'large record': 0,
     'large record, logged': 0,
+    'locks taken in steps': 0,
+    'script waited for a key': 0,
     conversion: 0,
     'job run at its leader': 0,
     'job run at a host': 0,

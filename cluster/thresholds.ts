@@ -5,6 +5,10 @@ export interface Thresholds {
   readonly programJobsMax: number;
   /** A batch shared by single-key jobs accepts no more keys once it has this many writes. */
   readonly sharedWritesMax: number;
+  /** A program with more keys runs alone, and locks and encodes them in steps of this many. */
+  readonly keysPerStep: number;
+  /** After this many reruns, a script pauses for the keys that it lacks instead of guessing their values. */
+  readonly rerunsBeforeWaiting: number;
   /** Maximum commands in one request to a leader. */
   readonly commandsPerRequestMax: number;
   /** Maximum changed elements encoded synchronously. Larger changes are encoded incrementally. */
@@ -36,6 +40,8 @@ export const THRESHOLDS: Thresholds = {
   keyJobsMax: 256,
   programJobsMax: 128,
   sharedWritesMax: 512,
+  keysPerStep: 2_048,
+  rerunsBeforeWaiting: 8,
   commandsPerRequestMax: 256,
   syncEncodeMax: 4_096,
   writeRowsPerStep: 512,

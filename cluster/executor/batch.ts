@@ -27,12 +27,13 @@ import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { Assumptions } from './assumptions.js';
-import { COMMIT_MS_MAX, RENEW_MS, TRANSACTION_KEYS_MAX } from './limits.js';
+import { COMMIT_MS_MAX, RENEW_MS } from './limits.js';
 import type { LockDependencies } from './lock-set.js';
 import { LockSet } from './lock-set.js';
 import type { LockedKey, LockRequest, WantedKey } from './locked-key.js';
 import { LEADER_GONE } from './locked-key.js';
 import type { RemoteLeaders, RemoteLocks } from './remote-leaders.js';
+import { SizeGuard } from './size-guard.js';
 import { Slot } from './slot.js';
 import type { StrictTransaction } from './strict-keys.js';
 
@@ -47,6 +48,7 @@ export interface BatchDependencies extends LockDependencies {
   readonly databases: Pick<Databases, 'storedNumbers'>;
   /** The longest value that a client may write. It is the same on all nodes. */
   readonly valueBytesMax: number;
+  readonly freeHeapBytes: () => number;
   /** Whether the cluster evicts keys. */
   readonly isCache: () => boolean;
 }
@@ -78,6 +80,7 @@ export class Batch {
   strict: StrictTransaction | undefined;
   /** The leaders from which locks were requested. Complete only if `remote` is set. */
   readonly leaders = new Map<NodeId, Target>();
+  readonly guard: SizeGuard;
   readonly #undo: Undo[] = [];
   #assumptions: Assumptions | undefined;
   /** The keyspace of the first key that was locked without waiting. */
@@ -95,6 +98,7 @@ export class Batch {
      */
     private readonly kind?: 'tick' | 'checked',
   ) {
+    this.guard = new SizeGuard(deps.freeHeapBytes);
     if (kind === 'tick') deps.table.tick = { keys: this.slots, adopt: (address) => this.locks.adopt(address) };
     this.#startedUs = this.#renewedUs = this.#confirmedUs = deps.quorum.world.clock.monotonicUs();
   }
@@ -137,14 +141,14 @@ export class Batch {
   }
 
   /**
-   * Returns the placement if the key can be locked without a quorum read: this node leads it, the batch is not full,
+   * Returns the placement if the key can be locked without a quorum read: this node leads it,
    * and either there is no other replica or one can verify the key at commit.
    */
   #placementToLock(address: Address): Placement | undefined {
     const { quorum, strict } = this.deps;
     const keyspace = quorum.keyspaces.ofRow(address);
     const placement = quorum.routes.placement(address.partition, keyspace.n);
-    if (!placement.isPrimary || this.slots.size >= TRANSACTION_KEYS_MAX) return undefined;
+    if (!placement.isPrimary) return undefined;
     if (this.#locks?.isEnded === true || this.strict !== undefined || (strict.isOn && strict.covers(address)))
       return undefined;
     // Unrelated jobs share the batch of a tick, and none should wait for another's stronger durability.
@@ -161,7 +165,7 @@ export class Batch {
 
   /**
    * Locks keys at their leaders. 'wait' queues at one leader at a time in a global order, and requires that the batch
-   * holds no locks yet. 'try' contacts all leaders in parallel, and fails with `LOCKS_TAKEN` instead of waiting. Never
+   * holds no later locks. 'try' contacts all leaders in parallel, and fails with `LOCKS_TAKEN` instead of waiting. Never
    * rejects.
    */
   async lock(wanted: readonly WantedKey[], mode: 'wait' | 'try', waitMs?: number): Promise<Failure | undefined> {
@@ -190,35 +194,34 @@ export class Batch {
    * Loads the parts of many-row collections that jobs found missing. Jobs that ran without those parts must be rolled
    * back first. Never rejects.
    */
-  async load(needs: ReadonlyMap<Slot, readonly Need[]>): Promise<Failure | undefined> {
+  load(needs: ReadonlyMap<Slot, readonly Need[]>): Promise<Failure | undefined> {
+    return this.whileRenewing(this.#load(needs));
+  }
+
+  async #load(needs: ReadonlyMap<Slot, readonly Need[]>): Promise<Failure | undefined> {
     const { large, quorum } = this.deps;
-    const renewing = quorum.world.timers.every(RENEW_MS, () => this.keepAlive());
-    try {
-      for (const [slot, all] of needs) {
-        if (!slot.isManyRows) continue;
-        const ofElements = all.filter(({ kind }) => kind !== 'clock' && kind !== 'removal' && kind !== 'dump');
-        const loaded = await (ofElements.length === 0
-          ? large.completeRowClock(slot)
-          : large.load(slot, slot.manyRows, ofElements));
-        if (loaded instanceof ManyRows) slot.manyRows = loaded;
-        else if (loaded !== undefined) return beforeWriting(loaded);
-        for (const need of all.filter((each) => each.kind === 'dump')) {
-          const bytes = await large.dumps.read(slot, need);
-          slot.pieces = new Map(slot.pieces).set(need.id, { number: need.number, bytes });
-        }
-        if (slot.removal !== undefined || !all.some(({ kind }) => kind === 'removal')) continue;
-        const removal = await listRemoval(
-          slot,
-          quorum.horizon.of(slot.address),
-          slot.leaderRows ?? large.localRows(slot.address),
-        );
-        if ('code' in removal) return beforeWriting(removal);
-        slot.removal = removal;
+    for (const [slot, all] of needs) {
+      if (!slot.isManyRows) continue;
+      const ofElements = all.filter(({ kind }) => kind !== 'clock' && kind !== 'removal' && kind !== 'dump');
+      const loaded = await (ofElements.length === 0
+        ? large.completeRowClock(slot)
+        : large.load(slot, slot.manyRows, ofElements));
+      if (loaded instanceof ManyRows) slot.manyRows = loaded;
+      else if (loaded !== undefined) return beforeWriting(loaded);
+      for (const need of all.filter((each) => each.kind === 'dump')) {
+        const bytes = await large.dumps.read(slot, need);
+        slot.pieces = new Map(slot.pieces).set(need.id, { number: need.number, bytes });
       }
-      return undefined;
-    } finally {
-      renewing.stop();
+      if (slot.removal !== undefined || !all.some(({ kind }) => kind === 'removal')) continue;
+      const removal = await listRemoval(
+        slot,
+        quorum.horizon.of(slot.address),
+        slot.leaderRows ?? large.localRows(slot.address),
+      );
+      if ('code' in removal) return beforeWriting(removal);
+      slot.removal = removal;
     }
+    return undefined;
   }
 
   /** A position in the undo log. */
@@ -307,6 +310,18 @@ export class Batch {
     if (isDue) void this.#renew();
   }
 
+  /** Keeps the locks alive until `work` has ended. */
+  whileRenewing<T>(work: Promise<T>): Promise<T> {
+    const { leaders, world } = this.deps.quorum;
+    const timer = world.timers.every(RENEW_MS, () => (leaders.isStopped ? timer.stop() : this.keepAlive()));
+    return work.finally(() => timer.stop());
+  }
+
+  /** Whether a pass over all its keys would delay other requests. */
+  get isLarge(): boolean {
+    return this.slots.size > this.deps.quorum.thresholds.keysPerStep;
+  }
+
   /** Whether the locks were confirmed recently enough to commit without renewing them. */
   get isFresh(): boolean {
     return this.#unconfirmedMs <= LOCK_LEASE_MS && this.hasSameLeaders;
@@ -329,7 +344,8 @@ export class Batch {
 
   /** Registers the batch as spanning several nodes. */
   beginRemote(): RemoteLocks {
-    this.remote ??= this.deps.remote.begin(this.locks);
+    if (this.remote !== undefined) return this.remote;
+    this.remote = this.deps.remote.begin(this.locks);
     const own = [...this.slots.values()].find(({ leader }) => leader.peer === undefined);
     if (own !== undefined) this.leaders.set(own.leader.id, own.leader);
     return this.remote;
@@ -350,9 +366,11 @@ export class Batch {
   /** Returns the decoded values to their caches. */
   checkIn(isIntact: (slot: Slot, rows: ManyRows) => boolean): void {
     const { large, oneRows } = this.deps;
+    // The values of a large batch would only push each other out of the cache.
+    const isCached = !this.isLarge;
     for (const slot of this.slots.values()) {
       const { address, object, oneRow, manyRows } = slot;
-      if (oneRow !== undefined && object !== null) oneRows.checkIn(address, object, oneRow);
+      if (oneRow !== undefined && object !== null && isCached) oneRows.checkIn(address, object, oneRow);
       if (manyRows !== undefined) large.checkIn(manyRows, manyRows.log.length === 0 && isIntact(slot, manyRows));
       slot.oneRow = slot.manyRows = undefined;
     }
@@ -427,7 +445,7 @@ export class Batch {
     for (const [at, key] of granted.keys.entries()) {
       const slot = this.#addSlot(key, leader, wanted[at].reads);
       if (peer !== undefined && wanted[at].rows === 'asked') slot.leaderRows = remote?.rowsAt(peer, key);
-      const failure = slot.isAssumed ? undefined : this.normalizeStrict(slot);
+      const failure = this.guard.refusal(this.slots.size) ?? (slot.isAssumed ? undefined : this.normalizeStrict(slot));
       if (failure !== undefined) return failure;
     }
     return undefined;
@@ -436,6 +454,7 @@ export class Batch {
   #addSlot(key: LockedKey, leader: Target, isRead: boolean): Slot {
     const slot = this.#assumptions?.confirm(key, leader) ?? new Slot(this.deps.quorum, key, leader, isRead);
     this.slots.set(key.address.name, slot);
+    this.guard.valueBytes += key.object?.length ?? 0;
     if (key.object === null && leader.peer !== undefined) {
       this.#assumptions ??= new Assumptions(this.deps.quorum);
       this.#assumptions.recordActor(leader, key.actor);

@@ -90,8 +90,9 @@ export class CommitChecks {
     // One confirmation shows that two replicas have what the jobs have read.
     const routes =
       holdersWanted(keyspace, placement) > 2 ? route.peers.map((peer) => ({ ...route, peers: [peer] })) : [route];
-    const { batchBytesMax } = deps.quorum.thresholds;
-    for (const part of chunksByBytes(reads, readBytes, batchBytesMax)) {
+    const { batchBytesMax, keysPerStep } = deps.quorum.thresholds;
+    for (const part of chunksByBytes(reads, readBytes, batchBytesMax, keysPerStep)) {
+      this.batch.keepAlive();
       const confirmations = routes.map((each) =>
         confirmAtReplica(deps.batches, each, { reads: part, isChecked: true }),
       );

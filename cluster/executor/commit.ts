@@ -9,6 +9,7 @@
  * - `sent`: another node may have the rows, so the batch can be rerun only if every witness refuses them.
  * - `applied`: the collections are back in their caches, and the local locks are released.
  */
+
 import assert from 'node:assert/strict';
 import type { Failure } from '../failure.js';
 import { type BatchContent, NO_EPOCH, unpackSteps } from '../quorum/batches/batch-message.js';
@@ -28,6 +29,7 @@ import { awaitsEarlyWrites } from './early-writes.js';
 import type { Job } from './job.js';
 import { LEADER_GONE } from './locked-key.js';
 import type { Slot } from './slot.js';
+import { inSteps, Pacer } from './steps.js';
 import { keepsLocks, type WritePath, writePathOf } from './write-path.js';
 
 const TOO_SLOW: Failure = { code: 'Overloaded', reason: 'the transaction took too long' };
@@ -66,14 +68,39 @@ export class Commit implements BatchListener {
   start(): void {
     const batch = this.batch;
     const slow: Slot[] = [];
-    for (const slot of batch.slots.values()) {
-      const result = batch.normalizeStrict(slot) ?? this.#rows.encode(slot);
+    // A tick's batch has few writes, and its clients expect the commit within the tick.
+    if (batch.isLarge && !batch.isInTick) void batch.whileRenewing(this.#encodeInSteps());
+    else if (this.#encode(batch.slots.values(), slow)) this.#proceed(slow);
+  }
+
+  /** Adds the slots that need `encodeSlowly` to `slow`. Returns false if the commit has been aborted. */
+  #encode(slots: Iterable<Slot>, slow: Slot[]): boolean {
+    const { batch } = this;
+    for (const slot of slots) {
+      const result = batch.guard.refusal(batch.slots.size) ?? batch.normalizeStrict(slot) ?? this.#rows.encode(slot);
       if (result === 'slow') slow.push(slot);
       else if (result !== undefined) {
         this.#abort(result);
-        return;
+        return false;
       }
     }
+    return true;
+  }
+
+  async #encodeInSteps(): Promise<void> {
+    const { deps, slots, strict } = this.batch;
+    const mayPack = strict === undefined && deps.batches.features.hasCommitRecords;
+    const slow: Slot[] = [];
+    for await (const step of inSteps(deps.quorum, slots.values())) {
+      if (!this.#encode(step, slow)) return;
+      const failure = mayPack && !this.#rows.areFew ? this.#rows.pack(0) : undefined;
+      if (failure !== undefined) return this.#abort(failure);
+    }
+    this.#proceed(slow);
+  }
+
+  #proceed(slow: readonly Slot[]): void {
+    const batch = this.batch;
     if (this.#needsLegacyLocks) batch.beginRemote();
     if (slow.length === 0 && batch.remote === undefined && batch.isFresh) this.#write();
     else void this.#prepare(slow, batch.remote !== undefined || slow.some((slot) => !this.#rows.onlyLoads(slot)));
@@ -114,7 +141,8 @@ export class Commit implements BatchListener {
   readonly done: Done = (failure) => {
     assert(this.#state === 'applied', 'a commit ends while it holds collections');
     this.#state = 'ended';
-    if (this.#keepsLocks) this.batch.remote?.announceQuorum(this.batch.remoteLeaders ?? []);
+    if (this.#keepsLocks && this.#rows.steps.length === 0)
+      this.batch.remote?.announceQuorum(this.batch.remoteLeaders ?? []);
     if (this.#isUnlockDue) this.#unlock();
     const isUndecided = this.#mayBeApplied && failure !== undefined;
     // End this leadership epoch. Each witness then completes or permanently rejects the record before any node leads
@@ -150,7 +178,10 @@ export class Commit implements BatchListener {
     const { strict } = batch;
     const mayPack =
       strict === undefined && (batch.remote === undefined || batch.deps.batches.features.hasCommitRecords);
+    const pacer = new Pacer(batch.deps.quorum);
     for (const slot of slow) {
+      batch.keepAlive();
+      if (batch.isLarge) await pacer.pauseIfDue();
       const failure = await this.#rows.encodeSlowly(slot, mayPack);
       if (failure !== undefined) return this.#abort(failure);
     }
@@ -255,7 +286,8 @@ export class Commit implements BatchListener {
       return;
     }
     const content = { steps: this.#rows.steps, receipts, storage, names: [...batch.slots.keys()] };
-    new LargeWrite(batch.deps.batches, this.#beginRecord(), route, content, {
+    this.#keepsLocks = batch.slots.size > 1 && (batch.remote !== undefined || route.sets.length > 1);
+    const write = new LargeWrite(batch.deps.batches, this.#beginRecord(), route, content, {
       refused: (refusal, mayBeApplied) => this.refused(refusal, mayBeApplied),
       failed: (reason) => {
         this.#owesUnlocks = false;
@@ -271,6 +303,7 @@ export class Commit implements BatchListener {
       done: this.done,
       settled: (stored) => this.settled(stored),
     });
+    void batch.whileRenewing(write.outcome);
   }
 
   #beginRecord(): RecordId {

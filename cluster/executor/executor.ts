@@ -146,9 +146,9 @@ export class Executor {
   submitProgram(job: Job, after: QueuePosition | undefined): QueuePosition {
     if (job.request === undefined) {
       this.deps.quorum.counters.transactions++;
-      this.spanning.note(job.keys);
+      this.spanning.note(this.#leadingKeys(job));
     }
-    this.deps.quorum.leaders.noteProgram(job.keys);
+    this.deps.quorum.leaders.noteProgram(this.#leadingKeys(job));
     if (job.keys.length === 1 || job.request !== undefined)
       this.deps.quorum.leaders.noteJob(job.keys[0].address, job.request !== undefined);
     let group = after instanceof ProgramGroup ? after : this.#groupFor(job);
@@ -159,7 +159,7 @@ export class Executor {
     group.jobs.push(job);
     if (job.request !== undefined) group.chain.lastReceivedAt = group.at;
     const lastGroups = this.#lastGroupsOf(job);
-    for (const { address } of job.keys) {
+    for (const { address } of this.#leadingKeys(job)) {
       if (lastGroups.get(address.name) === group) continue;
       lastGroups.set(address.name, group);
       (lastGroups === this.#lastGroups ? group.names : group.movableNames).push(address.name);
@@ -233,7 +233,8 @@ export class Executor {
     await whenEnded(tx);
     const isKept = this.#keepOrRollBack(tick, job, tx, savepoint);
     this.#commit(tick);
-    if (!isKept && job instanceof ProgramJob) this.submitProgram(job, undefined);
+    if (tx.isTooLarge) job.end(tx.failure);
+    else if (!isKept && job instanceof ProgramJob) this.submitProgram(job, undefined);
   }
 
   readonly #endTick = (): void => {
@@ -251,8 +252,15 @@ export class Executor {
     new Commit(batch, jobs, done).start();
   }
 
+  /** The keys by which a program is grouped with others. Locks order the programs that share only further keys. */
+  #leadingKeys({ keys }: Job): readonly WantedKey[] {
+    const { keysPerStep } = this.deps.quorum.thresholds;
+    return keys.length > keysPerStep ? keys.slice(0, keysPerStep) : keys;
+  }
+
   #laneOf(job: Job): string {
     const { quorum } = this.deps;
+    if (job.keys.length > quorum.thresholds.keysPerStep) return 'large';
     const { isStrict, forwardable } = job instanceof ProgramJob ? job : {};
     if (isStrict) return this.#leadersOf(job);
     const leader = this.soleLeader(job.keys);
@@ -289,7 +297,7 @@ export class Executor {
 
   #groupFor(job: Job): ProgramGroup {
     const lastGroups = this.#lastGroupsOf(job);
-    for (const { address } of job.keys) {
+    for (const { address } of this.#leadingKeys(job)) {
       const last = lastGroups.get(address.name);
       if (last !== undefined && !(last.chain.isForwarding && job.request !== undefined)) return last;
     }

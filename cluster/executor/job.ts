@@ -6,6 +6,7 @@ import type { Address } from '../ring/address.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
+import { SHARED_KEYS_MAX } from './limits.js';
 import type { WantedKey } from './locked-key.js';
 import { dedupeKeys, toRead } from './locked-key.js';
 import type { Tx } from './tx.js';
@@ -77,6 +78,9 @@ export abstract class Job {
   }
 
   addKeys(addresses: readonly Address[]): void {
-    if (addresses.length > 0) this.keys = dedupeKeys([...this.keys, ...addresses.map(toRead)]);
+    if (addresses.length === 0) return;
+    const keys = this.keys.concat(addresses.map(toRead));
+    // The runner removes the duplicates of a large job, in steps.
+    this.keys = keys.length > SHARED_KEYS_MAX ? keys : dedupeKeys(keys);
   }
 }

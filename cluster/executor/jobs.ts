@@ -128,7 +128,7 @@ export class ProgramJob extends Job {
   /** It may move to a host only after these puts of its client. */
   earlierPuts: { readonly haveEnded: boolean } | undefined;
 
-  /** `unlocked` returns the non-transactional `Keys` to use if the program declares too many keys to lock. */
+  /** `unlocked` returns the non-transactional `Keys` to use for a separable program that its leader has not run. */
   constructor(
     keys: readonly WantedKey[],
     private readonly program: TransactionBody,

@@ -122,6 +122,15 @@ export interface Keys {
    * after `fetch`, during which it holds no locks. `fetch` must not reject, and may be skipped.
    */
   rerunAfter?(fetch: () => Promise<unknown>): void;
+  /** Whether a script that finds a key or elements missing in its next command should use `fetchMissing`. */
+  readonly mayWait?: boolean;
+  /**
+   * Locks and loads what the last command lacked, so that it can be repeated within this run. It must have been rolled
+   * back, and the job must have its own batch. Resolves to false if the run must end instead. Never rejects.
+   */
+  fetchMissing?(): Promise<boolean>;
+  /** How much longer than its time limit a script may run, because of its number of keys and its waits for them. */
+  readonly graceMs?: number;
   /** Returns a function that rolls back all later changes. Returns undefined outside a transaction. */
   savepoint(): (() => void) | undefined;
   /** Prefetches the keys of requests that arrived together. */

@@ -12,11 +12,18 @@ export const TICK_WRITES_MAX = 4_096;
 /** A lower write limit for tick batches that contain programs, so that their rows fit in one crash-atomic group. */
 export const TICK_ATOMIC_WRITES_MAX = (GROUP_ROWS_MAX * 3) / 4;
 
-/**
- * Maximum keys that a transaction or script can lock. With more, it runs without locks, and other jobs can interleave
- * with its commands.
- */
-export const TRANSACTION_KEYS_MAX = 500_000;
+/** Maximum keys of a transaction or script. */
+export const TRANSACTION_KEYS_MAX = 1_000_000;
+/** A batch with more than `SHARED_KEYS_MAX` keys checks the free memory once in this many accesses. */
+export const ACCESSES_PER_MEMORY_CHECK = 1_024;
+/** Programs share a batch only if they declare at most this many keys together. */
+export const SHARED_KEYS_MAX = 10_000;
+/** Work that proceeds in short steps lets other requests run after this long. */
+export const STEPS_SLICE_MS = 4;
+/** A script's time limit grows by this much for each of its keys. */
+export const GRACE_MS_PER_KEY = 0.5;
+/** With each further rerun, a script may pause for this many times more keys. Its total work thus stays linear. */
+export const WAITS_GROWTH = 8;
 /** Maximum strict keys of a transaction, whose prepared write is one message. */
 export const STRICT_KEYS_MAX = 10_000;
 /** Maximum reruns of a job caused by undeclared keys. */
@@ -34,8 +41,10 @@ export const REFUSED_MS_MAX = 4_000;
 
 /** Timeout for trying all locks in parallel. After it, the batch queues for them at one leader at a time. */
 export const TRY_LOCK_MS_MAX = 100;
-/** How long a program waits for locks that others hold. */
-export const LOCK_WAIT_MS_MAX = 10_000;
+/** How long a program waits for locks that others hold. It must outlast a large transaction. */
+export const LOCK_WAIT_MS_MAX = 60_000;
+/** After waiting this long, the locks that it holds already start to count as busy. */
+export const LONG_WAIT_MS = 1_000;
 export const READ_BATCH_SIZE = 512;
 /**
  * Forwarded jobs are rejected once a lock has been held this long. Their origin retries, which avoids a timeout with an

@@ -4,9 +4,11 @@
  * job, and no later job can overtake it.
  */
 
+import { chunksOf } from '../bytes/chunks.js';
 import type { LargeCollections } from '../collections/large-collections.js';
 import { loadRows } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
+import { endOfTick } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { READ_FRESH_MS, READ_TRIES_MAX } from '../quorum/eligibility/limits.js';
 import { placementOf } from '../quorum/key-placement.js';
@@ -14,9 +16,10 @@ import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import { joinBytes } from '../versioning/encoded.js';
 import type { KeyReader, QuorumRead } from './key-reader.js';
+import { LONG_WAIT_MS } from './limits.js';
 import type { LockHolder, LockTable } from './lock-table.js';
 import type { Granted, LockRequest, WantedKey } from './locked-key.js';
-import { LEADER_GONE, NOT_LEADER } from './locked-key.js';
+import { byName, LEADER_GONE, NOT_LEADER } from './locked-key.js';
 import type { StrictGrant, StrictKeys } from './strict-keys.js';
 
 export const LOCK_TIMEOUT: Failure = {
@@ -60,8 +63,8 @@ export class LockSet implements LockHolder {
     const { quorum, reader, strict, table } = this.deps;
     const { clock } = quorum.world;
     this.#wanted = wanted;
-    this.workingSinceUs = undefined;
-    for (const { address } of wanted.toSorted((a, b) => (a.address.name < b.address.name ? -1 : 1))) {
+    if (this.names.length < quorum.thresholds.keysPerStep) this.workingSinceUs = undefined;
+    for (const { address } of wanted.toSorted(byName)) {
       if (this.isEnded) return LEADER_GONE;
       if (table.tryLock(address.name)) this.adopt(address);
       else if (!(await this.#queueFor(address, waitMs))) return this.isEnded ? LEADER_GONE : LOCK_TIMEOUT;
@@ -83,7 +86,7 @@ export class LockSet implements LockHolder {
       if (clock.monotonicUs() - startedUs <= READ_FRESH_MS * 1000 || reads.some((read) => read.failure)) break;
     }
     if (this.isEnded) return LEADER_GONE;
-    this.workingSinceUs = clock.monotonicUs();
+    this.workingSinceUs ??= clock.monotonicUs();
     const keys = await reader.resolve(wanted, reads);
     if ('code' in keys) return keys;
     if (this.isEnded || (strictGrant !== undefined && !('code' in strictGrant) && strictGrant.isFlushed()))
@@ -132,10 +135,12 @@ export class LockSet implements LockHolder {
     this.isEnded = true;
     const { large, quorum } = this.deps;
     const addresses = [...this.addresses, ...missed];
-    if (addresses.some((address) => quorum.replica.peek(address) === undefined))
-      await loadRows(quorum.replica, addresses);
-    if (addresses.length > 0) quorum.replica.renewActor(addresses);
-    for (const { owner } of addresses) large.invalidate(owner);
+    for (const [at, step] of [...chunksOf(addresses, quorum.thresholds.keysPerStep)].entries()) {
+      if (at > 0) await endOfTick(quorum.world.timers);
+      if (step.some((address) => quorum.replica.peek(address) === undefined)) await loadRows(quorum.replica, step);
+      quorum.replica.renewActor(step, at > 0);
+      for (const { owner } of step) large.invalidate(owner);
+    }
     this.unlock(false);
   }
 
@@ -162,9 +167,14 @@ export class LockSet implements LockHolder {
       const end = (hasLock: boolean): void => {
         [isWaiting, this.#interrupt] = [false, undefined];
         limit?.stop();
+        longWait?.stop();
         resolve(hasLock);
       };
       const limit = waitMs === undefined ? undefined : quorum.world.timers.after(waitMs, () => end(false));
+      const markWorking = (): void => {
+        this.workingSinceUs ??= quorum.world.clock.monotonicUs();
+      };
+      const longWait = this.names.length === 0 ? undefined : quorum.world.timers.after(LONG_WAIT_MS, markWorking);
       this.#interrupt = () => end(false);
       table.lock(address.name, () => {
         if (!isWaiting || this.isEnded) return table.unlock(address.name);

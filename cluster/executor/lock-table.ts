@@ -33,7 +33,8 @@ export class LockTable {
   /** Is called for a key whose lock has been held for `BUSY_MS`. */
   onBusy: (name: string) => void = () => undefined;
   readonly #order = new KeyOrder();
-  readonly #holders = new Set<LockHolder>();
+  /** Each holder, with the number of its locks that are marked as busy. */
+  readonly #holders = new Map<LockHolder, number>();
   readonly #busy = new Set<string>();
   #timer: Timer | undefined;
   #isStopped = false;
@@ -119,11 +120,11 @@ export class LockTable {
   }
 
   revoke(matches: (name: string) => boolean): void {
-    for (const holder of [...this.#holders]) if (holder.wants(matches)) holder.revoke();
+    for (const holder of [...this.#holders.keys()]) if (holder.wants(matches)) holder.revoke();
   }
 
   register(holder: LockHolder): void {
-    this.#holders.add(holder);
+    this.#holders.set(holder, 0);
     if (!this.#isStopped) this.#timer ??= this.world.timers.every(BUSY_CHECK_MS, () => this.#findBusy());
   }
 
@@ -138,9 +139,10 @@ export class LockTable {
 
   #findBusy(): void {
     const beforeUs = this.world.clock.monotonicUs() - BUSY_MS * 1000;
-    for (const { names, workingSinceUs = NEVER_US } of [...this.#holders]) {
-      if (workingSinceUs > beforeUs) continue;
-      const newlyBusy = names.filter((name) => !this.#busy.has(name));
+    for (const [holder, marked] of [...this.#holders]) {
+      if ((holder.workingSinceUs ?? NEVER_US) > beforeUs || !this.#holders.has(holder)) continue;
+      const newlyBusy = holder.names.slice(marked);
+      this.#holders.set(holder, holder.names.length);
       for (const name of newlyBusy) this.#busy.add(name);
       for (const name of newlyBusy) this.onBusy(name);
     }

@@ -21,8 +21,17 @@ export interface WantedKey {
 export function dedupeKeys(wanted: readonly WantedKey[]): readonly WantedKey[] {
   if (wanted.length < 2) return wanted;
   const each = new Map<string, WantedKey>();
-  for (const one of wanted) if (one.reads || !each.has(one.address.name)) each.set(one.address.name, one);
+  addDistinct(each, wanted);
   return each.size === wanted.length ? wanted : [...each.values()];
+}
+
+export function addDistinct(each: Map<string, WantedKey>, wanted: readonly WantedKey[]): void {
+  for (const one of wanted) if (one.reads || !each.has(one.address.name)) each.set(one.address.name, one);
+}
+
+/** The order in which a leader's keys are locked. */
+export function byName(a: WantedKey, b: WantedKey): number {
+  return a.address.name < b.address.name ? -1 : 1;
 }
 
 /** Returns the distinct keys of all these jobs. */

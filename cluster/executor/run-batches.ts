@@ -15,17 +15,20 @@ import { byClientAndKeys, byKeys } from './job-groups.js';
 import type { JobHosts } from './job-hosts.js';
 import { ProgramJob } from './jobs.js';
 import {
-  LOCK_WAIT_MS_MAX,
   REFUSED_MS_MAX,
   RETRIES_MAX,
   RETRY_MS,
+  SHARED_KEYS_MAX,
   STRICT_KEYS_MAX,
   TRANSACTION_KEYS_MAX,
   TRANSACTION_RUNS_MAX,
   TRY_LOCK_MS_MAX,
 } from './limits.js';
-import { dedupeKeys, keysOf, LEADER_GONE, NOT_LEADER, toRead, type WantedKey } from './locked-key.js';
+import { lockKeys } from './lock-steps.js';
+import { addDistinct, dedupeKeys, keysOf, LEADER_GONE, NOT_LEADER, toRead, type WantedKey } from './locked-key.js';
 import { runJobs } from './run-jobs.js';
+import { TOO_MANY_KEYS } from './size-guard.js';
+import { inSteps } from './steps.js';
 import type { StrictKeys } from './strict-keys.js';
 import { IS_STRICT } from './strict-keys.js';
 
@@ -108,18 +111,17 @@ export class BatchRunner {
       return jobs;
     }
     if (strict.isOn) for (const job of jobs) job.keys = withoutOtherGuesses(strict, job.keys);
-    const wanted = keysOf(jobs);
+    const isLarge = jobs.some(({ keys }) => keys.length > quorum.thresholds.keysPerStep);
+    if (isLarge && jobs.length > 1) return this.#oneByOne(jobs);
+    const wanted = isLarge ? await this.#neededKeys(first) : keysOf(jobs);
     const blocked = strict.isOn ? strictBlocker(strict, wanted) : undefined;
-    if (jobs.length > 1 && (blocked !== undefined || wanted.length > TRANSACTION_KEYS_MAX)) return this.#oneByOne(jobs);
+    if (jobs.length > 1 && (blocked !== undefined || wanted.length > SHARED_KEYS_MAX)) return this.#oneByOne(jobs);
     if (blocked !== undefined) {
       const mayEnd = blocked.address !== undefined && (await strict.waits(blocked.address, this.#sinceUs));
       return mayEnd ? jobs : this.#fail(jobs, blocked.failure);
     }
-    if (wanted.length > TRANSACTION_KEYS_MAX && first instanceof ProgramJob) {
-      // Locking this many keys would block all other clients.
-      await first.runUnlocked();
-      return this.#end(jobs, undefined);
-    }
+    if (wanted.length > TRANSACTION_KEYS_MAX) return this.#fail(jobs, TOO_MANY_KEYS);
+    if (isLarge) return this.#waitAndRun(jobs, wanted, undefined);
     const mayCheck = wanted.length > 0 && this.deps.batches.isEnabled() && jobs.every(({ retries }) => retries === 0);
     const kind = mayCheck && wanted.every(({ address }) => isLeader(quorum, address)) ? 'checked' : undefined;
     if (kind === 'checked') {
@@ -128,6 +130,17 @@ export class BatchRunner {
       batch.abort();
     }
     return this.#lockAndRun(jobs, wanted, kind);
+  }
+
+  /** The distinct keys of a large job, without the predicted ones. */
+  async #neededKeys({ keys }: Job): Promise<readonly WantedKey[]> {
+    const each = new Map<string, WantedKey>();
+    for await (const step of inSteps(this.deps.quorum, keys))
+      addDistinct(
+        each,
+        step.filter(({ isGuess }) => isGuess !== true),
+      );
+    return [...each.values()];
   }
 
   async #lockAndRun(
@@ -149,8 +162,16 @@ export class BatchRunner {
         return jobs;
     }
     // Leave out the predicted keys, because the current holder of the declared keys may need them.
+    return this.#waitAndRun(jobs, needed, kind);
+  }
+
+  async #waitAndRun(
+    jobs: readonly Job[],
+    needed: readonly WantedKey[],
+    kind: 'checked' | undefined,
+  ): Promise<readonly Job[]> {
     const batch = new Batch(this.deps, kind);
-    const failure = await batch.lock(needed, 'wait', LOCK_WAIT_MS_MAX);
+    const failure = await lockKeys(batch, needed, 'wait');
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();
     return this.#fail(jobs, failure?.code === 'NotLeader' ? LEADER_GONE : failure, batch);

@@ -6,13 +6,15 @@
 
 import type { Need } from '../collections/key-command.js';
 import type { Failure } from '../failure.js';
+import { endOfTick } from '../ports/timers.js';
 import { noQuorum } from '../quorum/key-placement.js';
 import { isPast } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import type { Job } from './job.js';
 import type { JobHosts } from './job-hosts.js';
-import { BATCH_MS_MAX, TRANSACTION_KEYS_MAX, TRANSACTION_RUNS_MAX, WRONG_ASSUMPTIONS_MAX } from './limits.js';
+import { BATCH_MS_MAX, TRANSACTION_RUNS_MAX, WAITS_GROWTH, WRONG_ASSUMPTIONS_MAX } from './limits.js';
+import { lockKeys } from './lock-steps.js';
 import { dedupeKeys, NOT_LEADER, toRead } from './locked-key.js';
 import type { Slot } from './slot.js';
 import { Tx } from './tx.js';
@@ -48,7 +50,8 @@ export async function runJobs(batch: Batch, jobs: readonly Job[], hosts: JobHost
     if (job !== undefined && (speculative.length === 0 || (maySpeculate && speculative.at(-1)?.tx.isStuck === false))) {
       const { savepoint } = batch;
       const tx = start(batch, job, (jobs.length === 1 && job.request === undefined) || job.address !== undefined);
-      if (tx !== undefined && !tx.hasEnded) await whenEnded(tx);
+      if (tx !== undefined && !tx.hasEnded) await batch.whileRenewing(whenEnded(tx));
+      if (tx?.loadFailure !== undefined) return { count: at + 1, isLate, failure: tx.loadFailure };
       if (tx !== undefined && job.declines?.(tx, batch) === true) {
         batch.rollback(savepoint);
         job.end(NOT_LEADER);
@@ -83,6 +86,8 @@ function start(batch: Batch, job: Job, isAlone: boolean): Tx | undefined {
   if (job.runs++ > 0 && job.address === undefined) quorum.counters.transactions_run_again++;
   job.state = 'run';
   const tx = new Tx(batch, job, isAlone);
+  const excess = job.misses - quorum.thresholds.rerunsBeforeWaiting;
+  if (excess >= 0) tx.waitsLeft = WAITS_GROWTH ** (excess + 1);
   job.run(tx);
   return tx;
 }
@@ -108,10 +113,10 @@ async function resolve(
   runs: readonly SpeculativeRun[],
   hosts: JobHosts,
 ): Promise<{ at: number; canContinue: boolean; failure?: Failure | undefined } | undefined> {
-  const unlocked = runs.map(({ tx }) => tx.missing.filter(({ name }) => !batch.slots.has(name)));
-  const more = dedupeKeys(unlocked.flat().map(toRead));
-  const fits = batch.slots.size + more.length <= TRANSACTION_KEYS_MAX;
-  const areLocked = more.length === 0 || (fits && (await batch.lock(more, 'try')) === undefined);
+  const unlocked = runs.map(({ tx }) => (tx.isTooLarge ? [] : tx.missing.filter(({ name }) => !batch.slots.has(name))));
+  const more = runs.length === 1 ? unlocked[0].map(toRead) : dedupeKeys(unlocked.flat().map(toRead));
+  const areLocked =
+    !runs[0].tx.isLockedOut && (more.length === 0 || (await lockKeys(batch, more, 'try')) === undefined);
   batch.clearAssumptions();
   const isValid = ({ tx }: SpeculativeRun): boolean =>
     !tx.isStuck && tx.needs === undefined && tx.missing.every(({ name }) => batch.slots.get(name)?.isAssumed === true);
@@ -120,7 +125,8 @@ async function resolve(
   const { at, savepoint, tx } = runs[first];
   const job = jobs[at];
   rollback(batch, savepoint, jobs.slice(at));
-  job.addKeys(tx.missing);
+  if (batch.isLarge) await endOfTick(batch.deps.quorum.world.timers);
+  job.addKeys(tx.awaited?.concat(tx.missing) ?? tx.missing);
   // The key that could not be locked may belong to a later job. Declare those jobs' keys too, or every retry would fail
   // in the same way.
   if (!areLocked)

@@ -52,7 +52,9 @@ import type {
   WriteDone,
   WrittenKey,
 } from './keys.js';
-import type { WantedKey } from './locked-key.js';
+import { GRACE_MS_PER_KEY } from './limits.js';
+import { lockKeys } from './lock-steps.js';
+import { toRead, type WantedKey } from './locked-key.js';
 import type { Slot } from './slot.js';
 
 /** No client sees this, because the job runs again. */
@@ -80,6 +82,15 @@ export class Tx implements Keys {
   needsOwnBatch = false;
   /** What the job must await before that rerun. */
   fetch: (() => Promise<unknown>) | undefined;
+  /** Whether `failure` comes from the batch's `SizeGuard`. */
+  isTooLarge = false;
+  /** How often the run may still call `fetchMissing`, and the keys that it has locked in that way. */
+  waitsLeft = 0;
+  awaited: Address[] | undefined;
+  /** Why `fetchMissing` failed. After a failed load, the batch must be aborted. */
+  isLockedOut = false;
+  loadFailure: Failure | undefined;
+  #waitedMs = 0;
   hasEnded = false;
   onEnd: (() => void) | undefined;
   /** The slot of the most recently accessed key. */
@@ -124,6 +135,36 @@ export class Tx implements Keys {
     if (this.isStuck) return;
     this.fetch = fetch;
     this.isStuck = this.needsOwnBatch = true;
+  }
+
+  get mayWait(): boolean {
+    return this.waitsLeft > 0 && this.isClean;
+  }
+
+  get graceMs(): number {
+    return (this.#batch.slots.size + this.missing.length) * GRACE_MS_PER_KEY + this.#waitedMs;
+  }
+
+  async fetchMissing(): Promise<boolean> {
+    const batch = this.#batch;
+    const { paths, world } = batch.deps.quorum;
+    this.isStuck = true;
+    if (this.failure !== undefined || this.needsOwnBatch) return false;
+    paths['script waited for a key']++;
+    const startedUs = world.clock.monotonicUs();
+    const unlocked = this.missing.filter(({ name }) => !batch.slots.has(name));
+    batch.clearAssumptions();
+    this.isLockedOut = (await lockKeys(batch, unlocked.map(toRead), 'try')) !== undefined;
+    if (this.isLockedOut) return false;
+    this.loadFailure = this.needs && (await batch.load(this.needs));
+    if (this.loadFailure !== undefined) return false;
+    this.awaited ??= [];
+    for (const address of unlocked) this.awaited.push(address);
+    this.waitsLeft--;
+    this.#waitedMs += (world.clock.monotonicUs() - startedUs) / 1000;
+    [this.missing, this.isStuck] = [NO_KEYS, false];
+    this.needs = this.#missed = this.lastSlot = undefined;
+    return true;
   }
 
   /** Calls `resume` after other requests have run. */
@@ -450,6 +491,7 @@ export class Tx implements Keys {
    */
   #slot(address: Address, use?: Update | KeyCommand | 'overwrites'): Slot | undefined {
     const batch = this.#batch;
+    if (this.isTooLarge) return undefined;
     let slot = this.lastSlot;
     if (slot?.address !== address) slot = batch.slots.get(address.name);
     slot ??= batch.lockNow(address);
@@ -458,6 +500,9 @@ export class Tx implements Keys {
       slot = batch.assume(address);
       if (slot === undefined) return this.#fail(undefined);
     }
+    const refusal = batch.guard.refusal(batch.slots.size + this.missing.length);
+    this.isTooLarge = refusal !== undefined;
+    if (this.isTooLarge) return this.#fail(refusal);
     if (slot.isFlushed) return this.#fail(KEEPS_CHANGING);
     if (!slot.isRead && use !== 'overwrites') {
       this.#miss(address);

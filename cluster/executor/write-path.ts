@@ -22,6 +22,7 @@ export function writePathOf(batch: Batch, rows: CommitRows, checks: CommitChecks
   }
   const route = routeOf(quorum, sets, checks.admits, batch.remoteLeaders);
   if (needsNoWitness(batch, rows, route)) return { kind: 'no witness' };
+  if (batch.unverified.length > quorum.thresholds.batchRowsMax) return { kind: 'verify' };
   const content = checks.contentWith(rows.rows, rows.storage);
   const isOneMessage = rows.areFew && bytesOf(content) <= quorum.thresholds.batchBytesMax;
   if (content.isChecked && !(isOneMessage && checks.canBeChecked(route))) return { kind: 'verify' };

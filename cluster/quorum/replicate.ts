@@ -41,7 +41,9 @@ export function replicateLoaded(
   if (rows.some(({ address }) => node.replica.peek(address) === undefined)) return false;
   const ended = afterAll(groups.length, (failure) => done(failure, []));
   for (const group of groups) {
-    if (!group.isOneWrite || !group.start(node, policy, ended)) replicateSeparately(node, group.rows, policy, ended);
+    // Any node may write the rows of a decided record.
+    const isTogether = group.isOneWrite || policy.mustReplicate === true;
+    if (!isTogether || !group.start(node, policy, ended)) replicateSeparately(node, group.rows, policy, ended);
   }
   if (rows.length === 0) done(undefined, []);
   return true;

@@ -32,6 +32,8 @@ interface Grant {
   readonly locks: LockSet;
   /** The result of the latest request for locks. */
   granted?: Promise<Granted | Failure>;
+  /** The origin's counter in that request, which identifies it. */
+  asked?: number;
   isGranting: boolean;
   /** The granted objects that are collection headers, by address name. */
   readonly headers: Map<string, ObjectBytes>;
@@ -69,23 +71,28 @@ export class Grants {
   }
 
   /**
-   * 'take' waits for the locks, and keeps its queue position if it is resent. 'add' and 'more' lock only free keys, and
-   * 'more' also requires that the batch still holds locks here. Resolves to undefined if nothing was locked.
+   * 'take' and 'next' wait for the locks, and keep their queue position if they are resent. 'add' and 'more' lock only
+   * free keys. 'next' and 'more' require that the batch still holds locks here. Resolves to undefined if nothing was locked.
    */
   async lock(
-    kind: 'take' | 'add' | 'more',
+    kind: 'take' | 'next' | 'add' | 'more',
     owner: NodeId,
     id: number,
     wanted: readonly LockRequest[],
+    asked: number,
   ): Promise<Granted | Failure | undefined> {
     const known = this.#grants.get(nameOf(owner, id));
-    if (known?.isFencing === true) return undefined;
-    if (kind !== 'take' || known?.granted === undefined) {
-      const isFree = wanted.every(({ address }) => this.deps.table.isFree(address.name));
-      if (kind === 'more' ? known?.isGranting !== false || !isFree : kind === 'add' && !isFree) return undefined;
+    if (known?.isFencing === true || asked < (known?.asked ?? 0)) return undefined;
+    const earlier = known?.asked === asked ? known.granted : undefined;
+    if (earlier === undefined) {
+      if ((kind === 'next' || kind === 'more') && known?.isGranting !== false) return undefined;
+      const waits = kind === 'take' || kind === 'next';
+      if (!waits && !wanted.every(({ address }) => this.deps.table.isFree(address.name))) return undefined;
     }
     const grant = known ?? this.register(owner, id, new LockSet(this.deps));
-    if (kind !== 'take' || grant.granted === undefined) grant.granted = grant.locks.lock(wanted);
+    grant.granted = earlier ?? grant.locks.lock(wanted);
+    grant.asked = asked;
+    grant.lastSeenUs = this.deps.quorum.world.clock.monotonicUs();
     grant.isStrict ||= wanted[0]?.isStrict === true;
     grant.isGranting = true;
     const granted = await grant.granted;

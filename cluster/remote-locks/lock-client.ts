@@ -4,6 +4,7 @@
  * ```
  *   add ─────> every leader           locks the keys if they are free. Otherwise the batch unlocks everything and uses `take`
  *   take ────> one leader at a time   waits for the locks
+ *   next ────> the same leader        waits for the next step of a large batch's locks
  *   more ────> a leader               locks undeclared keys
  *   release ─> a leader               unlocks, unless the commit record has done so
  *   written ─> every leader           a record that keeps its locks has its quorum
@@ -20,6 +21,7 @@ import type { CommitPart, RemoteLeaders, RemoteLocks } from '../executor/remote-
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import { sleep } from '../ports/timers.js';
+import type { CommitFeatures } from '../quorum/batches/batch-sender.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { queryOrRelay } from '../quorum/eligibility/relay.js';
 import type { NodeId } from '../ring/ring.js';
@@ -44,6 +46,7 @@ export class LockClient implements RemoteLeaders {
     readonly quorum: QuorumDependencies,
     readonly grants: Grants,
     readonly self: NodeId,
+    readonly features: CommitFeatures,
   ) {
     this.legacy = new LegacyClient(quorum, grants.legacy, self, this);
   }
@@ -110,7 +113,9 @@ class BatchLocks implements RemoteLocks {
   async lock(peer: Peer, wanted: readonly LockRequest[], mode: 'wait' | 'try'): Promise<Granted | Failure | undefined> {
     const client = this.client;
     const { hybridClock, leaders, world } = client.quorum;
-    const kind = mode === 'wait' ? 'take' : this.#requested.has(peer) ? 'more' : 'add';
+    const isFirst = !this.#requested.has(peer);
+    const waits = mode === 'wait' && (isFirst || client.features.hasOrdering);
+    const kind = isFirst ? (waits ? 'take' : 'add') : waits ? 'next' : 'more';
     const query = { kind, id: this.id, asked: hybridClock.next(), wanted } as const;
     const isSent = peer.reachable() || leaders.via(peer.id) !== undefined;
     const untilUs = world.clock.monotonicUs() + LOCK_WAIT_MS_MAX * 1000;
@@ -118,8 +123,8 @@ class BatchLocks implements RemoteLocks {
     if (!this.#terms.has(peer.id)) this.#terms.set(peer.id, leaders.termOf(peer.id));
     let response: Buffer | CallError;
     do response = await client.send(peer, query);
-    while (response === 'timeout' && kind === 'take' && world.clock.monotonicUs() < untilUs);
-    if (typeof response === 'string' && isSent && kind !== 'more') void client.keepUnlocking(peer, this.id);
+    while (response === 'timeout' && waits && world.clock.monotonicUs() < untilUs);
+    if (typeof response === 'string' && isSent && isFirst) void client.keepUnlocking(peer, this.id);
     if (response === 'timeout') return LOCK_TIMEOUT;
     if (typeof response === 'string' || response.length === 0) return undefined;
     const bytes = isReplyHandle(response) ? await fetchReplies(response, peer, client.quorum) : response;

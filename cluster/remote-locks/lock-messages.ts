@@ -26,6 +26,7 @@
  *   response  as for `take`, or empty if nothing was locked
  *   more      u8 7 | as `take`                       like `add`, if the transaction still holds locks at this leader
  *   disown    u8 8 | id u64                          since protocol 15: the leader must fence the transaction, then unlock
+ *   next      u8 9 | as `take`                       since protocol 16: like `take`, if the transaction still holds locks at this leader
  *   written   u8 10 | id u64                         since protocol 16: the leader unlocks once it has stored the record
  *   take, add, more + 64: includes the origin's versions. `asked` is followed by a stamp (`../wire/forward-stamp.ts`), each key by
  *                  known u8 | fingerprint u32, if known is 1
@@ -106,6 +107,7 @@ export const lockMessages = withAddresses((address) => {
       add: [6, lock],
       more: [7, lock],
       disown: [8, { id: U64 }],
+      next: [9, lock],
       written: [10, { id: U64 }],
     }),
     /**

@@ -80,6 +80,7 @@ export function lockQueryHandler({
     }
     switch (query.kind) {
       case 'take':
+      case 'next':
       case 'add':
       case 'more': {
         const { kind, id, wanted, asked } = query;
@@ -90,7 +91,7 @@ export function lockQueryHandler({
         if (!wanted.every(isOurs)) reply(EMPTY);
         else
           void grants
-            .lock(kind, from, id, wanted)
+            .lock(kind, from, id, wanted, asked)
             .then(addEnds)
             .then((granted) => reply(encodeGrant(wanted, granted)));
         break;

@@ -8,7 +8,7 @@ import type { Batch } from '../executor/batch.js';
 import type { QueuePosition } from '../executor/executor.js';
 import { Job, type JobClient } from '../executor/job.js';
 import type { TransactionBody } from '../executor/keys.js';
-import { BUSY_MS, TRANSACTION_KEYS_MAX } from '../executor/limits.js';
+import { BUSY_MS, SHARED_KEYS_MAX } from '../executor/limits.js';
 import { NOT_LEADER, toRead, type WantedKey } from '../executor/locked-key.js';
 import type { Tx } from '../executor/tx.js';
 import type { Failure } from '../failure.js';
@@ -81,7 +81,7 @@ class ReceivedJob extends Job implements ProgramResult {
   /** The origin predicts undeclared keys, so it locks those of other leaders faster, unless it lacks a large collection. */
   #mayLock(keys: readonly WantedKey[], { slots }: Batch): boolean {
     const { executor } = this.node;
-    if (keys.length > TRANSACTION_KEYS_MAX) return false;
+    if (keys.length > SHARED_KEYS_MAX) return false;
     const hasLarge = (): boolean => this.keys.some(({ address }) => slots.get(address.name)?.isManyRows === true);
     return executor.soleLeader(keys) !== undefined || (executor.mayHost(keys) && hasLarge());
   }

@@ -39,6 +39,7 @@ import { ClientReads } from './client-reads.js';
 import { ClientUpdates } from './client-updates.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { LastWrites } from './last-writes.js';
+import { putRouteOf } from './put-route.js';
 import type { RequestBatcher } from './request-batcher.js';
 import { type Done, StrictQueue } from './strict-queue.js';
 
@@ -56,6 +57,7 @@ export class Session implements Keys, JobClient {
   readonly #puts: ClientPuts;
   readonly #order = new ClientOrder();
   readonly #lastWrites = new LastWrites();
+  #isOnlyRequest = false;
   #strictQueue: StrictQueue | undefined;
 
   constructor(private readonly routing: SessionDependencies) {
@@ -116,6 +118,12 @@ export class Session implements Keys, JobClient {
   hasAllPrimaries(address: Address): boolean {
     const { n, targets } = placementOf(this.#node, address);
     return countReachable(targets, 0, n) === n && this.#node.leaders.areAllCaughtUp;
+  }
+
+  /** Whether `putMany` would write these keys atomically. */
+  ordersPuts(keys: readonly { readonly address: Address }[]): boolean {
+    if (keys.some(({ address }) => this.#isStrict(address))) return false;
+    return keys.some(({ address }) => putRouteOf(this.routing, address) !== 'unordered');
   }
 
   forwardingOf(keys: readonly WantedKey[]): ReturnType<Executor['forwardingOf']> {
@@ -257,6 +265,13 @@ export class Session implements Keys, JobClient {
     else this.#transact(wanted, run, done, mayNeedMore, false, portable);
   }
 
+  /** A transaction that `begin` starts is not ordered per key. The client must have no other request until it ends. */
+  asOnlyRequest(begin: () => void): void {
+    this.#isOnlyRequest = true;
+    begin();
+    this.#isOnlyRequest = false;
+  }
+
   #transact(
     wanted: readonly WantedKey[],
     run: TransactionBody,
@@ -276,6 +291,10 @@ export class Session implements Keys, JobClient {
     job.mayNeedMore = mayNeedMore;
     job.isStrict = isStrict;
     job.forwardable = portable;
+    if (this.#isOnlyRequest) {
+      executor.submitProgram(job, undefined);
+      return;
+    }
     const isReplicated = wanted.length > 0 && placementOf(this.#node, wanted[0].address).written > 1;
     const mayRunNow = !isStrict && !isReplicated && wanted.length <= TICK_ATOMIC_WRITES_MAX;
     const isFree =

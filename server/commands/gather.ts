@@ -50,8 +50,11 @@ export class Gather<T> implements Schedulable {
   /** Like `send`, but `parts` is called with a range of indexes [from, end). */
   sendRanges(parts: (from: number, end: number) => void, bytesEach = 0, keysEach = 1): void {
     const fitting = Math.ceil(BATCH_BYTES_MAX / Math.max(1, bytesEach));
-    // Never batch in a transaction or script, which already holds its keys and needs a synchronous reply.
-    if (this.#call.job.holdsLocks || this.#count <= Math.max(1, Math.min(UNBATCHED_KEYS_MAX / keysEach, fitting))) {
+    const { job } = this.#call;
+    if (
+      !job.mayPause(this.#count * keysEach) ||
+      this.#count <= Math.max(1, Math.min(UNBATCHED_KEYS_MAX / keysEach, fitting))
+    ) {
       parts(0, this.#count);
       return;
     }
@@ -64,7 +67,7 @@ export class Gather<T> implements Schedulable {
     this.#parts = parts;
     this.#batchSize = Math.max(1, Math.min(Math.floor(KEYS_PER_BATCH / keysEach), fitting));
     this.#next = 0;
-    if (requests.isExclusive) this.resumeScheduled();
+    if (requests.isExclusive || job.holdsLocks) this.resumeScheduled();
     else requests.runExclusive(this.#call.slot, () => this.resumeScheduled());
   }
 
@@ -84,11 +87,15 @@ export class Gather<T> implements Schedulable {
     this.#failure ??= failure;
     this.#written?.add(failure);
     if (--this.#pending > 0) return;
-    const { connection, slot } = this.#call;
+    const { server, connection, job, slot } = this.#call;
     const failed = this.#written === undefined ? this.#failure : this.#written.failure;
     if (failed !== undefined || this.#next >= this.#count)
       respondWith(this.#call, failed, () => this.#reply(this.#results));
-    else if (connection.isDisconnected) slot.complete();
+    else if (job.holdsLocks) {
+      // A transaction runs to its end even without its client. If it shares its batch, it is rerun.
+      if (job.keys.requireOwnBatch()) server.timers.endOfTick(() => this.resumeScheduled());
+      else slot.complete();
+    } else if (connection.isDisconnected) slot.complete();
     else connection.context.scheduler.deferLong(this);
   }
 }

@@ -4,14 +4,17 @@
  * Write commands not listed here are already atomic.
  */
 
+import type { TransactionBody } from '../../cluster/executor/keys.js';
 import { STRICT_KEYS_MAX } from '../../cluster/executor/limits.js';
 import type { WantedKey } from '../../cluster/executor/locked-key.js';
+import type { Failure } from '../../cluster/failure.js';
 import { ReplySlot } from '../net/connection/reply-queue.js';
 import type { Command } from '../protocol/catalog/command-table.js';
 import { keyPositions, repliesSynchronously } from '../protocol/catalog/described-command.js';
 import { retainCall } from './blocking.js';
 import type { Call, Handler } from './command.js';
 import { replyIfFailed } from './errors.js';
+import { isLargeJob, transactLarge } from './large-job.js';
 import { hasFullOrder } from './ordering.js';
 
 const MULTI_REQUEST_WRITES: readonly string[] = ['mset', 'del', 'unlink', 'sort'];
@@ -21,7 +24,7 @@ const OPTIONAL_WRITES: readonly string[] = ['georadius', 'georadiusbymember'];
 /** Runs the command as a transaction if its keys or its connection require it. Returns false if the caller should run it normally. */
 export function tryAsTransaction(command: Command<Handler>, call: Call): boolean {
   const wanted = isMultiRequest(command, call) && !call.job.holdsLocks ? keysToLock(command, call) : undefined;
-  if (wanted !== undefined) runAsTransaction(command, retainCall(call), wanted);
+  if (wanted !== undefined) runAsTransaction(command, isLargeJob(call, wanted) ? call : retainCall(call), wanted);
   return wanted !== undefined;
 }
 
@@ -46,21 +49,20 @@ function runAsTransaction(command: Command<Handler>, call: Call, wanted: readonl
   const { server, connection, job, slot } = call;
   const reply = connection.replies.newBuffer();
   reply.resp = slot.resp;
-  job.keys.transact(
-    wanted,
-    (within, end) => {
-      reply.clear();
-      const inner = new ReplySlot({ out: reply, isNext: () => true, newBuffer: () => reply, complete: () => end() });
-      inner.open(slot.startedUs, reply.resp, false, 0);
-      inner.command = command;
-      command.row.run({ ...call, job: job.nested('transaction', within, job.outbox), slot: inner });
-    },
-    (failure) => {
-      if (!replyIfFailed(server, slot, failure)) {
-        slot.out.append(reply);
-        slot.complete();
-      }
-      reply.clear();
-    },
-  );
+  const run: TransactionBody = (within, end) => {
+    reply.clear();
+    const inner = new ReplySlot({ out: reply, isNext: () => true, newBuffer: () => reply, complete: () => end() });
+    inner.open(slot.startedUs, reply.resp, false, 0);
+    inner.command = command;
+    command.row.run({ ...call, job: job.nested('transaction', within, job.outbox), slot: inner });
+  };
+  const done = (failure: Failure | undefined): void => {
+    if (!replyIfFailed(server, slot, failure)) {
+      slot.out.append(reply);
+      slot.complete();
+    }
+    reply.clear();
+  };
+  if (isLargeJob(call, wanted)) transactLarge(call, { wanted, run, done, mayRunUnlocked: false });
+  else job.keys.transact(wanted, run, done);
 }

@@ -12,7 +12,7 @@ import { WRONG_TYPE } from '../../cluster/updates/update-kind.js';
 import type { ObjectBytes } from '../../cluster/versioning/codec.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
 import { ALL_ELEMENTS, encodeRequest } from '../datatypes/key-function.js';
-import { KEYS_PER_BATCH } from '../net/connection/limits.js';
+import { KEYS_PER_BATCH, LOCKED_KEYS_PER_BATCH } from '../net/connection/limits.js';
 import { fail } from './command-error.js';
 import { errorOf } from './errors.js';
 import { isErrorReply, send } from './function-call.js';
@@ -50,9 +50,8 @@ export function* readRows(
   visit: (index: number, object: ObjectBytes | undefined) => boolean,
 ): Steps<void> {
   let continues = true;
-  // Use a single batch in a transaction. It is retried with any keys it had not locked, so one run should discover them
-  // all.
-  const size = keys.missing === undefined ? KEYS_PER_BATCH : addresses.length;
+  // A transaction is retried with any keys it had not locked, so one run should discover all that a script can pass.
+  const size = keys.missing === undefined ? KEYS_PER_BATCH : LOCKED_KEYS_PER_BATCH;
   for (let from = 0; from < addresses.length && continues; from += size) {
     const batch = addresses.slice(from, from + size);
     yield* waitFor((done) => {

@@ -47,9 +47,9 @@ export function runAtomically(
   let result: Reply | CommandError;
   const run: TransactionBody = (keys, end) => {
     const rollback = keys.savepoint();
-    // Don't pause inside a script or `EXEC`, which needs the reply synchronously. A forwarded job that would pause goes
-    // back to its origin.
-    const pacer = job.holdsLocks && !(caller instanceof RemoteCaller) ? undefined : server;
+    // A forwarded job that would pause goes back to its origin.
+    const pacer =
+      !job.mayPause(addresses.length + writeOnly.length) && !(caller instanceof RemoteCaller) ? undefined : server;
     const ended = (last: Reply | CommandError): void => {
       result = last;
       if (last instanceof CommandError && last.failure !== undefined) {

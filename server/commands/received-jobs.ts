@@ -3,6 +3,7 @@
 import { tryDecode } from '../../cluster/bytes/byte-fields.js';
 import { decode, encode } from '../../cluster/bytes/codecs.js';
 import { binaryText, bytesOfText } from '../../cluster/bytes/short-bytes.js';
+import { runToCompletion } from '../../cluster/collections/key-command.js';
 import { mayHaveRows } from '../../cluster/collections/key-state.js';
 import type { TransactionBody } from '../../cluster/executor/keys.js';
 import type { WantedKey } from '../../cluster/executor/locked-key.js';
@@ -49,7 +50,7 @@ class ReceivedJob implements ReceivedProgram, RequestsRun {
       ...(timestamp !== undefined && { timestamp }),
       ...(checksum !== undefined && { checksum }),
     }));
-    this.wanted = keysOf(server, job, sent.requests, this.#watched);
+    this.wanted = runToCompletion(keysOf(server, job, sent.requests, this.#watched)).wanted;
   }
 
   readonly run: TransactionBody = (within, end) => {

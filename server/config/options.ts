@@ -490,7 +490,7 @@ export const OPTION_ROWS = [
     'lua-time-limit',
     milliseconds(0, 2 ** 31 - 1),
     5000,
-    'Time limit for a Lua script, after which it is aborted and its writes are discarded. 0 and values above 7000 mean 7000.',
+    'Time limit for a Lua script, after which it is aborted and its writes are discarded. 0 and values above 7000 mean 7000. A script gets 0.5 ms more for each of its keys.',
     { mutable: true },
   ),
   row(

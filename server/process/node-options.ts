@@ -15,6 +15,7 @@ import { cacheBytes, memoryAllowed } from '../config/cache-bytes.js';
 import { type Config, isStandalone } from '../config/config.js';
 import { ConfigError } from '../config/config-lines.js';
 import { evictionPolicy } from '../net/admission/eviction.js';
+import { freeHeapBytes } from './free-heap.js';
 import { clusterSecrets, type Secrets } from './secret-file.js';
 
 const SECRET_BYTES = 32;
@@ -61,6 +62,7 @@ export function settingsOfNode(config: Config): Omit<NodeOptions, 'membership' |
     placementPatterns: config.placementPatterns,
     keyspaces: config.keyspaces,
     valueBytesMax: config.valueMaxLen,
+    freeHeapBytes,
     requestTimeoutMs: config.requestTimeoutMs,
     peerTimeoutMs: config.peerTimeoutMs,
     protocolVersionMax: config.protocolVersionMax,

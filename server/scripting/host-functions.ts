@@ -36,12 +36,15 @@ export class HostFunctions {
    */
   #threads: State[] = [];
   #calls = 0;
+  /** The command in which the script has paused until its keys are available. */
+  #awaited: { readonly thread: State; readonly args: Buffer[]; readonly raises: boolean; reply?: Buffer } | undefined;
 
   constructor(private readonly lua: LuaMachine) {}
 
   /** Sets the current run. Without a coroutine (`thread`) it cannot pause. */
   begin(run: Run, thread?: State): void {
     this.run = run;
+    this.#awaited = undefined;
     this.#threads = thread === undefined ? [] : [thread];
   }
 
@@ -78,6 +81,7 @@ export class HostFunctions {
       },
       threadFor: () => this.#threadFor(),
       hasPaused: () => this.#hasPaused(),
+      awaitedReply: () => this.pushAwaitedReply(api.lua_tothread(this.lua.L, 1)),
       setresp: () => this.#setResp(),
       register: () => this.#register(),
       sha1hex: () => {
@@ -112,13 +116,43 @@ export class HostFunctions {
     if (count === 0) return this.#fail(NO_ARGUMENT, raises);
     const args = this.#arguments(count);
     if (args === undefined) return this.#fail(WRONG_ARGUMENT, raises);
-    const reply = this.run.host.call(args, this.run.resp);
-    if (!(reply instanceof Uint8Array)) return this.#abort(reply);
+    const reply = this.run.host.call(args, this.run.resp, this.#canPause);
+    if (!(reply instanceof Uint8Array)) {
+      if (this.run.host.isWaiting !== true) return this.#abort(reply);
+      this.#awaited = { thread: L, args, raises };
+      return api.lua_yield(L, 0);
+    }
     const mayBeDue = ++this.#calls % CALLS_PER_CHECK === 0 || count + reply.length > LARGE_CALL_SIZE;
     if (mayBeDue && this.run.host.hasTimeLeft?.() !== true) this.lua.triggerHook();
     if (reply[0] !== MINUS && this.lua.discardsResult) return 0;
     pushReply(this.lua, reply);
     return raises && reply[0] === MINUS ? api.lua_error(L) : 1;
+  }
+
+  /**
+   * Repeats the command in which the script has paused, if any. Returns undefined if the script can resume. Lua cannot
+   * raise an error in a paused call, so a failed command needs a rerun.
+   */
+  repeatAwaited(): 'paused' | 'again' | undefined {
+    const awaited = this.#awaited;
+    if (awaited === undefined || awaited.reply !== undefined) return undefined;
+    const { host, resp } = this.run;
+    const reply = host.call(awaited.args, resp, true);
+    if (!(reply instanceof Uint8Array)) return host.isWaiting === true ? 'paused' : 'again';
+    awaited.reply = Buffer.from(reply);
+    return awaited.raises && reply[0] === MINUS ? 'again' : undefined;
+  }
+
+  /** Pushes the values with which `thread` must be resumed, and returns their number. */
+  pushAwaitedReply(thread: State): number {
+    if (this.#awaited?.thread !== thread || this.#awaited.reply === undefined) return 0;
+    pushReply(this.lua, this.#awaited.reply);
+    this.#awaited = undefined;
+    return 1;
+  }
+
+  get #canPause(): boolean {
+    return this.lua.canYield && this.#isInHostCoroutine;
   }
 
   /** Reads a command's arguments from the stack. Returns undefined if any is neither a string nor a number. */
@@ -233,8 +267,10 @@ export class HostFunctions {
   /** The instruction hook. Aborts the script if it must stop, and returns whether it should pause. */
   checkInterrupt(): boolean {
     const { run } = this;
-    const stop =
-      run.stop ?? run.host.mustStop(this.lua.canYield && this.#isInHostCoroutine ? 'can pause' : 'cannot pause');
+    const point = this.#canPause ? 'can pause' : 'cannot pause';
+    // The coroutines around a paused command must pause too.
+    const isWaiting = this.#awaited !== undefined && this.#awaited.reply === undefined;
+    const stop = run.stop ?? (isWaiting ? (point === 'can pause' ? 'pause' : 'again') : run.host.mustStop(point));
     if (stop !== undefined && stop !== 'pause') this.#abort(stop);
     return stop === 'pause';
   }

@@ -34,7 +34,7 @@ export type ScriptCallback = (end: ScriptEnd, reply: Buffer) => void;
 const MEMORY_MB_MAX = 64;
 /** More concurrent workers would starve the main thread. Further scripts are queued. */
 const THREADS_MAX = Math.max(4, availableParallelism());
-/** Hard limit on script time, because transactions release their key locks soon after it. */
+/** Upper bound of `lua-time-limit`, because other clients wait for the script's keys. */
 const SCRIPT_MS_MAX = 7_000;
 const TOO_LONG = 'ERR the script was ended after lua-time-limit. It has written nothing';
 
@@ -62,13 +62,26 @@ export class LongScripts {
   }
 
   /**
-   * Registers a long script with a time limit of `msMax` (0 means `SCRIPT_MS_MAX`). `end` is called with an error if it
+   * Registers a long script with a time limit of `msMax` (0 means `SCRIPT_MS_MAX`) plus `graceMs`. `end` is called with an error if it
    * must be aborted. Returns a function that unregisters the script and returns its remaining ms.
    */
-  watch({ functionName }: Script, command: readonly Buffer[], msMax: number, end: Running['end']): () => number {
+  watch(
+    { functionName }: Script,
+    command: readonly Buffer[],
+    msMax: number,
+    end: Running['end'],
+    graceMs = (): number => 0,
+  ): () => number {
     const running: Running = { functionName, command, startedMs: performance.now(), end };
     const limitMs = msMax === 0 ? SCRIPT_MS_MAX : Math.min(msMax, SCRIPT_MS_MAX);
-    const limit = setTimeout(() => end(TOO_LONG), limitMs);
+    let grantedMs = 0;
+    const expire = (): void => {
+      const moreMs = Math.floor(graceMs() - grantedMs);
+      grantedMs += moreMs;
+      if (moreMs > 0) limit = setTimeout(expire, moreMs);
+      else end(TOO_LONG);
+    };
+    let limit = setTimeout(expire, limitMs);
     this.#running.add(running);
     return () => {
       this.#running.delete(running);
@@ -78,7 +91,14 @@ export class LongScripts {
   }
 
   /** Runs a script in a worker, with the same time limit as `watch`. Calls `onEnd` once, asynchronously. */
-  run(long: LongScript, command: readonly Buffer[], host: ScriptHost, msMax: number, onEnd: ScriptCallback): void {
+  run(
+    long: LongScript,
+    command: readonly Buffer[],
+    host: ScriptHost,
+    msMax: number,
+    onEnd: ScriptCallback,
+    graceMs?: () => number,
+  ): void {
     let endThread: (() => void) | undefined;
     let isFinished = false;
     const finish = (end: ScriptEnd, reply: Buffer): void => {
@@ -90,7 +110,7 @@ export class LongScripts {
       onEnd(end, reply);
     };
     const fail = (text: string): void => finish('stopped', Buffer.from(`-${text}\r\n`));
-    const release = this.watch(long.script, command, msMax, fail);
+    const release = this.watch(long.script, command, msMax, fail, graceMs);
     const begin = (): void => {
       endThread = this.#startWorker(long, fail, (request, respond) => {
         if (request.kind === 'end') finish(request.end, Buffer.from(request.reply));

@@ -8,6 +8,7 @@
 --   isStopping                                          returns whether the host has aborted the script
 --   look                                                lets the host check whether to abort the script
 --   threadFor, hasPaused, isHidden                      manage the coroutines that let a script and its `pcall`s yield
+--   awaitedReply                                        returns the reply to the command in which a coroutine has paused, if any
 --   takesLong                                           notifies the host that the next operation may be slow
 -- Returns the script environment, a setter for KEYS and ARGV, the library loader, and a handler that adds locations to errors.
 local host = ...
@@ -18,6 +19,7 @@ local pcall, xpcall, loadstring, load = pcall, xpcall, loadstring, load
 local getinfo, setfenv = debug.getinfo, setfenv
 local wrap, create, resume = coroutine.wrap, coroutine.create, coroutine.resume
 local running, yield = coroutine.running, coroutine.yield
+local awaitedReply = host.awaitedReply
 local isStopping, threadFor, hasPaused, isHidden = host.isStopping, host.threadFor, host.hasPaused, host.isHidden
 
 -- A read-only table is an empty proxy. This maps each proxy to its real table, for `pairs` and similar functions.
@@ -100,7 +102,7 @@ local function caught(isFine, fault, ...)
 end
 
 local function toEnd(thread, ...)
-  if hasPaused(thread) then return toEnd(thread, resume(thread)) end
+  if hasPaused(thread) then return toEnd(thread, resume(thread, awaitedReply(thread))) end
   return ...
 end
 

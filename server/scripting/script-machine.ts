@@ -132,7 +132,12 @@ export class ScriptMachine {
 
   /** Resumes the paused script. */
   resume(script: Script, out: ReplyBuffer): RunEnd {
-    return this.#resume(0, script, out);
+    const end = this.#host.repeatAwaited();
+    if (end === 'again') this.drop();
+    if (end !== undefined) return end;
+    const count = this.#host.pushAwaitedReply(this.#thread);
+    this.lua.lua.lua_xmove(this.lua.L, this.#thread, count);
+    return this.#resume(count, script, out);
   }
 
   /** Abandons the paused script. */

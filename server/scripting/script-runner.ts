@@ -13,7 +13,7 @@
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Timers } from '../../cluster/ports/timers.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
-import { LongScripts } from './long-script.js';
+import { LongScripts, type ScriptCallback } from './long-script.js';
 import type { PausedScript, ScriptEngine } from './script-engine.js';
 import { nameOf, type Script, type ScriptHost } from './script-host.js';
 import { FIRST_SLICE_US, TimeBudget } from './time-budget.js';
@@ -29,6 +29,8 @@ const PAUSED_MAX = 4;
  * wrong guess could make it loop forever.
  */
 const SPECULATION_US_MAX = 200_000;
+/** It may also speculate this many times as long as it ran before, so that a script of many keys needs few reruns. */
+const SPECULATION_GROWTH = 8;
 /** Maximum scripts remembered as long-running. */
 const KNOWN_LONG_MAX = 1_000;
 
@@ -39,7 +41,7 @@ export interface ScriptJob {
   readonly args: readonly Buffer[];
   /** The client's full request. */
   readonly command: readonly Buffer[];
-  readonly within: Pick<Keys, 'missing' | 'abortRun' | 'requireOwnBatch' | 'savepoint'>;
+  readonly within: Pick<Keys, 'missing' | 'abortRun' | 'requireOwnBatch' | 'savepoint' | 'fetchMissing' | 'graceMs'>;
   /**
    * Set if another node forwarded the script. It starts even if it is known to be long-running, because it never gets a
    * batch of its own here.
@@ -59,6 +61,7 @@ export interface ScriptJob {
 /** A script that is paused between time slices. */
 interface SlicedRun {
   readonly job: ScriptJob;
+  readonly host: ScriptHost;
   readonly paused: PausedScript;
   readonly budget: TimeBudget;
   readonly undo: (() => void) | undefined;
@@ -66,17 +69,21 @@ interface SlicedRun {
   speculatingSinceUs?: number;
   /** Set once the script is long-running. Removes it from the killable scripts, and returns its remaining ms. */
   release?: () => number;
+  /** Set if the script was killed or timed out while it waited for keys. */
+  error?: string;
 }
 
 export class ScriptRunner {
   readonly long = new LongScripts();
   /** The paused scripts, in round-robin order. */
   readonly #sliced = new Set<SlicedRun>();
+  /** The paused scripts that wait for keys. */
+  readonly #waiting = new Set<SlicedRun>();
   /** Scripts whose last run was long. They are not started in a batch where other commands would wait for them. */
   readonly #knownLong = new Set<string>();
   /** When the last slice ended. Undefined if no slice is scheduled. */
   #pausedUs: number | undefined;
-  readonly #mayPause = (): boolean => this.#sliced.size < PAUSED_MAX;
+  readonly #mayPause = (): boolean => this.#sliced.size + this.#waiting.size < PAUSED_MAX;
 
   constructor(
     private readonly engineOf: (script: Script) => ScriptEngine,
@@ -94,13 +101,15 @@ export class ScriptRunner {
     const undo = within.savepoint();
     const budget = new TimeBudget(job.clock, this.cpuUs, wasLong ? SLICE_US_MIN : FIRST_SLICE_US, this.#mayPause);
     job.begin();
-    const end = this.engineOf(script).run(script, job.keys, job.args, job.host(budget), job.reply);
+    const host = job.host(budget);
+    const end = this.engineOf(script).run(script, job.keys, job.args, host, job.reply);
     if (end === 'long') this.#runInWorker(job, budget, undo, job.limitMs);
-    else if (typeof end === 'object') this.#onPaused({ job, paused: end, budget, undo });
+    else if (typeof end === 'object') this.#onPaused({ job, host, paused: end, budget, undo });
     else this.#finish(job, budget, end);
   }
 
   #finish(job: ScriptJob, budget: TimeBudget, end: 'done' | 'again'): void {
+    if (end === 'again') job.within.abortRun();
     const isShort = this.#knownLong.size > 0 && !budget.isLong && end === 'done' && job.within.missing?.length === 0;
     if (isShort) this.#knownLong.delete(nameOf(job.script));
     job.end();
@@ -114,18 +123,40 @@ export class ScriptRunner {
       this.#runInWorker(job, budget, undo, sliced.release?.() ?? job.limitMs);
       return;
     }
-    if (job.within.missing?.length !== 0) sliced.speculatingSinceUs ??= budget.usedUs;
-    const hasSpeculatedTooLong = budget.usedUs - (sliced.speculatingSinceUs ?? budget.usedUs) > SPECULATION_US_MAX;
+    const { isWaiting = false } = sliced.host;
+    if (!isWaiting && job.within.missing?.length !== 0) sliced.speculatingSinceUs ??= budget.usedUs;
+    const sinceUs = sliced.speculatingSinceUs ?? budget.usedUs;
+    const hasSpeculatedTooLong = budget.usedUs - sinceUs > Math.max(SPECULATION_US_MAX, sinceUs * SPECULATION_GROWTH);
     if (hasSpeculatedTooLong) job.within.abortRun();
     if (hasSpeculatedTooLong || (budget.isLong && !this.#continueAsLong(job))) {
       this.#drop(sliced, undefined);
       return;
     }
     if (budget.isLong) {
-      sliced.release ??= this.long.watch(job.script, job.command, job.limitMs, (error) => this.#drop(sliced, error));
+      sliced.release ??= this.long.watch(
+        job.script,
+        job.command,
+        job.limitMs,
+        (error) => this.#drop(sliced, error),
+        () => job.within.graceMs ?? 0,
+      );
     }
+    if (isWaiting) void this.#awaitKeys(sliced);
+    else this.#enqueue(sliced);
+  }
+
+  #enqueue(sliced: SlicedRun): void {
     this.#sliced.add(sliced);
     this.#scheduleSlice();
+  }
+
+  async #awaitKeys(sliced: SlicedRun): Promise<void> {
+    const { within } = sliced.job;
+    this.#waiting.add(sliced);
+    const hasKeys = within.requireOwnBatch() && (await within.fetchMissing?.()) === true;
+    this.#waiting.delete(sliced);
+    if (hasKeys && sliced.error === undefined) this.#enqueue(sliced);
+    else this.#drop(sliced, sliced.error);
   }
 
   /**
@@ -142,6 +173,8 @@ export class ScriptRunner {
   /** Aborts a paused script and rolls back its effects. Without an `error`, it will be rerun. */
   #drop(sliced: SlicedRun, error: string | undefined): void {
     const { job } = sliced;
+    if (error !== undefined) sliced.error = error;
+    if (this.#waiting.has(sliced)) return;
     this.#sliced.delete(sliced);
     sliced.release?.();
     sliced.paused.drop();
@@ -188,13 +221,15 @@ export class ScriptRunner {
       job.end();
       return;
     }
-    this.long.run({ script, keys, args, resp: reply.resp }, job.command, job.host(budget), limitMs, (ended, bytes) => {
+    const onEnd: ScriptCallback = (ended, bytes) => {
       if (ended === 'stopped') {
         undo?.();
         job.begin();
       }
       reply.raw(bytes);
       job.end();
-    });
+    };
+    const graceMs = (): number => within.graceMs ?? 0;
+    this.long.run({ script, keys, args, resp: reply.resp }, job.command, job.host(budget), limitMs, onEnd, graceMs);
   }
 }

@@ -40,7 +40,7 @@ export class TimeBudget {
     private readonly clock: Clock,
     private readonly cpuUs: () => number,
     private sliceUs: number,
-    private readonly mayPause: () => boolean,
+    readonly mayPause: () => boolean,
   ) {
     this.#startedUs = clock.monotonicUs();
   }

@@ -60,8 +60,8 @@ longTest('locks without mutual exclusion are detected', async (t) => {
 
 longTest('a leader that unlocks keys before the commit is detected', async (t) => {
   const { lock } = Grants.prototype;
-  const tooEarly: Grants['lock'] = async function (this: Grants, kind, owner, id, wanted) {
-    const granted = await lock.call(this, kind, owner, id, wanted);
+  const tooEarly: Grants['lock'] = async function (this: Grants, kind, owner, id, wanted, asked) {
+    const granted = await lock.call(this, kind, owner, id, wanted, asked);
     this.unlock(owner, id);
     return granted;
   };

@@ -199,6 +199,7 @@ export class ScriptedNode {
       loadedBytesMax: Number.POSITIVE_INFINITY,
       valueBytesMax: VALUE_BYTES_MAX,
       isCache: () => false,
+      freeHeapBytes: () => Number.POSITIVE_INFINITY,
       features: { isFinalized: false, hasCommitRecords: false, hasOrdering: false },
       store: opened.store,
       mayWriteFormat9: () => true,

@@ -394,10 +394,10 @@ export class Replica {
 
   /**
    * Switches these keys to a new actor, so that a late write under the old actor becomes a sibling instead of appearing
-   * superseded. All keys must be known to `peek`.
+   * superseded. All keys must be known to `peek`. With `isContinued`, they get the actor of an earlier call, or a later one.
    */
-  renewActor(addresses: readonly Address[]): void {
-    this.#identity.requireNewEpoch();
+  renewActor(addresses: readonly Address[], isContinued = false): void {
+    if (!isContinued) this.#identity.requireNewEpoch();
     for (const address of addresses) {
       const entry = this.#cache.find(address);
       if (entry !== undefined && !entry.loading) this.#writer.resetTrailer(entry, this.#identity.actorBytes);

@@ -3,6 +3,7 @@
  * buffered until the writes have committed.
  */
 
+import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import { AFTER_ALL } from '../../net/connection/command-order.js';
@@ -37,12 +38,13 @@ import {
   snapshotKey,
   stateOf,
 } from '../key-state.js';
+import { isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { delay, hasFullOrder } from '../ordering.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
-import { hasUnnamedKeys, keysOf } from './transaction-keys.js';
+import { keysOf, type TransactionKeys } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';
 const EXEC_ABORT = 'EXECABORT Transaction discarded because of previous errors.';
@@ -87,8 +89,13 @@ const exec: Handler = (call) => {
   // An earlier `WATCH` may still be in flight. A subscriber gets the reply before the messages that it publishes.
   const isShort =
     watched.isComplete && connection.subscriptions === undefined && areShort(server, requests, keys.length);
-  const begin = (): void => {
-    runTransaction(call, execReplies, { requests, watched: keys }, (outcome) => {
+  const begin = (finding = keysOf(server, call.job, requests, keys)): void => {
+    const found = finding.next();
+    if (found.done !== true) {
+      server.timers.endOfTick(() => begin(finding));
+      return;
+    }
+    runTransaction(call, execReplies, { requests, watched: keys }, found.value, (outcome) => {
       show();
       if (outcome instanceof CommandError) return refuse(server, slot, outcome.text);
       if (outcome === 'changed') slot.out.nullArray();
@@ -101,8 +108,8 @@ const exec: Handler = (call) => {
     });
   };
   slot.delaysFlush = true;
-  if (isShort) beginInOrder(call, { requests, watched: keys }, begin);
-  else connection.requests.runExclusive(slot, begin);
+  if (isShort) beginInOrder(call, { requests, watched: keys }, () => begin());
+  else connection.requests.runExclusive(slot, () => begin());
 };
 
 function beginInOrder(call: Call, { requests, watched }: Queued, begin: () => void): void {
@@ -110,7 +117,7 @@ function beginInOrder(call: Call, { requests, watched }: Queued, begin: () => vo
   const { order } = connection.requests;
   const rank = hasFullOrder(call) ? AFTER_ALL : RELEASE;
   const keys = order.mayWait(rank)
-    ? keysOf(server, job, requests, watched).map(({ address }) => address.key)
+    ? runToCompletion(keysOf(server, job, requests, watched)).wanted.map(({ address }) => address.key)
     : undefined;
   if (keys !== undefined) delay(call, rank, keys, begin);
   order.enter(slot, RELEASE);
@@ -149,6 +156,7 @@ function runTransaction(
   call: Call,
   execReplies: ReplyBuffer,
   { requests, watched }: Queued,
+  { wanted, hasUnnamed }: TransactionKeys,
   done: (outcome: Outcome) => void,
 ): void {
   const { server, connection, job } = call;
@@ -156,8 +164,8 @@ function runTransaction(
   let outcome: Outcome = 'done';
   const outbox: Outgoing[] = [];
   const send = outboxSender(call);
-  const wanted = keysOf(server, job, requests, watched);
-  const resolved = requests.flatMap((args) => {
+  const isLarge = isLargeJob(call, wanted);
+  const resolved = (isLarge ? [] : requests).flatMap((args) => {
     const command = server.commands.resolve(args);
     return command === undefined ? [] : { command, args };
   });
@@ -199,7 +207,10 @@ function runTransaction(
     if (watched.length === 0) begin('done');
     else runProgram<Outcome>(keys, () => firstChange(server, keys, watched), begin);
   };
-  if (!hasUnnamedKeys(server, requests)) connection.clusterSession.transact(wanted, run, finish, false, forwarded);
+  const mayRunUnlocked = requests.length <= UNLOCKED_MAX.commands;
+  if (!hasUnnamed && isLarge)
+    transactLarge(call, { wanted, run, done: finish, mayRunUnlocked }, connection.clusterSession);
+  else if (!hasUnnamed) connection.clusterSession.transact(wanted, run, finish, false, forwarded);
   else if (wanted.some(({ address }) => server.node.strict.covers(address))) finish(NOT_ATOMIC);
   else run(connection.clusterSession, finish);
 }

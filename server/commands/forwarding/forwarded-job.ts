@@ -13,6 +13,7 @@ import type { WatchedKey } from '../../net/connection/transaction.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { Call } from '../command.js';
 import { functionOf } from '../functions.js';
+import { isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { outboxSender } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
 import { isPortable, isScript, JobForwarding } from './job-forwarding.js';
@@ -151,7 +152,8 @@ export function transactCommand(
   const { server, job, args, slot } = call;
   const forwarded = slot.command && ForwardedJob.of(call, wanted, [{ command: slot.command, args }]);
   if (forwarded === undefined) {
-    job.keys.transact(wanted, run, done);
+    if (!isLargeJob(call, wanted)) job.keys.transact(wanted, run, done);
+    else transactLarge(call, { wanted, run, done, mayRunUnlocked: call.args.length <= UNLOCKED_MAX.arguments });
     return;
   }
   const send = outboxSender(call);

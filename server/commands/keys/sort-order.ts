@@ -1,7 +1,7 @@
 /** Orders the elements of `SORT` by weight. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { sorted } from '../../datatypes/sorted.js';
+import { sorted } from '../../../cluster/collections/sorted.js';
 import { ITEMS_PER_STEP, mapped } from '../../datatypes/work.js';
 import { parseDouble } from '../arguments/double.js';
 

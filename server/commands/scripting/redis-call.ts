@@ -11,7 +11,6 @@ import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { InterruptPoint, ScriptHost, Stop } from '../../scripting/script-host.js';
 import type { TimeBudget } from '../../scripting/time-budget.js';
 import { type Call, finish, type Handler } from '../command.js';
-import { failureText } from '../errors.js';
 import type { RemoteCaller } from '../forwarding/run-requests.js';
 import type { ScriptRecord } from '../forwarding/script-record.js';
 import { homeRefusal } from '../home-check.js';
@@ -70,6 +69,7 @@ class ScriptSlot extends ReplySlot {
 const SLOTS = new WeakMap<Server, ScriptSlot>();
 
 export class ScriptCalls extends Caller implements ScriptHost {
+  isWaiting = false;
   #hasWritten = false;
 
   constructor(
@@ -82,9 +82,10 @@ export class ScriptCalls extends Caller implements ScriptHost {
     super(job);
   }
 
-  call(args: Buffer[], resp: 2 | 3): Buffer | Stop {
+  call(args: Buffer[], resp: 2 | 3, canPause = false): Buffer | Stop {
     const { server, connection, job } = this;
     this.budget.calls++;
+    this.isWaiting = false;
     const command = server.commands.resolve(args);
     if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
     const traits = TRAITS.get(command) ?? this.#traits(command, args);
@@ -93,7 +94,6 @@ export class ScriptCalls extends Caller implements ScriptHost {
     if (refusal !== undefined) return this.#reject(command, refusal);
     const elsewhere = homeRefusal(server, command.row, args);
     if (elsewhere !== undefined) {
-      if (!job.holdsLocks) return this.#reject(command, failureText(elsewhere));
       // Roll back, or a script that moves a job into a queue of another site would lose it.
       job.keys.abortRun(elsewhere);
       return 'again';
@@ -109,10 +109,13 @@ export class ScriptCalls extends Caller implements ScriptHost {
     if (args[1] !== undefined) this.rights.uses?.(args[1]);
     const observed = server.events.isOn && !traits.listsKeys ? server.events.observe(job, command) : job;
     const call = { server, connection, caller: this, job: observed, args, slot };
+    const undo = canPause && job.keys.mayWait === true && this.budget.mayPause() ? this.#savepoint() : undefined;
     if (traits.listsKeys) this.#listKeys(command, call);
     else traits.run(call);
     const { sent } = slot;
     slot.sent = undefined;
+    this.isWaiting = undo !== undefined && job.keys.missing?.length !== 0;
+    if (this.isWaiting) undo?.();
     if (job.keys.isStuck) {
       out.clear();
       return 'again';
@@ -145,6 +148,17 @@ export class ScriptCalls extends Caller implements ScriptHost {
 
   hasTimeLeft(): boolean {
     return this.budget.hasTimeLeft;
+  }
+
+  /** Returns a function that takes back the next command, and stops the run until that can be repeated. */
+  #savepoint(): () => void {
+    const { keys, outbox = [] } = this.job;
+    const [rollback, { length }] = [keys.savepoint(), outbox];
+    return () => {
+      rollback?.();
+      outbox.length = length;
+      keys.abortRun();
+    };
   }
 
   #listKeys({ fullName }: Command, call: Call): void {

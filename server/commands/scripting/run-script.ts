@@ -8,6 +8,7 @@ import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
 import { sendReply } from '../forwarding/forwarded-job.js';
 import { RemoteCaller } from '../forwarding/run-requests.js';
+import { isLargeJob, transactLarge } from '../large-job.js';
 import { outboxSender } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
 import { ScriptExecution, ScriptOperation } from './script-operation.js';
@@ -79,13 +80,15 @@ export function runScript(call: Call, count: number, { script, flags, isReadonly
   // If this script or an earlier one may use undeclared keys, per-key ordering is not enough to keep the client's
   // requests in order.
   const mayNeedMore = !job.holdsLocks && (requests.hasScripts || !usesOnlyDeclaredKeys(script, server.commands));
+  const isLarge = isLargeJob(call, wanted);
   const start = (): void => {
     if (outer === undefined) send = outboxSender(call);
-    job.keys.transact(wanted, run, done, mayNeedMore, forwarded);
+    if (isLarge) transactLarge(call, { wanted, run, done, mayRunUnlocked: false });
+    else job.keys.transact(wanted, run, done, mayNeedMore, forwarded);
   };
   if (job.isNested) start();
   // A subscriber gets the reply before the messages that it publishes.
-  else if (connection.subscriptions !== undefined) requests.runExclusive(slot, start);
+  else if (isLarge || connection.subscriptions !== undefined) requests.runExclusive(slot, start);
   else if (mayNeedMore) requests.runAsScript(slot, start);
   else start();
 }

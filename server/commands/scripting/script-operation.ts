@@ -21,7 +21,8 @@ import { RemoteCaller } from '../forwarding/run-requests.js';
 import { ScriptRecord } from '../forwarding/script-record.js';
 import { ScriptCalls, type ScriptRights } from './redis-call.js';
 
-const TOO_OLD = 'ERR a script may use 500,000 keys, and needs all nodes of the cluster to run this version';
+/** The predictor learns from this many of a script's declared keys, missing keys and arguments. */
+const LEARNED_KEYS_MAX = 256;
 
 /** Runs a script, and holds the reply and the effects of its last run. */
 export class ScriptExecution {
@@ -85,7 +86,6 @@ export class ScriptOperation extends ScriptExecution {
   #isLeader: boolean;
   /** Predicted undeclared keys that the script has not used yet. */
   #unused: Set<string> | undefined;
-  #isTooOld = false;
 
   constructor(call: Call, invocation: ScriptRequest) {
     super(call, invocation);
@@ -110,8 +110,15 @@ export class ScriptOperation extends ScriptExecution {
         : ForwardedJob.of(call, wanted, [{ command, args: call.args }], [], this.#name);
     this.#isLeader = leader !== undefined && leader.peer === undefined && !this.#forwarding.backsOff(this.#name);
     // Undeclared keys are predicted from the declared ones. Skip that unless a missing key would force a rerun.
-    const named = isLocal || this.#isLeader || this.#goesToLeader ? [] : wanted.map(({ address }) => address.key);
-    this.#expected = server.scripting.keyPredictor.predict(this.#name, named, args);
+    const named =
+      isLocal || this.#isLeader || this.#goesToLeader
+        ? []
+        : wanted.slice(0, LEARNED_KEYS_MAX).map(({ address }) => address.key);
+    this.#expected = server.scripting.keyPredictor.predict(
+      this.#name,
+      named,
+      args.length > LEARNED_KEYS_MAX ? args.slice(0, LEARNED_KEYS_MAX) : args,
+    );
     const { names } = this.#expected;
     if (names.length > 0) this.#unused = new Set(names);
     for (const name of names)
@@ -125,14 +132,9 @@ export class ScriptOperation extends ScriptExecution {
 
   /** May be called several times. Only the last run takes effect. */
   readonly run: TransactionBody = (within, end) => {
-    this.#isTooOld = within.missing === undefined;
-    if (this.#isTooOld) {
-      end();
-      return;
-    }
     const uses = this.#unused && ((key: Buffer) => this.#unused?.delete(binaryText(key)));
     const ran = (): void => {
-      if (within.missing?.length) this.#missed(within.missing);
+      if (within.missing?.length) this.#missed(within.missing.slice(0, LEARNED_KEYS_MAX));
       end();
     };
     this.execute(within, ran, uses);
@@ -159,7 +161,6 @@ export class ScriptOperation extends ScriptExecution {
   ended(failure: Failure | undefined, by: Command | undefined): string | undefined {
     this.#expected.finish((key) => this.#unused?.has(key) !== true);
     if (failure !== undefined) return failureText(failure);
-    if (this.#isTooOld) return TOO_OLD;
     if (this.#isLeader) this.#forwarding.noteSuited(this.#name);
     this.record.ended(by, this.reply.first());
     return undefined;

@@ -1,8 +1,8 @@
 /** Atomic union, intersection and difference commands for sorted sets. Inputs may also be plain sets. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
+import { sorted } from '../../../cluster/collections/sorted.js';
 import { type MemberSet, SET } from '../../datatypes/member-set.js';
-import { sorted } from '../../datatypes/sorted.js';
 import { compareMembers, type Member, SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
 import type { KeySpec } from '../../protocol/catalog/described-command.js';
 import { parseDouble } from '../arguments/double.js';

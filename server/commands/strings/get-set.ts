@@ -22,6 +22,7 @@ import { OK } from '../reply.js';
 import { readKey, readString } from '../single-key.js';
 import { isCollection, keepsSiblings, readable, visibleString } from '../visible-sibling.js';
 import { contextReply } from './context-reply.js';
+import { trySetAtomically } from './msetnx-msetex.js';
 import { contextOfPlainPut, contextOfToken, putPlain, setWithOptions } from './put-string.js';
 import { parseSetArguments } from './set-arguments.js';
 
@@ -115,9 +116,10 @@ const mset: Handler = (call) => {
   const count = (args.length - 1) / 2;
   let bytes = 0;
   for (let at = 1; at < args.length; at++) bytes += args[at].length;
-  // Within these limits all keys are written as one batch. Larger requests are split.
+  // Within these limits all keys are written as one batch.
   const rowsPerBatch = Math.max(1, Math.min(GROUP_ROWS_MAX, Math.floor((GROUP_BYTES_MAX / bytes) * count)));
   const parts = Math.ceil(count / rowsPerBatch);
+  if (parts > 1 && !job.holdsLocks && trySetAtomically(call)) return;
   const gather = new Gather<undefined>(call, parts, () => OK);
   const put = (part: number): void => {
     const rows: ClientPut[] = [];

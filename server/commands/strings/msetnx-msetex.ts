@@ -1,13 +1,16 @@
 /** `MSETNX` and `MSETEX`: atomically set all keys or none. */
 
+import { chunksByBytes } from '../../../cluster/bytes/chunks.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { BATCH_BYTES_MAX, UNBATCHED_KEYS_MAX } from '../../net/connection/limits.js';
 import { checkKeys, checkValues } from '../arguments/key-argument.js';
 import { INT32_MAX, parseInt64 } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { readRows, update } from '../key-access.js';
 import { runAtomically, type Steps, waitFor } from '../program.js';
+import { OK, type Reply } from '../reply.js';
 import { hasVisibleValue, keepsSiblings } from '../visible-sibling.js';
 import { contextOfPlainPut, setIfAbsent } from './put-string.js';
 import { parseSetArguments, type SetArguments } from './set-arguments.js';
@@ -39,6 +42,14 @@ const msetex: Handler = (call) => {
   setAtomically(call, pairsIn(job, args.slice(2, end)), { condition, keepTtl, expiryMs });
 };
 
+/** Runs an `MSET` that is too large for one `putMany` as a transaction. Returns false if its keys need none, or cannot share one. */
+export function trySetAtomically(call: Call): boolean {
+  const pairs = pairsIn(call.job, call.args.slice(1));
+  const isOrdered = call.connection.clusterSession.ordersPuts(pairs);
+  if (isOrdered) setAtomically(call, pairs, { condition: 'always', keepTtl: false, expiryMs: 0 }, OK);
+  return isOrdered;
+}
+
 /** Parses the key-value pairs. */
 function pairsIn({ db, keys }: Call['job'], words: readonly Buffer[]): readonly Pair[] {
   return Array.from({ length: words.length / 2 }, (_, at) => ({
@@ -50,11 +61,16 @@ function pairsIn({ db, keys }: Call['job'], words: readonly Buffer[]): readonly 
 type Options = Pick<SetArguments, 'condition' | 'keepTtl' | 'expiryMs'>;
 
 /** Sets all keys if each of them meets the condition. */
-function setAtomically(call: Call, pairs: readonly Pair[], { condition, keepTtl, expiryMs }: Options): void {
+function setAtomically(
+  call: Call,
+  pairs: readonly Pair[],
+  { condition, keepTtl, expiryMs }: Options,
+  success: Reply = 1,
+): void {
   const { server } = call;
   const addresses = pairs.map(({ address }) => address);
   const [read, writeOnly] = condition !== 'always' || keepTtl ? [addresses, []] : [[], addresses];
-  function* program(keys: Keys): Steps<number> {
+  function* program(keys: Keys): Steps<Reply> {
     let isMet = true;
     yield* readRows(keys, read, (at, object) => {
       isMet &&=
@@ -63,23 +79,27 @@ function setAtomically(call: Call, pairs: readonly Pair[], { condition, keepTtl,
       return isMet;
     });
     if (!isMet) return 0;
-    const lastIndexes = new Map(pairs.map(({ address }, at) => [address.name, at]));
     // Each pair is a write with its own events, unless a repeated key would become its own sibling.
-    const isWritten = ({ address }: Pick<Pair, 'address'>, at: number): boolean =>
-      lastIndexes.get(address.name) === at || !keepsSiblings(server, address);
-    const rows = pairs.map(({ address, value }) => ({
-      address,
-      context: contextOfPlainPut(server, address),
-      written: { tombstone: false, expiryMs: expiryMs, value },
-    }));
-    if (!keepTtl) yield* waitFor((done) => keys.putMany(rows.filter(isWritten), done));
-    for (const { address, written } of keepTtl ? rows.filter(isWritten) : [])
-      yield* update(keys, address, {
-        ...setIfAbsent(server, address, written.value, 0),
-        condition: 'always',
-        keepExpiry: true,
-      });
-    return 1;
+    const lastPairs = new Map<string, Pair>();
+    for (const pair of pairs) if (keepsSiblings(server, pair.address)) lastPairs.set(pair.address.name, pair);
+    const isWritten = (pair: Pair): boolean => (lastPairs.get(pair.address.name) ?? pair) === pair;
+    for (const step of chunksByBytes(pairs, ({ value }) => value.length, BATCH_BYTES_MAX, UNBATCHED_KEYS_MAX)) {
+      if (step[0] !== pairs[0] && call.job.mayPause(pairs.length) && keys.requireOwnBatch())
+        yield (resume) => server.timers.endOfTick(resume);
+      const rows = step.filter(isWritten).map(({ address, value }) => ({
+        address,
+        context: contextOfPlainPut(server, address),
+        written: { tombstone: false, expiryMs, value },
+      }));
+      if (!keepTtl) yield* waitFor((done) => keys.putMany(rows, done));
+      for (const { address, written } of keepTtl ? rows : [])
+        yield* update(keys, address, {
+          ...setIfAbsent(server, address, written.value, 0),
+          condition: 'always',
+          keepExpiry: true,
+        });
+    }
+    return success;
   }
   runAtomically(call, read, program, writeOnly);
 }

@@ -3,6 +3,7 @@
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { User } from '../../acl/user.js';
+import { UNBATCHED_KEYS_MAX } from './limits.js';
 import type { Outgoing } from './transaction.js';
 
 /** What runs a command: the client itself, its `EXEC`, or a script. */
@@ -71,6 +72,11 @@ export class JobContext {
   /** Whether the keys are locked, so that every access to them is synchronous. */
   get holdsLocks(): boolean {
     return this.keys.missing !== undefined;
+  }
+
+  /** Whether a command with this many keys may pause. Scripts and short transactions need their replies synchronously. */
+  mayPause(keyCount: number): boolean {
+    return !this.holdsLocks || (this.kind === 'transaction' && keyCount > UNBATCHED_KEYS_MAX);
   }
 
   /** See `Keys.nowMs`. */

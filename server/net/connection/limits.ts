@@ -80,8 +80,8 @@ export function refusedMax(clientsMax: number): number {
 }
 
 /** Maximum requests and bytes that a client may queue between `MULTI` and `EXEC`. */
-export const TRANSACTION_REQUESTS_MAX = 100_000;
-export const TRANSACTION_BYTES_MAX = 64 * 1024 * 1024;
+export const TRANSACTION_REQUESTS_MAX = 1_000_000;
+export const TRANSACTION_BYTES_MAX = 256 * 1024 * 1024;
 /** Overhead charged per queued argument, in addition to its length. */
 export const TRANSACTION_ARGUMENT_BYTES = 96;
 /** Short arguments are copied into chunks of this size. */
@@ -125,6 +125,8 @@ export const REQUESTS_PER_TICK = 32;
 export const UNBATCHED_KEYS_MAX = 1024;
 
 export const KEYS_PER_BATCH = 256;
+/** The same for reads of keys that a transaction has in memory. */
+export const LOCKED_KEYS_PER_BATCH = 8_192;
 
 /** Maximum bytes of values that a multi-key command requests at a time, estimated from earlier values. */
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024;

@@ -6,8 +6,8 @@ export interface RequestLimits {
   readonly queryBufferBytesMax: number;
 }
 
-/** Maximum arguments per request. Applications send up to 100,000 key-value pairs in one. */
-export const ARGUMENTS_MAX = 256 * 1024;
+/** Maximum arguments per request. Applications send up to 200,000 key-value pairs in one. */
+export const ARGUMENTS_MAX = 512 * 1024;
 /** Maximum arguments for commands that are not designed for long argument lists. */
 export const FEW_ARGUMENTS = 1024;
 /** Requests with more than `FEW_ARGUMENTS` are parsed incrementally, in pieces of at least this size. */

@@ -10,6 +10,8 @@ const SMALL_THRESHOLDS: Readonly<Record<keyof Thresholds, readonly number[]>> = 
   keyJobsMax: [1, 2, 5],
   programJobsMax: [1, 2, 5],
   sharedWritesMax: [1, 3, 8],
+  keysPerStep: [1, 2, 4],
+  rerunsBeforeWaiting: [0, 1],
   commandsPerRequestMax: [1, 2, 5],
   syncEncodeMax: [3, 8],
   writeRowsPerStep: [1, 2, 4],

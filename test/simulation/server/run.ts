@@ -6,6 +6,7 @@ import { buffered, drawConfiguration } from './configuration.js';
 import { drawFaults, injectFault } from './faults.js';
 import { type CreateWorkload, runWorkloads, type ServerResult } from './run-workloads.js';
 import { blockedClients } from './workloads/blocked-clients.js';
+import { chains } from './workloads/chains.js';
 import { collections } from './workloads/collections.js';
 import { counters } from './workloads/counters.js';
 import { expiry } from './workloads/expiry.js';
@@ -25,6 +26,7 @@ const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
   [queues, 3],
   [renames, 3],
   [moves, 2],
+  [chains, 2],
   [counters, 2],
   [registers, 1],
   [pipelines, 1],

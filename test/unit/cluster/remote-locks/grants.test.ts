@@ -40,7 +40,7 @@ async function open() {
   const sender = new BatchSender(quorum, membership.self.id, features, new IntentLog(quorum, scripted.opened.store));
   const witness = { fence: async () => undefined, isFenced: () => false };
   const grants = new Grants({ quorum, table, large, strict, reader }, new FakePeers(peers), sender, witness);
-  const client = new LockClient(quorum, grants, membership.self.id);
+  const client = new LockClient(quorum, grants, membership.self.id, features);
   const answerReads = (): Promise<void> => {
     for (const peer of peers) peer.replySameToReads();
     return scripted.advance(0);
@@ -53,7 +53,7 @@ test('an update queued behind a remotely written batch reads the key again', asy
   scripted.hold('k', OLD);
   const readCount = () => scripted.peers.flatMap(({ gets, queries }) => [...gets, ...queries]).length;
   scripted.openClient().modify('k', SET);
-  const granted = grants.lock('take', owner, 1, [{ address: ADDRESS, reads: true }]);
+  const granted = grants.lock('take', owner, 1, [{ address: ADDRESS, reads: true }], 1);
   scripted.openClient().modify('k', SET);
   for (let reads = 1; reads <= 2; reads++) {
     t.is(readCount(), reads);
@@ -68,7 +68,7 @@ test('an update queued behind a remotely written batch reads the key again', asy
 
 test('a batch keeps its locks as long as it renews them', async (t) => {
   const { scripted, grants, owner } = await open();
-  await grants.lock('take', owner, 1, [{ address: ADDRESS, reads: false }]);
+  await grants.lock('take', owner, 1, [{ address: ADDRESS, reads: false }], 1);
   for (let ms = 0; ms < 2 * GRANT_MS_MAX; ms += RENEW_MS) {
     t.true(await grants.renew(owner, 1));
     await scripted.advance(RENEW_MS);
@@ -98,7 +98,7 @@ test('a lock release is resent until the peer responds', async (t) => {
 test('a commit by a superseded leader is not retried', async (t) => {
   const { scripted, table, grants, owner } = await open();
   scripted.hold('k', OLD);
-  await grants.lock('take', owner, 1, [{ address: ADDRESS, reads: false }]);
+  await grants.lock('take', owner, 1, [{ address: ADDRESS, reads: false }], 1);
   const object = objectWith({ actor: actorNamed('b'), counter: 6, value: 'new' });
   const answered = new Promise<Failure | undefined>((resolve) =>
     grants.legacy.commit(owner, 1, [{ address: ADDRESS, object }], 1, resolve),
@@ -123,7 +123,7 @@ test('a key that was unlocked while it was read is not resolved for the batch', 
     return resolve(...given);
   };
   for (const id of [1, 2]) {
-    const granted = grants.lock('take', owner, id, [{ address: ADDRESS, reads: true }]);
+    const granted = grants.lock('take', owner, id, [{ address: ADDRESS, reads: true }], 1);
     if (id === 1) grants.unlock(owner, id);
     await answerReads();
     t.is((await granted) === undefined, id === 1);

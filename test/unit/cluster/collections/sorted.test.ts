@@ -1,5 +1,5 @@
 import test from 'ava';
-import { sorted } from '../../../../server/datatypes/sorted.js';
+import { sorted } from '../../../../cluster/collections/sorted.js';
 import { ITEMS_PER_STEP } from '../../../../server/datatypes/work.js';
 import { Prng } from '../../../simulation/prng.js';
 

@@ -1,5 +1,6 @@
-import type { Work } from '../../cluster/collections/key-command.js';
-import { ITEMS_PER_STEP } from './work.js';
+import type { Work } from './key-command.js';
+
+const ITEMS_PER_STEP = 2_000;
 
 /** A merge sort that yields periodically, so that large inputs do not block the event loop. */
 export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): Work<readonly T[]> {
