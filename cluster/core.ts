@@ -31,6 +31,7 @@ import type { Forwarding } from './routing/dependencies.js';
 import { forwardPrograms } from './routing/forward-programs.js';
 import { InboundRequests } from './routing/inbound-requests.js';
 import { OpenRequests } from './routing/open-requests.js';
+import { PopGate } from './routing/pop-gate.js';
 import { RequestBatcher } from './routing/request-batcher.js';
 import { type ProgramDecoder, servePrograms } from './routing/serve-programs.js';
 import type { SessionDependencies } from './routing/session.js';
@@ -98,6 +99,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
       quorum,
       features: options.features,
       executor,
+      popGate: new PopGate(executor, options.commands),
       table,
       forwarding,
       deferredReplies,

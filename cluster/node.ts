@@ -355,7 +355,7 @@ export class ClusterNode {
     this.#expiredKeys = new ExpiryNotifier(world, this.peers, routes, keyspaces, membership.self.id);
     this.#expiredFields = new FieldNotifier(quorum);
     this.#greetPeers(shared, forwarding);
-    this.blockedClients = new BlockedClients(quorum, this.peers, membership.self.id, upgrade);
+    this.blockedClients = new BlockedClients(quorum, this.peers, membership.self.id, upgrade, core.routing.popGate);
     this.#registerQueries(scanResponder, clockRounds, forwarding);
     shared.registerQueries(queries);
     repair.registerQueries(queries);

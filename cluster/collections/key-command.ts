@@ -5,6 +5,7 @@ import type { Random } from '../ports/random.js';
 import type { CollectionType, Element } from '../versioning/collection.js';
 import type { DataType, GapNeed } from './data-type.js';
 import type { LiveValue } from './live-value.js';
+import type { MayTake, PopTurn } from './pop-turn.js';
 import type { DotSource } from './rollback-log.js';
 
 /** Cursors of name-ordered scans lie in [NAME_CURSOR_MIN, 2 * NAME_CURSOR_MIN). */
@@ -103,9 +104,11 @@ export interface KeyCommand {
   readonly merges: boolean;
   /** Whether the command may visit every element. */
   readonly visitsAll: boolean;
+  /** Set for the pop of a blocking command. The key's leader then passes `mayTake` to `run`. */
+  readonly turn?: PopTurn | undefined;
   need(): Need;
   /** Returns the reply. A command that fails rolls back its writes. `live` is undefined if the key holds another type. */
-  run(live: LiveValue | undefined, key: KeyContext): Buffer | Work<Buffer>;
+  run(live: LiveValue | undefined, key: KeyContext, mayTake?: MayTake): Buffer | Work<Buffer>;
 }
 
 /** A command, in decoded or encoded form. */

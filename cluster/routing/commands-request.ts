@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { tryDecode } from '../bytes/byte-fields.js';
 import type { CommandRequest } from '../collections/key-command.js';
-import { CommandsJob } from '../executor/jobs.js';
 import type { CommandDone } from '../executor/keys.js';
 import type { Failure } from '../failure.js';
 import { isTransientRefusal, noQuorum } from '../quorum/key-placement.js';
@@ -75,11 +74,11 @@ export class CommandsRequest extends LeaderRequest {
       return;
     }
     const requests = this.#commands.map(({ request }) => request);
-    const job = new CommandsJob(this.address, requests, (failure, replies) => {
+    const job = this.node.popGate.jobOf(this.address, requests, (failure, replies) => {
       this.#replies = replies;
       this.answered(bareReply(failure), true);
     });
-    this.node.executor.submit(job, this.address);
+    this.node.popGate.submit(job, this.address);
   }
 
   protected ended({ failure, previous: encoded }: Pick<ForwardedReply, 'failure' | 'previous'>): void {

@@ -6,6 +6,7 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { DeadlineTracker } from '../wire/forward-stamp.js';
 import type { DeferredReplies } from './deferred-replies.js';
 import type { OpenRequests } from './open-requests.js';
+import type { PopGate } from './pop-gate.js';
 
 /** Deadline settings and sender identity for forwarded requests. */
 export interface Forwarding {
@@ -21,6 +22,7 @@ export interface RoutingDependencies {
   readonly quorum: QuorumDependencies;
   readonly features: CommitFeatures;
   readonly executor: Executor;
+  readonly popGate: PopGate;
   readonly table: LockTable;
   readonly forwarding: Forwarding;
   readonly deferredReplies: DeferredReplies;

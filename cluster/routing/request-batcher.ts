@@ -37,6 +37,11 @@ interface Frame {
   readonly requests: LeaderRequest[];
 }
 
+/** The reply to a read may be large, and the leader may hold back the pop of a blocked client. */
+function mayDelayOthers({ onlyReads, request }: ClientCommand): boolean {
+  return onlyReads || (!Buffer.isBuffer(request) && request.turn?.isWaiting === true);
+}
+
 export class RequestBatcher implements Transport {
   readonly #queues = new Map<string, CommandQueue>();
   /** The queues and frames to send at the end of this tick. */
@@ -57,9 +62,8 @@ export class RequestBatcher implements Transport {
       );
       if (queue.waiting.length === 0) this.#enqueue(queue, address, commands);
       else queue.waiting[0].share(commands);
-    } else if (commands.some(({ onlyReads }) => onlyReads) || isLeader(this.node.quorum, address)) {
-      // Skip batching: read replies may be large and should not delay other requests, and the local executor does its
-      // own batching.
+    } else if (commands.some(mayDelayOthers) || isLeader(this.node.quorum, address)) {
+      // The local executor does its own batching.
       new CommandsRequest(this, address, commands).start();
     } else {
       const queue = this.#queueOf(name);

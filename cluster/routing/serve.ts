@@ -2,7 +2,7 @@
 
 import type { FieldWriter } from '../bytes/byte-fields.js';
 import { mayHaveRows } from '../collections/key-state.js';
-import { CommandsJob, UpdateJob } from '../executor/jobs.js';
+import { type CommandsJob, UpdateJob } from '../executor/jobs.js';
 import type { ModifyDone } from '../executor/keys.js';
 import { KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
@@ -74,7 +74,7 @@ export function runAtLeader(
   job.notAfterUs = notAfterUs;
   if (ticket !== undefined && origin !== undefined)
     job.request = new TrackedJob(node, job, origin, ticket.id, ticket.confirmed);
-  if (job.request === undefined || node.receipts.begin(job.request)) node.executor.submit(job, address);
+  if (job.request === undefined || node.receipts.begin(job.request)) node.popGate.submit(job, address);
   else job.end(NOT_LEADER);
 }
 
@@ -145,13 +145,13 @@ function updateJob(
 }
 
 function commandsJob(
-  { quorum, deferredReplies }: RoutingDependencies,
+  { quorum, deferredReplies, popGate }: RoutingDependencies,
   address: Address,
   commands: readonly Buffer[],
   respond: Respond,
 ): CommandsJob {
   let reply = respond;
-  const job = new CommandsJob(address, commands, (failure, replies, object) => {
+  const job = popGate.jobOf(address, commands, (failure, replies, object) => {
     // A request can no longer be declined once its origin waits for a slow reply.
     if (failure !== undefined)
       return reply(bareReply(failure?.code === 'NotLeader' && reply !== respond ? KEY_BUSY : failure));

@@ -1,9 +1,11 @@
 /** A single non-blocking attempt of a command that pops or reads from its keys if data is available. */
 
+import type { PopTurn } from '../../cluster/collections/pop-turn.js';
 import type { Keys, TransactionBody } from '../../cluster/executor/keys.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
+import { NOT_NEXT } from '../datatypes/key-type.js';
 import { type Call, finish } from './command.js';
 import { asCommandError, CommandError } from './command-error.js';
 import { errorOf } from './errors.js';
@@ -14,13 +16,16 @@ import { encoded, type Reply } from './reply.js';
 /** The encoded reply, an error, or undefined if no data was available. */
 export type AttemptResult = Buffer | undefined | CommandError;
 
+/** Returns the turn with which a blocking command pops from a key, or undefined if it may pop freely. */
+export type TurnAt = (address: Address) => PopTurn | undefined;
+
 export interface Attempt {
   /** The command's keys, in argument order. */
   readonly addresses: readonly Address[];
   /** The keys that supply data, if the command also has others. */
   readonly sources?: readonly Address[];
   /** `isWaiting` is true if the command has already blocked. A key of the wrong type then counts as missing. */
-  readonly run: (within: Keys, isWaiting: boolean) => ReturnType<Program<Buffer | undefined>>;
+  readonly run: (within: Keys, isWaiting: boolean, turnAt?: TurnAt) => ReturnType<Program<Buffer | undefined>>;
   /** Restores the popped elements if the client has disconnected. Omitted if an undelivered reply loses no data. */
   readonly putBack?: (keys: Keys) => void;
   /** True if no transaction is needed: the attempt is read-only, or is a single command whose reply cannot be lost. */
@@ -51,10 +56,11 @@ export function attemptInTransaction(
     isWaiting,
     isWanted,
     call,
-  }: { readonly isWaiting: boolean; readonly isWanted: () => boolean; readonly call?: Call },
+    turnAt,
+  }: { readonly isWaiting: boolean; readonly isWanted: () => boolean; readonly call?: Call; readonly turnAt?: TurnAt },
   done: (result: AttemptResult) => void,
 ): void {
-  const program: Program<Buffer | undefined> = (keys) => run(keys, isWaiting);
+  const program: Program<Buffer | undefined> = (keys) => run(keys, isWaiting, turnAt);
   let result: AttemptResult;
   const runLocked: TransactionBody = (within, end) => {
     const rollback = within.savepoint();
@@ -76,7 +82,11 @@ export function replyOf(result: Buffer | CommandError): Reply | CommandError {
   return result instanceof CommandError ? result : encoded(result);
 }
 
+export function isNotNext(result: unknown): boolean {
+  return result instanceof CommandError && result.text === NOT_NEXT;
+}
+
 /** Rethrows the error, unless the command was blocked and the key now has the wrong type. */
 export function ignoreIfWaiting(thrown: unknown, isWaiting: boolean): undefined {
-  if (!isWaiting || asCommandError(thrown).failure !== undefined) throw thrown;
+  if (!isWaiting || isNotNext(thrown) || asCommandError(thrown).failure !== undefined) throw thrown;
 }

@@ -1,35 +1,27 @@
 /** Commands that block until one of their keys has data, such as `BLPOP`. */
 
 import { binaryText, hasSameBytes, partOf } from '../../cluster/bytes/short-bytes.js';
-import type { Keys } from '../../cluster/executor/keys.js';
 import { isTransient } from '../../cluster/failure.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
-import type { Address } from '../../cluster/ring/address.js';
 import { SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
 import type { Outcome } from '../../cluster/services/blocking/wait-queue.js';
-import type { CollectionType } from '../../cluster/versioning/collection.js';
 import { denialOf } from '../acl/permission.js';
 import type { Block } from '../net/connection/client-state.js';
 import type { ClientConnection } from '../net/connection/connection.js';
 import { accessError } from './access-check.js';
 import { parseDouble } from './arguments/double.js';
 import { checkedTimeout } from './arguments/words.js';
-import { type Attempt, type AttemptResult, attemptInTransaction, attemptOnce, replyOf } from './attempt.js';
+import { type AttemptResult, attemptOnce, replyOf } from './attempt.js';
+import { type AttemptSpec, BlockingAttempts, sourcesOf } from './blocking-attempts.js';
 import { type Call, finish } from './command.js';
 import { CommandError, fail, UNBLOCKED } from './command-error.js';
 import { homeErrorOfRequest } from './home-check.js';
 import { NULL_ARRAY, type Reply } from './reply.js';
 import type { Server } from './server.js';
-import { hasVisibleValue } from './visible-sibling.js';
 
 /** Maximum delay of a Node timer. Longer timeouts chain several timers. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
-/**
- * With more keys than this, read them first and lock only those that exist. Clients that block on many keys usually
- * find all of them empty.
- */
-const LOCK_WITHOUT_READ_MAX = 8;
 
 /**
  * Each connection's last copied arguments. Queue workers repeat the same command, and copying hundreds of keys each
@@ -37,23 +29,9 @@ const LOCK_WITHOUT_READ_MAX = 8;
  */
 const lastArguments = new WeakMap<ClientConnection, Buffer[]>();
 
-/** The keys to try, one entry per attempt, in order. An `undefined` entry means all keys in a single attempt. */
-type Candidates = readonly (ReadonlySet<string> | undefined)[];
-
-interface BlockingSpec {
-  /** The data type that the keys must have. */
-  readonly type: CollectionType;
-  /** The stream consumer group, as a binary string. */
-  readonly group?: string | undefined;
-  /** Whether an attempt on one key is a single command, which the key's leader can run. */
-  readonly isOneCommand?: boolean;
+interface BlockingSpec extends AttemptSpec {
   /** 0 blocks indefinitely. */
   readonly timeoutMs: number;
-  /**
-   * Creates a fresh attempt each time, because `SWAPDB` may run while the client is blocked. `only` restricts the
-   * attempt to the given keys, as binary strings.
-   */
-  readonly attempt: (only?: ReadonlySet<string>) => Attempt;
   /** The reply if there is no data in a transaction or a script, where commands do not block. */
   readonly emptyReply: Reply;
 }
@@ -103,7 +81,7 @@ export function attemptOrWait(call: Call, spec: BlockingSpec): void {
 class BlockingCommand {
   readonly #server: Server;
   readonly #connection: ClientConnection;
-  readonly #keys: Keys;
+  readonly #attempts: BlockingAttempts;
   readonly #call: Call;
   readonly #spec: BlockingSpec;
   /** Hybrid clock timestamp of the command's arrival. */
@@ -127,7 +105,8 @@ class BlockingCommand {
     this.#id = server.node.hybridClock.next();
     this.#server = server;
     this.#connection = connection;
-    this.#keys = call.job.keys;
+    const isWanted = (): boolean => !connection.isDisconnected && this.#isAllowed();
+    this.#attempts = new BlockingAttempts(call, spec, this.#id, isWanted);
     this.#call = call;
     this.#spec = spec;
     this.#block.hasTimeout = spec.timeoutMs > 0;
@@ -137,8 +116,8 @@ class BlockingCommand {
     const { type, group, timeoutMs } = this.#spec;
     const connection = this.#connection;
     const endUs = this.#server.clock.monotonicUs() + timeoutMs * 1000;
-    const candidates = await this.#uncontested(await this.#candidateKeys());
-    for (const only of candidates) if ((await this.#attempt(false, only)) !== 'nothing') return;
+    if ((await this.#attempt()) !== 'nothing') return;
+    this.#attempts.isWaiting = true;
     if (timeoutMs > 0) this.#endAt(endUs);
     // Keep reading from the socket while blocked, to detect a disconnect.
     connection.block = this.#block;
@@ -149,67 +128,14 @@ class BlockingCommand {
       id: this.#id,
       type,
       group,
-      addresses: () => this.#sources(),
-      attempt: (keys) => this.#attempt(true, keys),
+      addresses: () => sourcesOf(this.#spec.attempt()),
+      attempt: (keys) => this.#attempt(keys),
     });
     if (!this.#isEnding && connection.isClosed) this.#end();
   }
 
-  #sources(only?: ReadonlySet<string>): readonly Address[] {
-    const { addresses, sources = addresses } = this.#spec.attempt(only);
-    return sources;
-  }
-
-  /**
-   * Omits the keys for which other clients are blocked, because those clients must be served first. The order of the
-   * keys takes precedence, so no key is omitted in favour of a later one.
-   */
-  async #uncontested(candidates: Candidates): Promise<Candidates> {
-    const { type } = this.#spec;
-    // Stream entries are not popped, and the first read also validates the arguments.
-    if (type === 'stream' || candidates.length === 0) return candidates;
-    const sources = candidates.flatMap((only) => this.#sources(only));
-    const contested = await this.#server.node.blockedClients.contested(this.#id, type, sources);
-    if (contested.size === 0) return candidates;
-    if (sources.every(({ key }) => contested.has(key))) return [];
-    const existing = candidates.includes(undefined) ? await this.#existingKeys(sources) : candidates;
-    const last = existing.findLastIndex((only) => this.#sources(only).some(({ key }) => !contested.has(key)));
-    return existing.slice(0, last + 1);
-  }
-
-  #candidateKeys(): Promise<Candidates> {
-    const { type, attempt } = this.#spec;
-    const { addresses } = attempt();
-    // Checking for existence does not help with streams, since an existing stream may have no new entries.
-    if (type === 'stream' || addresses.length === 1) return Promise.resolve([undefined]);
-    if (addresses.length <= LOCK_WITHOUT_READ_MAX && !this.#popsAtLeader(addresses))
-      return Promise.resolve([undefined]);
-    return this.#existingKeys(addresses);
-  }
-
-  /** Returns one attempt for each key that may have a value. */
-  #existingKeys(addresses: readonly Address[]): Promise<Candidates> {
-    let left = addresses.length;
-    const mayHold: boolean[] = [];
-    return new Promise((resolve) => {
-      this.#keys.getMany(addresses, (index, failure, object) => {
-        mayHold[index] =
-          failure !== undefined || hasVisibleValue(this.#server, addresses[index], object, this.#keys.nowMs());
-        if (--left > 0) return;
-        resolve(addresses.filter((_address, at) => mayHold[at]).map(({ key }) => new Set([key])));
-      });
-    });
-  }
-
-  /**
-   * Whether the pop can run as a single command at the key's leader, where it is batched with pushes. A transaction
-   * would keep the keys locked for several round trips.
-   */
-  #popsAtLeader(addresses: readonly Address[]): boolean {
-    return this.#spec.isOneCommand === true && addresses.every((address) => this.#server.node.hasReceipts(address));
-  }
-
-  async #attempt(isWaiting: boolean, only?: ReadonlySet<string>): Promise<Outcome> {
+  async #attempt(written?: ReadonlySet<string>): Promise<Outcome> {
+    const { isWaiting } = this.#attempts;
     const { pause, clock } = this.#server;
     const connection = this.#connection;
     // An attempt is a write, so it must respect `CLIENT PAUSE`.
@@ -222,23 +148,9 @@ class BlockingCommand {
       return 'gone';
     }
     const beganUs = clock.monotonicUs();
-    const attempt = this.#spec.attempt(only);
-    // A blocked client may disconnect during the attempt, so it needs a transaction, which can be rolled back.
-    const skipsTransaction = !isWaiting && attempt.addresses.length === 1 && this.#popsAtLeader(attempt.addresses);
     this.#isTrying = true;
-    const result = await new Promise<AttemptResult>((resolve) => {
-      const isWanted = (): boolean => !connection.isDisconnected && this.#isAllowed();
-      attemptInTransaction(
-        this.#keys,
-        skipsTransaction ? { ...attempt, skipsTransaction } : attempt,
-        { isWaiting, isWanted },
-        resolve,
-      );
-    });
+    const { attempt, result } = await this.#attempts.run(written);
     this.#isTrying = false;
-    // The error concerns only the keys in `only`. Retry with all keys, since others may have data.
-    const isPartial = isWaiting && only !== undefined && !this.#isEnding;
-    if (isPartial && result instanceof CommandError && result.failure === undefined) return this.#attempt(true);
     const onlyReads = this.#spec.type === 'stream' && this.#spec.group === undefined;
     if (result === undefined || canKeepWaiting(result, isWaiting, onlyReads)) {
       if (connection.isDisconnected) this.#isEnding = true;
@@ -250,9 +162,10 @@ class BlockingCommand {
       return this.#isEnding || (isWaiting && hasFailed) ? 'gone' : 'nothing';
     }
     // Only a transaction checks the permissions just before it commits.
-    const wasUnchecked = Buffer.isBuffer(result) && (skipsTransaction || attempt.skipsTransaction === true);
+    const wasUnchecked = Buffer.isBuffer(result) && attempt.skipsTransaction === true;
     const denial = wasUnchecked ? this.#accessError() : undefined;
-    if (Buffer.isBuffer(result) && (connection.isDisconnected || denial !== undefined)) attempt.putBack?.(this.#keys);
+    if (Buffer.isBuffer(result) && (connection.isDisconnected || denial !== undefined))
+      attempt.putBack?.(this.#call.job.keys);
     // Exclude the time spent blocked from the command's latency.
     if (isWaiting) this.#call.slot.startedUs = beganUs;
     this.#finish(denial === undefined ? replyOf(result) : new CommandError(denial, 'latin1'));
@@ -276,7 +189,8 @@ class BlockingCommand {
     const leftMs = (endUs - this.#server.clock.monotonicUs()) / 1000;
     this.#timer = this.#server.timers.after(Math.min(Math.max(0, leftMs), TIMER_MS_MAX), () => {
       if (leftMs > TIMER_MS_MAX) this.#endAt(endUs);
-      else this.#end();
+      // A last attempt finds the elements whose wake-up has not arrived yet.
+      else void this.#server.node.blockedClients.retry(this.#id).then(() => this.#end());
     });
   }
 
@@ -284,7 +198,7 @@ class BlockingCommand {
     this.#retryTimer?.stop();
     this.#retryTimer = undefined;
     if (ms > TIMER_MS_MAX) return;
-    this.#retryTimer = this.#server.timers.after(ms, () => this.#server.node.blockedClients.retry(this.#id));
+    this.#retryTimer = this.#server.timers.after(ms, () => void this.#server.node.blockedClients.retry(this.#id));
   }
 
   /** Ends the wait on a timeout, a disconnect or `CLIENT UNBLOCK`. */

@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { binaryText, bytesOfText, partOf } from '../../cluster/bytes/short-bytes.js';
 import type { CommandRequest } from '../../cluster/collections/key-command.js';
+import type { PopTurn } from '../../cluster/collections/pop-turn.js';
 import type { CommandDone, Keys, LargeRead } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
@@ -42,16 +43,17 @@ export function* callFunction(
   call: FunctionCall,
   resp: RespVersion = 2,
   read?: LargeRead,
+  turn?: PopTurn,
 ): Steps<Buffer> {
-  const reply = yield* waitFor<Buffer>((done) => send(keys, address, requestOf(address, call, resp), read, done));
+  const reply = yield* waitFor<Buffer>((done) => send(keys, address, requestOf(address, call, resp, turn), read, done));
   if (isErrorReply(reply)) throw errorIn(reply);
   return reply;
 }
 
 /** Synchronous version of `callFunction`, for use inside a transaction. */
-export function callNow(tx: Keys, address: Address, call: FunctionCall): Buffer {
+export function callNow(tx: Keys, address: Address, call: FunctionCall, turn?: PopTurn): Buffer {
   let result: Buffer | CommandError | undefined;
-  send(tx, address, requestOf(address, call, 2), undefined, (failure, reply) => {
+  send(tx, address, requestOf(address, call, 2, turn), undefined, (failure, reply) => {
     result = resultOf(failure, reply);
   });
   assert(result !== undefined, 'a function was called outside a transaction');
@@ -62,7 +64,7 @@ export function callNow(tx: Keys, address: Address, call: FunctionCall): Buffer 
 /** Makes several calls in parallel, and returns their replies or errors in order. */
 export function callAll(
   keys: Keys,
-  calls: readonly (readonly [Address, FunctionCall])[],
+  calls: readonly (readonly [Address, FunctionCall, (PopTurn | undefined)?])[],
   resp: RespVersion,
   read: LargeRead | undefined,
 ): Steps<(Buffer | CommandError)[]> {
@@ -70,8 +72,8 @@ export function callAll(
     const results: (Buffer | CommandError)[] = [];
     let pending = calls.length;
     if (pending === 0) done(undefined, results);
-    for (const [index, [address, call]] of calls.entries()) {
-      send(keys, address, requestOf(address, call, resp), read, (failure, reply) => {
+    for (const [index, [address, call, turn]] of calls.entries()) {
+      send(keys, address, requestOf(address, call, resp, turn), read, (failure, reply) => {
         results[index] = resultOf(failure, reply);
         if (--pending === 0) done(undefined, results);
       });
@@ -95,10 +97,10 @@ export function send(
   keys.command(address, request, onReply, read);
 }
 
-function requestOf({ key }: Address, call: FunctionCall, resp: RespVersion): KeyRequest {
+function requestOf({ key }: Address, call: FunctionCall, resp: RespVersion, turn?: PopTurn): KeyRequest {
   const args = [bytesOfText(call[0].name), bytesOfText(key)];
   for (const arg of call.slice(1) as (Buffer | string)[]) args.push(typeof arg === 'string' ? bytesOfText(arg) : arg);
-  return new KeyRequest(call[0], args, resp);
+  return new KeyRequest(call[0], args, resp, turn);
 }
 
 function resultOf(failure: Failure | undefined, reply: Buffer): Buffer | CommandError {

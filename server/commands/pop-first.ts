@@ -6,7 +6,7 @@ import type { CollectionType } from '../../cluster/versioning/collection.js';
 import type { ClientConnection } from '../net/connection/connection.js';
 import { checkKeys } from './arguments/key-argument.js';
 import { type MultiPop, parseMultiPop } from './arguments/pop-arguments.js';
-import { type Attempt, attemptOnce, ignoreIfWaiting } from './attempt.js';
+import { type Attempt, attemptOnce, ignoreIfWaiting, type TurnAt } from './attempt.js';
 import { attemptOrWait, retainCall, timeoutOf } from './blocking.js';
 import type { Call, CommandRow, Handler } from './command.js';
 import { callFunction, type FunctionCall, isEmptyReply, valuesIn } from './function-call.js';
@@ -17,6 +17,8 @@ interface Pop {
   readonly type: CollectionType;
   /** The single-key command that pops the elements. */
   readonly command: FunctionCall;
+  /** The command that counts a key's elements. */
+  readonly size: FunctionCall;
   /** Builds the client's reply from the reply of `command`. */
   readonly reply: (key: Buffer, popped: Buffer) => Buffer;
   /** Returns the command that restores the popped elements. `popped` holds all values of the reply. */
@@ -34,7 +36,7 @@ export function blockingPop(pop: Pop): Handler {
   };
 }
 
-interface MultiPopSpec<End extends string> extends Pick<Pop, 'type'> {
+interface MultiPopSpec<End extends string> extends Pick<Pop, 'type' | 'size'> {
   readonly ends: readonly End[];
   readonly command: (options: MultiPop<End>) => FunctionCall;
   readonly undo: (end: End) => Pop['undo'];
@@ -46,9 +48,10 @@ type Implementation = Pick<CommandRow, 'keys' | 'run'>;
 export function multiPop<End extends string>(
   spec: MultiPopSpec<End>,
 ): { readonly nonBlocking: Implementation; readonly blocking: Implementation } {
-  const { type, ends } = spec;
+  const { type, size, ends } = spec;
   const popOf = (options: MultiPop<End>): Pop => ({
     type,
+    size,
     command: spec.command(options),
     reply: withKey,
     undo: spec.undo(options.end),
@@ -82,7 +85,7 @@ function waitToPop(call: Call, keys: readonly Buffer[], pop: Pop, timeoutMs: num
     const candidates = only === undefined ? keys : keys.filter((key) => only.has(key.toString('latin1')));
     return popFirst(call, candidates, addressesOf(call, candidates), pop);
   };
-  attemptOrWait(call, { type: pop.type, isOneCommand: true, timeoutMs, attempt, emptyReply: NULL_ARRAY });
+  attemptOrWait(call, { type: pop.type, size: pop.size, timeoutMs, attempt, emptyReply: NULL_ARRAY });
 }
 
 const lastAddresses = new WeakMap<ClientConnection, { keys: readonly Buffer[]; addresses: readonly Address[] }>();
@@ -108,10 +111,10 @@ function popFirst(
 ): Attempt {
   const { resp } = slot.out;
   let putBack: Attempt['putBack'];
-  function* run(within: Keys, isWaiting: boolean): Steps<Buffer | undefined> {
+  function* run(within: Keys, isWaiting: boolean, turnAt?: TurnAt): Steps<Buffer | undefined> {
     for (const [index, address] of addresses.entries()) {
       try {
-        const popped = yield* callFunction(within, address, command, resp);
+        const popped = yield* callFunction(within, address, command, resp, undefined, turnAt?.(address));
         if (isEmptyReply(popped)) continue;
         const restore: Program = (session) => callFunction(session, address, undo([...valuesIn(popped)]));
         putBack = (session) => runProgram(session, restore, () => undefined);

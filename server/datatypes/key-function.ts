@@ -14,6 +14,7 @@ import type {
 } from '../../cluster/collections/key-command.js';
 import { requestBytes } from '../../cluster/collections/key-command.js';
 import type { LiveValue } from '../../cluster/collections/live-value.js';
+import { type MayTake, type PopTurn, takesOldEnough } from '../../cluster/collections/pop-turn.js';
 import { TOO_MANY } from '../../cluster/collections/row-reader.js';
 import { WRONG_TYPE } from '../../cluster/updates/update-kind.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
@@ -33,7 +34,7 @@ import {
   requestingFacts,
   WAS_MISSING,
 } from './key-facts.js';
-import type { KeyFunction } from './key-type.js';
+import { type KeyFunction, NOT_NEXT } from './key-type.js';
 import { accessesByName, elementsNeeded, onlyAdds } from './needed-elements.js';
 import { CHECKSUM, encodeSample, MOMENT, SAMPLE } from './sample.js';
 import { eachOf, joined } from './work.js';
@@ -105,6 +106,7 @@ export class KeyRequest implements KeyCommand {
     private readonly fn: NamedFunction,
     readonly args: readonly Buffer[],
     private readonly resp: RespVersion,
+    readonly turn: PopTurn | undefined = undefined,
     private readonly requested: number = REQUESTED.nothing,
   ) {}
 
@@ -130,7 +132,7 @@ export class KeyRequest implements KeyCommand {
   }
 
   requesting(requested: number): KeyRequest {
-    return new KeyRequest(this.fn, this.args, this.resp, requested);
+    return new KeyRequest(this.fn, this.args, this.resp, this.turn, requested);
   }
 
   need(): Need {
@@ -138,7 +140,11 @@ export class KeyRequest implements KeyCommand {
     return scanIn === undefined ? elementsNeeded(name, this.args) : { kind: 'scan', ...scanIn(this.args) };
   }
 
-  run(live: LiveValue | undefined, { nowMs, random, position, valueBytesMax }: KeyContext): Buffer | Work<Buffer> {
+  run(
+    live: LiveValue | undefined,
+    { nowMs, random, position, valueBytesMax }: KeyContext,
+    mayTake = this.turn && takesOldEnough(this.turn),
+  ): Buffer | Work<Buffer> {
     if (live === undefined) return errorReply(this.fn.wrongType ?? WRONG_TYPE);
     const out = replies;
     const { length } = live.log;
@@ -146,7 +152,7 @@ export class KeyRequest implements KeyCommand {
     // A command that was aborted on reaching unloaded elements may have left a partial reply.
     if (out.length > 0) out.clear();
     out.resp = this.resp;
-    const result = this.fn.run(live.value, {
+    const started = this.fn.run(live.value, {
       args: this.args,
       out,
       nowMs,
@@ -154,7 +160,11 @@ export class KeyRequest implements KeyCommand {
       position,
       valueBytesMax,
       scans: live.scans,
+      mayTake,
     });
+    // A consumer group removes no entries, and calls `mayTake` itself.
+    const result =
+      mayTake === undefined || live.type.name === 'stream' ? started : checkRemovals(started, live, length, mayTake);
     if (typeof result !== 'object') return this.#respond(live, out, result, length, wasMissing);
     const first = result.next();
     if (first.done === true) return this.#respond(live, out, first.value, length, wasMissing);
@@ -190,6 +200,19 @@ export class KeyRequest implements KeyCommand {
   }
 }
 
+/** Finishes a pop, and fails it unless it may take what it has removed since the log had `length` writes. */
+function* checkRemovals(
+  started: ReturnType<KeyFunction['run']>,
+  { log }: LiveValue,
+  length: number,
+  mayTake: MayTake,
+): Work<string | undefined> {
+  const error = typeof started === 'object' ? yield* started : started;
+  if (error !== undefined || log.length === length) return error;
+  const newest = log.writes.slice(length).reduce((max, { before }) => Math.max(max, before?.dot.counter ?? 0), 0);
+  return mayTake(newest) ? undefined : NOT_NEXT;
+}
+
 function errorReply(text: string): Buffer {
   replies.clear();
   replies.error(text, 'latin1');
@@ -211,7 +234,7 @@ export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): Com
       const name = args.length === 0 ? '' : binaryText(args[0]).toLowerCase();
       const fn = functions.get(name);
       return fn
-        ? new KeyRequest(fn, args, resp, requested)
+        ? new KeyRequest(fn, args, resp, undefined, requested)
         : inspection(name, args, bytes, requested !== REQUESTED.nothing);
     },
   };

@@ -4,6 +4,7 @@ import { closeCollection, closeString } from '../../cluster/collections/closing.
 import type { DataType, Gap, KeyState, ScanStep } from '../../cluster/collections/data-type.js';
 import type { ScanRequest, Work } from '../../cluster/collections/key-command.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
+import type { MayTake } from '../../cluster/collections/pop-turn.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Random } from '../../cluster/ports/random.js';
 import {
@@ -28,7 +29,12 @@ export interface KeyCall {
   readonly position: number;
   readonly valueBytesMax: number;
   readonly scans?: ReadonlyMap<number, ScanStep> | undefined;
+  /** Set for the attempt of a blocking command. */
+  readonly mayTake?: MayTake | undefined;
 }
+
+/** The error of a pop that `mayTake` has refused. Its command is retried, so no client sees it. */
+export const NOT_NEXT = 'NOTNEXT';
 
 /** A command's implementation and the data type it operates on. */
 export interface KeyFunction<T = unknown> {

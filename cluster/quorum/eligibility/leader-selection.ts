@@ -161,6 +161,7 @@ export class LeaderSelection implements LeaderView {
   /** Call when the ring or partition ownership has changed. */
   membersChanged(): void {
     this.#view.version++;
+    for (const listener of this.#changeListeners) listener();
     this.#view.retryWaiters();
   }
 

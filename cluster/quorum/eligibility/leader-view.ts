@@ -39,7 +39,7 @@ export interface LeaderView {
   isIneligible(id: NodeId): boolean;
   /** False while node `id` is taking over its keys after a start, or is about to stop. */
   hasFullShare(id: NodeId): boolean;
-  /** Adds a listener for each change of eligibility, claims or shares. */
+  /** Adds a listener for each change of eligibility, claims, shares or membership. */
   onChange(listener: () => void): void;
   /** HOT PATH. Counts a job towards prefix claims. `isReceived` means that another node forwarded it. */
   noteJob(address: Address, isReceived: boolean): void;

@@ -8,7 +8,6 @@ import { withTimeout } from '../../background/deadline.js';
 import { addTo } from '../../bytes/add-to.js';
 import { tryDecode } from '../../bytes/byte-fields.js';
 import { chunksByBytes } from '../../bytes/chunks.js';
-import { keyStateOf } from '../../collections/key-state.js';
 import type { PeerSet } from '../../membership/peers.js';
 import type { Timer } from '../../ports/timers.js';
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
@@ -16,14 +15,15 @@ import { queryOrRelay } from '../../quorum/eligibility/relay.js';
 import { leaderOf } from '../../quorum/key-placement.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
+import type { PopGate } from '../../routing/pop-gate.js';
 import type { Upgrade } from '../../upgrade/upgrade.js';
-import { type CollectionType, collectionTypeOf } from '../../versioning/collection.js';
+import type { CollectionType } from '../../versioning/collection.js';
 import { newestLiveSibling } from '../../versioning/encoded.js';
-import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import type { Peer } from '../../wire/peer.js';
 import type { CallError } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
 import {
+  AHEAD,
   type BlockingMessage,
   decodeKeys,
   decodeMessage,
@@ -49,7 +49,7 @@ export interface BlockedClient {
   readonly group?: string | undefined;
   /** Returns the keys. Their addresses can change between calls because of `SWAPDB`. */
   readonly addresses: () => readonly Address[];
-  /** Retries the command on these keys, or on all its keys if undefined. Never rejects. */
+  /** Retries the command because these keys were written, or any if undefined. Never rejects. */
   readonly attempt: (keys: ReadonlySet<string> | undefined) => Promise<Outcome>;
 }
 
@@ -78,7 +78,8 @@ export class BlockedClients {
     private readonly node: QuorumDependencies,
     private readonly peers: PeerSet,
     private readonly self: NodeId,
-    private readonly upgrade: Pick<Upgrade, 'isFinalized' | 'hasCommitRecords'>,
+    private readonly upgrade: Pick<Upgrade, 'isFinalized' | 'hasCommitRecords' | 'hasOrdering'>,
+    popGate: Pick<PopGate, 'queues'>,
   ) {
     const { clock, timers } = node.world;
     this.#awaitedKeys = new LeaderQueues({
@@ -90,7 +91,8 @@ export class BlockedClients {
       wake: (waiter, { key }) => this.#wake(waiter, key),
       listen: (written) => node.replica.onKeyWritten('waiting', written),
     });
-    // Register again whenever leaders may have changed.
+    popGate.queues = this.#awaitedKeys;
+    // Register again whenever leaders may have changed, and so before this node confirms a new leader's view.
     node.leaders.onChange(() => this.#renewSoon());
     peers.onAdded((peer) => peer.onReachableChange(() => this.#renewSoon()));
   }
@@ -104,34 +106,49 @@ export class BlockedClients {
     await withTimeout(timers, ENTER_MS_MAX, Promise.all(this.#notifyLeaders('enter', [waiter])));
   }
 
+  /** Whether all leaders understand a `PopTurn`. */
+  get hasTurns(): boolean {
+    return this.upgrade.hasOrdering;
+  }
+
   /**
-   * Resolves to those of the keys for which other clients already wait. A newly arrived command must queue behind them
-   * instead of popping. A leader that does not respond within `ENTER_MS_MAX` counts as having no waiters.
+   * Waits while the leaders serve the clients that blocked on these keys before `client`. Resolves to the keys that had
+   * too few elements for them. A leader that does not respond within `ENTER_MS_MAX` counts as having no waiters.
    */
-  async contested(id: number, type: CollectionType, addresses: readonly Address[]): Promise<Set<string>> {
+  async contested(
+    { id, type, group }: Pick<BlockedClient, 'id' | 'type' | 'group'>,
+    addresses: readonly Address[],
+  ): Promise<Set<string>> {
     const contested = new Set<string>();
+    // A leader of protocol 15 counts the client itself. Earlier ones also queue clients on the destination of `BLMOVE`.
+    if (!this.hasTurns && (this.#waiters.has(id) || !this.upgrade.hasCommitRecords)) return contested;
     const byLeader = new Map<Peer | undefined, WaiterAtKey[]>();
-    // Earlier releases also register a client on the destination of `BLMOVE`, which it never pops.
-    for (const address of this.upgrade.hasCommitRecords ? addresses : []) {
+    for (const address of addresses) {
       const leader = leaderOf(this.node, address);
-      if (leader !== undefined) addTo(byLeader, leader.peer, { id, type, address });
+      if (leader !== undefined)
+        addTo(byLeader, leader.peer, { id, type, address, ...(group !== undefined && { group }) });
     }
     const ask = async (peer: Peer | undefined, entries: readonly WaiterAtKey[]): Promise<void> => {
-      const flags = peer ? await this.#send(peer, { kind: 'contested', entries }) : this.#flagContested(entries);
-      for (const [at, { address }] of entries.entries()) if (flags[at] === 1) contested.add(address.key);
+      const response = await (peer === undefined
+        ? this.#aheadOf(this.self, entries)
+        : withTimeout(this.node.world.timers, ENTER_MS_MAX, this.#send(peer, { kind: 'contested', entries })));
+      if (typeof response === 'string') return;
+      for (const [at, { address }] of entries.entries()) if (AHEAD[response[at]] === 'idle') contested.add(address.key);
+      const pending = entries.filter((_entry, at) => AHEAD[response[at]] === 'waking');
+      if (pending.length > 0) await ask(peer, pending);
     };
     // Clients that have left must not count.
     this.#sendSetChanges();
     const responses = [...byLeader].flatMap(([peer, all]) =>
       [...chunksByBytes(all, ({ address }) => address.key.length, MESSAGE_BYTES)].map((entries) => ask(peer, entries)),
     );
-    await withTimeout(this.node.world.timers, ENTER_MS_MAX, Promise.all(responses));
+    await Promise.all(responses);
     return contested;
   }
 
   /** Retries a client's command although none of its keys was written. */
-  retry(id: number): void {
-    void this.#attempt(id, undefined);
+  retry(id: number): Promise<Outcome> {
+    return this.#attempt(id, undefined);
   }
 
   /** Deregisters a client that is no longer blocked. */
@@ -180,7 +197,7 @@ export class BlockedClients {
       return;
     }
     if (message.kind === 'contested') {
-      answer(this.#flagContested(message.entries));
+      void this.#aheadOf(from, message.entries).then(answer);
       return;
     }
     if (message.kind === 'sets') this.#awaitedKeys.changeSets(from, message);
@@ -327,15 +344,9 @@ export class BlockedClients {
     return queryOrRelay(this.node.leaders, peer, QUERY_KIND.waiting, encodeMessage(message));
   }
 
-  /** A key of another type is not contested, so that the command reports `WRONGTYPE`. */
-  #flagContested(entries: readonly WaiterAtKey[]): Buffer {
-    const { replica, world } = this.node;
-    const holdsOtherType = ({ address, type }: WaiterAtKey): boolean => {
-      const { newest } = keyStateOf(this.node, address, replica.peek(address) ?? null, world.clock.nowMs());
-      if (newest === undefined) return false;
-      return (newest.kind !== COLLECTION && newest.kind !== LARGE) || collectionTypeOf(newest.value) !== type;
-    };
-    return Buffer.from(entries.map((entry) => Number(this.#awaitedKeys.hasWaiters(entry) && !holdsOtherType(entry))));
+  async #aheadOf(node: NodeId, entries: readonly WaiterAtKey[]): Promise<Buffer> {
+    const states = await Promise.all(entries.map((entry) => this.#awaitedKeys.ahead(node, entry)));
+    return Buffer.from(states.map((state) => AHEAD.indexOf(state)));
   }
 
   /** A node that has returned leads its keys before it has received the writes that it missed. */

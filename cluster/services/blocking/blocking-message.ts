@@ -11,7 +11,7 @@
  *   sets    u8 4 | count u32 | count × id u64 | count u32 | count × (id u64 | type u8 | length u32, keys)
  *                  to the leader, since protocol 13: waiters with many keys that leave, then those that enter
  *   contested  u8 5 | as enter
- *                  to the leader, since protocol 15. Response: for each key u8, 1 if other clients wait for it
+ *                  to the leader, since protocol 15. Response: for each key u8, the clients ahead (`AHEAD`)
  *   keys    any number of (db u8 | length u32, key)
  * ```
  */
@@ -20,11 +20,13 @@ import { FieldReader, FieldWriter, MalformedFields } from '../../bytes/byte-fiel
 import { type Address, DB_COUNT } from '../../ring/address.js';
 import type { Partitioner } from '../../ring/partitioner.js';
 import { type CollectionType, TYPES } from '../../versioning/collection.js';
-import type { Outcome } from './wait-queue.js';
+import type { Ahead, Outcome } from './wait-queue.js';
 
 const CODES = { enter: 1, leave: 2, call: 3, sets: 4, contested: 5 } as const;
 /** The indexes are part of the wire format: only append new outcomes. */
 const OUTCOMES: readonly Outcome[] = ['served', 'nothing', 'gone'];
+/** Likewise. Protocol 15 responds at once, with 1 if any client waits. */
+export const AHEAD: readonly Ahead[] = ['none', 'idle', 'waking'];
 
 /** A blocked client and one of its keys. */
 export interface WaiterAtKey {

@@ -1,17 +1,21 @@
 /**
  * The wait queues of the keys that this node leads. When the local replica reports a write to such a key, blocked
- * clients are woken one by one, for as long as the key may have elements.
+ * clients are woken in arrival order, for as long as the key may have elements.
  */
+
+import type { PopTurn } from '../../collections/pop-turn.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type Address, addressName, isElement, type KeyCursor, ownerOf } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
+import type { Pop, WaitQueues } from '../../routing/pop-gate.js';
 import type { CollectionType } from '../../versioning/collection.js';
 import type { SetChanges, WaiterAtKey } from './blocking-message.js';
+import { HeldRequests } from './held-requests.js';
 import { KeySets } from './key-sets.js';
 import { RENEW_MS, WAITER_TTL_MS } from './limits.js';
 import { StreamReaders } from './stream-readers.js';
-import { FifoQueue, type Outcome, type Waiter, type WaitQueue } from './wait-queue.js';
+import { type Ahead, FifoQueue, type Outcome, type Waiter, type WaitQueue } from './wait-queue.js';
 
 export interface QueueDependencies {
   readonly clock: Clock;
@@ -45,9 +49,13 @@ interface QueuesByKind extends Omit<AwaitedKey, 'waiting'> {
    * entry.
    */
   readonly byKind: Map<string, WaitQueue>;
+  readonly held: HeldRequests;
+  isAdvanceDue: boolean;
 }
 
-export class LeaderQueues {
+type Kind = Pick<WaiterAtKey | PopTurn, 'type' | 'group'>;
+
+export class LeaderQueues implements WaitQueues {
   readonly #keys = new Map<string, QueuesByKind>();
   readonly #sets: KeySets;
   #sweep: Timer | undefined;
@@ -68,7 +76,13 @@ export class LeaderQueues {
     for (const entry of entries) {
       const { id, address, type } = entry;
       const { name } = address;
-      const queues = this.#keys.get(name) ?? { address, type, byKind: new Map<string, WaitQueue>() };
+      const queues = this.#keys.get(name) ?? {
+        address,
+        type,
+        byKind: new Map<string, WaitQueue>(),
+        held: new HeldRequests(this.deps.timers),
+        isAdvanceDue: false,
+      };
       this.#keys.set(name, queues);
       const kind = kindOf(entry);
       const queue = queues.byKind.get(kind) ?? newQueue(entry);
@@ -76,7 +90,7 @@ export class LeaderQueues {
       queue.enter({ node, id, renewedUs: nowUs });
       if (this.deps.missesWrites()) queue.written();
       // An element may have arrived just before the registration, or while this node was not listening.
-      if (this.#mayWake(queues, queue)) void this.#wakeNext(queues, queue);
+      this.#advanceSoon(queues);
     }
   }
 
@@ -84,19 +98,51 @@ export class LeaderQueues {
     for (const entry of entries) {
       const queues = this.#keys.get(entry.address.name);
       queues?.byKind.get(kindOf(entry))?.leave(node, entry.id);
-      if (queues !== undefined) this.#prune(queues);
+      if (queues !== undefined) this.#advanceSoon(queues);
     }
   }
 
-  /** Whether any client waits in the queue that `entry` would join. */
-  hasWaiters(entry: WaiterAtKey): boolean {
-    const { name } = entry.address;
-    this.#sets.activate(name);
-    return (this.#keys.get(name)?.byKind.get(kindOf(entry))?.size ?? 0) > 0;
+  /** Resolves to the state of the clients ahead of `entry`, if possible once none of them is being woken. */
+  async ahead(node: NodeId, entry: WaiterAtKey): Promise<Ahead> {
+    const found = this.#find(entry.address, entry);
+    if (found === undefined) return 'none';
+    const arrival = { node, id: entry.id };
+    const ahead = (): Ahead => found.queue.ahead(arrival);
+    return new Promise((resolve) => {
+      found.queues.held.add({ arrival, mustWait: () => ahead() === 'waking', proceed: () => resolve(ahead()) });
+      this.#advanceSoon(found.queues);
+    });
+  }
+
+  isNext(address: Address, turn: PopTurn): boolean {
+    return this.#find(address, turn)?.queue.isNext(turn) ?? true;
+  }
+
+  sequence(address: Address, pop: Pop, submit: () => void): void {
+    const found = this.#find(address, pop.turn);
+    if (found === undefined) {
+      submit();
+      return;
+    }
+    const { queues, queue } = found;
+    const proceed = (): void => {
+      queue.popSubmitted(pop);
+      submit();
+    };
+    queues.held.add({ arrival: pop.turn, mustWait: () => queue.expectsPopBefore(pop.turn), proceed });
+    this.#advanceSoon(queues);
+  }
+
+  popEnded(address: Address, pop: Pop, isServed: boolean): void {
+    const found = this.#find(address, pop.turn);
+    if (found === undefined) return;
+    found.queue.popEnded(pop, isServed, this.deps.mayHold(address));
+    this.#advanceSoon(found.queues);
   }
 
   awaited(): AwaitedKey[] {
     this.#sets.activateAll();
+    for (const queues of this.#keys.values()) this.#prune(queues);
     return [...this.#keys.values()].map(({ address, type, byKind }) => {
       return { address, type, waiting: [...byKind.values()].reduce((sum, { size }) => sum + size, 0) };
     });
@@ -118,23 +164,37 @@ export class LeaderQueues {
     const name = addressName(db, owner);
     this.#sets.activate(name);
     const queues = this.#keys.get(name);
-    for (const queue of queues?.byKind.values() ?? []) {
-      queue.written();
-      void this.#wakeNext(queues as QueuesByKind, queue);
-    }
+    if (queues === undefined) return;
+    for (const queue of queues.byKind.values()) queue.written();
+    this.#advanceSoon(queues);
   }
 
-  async #wakeNext(queues: QueuesByKind, queue: WaitQueue): Promise<void> {
-    // Let the triggering write finish first.
-    await undefined;
-    for (let continues = true; continues && this.#mayWake(queues, queue); ) {
-      const waiter = queue.nextToWake();
-      if (waiter === undefined) break;
-      // Stream readers can be woken concurrently.
-      if (queue instanceof StreamReaders) void this.#wakeNext(queues, queue);
-      continues = queue.ended(waiter, await this.deps.wake(waiter, queues.address));
-    }
-    this.#prune(queues);
+  #find({ name }: Address, kind: Kind): { queues: QueuesByKind; queue: FifoQueue } | undefined {
+    this.#sets.activate(name);
+    const queues = this.#keys.get(name);
+    const queue = queues?.byKind.get(kindOf(kind));
+    return queues !== undefined && queue instanceof FifoQueue ? { queues, queue } : undefined;
+  }
+
+  /** Wakes clients and releases held requests, once the write or message that has changed the queues is finished. */
+  #advanceSoon(queues: QueuesByKind): void {
+    if (queues.isAdvanceDue) return;
+    queues.isAdvanceDue = true;
+    void Promise.resolve().then(() => {
+      queues.isAdvanceDue = false;
+      for (const queue of queues.byKind.values()) {
+        if (!this.#mayWake(queues, queue)) continue;
+        for (let waiter = queue.nextToWake(); waiter; waiter = queue.nextToWake())
+          void this.#wake(queues, queue, waiter);
+      }
+      queues.held.advance();
+      this.#prune(queues);
+    });
+  }
+
+  async #wake(queues: QueuesByKind, queue: WaitQueue, waiter: Waiter): Promise<void> {
+    queue.ended(waiter, await this.deps.wake(waiter, queues.address));
+    this.#advanceSoon(queues);
   }
 
   /** Consumer group waiters are also woken when the key is deleted. */
@@ -174,7 +234,7 @@ export class LeaderQueues {
 }
 
 /** Waiters of the same kind share a queue. */
-function kindOf({ type, group }: WaiterAtKey): string {
+function kindOf({ type, group }: Kind): string {
   return group === undefined ? type : `${type} ${group}`;
 }
 

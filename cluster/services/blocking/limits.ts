@@ -12,6 +12,10 @@ export const WAITER_TTL_MS = 5_000;
  * client is woken.
  */
 export const WAKE_CHECK_MS = 250;
+/** Maximum clients of one wait queue that are woken concurrently. */
+export const WAKE_WINDOW_MAX = 128;
+/** Maximum time for which a leader holds back a pop or a response for the clients ahead. Far below the request timeout. */
+export const HOLD_MS_MAX = 100;
 /** Maximum stream readers woken concurrently. */
 export const READER_WAKE_CONCURRENCY = 16;
 /** Maximum wait for leaders to acknowledge a registration. After that the client counts as blocked anyway. */
@@ -23,4 +27,5 @@ export const SET_KEYS_MIN = 9;
 /** How long deregistering a key set may be delayed, so that it can share a message with the client's next wait. */
 export const LEAVE_DELAY_MS = 50;
 
+assert(ENTER_MS_MAX > 2 * HOLD_MS_MAX);
 assert(WAITER_TTL_MS > 2 * RENEW_MS);

@@ -49,9 +49,8 @@ export class StreamReaders implements WaitQueue {
     return next[1];
   }
 
-  ended(waiter: Waiter, outcome: Outcome): boolean {
+  ended(waiter: Waiter, outcome: Outcome): void {
     this.#waking--;
     if (outcome !== 'nothing') this.leave(waiter.node, waiter.id);
-    return this.#due.size > 0;
   }
 }

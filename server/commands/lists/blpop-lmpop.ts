@@ -1,11 +1,13 @@
 /** `LMPOP`, `BLPOP`, `BRPOP` and `BLMPOP`: atomically pop from the first non-empty list. */
 import type { CommandRow } from '../command.js';
-import type { FunctionCall } from '../function-call.js';
+import { type FunctionCall, functionOf } from '../function-call.js';
 import { blockingPop, multiPop, withKey } from '../pop-first.js';
 import { ENDS, type End } from './lmove.js';
 import { POPS, PUSHES } from './lpush-lpop.js';
+import { listCommands } from './lrange-lset-lrem.js';
 
 const COST = 'O(N+M) where N is the number of provided keys and M is the number of elements returned.';
+const LISTS = { type: 'list', size: [functionOf(listCommands, 'llen')] } as const;
 const EACH_KEY = 'O(N) where N is the number of provided keys.';
 
 /** Undoes a pop by pushing the values back in reverse order. */
@@ -14,7 +16,7 @@ function undoPop(end: End): (popped: readonly string[]) => FunctionCall {
 }
 
 const many = multiPop({
-  type: 'list',
+  ...LISTS,
   undo: undoPop,
   ends: ENDS,
   command: ({ end, count }) => [POPS[end], String(count)],
@@ -37,12 +39,12 @@ export const listMultiPopCommands: readonly CommandRow[] = [
     name: 'blpop',
     complexity: EACH_KEY,
     summary: 'Remove the first value of the first non-empty list and return it, blocking if all are empty',
-    run: blockingPop({ type: 'list', command: [POPS.LEFT], reply: withKey, undo: undoPop('LEFT') }),
+    run: blockingPop({ ...LISTS, command: [POPS.LEFT], reply: withKey, undo: undoPop('LEFT') }),
   },
   {
     name: 'brpop',
     complexity: EACH_KEY,
     summary: 'Remove the last value of the first non-empty list and return it, blocking if all are empty',
-    run: blockingPop({ type: 'list', command: [POPS.RIGHT], reply: withKey, undo: undoPop('RIGHT') }),
+    run: blockingPop({ ...LISTS, command: [POPS.RIGHT], reply: withKey, undo: undoPop('RIGHT') }),
   },
 ];

@@ -5,7 +5,7 @@ import type { KeyFunction } from '../../datatypes/key-type.js';
 import { LIST, type List } from '../../datatypes/list.js';
 import { checkKey } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
-import { type Attempt, attemptOnce, ignoreIfWaiting } from '../attempt.js';
+import { type Attempt, attemptOnce, ignoreIfWaiting, type TurnAt } from '../attempt.js';
 import { attemptOrWait, retainCall, timeoutOf } from '../blocking.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { CommandError, caught, fail, SYNTAX_ERROR } from '../command-error.js';
@@ -25,8 +25,10 @@ function endOf(argument: Buffer | undefined): End | undefined {
 function moveAttempt({ job, args }: Call, from: End, to: End): Attempt {
   const [source, target] = [job.addressOf(args[1]), job.addressOf(args[2])];
   const isSame = source.key === target.key;
-  const run = (tx: Keys, isWaiting: boolean): Buffer | undefined => {
-    const popped = caught(() => callNow(tx, source, isSame ? [ROTATE, args[2], from, to] : [POPS[from]]));
+  const run = (tx: Keys, isWaiting: boolean, turnAt?: TurnAt): Buffer | undefined => {
+    const popped = caught(() =>
+      callNow(tx, source, isSame ? [ROTATE, args[2], from, to] : [POPS[from]], turnAt?.(source)),
+    );
     if (popped instanceof CommandError) return ignoreIfWaiting(popped, isWaiting);
     if (isEmptyReply(popped)) return undefined;
     // If the target rejects the element, the attempt is rolled back.

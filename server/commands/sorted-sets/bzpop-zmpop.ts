@@ -6,9 +6,11 @@ import { type FunctionCall, functionOf } from '../function-call.js';
 import { blockingPop, multiPop, withKey } from '../pop-first.js';
 import { zaddCommands } from './zadd-zincrby-zrem.js';
 import { POPPING_COST, popPairs, zpopCommands } from './zpopmin-zpopmax.js';
+import { memberCommands } from './zscore-zrank-zscan.js';
 
 const ZADD = functionOf(zaddCommands, 'zadd');
 const ZMPOP = namedFunction('zmpop', popPairs);
+const SORTED_SETS = { type: 'zset', size: [functionOf(memberCommands, 'zcard')] } as const;
 const EACH_KEY = 'O(log(N)) with N being the number of elements in the sorted set.';
 
 /** Undoes a pop. `popped` alternates members and scores. */
@@ -19,7 +21,7 @@ function undo(popped: readonly string[]): FunctionCall {
 }
 
 const many = multiPop({
-  type: 'zset',
+  ...SORTED_SETS,
   undo: () => undo,
   ends: ['MIN', 'MAX'],
   command: ({ end, count }) => [ZMPOP, end, String(count)],
@@ -51,12 +53,12 @@ export const zsetMultiPopCommands: readonly CommandRow[] = [
     name: 'bzpopmin',
     complexity: EACH_KEY,
     summary: 'Remove the member with the lowest score from the first non-empty sorted set, blocking if all are empty',
-    run: blockingPop({ type: 'zset', command: [functionOf(zpopCommands, 'zpopmin')], reply: withMember, undo }),
+    run: blockingPop({ ...SORTED_SETS, command: [functionOf(zpopCommands, 'zpopmin')], reply: withMember, undo }),
   },
   {
     name: 'bzpopmax',
     complexity: EACH_KEY,
     summary: 'Remove the member with the highest score from the first non-empty sorted set, blocking if all are empty',
-    run: blockingPop({ type: 'zset', command: [functionOf(zpopCommands, 'zpopmax')], reply: withMember, undo }),
+    run: blockingPop({ ...SORTED_SETS, command: [functionOf(zpopCommands, 'zpopmax')], reply: withMember, undo }),
   },
 ];

@@ -9,7 +9,7 @@ import type { KeyFunction } from '../../datatypes/key-type.js';
 import { STREAM, type Stream } from '../../datatypes/stream.js';
 import { INVALID_ID, parseId } from '../../datatypes/stream-id.js';
 import { checkKeys } from '../arguments/key-argument.js';
-import { type Attempt, attemptOnce } from '../attempt.js';
+import { type Attempt, attemptOnce, isNotNext, type TurnAt } from '../attempt.js';
 import { attemptOrWait, retainCall } from '../blocking.js';
 import type { Call, CommandRow } from '../command.js';
 import { CommandError, fail } from '../command-error.js';
@@ -119,16 +119,23 @@ function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySe
     isChecked = true;
   }
 
-  function* read(within: Keys, some: readonly NamedStream[], isWaiting: boolean): Steps<Buffer | undefined> {
+  function* read(
+    within: Keys,
+    some: readonly NamedStream[],
+    isWaiting: boolean,
+    turnAt?: TurnAt,
+  ): Steps<Buffer | undefined> {
     const limit = count || (isWaiting ? BLOCKED_COUNT_DEFAULT : 0);
     const callOf = ({ read, error }: StreamQuery): FunctionCall => read?.(limit, isWaiting) ?? fail(error);
-    const calls = some.map(({ address, index }) => [address, callOf(queries[index])] as const);
+    const calls = some.map(({ address, index }) => [address, callOf(queries[index]), turnAt?.(address)] as const);
     const parts: Buffer[] = [];
     let failed: CommandError | undefined;
     claimableInMs = Number.POSITIVE_INFINITY;
     for (const [at, found] of (yield* callAll(within, calls, resp, only)).entries()) {
       if (found instanceof CommandError) {
         if (!isWaiting || found.text !== WRONG_TYPE || group !== undefined) failed ??= found;
+        // The read has not looked for entries to claim either.
+        if (isNotNext(found) && reading.claimMs !== undefined) claimableInMs = 0;
       } else if (found[0] === INTEGER) {
         claimableInMs = Math.min(claimableInMs, integerIn(found));
       } else if (found[0] === ARRAY_REPLY && (group !== undefined || !found.equals(NO_ENTRIES))) {
@@ -148,12 +155,12 @@ function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySe
     const streams = keys.flatMap((key, index): NamedStream[] =>
       isAll || changed.has(key.toString('latin1')) ? [{ index, key, address: job.addressOf(key) }] : [],
     );
-    function* run(within: Keys, isWaiting: boolean): Steps<Buffer | undefined> {
-      if (isChecked) return yield* read(within, streams, isWaiting);
+    function* run(within: Keys, isWaiting: boolean, turnAt?: TurnAt): Steps<Buffer | undefined> {
+      if (isChecked) return yield* read(within, streams, isWaiting, turnAt);
       yield* check(within, streams);
       // Skip streams read from `$`: they have no newer entries yet.
       const after = streams.filter(({ index }) => !isLast[index]);
-      return yield* read(within, after, isWaiting);
+      return yield* read(within, after, isWaiting, turnAt);
     }
     const addresses = streams.map(({ address }) => address);
     const areStrict = addresses.length > 0 && addresses.every((address) => server.node.strict.covers(address));

@@ -1,6 +1,6 @@
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
-import type { KeyCall, KeyFunction } from '../../datatypes/key-type.js';
+import { type KeyCall, type KeyFunction, NOT_NEXT } from '../../datatypes/key-type.js';
 import { deliveries, idleMs, isIdle, type Pending } from '../../datatypes/pending-entry.js';
 import { STREAM, type Stream } from '../../datatypes/stream.js';
 import type { Group } from '../../datatypes/stream-group.js';
@@ -24,16 +24,19 @@ function onGroup(run: Run): KeyFunction<Stream> {
       if (group === undefined) {
         return `NOGROUP No such key '${key}' or consumer group '${name}' in XREADGROUP with GROUP option`;
       }
-      if (id === '>' && group.late === undefined) return afterLate(run, stream, group, call);
+      if (id === '>') return readUndelivered(run, stream, group, call);
       run(stream, group, call);
       return undefined;
     },
   };
 }
 
-function* afterLate(run: Run, stream: Stream, group: Group, call: KeyCall): Work<undefined> {
-  yield* stream.findLate(group);
+function* readUndelivered(run: Run, stream: Stream, group: Group, call: KeyCall): Work<string | undefined> {
+  if (group.late === undefined) yield* stream.findLate(group);
+  const { mayTake } = call;
+  if (mayTake && firstOf(stream.unreadBy(group), 1).some(({ dot }) => !mayTake(dot.counter))) return NOT_NEXT;
   run(stream, group, call);
+  return undefined;
 }
 
 /**

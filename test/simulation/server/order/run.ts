@@ -10,6 +10,7 @@ import { caching } from '../workloads/caching.js';
 import { fullOrder, histories, polledKeys } from '../workloads/histories.js';
 import { locks } from '../workloads/locks.js';
 import { messages } from '../workloads/messages.js';
+import { consumerGroups, workerPools } from '../workloads/worker-pools.js';
 import { joinDuring } from './join.js';
 
 /** Each workload with its weight. `--workload` takes the name of its function. */
@@ -17,6 +18,8 @@ const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
   [histories, 7],
   [polledKeys, 2],
   [fullOrder, 2],
+  [workerPools, 1],
+  [consumerGroups, 1],
   [locks, 1],
   [caching, 1],
   [messages, 2],

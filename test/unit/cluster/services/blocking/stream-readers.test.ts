@@ -49,6 +49,6 @@ test('stream readers are woken with limited concurrency', (t) => {
   const first = Array.from({ length: READER_WAKE_CONCURRENCY }, () => readers.nextToWake());
   t.false(first.includes(undefined));
   t.is(readers.nextToWake(), undefined);
-  t.true(readers.ended(first[0] as Waiter, 'served'));
+  readers.ended(first[0] as Waiter, 'served');
   t.is(readers.nextToWake()?.id, READER_WAKE_CONCURRENCY);
 });

@@ -35,15 +35,16 @@ test('a renewed waiter keeps its position', (t) => {
   t.is(queue.nextToWake()?.node, A);
 });
 
-test('one waiter is woken at a time, and is woken again if it found nothing but a write came meanwhile', (t) => {
+test('the first waiter is woken again if it found nothing but a write came meanwhile', (t) => {
   const queue = queueOf(waiter(A, 1), waiter(B, 2));
   t.is(queue.nextToWake()?.id, 1);
+  queue.written();
   t.is(queue.nextToWake(), undefined);
-  t.true(queue.ended(waiter(A, 1), 'nothing'));
+  queue.ended(waiter(A, 1), 'nothing');
   t.is(queue.nextToWake()?.id, 1);
-  t.false(queue.ended(waiter(A, 1), 'nothing'));
-  t.is(queue.nextToWake()?.id, 1);
-  t.true(queue.ended(waiter(A, 1), 'gone'));
+  queue.ended(waiter(A, 1), 'nothing');
+  t.is(queue.nextToWake(), undefined);
+  queue.leave(A, 1);
   t.is(queue.nextToWake()?.id, 2);
 });
 

@@ -81,7 +81,7 @@ test.serial('a blocked BLMOVE does not hold up the clients that wait for its des
   t.is(await mover.reply, bulk('b'));
 });
 
-test.serial('a blocked BLMOVE that can never succeed fails, and does not hold up the clients behind it', async (t) => {
+test.serial('a BLMOVE that can never succeed fails, and does not hold up the clients behind it', async (t) => {
   const live = await LiveServer.start({ keyspace: 'lock: strict=yes' });
   t.teardown(() => live.stop());
   const pusher = await live.connect();
@@ -89,12 +89,11 @@ test.serial('a blocked BLMOVE that can never succeed fails, and does not hold up
     const reply = await pusher.ask('SET lock:up 1');
     return reply === '+OK\r\n' || reply;
   });
-  const replies: Promise<string>[] = [];
-  for (const line of ['BLPOP q 0', 'BLMOVE q lock:d LEFT LEFT 0', 'BLPOP q 0'])
-    replies.push((await block(await live.connect(), line, [live])).reply);
+  const first = await block(await live.connect(), 'BLPOP q 0', [live]);
+  const move = await pusher.ask('BLMOVE q lock:d LEFT LEFT 0');
+  const last = await block(await live.connect(), 'BLPOP q 0', [live]);
   await pusher.ask('RPUSH q a b');
-  const [first, move, last] = await Promise.all(replies);
-  t.deepEqual([first, last], [bulks('q', 'a'), bulks('q', 'b')]);
+  t.deepEqual([await first.reply, await last.reply], [bulks('q', 'a'), bulks('q', 'b')]);
   t.regex(move, /^-ERR strict keys/);
 });
 
@@ -212,14 +211,12 @@ test.serial('an element popped for a client that has since disconnected is resto
     const { reply } = await block(client, command);
     const connection = at(0).server.clients.byId(id);
     if (connection === undefined) throw new Error('the client is not known');
-    let transactions = 0;
     const { clusterSession } = connection;
-    const transact = clusterSession.transact.bind(clusterSession);
-    clusterSession.transact = (wanted, run, done) =>
-      transact(wanted, run, (failure) => {
-        transactions++;
-        connection.close('for this test');
-        done(failure);
+    const send = clusterSession.command.bind(clusterSession);
+    clusterSession.command = (address, request, done) =>
+      send(address, request, (failure, popped) => {
+        if (popped?.includes('a\r\n') || popped?.includes('b\r\n')) connection.close('for this test');
+        done(failure, popped);
       });
     await other.ask(push);
     await t.throwsAsync(reply);
@@ -227,7 +224,6 @@ test.serial('an element popped for a client that has since disconnected is resto
       const found = await other.ask(readCommand);
       return found === expected || found;
     });
-    t.is(transactions, 1);
     await other.ask(`DEL ${key}`);
   }
 });
@@ -358,7 +354,7 @@ test.serial('with many concurrent consumers, each element goes to exactly one', 
   );
 });
 
-test.serial('a client blocked on many keys locks none while they are empty, then only the non-empty one', async (t) => {
+test.serial('a client blocked on many keys pops without a transaction', async (t) => {
   const keys = Array.from({ length: 100 }, freshKey);
   const client = await at(0).connect();
   await client.ask('PING');
@@ -377,7 +373,7 @@ test.serial('a client blocked on many keys locks none while they are empty, then
   t.is(await reply, bulks(keys[70] ?? '', 'a'));
   for (const index of [60, 3]) await pusher.ask(`RPUSH ${keys[index]} b`);
   t.is(await client.ask(`BRPOP ${keys.join(' ')} 0`), bulks(keys[3] ?? '', 'b'));
-  t.deepEqual(taken, [[keys[70]]]);
+  t.deepEqual(taken, []);
 });
 
 test.serial('clients on different nodes with overlapping keys get each element once, in FIFO order', async (t) => {

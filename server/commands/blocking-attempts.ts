@@ -1,0 +1,169 @@
+/**
+ * Tries to serve a blocking command from its first non-empty key, without overtaking a blocked client
+ * (`cluster/services/blocking/README.md`).
+ */
+import type { PopTurn } from '../../cluster/collections/pop-turn.js';
+import type { Address } from '../../cluster/ring/address.js';
+import type { CollectionType } from '../../cluster/versioning/collection.js';
+import { type Attempt, type AttemptResult, attemptInTransaction, isNotNext, type TurnAt } from './attempt.js';
+import type { Call } from './command.js';
+import { CommandError } from './command-error.js';
+import { callAll, type FunctionCall, integerIn, SHARED_READ } from './function-call.js';
+import { runProgram } from './program.js';
+import { hasVisibleValue } from './visible-sibling.js';
+import { COUNTERS_PER_MS } from '../../cluster/versioning/hybrid-clock.js';
+
+/** Up to this many keys are popped one after another, without first reading their sizes. */
+const POP_WITHOUT_READ_MAX = 2;
+/** A command with more keys usually finds all of them empty, which a plain read shows at the least cost. */
+const FEW_KEYS_MAX = 8;
+/** A plain read may see half of a transaction, so it justifies only the pop of an element that is this old. */
+const COMMITTED_MS = 100;
+/** After this many refused pops, a command locks its keys: a stack's top element may always be too new. */
+const UNLOCKED_ROUNDS_MAX = 3;
+/** After this many, it waits to be woken. */
+const ROUNDS_MAX = 8;
+
+export interface AttemptSpec {
+  /** The data type that the keys must have. */
+  readonly type: CollectionType;
+  /** The stream consumer group, as a binary string. */
+  readonly group?: string | undefined;
+  /** Counts a key's elements. Set if an attempt on one key is a single command, which the key's leader can run. */
+  readonly size?: FunctionCall;
+  /**
+   * Creates a fresh attempt each time, because `SWAPDB` may run while the client is blocked. `only` restricts the
+   * attempt to the given keys, as binary strings.
+   */
+  readonly attempt: (only?: ReadonlySet<string>) => Attempt;
+}
+
+interface Tried {
+  readonly attempt: Attempt;
+  readonly result: AttemptResult;
+}
+
+export function sourcesOf({ addresses, sources = addresses }: Attempt): readonly Address[] {
+  return sources;
+}
+
+export class BlockingAttempts {
+  /** Whether the client has joined the wait queues. */
+  isWaiting = false;
+
+  /** `id` is the hybrid clock counter of the command's arrival. Nothing is popped once `isWanted` returns false. */
+  constructor(
+    private readonly call: Call,
+    private readonly spec: AttemptSpec,
+    private readonly id: number,
+    private readonly isWanted: () => boolean,
+  ) {}
+
+  /** `written` are the keys for which the client was woken. */
+  async run(written?: ReadonlySet<string>): Promise<Tried> {
+    for (let round = 1; ; round++) {
+      const all = this.spec.attempt();
+      const tried = await (this.spec.type === 'stream' ? this.#read(all, written) : this.#pop(all, round, written));
+      if (!isNotNext(tried.result)) return tried;
+      const sources = sourcesOf(tried.attempt);
+      const contested = await this.#contested(sources);
+      const isExhausted = contested.size === sources.length && sources.at(-1)?.key === sourcesOf(all).at(-1)?.key;
+      if (isExhausted || round === ROUNDS_MAX) return { ...tried, result: undefined };
+    }
+  }
+
+  async #read(all: Attempt, written: ReadonlySet<string> | undefined): Promise<Tried> {
+    if (written !== undefined && all.addresses.length > FEW_KEYS_MAX) {
+      const tried = await this.#try(this.spec.attempt(written));
+      // Another stream may have entries, which take precedence over an error.
+      if (!(tried.result instanceof CommandError) || tried.result.failure !== undefined) return tried;
+    }
+    return this.#try(all);
+  }
+
+  async #pop(all: Attempt, round: number, written: ReadonlySet<string> | undefined): Promise<Tried> {
+    const { size } = this.spec;
+    const { addresses } = all;
+    if (size === undefined) return this.#try(all);
+    // At the leader, a pop is batched with others. A transaction would lock the keys for several round trips.
+    const skipsTransaction = this.#areGated(addresses);
+    const hasMany = addresses.length > FEW_KEYS_MAX;
+    if (addresses.length === 1) return this.#try({ ...all, skipsTransaction });
+    if (round > UNLOCKED_ROUNDS_MAX || (!skipsTransaction && !hasMany)) return this.#try(all);
+    // An element that is older than this was there when the earlier keys were found empty.
+    let counterMax = this.call.server.node.hybridClock.next();
+    // Later keys have wake-ups of their own.
+    let candidates = written
+      ? addresses.slice(0, addresses.findLastIndex(({ key }) => written.has(key)) + 1)
+      : addresses;
+    if (hasMany && round === 1 && written === undefined) {
+      candidates = await this.#existing(addresses);
+      counterMax -= COMMITTED_MS * COUNTERS_PER_MS;
+    } else if (candidates.length > POP_WITHOUT_READ_MAX) candidates = await this.#nonEmpty(candidates, size);
+    let tried: Tried = { attempt: all, result: undefined };
+    for (const address of candidates) {
+      const attempt = { ...this.spec.attempt(new Set([address.key])), skipsTransaction };
+      tried = await this.#try(attempt, address === addresses[0] ? undefined : counterMax);
+      if (tried.result !== undefined) break;
+    }
+    return tried;
+  }
+
+  /** Whether the leaders check the turn of a single command, and its reply survives their failure. */
+  #areGated(addresses: readonly Address[]): boolean {
+    const { node } = this.call.server;
+    return node.blockedClients.hasTurns && addresses.every((address) => node.hasReceipts(address));
+  }
+
+  async #try(attempt: Attempt, counterMax?: number): Promise<Tried> {
+    const { call, id, isWaiting, isWanted } = this;
+    const { type, group } = this.spec;
+    const turn: PopTurn = { node: call.server.node.membership.self.id, id, type, group, isWaiting, counterMax };
+    let turnAt: TurnAt = () => turn;
+    let planned = attempt;
+    if (type === 'stream' && group === undefined) turnAt = () => undefined;
+    else if (attempt.skipsTransaction !== true || !this.#areGated(attempt.addresses)) {
+      // No leader sees the pops of a transaction. On a contested key, a pop only shows whether there are elements.
+      const contested = await this.#contested(sourcesOf(attempt));
+      turnAt = ({ key }) =>
+        contested.has(key) ? { ...turn, counterMax: 0 } : counterMax === undefined ? undefined : turn;
+      if (contested.size > 0) planned = { ...attempt, skipsTransaction: false };
+    }
+    if (!isWanted()) return { attempt, result: undefined };
+    return new Promise((resolve) => {
+      attemptInTransaction(call.job.keys, planned, { isWaiting, isWanted, turnAt }, (result) =>
+        resolve({ attempt: planned, result }),
+      );
+    });
+  }
+
+  #contested(addresses: readonly Address[]): Promise<Set<string>> {
+    const { type, group } = this.spec;
+    return this.call.server.node.blockedClients.contested({ id: this.id, type, group }, addresses);
+  }
+
+  #existing(addresses: readonly Address[]): Promise<readonly Address[]> {
+    const { server, job } = this.call;
+    let left = addresses.length;
+    const mayHold: boolean[] = [];
+    return new Promise((resolve) => {
+      job.keys.getMany(addresses, (index, failure, object) => {
+        mayHold[index] = failure !== undefined || hasVisibleValue(server, addresses[index], object, job.keys.nowMs());
+        if (--left === 0) resolve(addresses.filter((_address, at) => mayHold[at]));
+      });
+    });
+  }
+
+  /** Asks the leaders. A key whose read fails is kept, so that its pop reports the error. */
+  #nonEmpty(addresses: readonly Address[], size: FunctionCall): Promise<readonly Address[]> {
+    const calls = addresses.map((address) => [address, size] as const);
+    const isZero = (reply: Buffer | CommandError): boolean => Buffer.isBuffer(reply) && integerIn(reply) === 0;
+    return new Promise((resolve) => {
+      runProgram(
+        this.call.connection.clusterSession,
+        (keys) => callAll(keys, calls, 2, SHARED_READ),
+        (sizes) => resolve(addresses.filter((_address, at) => sizes instanceof CommandError || !isZero(sizes[at]))),
+      );
+    });
+  }
+}
