@@ -177,7 +177,7 @@ export const stringCommands: readonly CommandRow[] = [
   {
     name: 'mset',
     complexity: 'O(N) where N is the number of keys to set.',
-    summary: 'Set multiple keys to multiple values, atomically for keys that share replicas',
+    summary: 'Atomically set multiple keys to multiple values',
     run: mset,
   },
   { name: 'strlen', summary: 'Get the length of the value stored in a key', run: strlen },
