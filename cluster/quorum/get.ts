@@ -8,6 +8,7 @@
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
+import { countReachable } from '../placement/target.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER, type Durability, LOG, type LoadWaiter } from '../storage/replica/replica.js';
 import type { ObjectBytes } from '../versioning/codec.js';
@@ -309,13 +310,13 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     const unknown: Peer[] = [];
     let missing = this.#holdersWanted - Number(isOwn);
     for (const [position, { peer }] of targets.slice(0, written).entries()) {
-      if (peer?.reachable() !== true) continue;
+      if (peer === undefined) continue;
       if (!this.#hasResponded(position)) unknown.push(peer);
       else if (this.#lacks(position, result, this.#different?.[position])) lacking.push(peer);
       else missing--;
     }
-    // Without enough reachable replicas, no wait could make the read linearizable.
-    if (missing <= 0 || missing > lacking.length + unknown.length) {
+    // Reads are not linearizable while a replica is down, so a wait would gain nothing.
+    if (missing <= 0 || countReachable(targets, 0, written) < written) {
       this.#reply(undefined, result);
       return;
     }

@@ -92,7 +92,13 @@ class TrackedJob implements TrackedRequest {
     const { job, node } = this;
     if (job instanceof UpdateJob)
       job.report(to, (_to, failure, applied, previous, object) =>
-        writeReceipt(to, failure, applied, previous, objectToReturn(node, job.change, object)),
+        writeReceipt(
+          to,
+          failure,
+          applied,
+          isPlainSet(job.change) ? undefined : previous,
+          objectToReturn(node, job.change, object),
+        ),
       );
     else if (job.replies.reduce((sum, { length }) => sum + length, 0) <= RECEIPT_REPLY_BYTES_MAX) {
       writeReceipt(
@@ -115,6 +121,10 @@ const writeReceipt: ModifyDone<FieldWriter> = (to, failure, applied, previous, o
     writeReply(to, { failure, applied, previous, object });
 };
 
+function isPlainSet(change: Update): boolean {
+  return change.kind === 'set' && isBlind(change);
+}
+
 /** A large object is returned only if the client's context token is computed from it. */
 function objectToReturn(
   { quorum }: RoutingDependencies,
@@ -130,12 +140,12 @@ function updateJob(
   { address, isRetry, acceptedAt, change }: Modification,
   respond: Respond,
 ): UpdateJob<Respond> {
-  const isPlain = change.kind === 'set' && isBlind(change);
+  const isPlain = isPlainSet(change);
   const job = new UpdateJob(address, change, respond, (reply, failure, applied, previous, object) =>
     reply({
       failure,
       applied,
-      previous,
+      previous: isPlain ? undefined : previous,
       object: isPlain ? objectToReturn(node, change, object) : object,
       isWritten: true,
     }),

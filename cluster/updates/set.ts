@@ -113,7 +113,7 @@ function applySet({ live: [newest] }: UpdatedKey, update: SetUpdate): UpdateOutc
   const { condition, keepExpiry, value, context } = update;
   const compares = typeof condition !== 'string';
   if ((update.returnsPrevious || compares) && newest?.kind !== undefined) return refused(WRONG_TYPE);
-  const previous = isBlind(update) ? undefined : newest?.value;
+  const previous = newest?.value;
   const met = compares ? isMet(condition, previous) : condition === 'always' || (condition === 'absent') === !newest;
   if (typeof met === 'string') return refused(met);
   if (!met) return unchanged(previous);

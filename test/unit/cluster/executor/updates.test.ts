@@ -291,11 +291,12 @@ test('queued updates run as one batch, after a read that starts after their arri
   await scripted.advance(0);
   const theirs = { actor: actorNamed('b'), counter: counterAt(scripted.world, 1_000), value: 'theirs' };
   scripted.peer(0).gets[1]?.reply(objectWith(theirs));
+  for (const put of scripted.peer(0).puts) put.reply();
   await scripted.advance(0);
   t.is(scripted.peers.flatMap(({ gets }) => gets).length, 3, 'one came while that read was in flight');
   for (const peer of scripted.peers) peer.replySameToReads();
   await scripted.advance(0);
-  for (const put of scripted.peer(0).puts) put.reply();
+  for (const put of scripted.peer(0).puts) if (!put.isAnswered) put.reply();
   await scripted.advance(0);
   t.deepEqual(
     [...clients, late].map((client) => client.last().values),

@@ -60,6 +60,7 @@ test('an unvalidated local replica does not count towards R, but its version is 
   scripted.peer(0).gets[0]?.reply(OLD);
   t.deepEqual(client.ended(), []);
   scripted.peer(1).gets[0]?.reply(OLD);
+  scripted.peer(1).puts[0]?.reply();
   t.deepEqual(client.last().values, ['beside', 'old']);
   scripted.peer(1).up = false;
   client.get('k');
@@ -123,17 +124,57 @@ function isSame(a: ObjectBytes | undefined, b: ObjectBytes): boolean {
   return a !== undefined && sameObject(a, b);
 }
 
-test('the answer does not wait for the repair, and a repair that fails changes nothing', async (t) => {
+test('the reply waits for the repair of the other replica, and is the same if that fails', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { durability: 'log' } });
   const client = scripted.openClient();
   scripted.hold('k', NEW);
   client.get('k');
   scripted.peer(0).gets[0]?.reply(OLD);
-  t.deepEqual(client.last().values, ['new']);
+  t.deepEqual(client.ended(), []);
   const [repair] = scripted.peer(0).puts;
   t.is(repair?.durability, LOG);
   repair?.fail('timeout');
-  t.is(client.outcomes.length, 1);
+  t.deepEqual(client.last().values, ['new']);
+  t.is(scripted.peer(0).puts.length, 1);
+});
+
+test('the reply does not wait for the repair where keys are not linearizable', async (t) => {
+  for (const keyspace of [{ w: 1 }, { reconcile: 'siblings' }] as const) {
+    const scripted = await ScriptedNode.open({ keyspace });
+    const client = scripted.openClient();
+    scripted.hold('k', NEW);
+    client.get('k');
+    scripted.peer(0).gets[0]?.reply(OLD);
+    t.deepEqual(client.last().values, ['new']);
+  }
+});
+
+test('with R = 1 and W = N, a read consults a majority while there is one', async (t) => {
+  const scripted = await ScriptedNode.open({ keyspace: { r: 1, w: 3 } });
+  const client = scripted.openClient();
+  scripted.hold('k', OLD);
+  client.get('k');
+  scripted.peer(0).gets[0]?.reply(NEW);
+  t.deepEqual(client.last().values, ['new']);
+  for (const peer of scripted.peers) peer.up = false;
+  client.get('k');
+  t.deepEqual([client.outcomes.length, client.last().values], [2, ['new']]);
+});
+
+test('the gets that a client pipelines behind another on one key share the next read', async (t) => {
+  const scripted = await ScriptedNode.open();
+  const client = scripted.openClient();
+  const requests = () => scripted.peers.flatMap(({ gets }) => gets);
+  for (let left = 4; left > 0; left--) client.get('k');
+  t.is(requests().length, 1);
+  for (const object of [OLD, NEW])
+    requests()
+      .find(({ isAnswered }) => !isAnswered)
+      ?.reply(object);
+  t.deepEqual(
+    client.outcomes.flatMap(({ values }) => values),
+    ['old', 'new', 'new', 'new'],
+  );
 });
 
 test('the coordinator stores the result of a get before replying', async (t) => {
@@ -337,6 +378,7 @@ test('an object from years in the future is returned, and the next write superse
   client.get('k');
   const counter = counterAt(scripted.world, 10 * 365 * 86_400_000);
   scripted.peer(0).gets[0]?.reply(objectWith({ actor: B, counter, value: 'from ten years ahead' }));
+  scripted.peer(0).puts[0]?.reply();
   t.deepEqual(client.last().values[0], 'from ten years ahead');
   client.put('k', 'next');
   t.deepEqual(scripted.heldValues('k'), ['next']);
@@ -413,6 +455,7 @@ test('however the replicas answer, a get is answered once, and with R answers it
             else if (behaviour in answers) request.reply(answers[behaviour as keyof typeof answers]);
           });
         }
+        for (const { puts } of scripted.peers) for (const put of puts) if (!put.isAnswered) put.reply();
         await scripted.advance(500);
         t.is(client.outcomes.length, 1);
         const able = 1 + behaviours.filter((behaviour) => behaviour in answers).length;

@@ -179,16 +179,18 @@ test('a put needs W acknowledgements plus one per receiver and retiring holder, 
   }
 });
 
-test('a get asks the primaries, and a receiver only as the first fallback', async (t) => {
+test('a get asks one more primary, and a receiver only as the first fallback', async (t) => {
   const scripted = await receiving();
   scripted.hold('k', OLD);
   const client = scripted.openClient();
   client.get('k');
   t.deepEqual(
     orders(scripted).map(({ length }) => length),
-    [0, 1, 0, 0],
+    [0, 1, 1, 0],
   );
   scripted.peer(1).gets[0]?.replySame();
+  t.deepEqual(client.ended(), []);
+  scripted.peer(2).gets[0]?.replySame();
   for (const index of [1, 2]) scripted.peer(index).up = false;
   client.get('k');
   t.deepEqual(orders(scripted)[0], ['get']);
@@ -203,10 +205,11 @@ test('N, R and W are no larger than the number of nodes that hold the partition'
   scripted.hold('k', OLD);
   const client = scripted.openClient();
   client.get('k');
+  for (const peer of scripted.peers) peer.puts[0]?.reply();
   t.deepEqual(client.last().values, ['old']);
   client.put('k', 'v');
   t.deepEqual(client.ended().length, 1);
-  for (const peer of scripted.peers) peer.puts[0]?.reply();
+  for (const peer of scripted.peers) peer.puts[1]?.reply();
   t.is(client.last().failure, undefined);
   for (const peer of scripted.peers) peer.up = false;
   client.put('k', 'v');

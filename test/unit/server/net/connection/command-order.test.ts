@@ -25,7 +25,8 @@ test('a command starts exactly when lower classes have replied and those on its 
     fc.property(fc.array(fc.oneof(arrival, arrival, fc.nat()), { size: 'medium' }), (steps) => {
       const order = new CommandOrder();
       const all: Command[] = [];
-      const mustWait = (command: Command) => all.slice(0, all.indexOf(command)).some((each) => holdsBack(each, command));
+      const mustWait = (command: Command) =>
+        all.slice(0, all.indexOf(command)).some((each) => holdsBack(each, command));
       const reply = (command: Command) => {
         command.state = 'replied';
         order.leave(command);

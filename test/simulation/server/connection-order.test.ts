@@ -1,0 +1,70 @@
+import test from 'ava';
+import type { Command } from './client.js';
+import { onHealthyCluster } from './healthy-cluster.js';
+import type { Stage } from './stage.js';
+
+const DELAY_US = 2_000;
+
+function spread({ cluster }: Stage): void {
+  const { machines, network } = cluster.small.cluster;
+  for (const one of machines)
+    for (const other of machines) if (one !== other) network.setDistance(one.host, other.host, DELAY_US);
+}
+
+function repeated(count: number, commands: (at: number) => Command[]): Command[] {
+  return Array.from({ length: count }, (_, at) => commands(at)).flat();
+}
+
+test.serial('DYNAMO ORDER overrides command-order for one connection, until RESET', async (t) => {
+  await onHealthyCluster(1, 1, async (stage) => {
+    const [client, other] = [await stage.connect(), await stage.connect()];
+    const orders = () => Promise.all([client, other].map(async (each) => (await each.call('DYNAMO', 'ORDER')).value));
+    await client.call('DYNAMO', 'ORDER', 'full');
+    t.deepEqual(await orders(), ['full', 'locks']);
+    await client.call('DYNAMO', 'ORDER', 'LOCKS');
+    await client.call('CONFIG', 'SET', 'command-order', 'full');
+    t.deepEqual(await orders(), ['locks', 'full']);
+    await client.call('RESET');
+    t.deepEqual(await orders(), ['full', 'full']);
+  });
+});
+
+test.serial('a long pipeline takes a few round trips, in either order and on one key too', async (t) => {
+  await onHealthyCluster(5, 1, async (stage) => {
+    const mixed = repeated(20, (at) => [
+      ['SET', `lock${at}`, 1, 'NX'],
+      ['HSET', `hash${at}`, 'f', 1],
+      ['DEL', `lock${at}`],
+    ]);
+    const onOneKey = [...repeated(30, (at) => [['SET', 'k', at]]), ['PING'], ...repeated(30, () => [['GET', 'k']])];
+    const client = await stage.connect(stage.origins.filter((machine) => machine !== stage.leaderOf('k')));
+    await client.pipeline(mixed);
+    spread(stage);
+    for (const order of ['LOCKS', 'FULL']) {
+      await client.call('DYNAMO', 'ORDER', order);
+      for (const commands of [mixed, onOneKey]) {
+        const { sentUs, endedUs, value } = (await client.pipeline(commands))[commands.length - 1];
+        const roundTrips = (endedUs - sentUs) / (2 * DELAY_US);
+        t.is(value, commands === mixed ? 1 : '29');
+        t.true(roundTrips < 15, `${order}: ${roundTrips} round trips`);
+      }
+    }
+  });
+});
+
+test.serial('an unlock that waits for an earlier write still runs if its client is disconnected', async (t) => {
+  await onHealthyCluster(3, 1, async (stage) => {
+    const client = await stage.connect();
+    const other = await stage.connect([client.machine]);
+    await client.call('SET', 'lock', 1);
+    spread(stage);
+    void client.pipeline([
+      ['HSET', 'hash', 'f', 1],
+      ['DEL', 'lock'],
+    ]);
+    await stage.sleep(DELAY_US);
+    t.is((await other.call('CLIENT', 'KILL', 'TYPE', 'normal')).value, 1);
+    await stage.sleep(50 * DELAY_US);
+    t.is((await other.call('GET', 'lock')).value, null);
+  });
+});
