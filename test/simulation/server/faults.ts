@@ -64,7 +64,13 @@ export async function injectFault(stage: Stage, kind: FaultKind, burst: Burst): 
   const { random, cluster } = stage;
   const victim = random.pick([stage.focus, random.pick(cluster.small.machines)]);
   const durationUs = random.pick(DURATIONS_MS[kind]) * 1_000;
-  const fault: Fault = { kind, victim, beganUs: stage.nowUs, recoveredUs: Number.POSITIVE_INFINITY };
+  const fault: Fault = {
+    kind,
+    victim,
+    beganUs: stage.nowUs,
+    endedUs: Number.POSITIVE_INFINITY,
+    recoveredUs: Number.POSITIVE_INFINITY,
+  };
   const others = stage.origins.filter((origin) => origin !== victim);
   const elsewhere = others.length > 0 ? others : stage.origins;
   const first = burst(random.pick([stage.origins, [victim], [victim], elsewhere]));
@@ -82,6 +88,7 @@ export async function injectFault(stage: Stage, kind: FaultKind, burst: Burst): 
   await stage.sleep(durationUs - earlyUs);
   if (kind !== 'pause' && others.length > 0 && random.chance(0.7)) await stage.within(EXTENSION_US_MAX, during);
   await end();
+  fault.endedUs = stage.nowUs;
   await stage.until(() => cluster.serverOn(victim) !== undefined);
   await stage.sleep(random.below(random.pick([1, 20_000, 400_000])));
   await Promise.all([first, during, burst()]);

@@ -11,6 +11,12 @@ const CLUSTER_ERROR = /^(?:NOREPLICAS|CLUSTERDOWN|TRYAGAIN|INDOUBT) /;
 const NO_SPACE = /^(?:IOERR|OOM) /;
 /** After this time, a node with a full disk has passed on its keys. */
 const YIELD_US = 200_000;
+/** Clients of other nodes may be refused for this long after a fault begins or ends: twice `peer-timeout-ms`. */
+const FAILOVER_US = 2_000_000;
+/** Even then, their node must have kept trying for this long. */
+const RETRY_US_MIN = 100_000;
+/** This long after a fault has ended, every node serves its clients again. */
+const RETURN_US = 5_000_000;
 
 export type FaultKind = 'crash' | 'restart' | 'pause' | 'link loss' | 'full disk';
 
@@ -18,13 +24,15 @@ export interface Fault {
   readonly kind: FaultKind;
   readonly victim: Machine;
   beganUs: number;
+  /** Infinite until the victim is back. */
+  endedUs: number;
   /** Infinite until the cluster has recovered. */
   recoveredUs: number;
 }
 
 /** Returns the kind of violation, if any. `faults` are those that overlapped the request. */
 export function replyViolation(
-  { error, isLost, machine, sentUs, mixesTypes }: Reply,
+  { error, isLost, machine, sentUs, endedUs, mixesTypes }: Reply,
   faults: readonly Fault[],
   configuration: Configuration,
 ): string | undefined {
@@ -44,5 +52,10 @@ export function replyViolation(
   if (faults.length === 0) return 'error without a fault';
   // The promise covers the failure of a node other than the client's, and says nothing about links.
   const isExcused = lacksWriters || faults.some(({ kind, victim }) => victim === machine || kind === 'link loss');
-  return error.startsWith('INDOUBT') && !isExcused && recoversReplies(configuration) ? 'needless INDOUBT' : undefined;
+  if (!recoversReplies(configuration)) return undefined;
+  if (isExcused) return faults.some((fault) => sentUs < fault.endedUs + RETURN_US) ? undefined : 'refused for too long';
+  if (error.startsWith('INDOUBT')) return 'needless INDOUBT';
+  if (endedUs - sentUs < RETRY_US_MIN) return 'refused without a retry';
+  const changes = faults.flatMap((fault) => [fault.beganUs, fault.endedUs]);
+  return changes.some((atUs) => endedUs >= atUs && sentUs < atUs + FAILOVER_US) ? undefined : 'refused for too long';
 }

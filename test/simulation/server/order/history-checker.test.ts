@@ -35,6 +35,7 @@ const WRONG: Readonly<Record<string, readonly string[]>> = {
     'A 0-9 SET a 1 → OK | B 1-2 GET a → "1" | C 3-4 GET a → null',
     'A 0-1 WATCH a → OK | B 2-3 DEL a → 0 | A 4-5 EXEC a: SET b 1 → aborted',
   ],
+  'read misses a cause': ['A 0-9 EXEC: SET a 1; LPUSH q x → OK, 1 | B 1-2 RPOP q → "x" | B 3-4 GET a → null'],
   'connection out of order': [
     'A 0-1 SETNX l 1 → 1 | A 2-9 SET a 1 → OK | A 2-9 DEL l → 1 | B 2-9 SETNX l 2 → 1 | B 2-9 GET a → null',
   ],

@@ -36,13 +36,15 @@ const inFullOrder: Precedence = (a, b) => inRealTime(a, b) || inConnection(a, b)
 const byKey: Precedence = (a, b) =>
   (inRealTime(a, b) && !isPlainRead(a) && !isPlainRead(b)) || (inFullOrder(a, b) && shareKey(a, b));
 const byLocks: Precedence = (a, b) => byKey(a, b) || byClass(a, b);
+const inDefaultOrder: Precedence = (a, b) =>
+  inRealTime(a, b) || byClass(a, b) || (inConnection(a, b) && shareKey(a, b));
 
 export function checkHistory(initial: Data, requests: readonly Operation[], isFullOrder: boolean): Verdict {
   const ops = requests.flatMap((op) => partsOf(op, isFullOrder)).sort((a, b) => a.endedUs - b.endedUs);
   const whole: Claim = {
     violation: 'not in full order',
     ops,
-    mustPrecede: isFullOrder ? inFullOrder : (a, b) => inRealTime(a, b) || byLocks(a, b),
+    mustPrecede: isFullOrder ? inFullOrder : inDefaultOrder,
   };
   const { isComplete, state } = search(initial, whole);
   if (isComplete) return { data: state.data };
@@ -62,6 +64,7 @@ function claimsOf(ops: readonly Operation[]): Claim[] {
     { violation: 'writes not serializable', ops: ops.filter(isSerialized), mustPrecede: byKey },
     ...views.map((view) => ({ violation: 'key not linearizable', ops: view, mustPrecede: byKey })),
     ...views.map((view) => ({ violation: 'connection out of order', ops: view, mustPrecede: byLocks })),
+    ...views.map((view) => ({ violation: 'read misses a cause', ops: view, mustPrecede: inDefaultOrder })),
   ];
 }
 

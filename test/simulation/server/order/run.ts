@@ -7,6 +7,7 @@ import { type Burst, drawFaults, injectFault, stallLink } from '../faults.js';
 import { type CreateWorkload, runWorkloads, type ServerResult } from '../run-workloads.js';
 import type { Stage } from '../stage.js';
 import { caching } from '../workloads/caching.js';
+import { contextWrites } from '../workloads/context-writes.js';
 import { fullOrder, histories, polledKeys } from '../workloads/histories.js';
 import { locks } from '../workloads/locks.js';
 import { messages } from '../workloads/messages.js';
@@ -21,6 +22,7 @@ const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
   [workerPools, 1],
   [consumerGroups, 1],
   [locks, 1],
+  [contextWrites, 1],
   [caching, 1],
   [messages, 2],
 ];
@@ -29,7 +31,7 @@ export const ORDER_WORKLOADS = new Map(WEIGHTS.map(([create]) => [create.name, c
 
 /** What happens in the middle of a run. A join or a fault makes it several times as expensive. */
 export const ORDER_EVENTS = ['nothing', 'join', 'fault'];
-const EVENTS = [...ORDER_EVENTS, ...Array.from({ length: 9 }, () => 'nothing')];
+const EVENTS = [...ORDER_EVENTS, ...Array.from({ length: 21 }, () => 'nothing')];
 const DISTANCES_US = [0, 0, 500, 3_000];
 
 export function simulateOrder({
@@ -49,11 +51,12 @@ export function simulateOrder({
     { random, configuration, faults, workloads: chosen ? [chosen] : drawn, print },
     async (stage, burst) => {
       if (random.chance(0.5)) spreadMachines(stage);
+      if (random.chance(0.15)) await enableEvents(stage);
       const stalledBurst: Burst = (machines) => withStalls(stage, burst(machines));
       await stalledBurst();
       if (event === 'join') await joinDuring(stage, stalledBurst);
       for (const kind of faults) await injectFault(stage, kind, burst);
-      await stalledBurst();
+      if (event !== 'nothing' || random.chance(0.25)) await stalledBurst();
     },
   );
 }
@@ -65,11 +68,23 @@ function drawOverlappingQuorums(random: Prng): Configuration {
     ...drawn,
     keyspace: { ...drawn.keyspace, r: Math.max(r, n - w + 1) },
     slowChance: random.pick([0, 0.1, 0.2, 0.3]),
+    // A cluster starts sooner with these two.
+    backgroundRate: 50_000,
+    partitionCount: Math.min(drawn.partitionCount, 16),
     origins: drawn.nodes,
     protocolVersionMax: VERSION_MAX,
     hasRestrictedUser: random.chance(0.5),
     stallUsMax: random.pick([0, 0, 4_000, 10_000, 20_000]),
   };
+}
+
+/** Commands take other paths while keyspace events are on. */
+async function enableEvents(stage: Stage): Promise<void> {
+  for (const machine of stage.origins) {
+    const client = await stage.connect([machine]);
+    await client.call('CONFIG', 'SET', 'notify-keyspace-events', 'KEA');
+    await client.call('SUBSCRIBE', '__keyspace@0__:unused');
+  }
 }
 
 function spreadMachines({ random, cluster }: Stage): void {

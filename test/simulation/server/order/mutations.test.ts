@@ -1,0 +1,96 @@
+/** Plants one bug at a time. The seeds draw their own workloads and events, as in `npm run simulate -- --only order`. */
+import test, { type ExecutionContext } from 'ava';
+import { isReachable } from '../../../../cluster/placement/target.js';
+import { placementOf } from '../../../../cluster/quorum/key-placement.js';
+import { BatchReplica } from '../../../../cluster/quorum/batches/batch-replica.js';
+import { ClientOrder } from '../../../../cluster/routing/client-order.js';
+import { ClientPuts } from '../../../../cluster/routing/client-puts.js';
+import { LeaderRequest, type Transport } from '../../../../cluster/routing/leader-request.js';
+import { ClusterPubSub } from '../../../../cluster/services/pubsub/cluster-pubsub.js';
+import { JobContext } from '../../../../server/net/connection/job-context.js';
+import type { Outgoing } from '../../../../server/net/connection/transaction.js';
+import { byMode } from '../../../run-mode.js';
+import { stubMethod } from '../../stub-method.js';
+import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { simulateOrder } from './run.js';
+
+const SEEDS_MAX = 200;
+
+interface Mutation {
+  readonly expected: RegExp;
+  /** Where the short run starts its search. */
+  readonly firstSeed: number;
+  plant(t: ExecutionContext): void;
+}
+
+const MUTATIONS: Readonly<Record<string, Mutation>> = {
+  'witnesses that do not check for versions that the leader has missed': {
+    expected: /^(?:leader missed a write|writes not serializable)/,
+    firstSeed: 1,
+    plant(t) {
+      const { refusal } = BatchReplica.prototype;
+      stubMethod(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, ...args) {
+        const verdict = refusal.apply(this, args);
+        return verdict === 'stale' ? refusal.call(this, args[0], args[1], []) : verdict;
+      });
+    },
+  },
+  "a SET that ignores the connection's order and the locks": {
+    expected: /^(?:writes not serializable|key not linearizable)/,
+    firstSeed: 1,
+    plant(t) {
+      const { put } = ClientPuts.prototype;
+      stubMethod(t, ClientPuts.prototype, 'put', function (this: ClientPuts, address, context, written, state, done) {
+        const transport: Transport = Reflect.get(this, 'transport');
+        const noLocks = { isEmpty: true, isLocked: () => false, waits: () => false };
+        const node = Object.create(transport.node, { table: { value: noLocks } });
+        const puts = new ClientPuts({ node, send: transport.send.bind(transport) }, new ClientOrder());
+        Reflect.apply(put, puts, [address, context, written, state, done]);
+      });
+    },
+  },
+  'a transaction that publishes before it commits': {
+    expected: /^message before write/,
+    firstSeed: 1,
+    plant(t) {
+      const [{ nested }, { receivers }] = [JobContext.prototype, ClusterPubSub.prototype];
+      const diverted: Outgoing[] = [];
+      stubMethod(t, JobContext.prototype, 'nested', function (this: JobContext, kind, keys, outbox) {
+        return nested.call(this, kind, keys, kind === 'transaction' ? diverted : outbox);
+      });
+      // `PUBLISH` counts the receivers right after it has added its message to the outbox.
+      stubMethod(t, ClusterPubSub.prototype, 'receivers', function (this: ClusterPubSub, ...args) {
+        for (const { kind, channel, message } of diverted.splice(0)) this.publish(kind, channel, message);
+        return receivers.apply(this, args);
+      });
+    },
+  },
+  'requests that are not retried while a node is down': {
+    expected: /^refused (?:for too long|without a retry)/,
+    firstSeed: 1,
+    plant(t) {
+      const { start } = LeaderRequest.prototype;
+      stubMethod(t, LeaderRequest.prototype, 'start', function (this: LeaderRequest) {
+        const isNodeDown = !placementOf(this.node.quorum, this.address).targets.every(isReachable);
+        if (isNodeDown && this.acceptedAt !== 0) this.fail();
+        else start.call(this);
+      });
+    },
+  },
+};
+
+for (const [bug, { expected, firstSeed, plant }] of Object.entries(MUTATIONS)) {
+  test.serial(`the order checks detect ${bug}`, async (t) => {
+    plant(t);
+    for (let at = 0; at < SEEDS_MAX; at++) {
+      t.timeout(TEST_TIMEOUT_MS);
+      const seed = byMode(firstSeed, 1) + at;
+      const found = (await simulateOrder({ seed })).violations.find((violation) => expected.test(violation));
+      if (found === undefined) continue;
+      t.log(`seed ${seed}: ${found.split('\n')[0]}`);
+      t.pass();
+      return;
+    }
+    t.fail(`${SEEDS_MAX} seeds did not expose the bug`);
+  });
+}

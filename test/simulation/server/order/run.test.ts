@@ -1,0 +1,26 @@
+import test from 'ava';
+import { byMode } from '../../../run-mode.js';
+import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { ORDER_EVENTS, ORDER_WORKLOADS, simulateOrder } from './run.js';
+
+const SEEDS = byMode(1, 25);
+/** The short run has each workload once, and only the first during every event. */
+const VARIANTS = [...ORDER_WORKLOADS.keys()].flatMap((orderWorkload, at) =>
+  (at === 0 ? ORDER_EVENTS : byMode(['nothing'], ORDER_EVENTS)).map((orderEvent) => ({ orderWorkload, orderEvent })),
+);
+
+for (const [at, variant] of VARIANTS.entries()) {
+  const flags = `--workload ${variant.orderWorkload} --during ${variant.orderEvent}`;
+  test.serial(`a healthy cluster behaves as one Redis: ${flags}`, async (t) => {
+    for (let seed = at * SEEDS; seed < (at + 1) * SEEDS; seed++) {
+      t.timeout(TEST_TIMEOUT_MS);
+      const { violations } = await simulateOrder({ seed, ...variant });
+      t.deepEqual(violations, [], `replay: npm run simulate -- --only order ${flags} --seed ${seed} --trace`);
+    }
+  });
+}
+
+test.serial('a seed determines its whole run of the order checks', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  t.is((await simulateOrder({ seed: 1 })).traceHash, (await simulateOrder({ seed: 1 })).traceHash);
+});
