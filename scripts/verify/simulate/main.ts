@@ -13,7 +13,7 @@
  * npm run simulate -- --only once --seeds 10000  short runs that check exactly-once effects around faults
  * npm run simulate -- --only server --seeds 2000 RESP clients of the whole server, under one fault at a time
  * npm run simulate -- --only order --seeds 5000  a healthy cluster must behave as one Redis; --workload NAME
- *                                                and --during nothing|join|fault narrow the runs
+ *                                                and --during nothing|join|claim|fault narrow the runs
  * npm run simulate -- --nodes 100                ten minutes at about a dozen requests per second, while a
  *                                                few nodes join, leave and crash
  * ```

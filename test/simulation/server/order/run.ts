@@ -12,6 +12,7 @@ import { fullOrder, histories, polledKeys } from '../workloads/histories.js';
 import { locks } from '../workloads/locks.js';
 import { messages } from '../workloads/messages.js';
 import { consumerGroups, workerPools } from '../workloads/worker-pools.js';
+import { claimPrefix } from './claim.js';
 import { joinDuring } from './join.js';
 
 /** Each workload with its weight. `--workload` takes the name of its function. */
@@ -30,8 +31,8 @@ const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: wei
 export const ORDER_WORKLOADS = new Map(WEIGHTS.map(([create]) => [create.name, create]));
 
 /** What happens in the middle of a run. A join or a fault makes it several times as expensive. */
-export const ORDER_EVENTS = ['nothing', 'join', 'fault'];
-const EVENTS = [...ORDER_EVENTS, ...Array.from({ length: 21 }, () => 'nothing')];
+export const ORDER_EVENTS = ['nothing', 'join', 'fault', 'claim'];
+const EVENTS = [...ORDER_EVENTS, 'claim', 'claim', ...Array.from({ length: 18 }, () => 'nothing')];
 const DISTANCES_US = [0, 0, 500, 3_000];
 
 export function simulateOrder({
@@ -53,10 +54,10 @@ export function simulateOrder({
       if (random.chance(0.5)) spreadMachines(stage);
       if (random.chance(0.15)) await enableEvents(stage);
       const stalledBurst: Burst = (machines) => withStalls(stage, burst(machines));
-      await stalledBurst();
+      await Promise.all([stalledBurst(), event === 'claim' && claimPrefix(stage)]);
       if (event === 'join') await joinDuring(stage, stalledBurst);
       for (const kind of faults) await injectFault(stage, kind, burst);
-      if (event !== 'nothing' || random.chance(0.25)) await stalledBurst();
+      if (event === 'join' || event === 'fault' || random.chance(0.25)) await stalledBurst();
     },
   );
 }
