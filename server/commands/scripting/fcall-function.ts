@@ -17,6 +17,8 @@ import { keyCount, killLong, longFunction, runScript } from './run-script.js';
 import { KEY_USAGE_NOTE, READ_KEYS, SCRIPT_KEYS } from './script-keys.js';
 
 const NOT_FOUND = 'ERR Function not found';
+/** How long a cluster client may take to send one command to all masters. */
+const FAN_OUT_MS_MAX = 10_000;
 
 function fcallHandler(isReadonly: boolean): Handler {
   return (call) => {
@@ -42,6 +44,17 @@ function tryRunFunction(call: Call, isReadonly: boolean): boolean {
   return true;
 }
 
+/**
+ * Whether another node has just made this change to a library. A cluster client sends the command to every master, and
+ * each must accept it. An undefined `code` is a deletion.
+ */
+function isFanOut({ node }: Server, name: string, code: Buffer | undefined): boolean {
+  const last = node.libraries.state.versions.get(name);
+  if (last === undefined || last.node === node.membership.self.id) return false;
+  const isSame = code === undefined ? last.text === undefined : last.text?.equals(code) === true;
+  return isSame && node.hybridClock.ageMs(last.stamp) < FAN_OUT_MS_MAX;
+}
+
 const load: Handler = (call) => {
   const { server, slot, args } = call;
   const options = args.slice(2, -1);
@@ -50,16 +63,23 @@ const load: Handler = (call) => {
     return refuse(server, slot, `ERR Unknown option given: ${unknown.toString('latin1')}`, 'latin1');
   }
   const known = functionsOf(server);
-  const library = loadLibrary(server, Buffer.from(args[args.length - 1]), known, options.length > 0);
+  const code = Buffer.from(args[args.length - 1]);
+  const library = loadLibrary(server, code, known, (name) => options.length > 0 || isFanOut(server, name, code));
   if (typeof library === 'string') return refuse(server, slot, library, 'latin1');
   change(call, new Map([[library.name, library.code]]), false, () => slot.out.bulkText(library.name));
 };
 
 /** Compiles a library and checks it for conflicts with `known`. Returns Redis's error text on failure. */
-function loadLibrary(server: Server, code: Buffer, known: FunctionIndex, replaces: boolean): KnownLibrary | string {
+function loadLibrary(
+  server: Server,
+  code: Buffer,
+  known: FunctionIndex,
+  mayReplace: (name: string) => boolean,
+): KnownLibrary | string {
   const heading = parseLibraryShebang(code);
   if (typeof heading === 'string') return heading;
-  if (!replaces && known.libraries.has(heading.name)) return `ERR Library '${heading.name}' already exists`;
+  if (known.libraries.has(heading.name) && !mayReplace(heading.name))
+    return `ERR Library '${heading.name}' already exists`;
   const library = server.scripting.functions.load(code, (level, text) =>
     server.log.info({ library: heading.name, level }, text),
   );
@@ -86,11 +106,13 @@ const restore: Handler = (call) => {
   if (typeof codes === 'string') return refuse(server, slot, codes);
   let restored = indexOf([]);
   for (const code of codes) {
-    const library = loadLibrary(server, Buffer.from(code), restored, false);
+    const library = loadLibrary(server, Buffer.from(code), restored, () => false);
     if (typeof library === 'string') return refuse(server, slot, library, 'latin1');
     restored = indexOf([...restored.libraries.values(), library]);
   }
-  const error = policy === 'FLUSH' ? undefined : mergeError(restored, functionsOf(server), policy === 'REPLACE');
+  const replaces =
+    policy === 'REPLACE' || [...restored.libraries].every(([name, { code }]) => isFanOut(server, name, code));
+  const error = policy === 'FLUSH' ? undefined : mergeError(restored, functionsOf(server), replaces);
   if (error !== undefined) return refuse(server, slot, error);
   const changes = new Map([...restored.libraries].map(([name, { code }]) => [name, code]));
   change(call, changes, policy === 'FLUSH', () => slot.out.ok());
@@ -112,7 +134,8 @@ function mergeError(restored: FunctionIndex, known: FunctionIndex, replaces: boo
 const remove: Handler = (call) => {
   const { server, slot, args } = call;
   const name = args[2].toString('latin1');
-  if (!functionsOf(server).libraries.has(name)) return refuse(server, slot, 'ERR Library not found');
+  if (!functionsOf(server).libraries.has(name) && !isFanOut(server, name, undefined))
+    return refuse(server, slot, 'ERR Library not found');
   change(call, new Map([[name, undefined]]), false, () => slot.out.ok());
 };
 
