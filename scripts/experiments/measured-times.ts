@@ -3,10 +3,9 @@
  * node serves the clients and stores none of the keys, a leader and two replicas store them, and the fifth node is
  * idle.
  */
-import slotOfKey from 'cluster-key-slot';
 import { MAIN_THREAD, threadTimes } from '../bench/profile/threads.js';
 import { RequestPipe, requestOf } from '../harness/load/request-pipe.js';
-import { sendCommand } from '../harness/processes/send-command.js';
+import { ownersOf } from '../harness/processes/key-owners.js';
 import { pause, waitUntil } from '../harness/processes/wait.js';
 import { MeasuredCluster, type Testbed } from './cluster.js';
 import { SeededRandom } from './requests.js';
@@ -110,12 +109,9 @@ function timesFrom(origin: number, others: readonly number[], one: Kind, many: K
 
 /** Finds, for each node in `others`, a hash tag that it leads and that the origin node does not replicate. */
 async function tagsOf(origin: number, others: readonly number[]): Promise<Tag[]> {
-  const ranges = (await sendCommand(origin, 'CLUSTER', 'SLOTS')) as [number, number, ...[string, number][]][];
   const tags = new Map<number, Tag>();
   for (let at = 0; at < KEYS_PER_TAG && tags.size < others.length; at++) {
-    const slot = slotOfKey(`{${at}}`);
-    const [, , ...holders] = ranges.find(([first, last]) => first <= slot && slot <= last) ?? [0, 0];
-    const ports = holders.map(([, port]) => port);
+    const [{ ports }] = await ownersOf(origin, [`{${at}}`]);
     const [leader] = ports;
     if (leader !== undefined && !ports.includes(origin) && !tags.has(leader))
       tags.set(leader, { tag: `{${at}}`, ports });

@@ -5,13 +5,13 @@
 import type { PopTurn } from '../../cluster/collections/pop-turn.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { CollectionType } from '../../cluster/versioning/collection.js';
+import { COUNTERS_PER_MS } from '../../cluster/versioning/hybrid-clock.js';
 import { type Attempt, type AttemptResult, attemptInTransaction, isNotNext, type TurnAt } from './attempt.js';
 import type { Call } from './command.js';
 import { CommandError } from './command-error.js';
 import { callAll, type FunctionCall, integerIn, SHARED_READ } from './function-call.js';
 import { runProgram } from './program.js';
 import { hasVisibleValue } from './visible-sibling.js';
-import { COUNTERS_PER_MS } from '../../cluster/versioning/hybrid-clock.js';
 
 /** Up to this many keys are popped one after another, without first reading their sizes. */
 const POP_WITHOUT_READ_MAX = 2;

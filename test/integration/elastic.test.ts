@@ -236,7 +236,7 @@ async function missingKeysAt(port: number, count: number): Promise<string[]> {
   }
 }
 
-/** Polls a node's CLUSTER SLOTS and records the distinct replies. */
+/** Polls a node for the primaries of all slots, and records the distinct replies. */
 class SlotMapWatcher {
   readonly seen = new Set<string>();
   last = '';

@@ -1,9 +1,22 @@
 /** Checks that replicas are byte-identical by comparing the digests of each node's local data. */
 import calculateSlot from 'cluster-key-slot';
+import { type Partition, SLOT_COUNT, slotsOf } from '../../../cluster/ring/slots.js';
+import { ownersOf } from '../../harness/processes/key-owners.js';
 import { sendCommand } from '../../harness/processes/send-command.js';
 
 const KEYS_PER_REQUEST = 200;
 const EMPTY_DIGEST = /^0+$/;
+
+const keysBySlot = new Map<number, string>();
+let keysTried = 0;
+
+function keyInSlot(slot: number): string {
+  for (; ; keysTried++) {
+    const key = keysBySlot.get(slot);
+    if (key !== undefined) return key;
+    keysBySlot.set(calculateSlot(`${keysTried}`), `${keysTried}`);
+  }
+}
 
 /** A key whose replicas differ, with each primary's digest by port. */
 export interface Difference {
@@ -26,15 +39,17 @@ export class Primaries {
     this.countMin = Math.min(...bySlot.map((ports) => ports.length));
   }
 
-  /** Queries the node at `port`. It must be able to reach all other nodes, or its reply will include fallbacks. */
+  /** Queries the node at `port`. Primaries that it cannot reach are left out. */
   static async of(port: number): Promise<Primaries> {
-    const reply = await sendCommand(port, 'CLUSTER', 'SLOTS');
-    if (!Array.isArray(reply)) throw new Error(`port ${port} answers CLUSTER SLOTS with ${String(reply)}`);
-    const bySlot: (readonly number[])[] = [];
-    for (const [first, last, ...nodes] of reply) {
-      const ports = nodes.map((node: readonly unknown[]) => Number(node[1]));
-      for (let slot = Number(first); slot <= Number(last); slot++) bySlot[slot] = ports;
-    }
+    const count = (await ownersOf(port, [keyInSlot(SLOT_COUNT - 1)]))[0].partition + 1;
+    const ranges = Array.from({ length: count }, (_, partition) => slotsOf(partition as Partition, count));
+    const owners = await ownersOf(
+      port,
+      ranges.map(({ first }) => keyInSlot(first)),
+    );
+    const bySlot = ranges.flatMap(({ first, last }, at) =>
+      Array.from({ length: last - first + 1 }, () => owners[at].ports),
+    );
     return new Primaries(bySlot, JSON.stringify(bySlot));
   }
 

@@ -107,7 +107,8 @@ async function countKeys({ node, config }: Server): Promise<number> {
 
 /** Sentinel client specification, step 3: clients verify that a node has the role under which Sentinel lists it. */
 function sentinelRole({ server: { sentinelMaster: master }, connection }: Call): Reply {
-  if (master === undefined) return ['master', 0, []];
+  // A cluster client has been told that every node is a master.
+  if (master === undefined || connection.knowsMasters) return ['master', 0, []];
   return ['slave', master.host, portFor(master, connection.isSecure), 'connected', 0];
 }
 

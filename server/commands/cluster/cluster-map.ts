@@ -1,7 +1,7 @@
 /**
  * Describes the cluster in Redis Cluster terms, so that cluster clients route requests straight to coordinators. A
- * slot's current coordinator is shown as its master, the other nodes that hold it as replicas, and nodes still
- * receiving it as loading replicas.
+ * slot's current coordinator is shown as its master. No replicas are shown: a Redis node has one role, and clients that
+ * see a node as a replica leave it out of scans.
  */
 
 import type { ClientPorts } from '../../../cluster/membership/client-ports.js';
@@ -34,7 +34,7 @@ interface ClusterView {
 }
 
 /** The fields of `Placement` that are exposed to clients. */
-export interface ShownPlacement extends Pick<Placement, 'n' | 'receivers'> {
+export interface ShownPlacement extends Pick<Placement, 'n'> {
   readonly targets: readonly { readonly id: NodeId }[];
 }
 
@@ -46,21 +46,12 @@ export interface ShownNode {
   readonly ports: ClientPorts;
 }
 
-/** A contiguous range of slots served by the same nodes. */
+/** A contiguous range of slots with the same master. */
 interface SlotRange {
   readonly first: Slot;
   readonly last: Slot;
   /** The first reachable node that serves these slots. */
   readonly master: ShownNode;
-  /** The other primaries, reachable or not, in preference-list order. */
-  readonly replicas: readonly ShownNode[];
-  /** Nodes that will be primaries, but do not hold the keys yet. */
-  readonly receivers: readonly ShownNode[];
-}
-
-/** All slot ranges served by the same nodes. */
-interface Shard extends Pick<SlotRange, 'master' | 'replicas' | 'receivers'> {
-  readonly ranges: readonly SlotRange[];
 }
 
 export interface ClusterMap {
@@ -86,80 +77,33 @@ export function clusterMap(view: ClusterView): ClusterMap {
   const ranges: SlotRange[] = [];
   let slotsWithoutQuorum = 0;
   for (let partition = 0; partition < view.partitionCount; partition++) {
-    const { targets, n, receivers: receiverCount } = view.placement(partition as Partition);
+    const { targets, n } = view.placement(partition as Partition);
     const list = targets.flatMap(({ id }) => shown.get(id) ?? []);
     const master = list.find((node) => node.isReachable) ?? list[0];
     if (master === undefined) continue;
-    const replicas = list.slice(0, n).filter((node) => node !== master);
-    const receivers = list.slice(n, n + receiverCount).filter((node) => node !== master);
     const { first, last } = slotsOf(partition as Partition, view.partitionCount);
     const writers = (sloppy ? list : list.slice(0, n)).filter((node) => node.isReachable);
     if (writers.length < Math.min(w, n) || view.lacksZones?.(partition as Partition))
       slotsWithoutQuorum += last - first + 1;
-    ranges.push({ first, last, master, replicas, receivers });
+    const before = ranges.at(-1);
+    if (before?.master === master) ranges[ranges.length - 1] = { ...before, last };
+    else ranges.push({ first, last, master });
   }
-  const joined = joinRanges(ranges, (a, b) => haveSameServers(a, b) && haveSameOrder(a.receivers, b.receivers));
-  return { self: view.self, nodes: [...shown.values()], ranges: joined, slotsWithoutQuorum };
+  return { self: view.self, nodes: [...shown.values()], ranges, slotsWithoutQuorum };
 }
 
-function haveSameOrder(a: readonly ShownNode[], b: readonly ShownNode[]): boolean {
-  return a.length === b.length && a.every((node, at) => node === b[at]);
-}
-
-function haveSameServers(a: SlotRange, b: SlotRange): boolean {
-  return a.master === b.master && haveSameOrder(a.replicas, b.replicas);
-}
-
-/** Merges adjacent ranges for which `canJoin` is true. */
-function joinRanges(ranges: readonly SlotRange[], canJoin: (a: SlotRange, b: SlotRange) => boolean): SlotRange[] {
-  const joined: SlotRange[] = [];
-  for (const range of ranges) {
-    const before = joined.at(-1);
-    if (before !== undefined && canJoin(before, range)) joined[joined.length - 1] = { ...before, last: range.last };
-    else joined.push(range);
-  }
-  return joined;
-}
-
-/** Returns slot ranges merged by master and replicas, ignoring nodes still receiving data. */
-export function servedRanges(map: ClusterMap): SlotRange[] {
-  return joinRanges(map.ranges, haveSameServers);
-}
-
-/** Groups the ranges by the nodes that serve them. The order of the replicas makes no difference. */
-export function shardsOf(map: ClusterMap): Shard[] {
-  const shards = new Map<string, Shard & { ranges: SlotRange[] }>();
-  for (const range of map.ranges) {
-    const { master, replicas, receivers } = range;
-    const name = [[master], replicas.toSorted(byId), receivers.toSorted(byId)].map(idsOf).join(' loading ');
-    const shard = shards.get(name);
-    if (shard === undefined) shards.set(name, { ranges: [range], master, replicas, receivers });
-    else shard.ranges.push(range);
-  }
-  return [...shards.values()];
-}
-
-function idsOf(nodes: readonly ShownNode[]): string {
-  return nodes.map((node) => node.member.id).join(' ');
-}
-
-function byId(a: ShownNode, b: ShownNode): number {
-  return a.member.id < b.member.id ? -1 : 1;
+export function rangesOf(map: ClusterMap, node: ShownNode): SlotRange[] {
+  return map.ranges.filter(({ master }) => master === node);
 }
 
 /**
  * Formats `CLUSTER NODES`, one line per node: `id host:port@peerport flags master ping-sent pong-received epoch
  * link-state slots…`
  *
- * The format has one role per node, so every node is a master, without slots if it serves none. Any message counts as a
- * pong. Ping times and epochs are always 0.
+ * Any message counts as a pong. Ping times and epochs are always 0.
  */
 export function nodesText(map: ClusterMap, isSecure = false): string {
-  const rangesOf = new Map<ShownNode, string[]>(map.nodes.map((node) => [node, []]));
-  for (const { first, last, master } of joinRanges(map.ranges, haveSameMaster)) {
-    rangesOf.get(master)?.push(first === last ? `${first}` : `${first}-${last}`);
-  }
-  return map.nodes.map((node) => `${nodeLine(node, map.self, isSecure, rangesOf.get(node) ?? [])}\n`).join('');
+  return map.nodes.map((node) => `${nodeLine(map, node, isSecure)}\n`).join('');
 }
 
 /**
@@ -170,14 +114,10 @@ export function portFor({ ports }: Pick<ShownNode, 'ports'>, isSecure: boolean):
   return wanted === 0 ? other : wanted;
 }
 
-/** Whether both have the same master. Replicas are not compared, because they are not shown. */
-function haveSameMaster(a: SlotRange, b: SlotRange): boolean {
-  return a.master === b.master;
-}
-
-function nodeLine(node: ShownNode, self: Member, isSecure: boolean, ranges: readonly string[]): string {
+function nodeLine(map: ClusterMap, node: ShownNode, isSecure: boolean): string {
+  const ranges = rangesOf(map, node).map(({ first, last }) => (first === last ? first : `${first}-${last}`));
   const { member, host, isReachable, lastSeenMs } = node;
-  const flags = [member.id === self.id ? ['myself'] : [], 'master', isReachable ? [] : ['fail?']].flat();
+  const flags = [member.id === map.self.id ? ['myself'] : [], 'master', isReachable ? [] : ['fail?']].flat();
   const address = `${host}:${portFor(node, isSecure)}@${member.peerPort}`;
   const link = isReachable ? 'connected' : 'disconnected';
   return [member.id, address, flags.join(','), '-', 0, lastSeenMs, 0, link, ...ranges].join(' ');

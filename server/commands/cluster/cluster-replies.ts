@@ -1,34 +1,21 @@
 /** Replies of `CLUSTER SLOTS` and `CLUSTER SHARDS` in the Redis 7.0 format. */
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { type Reply, writeReply } from '../reply.js';
-import { type ClusterMap, portFor, type ShownNode, servedRanges, shardsOf } from './cluster-map.js';
+import { type ClusterMap, portFor, rangesOf, type ShownNode } from './cluster-map.js';
 
-/**
- * Writes `[first, last, master, replica…]` per range. Like Redis, omits unreachable and loading replicas. `isSecure`
- * means the client uses TLS.
- */
+/** Writes `[first, last, master]` per range. `isSecure` means the client uses TLS. */
 export function writeSlots(out: ReplyBuffer, map: ClusterMap, isSecure = false): void {
   // `[host, port, id, other endpoints]`. The last is always empty.
   const nodeReply = (node: ShownNode): Reply => [node.host, portFor(node, isSecure), node.member.id, {}];
-  const ranges = servedRanges(map).map(({ first, last, master, replicas }) => {
-    const shown = [master, ...replicas.filter((replica) => replica.isReachable)];
-    return [first, last, ...shown.map(nodeReply)];
-  });
+  const ranges = map.ranges.map(({ first, last, master }) => [first, last, nodeReply(master)]);
   writeReply(out, ranges);
 }
 
-/**
- * `{slots: [first, last, …], nodes: [{…}, …]}` for each shard. The master comes first, nodes that still receive data
- * last.
- */
+/** Writes `{slots: [first, last, …], nodes: [master]}` for each node, even if it has no slots. */
 export function writeShards(out: ReplyBuffer, map: ClusterMap): void {
-  const shards = shardsOf(map).map(({ ranges, master, replicas, receivers }) => ({
-    slots: ranges.flatMap(({ first, last }) => [first, last]),
-    nodes: [
-      shardNode(master, 'master', 'online'),
-      ...replicas.map((node) => shardNode(node, 'replica', 'online')),
-      ...receivers.map((node) => shardNode(node, 'replica', 'loading')),
-    ],
+  const shards = map.nodes.map((node) => ({
+    slots: rangesOf(map, node).flatMap(({ first, last }) => [first, last]),
+    nodes: [shardNode(node)],
   }));
   writeReply(out, shards);
 }
@@ -45,15 +32,15 @@ export function linksTo({ id, sinceMs }: { readonly id: string; readonly sinceMs
   }));
 }
 
-function shardNode({ member, host, ports, isReachable }: ShownNode, role: 'master' | 'replica', health: string): Reply {
+function shardNode({ member, host, ports, isReachable }: ShownNode): Reply {
   return {
     id: member.id,
     ...(ports.plain !== 0 && { port: ports.plain }),
     ...(ports.tls !== 0 && { 'tls-port': ports.tls }),
     ip: host,
     endpoint: host,
-    role,
+    role: 'master',
     'replication-offset': 0,
-    health: isReachable ? health : 'fail',
+    health: isReachable ? 'online' : 'fail',
   };
 }

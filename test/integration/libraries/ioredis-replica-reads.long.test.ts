@@ -1,7 +1,4 @@
-/**
- * Tests replica reads with the ioredis cluster client. A node serves a key even if it is not listed as the master of
- * its slot.
- */
+/** Tests the ioredis cluster client with replica reads, which go to the masters because no replicas are listed. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster } from 'ioredis';
 import { sampledVariants } from '../../run-mode.js';

@@ -31,6 +31,10 @@ test.serial(
     t.deepEqual([...events].sort(), ['+sdown', '+slave', '+switch-master', '-sdown']);
     t.deepEqual(await sendCommand(cluster.ports[second], 'ROLE'), ['master', 0, []]);
     t.deepEqual(await sendCommand(former.port, 'ROLE'), ['slave', '127.0.0.1', cluster.ports[second], 'connected', 0]);
+    const informed = new Redis(former.port, '127.0.0.1');
+    t.teardown(() => informed.disconnect());
+    await informed.cluster('SLOTS');
+    t.deepEqual(await informed.role(), ['master', 0, []]);
     t.is(await infoField(former.port, 'replication', 'role'), 'master');
     t.is(await sendCommand(former.port, 'SET', 'key', 'value'), 'OK');
     const replica = new Redis({ sentinels, name: 'mymaster', role: 'slave', enableReadyCheck: false }).on(

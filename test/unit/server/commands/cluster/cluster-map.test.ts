@@ -7,11 +7,11 @@ import {
   clusterMap,
   infoText,
   nodesText,
-  shardsOf,
 } from '../../../../../server/commands/cluster/cluster-map.js';
 import { writeShards, writeSlots } from '../../../../../server/commands/cluster/cluster-replies.js';
 import { ReplyBuffer, type RespVersion } from '../../../../../server/protocol/resp/reply-buffer.js';
 import { BufferPool } from '../../../../../server/protocol/resp/reply-memory.js';
+import { type ReplyTree, treeOf, valuesOf } from '../../../../commands/reply-tree.js';
 
 function listed(count: number): ListedNode[] {
   return Array.from({ length: count }, (_, k) => ({ host: `10.0.0.${k}`, port: 7000 + k, peerPort: 17000 + k }));
@@ -39,7 +39,6 @@ function mapOf(
         .preferenceList(partition)
         .map((id) => ({ id })),
       n: primaryCount,
-      receivers: 0,
     }),
     keyspace: { w: Math.min(2, primaryCount), sloppy },
     isReachable: (id) => !lostIds.has(id),
@@ -51,7 +50,7 @@ function written(resp: RespVersion, write: (out: ReplyBuffer) => void): string {
   const out = new ReplyBuffer(new BufferPool());
   out.resp = resp;
   write(out);
-  return out.first().toString();
+  return out.takeAll().toString();
 }
 
 /** Clusters of 1 to 12 nodes, in which any node but the first may be unreachable. */
@@ -77,62 +76,58 @@ test('all slots are covered, in order and once, by masters that can be reached',
   );
 });
 
-test('adjacent slot ranges with the same nodes are merged', (t) => {
+test('adjacent slot ranges with the same master are merged', (t) => {
   fc.assert(
     fc.property(maps, (map) => {
-      const owners = map.ranges.map(({ master, replicas }) =>
-        [master, ...replicas].map((node) => node.member.id).join(),
-      );
+      const owners = map.ranges.map(({ master }) => master.member.id);
       for (const [at, owner] of owners.entries()) t.not(owner, owners[at + 1]);
     }),
     { numRuns: 50 },
   );
 });
 
-test('while all are up the replicas are the other primaries, and each node is master of its share', (t) => {
+test('while all are up each node is master of its share', (t) => {
   const map = mapOf(5);
-  for (const { master, replicas } of map.ranges) {
-    t.is(replicas.length, 2);
-    t.is(new Set([master, ...replicas]).size, 3);
-  }
   t.is(new Set(map.ranges.map((range) => range.master)).size, 5);
 });
 
-test('if the first node of a preference list is down, the second becomes master and the first a replica', (t) => {
+test('if the first node of a preference list is down, the second becomes master', (t) => {
   const [before, after] = [mapOf(3), mapOf(3, [7001])];
   t.true(after.ranges.every((range) => range.master.member.port !== 7001));
-  t.true(after.ranges.every((range) => range.replicas.some(({ member }) => member.port === 7001)));
   t.is(before.ranges.filter((range) => range.master.member.port === 7001).length, 85);
 });
 
 test('a fallback is master where no primary can be reached', (t) => {
   const map = mapOf(5, [7001, 7002, 7003, 7004]);
   t.true(map.ranges.every((range) => range.master.member.port === 7000));
-  t.true(map.ranges.some((range) => range.replicas.length === 3));
 });
 
-test('each range is in exactly one shard, and no two shards have the same nodes', (t) => {
+test('SLOTS, SHARDS and NODES agree, and give each node one role and one shard', (t) => {
+  const items = (tree: ReplyTree | undefined): readonly ReplyTree[] => (typeof tree === 'object' ? tree : []);
   fc.assert(
     fc.property(maps, (map) => {
-      const shards = shardsOf(map);
-      const ranges = shards.flatMap((shard) => shard.ranges).toSorted((a, b) => a.first - b.first);
-      t.deepEqual(ranges, [...map.ranges]);
-      const names = shards.map((shard) =>
-        [shard.master, ...shard.replicas.toSorted(byPort)].map((n) => n.member.port).join(),
-      );
-      t.is(new Set(names).size, names.length);
+      const ranges = items(treeOf(written(2, (out) => writeSlots(out, map)))).map(items);
+      const shards = items(treeOf(written(2, (out) => writeShards(out, map))));
+      const lines = parseNodes(nodesText(map));
+      t.true(ranges.every(({ length }) => length === 3));
+      t.is(shards.length, lines.length);
+      for (const [at, { id, slots }] of lines.entries()) {
+        const bounds = slots.flatMap((range) => range.split('-').map((slot) => `:${slot}`));
+        const [shardSlots, nodes] = valuesOf(shards[at], ['slots', 'nodes']);
+        t.deepEqual(
+          items(nodes).map((node) => valuesOf(node, ['id', 'role'])),
+          [[id, 'master']],
+        );
+        t.deepEqual(items(shardSlots), bounds);
+        t.deepEqual(
+          ranges.flatMap(([first, last, node]) => (items(node)[2] === id ? [first, last] : [])),
+          bounds,
+        );
+      }
     }),
-    { numRuns: 50 },
+    { numRuns: 10 },
   );
 });
-
-test('three nodes form three shards', (t) => {
-  t.is(shardsOf(mapOf(3)).length, 3);
-});
-
-function byPort(a: { member: { port: number } }, b: { member: { port: number } }): number {
-  return a.member.port - b.member.port;
-}
 
 /**
  * Parses `CLUSTER NODES` as redis-benchmark and ioredis do: space-separated fields, with slots starting at the ninth.
@@ -207,7 +202,7 @@ test("a single node's replies are byte-identical to those of a redis-server that
   );
 });
 
-test('unreachable replicas are omitted from SLOTS and shown as failed in SHARDS', (t) => {
+test('unreachable nodes are omitted from SLOTS and shown as failed in SHARDS', (t) => {
   const map = mapOf(3, [7002]);
   const lost = map.nodes.find((node) => !node.isReachable)?.member.id ?? '';
   t.is(lost.length, 40);

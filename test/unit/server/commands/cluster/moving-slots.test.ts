@@ -32,7 +32,6 @@ function mapOf(membership: FakeMembership): ClusterMap {
       return {
         targets: ids.map((id) => ({ id })),
         n: roles.primaries.length,
-        receivers: roles.receivers.length,
       };
     },
     isReachable: () => true,
@@ -55,7 +54,7 @@ function numberIn(tree: ReplyTree | undefined): number {
   return Number(String(tree).slice(1));
 }
 
-/** Returns the node IDs that `CLUSTER SLOTS` lists for each partition, master first. */
+/** Returns the node IDs that `CLUSTER SLOTS` lists for each partition. */
 function serversIn(ranges: readonly ReplyTree[]): string[][] {
   const byPartition: string[][] = ALL.map(() => []);
   for (const range of ranges) {
@@ -83,13 +82,8 @@ function shownAs(members: FakeMembership, health: string): Set<ReplyTree | undef
 
 test('SLOTS changes partition by partition as a joiner becomes ready', (t) => {
   const members = new FakeMembership([FIRST, SECOND, THIRD]);
-  const before = servers(members);
   members.join(FOURTH);
-  t.deepEqual(
-    servers(members).map((ids) => ids.toSorted()),
-    before.map((ids) => ids.toSorted()),
-    'a node that holds no partitions serves no slots',
-  );
+  t.false(servers(members).flat().includes(FOURTH.id), 'a node that holds no partitions serves no slots');
   const wanted = members.assignedTo(FOURTH.id);
   t.true(wanted.length > PARTITIONS / 2);
   const ready = new Set<Partition>();
@@ -97,32 +91,26 @@ test('SLOTS changes partition by partition as a joiner becomes ready', (t) => {
     ready.add(partition);
     members.setOwnership(FOURTH.id, ready);
     for (const [at, ids] of servers(members).entries()) {
-      t.is(ids.length, 3);
-      t.is(ids.includes(FOURTH.id), ready.has(at as Partition));
+      const [first] = members.ring().preferenceList(at as Partition);
+      t.is(ids.includes(FOURTH.id), first === FOURTH.id && ready.has(at as Partition));
     }
   }
   const masters = servers(members).filter(([master]) => master === FOURTH.id);
   t.is(masters.length, PARTITIONS / 4, 'in the end it is master of its share');
 });
 
-test('a joining node is loading in SHARDS until it has all its partitions, and starts without slots in NODES', (t) => {
+test('a joining node starts as a master without slots', (t) => {
   const members = new FakeMembership([FIRST, SECOND, THIRD]);
-  t.is(shownAs(members, 'loading').size, 0);
   members.join(FOURTH);
-  t.deepEqual([...shownAs(members, 'loading')], [FOURTH.id]);
-  t.is(shownAs(members, 'online').size, 3);
   t.regex(nodesText(mapOf(members)), /^\w{40} 10\.0\.0\.4:7004@17004 master - 0 0 0 connected$/m);
-  members.setOwnership(FOURTH.id, members.assignedTo(FOURTH.id));
-  t.is(shownAs(members, 'loading').size, 0);
   t.is(shownAs(members, 'online').size, 4);
 });
 
 test('a leaving node serves its partitions only until their new owners hold them', (t) => {
   const members = new FakeMembership([FIRST, SECOND, THIRD, FOURTH]);
-  const before = servers(members);
   members.depart(FIRST.id);
   for (const [at, ids] of servers(members).entries()) {
-    t.deepEqual(ids.toSorted(), before[at]?.toSorted(), 'the previous owners still serve the partition');
+    t.true(members.holds(ids[0] as NodeId, at as Partition), 'a previous owner still serves the partition');
   }
   t.true(nodesText(mapOf(members)).includes(FIRST.id));
   for (const { id } of [SECOND, THIRD, FOURTH]) members.setOwnership(id, ALL);
