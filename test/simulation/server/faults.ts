@@ -24,6 +24,7 @@ const MOMENTS: readonly (readonly MessageMoment[])[] = [
   ['between two sends'],
   ['before receiving', 'after receiving'],
 ];
+const FAULT_COUNTS = [0, 1, 1, 1, 2, 2, 2, 2, 3, 3];
 const MESSAGE_COUNTS_MAX = [4, 8, 16];
 /** A fault begins after this time even if the victim has not reached the chosen message. */
 const TRIGGER_US_MAX = 20_000;
@@ -37,7 +38,11 @@ const CATCH_UP_BURSTS = 2;
 const CATCH_UP_STEP_US_MAX = 200_000;
 const LINK_DOWN_US_MAX = 20_000_000;
 
-export function drawFaults(random: Prng, { nodes, protocolVersionMax }: Configuration): FaultKind[] {
+export function drawFaults(
+  random: Prng,
+  { nodes, protocolVersionMax }: Configuration,
+  count = random.pick(FAULT_COUNTS),
+): FaultKind[] {
   // Until an upgrade is finalized, a crash or a pause may apply part of a transaction (`rolling-restart.md`).
   const kinds: FaultKind[] =
     protocolVersionMax < VERSION_RECORDS
@@ -46,7 +51,7 @@ export function drawFaults(random: Prng, { nodes, protocolVersionMax }: Configur
   // Between two nodes, a lost link is a network partition.
   if (nodes > 2) kinds.push('link loss');
   if (protocolVersionMax >= VERSION_RECORDS) kinds.push('full disk');
-  return Array.from({ length: random.pick([0, 1, 1, 1, 2, 2, 2, 2, 3, 3]) }, () => random.pick(kinds));
+  return Array.from({ length: count }, () => random.pick(kinds));
 }
 
 /** Lets the messages of other links overtake those of one link. */

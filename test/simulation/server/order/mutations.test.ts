@@ -26,7 +26,7 @@ interface Mutation {
 const MUTATIONS: Readonly<Record<string, Mutation>> = {
   'witnesses that do not check for versions that the leader has missed': {
     expected: /^(?:leader missed a write|writes not serializable)/,
-    firstSeed: 1,
+    firstSeed: 18,
     plant(t) {
       const { refusal } = BatchReplica.prototype;
       stubMethod(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, ...args) {
@@ -37,7 +37,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   "a SET that ignores the connection's order and the locks": {
     expected: /^(?:writes not serializable|key not linearizable)/,
-    firstSeed: 1,
+    firstSeed: 2,
     plant(t) {
       const { put } = ClientPuts.prototype;
       stubMethod(t, ClientPuts.prototype, 'put', function (this: ClientPuts, address, context, written, state, done) {
@@ -51,7 +51,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'a transaction that publishes before it commits': {
     expected: /^message before write/,
-    firstSeed: 1,
+    firstSeed: 13,
     plant(t) {
       const [{ nested }, { receivers }] = [JobContext.prototype, ClusterPubSub.prototype];
       const diverted: Outgoing[] = [];
@@ -67,7 +67,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'requests that are not retried while a node is down': {
     expected: /^refused (?:for too long|without a retry)/,
-    firstSeed: 1,
+    firstSeed: 31,
     plant(t) {
       const { start } = LeaderRequest.prototype;
       stubMethod(t, LeaderRequest.prototype, 'start', function (this: LeaderRequest) {

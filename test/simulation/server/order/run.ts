@@ -6,6 +6,7 @@ import { type Configuration, drawConfiguration } from '../configuration.js';
 import { type Burst, drawFaults, injectFault, stallLink } from '../faults.js';
 import { type CreateWorkload, runWorkloads, type ServerResult } from '../run-workloads.js';
 import type { Stage } from '../stage.js';
+import { blockedClients } from '../workloads/blocked-clients.js';
 import { caching } from '../workloads/caching.js';
 import { contextWrites } from '../workloads/context-writes.js';
 import { fullOrder, histories, polledKeys } from '../workloads/histories.js';
@@ -32,7 +33,7 @@ export const ORDER_WORKLOADS = new Map(WEIGHTS.map(([create]) => [create.name, c
 
 /** What happens in the middle of a run. A join or a fault makes it several times as expensive. */
 export const ORDER_EVENTS = ['nothing', 'join', 'fault', 'claim'];
-const EVENTS = [...ORDER_EVENTS, 'claim', 'claim', ...Array.from({ length: 18 }, () => 'nothing')];
+const EVENTS = [...ORDER_EVENTS, 'claim', 'claim', 'fault', ...Array.from({ length: 17 }, () => 'nothing')];
 const DISTANCES_US = [0, 0, 500, 3_000];
 
 export function simulateOrder({
@@ -45,21 +46,22 @@ export function simulateOrder({
   const drawnEvent = random.pick(EVENTS);
   const event = orderEvent ?? drawnEvent;
   const configuration = { ...drawOverlappingQuorums(random), isElastic: event === 'join' };
-  const faults = event === 'fault' ? drawFaults(random, configuration).slice(0, 1) : [];
+  const faults = drawFaults(random, configuration, event === 'fault' ? 1 : 0);
   const drawn = [...new Set([random.pick(WORKLOADS), random.pick(WORKLOADS)])];
   const chosen = ORDER_WORKLOADS.get(orderWorkload ?? '');
-  return runWorkloads(
-    { random, configuration, faults, workloads: chosen ? [chosen] : drawn, print },
-    async (stage, burst) => {
-      if (random.chance(0.5)) spreadMachines(stage);
-      if (random.chance(0.15)) await enableEvents(stage);
-      const stalledBurst: Burst = (machines) => withStalls(stage, burst(machines));
-      await Promise.all([stalledBurst(), event === 'claim' && claimPrefix(stage)]);
-      if (event === 'join') await joinDuring(stage, stalledBurst);
-      for (const kind of faults) await injectFault(stage, kind, burst);
-      if (event === 'join' || event === 'fault' || random.chance(0.25)) await stalledBurst();
-    },
+  // Pools assume that nothing fails.
+  const workloads = (chosen ? [chosen] : drawn).map((create) =>
+    event === 'fault' && [workerPools, consumerGroups].includes(create) ? blockedClients : create,
   );
+  return runWorkloads({ random, configuration, faults, workloads, print }, async (stage, burst) => {
+    if (random.chance(0.5)) spreadMachines(stage);
+    if (random.chance(0.15)) await enableEvents(stage);
+    const stalledBurst: Burst = (machines) => withStalls(stage, burst(machines));
+    await Promise.all([stalledBurst(), event === 'claim' && claimPrefix(stage)]);
+    if (event === 'join') await joinDuring(stage, stalledBurst);
+    for (const kind of faults) await injectFault(stage, kind, burst);
+    if (event === 'join' || event === 'fault' || random.chance(0.25)) await stalledBurst();
+  });
 }
 
 function drawOverlappingQuorums(random: Prng): Configuration {
