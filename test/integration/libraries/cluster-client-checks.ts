@@ -20,9 +20,15 @@ export interface ClusterClient {
 
 export type Connect = (address: { host: string; port: number }, user: typeof USER) => Promise<ClusterClient>;
 
-/** Leaves one node dead. */
-export async function checkClusterClient(t: ExecutionContext, cluster: TestCluster, connect: Connect): Promise<void> {
-  const [first, ...others] = cluster.ports;
+/** The client starts at the first node. The node at index `victim` is left dead. */
+export async function checkClusterClient(
+  t: ExecutionContext,
+  cluster: TestCluster,
+  victim: number,
+  connect: Connect,
+): Promise<void> {
+  const [first] = cluster.ports;
+  const others = cluster.ports.toSpliced(victim, 1);
   const setScope = (ports: number[], scope: string) =>
     Promise.all(ports.map((port) => sendCommand(port, 'CONFIG', 'SET', 'scan-scope', scope)));
   await waitUntilCaughtUp(cluster.ports);
@@ -45,7 +51,7 @@ export async function checkClusterClient(t: ExecutionContext, cluster: TestClust
   await client.load(LIBRARY);
   t.deepEqual(await read(), KEYS);
 
-  await cluster.node(0).kill();
+  await cluster.node(victim).kill();
   for (const step of [read, scan]) {
     await waitUntil(`a ${step.name} finds all keys after the failover`, READY_MS, () =>
       step().then((found) => `${found}` === `${KEYS}` || `found ${found}`, String),

@@ -59,6 +59,6 @@ const CLIENTS: Record<string, Connect> = {
 
 for (const [name, connect] of Object.entries(CLIENTS)) {
   test.serial(`${name}: the cluster client scans, loads a function and outlives its startup node`, (t) =>
-    checkClusterClient(t, cluster, connect),
+    checkClusterClient(t, cluster, 0, connect),
   );
 }
