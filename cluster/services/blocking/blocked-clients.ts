@@ -9,12 +9,13 @@ import { addTo } from '../../bytes/add-to.js';
 import { tryDecode } from '../../bytes/byte-fields.js';
 import { chunksByBytes } from '../../bytes/chunks.js';
 import type { PeerSet } from '../../membership/peers.js';
-import type { Timer } from '../../ports/timers.js';
+import { sleep, type Timer } from '../../ports/timers.js';
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import { queryOrRelay } from '../../quorum/eligibility/relay.js';
-import { leaderOf } from '../../quorum/key-placement.js';
+import { leaderOf, placementOf } from '../../quorum/key-placement.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
+import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX } from '../../routing/limits.js';
 import type { PopGate } from '../../routing/pop-gate.js';
 import type { Upgrade } from '../../upgrade/upgrade.js';
 import type { CollectionType } from '../../versioning/collection.js';
@@ -33,8 +34,17 @@ import {
   type WaiterAtKey,
   type WaiterAtSet,
 } from './blocking-message.js';
+import { FirstLinks } from './first-links.js';
 import { type AwaitedKey, LeaderQueues } from './leader-queues.js';
-import { ENTER_MS_MAX, LEAVE_DELAY_MS, MESSAGE_BYTES, RENEW_MS, SET_KEYS_MIN, WAKE_CHECK_MS } from './limits.js';
+import {
+  ENTER_MS_MAX,
+  HOLD_MS_MAX,
+  LEAVE_DELAY_MS,
+  MESSAGE_BYTES,
+  RENEW_MS,
+  SET_KEYS_MIN,
+  WAKE_CHECK_MS,
+} from './limits.js';
 import { KeySplitter, type KeysByLeader } from './split-keys.js';
 import type { Outcome, Waiter } from './wait-queue.js';
 
@@ -67,6 +77,7 @@ interface LocalWaiter extends BlockedClient {
 export class BlockedClients {
   readonly #waiters = new Map<number, LocalWaiter>();
   readonly #awaitedKeys: LeaderQueues;
+  readonly #firstLinks: FirstLinks;
   readonly #splitter = new KeySplitter((address) => leaderOf(this.node, address)?.id);
   /** Unsent key set changes, by leader. */
   readonly #setChanges = new Map<NodeId, { left: number[]; entered: WaiterAtSet[] }>();
@@ -91,6 +102,7 @@ export class BlockedClients {
       wake: (waiter, { key }) => this.#wake(waiter, key),
       listen: (written) => node.replica.onKeyWritten('waiting', written),
     });
+    this.#firstLinks = new FirstLinks(node.world, peers);
     popGate.queues = this.#awaitedKeys;
     // Register again whenever leaders may have changed, and so before this node confirms a new leader's view.
     node.leaders.onChange(() => this.#renewSoon());
@@ -122,27 +134,24 @@ export class BlockedClients {
     const contested = new Set<string>();
     // A leader of protocol 15 counts the client itself. Earlier ones also queue clients on the destination of `BLMOVE`.
     if (!this.hasTurns && (this.#waiters.has(id) || !this.upgrade.hasCommitRecords)) return contested;
-    const byLeader = new Map<Peer | undefined, WaiterAtKey[]>();
-    for (const address of addresses) {
-      const leader = leaderOf(this.node, address);
-      if (leader !== undefined)
-        addTo(byLeader, leader.peer, { id, type, address, ...(group !== undefined && { group }) });
-    }
-    const ask = async (peer: Peer | undefined, entries: readonly WaiterAtKey[]): Promise<void> => {
+    const { clock, timers } = this.node.world;
+    const untilUs = clock.monotonicUs() + LEADER_WAIT_MS_MAX * 1000;
+    const ask = async (peer: Peer | undefined, entries: readonly WaiterAtKey[]): Promise<unknown> => {
       const response = await (peer === undefined
         ? this.#aheadOf(this.self, entries)
-        : withTimeout(this.node.world.timers, ENTER_MS_MAX, this.#send(peer, { kind: 'contested', entries })));
-      if (typeof response === 'string') return;
-      for (const [at, { address }] of entries.entries()) if (AHEAD[response[at]] === 'idle') contested.add(address.key);
-      const pending = entries.filter((_entry, at) => AHEAD[response[at]] === 'waking');
-      if (pending.length > 0) await ask(peer, pending);
+        : withTimeout(timers, ENTER_MS_MAX, this.#send(peer, { kind: 'contested', entries })));
+      if (typeof response === 'string') return undefined;
+      const having = (state: (typeof AHEAD)[number]) => entries.filter((_entry, at) => AHEAD[response[at]] === state);
+      for (const { address } of having('idle')) contested.add(address.key);
+      const moved = clock.monotonicUs() < untilUs && !this.node.leaders.isStopped ? having('unknown') : [];
+      if (moved.length > 0) await sleep(timers, LEADER_CHECK_MS);
+      return askLeaders([...having('waking'), ...moved]);
     };
+    const askLeaders = (entries: readonly WaiterAtKey[]): Promise<unknown> =>
+      Promise.all(this.#byLeader(entries).map(([peer, some]) => ask(peer, some)));
     // Clients that have left must not count.
     this.#sendSetChanges();
-    const responses = [...byLeader].flatMap(([peer, all]) =>
-      [...chunksByBytes(all, ({ address }) => address.key.length, MESSAGE_BYTES)].map((entries) => ask(peer, entries)),
-    );
-    await Promise.all(responses);
+    await askLeaders(addresses.map((address) => ({ id, type, address, ...(group !== undefined && { group }) })));
     return contested;
   }
 
@@ -241,10 +250,11 @@ export class BlockedClients {
    * Wakes a waiter. Resolves to `gone` if its node becomes unreachable; the waiter regains its position when that node
    * registers it again.
    */
-  #wake({ node, id }: Waiter, key: string): Promise<Outcome> {
+  async #wake({ node, id }: Waiter, key: string): Promise<Outcome> {
     if (node === this.self) return this.#attempt(id, key);
+    if (!this.peers.get(node)?.reachable() && !this.node.leaders.via(node)) await this.#firstLinks.wait(node);
     const peer = this.peers.get(node);
-    if (peer === undefined) return Promise.resolve('gone');
+    if (peer === undefined) return 'gone';
     return new Promise((resolve) => {
       const check = this.node.world.timers.every(WAKE_CHECK_MS, () => {
         if (!peer.reachable() && this.node.leaders.via(node) === undefined) ended('gone');
@@ -270,28 +280,29 @@ export class BlockedClients {
 
   /** Registers or deregisters the waiters with the leader of each key. Returns the pending responses. */
   #notifyLeaders(kind: 'enter' | 'leave', waiters: Iterable<LocalWaiter>): Promise<unknown>[] {
-    const byLeader = new Map<Peer | undefined, WaiterAtKey[]>();
-    for (const waiter of waiters) {
+    const all = [...waiters].flatMap((waiter) => {
       const { id, type, group } = waiter;
       if (kind === 'enter') this.#locate(waiter);
-      for (const address of waiter.registeredKeys) {
-        const leader = leaderOf(this.node, address);
-        if (leader === undefined) continue;
-        const entries = byLeader.get(leader.peer) ?? [];
-        byLeader.set(leader.peer, entries);
-        entries.push({ id, type, address, ...(group !== undefined && { group }) });
-      }
-    }
+      return waiter.registeredKeys.map((address) => ({ id, type, address, ...(group !== undefined && { group }) }));
+    });
     const answers = this.#sendSetChanges();
-    for (const [peer, entries] of byLeader) {
+    for (const [peer, entries] of this.#byLeader(all)) {
       if (peer === undefined) this.#awaitedKeys[kind](this.self, entries);
-      else {
-        for (const batch of chunksByBytes(entries, ({ address }) => address.key.length, MESSAGE_BYTES)) {
-          answers.push(this.#send(peer, { kind, entries: batch }));
-        }
-      }
+      else answers.push(this.#send(peer, { kind, entries }));
     }
     return answers;
+  }
+
+  /** Splits the entries into one or more messages per leader. An undefined peer is this node. */
+  #byLeader(entries: readonly WaiterAtKey[]): (readonly [Peer | undefined, readonly WaiterAtKey[]])[] {
+    const byLeader = new Map<Peer | undefined, WaiterAtKey[]>();
+    for (const entry of entries) {
+      const leader = leaderOf(this.node, entry.address);
+      if (leader !== undefined) addTo(byLeader, leader.peer, entry);
+    }
+    return [...byLeader].flatMap(([peer, all]) =>
+      [...chunksByBytes(all, ({ address }) => address.key.length, MESSAGE_BYTES)].map((some) => [peer, some] as const),
+    );
   }
 
   /**
@@ -345,8 +356,22 @@ export class BlockedClients {
   }
 
   async #aheadOf(node: NodeId, entries: readonly WaiterAtKey[]): Promise<Buffer> {
-    const states = await Promise.all(entries.map((entry) => this.#awaitedKeys.ahead(node, entry)));
+    const states = await Promise.all(
+      entries.map(async (entry) =>
+        (await this.#leads(entry.address)) ? this.#awaitedKeys.ahead(node, entry) : 'unknown',
+      ),
+    );
     return Buffer.from(states.map((state) => AHEAD.indexOf(state)));
+  }
+
+  /** A new leader has all registrations once its view is confirmed. */
+  async #leads(address: Address): Promise<boolean> {
+    const { leaders, world } = this.node;
+    if (leaders.canLead(placementOf(this.node, address), address)) return true;
+    const confirmed = new Promise<boolean>((resolve) => {
+      leaders.begin({ address, begin: () => resolve(true), redirect: () => resolve(false) });
+    });
+    return (await withTimeout(world.timers, HOLD_MS_MAX, confirmed)) === true;
   }
 
   /** A node that has returned leads its keys before it has received the writes that it missed. */

@@ -25,8 +25,8 @@ import type { Ahead, Outcome } from './wait-queue.js';
 const CODES = { enter: 1, leave: 2, call: 3, sets: 4, contested: 5 } as const;
 /** The indexes are part of the wire format: only append new outcomes. */
 const OUTCOMES: readonly Outcome[] = ['served', 'nothing', 'gone'];
-/** Likewise. Protocol 15 responds at once, with 1 if any client waits. */
-export const AHEAD: readonly Ahead[] = ['none', 'idle', 'waking'];
+/** Likewise. `unknown`: the node is not the confirmed leader. Protocol 15 responds at once, with 1 if any client waits. */
+export const AHEAD: readonly (Ahead | 'unknown')[] = ['none', 'idle', 'waking', 'unknown'];
 
 /** A blocked client and one of its keys. */
 export interface WaiterAtKey {

@@ -12,6 +12,9 @@ export const WAITER_TTL_MS = 5_000;
  * client is woken.
  */
 export const WAKE_CHECK_MS = 250;
+/** How long the clients of a node that has never been reachable keep their positions. */
+export const FIRST_LINK_MS_MAX = 3_000;
+export const FIRST_LINK_POLL_MS = 20;
 /** Maximum clients of one wait queue that are woken concurrently. */
 export const WAKE_WINDOW_MAX = 128;
 /** Maximum time for which a leader holds back a pop or a response for the clients ahead. Far below the request timeout. */
