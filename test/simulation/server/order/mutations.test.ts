@@ -1,8 +1,8 @@
 /** Plants one bug at a time. The seeds draw their own workloads and events, as in `npm run simulate -- --only order`. */
 import test, { type ExecutionContext } from 'ava';
 import { isReachable } from '../../../../cluster/placement/target.js';
-import { placementOf } from '../../../../cluster/quorum/key-placement.js';
 import { BatchReplica } from '../../../../cluster/quorum/batches/batch-replica.js';
+import { placementOf } from '../../../../cluster/quorum/key-placement.js';
 import { ClientOrder } from '../../../../cluster/routing/client-order.js';
 import { ClientPuts } from '../../../../cluster/routing/client-puts.js';
 import { LeaderRequest, type Transport } from '../../../../cluster/routing/leader-request.js';
@@ -37,7 +37,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   "a SET that ignores the connection's order and the locks": {
     expected: /^(?:writes not serializable|key not linearizable)/,
-    firstSeed: 2,
+    firstSeed: 7,
     plant(t) {
       const { put } = ClientPuts.prototype;
       stubMethod(t, ClientPuts.prototype, 'put', function (this: ClientPuts, address, context, written, state, done) {
