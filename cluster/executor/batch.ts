@@ -27,6 +27,7 @@ import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { Assumptions } from './assumptions.js';
+import { LeaderSample } from './leader-sample.js';
 import { COMMIT_MS_MAX, RENEW_MS } from './limits.js';
 import type { LockDependencies } from './lock-set.js';
 import { LockSet } from './lock-set.js';
@@ -80,6 +81,8 @@ export class Batch {
   strict: StrictTransaction | undefined;
   /** The leaders from which locks were requested. Complete only if `remote` is set. */
   readonly leaders = new Map<NodeId, Target>();
+  /** Set once a large batch has all its keys. Its commit checks their leaders whenever a node announces its view. */
+  sample: LeaderSample | undefined;
   readonly guard: SizeGuard;
   readonly #undo: Undo[] = [];
   #assumptions: Assumptions | undefined;
@@ -390,7 +393,8 @@ export class Batch {
     if (this.#locks?.isEnded === true || this.remote?.areIntact === false) return false;
     // The only replica of a key is always its leader.
     if (this.kind === 'tick') return true;
-    for (const { address, leader } of this.slots.values()) {
+    if (this.sample?.isOutdated === true) this.sample = new LeaderSample(this.deps.quorum).add(this.slots.values());
+    for (const { address, leader } of this.sample?.slots ?? this.slots.values()) {
       if (leaderOf(this.deps.quorum, address)?.id !== leader.id) return false;
     }
     return true;

@@ -27,6 +27,7 @@ import { CommitChecks } from './commit-checks.js';
 import { CommitRows } from './commit-rows.js';
 import { awaitsEarlyWrites } from './early-writes.js';
 import type { Job } from './job.js';
+import { LeaderSample } from './leader-sample.js';
 import { LEADER_GONE } from './locked-key.js';
 import type { Slot } from './slot.js';
 import { inSteps, Pacer } from './steps.js';
@@ -91,11 +92,14 @@ export class Commit implements BatchListener {
     const { deps, slots, strict } = this.batch;
     const mayPack = strict === undefined && deps.batches.features.hasCommitRecords;
     const slow: Slot[] = [];
+    const sample = new LeaderSample(deps.quorum);
     for await (const step of inSteps(deps.quorum, slots.values())) {
+      sample.add(step);
       if (!this.#encode(step, slow)) return;
       const failure = mayPack && !this.#rows.areFew ? this.#rows.pack(0) : undefined;
       if (failure !== undefined) return this.#abort(failure);
     }
+    this.batch.sample = sample;
     this.#proceed(slow);
   }
 

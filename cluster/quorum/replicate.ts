@@ -13,6 +13,7 @@ import type { WriteDependencies } from './dependencies.js';
 import { GROUP_BYTES_MAX } from './limits.js';
 import { afterAll } from './outcome.js';
 import { QuorumWrite } from './quorum-write.js';
+import { tryWriteRemotely } from './remote-write.js';
 import { addValueBytes, type Policy, type ReplicateDone, type RowPut } from './row-put.js';
 
 /**
@@ -41,9 +42,11 @@ export function replicateLoaded(
   if (rows.some(({ address }) => node.replica.peek(address) === undefined)) return false;
   const ended = afterAll(groups.length, (failure) => done(failure, []));
   for (const group of groups) {
-    // Any node may write the rows of a decided record.
-    const isTogether = group.isOneWrite || policy.mustReplicate === true;
-    if (!isTogether || !group.start(node, policy, ended)) replicateSeparately(node, group.rows, policy, ended);
+    const separately = (end: ReplicateDone): void => replicateSeparately(node, group.rows, policy, end);
+    const hasStarted = group.isOneWrite
+      ? group.start(node, policy, ended)
+      : tryWriteRemotely(group, policy, ended, separately);
+    if (!hasStarted) separately(ended);
   }
   if (rows.length === 0) done(undefined, []);
   return true;

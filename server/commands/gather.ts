@@ -89,7 +89,8 @@ export class Gather<T> implements Schedulable {
     if (--this.#pending > 0) return;
     const { server, connection, job, slot } = this.#call;
     const failed = this.#written === undefined ? this.#failure : this.#written.failure;
-    if (failed !== undefined || this.#next >= this.#count)
+    // A run that lacks data continues, so that one rerun has everything.
+    if ((failed !== undefined && !job.keys.isStuck) || this.#next >= this.#count)
       respondWith(this.#call, failed, () => this.#reply(this.#results));
     else if (job.holdsLocks) {
       // A transaction runs to its end even without its client. If it shares its batch, it is rerun.

@@ -1,5 +1,6 @@
 import type { Placement } from '../../cluster/placement/placement.js';
 import { firstReachable, type Target } from '../../cluster/placement/target.js';
+import { ClaimIndex } from '../../cluster/quorum/eligibility/claims.js';
 import type { LeaderView, LeaderWaiter } from '../../cluster/quorum/eligibility/leader-view.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 
@@ -20,6 +21,8 @@ export class FakeLeaders implements LeaderView {
   readonly epoch = 1;
   readonly stalls = 0;
   readonly termOf = () => 1;
+  readonly claims = new ClaimIndex([]);
+  readonly claimOn = () => undefined;
   readonly hasFullShare = () => true;
   readonly onChange = () => undefined;
   readonly noteJob = () => undefined;

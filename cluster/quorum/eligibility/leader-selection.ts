@@ -196,6 +196,10 @@ export class LeaderSelection implements LeaderView {
     return claim === undefined || this.deps.strict().covers(address) ? undefined : claim;
   }
 
+  get claims(): ClaimIndex {
+    return this.#claims;
+  }
+
   leaderOf(placement: Placement, address?: Address): Target | undefined {
     const claim = address && this.claimOn(placement, address);
     if (claim !== undefined) return primaryOf(placement, claim.node);

@@ -3,6 +3,7 @@ import type { Target } from '../../placement/target.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
+import type { ClaimIndex, LiveClaim } from './claims.js';
 
 /** Work that starts once this node may act as the leader of a key. */
 export interface LeaderWaiter {
@@ -30,6 +31,9 @@ export interface LeaderView {
    * undefined if no primary is eligible.
    */
   leaderOf(placement: Placement, address?: Address): Target | undefined;
+  /** Replaced whenever a claim changes. */
+  readonly claims: ClaimIndex;
+  claimOn(placement: Placement, address: Address): LiveClaim | undefined;
   /**
    * HOT PATH. Records that a transaction or script on these keys was queued here. This node may later claim leadership
    * of their prefix.

@@ -23,6 +23,7 @@ for (const nodes of byMode([5], [1, 3, 5])) {
       ]);
       t.is(new Set((swapped.value as unknown[]).map(String)).size, 1);
       const values = stringsOf((await a.call('MGET', ...KEYS)).value);
+      t.regex(String((await b.call('INFO', 'everything')).value), /hints_kept:\d{1,2}\b/);
       t.deepEqual([values.length, new Set(values).size], [KEYS.length, 1]);
     });
   });

@@ -54,3 +54,11 @@ test("a script keeps waiting for a command's reply after a spurious wake-up", as
   });
   t.is(reply, ':5\r\n');
 });
+
+test('a script is not ended while its grace period grows', async (t) => {
+  const script = { sha: '', text: Buffer.alloc(0) };
+  const graces = [1, 2, 3, 3];
+  const nextGrace = (): number => graces.shift() ?? 0;
+  t.regex(await new Promise<string>((end) => new LongScripts().watch(script, [], 1, end, nextGrace)), /lua-time-limit/);
+  t.deepEqual(graces, []);
+});
