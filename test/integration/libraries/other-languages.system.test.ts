@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
+import { ownersOf } from '../../../scripts/harness/processes/key-owners.js';
 import { byMode } from '../../run-mode.js';
 import { runProgram } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
@@ -32,23 +33,29 @@ for (const { language, program } of byMode(LIBRARIES.slice(0, 3), LIBRARIES)) {
   });
 }
 
-// redis-py 4.3 cannot reload the topology after it has lost its first startup node, on Redis either.
-test.serial('redis-py: the cluster client scans, loads a function and outlives a node', (t) =>
-  checkClusterClient(t, cluster, 1, async ({ host, port }, { username, password }) => {
-    const args = [pathOf('python_cluster_client.py'), host, `${port}`, username, password];
-    const python = spawn(PYTHON, args, { stdio: ['pipe', 'pipe', 'ignore'] });
-    const lines = createInterface(python.stdout)[Symbol.asyncIterator]();
-    const ask = async (...request: string[]) => {
-      python.stdin.write(`${JSON.stringify(request)}\n`);
-      const { value, error } = JSON.parse((await lines.next()).value ?? '{"error": "the program has ended"}');
-      if (error !== undefined) throw new Error(error);
-      return value;
-    };
-    return {
-      scan: () => ask('scan'),
-      load: (library) => ask('load', library),
-      call: (name, key) => ask('call', name, key),
-      close: () => python.kill(),
-    };
-  }),
-);
+test.serial('redis-py: the cluster client scans, loads a function and outlives a node', async (t) => {
+  // redis-py 4.3 never replaces its default node, the master of slot 0, to which the empty key belongs.
+  const [{ ports }] = await ownersOf(cluster.ports[0], ['']);
+  await checkClusterClient(
+    t,
+    cluster,
+    cluster.ports.indexOf(ports[1]),
+    async ({ host, port }, { username, password }) => {
+      const args = [pathOf('python_cluster_client.py'), host, `${port}`, username, password];
+      const python = spawn(PYTHON, args, { stdio: ['pipe', 'pipe', 'ignore'] });
+      const lines = createInterface(python.stdout)[Symbol.asyncIterator]();
+      const ask = async (...request: string[]) => {
+        python.stdin.write(`${JSON.stringify(request)}\n`);
+        const { value, error } = JSON.parse((await lines.next()).value ?? '{"error": "the program has ended"}');
+        if (error !== undefined) throw new Error(error);
+        return value;
+      };
+      return {
+        scan: () => ask('scan'),
+        load: (library) => ask('load', library),
+        call: (name, key) => ask('call', name, key),
+        close: () => python.kill(),
+      };
+    },
+  );
+});
