@@ -61,11 +61,13 @@ export class BlockingAttempts {
 
   /** `written` are the keys for which the client was woken. */
   async run(written?: ReadonlySet<string>): Promise<Tried> {
+    const promising = new Set(written);
     for (let round = 1; ; round++) {
       const all = this.spec.attempt();
-      const tried = await (this.spec.type === 'stream' ? this.#read(all, written) : this.#pop(all, round, written));
+      const tried = await (this.spec.type === 'stream' ? this.#read(all, written) : this.#pop(all, round, promising));
       if (!isNotNext(tried.result)) return tried;
       const sources = sourcesOf(tried.attempt);
+      for (const { key } of sources) promising.add(key);
       const contested = await this.#contested(sources);
       const isExhausted = contested.size === sources.length && sources.at(-1)?.key === sourcesOf(all).at(-1)?.key;
       if (isExhausted || round === ROUNDS_MAX) return { ...tried, result: undefined };
@@ -81,7 +83,8 @@ export class BlockingAttempts {
     return this.#try(all);
   }
 
-  async #pop(all: Attempt, round: number, written: ReadonlySet<string> | undefined): Promise<Tried> {
+  /** `promising` are the keys that are known to have had elements. */
+  async #pop(all: Attempt, round: number, promising: ReadonlySet<string>): Promise<Tried> {
     const { size } = this.spec;
     const { addresses } = all;
     if (size === undefined) return this.#try(all);
@@ -91,18 +94,20 @@ export class BlockingAttempts {
     if (addresses.length === 1) return this.#try({ ...all, skipsTransaction });
     if (round > UNLOCKED_ROUNDS_MAX || (!skipsTransaction && !hasMany)) return this.#try(all);
     // An element that is older than this was there when the earlier keys were found empty.
-    let counterMax = this.call.server.node.hybridClock.next();
-    // Later keys have wake-ups of their own.
-    let candidates = written
-      ? addresses.slice(0, addresses.findLastIndex(({ key }) => written.has(key)) + 1)
-      : addresses;
-    if (hasMany && round === 1 && written === undefined) {
+    const began = this.call.server.node.hybridClock.next();
+    let candidates = addresses;
+    if (hasMany) {
+      // A leader responds only after the transactions on its key have committed, so the plain read sees all of them.
+      await this.#nonEmpty(
+        addresses.filter(({ key }) => promising.has(key)),
+        size,
+      );
       candidates = await this.#existing(addresses);
-      counterMax -= COMMITTED_MS * COUNTERS_PER_MS;
     } else if (candidates.length > POP_WITHOUT_READ_MAX) candidates = await this.#nonEmpty(candidates, size);
     let tried: Tried = { attempt: all, result: undefined };
     for (const address of candidates) {
       const attempt = { ...this.spec.attempt(new Set([address.key])), skipsTransaction };
+      const counterMax = hasMany && !promising.has(address.key) ? began - COMMITTED_MS * COUNTERS_PER_MS : began;
       tried = await this.#try(attempt, address === addresses[0] ? undefined : counterMax);
       if (tried.result !== undefined) break;
     }

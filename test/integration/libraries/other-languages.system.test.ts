@@ -34,7 +34,7 @@ for (const { language, program } of byMode(LIBRARIES.slice(0, 3), LIBRARIES)) {
 }
 
 test.serial('redis-py: the cluster client scans, loads a function and outlives a node', async (t) => {
-  // redis-py 4.3 never replaces its default node, the master of slot 0, to which the empty key belongs.
+  // For `FCALL`, redis-py needs its default node: the master of slot 0, to which the empty key belongs.
   const [{ ports }] = await ownersOf(cluster.ports[0], ['']);
   await checkClusterClient(
     t,
