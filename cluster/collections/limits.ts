@@ -58,6 +58,8 @@ export const GROWN_KEPT_MAX = 16;
 export const GROWN_ELEMENTS_MAX = 10_000;
 export const NAMES_PER_PAGE = 4_096;
 export const EXCHANGE_CONCURRENCY = 1_024;
+/** Keys that a leader fetches at once from all their holders. After a large transaction, all leaders do so together. */
+export const MISSED_KEYS_CONCURRENCY = 128;
 /** Page size for fetching the rows that a node missed: maximum rows and approximate bytes. */
 export const MISSED_ROWS = 2_048;
 export const MISSED_BYTES = 256 * 1024;

@@ -12,7 +12,7 @@ import { LARGE } from '../versioning/kinds.js';
 import { hasSeen, type VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { type CallError, getFrom, type ReplicaResult } from '../wire/peer-calls.js';
-import { EXCHANGE_CONCURRENCY } from './limits.js';
+import { MISSED_KEYS_CONCURRENCY } from './limits.js';
 import { MISSED, queryCollection } from './summary-message.js';
 
 /** The reachable primaries of a key, and the fallbacks that may have accepted writes for them. */
@@ -94,5 +94,5 @@ export async function fetchFromAll(node: ReadDependencies, rows: readonly Addres
     const object = await readFromAll(node, address);
     if (object !== undefined) await mergeRow(node.replica, address, object, BUFFER);
   };
-  for (const chunk of chunksOf(rows, EXCHANGE_CONCURRENCY)) await Promise.all(chunk.map(fetch));
+  for (const chunk of chunksOf(rows, MISSED_KEYS_CONCURRENCY)) await Promise.all(chunk.map(fetch));
 }

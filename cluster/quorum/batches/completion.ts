@@ -1,10 +1,14 @@
 /** Writes the rows of a decided record to W replicas with ordinary puts. Any node that has the record can do this. */
+
 import { withTimeout } from '../../background/deadline.js';
 import type { Failure } from '../../failure.js';
 import { endOfTick } from '../../ports/timers.js';
+import { callPeer } from '../../wire/peer-calls.js';
 import type { QuorumDependencies } from '../dependencies.js';
+import { encodeSameVersions } from '../same-versions.js';
 import { type FinalRow, leaveToHandoff, type WriteProgress, writeAll } from '../write-all.js';
-import { COMPLETION_RETURN_MS, COMPLETION_STALL_MS, STEPS_IN_FLIGHT_MAX } from './limits.js';
+import { addReplicaSets, routeOf } from './batch-route.js';
+import { COMPLETION_RETURN_MS, COMPLETION_STALL_MS, LAGGING_REPLICA_MS_MAX, STEPS_IN_FLIGHT_MAX } from './limits.js';
 
 export interface CompletionOptions {
   /** `step` lets replicas store the rows individually or in bulk. */
@@ -53,8 +57,21 @@ export class Completion {
     if (this.#state !== 'ended') await withTimeout(timers, COMPLETION_RETURN_MS, this.ended);
   }
 
+  /**
+   * A quorum does not wait for the slowest replica, which would then block on its backlog until it counts as down. A peer
+   * answers this empty query after the puts that were sent before it.
+   */
+  #awaitReplicas(rows: readonly FinalRow[]): Promise<unknown> {
+    const { peers } = routeOf(this.node, addReplicaSets(this.node, [], rows), () => true);
+    const responses = Promise.all(peers.map((peer) => callPeer(peer, 'query', encodeSameVersions([]))));
+    return withTimeout(this.node.world.timers, LAGGING_REPLICA_MS_MAX, responses);
+  }
+
   async #run(): Promise<void> {
+    let sent: FinalRow[] = [];
     for (const rows of this.steps()) {
+      if (sent.length >= this.node.thresholds.keysPerStep) await this.#awaitReplicas(sent.splice(0));
+      if (this.options.scope === 'part' && this.#state === 'writing') sent = sent.concat(rows);
       if (this.#stepCount++ > 0) await endOfTick(this.node.world.timers);
       if (this.#inFlight.size >= STEPS_IN_FLIGHT_MAX) await Promise.race(this.#inFlight);
       if (this.node.leaders.isStopped) this.#state = 'abandoned';

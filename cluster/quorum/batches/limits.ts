@@ -8,6 +8,8 @@ export const TAIL_MS_MAX = 2_000;
 export const STEP_MS_MAX = 100;
 /** Maximum steps of a large record that are being sent or written at once. */
 export const STEPS_IN_FLIGHT_MAX = 4;
+/** How long the writer of a large transaction pauses for a replica that has fallen behind. */
+export const LAGGING_REPLICA_MS_MAX = 500;
 /** A witness drops the first steps of a large record if no further one arrives within this time. */
 export const PARTIAL_RECORD_MS_MAX = 15_000;
 /** A new leader stops waiting for the completion of a record that has made no progress for this long. */
