@@ -29,7 +29,8 @@ export function checkNoLostWrite(
       final = new Set([...ledger.historyOf(request.key, finalObject(request.key)), ...ledger.excusedOf(request.key)]);
       histories.set(request.key, final);
     }
-    if (!isIn(final, request, ledger)) violation(`lost write: ${describe(request)} was acknowledged`);
+    if (!isIn(final, writtenAs(request, history, ledger), ledger))
+      violation(`lost write: ${describe(request)} was acknowledged`);
   }
 }
 
@@ -144,7 +145,7 @@ export function checkReads(
     for (const write of writes.get(get.key) ?? []) {
       const before = (write.endedAt ?? Number.POSITIVE_INFINITY) < get.startedAt;
       const sameSession = write.session === get.session && write.startedAt < get.startedAt;
-      if ((before || sameSession) && !isIn(seen, write, ledger)) {
+      if ((before || sameSession) && !isIn(seen, writtenAs(write, history, ledger), ledger)) {
         violation(`stale read: ${describe(get)} did not see ${describe(write)}`);
       }
     }
@@ -153,6 +154,15 @@ export function checkReads(
 
 function seenIn(get: Request, ledger: Ledger): ReadonlySet<DotName> {
   return new Set([...ledger.historyOf(get.key, get.object), ...ledger.excusedOf(get.key)]);
+}
+
+/** Of the puts that a session has queued on a key, only the last is written. All of them return its object. */
+function writtenAs(put: Request, { requests }: History, ledger: Ledger): Request {
+  const dot = put.object?.siblings[0]?.dot;
+  if (put.kind !== 'put' || dot === undefined || ledger.dotsOf(put.id).length > 0) return put;
+  const isWritten = ({ id, kind, session, startedAt }: Request): boolean =>
+    kind === 'put' && session === put.session && startedAt > put.startedAt && ledger.dotsOf(id).includes(dotName(dot));
+  return requests.find(isWritten) ?? put;
 }
 
 function isIn(history: ReadonlySet<DotName>, request: Request, ledger: Ledger): boolean {

@@ -80,7 +80,7 @@ async function winnerOfTwoWrites(): Promise<string | undefined> {
   const write = async ({ node }: Machine, text: string): Promise<void> => {
     const session = node?.openSession();
     const written = { tombstone: false, expiryMs: 0, value: Buffer.from(text) };
-    session?.put(session.addressOf(DB, Buffer.from('k')), undefined, written, undefined, () => undefined);
+    session?.put(session.addressOf(DB, Buffer.from('k')), new Map(), written, undefined, () => undefined);
     await advance(20);
   };
   for (const { host } of machines) network.stall(first.host, host, 100_000);

@@ -358,7 +358,7 @@ history('a list that was emptied during a network partition is deleted at its ne
 
 history('a flood of SETs at every replica starves no job', {}, async (s) => {
   const flood = async (): Promise<void> => {
-    for (const machine of s.scenario.machines) s.scenario.set(machine, Z, '5');
+    for (const machine of s.scenario.machines) s.scenario.setConcurrently(machine, Z, '5');
     await s.scenario.advance(0.25);
   };
   await flood();

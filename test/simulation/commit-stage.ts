@@ -96,7 +96,7 @@ export class CommitStage {
   /** Sets `Z` to 5 at `third`, and delays its messages to the given nodes so that they do not see the write yet. */
   async setUnseenBy(...machines: readonly Machine[]): Promise<void> {
     for (const machine of machines) this.scenario.delay(this.third, machine, 10 * COMMIT_MS);
-    this.scenario.set(this.third, Z, '5');
+    this.scenario.setConcurrently(this.third, Z, '5');
     await this.scenario.advance(COMMIT_MS);
   }
 

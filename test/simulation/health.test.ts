@@ -233,7 +233,8 @@ test.serial('nodes can restart in turn if all disks are full, and no replica has
   const [key, first] = scenario.key('a');
   for (const machine of scenario.machines) scenario.fillDisk(machine, true);
   t.is(await scenario.tryRun(first, 'set', key, key), REFUSED);
-  for (const machine of scenario.machines) t.is(verdictAt(scenario, machine), 'OK');
+  // The leader steps down for its full disk, until it finds that no other can take its keys.
+  await until(scenario, () => scenario.machines.every((machine) => verdictAt(scenario, machine) === 'OK'));
 });
 
 test.serial('a node that restarts with a full disk becomes ready, although it leads no keys', async (t) => {

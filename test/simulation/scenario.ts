@@ -6,6 +6,7 @@ import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js
 import type { Session } from '../../cluster/routing/session.js';
 import type { Update } from '../../cluster/updates/update.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
+import type { VersionVector } from '../../cluster/versioning/object.js';
 import type { Sibling } from '../../cluster/versioning/object.js';
 import { EPOCH_MS, type Machine } from './machine.js';
 import { MembershipChanges } from './membership-changes.js';
@@ -215,6 +216,13 @@ export class Scenario {
     return this.#request(machine, (session, answer) => put(session, key, value, answered(answer)));
   }
 
+  /** Starts a write that no leader orders, with a context token for all that `machine` holds. */
+  setConcurrently(machine: Machine, key: string, value: string): PendingRequest<string> {
+    const held = this.small.cluster.recordInMemory(machine, key);
+    const context = held ? decodeObject(held).clock : new Map();
+    return this.#request(machine, (session, answer) => put(session, key, value, answered(answer), context));
+  }
+
   /** Starts an update. Its result is whether the update was applied. */
   change(machine: Machine, key: string, change: Update): PendingRequest<boolean> {
     return this.#request(machine, (session, answer) => {
@@ -285,9 +293,10 @@ export function put(
   key: string,
   value: string,
   done: (failure: Failure | undefined) => void = () => undefined,
+  context?: VersionVector,
 ): void {
   const written = { tombstone: false, expiryMs: 0, value: Buffer.from(value) };
-  within.put(within.addressOf(DB, Buffer.from(key)), undefined, written, undefined, (_state, failure) => done(failure));
+  within.put(within.addressOf(DB, Buffer.from(key)), context, written, undefined, (_state, failure) => done(failure));
 }
 
 export function add(within: Keys, key: string, by: number): void {

@@ -42,7 +42,7 @@ async function heldAfter(scenario: Scenario, old: string | undefined, change: Up
   await scenario.advance(SECOND_MS);
   scenario.cut(second, leader);
   scenario.cut(second, third);
-  const set = scenario.set(second, key, '50');
+  const set = scenario.setConcurrently(second, key, '50');
   await scenario.advance(SECOND_MS / 10);
   const changed = scenario.change(third, key, change);
   await scenario.until('the change', () => changed.answer !== undefined);

@@ -24,11 +24,14 @@ test('a partially applied multi-key write never reports that nothing was written
   for (const key of KEYS) ((await client.ask(`SET ${key} v`)) === '+OK\r\n' ? localKeys : unreachableKeys).push(key);
   t.true(localKeys.length > 0 && unreachableKeys.length > 1);
   const [kept, lost, lostToo] = [localKeys[0], ...unreachableKeys];
-  for (const command of [`MSET ${kept} v ${lost} v`, `MSET ${lost} v ${kept} v`, `DEL ${kept} ${lost}`]) {
-    t.regex(await client.ask(command), /^-INDOUBT .* may still persist\r\n$/, command);
-  }
+  t.regex(await client.ask(`DEL ${kept} ${lost}`), /^-INDOUBT .* may still persist\r\n$/);
   await client.ask(`SET ${kept} v`);
-  for (const command of [`MSET ${lost} v ${lostToo} v`, `DEL ${lost} ${lostToo}`, `RENAME ${kept} ${lost}`]) {
+  for (const command of [
+    `MSET ${kept} new ${lost} new`,
+    `MSET ${lost} v ${lostToo} v`,
+    `DEL ${lost} ${lostToo}`,
+    `RENAME ${kept} ${lost}`,
+  ]) {
     t.regex(await client.ask(command), /^-NOREPLICAS .* nothing was written\r\n$/, command);
   }
   t.is(await client.ask(`GET ${kept}`), '$1\r\nv\r\n');
