@@ -231,10 +231,12 @@ for (const fault of ['full', 'failing'] as const) {
 test.serial('nodes can restart in turn if all disks are full, and no replica has missed a write', async (t) => {
   const scenario = await begin([LOGGED], 3);
   const [key, first] = scenario.key('a');
+  // A confirmed leader refuses the write at once, before any node has stepped down for its disk.
+  await scenario.tryRun(first, 'set', key, '');
+  await scenario.advance(POLL_MS);
   for (const machine of scenario.machines) scenario.fillDisk(machine, true);
   t.is(await scenario.tryRun(first, 'set', key, key), REFUSED);
-  // The leader steps down for its full disk, until it finds that no other can take its keys.
-  await until(scenario, () => scenario.machines.every((machine) => verdictAt(scenario, machine) === 'OK'));
+  for (const machine of scenario.machines) t.is(verdictAt(scenario, machine), 'OK');
 });
 
 test.serial('a node that restarts with a full disk becomes ready, although it leads no keys', async (t) => {

@@ -6,8 +6,7 @@ import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js
 import type { Session } from '../../cluster/routing/session.js';
 import type { Update } from '../../cluster/updates/update.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
-import type { VersionVector } from '../../cluster/versioning/object.js';
-import type { Sibling } from '../../cluster/versioning/object.js';
+import type { Sibling, VersionVector } from '../../cluster/versioning/object.js';
 import { EPOCH_MS, type Machine } from './machine.js';
 import { MembershipChanges } from './membership-changes.js';
 import { Prng } from './prng.js';
