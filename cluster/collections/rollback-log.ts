@@ -122,6 +122,13 @@ export class RollbackLog {
     return this.#entries.slice(length).map(({ name }) => name);
   }
 
+  /** The size of the values that were written after the first `length` writes. */
+  bytesSince(length: number): number {
+    let bytes = 0;
+    for (let at = length; at < this.#entries.length; at++) bytes += this.#entries[at].after?.value.length ?? 0;
+    return bytes;
+  }
+
   /** Discards all but the first `length` writes. Returns the element states to restore. */
   rollback(length: number): ElementChanges {
     const restored = new Map<string, Element | undefined>();

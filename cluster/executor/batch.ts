@@ -61,6 +61,8 @@ interface Undo {
   readonly oneRow: OneRow | undefined;
   readonly live: LiveValue | undefined;
   readonly length: number;
+  /** The size of the written values, which stay in memory until the batch ends. */
+  readonly bytes: number;
 }
 
 interface LeaderPart {
@@ -238,7 +240,8 @@ export class Batch {
   }
 
   rollback(savepoint: number): void {
-    for (const { slot, object, oneRow, live, length } of this.#undo.splice(savepoint).reverse()) {
+    for (const { slot, object, oneRow, live, length, bytes } of this.#undo.splice(savepoint).reverse()) {
+      this.guard.valueBytes -= bytes;
       live?.rollback(length);
       if (live instanceof OneRow) live.deferred = undefined;
       slot.object = object;
@@ -250,8 +253,9 @@ export class Batch {
    * Adds an undo entry. Call it before changing a slot, or after a command has extended the log of `live` beyond
    * `length`.
    */
-  logWrite(slot: Slot, live?: LiveValue, length = 0): void {
-    this.#undo.push({ slot, object: slot.object, oneRow: slot.oneRow, live, length });
+  logWrite(slot: Slot, live?: LiveValue, length = 0, bytes = live?.log.bytesSince(length) ?? 0): void {
+    this.guard.valueBytes += bytes;
+    this.#undo.push({ slot, object: slot.object, oneRow: slot.oneRow, live, length, bytes });
   }
 
   /** Encodes the pending writes of a decoded one-row value into the slot's object. */
@@ -294,7 +298,7 @@ export class Batch {
   }
 
   #setObject(slot: Slot, object: ObjectBytes | null): undefined {
-    this.logWrite(slot);
+    this.logWrite(slot, undefined, 0, object?.length);
     slot.object = object;
     slot.oneRow = undefined;
     return undefined;

@@ -13,7 +13,7 @@ export const NO_MEMORY_FOR_KEYS: Failure = {
 };
 
 export class SizeGuard {
-  /** The size of the batch's copies of its values. They are outside the heap, but count against it. */
+  /** The size of the values that the batch has read or written. They are outside the heap, but count against it. */
   valueBytes = 0;
   #accesses = 0;
 

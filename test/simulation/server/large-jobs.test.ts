@@ -57,3 +57,22 @@ test.serial('without memory for its keys a script writes nothing, and MSETNX run
     );
   });
 });
+
+for (const write of ["'set', 'k' .. i", "'hset', 'k' .. i, 'field'"]) {
+  test.serial(`the values of redis.call(${write}) count towards a script's memory`, async (t) => {
+    const valueBytes = 1_000;
+    const small = new SizeGuard(() => (SHARED_KEYS_MAX * valueBytes) / 2);
+    const { refusal } = SizeGuard.prototype;
+    stubMethod(t, SizeGuard.prototype, 'refusal', function (this: SizeGuard, keyCount) {
+      small.valueBytes = this.valueBytes;
+      return refusal.call(small, keyCount);
+    });
+    await onHealthyCluster(1, SEED, async (stage) => {
+      const client = await stage.connect();
+      const script = `for i = 1, ARGV[1] do redis.call(${write}, ARGV[2]) end`;
+      const { error } = await client.call('EVAL', script, 0, KEYS.length, 'x'.repeat(valueBytes));
+      t.regex(error ?? '', /do not fit in this node's heap/);
+      stage.cluster.small.violations.length = 0;
+    });
+  });
+}
