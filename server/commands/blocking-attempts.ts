@@ -74,6 +74,11 @@ export class BlockingAttempts {
     }
   }
 
+  /** Whether a plain read finds any of the keys that supply data. */
+  async hasSource(): Promise<boolean> {
+    return (await this.#existing(sourcesOf(this.spec.attempt()), false)).length > 0;
+  }
+
   async #read(all: Attempt, written: ReadonlySet<string> | undefined): Promise<Tried> {
     if (written !== undefined && all.addresses.length > FEW_KEYS_MAX) {
       const tried = await this.#try(this.spec.attempt(written));
@@ -147,13 +152,14 @@ export class BlockingAttempts {
     return this.call.server.node.blockedClients.contested({ id: this.id, type, group }, addresses);
   }
 
-  #existing(addresses: readonly Address[]): Promise<readonly Address[]> {
+  #existing(addresses: readonly Address[], keepsUnreadable = true): Promise<readonly Address[]> {
     const { server, job } = this.call;
     let left = addresses.length;
     const mayHold: boolean[] = [];
     return new Promise((resolve) => {
       job.keys.getMany(addresses, (index, failure, object) => {
-        mayHold[index] = failure !== undefined || hasVisibleValue(server, addresses[index], object, job.keys.nowMs());
+        mayHold[index] =
+          failure === undefined ? hasVisibleValue(server, addresses[index], object, job.keys.nowMs()) : keepsUnreadable;
         if (--left === 0) resolve(addresses.filter((_address, at) => mayHold[at]));
       });
     });

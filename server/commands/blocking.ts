@@ -189,9 +189,17 @@ class BlockingCommand {
     const leftMs = (endUs - this.#server.clock.monotonicUs()) / 1000;
     this.#timer = this.#server.timers.after(Math.min(Math.max(0, leftMs), TIMER_MS_MAX), () => {
       if (leftMs > TIMER_MS_MAX) this.#endAt(endUs);
-      // A last attempt finds the elements whose wake-up has not arrived yet.
-      else void this.#server.node.blockedClients.retry(this.#id).then(() => this.#end());
+      else void this.#timeOut();
     });
+  }
+
+  /**
+   * A last attempt finds the elements whose wake-up has not arrived yet. Empty keys need none: it would wait for locks
+   * and leaders, and could end in doubt.
+   */
+  async #timeOut(): Promise<void> {
+    if (await this.#attempts.hasSource()) await this.#server.node.blockedClients.retry(this.#id);
+    this.#end();
   }
 
   #retryAfter(ms: number): void {
