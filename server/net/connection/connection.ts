@@ -65,6 +65,7 @@ export class ClientConnection extends ClientState {
 
   private isClosing = false;
   private disconnected = false;
+  private isSocketClosed = false;
 
   constructor(
     readonly id: number,
@@ -86,10 +87,11 @@ export class ClientConnection extends ClientState {
     this.requests = new RequestQueue(this, socket, context);
     socket.on('data', (chunk: Buffer) => this.requests.received(chunk));
     socket.on('end', () => this.requests.ended());
-    socket.on('error', (error) => this.close(error.message));
+    socket.on('error', (error) => this.requests.outlivesSocket() || this.close(error.message));
     socket.on('close', () => {
-      this.markDisconnected('it closed the connection');
-      context.onSocketClosed(this);
+      this.isSocketClosed = true;
+      if (this.disconnected) context.onSocketClosed(this);
+      else if (!this.requests.outlivesSocket()) this.markDisconnected('it closed the connection');
     });
   }
 
@@ -206,6 +208,7 @@ export class ClientConnection extends ClientState {
     this.tracker?.end();
     this.notifySent();
     this.context.onDisconnected(this, reason);
+    if (this.isSocketClosed) this.context.onSocketClosed(this);
   }
 
   private notifySent(): void {

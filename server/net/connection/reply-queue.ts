@@ -291,6 +291,12 @@ export class ReplyQueue {
     this.#client.close('it does not read its messages: they outgrew client-output-buffer-limit');
   }
 
+  /** Keeps the queue working without a socket. */
+  discardOutput(): void {
+    this.#writer.discard();
+    this.flushSoon();
+  }
+
   /** Drops all output after the client has disconnected. Call only once. */
   abandon(): void {
     const { totals } = this.#context;

@@ -71,6 +71,7 @@ export class RequestQueue implements Schedulable {
   /** Whether dispatch is paused until fewer replies are in flight. */
   #awaitsReplies = false;
   #inputEnded = false;
+  #outlivesSocket = false;
   /** Bytes received in consecutive full-size socket reads. Used to limit how much is read per tick. */
   #burstBytes = 0;
 
@@ -274,6 +275,19 @@ export class RequestQueue implements Schedulable {
   }
 
   /**
+   * Call when the socket has failed or closed. Returns true if received requests wait only for the client's earlier
+   * ones. Redis would have run them already, so they still run, and the connection closes afterwards.
+   */
+  outlivesSocket(): boolean {
+    if (this.#outlivesSocket) return true;
+    const waits = this.#awaitsOrder || this.#awaitsScripts || this.#exclusive?.hasBegun === false;
+    if (!waits || this.#connection.isClosed) return false;
+    this.#outlivesSocket = this.#inputEnded = true;
+    this.#connection.replies.discardOutput();
+    return true;
+  }
+
+  /**
    * Pauses reading until `resumeReading`. A blocked client's socket is paused only once its input buffer is full: see
    * `watchDisconnect`.
    */
@@ -287,7 +301,8 @@ export class RequestQueue implements Schedulable {
    * blocks.
    */
   watchDisconnect(): void {
-    if (this.#reader.holding && this.#reader.bufferedBytes <= BLOCKED_INPUT_BYTES_MAX) this.#socket.resume();
+    if (this.#outlivesSocket) this.#connection.close('it closed the connection');
+    else if (this.#reader.holding && this.#reader.bufferedBytes <= BLOCKED_INPUT_BYTES_MAX) this.#socket.resume();
   }
 
   /** Resumes paused reading, unless something else still prevents it. */
@@ -334,7 +349,8 @@ export class RequestQueue implements Schedulable {
 
   #canResumeReading(): boolean {
     const { isClosed, replies } = this.#connection;
-    return !isClosed && !this.#mustQueue && !this.#socket.destroyed && !replies.isOverfull(0.5);
+    const hasInput = !this.#socket.destroyed || this.#outlivesSocket;
+    return !isClosed && !this.#mustQueue && hasInput && !replies.isOverfull(0.5);
   }
 
   /** Whether new requests must be queued instead of dispatched. */

@@ -14,6 +14,7 @@ export class SocketWriter {
   private readonly direct: DirectWriter;
   /** Whether the current chunk bypassed the stream. If so, stream callbacks refer to earlier chunks. */
   private isDirect = false;
+  private discards = false;
   private readonly written = (error?: Error | null): void => this.writeDone(error);
   private readonly onDirectSent = (): void => {
     this.unsent = 0;
@@ -46,6 +47,7 @@ export class SocketWriter {
    * memory until `onSent`.
    */
   write(bytes: Buffer): boolean {
+    if (this.discards) return true;
     // A destroyed socket silently drops writes. Count the bytes as unsent, so that no more replies are produced.
     if (!this.socket.destroyed) {
       this.isDirect = true;
@@ -55,6 +57,12 @@ export class SocketWriter {
     this.unsent = bytes.length;
     this.progressUs = this.clock.monotonicUs();
     return false;
+  }
+
+  /** Treats the current chunk and all later ones as sent. */
+  discard(): void {
+    this.discards = true;
+    this.unsent = 0;
   }
 
   private writeToStream(bytes: Buffer): boolean {

@@ -68,3 +68,25 @@ test.serial('an unlock that waits for an earlier write still runs if its client 
     t.is((await other.call('GET', 'lock')).value, null);
   });
 });
+
+test.serial(
+  'a client that sends a pipeline and closes loses none of the commands that wait for earlier ones',
+  async (t) => {
+    await onHealthyCluster(3, 1, async (stage) => {
+      const other = await stage.connect();
+      spread(stage);
+      const script = ['EVAL', "return redis.call('incr', ARGV[1])", 0, 'n'];
+      for (const barrier of [['SELECT', 0], ['PUBLISH', 'c', 'm'], script]) {
+        for (const end of [['PING'], ['BLPOP', 'empty', 0], ['WAIT', 9, 0]]) {
+          const [client, last] = [await stage.connect([other.machine]), stage.unique('last')];
+          void client.pipeline([['SET', 'a', 1], ['RPUSH', 'q', 1], barrier, ['SET', last, 1], end]);
+          await stage.sleep(DELAY_US / 2);
+          client.close();
+          await stage.sleep(100 * DELAY_US);
+          t.is((await other.call('GET', last)).value, '1', `${barrier}, ${end}`);
+          t.regex(`${(await other.call('INFO', 'clients')).value}`, /connected_clients:1\r/, `${barrier}, ${end}`);
+        }
+      }
+    });
+  },
+);
