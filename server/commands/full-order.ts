@@ -12,7 +12,7 @@ import type { Call } from './command.js';
 import { ForwardedJob } from './forwarding/forwarded-job.js';
 import { isScript, mayTakeLong } from './forwarding/job-forwarding.js';
 import { type Admitted, runJoined } from './joined-commands.js';
-import { delay, delayableKeys, type Start } from './ordering.js';
+import { delay, delayableKeys, locksInFullOrder, type Start } from './ordering.js';
 
 class WaitingCommands {
   readonly admitted: Admitted[] = [];
@@ -36,7 +36,10 @@ class WaitingCommands {
 export function joinsWaitingCommands(call: Call, command: Command, runAlone: Start): boolean {
   const { server, connection, job, args, slot } = call;
   // A script that is killed or runs too long would take the other commands' writes with it.
-  const addresses = isScript(command) ? undefined : delayableKeys(call, command)?.map((key) => job.addressOf(key));
+  const addresses =
+    isScript(command) || !locksInFullOrder(command)
+      ? undefined
+      : delayableKeys(call, command)?.map((key) => job.addressOf(key));
   if (addresses === undefined || addresses.some((address) => server.node.strict.covers(address))) return false;
   if (mayTakeLong({ command }) && addresses.some((address) => job.keys.isOpen(address))) return false;
   const { order } = connection.requests;

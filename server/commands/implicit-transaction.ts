@@ -15,7 +15,7 @@ import { retainCall } from './blocking.js';
 import type { Call, Handler } from './command.js';
 import { replyIfFailed } from './errors.js';
 import { isLargeJob, transactLarge } from './large-job.js';
-import { hasFullOrder } from './ordering.js';
+import { hasFullOrder, locksInFullOrder } from './ordering.js';
 
 const MULTI_REQUEST_WRITES: readonly string[] = ['mset', 'del', 'unlink', 'sort'];
 /** These are flagged as writes, but only read unless they have a destination key. */
@@ -36,12 +36,14 @@ function isMultiRequest({ row }: Command, { args }: Call): boolean {
 }
 
 /** Strict keys cannot share a transaction with others, and a strict `GET` needs none. */
-function keysToLock({ row }: Command, call: Call): WantedKey[] | undefined {
+function keysToLock(command: Command, call: Call): WantedKey[] | undefined {
+  const { row } = command;
   const { server, job, args } = call;
   if (row.name === 'get' && !hasFullOrder(call)) return undefined;
   const wanted = (keyPositions(row, args) ?? []).map((at) => ({ address: job.addressOf(args[at]), reads: true }));
   const strictCount = wanted.filter(({ address }) => server.node.strict.covers(address)).length;
-  if (strictCount === 0) return wanted.length > 0 && hasFullOrder(call) ? wanted : undefined;
+  if (strictCount === 0)
+    return wanted.length > 0 && hasFullOrder(call) && locksInFullOrder(command) ? wanted : undefined;
   return strictCount === wanted.length && strictCount <= STRICT_KEYS_MAX && row.name !== 'get' ? wanted : undefined;
 }
 

@@ -23,6 +23,11 @@ export function hasFullOrder({ server, connection }: Call): boolean {
   return (connection.requests.order.mode ?? server.config.commandOrder) === 'full';
 }
 
+/** `DUMP` reads one key, and can serialize a large collection only without a lock. */
+export function locksInFullOrder({ fullName }: Command): boolean {
+  return fullName !== 'dump';
+}
+
 export function startInOrder(call: Call, command: Command, start: Start): void {
   const { order } = call.connection.requests;
   const orderClass = command.orderClassFor(call.args);

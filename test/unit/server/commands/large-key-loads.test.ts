@@ -1,5 +1,6 @@
 /** Counts the rows that commands read of large collections that are not loaded, or that compete for memory. */
 
+import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
@@ -94,4 +95,11 @@ test('a hash with the rows of an interrupted conversion is counted exactly, with
   t.is(await client.hdel('h', '8', 'new'), 1);
   t.is(await client.hlen('h'), 1_999);
   t.is(counted.rows, 0);
+});
+
+test('with full order, DUMP serializes a collection that is too long for a transaction', async (t) => {
+  const { client } = await start(t, 200_000_000);
+  for (const at of numbers(20)) await client.hset('h', at, randomBytes(1_000_000));
+  await client.call('DYNAMO', 'ORDER', 'FULL');
+  t.true((await client.dumpBuffer('h')).length > 20_000_000);
 });
