@@ -41,6 +41,6 @@ test("empty arguments count towards a transaction's size limit", (t) => {
   const transaction = new QueuedRequests();
   const request = Array.from({ length: 1000 }, () => Buffer.alloc(0));
   let taken = 0;
-  while (taken < 1000 && transaction.add(request)) taken++;
-  t.true(taken > 100 && taken < 1000, `${taken}`);
+  while (taken < 4000 && transaction.add(request)) taken++;
+  t.true(taken > 400 && taken < 4000, `${taken}`);
 });
