@@ -150,7 +150,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
     return this.budget.hasTimeLeft;
   }
 
-  /** Returns a function that takes back the next command, and stops the run until that can be repeated. */
+  /** Returns a function that rolls back the next command, and stops the run until that can be repeated. */
   #savepoint(): () => void {
     const { keys, outbox = [] } = this.job;
     const [rollback, { length }] = [keys.savepoint(), outbox];

@@ -47,7 +47,7 @@ export class CommandOrder {
     reply.number = reply.sequence.begin();
   }
 
-  /** `startReady` calls `start` when its turn has come. Undefined `keys` stand for all keys. */
+  /** `startReady` calls `start` once the command may run. Undefined `keys` stand for all keys. */
   delay(rank: number, keys: readonly string[] | undefined, start: () => void): void {
     const command: Delayed = { keys, number: this.#delayed.begin(), start, followers: [] };
     let awaited = 1;

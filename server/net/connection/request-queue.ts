@@ -131,7 +131,7 @@ export class RequestQueue implements Schedulable {
     this.hold();
   }
 
-  /** Stops dispatch until it is the turn of `command`. See `CommandOrder.delay`. */
+  /** Stops dispatch until `command` may start. See `CommandOrder.delay`. */
   suspendInOrder(rank: number, command: () => void): void {
     this.suspend();
     this.#awaitsOrder = true;

@@ -13,7 +13,7 @@ export interface Operation {
   readonly replies: readonly unknown[] | null;
   /** The keys that a transaction watches. */
   readonly watched?: Words;
-  /** Set if this is one key of a request whose reply is a count over so many keys. */
+  /** Set if this is one key of a request whose reply is a count over this number of keys. */
   readonly partCount?: number;
 }
 
