@@ -5,6 +5,7 @@
  * One more replica is read for each that fails or is late. Fallbacks replace unreachable primaries (Dynamo §4.6, sloppy quorum).
  */
 
+import { copyOf } from '../bytes/short-bytes.js';
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
@@ -293,8 +294,13 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     }
     const result = failure === undefined ? (this.#merged ?? undefined) : undefined;
     const isAgreed = this.#different === undefined && this.#tally.successes >= this.#holdersWanted;
-    if (result === undefined || isAgreed) this.#reply(failure, result);
+    if (result === undefined || (isAgreed && !this.#isOverwritten(result))) this.#reply(failure, result);
     else this.#writeBack(result);
+  }
+
+  /** Whether a later write has replaced the local version in place, after other replicas were compared with it. */
+  #isOverwritten(result: ObjectBytes): boolean {
+    return this.#sameMask !== 0 && versionFingerprint(result) !== this.#fingerprint;
   }
 
   #reply(failure: Failure | undefined, result: ObjectBytes | undefined): void {
@@ -321,10 +327,12 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
       return;
     }
     const peers = missing > lacking.length ? [...lacking, ...unknown] : lacking;
+    // The result may still be the local record, which a write can overwrite during the wait.
+    const kept = copyOf(result, 0, objectLength(result));
     this.#writtenBack = { peers, result };
     this.node.counters.read_repairs += lacking.length;
-    const writeBack = new WriteBack(peers.length, missing, () => this.#reply(undefined, result));
-    for (const peer of peers) peer.put(writeBack, this.address, this.#repairDurability(), result, objectLength(result));
+    const writeBack = new WriteBack(peers.length, missing, () => this.#reply(undefined, kept));
+    for (const peer of peers) peer.put(writeBack, this.address, this.#repairDurability(), kept, kept.length);
   }
 
   #hasResponded(position: number): boolean {

@@ -9,7 +9,7 @@ import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../versioning/codec.js';
-import { siblingCount } from '../versioning/encoded.js';
+import { siblingCount, versionFingerprint } from '../versioning/encoded.js';
 import type { Peer, QueryHandler } from '../wire/peer.js';
 import type { ReadDependencies } from './dependencies.js';
 import { GetOperation, type ReadDone } from './get.js';
@@ -101,7 +101,8 @@ class VersionCheck<T> implements QueryHandler, Hedgeable {
     const us = world.clock.monotonicUs() - this.startedUs;
     for (let i = 0; i < this.gets.length; i++) {
       const get = this.gets[i];
-      if (!isSame(body, i)) {
+      // A write may have overwritten the local record in place.
+      if (!isSame(body, i) || (get.object !== null && versionFingerprint(get.object) !== get.fingerprint)) {
         this.#readSeparately(get);
         continue;
       }

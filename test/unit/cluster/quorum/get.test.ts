@@ -41,6 +41,19 @@ test('a get queries the R - 1 least busy peers and returns the matching version'
   t.is(scripted.node.counters.read_repairs, 0);
 });
 
+test('a get never returns a value that has overwritten the local record meanwhile, unless a quorum has it', async (t) => {
+  const scripted = await ScriptedNode.open();
+  scripted.hold('k', OLD);
+  const client = scripted.openClient();
+  client.get('k');
+  scripted.hold('k', NEW);
+  scripted.peer(0).gets[0]?.replySame();
+  t.deepEqual(client.ended(), []);
+  scripted.hold('k', objectWith({ actor: A, counter: 11, value: 'end' }));
+  scripted.peer(0).puts[0]?.reply();
+  t.deepEqual(client.last().values, ['new']);
+});
+
 test('a get of a key on no replica returns no object', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();

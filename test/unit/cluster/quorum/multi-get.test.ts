@@ -58,6 +58,17 @@ test('a key whose version differs on the other replica is read individually', as
   t.is(scripted.node.counters.coordinated_gets, 2);
 });
 
+test('a key whose local record is overwritten during the query is read individually', async (t) => {
+  const scripted = await ScriptedNode.open();
+  scripted.hold('a', OLD);
+  scripted.hold('b', OLD);
+  const ended = get(scripted, ['a', 'b']);
+  scripted.hold('b', NEW);
+  scripted.peer(0).queries[0]?.reply(Buffer.of(1, 1));
+  t.deepEqual(ended, ['a old']);
+  t.is(scripted.peer(0).gets[0]?.key, 'b');
+});
+
 test('if the other replica fails, is late or sends an empty response, each key is read by itself', async (t) => {
   for (const fails of ['fails', 'late', 'empty'] as const) {
     const scripted = await ScriptedNode.open();
