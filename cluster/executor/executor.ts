@@ -167,6 +167,11 @@ export class Executor {
     return group;
   }
 
+  /** A position that follows no program, whatever its keys. */
+  newPosition(): QueuePosition {
+    return this.#beginChain();
+  }
+
   /** The node that leads all these keys, if it can commit them in one batch with receipts. */
   soleLeader(keys: readonly WantedKey[]): Target | undefined {
     const { batches, quorum, strict } = this.deps;
@@ -301,14 +306,18 @@ export class Executor {
       const last = lastGroups.get(address.name);
       if (last !== undefined && !(last.chain.isForwarding && job.request !== undefined)) return last;
     }
-    const { quorum } = this.deps;
     const lane = spansLeaders(job) ? `movable ${this.#laneOf(job)}` : this.#laneOf(job);
     const arriving = this.#arriving.get(lane);
-    if (arriving?.hasCapacity === true) return arriving;
+    return arriving?.hasCapacity === true ? arriving : this.#beginChain(lane);
+  }
+
+  /** Later programs of this tick join the first group if they have its `lane`. */
+  #beginChain(lane?: string): ProgramGroup {
+    const { quorum } = this.deps;
     const group = new ProgramGroup(quorum.thresholds.programJobsMax);
-    this.#arriving.set(lane, group);
+    if (lane !== undefined) this.#arriving.set(lane, group);
     quorum.world.timers.endOfTick(() => {
-      if (this.#arriving.get(lane) === group) this.#arriving.delete(lane);
+      if (lane !== undefined && this.#arriving.get(lane) === group) this.#arriving.delete(lane);
       void this.#runGroups(group);
     });
     return group;

@@ -60,7 +60,11 @@ export class Session implements Keys, JobClient {
   #isOnlyRequest = false;
   #strictQueue: StrictQueue | undefined;
 
-  constructor(private readonly routing: SessionDependencies) {
+  /** With `isWithinJob`, the session runs the commands of a job that still has its place in the executor's queue. */
+  constructor(
+    private readonly routing: SessionDependencies,
+    private readonly isWithinJob = false,
+  ) {
     this.#node = routing.quorum;
     this.#updates = new ClientUpdates(routing.batcher, this.#order);
     this.#reads = new ClientReads(routing, this.#order, this);
@@ -310,7 +314,9 @@ export class Session implements Keys, JobClient {
     }
     const submit = (after: QueuePosition | undefined): void => {
       if (portable?.spansLeaders === true) job.earlierPuts = this.#puts.takeInFlight();
-      order.beginTransaction(held, executor.submitProgram(job, after));
+      // Behind the enclosing job, this one would wait forever.
+      const at = after ?? (this.isWithinJob ? executor.newPosition() : undefined);
+      order.beginTransaction(held, executor.submitProgram(job, at));
     };
     const unloaded = isStrict ? [] : job.keys.filter(({ address }) => this.#mayWaitUnsent(address));
     const position = unloaded.length > 0 ? undefined : order.positionAfter(held);
@@ -332,7 +338,7 @@ export class Session implements Keys, JobClient {
     });
   }
 
-  readonly #unlocked = (): Keys => new Session(this.routing);
+  readonly #unlocked = (): Keys => new Session(this.routing, true);
 
   /**
    * Whether this session may have puts waiting for the key to load. They must be sent before a remote leader locks the
