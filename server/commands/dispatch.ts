@@ -181,8 +181,8 @@ export class Dispatcher implements RequestHandler {
 
   /** Runs the command. A write may first have to wait for in-flight writes to be replicated. */
   #begin(call: Call, command: RunnableCommand): void {
-    // Skip reads for a disconnected client. Only the writes of its transaction still need to run.
-    if (call.connection.isDisconnected && command.row.flags.includes('readonly')) {
+    // Skip reads for a client that has gone. Only its writes still need to run.
+    if (call.connection.discardsReplies && command.row.flags.includes('readonly')) {
       call.slot.complete();
       return;
     }

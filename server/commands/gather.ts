@@ -96,7 +96,7 @@ export class Gather<T> implements Schedulable {
       // A transaction runs to its end even without its client. If it shares its batch, it is rerun.
       if (job.keys.requireOwnBatch()) server.timers.endOfTick(() => this.resumeScheduled());
       else slot.complete();
-    } else if (connection.isDisconnected) slot.complete();
+    } else if (this.#written === undefined ? connection.discardsReplies : connection.isDisconnected) slot.complete();
     else connection.context.scheduler.deferLong(this);
   }
 }

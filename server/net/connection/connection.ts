@@ -130,6 +130,11 @@ export class ClientConnection extends ClientState {
     return this.disconnected;
   }
 
+  /** Whether a read would be wasted, because its client has gone. */
+  get discardsReplies(): boolean {
+    return this.disconnected || this.requests.hasOutlivedSocket;
+  }
+
   /**
    * Whether the connection has stopped accepting requests, because it is closed or will close after its pending
    * replies.

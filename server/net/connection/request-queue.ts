@@ -120,6 +120,11 @@ export class RequestQueue implements Schedulable {
     return this.#reader.holding;
   }
 
+  /** Whether requests are still running although the socket has closed. */
+  get hasOutlivedSocket(): boolean {
+    return this.#outlivesSocket;
+  }
+
   /** Whether an exclusive command is pending or running. Commands inside a transaction are exclusive. */
   get isExclusive(): boolean {
     return this.#exclusive !== undefined || this.#connection.execution !== undefined;
@@ -275,13 +280,13 @@ export class RequestQueue implements Schedulable {
   }
 
   /**
-   * Call when the socket has failed or closed. Returns true if received requests wait only for the client's earlier
-   * ones. Redis would have run them already, so they still run, and the connection closes afterwards.
+   * Call when the socket has failed or closed. Returns true if received requests may be waiting, other than behind a
+   * blocked command. Redis would have run them already, so they still run, and the connection closes afterwards.
    */
   outlivesSocket(): boolean {
     if (this.#outlivesSocket) return true;
-    const waits = this.#awaitsOrder || this.#awaitsScripts || this.#exclusive?.hasBegun === false;
-    if (!waits || this.#connection.isClosed) return false;
+    const { block, isClosed, replica } = this.#connection;
+    if (!this.#reader.holding || isClosed || block !== undefined || replica !== undefined) return false;
     this.#outlivesSocket = this.#inputEnded = true;
     this.#connection.replies.discardOutput();
     return true;

@@ -90,3 +90,38 @@ test.serial(
     });
   },
 );
+
+test.serial('a client that closes during a long command loses neither that command nor the later ones', async (t) => {
+  await onHealthyCluster(3, 1, async (stage) => {
+    const other = await stage.connect();
+    spread(stage);
+    const keys = Array.from({ length: 3_000 }, (_, at) => `key${at}`);
+    await other.call('MSET', ...keys.flatMap((key) => [key, 1]));
+    for (const long of [['DBSIZE'], ['KEYS', '*'], ['MGET', ...keys], ['BLPOP', 'full', 0], ['DEL', ...keys]]) {
+      const [client, last] = [await stage.connect([other.machine]), stage.unique('last')];
+      await other.call('RPUSH', 'full', 1);
+      void client.pipeline([long, ['SET', last, 1]]);
+      await stage.sleep(DELAY_US / 2);
+      client.close();
+      await stage.sleep(500 * DELAY_US);
+      t.is((await other.call('GET', last)).value, '1', `${long[0]}`);
+      t.regex(`${(await other.call('INFO', 'clients')).value}`, /connected_clients:1\r/, `${long[0]}`);
+    }
+    t.is((await other.call('EXISTS', ...keys)).value, 0);
+  });
+});
+
+test.serial('a pipeline on one key that ends with a script completes if the leader returns it', async (t) => {
+  await onHealthyCluster(5, 1, async (stage) => {
+    const script = ['EVAL', "return redis.call('strlen', KEYS[1])", 1, 'k'];
+    const client = await stage.connect(stage.origins.filter((machine) => machine !== stage.leaderOf('k')));
+    const value = 'v'.repeat(100_000);
+    await client.pipeline([['SET', 'k', value], ['PING'], script]);
+    const replies = await client.pipeline([['GET', 'k'], script]);
+    t.deepEqual(
+      replies.map((reply) => reply.value),
+      [value, value.length],
+    );
+    t.is(stage.cluster.paths['commands on one key run as one job'], 1);
+  });
+});
