@@ -51,12 +51,16 @@ export class BlockingAttempts {
   /** Whether the client has joined the wait queues. */
   isWaiting = false;
 
-  /** `id` is the hybrid clock counter of the command's arrival. Nothing is popped once `isWanted` returns false. */
+  /**
+   * `id` is the hybrid clock counter of the command's arrival. Nothing is popped once `isWanted` returns false, and no
+   * other client is awaited once `isOverdue` returns true.
+   */
   constructor(
     private readonly call: Call,
     private readonly spec: AttemptSpec,
     private readonly id: number,
     private readonly isWanted: () => boolean,
+    private readonly isOverdue: () => boolean,
   ) {}
 
   /** `written` are the keys for which the client was woken. */
@@ -149,7 +153,7 @@ export class BlockingAttempts {
 
   #contested(addresses: readonly Address[]): Promise<Set<string>> {
     const { type, group } = this.spec;
-    return this.call.server.node.blockedClients.contested({ id: this.id, type, group }, addresses);
+    return this.call.server.node.blockedClients.contested({ id: this.id, type, group }, addresses, this.isOverdue);
   }
 
   #existing(addresses: readonly Address[], keepsUnreadable = true): Promise<readonly Address[]> {

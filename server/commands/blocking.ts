@@ -4,7 +4,7 @@ import { binaryText, hasSameBytes, partOf } from '../../cluster/bytes/short-byte
 import { isTransient } from '../../cluster/failure.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
-import { SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
+import { OVERDUE_MS_MAX, SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
 import type { Outcome } from '../../cluster/services/blocking/wait-queue.js';
 import { denialOf } from '../acl/permission.js';
 import type { Block } from '../net/connection/client-state.js';
@@ -97,6 +97,8 @@ class BlockingCommand {
   /** Retries when data may become available without a write. */
   #retryTimer: Timer | undefined;
   #isTrying = false;
+  /** Monotonic time of the timeout. */
+  readonly #endUs: number;
   /** Set once the wait is ending, either now or when the in-flight attempt completes. */
   #isEnding = false;
 
@@ -106,7 +108,10 @@ class BlockingCommand {
     this.#server = server;
     this.#connection = connection;
     const isWanted = (): boolean => !connection.isDisconnected && this.#isAllowed();
-    this.#attempts = new BlockingAttempts(call, spec, this.#id, isWanted);
+    this.#endUs = spec.timeoutMs > 0 ? server.clock.monotonicUs() + spec.timeoutMs * 1000 : Number.POSITIVE_INFINITY;
+    const isOverdue = (): boolean =>
+      this.#isEnding || connection.isClosed || server.clock.monotonicUs() > this.#endUs + OVERDUE_MS_MAX * 1000;
+    this.#attempts = new BlockingAttempts(call, spec, this.#id, isWanted, isOverdue);
     this.#call = call;
     this.#spec = spec;
     this.#block.hasTimeout = spec.timeoutMs > 0;
@@ -115,10 +120,9 @@ class BlockingCommand {
   async run(): Promise<void> {
     const { type, group, timeoutMs } = this.#spec;
     const connection = this.#connection;
-    const endUs = this.#server.clock.monotonicUs() + timeoutMs * 1000;
     if ((await this.#attempt()) !== 'nothing') return;
     this.#attempts.isWaiting = true;
-    if (timeoutMs > 0) this.#endAt(endUs);
+    if (timeoutMs > 0) this.#awaitTimeout();
     // Keep reading from the socket while blocked, to detect a disconnect.
     connection.block = this.#block;
     connection.requests.markBlocked();
@@ -185,10 +189,10 @@ class BlockingCommand {
     return command && accessError(this.#call, command);
   }
 
-  #endAt(endUs: number): void {
-    const leftMs = (endUs - this.#server.clock.monotonicUs()) / 1000;
+  #awaitTimeout(): void {
+    const leftMs = (this.#endUs - this.#server.clock.monotonicUs()) / 1000;
     this.#timer = this.#server.timers.after(Math.min(Math.max(0, leftMs), TIMER_MS_MAX), () => {
-      if (leftMs > TIMER_MS_MAX) this.#endAt(endUs);
+      if (leftMs > TIMER_MS_MAX) this.#awaitTimeout();
       else void this.#timeOut();
     });
   }

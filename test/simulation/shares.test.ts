@@ -80,7 +80,10 @@ test.serial('blocked clients register at once with the node that takes over thei
   await scenario.waitFor(node.blockedClients.begin({ id: 1, type: 'list', addresses: () => addresses, attempt }));
   await scenario.waitFor(first.drain());
   await scenario.advance(20);
-  t.deepEqual([...(await scenario.waitFor(node.blockedClients.contested({ id: 2, type: 'list' }, addresses)))], [key]);
+  t.deepEqual(
+    [...(await scenario.waitFor(node.blockedClients.contested({ id: 2, type: 'list' }, addresses, () => false)))],
+    [key],
+  );
 });
 
 test.serial('a change of share does not interrupt the leaders of other keys', async (t) => {

@@ -125,11 +125,13 @@ export class BlockedClients {
 
   /**
    * Waits while the leaders serve the clients that blocked on these keys before `client`. Resolves to the keys that had
-   * too few elements for them. A leader that does not respond within `ENTER_MS_MAX` counts as having no waiters.
+   * too few elements for them, or whose clients are still being served once `isOverdue` returns true. A leader that
+   * does not respond within `ENTER_MS_MAX` counts as having no waiters.
    */
   async contested(
     { id, type, group }: Pick<BlockedClient, 'id' | 'type' | 'group'>,
     addresses: readonly Address[],
+    isOverdue: () => boolean,
   ): Promise<Set<string>> {
     const contested = new Set<string>();
     // A leader of protocol 15 counts the client itself. Earlier ones also queue clients on the destination of `BLMOVE`.
@@ -142,10 +144,12 @@ export class BlockedClients {
         : withTimeout(timers, ENTER_MS_MAX, this.#send(peer, { kind: 'contested', entries })));
       if (typeof response === 'string') return undefined;
       const having = (state: (typeof AHEAD)[number]) => entries.filter((_entry, at) => AHEAD[response[at]] === state);
-      for (const { address } of having('idle')) contested.add(address.key);
+      const waking = having('waking');
+      for (const { address } of [...having('idle'), ...(isOverdue() ? waking.splice(0) : [])])
+        contested.add(address.key);
       const moved = clock.monotonicUs() < untilUs && !this.node.leaders.isStopped ? having('unknown') : [];
       if (moved.length > 0) await sleep(timers, LEADER_CHECK_MS);
-      return askLeaders([...having('waking'), ...moved]);
+      return askLeaders([...waking, ...moved]);
     };
     const askLeaders = (entries: readonly WaiterAtKey[]): Promise<unknown> =>
       Promise.all(this.#byLeader(entries).map(([peer, some]) => ask(peer, some)));

@@ -1,0 +1,53 @@
+/** Tests what a blocked client does when its timeout passes or its node shuts down. */
+
+import test from 'ava';
+import { SEED } from '../../run-mode.js';
+import { onHealthyCluster } from './healthy-cluster.js';
+
+const TIMEOUT_S = 2;
+const QUEUES = 20;
+const DELAY_US = 5_000;
+
+test('clients on empty keys time out without an error when their leaders have just failed', async (t) => {
+  await onHealthyCluster(5, SEED, async (stage) => {
+    const [origin, , ...failing] = stage.cluster.small.machines;
+    const clients = await Promise.all(Array.from({ length: QUEUES }, () => stage.connectUser([origin])));
+    const replies = Promise.all(clients.map((client, at) => client.call('BRPOP', `queue${at}`, TIMEOUT_S)));
+    await stage.sleep(TIMEOUT_S * 950_000);
+    for (const machine of failing) stage.cluster.crash(machine, 'power');
+    for (const { error, value } of await replies) t.deepEqual([error, value], [undefined, null]);
+  });
+});
+
+test('a client times out although a client ahead of it cannot finish its attempt', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('queue');
+    const attempt = () => new Promise<never>(() => undefined);
+    const addresses = [leader.node?.openSession().addressOf(0, Buffer.from('queue'))].flatMap((each) => each ?? []);
+    await leader.node?.blockedClients.begin({ id: 1, type: 'list', addresses: () => addresses, attempt });
+    const client = await stage.connect();
+    await client.call('LPUSH', 'queue', 'job');
+    const reply = await stage.within(3 * TIMEOUT_S * 1_000_000, client.call('BRPOP', 'queue', TIMEOUT_S));
+    t.is(reply?.value, null);
+  });
+});
+
+test('a node that shuts down during a pop delivers the element or leaves it in the list', async (t) => {
+  for (let stopUs = 0; stopUs < 4 * DELAY_US; stopUs += DELAY_US) {
+    await onHealthyCluster(3, SEED, async (stage) => {
+      const { machines, network } = stage.cluster.small.cluster;
+      for (const one of machines)
+        for (const other of machines) if (one !== other) network.setDistance(one.host, other.host, DELAY_US);
+      const leader = stage.leaderOf('queue');
+      const worker = await stage.connect(machines.filter((machine) => machine !== leader));
+      const pusher = await stage.connect([leader]);
+      const popped = worker.call('BRPOP', 'queue', 0);
+      await stage.sleep(50 * DELAY_US);
+      await pusher.call('LPUSH', 'queue', 'job');
+      await stage.sleep(stopUs);
+      await stage.cluster.stop(worker.machine);
+      const delivered = (await popped).value === undefined ? 0 : 1;
+      t.is((await pusher.call('LLEN', 'queue')).value, 1 - delivered, `stopped after ${stopUs} µs`);
+    });
+  }
+});
