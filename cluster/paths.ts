@@ -3,6 +3,8 @@ export function newPathCounts() {
   return {
     'plain put': 0,
     'plain put, one replica': 0,
+    'plain put, for another node': 0,
+    'plain put, completed by its origin': 0,
     'plain put, as a job': 0,
     'batch, one replica': 0,
     'batch, W = 1': 0,

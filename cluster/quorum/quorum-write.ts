@@ -54,7 +54,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   /** The primary for which this node keeps the objects, if it is not a primary itself. */
   #coveredPrimary: NodeId | undefined;
   #allReachable = false;
-  /** Set from when the objects are sent until the write ends. */
+  /** Set from when the objects are sent until a new leader is sure to find them. */
   #generation: WriteGeneration | undefined;
   /** Whether this node is not a primary, and a primary is unreachable. */
   #isFallback = false;
@@ -175,7 +175,14 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   /** Releases the objects once the write has ended and no response is outstanding. */
   #releaseIfIdle(): void {
-    if (this.#tally.outstanding === 0) this.#objects.release();
+    if (this.#tally.outstanding > 0) return;
+    this.#objects.release();
+    this.#leaveGeneration();
+  }
+
+  #leaveGeneration(): void {
+    if (this.#generation !== undefined) this.node.writes.complete(this.#generation);
+    this.#generation = undefined;
   }
 
   /** Whether enough nodes are reachable and the deadline has not passed. If not, this ends the write. */
@@ -216,8 +223,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     this.#finished = true;
     // Also count writes that were rejected before they started.
     if (!this.#isInFlight) this.node.counters.coordinated_puts += this.rows.length;
-    if (this.#generation !== undefined) this.node.writes.complete(this.#generation);
-    this.#generation = undefined;
+    // Without its last replica, the write has a quorum only once the others have responded.
+    if (this.policy.lastReplica === undefined) this.#leaveGeneration();
     const nowUs = this.node.world.clock.monotonicUs();
     const us = nowUs - this.#startedUs;
     this.node.writes.recordLatency(us, nowUs);
@@ -244,7 +251,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
       const target = targets[position];
       if (target?.peer === undefined) continue;
       const { id, peer } = target;
-      if (!((position < n && this.#allReachable) || peer.reachable())) this.#missed(id, true);
+      if (peer === this.policy.lastReplica) this.putReplied(peer, PUT_STORED);
+      else if (!((position < n && this.#allReachable) || peer.reachable())) this.#missed(id, true);
       else this.#objects.send(peer, this, this.#durabilityByte);
     }
   }

@@ -3,6 +3,7 @@ import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
+import type { Peer } from '../wire/peer.js';
 
 /** One row of a write. */
 export interface RowPut {
@@ -40,6 +41,11 @@ export interface Policy {
   readonly isSeparable?: boolean;
   /** Called when the local replica has accepted `count` rows, before the write is acknowledged. */
   readonly storedLocally?: (count: number) => void;
+  /**
+   * A primary that is sent nothing, and counts as having acknowledged. The caller must pass it the objects, and only that
+   * node may report success, once it has stored them.
+   */
+  readonly lastReplica?: Peer | undefined;
   /** No write may begin after this time on the monotonic clock. */
   readonly notAfterUs?: number;
   /** `done` does not retain the objects, so the buffer of a large object can be reused. */

@@ -81,7 +81,7 @@ export class ClientPuts {
     const routes = rows.map(({ address }) => putRouteOf(routing, address));
     const isOrdered = routes.some((route) => route !== 'unordered');
     if (isOrdered) quorum.leaders.noteJob(rows[0].address, false);
-    if (!routes.includes('job') && this.#tryPutManyNow(rows, isOrdered, done)) return;
+    if (!routes.includes('leader') && this.#tryPutManyNow(rows, isOrdered, done)) return;
     if (!isOrdered) {
       void this.#putUnordered(rows, this.#counted(done));
       return;
@@ -115,7 +115,7 @@ export class ClientPuts {
     if (!placement.isPrimary || (!table.isEmpty && table.isLocked(address.name))) return false;
     if (placement.targets.length > 1 && isOverwrite(context, written)) {
       const route = putRouteOf(this.#routing, address, keyspace, placement);
-      if (route === 'job' || quorum.replica.peek(address) === undefined) return false;
+      if (route === 'leader' || quorum.replica.peek(address) === undefined) return false;
       if (route === 'here') quorum.leaders.noteJob(address, false);
     }
     const isAlone = placement.n === 1 && context === undefined;
@@ -132,7 +132,7 @@ export class ClientPuts {
     const { address, context, written } = put;
     const mayOrder = put.failure === undefined && isOverwrite(context, written);
     const route = mayOrder ? putRouteOf(this.#routing, address) : 'unordered';
-    if (route === 'job') this.#sendToLeader(put);
+    if (route === 'leader') this.#sendToLeader(put);
     else if (route === 'here' && !put.isLoaded && quorum.replica.peek(address) === undefined) this.#load(put);
     else if (this.order.waitsForLock(table, address, retry)) return;
     else if (isPrimary(quorum, address)) this.#coordinate({ address, context, written: [written] }, put, endPut);
@@ -158,7 +158,6 @@ export class ClientPuts {
     const { address, written } = put;
     const held = orderingKey(address);
     this.order.hold(held);
-    this.#routing.quorum.paths['plain put, as a job']++;
     new UpdateRequest(this.transport, address, overwrite(written), ({ failure, object }) => {
       if (failure === undefined || !isFault(failure)) endPut(put, failure, object);
       else {

@@ -9,6 +9,7 @@
  *   put:      context | flags u8, expiry u64, value | accepted at u64   flags as in an object
  *   update:   the fields defined in `../updates/update.ts` | accepted at u64
  *   reply:    code u8 (0: success) | fields
+ *   success:  effect u8 | optional previous value | optional object     effect 3: the origin must store the object
  *   flags in the kind of an update:
  *     RETRY    it may have run before
  *     SEEN     its fields are preceded by bytes that describe the origin's version
@@ -63,6 +64,8 @@ export interface ForwardedReply {
   readonly object: ObjectBytes | undefined;
   /** For an update: the leader has already replicated it, so the origin need not. */
   readonly isWritten?: boolean;
+  /** For a plain write: it has its quorum only once the origin has stored `object`. */
+  readonly awaitsOrigin?: boolean;
 }
 
 /** Builds a reply that carries only success or failure. */
@@ -80,6 +83,7 @@ const KIND_PUT = 0x42;
 /** Flag in the kind byte that marks an update that another node may already have run. */
 const RETRY = 0x80;
 const APPLIED_AND_WRITTEN = 2;
+const AWAITS_ORIGIN = 3;
 const SEEN = 0x20;
 const TRACKED = 0x10;
 
@@ -228,9 +232,10 @@ export function encodeReply(reply: ForwardedReply, memory?: Buffer): Buffer {
 
 export function writeReply(
   writer: FieldWriter,
-  { failure, applied, isWritten, previous, object }: ForwardedReply,
+  { failure, applied, isWritten, awaitsOrigin, previous, object }: ForwardedReply,
 ): void {
-  const effect = applied ? (isWritten === true ? APPLIED_AND_WRITTEN : 1) : 0;
+  const written = isWritten === true ? APPLIED_AND_WRITTEN : 1;
+  const effect = awaitsOrigin === true ? AWAITS_ORIGIN : applied ? written : 0;
   if (failure !== undefined) FAILURE.write(writer, failure);
   else
     writer
@@ -248,6 +253,7 @@ export function decodeReply(body: Buffer): ForwardedReply {
   const previous = reader.optionalBytes();
   const object = checked(reader.optionalBytes());
   reader.end();
+  if (effect === AWAITS_ORIGIN) return { failure: undefined, applied: true, previous, object, awaitsOrigin: true };
   if (effect === APPLIED_AND_WRITTEN) return { failure: undefined, applied: true, previous, object, isWritten: true };
   return { failure: undefined, applied: effect !== 0, previous, object };
 }

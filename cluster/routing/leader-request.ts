@@ -24,7 +24,7 @@ import { isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/cache/waiters.js';
 import { DISK_FULL } from '../storage/replica/replica.js';
-import type { Update } from '../updates/update.js';
+import { isPlainSet, type Update } from '../updates/update.js';
 import { highestCounter } from '../versioning/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
@@ -33,6 +33,7 @@ import { isCommand } from './command-list.js';
 import { isReplyHandle } from './deferred-replies.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { bareReply, changeBytes, type ForwardedReply, type Modification } from './forward-message.js';
+import { completePut } from './leader-put.js';
 import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, NO_QUORUM_WAIT_MS, RESEND_MS, RESEND_MS_MAX } from './limits.js';
 import type { OpenTicket } from './open-requests.js';
 import { RoutedRequest } from './routed-request.js';
@@ -64,9 +65,10 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     this.transport = transport;
   }
 
-  /** Opens a ticket, so that a lost reply can be recovered. Call before sending. */
+  /** Opens a ticket, so that a lost reply can be recovered. Call before sending. A plain write leaves no receipt. */
   track(leader: Peer, sentUs: number): void {
-    if (!this.isRetry && !this.onlyReads) this.ticket = this.node.openRequests.open(leader, this.address, sentUs);
+    if (!this.isRetry && !this.onlyReads && !isPlainSet(this.change))
+      this.ticket = this.node.openRequests.open(leader, this.address, sentUs);
   }
 
   closeTicket(): void {
@@ -151,6 +153,11 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     this.repliedBy = peer;
     const { object } = reply;
     const isUsable = object !== undefined && !rejectsCounter(quorum, highestCounter(object), 'a forwarded change');
+    if (reply.awaitsOrigin === true) {
+      if (isUsable) completePut(quorum, this.address, object, (failure) => this.#completed(reply, failure));
+      else this.#completed(reply, { code: 'OutcomeUnknown', reason: "the leader's version of the key is invalid" });
+      return;
+    }
     // Merge the object now. The write may reach W replicas before this one, and the client's next plain put must
     // supersede it.
     if (isUsable && isPrimary(quorum, this.address)) quorum.replica.merge(this.address, object, BUFFER, IGNORE_RESULT);
@@ -160,6 +167,10 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
       if (reply.previous === undefined || !isCommand(this.change) || !isReplyHandle(reply.previous)) this.closeTicket();
       this.answered(reply, false);
     }
+  }
+
+  #completed(reply: ForwardedReply, failure: Failure | undefined): void {
+    super.answered(failure === undefined ? reply : bareReply(failure), true);
   }
 
   protected declined(): void {

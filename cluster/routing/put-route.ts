@@ -11,9 +11,9 @@ import type { RoutingDependencies } from './dependencies.js';
 /**
  * - `unordered`: any primary coordinates it (Dynamo §4.5). The key need not be linearizable, or has no reachable leader.
  * - `here`: this node leads the key, and no job uses it, so a quorum write that starts now is in order.
- * - `job`: the leader runs it as a job.
+ * - `leader`: it is sent to the leader (`leader-put.ts`), which may be this node. If a job uses the key, it waits as a job.
  */
-export type PutRoute = 'unordered' | 'here' | 'job';
+export type PutRoute = 'unordered' | 'here' | 'leader';
 
 export function putRouteOf(
   { features, quorum, table }: RoutingDependencies,
@@ -26,5 +26,5 @@ export function putRouteOf(
   if (leader === undefined || !isReachable(leader)) return 'unordered';
   const isLedHere = leader.peer === undefined && quorum.leaders.canLead(placement, address);
   if (isLedHere && (table.isEmpty || table.isFree(address.name))) return 'here';
-  return missingWriters(placement, keyspace) === undefined ? 'job' : 'unordered';
+  return missingWriters(placement, keyspace) === undefined ? 'leader' : 'unordered';
 }

@@ -16,15 +16,16 @@ import { placementOf } from '../quorum/key-placement.js';
 import { replicate } from '../quorum/replicate.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { isBlind } from '../updates/set.js';
-import type { Update } from '../updates/update.js';
+import { isPlainSet, type Update } from '../updates/update.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import { commandsOf, encodeReplies } from './command-list.js';
 import { TOO_MANY_LARGE_REPLIES } from './deferred-replies.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { bareReply, type ForwardedReply, type GetOrPut, type Modification, writeReply } from './forward-message.js';
+import { putAsLeader } from './leader-put.js';
 import { REPLY_BUFFER_BYTES } from './limits.js';
+import { putRouteOf } from './put-route.js';
 
 /** Reused, because large short-lived buffers would keep V8's garbage collector busy. */
 const REPLY_BUFFER = Buffer.allocUnsafeSlow(REPLY_BUFFER_BYTES);
@@ -64,9 +65,31 @@ export function runAtLeader(
   notAfterUs = NEVER_US,
   origin?: NodeId,
 ): void {
+  const { quorum } = node;
   const { address, isRetry, acceptedAt, change, ticket } = request;
-  node.quorum.hybridClock.observe(acceptedAt);
-  if (origin !== undefined) node.quorum.leaders.noteJob(address, true);
+  quorum.hybridClock.observe(acceptedAt);
+  if (origin !== undefined) quorum.leaders.noteJob(address, true);
+  if (origin === undefined || ticket !== undefined || isRetry || !isPlainSet(change)) {
+    submitJob(node, request, respond, notAfterUs, origin);
+    return;
+  }
+  const loaded = (): void => {
+    if (quorum.replica.peek(address) !== undefined && putRouteOf(node, address) === 'here')
+      putAsLeader(quorum, address, change, { origin, notAfterUs }, respond);
+    else submitJob(node, request, respond, notAfterUs, origin);
+  };
+  if (quorum.replica.peek(address) === undefined) quorum.replica.load(address, { loaded });
+  else loaded();
+}
+
+function submitJob(
+  node: RoutingDependencies,
+  request: Modification,
+  respond: Respond,
+  notAfterUs: number,
+  origin: NodeId | undefined,
+): void {
+  const { address, isRetry, change, ticket } = request;
   // Commands that may have run already are answered like any operation whose outcome is unknown.
   const commands = isRetry ? undefined : commandsOf(change);
   const job =
@@ -121,10 +144,6 @@ const writeReceipt: ModifyDone<FieldWriter> = (to, failure, applied, previous, o
     writeReply(to, { failure, applied, previous, object });
 };
 
-function isPlainSet(change: Update): boolean {
-  return change.kind === 'set' && isBlind(change);
-}
-
 /** A large object is returned only if the client's context token is computed from it. */
 function objectToReturn(
   { quorum }: RoutingDependencies,
@@ -141,6 +160,7 @@ function updateJob(
   respond: Respond,
 ): UpdateJob<Respond> {
   const isPlain = isPlainSet(change);
+  if (isPlain) node.quorum.paths['plain put, as a job']++;
   const job = new UpdateJob(address, change, respond, (reply, failure, applied, previous, object) =>
     reply({
       failure,

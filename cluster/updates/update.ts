@@ -12,7 +12,7 @@ import { EXPIRE, type ExpireUpdate } from './expire.js';
 import { INCREMENT, type Increment } from './increment.js';
 import type { OperationUpdate } from './operation.js';
 import { OPERATE } from './operations.js';
-import { SET, type SetUpdate } from './set.js';
+import { isBlind, SET, type SetUpdate } from './set.js';
 import type { UpdatedKey, UpdateEnv, UpdateKind, UpdateOutcome } from './update-kind.js';
 
 export type Update = SetUpdate | DeleteUpdate | ExpireUpdate | OperationUpdate | Increment;
@@ -29,6 +29,10 @@ const ALL_KINDS = Object.values(KINDS);
 
 export function kindOf(update: Update): UpdateKind<Update> {
   return KINDS[update.kind];
+}
+
+export function isPlainSet(update: Update): update is SetUpdate & { readonly condition: 'always' } {
+  return update.kind === 'set' && isBlind(update);
 }
 
 /** Looks up an update kind by its wire code. Throws `MalformedFields` for an unknown code. */

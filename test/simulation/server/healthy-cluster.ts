@@ -9,7 +9,7 @@ import { Stage } from './stage.js';
 
 const RUN_US_MAX = 600_000_000;
 const DEFAULTS: Omit<Configuration, 'nodes' | 'origins'> = {
-  keyspace: ROW,
+  keyspace: { ...ROW, durability: 'log' },
   partitionCount: 256,
   protocolVersionMax: VERSION_MAX,
   jitterUs: 200,

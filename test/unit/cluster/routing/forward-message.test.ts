@@ -149,8 +149,8 @@ test('a forwarded request round-trips', (t) => {
 
 test('a forwarded reply round-trips', (t) => {
   fc.assert(
-    fc.property(anyReply, fc.boolean(), (reply, isWritten) => {
-      const sent = reply.applied && isWritten ? { ...reply, isWritten } : reply;
+    fc.property(anyReply, fc.constantFrom({}, { isWritten: true }, { awaitsOrigin: true }), (reply, effect) => {
+      const sent = reply.applied ? { ...reply, ...effect } : reply;
       t.deepEqual(decodeReply(encodeReply(sent)), sent);
     }),
   );
