@@ -87,6 +87,8 @@ export class ClientPuts {
       return;
     }
     let refusal: Failure | undefined;
+    // A transaction would count as in flight only once it commits, and a burst would be admitted whole.
+    for (const { written } of rows) quorum.writes.begin(written.value.length);
     session.transact(
       rows.map(({ address }) => ({ address, reads: false })),
       (tx, end) => {
@@ -97,7 +99,10 @@ export class ClientPuts {
           end();
         });
       },
-      (failure) => done(failure ?? refusal),
+      (failure) => {
+        for (const { written } of rows) quorum.writes.end(written.value.length);
+        done(failure ?? refusal);
+      },
     );
   }
 

@@ -65,3 +65,15 @@ test.serial('an MSET needs only W nodes, as a SET does', async (t) => {
     }
   });
 });
+
+test.serial('a burst of MSETs is admitted no faster than it is written', async (t) => {
+  await onHealthyCluster(5, SEED, async (stage) => {
+    const [origin] = stage.origins;
+    const clients = await Promise.all(Array.from({ length: 20 }, () => stage.connect([origin])));
+    const replies = clients.map((client) => client.call('MSET', ...keysOf(stage, 100).flatMap((key) => [key, 1])));
+    await stage.sleep(300);
+    const started = origin.node?.counters.transactions ?? 0;
+    t.true(started > 0 && started < clients.length / 2, `${started} have started`);
+    for (const { value } of await Promise.all(replies)) t.is(value, 'OK');
+  });
+});
