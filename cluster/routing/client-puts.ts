@@ -20,6 +20,7 @@ import type { RoutingDependencies } from './dependencies.js';
 import { EarlierPuts } from './earlier-puts.js';
 import { ForwardOperation } from './forward.js';
 import { type Transport, UpdateRequest } from './leader-request.js';
+import { COUNTED_LOCK_WAIT_MS_MAX } from './limits.js';
 import { putRouteOf } from './put-route.js';
 
 type Writer = (failure: Failure | undefined, object: ObjectBytes | undefined) => void;
@@ -86,13 +87,30 @@ export class ClientPuts {
       void this.#putUnordered(rows, this.#counted(done));
       return;
     }
+    this.#putInTransaction(rows, session, done);
+  }
+
+  /**
+   * The rows count as in flight from the start, or a burst would be admitted whole. A long wait for a lock does not
+   * count, because it would hold back the writes of all other clients.
+   */
+  #putInTransaction(rows: readonly ClientPut[], session: Pick<Keys, 'transact'>, done: PutsDone): void {
+    const { world, writes } = this.#routing.quorum;
+    let isCounted = false;
+    const count = (isInFlight: boolean): void => {
+      if (isInFlight === isCounted) return;
+      isCounted = isInFlight;
+      for (const { written } of rows) writes[isInFlight ? 'begin' : 'end'](written.value.length);
+    };
+    const longWait = world.timers.after(COUNTED_LOCK_WAIT_MS_MAX, () => count(false));
     let refusal: Failure | undefined;
-    // A transaction would count as in flight only once it commits, and a burst would be admitted whole.
-    for (const { written } of rows) quorum.writes.begin(written.value.length);
+    count(true);
     session.transact(
       rows.map(({ address }) => ({ address, reads: false })),
       (tx, end) => {
         const rollback = tx.savepoint();
+        longWait.stop();
+        count(true);
         tx.putMany(rows, (failure) => {
           refusal = failure;
           if (failure !== undefined) rollback?.();
@@ -100,7 +118,8 @@ export class ClientPuts {
         });
       },
       (failure) => {
-        for (const { written } of rows) quorum.writes.end(written.value.length);
+        longWait.stop();
+        count(false);
         done(failure ?? refusal);
       },
     );

@@ -33,6 +33,8 @@ export const INCREMENTS_SUMMED_MAX = 128;
 export const LEADER_WAIT_MS_MAX = 4_000;
 export const LEADER_CHECK_MS = 5;
 export const NO_QUORUM_WAIT_MS = 100;
+/** How long an `MSET` that waits for its locks counts against the writes in flight. */
+export const COUNTED_LOCK_WAIT_MS_MAX = 250;
 /** Retry interval and total retry time for a request on a busy key. */
 export const RESEND_MS = 100;
 export const RESEND_MS_MAX = 60_000;

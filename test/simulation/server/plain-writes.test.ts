@@ -2,6 +2,7 @@
 import test from 'ava';
 import { SEED } from '../../run-mode.js';
 import { onHealthyCluster } from './healthy-cluster.js';
+import { lockKey } from './lock-key.js';
 import type { Stage } from './stage.js';
 
 const DELAY_US = 10_000;
@@ -75,5 +76,19 @@ test.serial('a burst of MSETs is admitted no faster than it is written', async (
     const started = origin.node?.counters.transactions ?? 0;
     t.true(started > 0 && started < clients.length / 2, `${started} have started`);
     for (const { value } of await Promise.all(replies)) t.is(value, 'OK');
+  });
+});
+
+test.serial('an MSET that waits for a lock does not hold back the other writes of its node', async (t) => {
+  await onHealthyCluster(5, SEED, async (stage) => {
+    const [origin] = stage.origins;
+    const keys = keysOf(stage, 1_000);
+    const [waiting, other] = [await stage.connect([origin]), await stage.connect([origin])];
+    const unlock = await lockKey(stage, keys[0]);
+    const written = waiting.call('MSET', ...keys.flatMap((key) => [key, 1]));
+    await stage.sleep(DELAY_US);
+    t.is((await stage.within(1_000_000, other.call('SET', 'other', 1)))?.value, 'OK');
+    unlock();
+    t.is((await written).value, 'OK');
   });
 });

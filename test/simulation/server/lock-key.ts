@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { toRead } from '../../../cluster/executor/locked-key.js';
+import type { Stage } from './stage.js';
+
+/** Locks a key at its leader, as a long script would. Returns the function that unlocks it. */
+export function lockKey(stage: Stage, key: string): Promise<() => void> {
+  const session = stage.leaderOf(key).node?.openSession();
+  assert(session !== undefined);
+  let isUnlocked = false;
+  return new Promise((resolve) => {
+    session.transact(
+      [toRead(session.addressOf(0, Buffer.from(key)))],
+      (tx, end) => {
+        if (isUnlocked || !tx.requireOwnBatch()) return end();
+        resolve(() => {
+          isUnlocked = true;
+          end();
+        });
+      },
+      () => undefined,
+    );
+  });
+}
