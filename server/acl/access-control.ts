@@ -25,6 +25,8 @@ export interface AccessClient {
   /** `host:port`. */
   readonly address: string;
   readonly isClosed: boolean;
+  /** Whether its socket has closed, although its received requests may still be running. */
+  readonly discardsReplies: boolean;
   /** Whether the client is inside `MULTI`. */
   readonly isInTransaction: boolean;
   readonly subscriptions: { names(kind: TopicKind): Iterable<string> } | undefined;
@@ -165,6 +167,8 @@ export class AccessControl {
     if (isChecked) this.#waiting.set(host, waiting + 1);
     this.#deps.timers.after(delayMs, () => {
       if (isChecked) this.#endWaiting(host);
+      // Each further login of its pipeline would be delayed too, and keep others at its address out.
+      if (client.discardsReplies) client.close('it left while its login was delayed');
       if (isChecked && !client.isClosed) onDelayed(this.#authenticate(client, host, name, password, command));
       else onDelayed(this.#rejectUnchecked(client, name, command));
     });

@@ -125,3 +125,15 @@ test.serial('a pipeline on one key that ends with a script completes if the lead
     t.is(stage.cluster.paths['commands on one key run as one job'], 1);
   });
 });
+
+test.serial('a closed client stops trying its pipelined passwords once its logins are delayed', async (t) => {
+  await onHealthyCluster(1, 1, async (stage) => {
+    const [client, other] = [await stage.connect(), await stage.connect()];
+    // The checker of replies accepts no `WRONGPASS`.
+    void client.pipeline([['CLIENT', 'REPLY', 'OFF'], ...repeated(1_000, () => [['AUTH', 'nobody', 'wrong']])]);
+    await stage.sleep(DELAY_US);
+    client.close();
+    await stage.sleep(10_000_000);
+    t.regex(`${(await other.call('INFO', 'clients')).value}`, /connected_clients:1\r/);
+  });
+});

@@ -14,6 +14,7 @@ import { commands } from './fixtures.js';
 
 /** A connection without a socket. */
 class FakeClient implements AccessClient {
+  readonly discardsReplies = false;
   isClosed = false;
   isInTransaction = false;
   subscriptions: Subscriptions | undefined;
