@@ -22,6 +22,7 @@ import type { Server } from './server.js';
 
 /** Maximum delay of a Node timer. Longer timeouts chain several timers. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
+const PROMPT_MS_MAX = 100;
 
 /**
  * Each connection's last copied arguments. Queue workers repeat the same command, and copying hundreds of keys each
@@ -74,7 +75,7 @@ export function attemptOrWait(call: Call, spec: BlockingSpec): void {
     attemptOnce(call, spec.attempt(), spec.emptyReply);
     return;
   }
-  connection.requests.suspend();
+  connection.requests.suspendAttempt();
   void new BlockingCommand(call, spec).run();
 }
 
@@ -97,7 +98,8 @@ class BlockingCommand {
   /** Retries when data may become available without a write. */
   #retryTimer: Timer | undefined;
   #isTrying = false;
-  /** Monotonic time of the timeout. */
+  /** Monotonic times of the request's arrival and of its timeout. */
+  readonly #arrivedUs: number;
   readonly #endUs: number;
   /** Set once the wait is ending, either now or when the in-flight attempt completes. */
   #isEnding = false;
@@ -107,7 +109,8 @@ class BlockingCommand {
     this.#id = server.node.hybridClock.next();
     this.#server = server;
     this.#connection = connection;
-    const isWanted = (): boolean => !connection.isDisconnected && this.#isAllowed();
+    this.#arrivedUs = call.slot.startedUs;
+    const isWanted = (): boolean => !this.#hasLeft() && this.#isAllowed();
     this.#endUs = spec.timeoutMs > 0 ? server.clock.monotonicUs() + spec.timeoutMs * 1000 : Number.POSITIVE_INFINITY;
     const isOverdue = (): boolean =>
       this.#isEnding || connection.isClosed || server.clock.monotonicUs() > this.#endUs + OVERDUE_MS_MAX * 1000;
@@ -157,7 +160,7 @@ class BlockingCommand {
     this.#isTrying = false;
     const onlyReads = this.#spec.type === 'stream' && this.#spec.group === undefined;
     if (result === undefined || canKeepWaiting(result, isWaiting, onlyReads)) {
-      if (connection.isDisconnected) this.#isEnding = true;
+      if (this.#hasLeft()) this.#isEnding = true;
       if (this.#isEnding) this.#finishUnserved();
       else this.#retryAfter(attempt.retryAfterMs?.() ?? Number.POSITIVE_INFINITY);
       // After a failure, the command is retried when its node next announces the blocked client. Only contention lets
@@ -168,12 +171,23 @@ class BlockingCommand {
     // Only a transaction checks the permissions just before it commits.
     const wasUnchecked = Buffer.isBuffer(result) && attempt.skipsTransaction === true;
     const denial = wasUnchecked ? this.#accessError() : undefined;
-    if (Buffer.isBuffer(result) && (connection.isDisconnected || denial !== undefined))
+    if (Buffer.isBuffer(result) && (this.#hasLeft() || connection.discardsReplies || denial !== undefined))
       attempt.putBack?.(this.#call.job.keys);
     // Exclude the time spent blocked from the command's latency.
     if (isWaiting) this.#call.slot.startedUs = beganUs;
     this.#finish(denial === undefined ? replyOf(result) : new CommandError(denial, 'latin1'));
     return 'served';
+  }
+
+  /**
+   * A first attempt that is not prompt counts as blocked, so the end of the input disconnects its client. It could
+   * otherwise take an element that was pushed long after the client had gone.
+   */
+  #hasLeft(): boolean {
+    const connection = this.#connection;
+    if (connection.requests.hasInputEnded && this.#server.clock.monotonicUs() - this.#arrivedUs > PROMPT_MS_MAX * 1000)
+      connection.close('it closed the connection');
+    return connection.isDisconnected;
   }
 
   /** Unlike `#accessError`, this logs nothing. */

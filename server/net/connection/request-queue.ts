@@ -120,6 +120,11 @@ export class RequestQueue implements Schedulable {
     return this.#reader.holding;
   }
 
+  /** Whether the client has closed its side of the connection. */
+  get hasInputEnded(): boolean {
+    return this.#inputEnded;
+  }
+
   /** Whether requests are still running although the socket has closed. */
   get hasOutlivedSocket(): boolean {
     return this.#outlivesSocket;
@@ -156,7 +161,13 @@ export class RequestQueue implements Schedulable {
     this.#isBlocked = true;
   }
 
-  /** Switches from `suspend` to the behavior of `suspendBlocked`, when the command starts a possibly unbounded wait. */
+  /** Like `suspend`, but keeps reading up to a limit, so that `hasInputEnded` is current. */
+  suspendAttempt(): void {
+    this.#pauseDispatch();
+    if (this.#reader.bufferedBytes <= BLOCKED_INPUT_BYTES_MAX) this.#socket.resume();
+  }
+
+  /** Switches from `suspendAttempt` to the behavior of `suspendBlocked`, when the command starts a possibly unbounded wait. */
   markBlocked(): void {
     this.#isBlocked = true;
     if (this.#inputEnded) this.ended();

@@ -3,6 +3,7 @@
 import test from 'ava';
 import { SEED } from '../../run-mode.js';
 import { onHealthyCluster } from './healthy-cluster.js';
+import { lockKey } from './lock-key.js';
 
 const TIMEOUT_S = 2;
 const QUEUES = 20;
@@ -50,4 +51,19 @@ test('a node that shuts down during a pop delivers the element or leaves it in t
       t.is((await pusher.call('LLEN', 'queue')).value, 1 - delivered, `stopped after ${stopUs} µs`);
     });
   }
+});
+
+test('a worker that has left during a slow first attempt takes no job that is pushed afterwards', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const [worker, pusher] = await stage.connectUsers(2);
+    const unlock = await lockKey(stage, 'high');
+    void worker.call('BRPOP', 'high', 'low', 0);
+    await stage.sleep(50_000);
+    worker.end();
+    await stage.sleep(150_000);
+    await pusher.call('LPUSH', 'low', 'job');
+    unlock();
+    await stage.sleep(1_000_000);
+    t.is((await pusher.call('LLEN', 'low')).value, 1);
+  });
 });

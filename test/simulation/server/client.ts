@@ -101,6 +101,11 @@ export class Client {
     this.#atServer(() => this.#socket.destroy());
   }
 
+  /** Sends a FIN, which the server notices only while it reads. */
+  end(): void {
+    this.#atServer(() => this.#socket.push(null));
+  }
+
   #atServer(action: () => void): void {
     this.scheduler.after(DELAY_US, this.server.process.incarnation, action);
   }
