@@ -45,6 +45,8 @@ export const TRY_LOCK_MS_MAX = 100;
 export const LOCK_WAIT_MS_MAX = 60_000;
 /** After waiting this long, the locks that it holds already start to count as busy. */
 export const LONG_WAIT_MS = 1_000;
+/** After this wait for a lock, forwarded single-key jobs move to the head of its queue. */
+export const PROMOTE_AFTER_MS = 100;
 export const READ_BATCH_SIZE = 512;
 /**
  * Forwarded jobs are rejected once a lock has been held this long. Their origin retries, which avoids a timeout with an

@@ -16,7 +16,7 @@ import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import { joinBytes } from '../versioning/encoded.js';
 import type { KeyReader, QuorumRead } from './key-reader.js';
-import { LONG_WAIT_MS } from './limits.js';
+import { LONG_WAIT_MS, PROMOTE_AFTER_MS } from './limits.js';
 import type { LockHolder, LockTable } from './lock-table.js';
 import type { Granted, LockRequest, WantedKey } from './locked-key.js';
 import { byName, LEADER_GONE, NOT_LEADER } from './locked-key.js';
@@ -39,6 +39,8 @@ export class LockSet implements LockHolder {
   readonly names: string[] = [];
   readonly addresses: Address[] = [];
   workingSinceUs: number | undefined;
+  /** Set for forwarded single-key jobs. They would expire in a long queue, and their retries would start at its end. */
+  hasDeadline = false;
   /** Once true, the holder must not start to write. */
   isEnded = false;
   /** Replaces `abandon` as the way to revoke the locks, if their holder is on another node and may still commit. */
@@ -168,6 +170,7 @@ export class LockSet implements LockHolder {
         [isWaiting, this.#interrupt] = [false, undefined];
         limit?.stop();
         longWait?.stop();
+        promotion?.stop();
         resolve(hasLock);
       };
       const limit = waitMs === undefined ? undefined : quorum.world.timers.after(waitMs, () => end(false));
@@ -176,11 +179,17 @@ export class LockSet implements LockHolder {
       };
       const longWait = this.names.length === 0 ? undefined : quorum.world.timers.after(LONG_WAIT_MS, markWorking);
       this.#interrupt = () => end(false);
-      table.lock(address.name, () => {
-        if (!isWaiting || this.isEnded) return table.unlock(address.name);
-        this.adopt(address);
-        end(true);
-      });
+      const granted = (): void => {
+        if (isWaiting && !this.isEnded) {
+          this.adopt(address);
+          end(true);
+        } else table.unlock(address.name);
+      };
+      const promote = (): void => {
+        if (table.isLocked(address.name)) table.lockNext(address.name, granted);
+      };
+      const promotion = this.hasDeadline ? quorum.world.timers.after(PROMOTE_AFTER_MS, promote) : undefined;
+      table.lock(address.name, granted);
     });
   }
 

@@ -75,6 +75,11 @@ export class LockTable {
     granted();
   }
 
+  /** Like `lock`, but ahead of all waiters. The key must be held. */
+  lockNext(name: string, granted: () => void): void {
+    this.#order.holdWith(name, () => this.lock(name, granted));
+  }
+
   tryLock(name: string): boolean {
     const isFree = this.isFree(name);
     if (isFree) this.#order.hold(name);

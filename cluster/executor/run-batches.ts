@@ -7,6 +7,7 @@ import { endOfTick, sleep } from '../ports/timers.js';
 import { isLeader, isTransientRefusal, leaderOf } from '../quorum/key-placement.js';
 import { beforeWriting, isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
+import { NEVER_US } from '../wire/forward-stamp.js';
 import type { BatchDependencies } from './batch.js';
 import { Batch } from './batch.js';
 import { Commit } from './commit.js';
@@ -80,6 +81,7 @@ export class BatchRunner {
     if (!isLeader(quorum, address) || strict.covers(address))
       return this.#end(jobs, strict.covers(address) ? IS_STRICT : NOT_LEADER);
     const batch = new Batch(this.deps);
+    batch.locks.hasDeadline = jobs.some(({ notAfterUs }) => notAfterUs !== NEVER_US);
     const failure = await batch.lock([toRead(address)], 'wait');
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();

@@ -4,6 +4,7 @@
  */
 import type { PopTurn } from '../../cluster/collections/pop-turn.js';
 import type { Address } from '../../cluster/ring/address.js';
+import type { Contested } from '../../cluster/services/blocking/blocked-clients.js';
 import type { CollectionType } from '../../cluster/versioning/collection.js';
 import { COUNTERS_PER_MS } from '../../cluster/versioning/hybrid-clock.js';
 import { type Attempt, type AttemptResult, attemptInTransaction, isNotNext, type TurnAt } from './attempt.js';
@@ -138,7 +139,11 @@ export class BlockingAttempts {
     if (type === 'stream' && group === undefined) turnAt = () => undefined;
     else if (attempt.skipsTransaction !== true || !this.#areGated(attempt.addresses)) {
       // No leader sees the pops of a transaction. On a contested key, a pop only shows whether there are elements.
-      const contested = await this.#contested(sourcesOf(attempt));
+      const sources = sourcesOf(attempt);
+      const contested = await this.#contested(sources);
+      // Idle workers must not lock the keys that producers write.
+      if (!isWaiting && sources.every(({ key }) => contested.get(key) === 'empty'))
+        return { attempt, result: undefined };
       turnAt = ({ key }) =>
         contested.has(key) ? { ...turn, counterMax: 0 } : counterMax === undefined ? undefined : turn;
       if (contested.size > 0) planned = { ...attempt, skipsTransaction: false };
@@ -151,7 +156,7 @@ export class BlockingAttempts {
     });
   }
 
-  #contested(addresses: readonly Address[]): Promise<Set<string>> {
+  #contested(addresses: readonly Address[]): Promise<Contested> {
     const { type, group } = this.spec;
     return this.call.server.node.blockedClients.contested({ id: this.id, type, group }, addresses, this.isOverdue);
   }

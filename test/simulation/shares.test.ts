@@ -77,13 +77,13 @@ test.serial('blocked clients register at once with the node that takes over thei
   if (node === undefined) throw new Error('the node is down');
   const addresses = [node.openSession().addressOf(DB, Buffer.from(key))];
   const attempt = () => Promise.resolve('nothing' as const);
-  await scenario.waitFor(node.blockedClients.begin({ id: 1, type: 'list', addresses: () => addresses, attempt }));
+  await scenario.waitFor(
+    node.blockedClients.begin({ id: 1, type: 'stream', group: 'g', addresses: () => addresses, attempt }),
+  );
   await scenario.waitFor(first.drain());
   await scenario.advance(20);
-  t.deepEqual(
-    [...(await scenario.waitFor(node.blockedClients.contested({ id: 2, type: 'list' }, addresses, () => false)))],
-    [key],
-  );
+  const contested = node.blockedClients.contested({ id: 2, type: 'stream', group: 'g' }, addresses, () => false);
+  t.deepEqual([...(await scenario.waitFor(contested))], [[key, 'taken']]);
 });
 
 test.serial('a change of share does not interrupt the leaders of other keys', async (t) => {

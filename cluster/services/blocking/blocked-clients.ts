@@ -63,6 +63,9 @@ export interface BlockedClient {
   readonly attempt: (keys: ReadonlySet<string> | undefined) => Promise<Outcome>;
 }
 
+/** The keys from which a client may not pop now. */
+export type Contested = Map<string, 'taken' | 'empty'>;
+
 interface LocalWaiter extends BlockedClient {
   /** The keys in whose wait queues the client is registered individually. */
   registeredKeys: readonly Address[];
@@ -126,14 +129,14 @@ export class BlockedClients {
   /**
    * Waits while the leaders serve the clients that blocked on these keys before `client`. Resolves to the keys that had
    * too few elements for them, or whose clients are still being served once `isOverdue` returns true. A leader that
-   * does not respond within `ENTER_MS_MAX` counts as having no waiters.
+   * does not respond within `ENTER_MS_MAX` counts as having no waiters. A key that has no elements is marked `empty`.
    */
   async contested(
     { id, type, group }: Pick<BlockedClient, 'id' | 'type' | 'group'>,
     addresses: readonly Address[],
     isOverdue: () => boolean,
-  ): Promise<Set<string>> {
-    const contested = new Set<string>();
+  ): Promise<Contested> {
+    const contested: Contested = new Map();
     // A leader of protocol 15 counts the client itself. Earlier ones also queue clients on the destination of `BLMOVE`.
     if (!this.hasTurns && (this.#waiters.has(id) || !this.upgrade.hasCommitRecords)) return contested;
     const { clock, timers } = this.node.world;
@@ -146,7 +149,8 @@ export class BlockedClients {
       const having = (state: (typeof AHEAD)[number]) => entries.filter((_entry, at) => AHEAD[response[at]] === state);
       const waking = having('waking');
       for (const { address } of [...having('idle'), ...(isOverdue() ? waking.splice(0) : [])])
-        contested.add(address.key);
+        contested.set(address.key, 'taken');
+      for (const { address } of having('empty')) contested.set(address.key, 'empty');
       const moved = clock.monotonicUs() < untilUs && !this.node.leaders.isStopped ? having('unknown') : [];
       if (moved.length > 0) await sleep(timers, LEADER_CHECK_MS);
       return askLeaders([...waking, ...moved]);
@@ -361,11 +365,18 @@ export class BlockedClients {
 
   async #aheadOf(node: NodeId, entries: readonly WaiterAtKey[]): Promise<Buffer> {
     const states = await Promise.all(
-      entries.map(async (entry) =>
-        (await this.#leads(entry.address)) ? this.#awaitedKeys.ahead(node, entry) : 'unknown',
-      ),
+      entries.map(async (entry) => {
+        if (!(await this.#leads(entry.address))) return 'unknown';
+        const ahead = await this.#awaitedKeys.ahead(node, entry);
+        return this.#isEmpty(entry) ? 'empty' : ahead;
+      }),
     );
     return Buffer.from(states.map((state) => AHEAD.indexOf(state)));
+  }
+
+  /** A missing stream is an error for a consumer group, which only the attempt itself reports. */
+  #isEmpty({ address, type }: WaiterAtKey): boolean {
+    return this.hasTurns && type !== 'stream' && !this.#mayHold(address);
   }
 
   /** A new leader has all registrations once its view is confirmed. */

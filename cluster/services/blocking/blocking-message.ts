@@ -25,8 +25,11 @@ import type { Ahead, Outcome } from './wait-queue.js';
 const CODES = { enter: 1, leave: 2, call: 3, sets: 4, contested: 5 } as const;
 /** The indexes are part of the wire format: only append new outcomes. */
 const OUTCOMES: readonly Outcome[] = ['served', 'nothing', 'gone'];
-/** Likewise. `unknown`: the node is not the confirmed leader. Protocol 15 responds at once, with 1 if any client waits. */
-export const AHEAD: readonly (Ahead | 'unknown')[] = ['none', 'idle', 'waking', 'unknown'];
+/**
+ * Likewise. `unknown`: the node is not the confirmed leader. `empty`: the list or sorted set has no elements.
+ * Protocol 15 responds at once, with 1 if any client waits.
+ */
+export const AHEAD: readonly (Ahead | 'unknown' | 'empty')[] = ['none', 'idle', 'waking', 'unknown', 'empty'];
 
 /** A blocked client and one of its keys. */
 export interface WaiterAtKey {
