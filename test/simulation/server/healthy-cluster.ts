@@ -9,7 +9,7 @@ import { Stage } from './stage.js';
 
 const RUN_US_MAX = 600_000_000;
 const DEFAULTS: Omit<Configuration, 'nodes' | 'origins'> = {
-  keyspace: { ...ROW, durability: 'log' },
+  keyspace: ROW,
   partitionCount: 256,
   protocolVersionMax: VERSION_MAX,
   jitterUs: 200,
@@ -21,9 +21,14 @@ const DEFAULTS: Omit<Configuration, 'nodes' | 'origins'> = {
   hasRestrictedUser: false,
 };
 
-export async function onHealthyCluster<T>(nodes: number, seed: number, play: (stage: Stage) => Promise<T>): Promise<T> {
+export async function onHealthyCluster<T>(
+  nodes: number,
+  seed: number,
+  play: (stage: Stage) => Promise<T>,
+  keyspace = DEFAULTS.keyspace,
+): Promise<T> {
   const random = new Prng(seed);
-  const configuration = { ...DEFAULTS, nodes, origins: nodes };
+  const configuration = { ...DEFAULTS, keyspace, nodes, origins: nodes };
   const cluster = new ServerCluster(configuration, random.fork(), undefined);
   const stage = new Stage(cluster, configuration, random.fork(), []);
   const { machines, scheduler, violations } = cluster.small;

@@ -1,6 +1,7 @@
 /** Tests the cost and the availability of plain writes that a key's leader orders. */
 import test from 'ava';
 import { SEED } from '../../run-mode.js';
+import { ROW } from '../small-cluster.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { lockKey } from './lock-key.js';
 import type { Stage } from './stage.js';
@@ -12,7 +13,7 @@ function keysOf(stage: Stage, count: number): string[] {
 }
 
 test.serial('a SET at any primary takes one round trip, and survives the loss of its leader', async (t) => {
-  await onHealthyCluster(3, SEED, async (stage) => {
+  const play = async (stage: Stage): Promise<void> => {
     const { machines, network } = stage.cluster.small.cluster;
     for (const one of machines)
       for (const other of machines) if (one !== other) network.setDistance(one.host, other.host, DELAY_US);
@@ -32,7 +33,8 @@ test.serial('a SET at any primary takes one round trip, and survives the loss of
     origin.start();
     await stage.sleep(10_000_000);
     t.deepEqual((await (await stage.connect([third])).call('MGET', ...keys)).value, keys);
-  });
+  };
+  await onHealthyCluster(3, SEED, play, { ...ROW, durability: 'log' });
 });
 
 test.serial('a SET whose origin cannot store it is acknowledged by the other two primaries', async (t) => {
