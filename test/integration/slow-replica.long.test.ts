@@ -52,11 +52,11 @@ async function whileFrozen(t: ExecutionContext, cluster: TestCluster, operation:
   t.fail(`the frozen node was marked down in all ${ROUNDS_MAX} rounds`);
 }
 
-async function start(t: ExecutionContext, nodeCount: number): Promise<TestCluster> {
+async function start(t: ExecutionContext, nodeCount: number, r = '2'): Promise<TestCluster> {
   t.timeout(900_000);
   const cluster = await TestCluster.start({
     nodeCount,
-    args: [...DEFAULT_PEER_TIMEOUT, '--n', '3', '--r', '2', '--w', '2'],
+    args: [...DEFAULT_PEER_TIMEOUT, '--n', '3', '--r', r, '--w', '2'],
   });
   t.teardown(() => cluster.close());
   return cluster;
@@ -78,7 +78,7 @@ test.serial('forwarded reads do not wait for a stalled node, even if it is the c
   await whileFrozen(t, cluster, read);
 });
 
-test.serial('writes do not wait for a stalled replica that is still considered reachable', async (t) => {
-  const cluster = await start(t, 3);
+test.serial('writes that need no leader do not wait for a stalled replica that is still reachable', async (t) => {
+  const cluster = await start(t, 3, '1');
   await whileFrozen(t, cluster, write);
 });

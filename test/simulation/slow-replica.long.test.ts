@@ -3,7 +3,7 @@ import type { Failure } from '../../cluster/failure.js';
 import type { Written } from '../../cluster/versioning/codec.js';
 import { Prng } from './prng.js';
 import { DB } from './row-name.js';
-import { SmallCluster } from './small-cluster.js';
+import { ROW, SmallCluster } from './small-cluster.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const STEP_US = 1_000;
@@ -41,7 +41,9 @@ interface Latencies {
  */
 async function measure(workload: Workload, freezing: boolean): Promise<Latencies> {
   const { nodes, entryNodes, act, freezeOneIn, pauseUs, jitterUs } = workload;
-  const small = new SmallCluster({ nodes, random: new Prng(1), jitterUs });
+  // A write to any other keyspace waits for its key's leader.
+  const keyspaces = [act === 'write' ? ({ ...ROW, reconcile: 'siblings' } as const) : ROW];
+  const small = new SmallCluster({ nodes, random: new Prng(1), jitterUs, keyspaces });
   const { cluster, scheduler, violations } = small;
   await small.open();
   const rng = new Prng(2);
@@ -100,7 +102,7 @@ test.serial('the read p99 stays bounded on busy nodes that stall occasionally', 
   t.true(longestUs <= FROZEN_US / 2, `one read took ${longestUs} µs`);
 });
 
-test.serial('a stalled node does not affect the write p99, even as coordinator', async (t) => {
+test.serial('a stalled node does not affect the p99 of writes that need no leader, even as coordinator', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const writes: Workload = { ...CALM, nodes: 5, act: 'write', freezeOneIn: 200 };
   const [baseline, frozen] = [await measure(writes, false), await measure(writes, true)];
