@@ -20,7 +20,7 @@ export const WAKE_WINDOW_MAX = 128;
 /** Maximum time for which a leader holds back a pop or a response for the clients ahead. Far below the request timeout. */
 export const HOLD_MS_MAX = 100;
 /** How long after its timeout a command still waits for the clients ahead, which may leave it an element. */
-export const OVERDUE_MS_MAX = 1_000;
+export const OVERDUE_MS_MAX = 10_000;
 /** Maximum stream readers woken concurrently. */
 export const READER_WAKE_CONCURRENCY = 16;
 /** Maximum wait for leaders to acknowledge a registration. After that the client counts as blocked anyway. */

@@ -1,6 +1,7 @@
 /** Tests what a blocked client does when its timeout passes or its node shuts down. */
 
 import test from 'ava';
+import { OVERDUE_MS_MAX } from '../../../cluster/services/blocking/limits.js';
 import { SEED } from '../../run-mode.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { lockKey } from './lock-key.js';
@@ -28,7 +29,7 @@ test('a client times out although a client ahead of it cannot finish its attempt
     await leader.node?.blockedClients.begin({ id: 1, type: 'list', addresses: () => addresses, attempt });
     const client = await stage.connect();
     await client.call('LPUSH', 'queue', 'job');
-    const reply = await stage.within(3 * TIMEOUT_S * 1_000_000, client.call('BRPOP', 'queue', TIMEOUT_S));
+    const reply = await stage.within(2 * OVERDUE_MS_MAX * 1_000, client.call('BRPOP', 'queue', TIMEOUT_S));
     t.is(reply?.value, null);
   });
 });
