@@ -14,7 +14,7 @@ import { hasTurn, splitTurn } from './command-list.js';
 
 export interface Pop {
   readonly turn: PopTurn;
-  /** Whether its latest run has taken elements. */
+  /** Whether its latest run has taken elements, and has not been rolled back. */
   readonly hasTaken: boolean;
 }
 
@@ -69,11 +69,14 @@ class WaiterJob extends CommandsJob {
       pop.queues.popEnded(pop.address, pop, failure === undefined && pop.hasTaken);
       done(failure, replies, object);
     });
+    pop.job = this;
   }
 }
 
 class GatedPop implements KeyCommand, Pop {
-  hasTaken = false;
+  /** Set for the pop of a client in the wait queue. */
+  job: Pick<Job, 'state'> | undefined;
+  #isTaken = false;
   readonly merges = false;
   readonly argumentCount: number;
   readonly type: KeyCommand['type'];
@@ -90,6 +93,10 @@ class GatedPop implements KeyCommand, Pop {
     this.visitsAll = command.visitsAll;
   }
 
+  get hasTaken(): boolean {
+    return this.#isTaken && this.job?.state !== 'waiting';
+  }
+
   get bytes(): Buffer {
     return this.command.bytes;
   }
@@ -100,10 +107,10 @@ class GatedPop implements KeyCommand, Pop {
 
   run(live: LiveValue | undefined, key: KeyContext): ReturnType<KeyCommand['run']> {
     const { queues, address, turn } = this;
-    this.hasTaken = false;
+    this.#isTaken = false;
     return this.command.run(live, key, (counter) => {
-      this.hasTaken = takesOldEnough(turn)(counter) && queues.isNext(address, turn);
-      return this.hasTaken;
+      this.#isTaken = takesOldEnough(turn)(counter) && queues.isNext(address, turn);
+      return this.#isTaken;
     });
   }
 }

@@ -24,3 +24,13 @@ test.serial('a seed determines its whole run of the order checks', async (t) => 
   t.timeout(TEST_TIMEOUT_MS);
   t.is((await simulateOrder({ seed: 1 })).traceHash, (await simulateOrder({ seed: 1 })).traceHash);
 });
+
+for (const [seed, behaviour] of [
+  [332_262, 'a pop that was rolled back does not let a later client overtake it'],
+  [333_542, 'a client does not time out on a full key whose waiters are served slowly'],
+] as const) {
+  test.serial(behaviour, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    t.deepEqual((await simulateOrder({ seed })).violations, []);
+  });
+}
