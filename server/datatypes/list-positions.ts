@@ -17,6 +17,8 @@ const NESTED_BYTES = 4;
 const WRITER_BYTES = 3;
 const TOP_MIDDLE = 2 ** 47;
 const NESTED_MIDDLE = 2 ** 31;
+/** The room that an insert leaves beside its neighbour. */
+const STRIDE = 2 ** 14;
 
 /** Caches the last parsed actor ID, because parsing it costs as much as the rest of a push. */
 let lastWriter = { actor: '', offset: 0 };
@@ -48,26 +50,36 @@ export function positionWithin(position: string, index: number, writer: number):
   return position + encodeLevel(NESTED_MIDDLE + index, NESTED_BYTES, writer);
 }
 
-/** Returns a name between two neighbours. Names stay short even after thousands of inserts at the same point. */
-export function positionBetween(before: string, after: string, writer: number): string {
-  const next = adjacent(before, 1, writer);
-  if (next !== undefined && next > before && next < after) return next;
-  if (after.startsWith(before)) {
-    const previous = adjacent(after.slice(0, before.length + NESTED_BYTES + WRITER_BYTES), -1, writer);
-    if (previous !== undefined && previous > before && previous < after) return previous;
-  }
-  return before + encodeLevel(NESTED_MIDDLE, NESTED_BYTES, writer);
+/** Returns a name for an element between two others, either of which may be missing. */
+export function positionAt(before: string | undefined, after: string | undefined, writer: number): string {
+  if (before !== undefined && after !== undefined) return positionBetween(before, after, writer);
+  const end = before ?? after;
+  return end === undefined ? firstPosition(writer) : outerPosition(end, before === undefined, writer);
 }
 
-/** Returns the name at the next or previous position on the same level, or undefined on overflow. */
-function adjacent(name: string, step: 1 | -1, writer: number): string | undefined {
-  const isTop = name.length === TOP_BYTES + WRITER_BYTES;
-  const bytes = isTop ? TOP_BYTES : NESTED_BYTES;
-  const at = name.length - WRITER_BYTES - bytes;
-  const position = numberIn(name, at, bytes) + step;
-  return position < 0 || position >= 256 ** bytes
-    ? undefined
-    : name.slice(0, at) + encodeLevel(position, bytes, writer);
+/**
+ * Uses the first level that has room. Inserts in one direction fill a level after about 100,000, and inserts that
+ * always halve the newest gap after 15. No choice of names avoids that growth.
+ */
+function positionBetween(before: string, after: string, writer: number): string {
+  let sharedBytes = 0;
+  while (sharedBytes < before.length && before[sharedBytes] === after[sharedBytes]) sharedBytes++;
+  const isNested = sharedBytes === before.length;
+  for (let at = 0, bytes = TOP_BYTES; ; at += bytes + WRITER_BYTES, bytes = NESTED_BYTES) {
+    const prefix = at <= before.length ? before.slice(0, at) : after.slice(0, at);
+    const low = at < before.length ? numberIn(before, at, bytes) : undefined;
+    const high = at < after.length && (isNested || at <= sharedBytes) ? numberIn(after, at, bytes) : undefined;
+    if (low === undefined && high === undefined) return positionWithin(prefix, 0, writer);
+    const step = Math.min(STRIDE, Math.floor(((high ?? 256 ** bytes) - (low ?? 0)) / 2));
+    if (step > 0) return prefix + encodeLevel(low === undefined ? (high ?? 0) - step : low + step, bytes, writer);
+    // Position 0 is never the last level, so there is always room before a name.
+    if (low === undefined && high === 1) return positionWithin(prefix + encodeLevel(0, bytes, writer), 0, writer);
+  }
+}
+
+/** The length of a name with this many nested levels. */
+export function positionBytes(levels: number): number {
+  return TOP_BYTES + WRITER_BYTES + levels * (NESTED_BYTES + WRITER_BYTES);
 }
 
 function numberIn(name: string, at: number, bytes: number): number {

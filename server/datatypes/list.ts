@@ -7,12 +7,16 @@ import {
   firstPosition,
   isPosition,
   outerPosition,
-  positionBetween,
+  positionAt,
+  positionBytes,
   positionWithin,
   writerOf,
 } from './list-positions.js';
 import { PartialElements } from './partial-elements.js';
 import { ITEMS_PER_STEP } from './work.js';
+
+/** An insert that needs a name of more levels renames its neighbours. */
+const NESTED_LEVELS_MAX = 24;
 
 export class List implements LoadedCollection {
   readonly #elements: PartialElements;
@@ -78,12 +82,33 @@ export class List implements LoadedCollection {
 
   /** Inserts a value before the one at `index`. */
   insert(index: number, value: Buffer): void {
-    const [before, after] = [this.#elements.at(index - 1)?.name, this.#elements.at(index)?.name];
-    if (before === undefined || after === undefined) {
-      this.push([value], index === 0);
+    const name = this.#nameBetween(index, index);
+    this.#elements.insert(index, this.#log.element(name, value));
+    // Renaming an element would defeat its concurrent removal.
+    if (name.length > positionBytes(NESTED_LEVELS_MAX) && this.#log.source.rewritesUnchanged !== true)
+      this.#shortenNames(index);
+  }
+
+  /** A name for elements that replace those from index `from` up to `to`. */
+  #nameBetween(from: number, to: number): string {
+    return positionAt(this.#elements.at(from - 1)?.name, this.#elements.at(to)?.name, writerOf(this.#log.dot));
+  }
+
+  /**
+   * Renames the fewest elements around `index` that give short enough names. Twice as many must save a further level,
+   * so large ranges are renamed rarely.
+   */
+  #shortenNames(index: number): void {
+    for (let [reach, levels] = [1, NESTED_LEVELS_MAX - 2]; ; reach *= 2, levels--) {
+      const [from, to] = [Math.max(0, index - reach), Math.min(this.size, index + reach + 1)];
+      const name = this.#nameBetween(from, to);
+      if (name.length > positionBytes(Math.max(0, levels))) continue;
+      const values = [...this.range(from, to - from)];
+      for (let at = to - 1; at >= from; at--) this.remove(at);
+      for (const [at, value] of values.entries())
+        this.#elements.insert(from + at, this.#log.element(positionWithin(name, at, writerOf(this.#log.dot)), value));
       return;
     }
-    this.#elements.insert(index, this.#log.element(positionBetween(before, after, writerOf(this.#log.dot)), value));
   }
 
   remove(index: number): Buffer | undefined {

@@ -2,8 +2,9 @@ import test from 'ava';
 import fc from 'fast-check';
 import {
   firstPosition,
+  isPosition,
   outerPosition,
-  positionBetween,
+  positionAt,
   positionWithin,
 } from '../../../../server/datatypes/list-positions.js';
 import { Ranked } from '../../../../server/datatypes/ranked.js';
@@ -58,7 +59,7 @@ test('list positions sort in list order after inserts anywhere', (t) => {
           positions.push(...positionsWithin(outerPosition(last, false, writer), 1 + (rank % 3), writer));
         else if (positions.length > 1) {
           const at = 1 + (rank % (positions.length - 1));
-          positions.splice(at, 0, positionBetween(positions[at - 1] as string, positions[at] as string, writer));
+          positions.splice(at, 0, positionAt(positions[at - 1] as string, positions[at] as string, writer));
         }
       }
       t.deepEqual([...positions].sort(), positions);
@@ -72,15 +73,38 @@ test('list positions stay short after thousands of inserts next to one element',
   let longest = 0;
   let next = after;
   for (let writer = 1; writer < 5_000; writer++) {
-    next = positionBetween(before, next, writer);
+    next = positionAt(before, next, writer);
     longest = Math.max(longest, next.length);
   }
   let previous = before;
   for (let writer = 5_000; writer < 10_000; writer++) {
-    previous = positionBetween(previous, next, writer);
+    previous = positionAt(previous, next, writer);
     longest = Math.max(longest, previous.length);
   }
   t.true(longest <= 40, `${longest} bytes`);
+});
+
+test('list positions stay in order when a level is full', (t) => {
+  const level = (position: number) => positionWithin('', position - 2 ** 31, 5);
+  for (const [before, after] of [
+    [firstPosition(0), firstPosition(0) + level(40)],
+    [firstPosition(0) + level(2 ** 32 - 40), firstPosition(1)],
+  ]) {
+    const property = fc.property(
+      fc.array(fc.boolean(), { minLength: 99, maxLength: 400 }),
+      fc.nat(99),
+      (turns, straight) => {
+        let [low, high] = [before, after];
+        for (const [writer, isLower] of turns.entries()) {
+          const name = positionAt(low, high, writer);
+          t.true(low < name && name < high && isPosition(name));
+          if (writer < straight ? turns[0] : isLower) high = name;
+          else low = name;
+        }
+      },
+    );
+    fc.assert(property, { numRuns: 30 });
+  }
 });
 
 function positionsWithin(position: string, count: number, writer: number): string[] {
