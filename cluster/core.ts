@@ -126,6 +126,10 @@ export class Core<S extends StrictKeys = StrictKeys> {
     };
   }
 
+  get oneRows(): OneRowCache {
+    return this.#deps.oneRows;
+  }
+
   get intentLog(): IntentLog {
     return this.#deps.batches.log;
   }

@@ -3,6 +3,7 @@ import { withTimeout } from './background/deadline.js';
 import type { BackgroundTask } from './background/task.js';
 import type { Throttle } from './background/throttle.js';
 import { SMALL_ELEMENTS_MAX } from './collections/limits.js';
+import type { OneRowCache } from './collections/one-row.js';
 import type { CoreOptions } from './core.js';
 import { Core } from './core.js';
 import { Counters } from './counters.js';
@@ -169,6 +170,7 @@ export class ClusterNode {
   readonly #forest: StartupState['forest'];
   readonly #heldBack: GatedStore | undefined;
   readonly #quorum: QuorumDependencies;
+  readonly oneRows: Pick<OneRowCache, 'read'>;
   readonly #core: Core<Strict>;
   readonly #leaders: LeaderSelection;
   readonly #service: PeerService;
@@ -307,6 +309,7 @@ export class ClusterNode {
     const core = this.#createCore(startup, options, shared, forwarding);
     this.#core = core;
     this.strict = core.strict;
+    this.oneRows = core.oneRows;
     this.backfill = new Backfill(core.routing, this.#throttle, world.latencies.recorder('coordinator copy'));
     const { replica } = this;
     const sync = sharedSync(store, () => world.clock.nowMs());

@@ -84,6 +84,8 @@ export interface DataType<T = unknown> {
    * of another type leaves rows under the key that must not be decoded. Undefined if any element can be decoded.
    */
   readonly canDecode?: ((element: Element) => boolean) | undefined;
+  /** Whether a read has done decoding that later reads should not repeat. Without it, every read decodes the value. */
+  wasCostlyToRead?(value: T): boolean;
   size?(value: T): number;
   /** The approximate memory of the loaded elements. */
   bytes?(value: T): number;

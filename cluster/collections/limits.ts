@@ -115,6 +115,8 @@ export const ONE_ROW_CACHE_SHARE = 1 / 8;
 export const CACHE_TRIMMED_SHARE = 0.9;
 /** Single-key jobs do not cache values smaller than this, because decoding them is cheaper. */
 export const CACHED_ROW_BYTES_MIN = 256;
+/** Reads cache only values of this size, so that reading many small keys once does not empty the cache. */
+export const CACHED_READ_BYTES_MIN = 2 * 1024;
 export const CACHED_ROW_OVERHEAD_BYTES = 8 * 1024;
 export const CACHED_ROW_COMMITS_MAX = 64;
 

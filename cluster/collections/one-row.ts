@@ -1,15 +1,17 @@
-/** HOT PATH. A value that is stored in the key's own row, and the cache that keeps such values decoded between batches. */
+/** HOT PATH. A value that is stored in the key's own row, and the cache that keeps such values decoded between commands. */
 
 import { chunksOf } from '../bytes/chunks.js';
-import { hasSameBytes } from '../bytes/short-bytes.js';
+import { copyOf, hasSameBytes } from '../bytes/short-bytes.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { Element } from '../versioning/collection.js';
 import { siblingCount } from '../versioning/encoded.js';
-import type { Dot } from '../versioning/object.js';
+import { COLLECTION } from '../versioning/kinds.js';
+import type { Dot, Sibling } from '../versioning/object.js';
 import type { DataType, KeyState } from './data-type.js';
 import {
   CACHE_TRIMMED_SHARE,
+  CACHED_READ_BYTES_MIN,
   CACHED_ROW_COMMITS_MAX,
   CACHED_ROW_OVERHEAD_BYTES,
   LOAD_BATCH_SIZE,
@@ -70,11 +72,17 @@ export class OneRow extends LiveValue {
   }
 }
 
+/** What decoding needs of a state, in memory of its own. A batch replaces it when it checks the value out. */
+function detached({ seen, flushedUpTo, nowMs }: KeyState, { history: _, ...sibling }: Sibling): KeyState {
+  const newest = { ...sibling, value: copyOf(sibling.value) };
+  return { newest, siblings: [], values: [newest], stored: [], seen, flushedUpTo, nowMs };
+}
+
 interface CachedRow {
   /** Undefined while a batch has the value checked out. The batch may never check it back in. */
   live: OneRow | undefined;
-  /** The key's object, of which `live` is the decoded form. */
-  object: ObjectBytes;
+  /** What `live` is the decoded form of: the key's object or, only for reads, the merged value of its siblings. */
+  source: Buffer;
   bytes: number;
 }
 
@@ -97,7 +105,7 @@ export class OneRowCache {
     const { live } = entry;
     entry.live = undefined;
 
-    if (live.held.flushedUpTo !== held.flushedUpTo || !hasSameBytes(entry.object, object)) return undefined;
+    if (live.held.flushedUpTo !== held.flushedUpTo || !hasSameBytes(entry.source, object)) return undefined;
     live.held = held;
     live.log.source = dots;
     return live;
@@ -108,18 +116,49 @@ export class OneRowCache {
     const { log } = live;
     if (live.isChanged) live.commits++;
     // Written values keep shared buffers alive. Dropping the entry after a number of commits releases them.
-    if (!log.copiesValues || log.hasExpiries || live.commits > CACHED_ROW_COMMITS_MAX) return;
-    if (siblingCount(object) !== 1) return;
+    if (!log.copiesValues || log.hasExpiries || live.commits > CACHED_ROW_COMMITS_MAX || siblingCount(object) !== 1)
+      return;
     if (live.isChanged) log.clear();
     log.source = NO_DOTS;
+    this.#keep(name, object, live);
+  }
+
+  /**
+   * Passes the key's decoded value to `read`, or undefined if it has another type. `held` is the state of `object`, and
+   * neither has to stay valid afterwards.
+   */
+  read<T>(
+    { name }: Address,
+    object: ObjectBytes | undefined,
+    held: KeyState,
+    type: DataType,
+    read: (live: OneRow | undefined) => T,
+  ): T {
+    const { newest } = held;
+    const mayCache = type.wasCostlyToRead !== undefined && newest?.kind === COLLECTION;
+    if (object === undefined || !mayCache || newest.value.length < CACHED_READ_BYTES_MIN)
+      return read(OneRow.open(type, held, NO_DOTS));
+    const source = siblingCount(object) === 1 ? object : newest.value;
+    const entry = this.#entries.get(name);
+    const cached = entry?.live?.type === type && entry.live.held.flushedUpTo === held.flushedUpTo ? entry : undefined;
+    const isHit = cached !== undefined && hasSameBytes(cached.source, source);
+    const live = isHit ? cached.live : OneRow.open(type, detached(held, newest), NO_DOTS, true);
+    const result = read(live);
+    if (live !== undefined && type.wasCostlyToRead?.(live.value) === true)
+      this.#keep(name, isHit ? cached.source : copyOf(source), live);
+    return result;
+  }
+
+  #keep(name: string, source: Buffer, live: OneRow): void {
     const decodedBytes = Math.max(live.size * LOADED_ELEMENT_BYTES, live.type.bytes?.(live.value) ?? 0);
-    const bytes = CACHED_ROW_OVERHEAD_BYTES + 3 * object.length + decodedBytes;
+    const bytes = CACHED_ROW_OVERHEAD_BYTES + 3 * source.length + decodedBytes;
+    if (bytes > this.bytesMax()) return;
     const entry = this.#entries.get(name);
     this.#bytes += bytes - (entry?.bytes ?? 0);
-    if (entry === undefined) this.#entries.set(name, { live, object, bytes });
+    if (entry === undefined) this.#entries.set(name, { live, source, bytes });
     else {
       entry.live = live;
-      entry.object = object;
+      entry.source = source;
       entry.bytes = bytes;
     }
     if (this.#bytes > this.bytesMax()) this.#trim();

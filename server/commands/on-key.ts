@@ -3,7 +3,6 @@
 import type { DataType } from '../../cluster/collections/data-type.js';
 import { runToCompletion } from '../../cluster/collections/key-command.js';
 import { keyStateOf } from '../../cluster/collections/key-state.js';
-import { OneRow } from '../../cluster/collections/one-row.js';
 import { NO_DOTS } from '../../cluster/collections/rollback-log.js';
 import type { Keys, LargeRead } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
@@ -128,8 +127,11 @@ function readHandler(called: NamedFunction, isShared: boolean): Handler {
         valueBytesMax: server.config.valueMaxLen,
         isManyRows: false,
       };
-      const response = request.run(OneRow.open(called.type, held, NO_DOTS), context);
-      reply(server, slot, undefined, Buffer.isBuffer(response) ? response : runToCompletion(response));
+      const response = server.node.oneRows.read(address, object, held, called.type, (live) => {
+        const started = request.run(live, context);
+        return Buffer.isBuffer(started) ? started : runToCompletion(started);
+      });
+      reply(server, slot, undefined, response);
     });
   };
 }
