@@ -253,8 +253,6 @@ function bundle() {
       pako: BUNDLED_PAKO,
       'hdr-histogram-js': BUNDLED_HISTOGRAM,
       'hash-wasm': BUNDLED_HASH,
-      // Its main file is UMD, whose imports esbuild can not follow.
-      'jsonc-parser': require.resolve('jsonc-parser/lib/esm/main.js'),
     },
     bundle: true,
     splitting: true,

@@ -3,11 +3,15 @@
 import { newValue } from '../../datatypes/json/edit.js';
 import { COMPACT, parseJson, printJson } from '../../datatypes/json/text.js';
 import { areEqual, isArray, isObject, type Json } from '../../datatypes/json/value.js';
+import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import type { Reply } from '../reply.js';
+import { NO_FORMAT } from './get-mget-type.js';
 import { expected, type JsonCall, jsonCommand, NO_PATH, refuseJson } from './json-command.js';
 
 const NOT_AN_ARRAY = 'not an array';
+const APPENDS = { accepts: isArray, otherwise: NOT_AN_ARRAY };
+const SHIFTS = { ...APPENDS, shiftsItems: true };
 
 /** The index of an existing item, or 0. A negative one counts from the end. */
 function clamped(index: number, length: number): number {
@@ -17,7 +21,7 @@ function clamped(index: number, length: number): number {
 /** `index` is undefined to append. The values start at the argument `first`. */
 function insert(call: JsonCall, index: number | undefined, first: number): Reply {
   const added = call.args.slice(first).map((text) => newValue(parseJson(text)));
-  return call.writeEach(call.pathAt(2), isArray, NOT_AN_ARRAY, (node, { values: { length } }) => {
+  return call.writeEach(call.pathAt(2), index === undefined ? APPENDS : SHIFTS, (node, { values: { length } }) => {
     const at = index === undefined ? length : index + (index < 0 ? length : 0);
     if (at < 0 || at > length) refuseJson('ERR index out of bounds');
     call.edit.insert(node, at, added);
@@ -25,9 +29,12 @@ function insert(call: JsonCall, index: number | undefined, first: number): Reply
   });
 }
 
+/** As in RedisJSON, an index that is no integer means the last item. */
 function pop(call: JsonCall): Reply {
-  const index = call.integerAt(3, -1);
-  return call.writeEach(call.pathAt(2), isArray, NOT_AN_ARRAY, (node, { values }) => {
+  const { args } = call;
+  if (args.length > 3 && keyword(args[2]) === 'FORMAT') refuseJson(NO_FORMAT);
+  const index = Number((args.length > 3 ? parseInt64(args[3]) : undefined) ?? -1);
+  return call.writeEach(call.pathAt(2), SHIFTS, (node, { values }) => {
     if (values.length === 0) return undefined;
     const at = clamped(index, values.length);
     const text = printJson(values[at], COMPACT, call.budget);
@@ -38,7 +45,7 @@ function pop(call: JsonCall): Reply {
 
 function trim(call: JsonCall): Reply {
   const [start, stop] = [call.integerAt(3), call.integerAt(4)];
-  return call.writeEach(call.pathAt(2), isArray, NOT_AN_ARRAY, (node, { values: { length } }) => {
+  return call.writeEach(call.pathAt(2), SHIFTS, (node, { values: { length } }) => {
     const from = start < length ? clamped(start, length) : length;
     const to = Math.max(from, Math.min(length, clamped(stop, length) + 1));
     call.edit.removeChildren(node, to, length);
@@ -49,7 +56,7 @@ function trim(call: JsonCall): Reply {
 
 /** As in RedisJSON, `stop` is exclusive, and 0 means the end. */
 function indexOf(call: JsonCall): Reply {
-  const [path, wanted, start, stop] = [call.pathAt(2), parseJson(call.args[3]), call.integerAt(4), call.integerAt(5)];
+  const [path, start, stop, wanted] = [call.pathAt(2), call.integerAt(4), call.integerAt(5), call.operandAt(3)];
   if (call.isMissing) refuseJson(NO_PATH);
   const read = (array: Json): Reply => {
     if (!isArray(array)) return undefined;
@@ -68,10 +75,13 @@ function reading(
   summary: string,
   legacy: Parameters<JsonCall['readEach']>[2],
   read: (value: Json, call: JsonCall) => Reply,
+  noKey?: string,
 ): CommandRow {
-  return jsonCommand({ name, arity: -2, wordsMax: 3, access: 'reads', syntax: 'path:string?', summary }, (call) => {
+  return jsonCommand({ name, arity: -2, access: 'reads', syntax: 'path:string?', summary }, (call) => {
     const path = call.pathAt(2);
-    return call.isMissing && path.isLegacy ? undefined : call.readEach(path, (value) => read(value, call), legacy);
+    if (call.isMissing && path.isLegacy) return undefined;
+    if (call.isMissing && noKey !== undefined) refuseJson(noKey);
+    return call.readEach(path, (value) => read(value, call), legacy);
   });
 }
 
@@ -120,7 +130,6 @@ export const jsonContainerCommands: readonly CommandRow[] = [
     {
       name: 'json.arrpop',
       arity: -2,
-      wordsMax: 4,
       access: 'shrinks',
       syntax: 'place:block?(path:string index:integer?)',
       summary: 'Remove and return an item of JSON arrays',
@@ -148,5 +157,6 @@ export const jsonContainerCommands: readonly CommandRow[] = [
     'Count the members of JSON objects',
     { wrongType: expected('object'), allowsNoMatch: true },
     (value) => (isObject(value) ? value.names.length : undefined),
+    `${NO_PATH} or not an object`,
   ),
 ];

@@ -2,20 +2,20 @@
 
 import { isInt64 } from '../../../cluster/versioning/decimal.js';
 import type { Budget } from '../../datatypes/json/budget.js';
-import { LEGACY_ROOT, type Path, parsePath } from '../../datatypes/json/path-parser.js';
+import { LEGACY_ROOT, Path } from '../../datatypes/json/path-parser.js';
 import { COMPACT, type Layout, printJson } from '../../datatypes/json/text.js';
 import { arrayOf, isContainer, isNumber, type Json, kindOf } from '../../datatypes/json/value.js';
 import { namedFunction } from '../../datatypes/key-function.js';
 import { keysAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { type CommandRow, type Handler, runSubcommand } from '../command.js';
-import { CommandError, SYNTAX_ERROR } from '../command-error.js';
+import { CommandError, wrongArity } from '../command-error.js';
 import { callAll, type FunctionCall, SHARED_READ } from '../function-call.js';
 import { runDirectly } from '../program.js';
 import { double, encoded, type Reply, simple } from '../reply.js';
 import { keyedSubcommand } from '../streams/keyed-subcommand.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { described, type JsonCall, jsonCommand, jsonFunction, NO_PATH, refuseJson } from './json-command.js';
+import { described, isValid, type JsonCall, jsonCommand, jsonFunction, NO_PATH, refuseJson } from './json-command.js';
 
 export const NO_FORMAT = 'ERR FORMAT is not supported';
 const LAYOUT_OPTIONS: ReadonlyMap<string, keyof Layout> = new Map([
@@ -27,13 +27,13 @@ const [OPEN, CLOSE] = [Buffer.from('['), Buffer.from(']')];
 
 /** HOT PATH for the whole document, which is returned without being parsed. */
 function textAt(call: JsonCall, path: Path, layout: Layout): Buffer {
-  if (path.steps.length > 0 || layout !== COMPACT) return printJson(selected(call, path), layout, call.budget);
+  if (!path.isRoot || layout !== COMPACT) return printJson(selected(call, path, path.isLegacy), layout, call.budget);
   return path.isLegacy ? call.document.text() : Buffer.concat([OPEN, call.document.text(), CLOSE]);
 }
 
-function selected(call: JsonCall, path: Path): Json {
+function selected(call: JsonCall, path: Path, isLegacy: boolean): Json {
   const matches = call.matches(path);
-  return path.isLegacy ? (matches[0] ?? refuseJson(NO_PATH)).value : arrayOf(matches.map(({ value }) => value));
+  return isLegacy ? (matches[0] ?? refuseJson(NO_PATH)).value : arrayOf(matches.map(({ value }) => value));
 }
 
 function get(call: JsonCall): Reply {
@@ -43,10 +43,10 @@ function get(call: JsonCall): Reply {
   for (let at = 2; at < args.length; at++) {
     const word = keyword(args[at]);
     const option = LAYOUT_OPTIONS.get(word);
-    if (word === 'FORMAT') refuseJson(NO_FORMAT);
-    if (option !== undefined) layout = { ...layout, [option]: `${args[++at] ?? refuseJson(SYNTAX_ERROR)}` };
+    if (word === 'FORMAT') refuseJson(call.isResp3 ? NO_FORMAT : 'ERR FORMAT argument is not supported on RESP2');
+    if (option !== undefined) layout = { ...layout, [option]: `${args[++at] ?? refuseJson(wrongArity('json.get'))}` };
     else if (word !== 'NOESCAPE') {
-      paths.set(args[at].toString(), parsePath(args[at]));
+      paths.set(args[at].toString(), new Path(args[at]));
       count++;
     }
   }
@@ -54,14 +54,22 @@ function get(call: JsonCall): Reply {
   const all = [...paths.values()];
   if (count <= 1) return textAt(call, all[0] ?? LEGACY_ROOT, layout);
   const isLegacy = all.every((path) => path.isLegacy);
-  const values = all.map(({ steps }) => selected(call, { steps, isLegacy }));
-  return printJson({ names: [...paths.keys()], values }, layout, call.budget);
+  const valid = [...paths].filter(([, path]) => isValid(path));
+  const values = valid.map(([, path]) => selected(call, path, isLegacy));
+  return printJson({ names: valid.map(([text]) => text), values }, layout, call.budget);
 }
 
-const getOne = jsonFunction((call) => (call.isMissing ? undefined : textAt(call, call.pathAt(2), COMPACT)));
+/** Its error for another type has a code, which the nodes of release 1.1.0 expect. */
+const getOne = {
+  ...jsonFunction((call) => {
+    const path = call.pathAt(2);
+    return call.isMissing || !isValid(path) ? undefined : textAt(call, path, COMPACT);
+  }),
+  wrongType: undefined,
+};
 const GET_ONE = namedFunction('json.mget', getOne);
 
-/** A key of another type, or one without the legacy path, gives nil. */
+/** A key of another type, one without the legacy path, and an invalid path give nil. */
 const mget: Handler = (call) => {
   const request: FunctionCall = [GET_ONE, call.args[call.args.length - 1]];
   const calls = keysAt(call, 1, -1).map((address) => [address, request] as const);
@@ -100,7 +108,7 @@ const memory = jsonFunction((call) => {
   const { document, budget } = call;
   return call.readEach(
     path,
-    (value) => (path.steps.length === 0 ? document.storedBytes : printJson(value, COMPACT, budget).length),
+    (value) => (path.isRoot ? document.storedBytes : printJson(value, COMPACT, budget).length),
     {},
   );
 });
@@ -136,7 +144,6 @@ export const jsonReadCommands: readonly CommandRow[] = [
     {
       name: 'json.type',
       arity: -2,
-      wordsMax: 3,
       access: 'reads',
       syntax: PATH,
       summary: 'Get the types of JSON values',
@@ -147,7 +154,6 @@ export const jsonReadCommands: readonly CommandRow[] = [
     {
       name: 'json.resp',
       arity: -2,
-      wordsMax: 3,
       access: 'reads',
       syntax: PATH,
       summary: 'Get JSON values as nested replies',

@@ -3,17 +3,19 @@
 import { Budget } from '../../datatypes/json/budget.js';
 import { JSON_DOCUMENT, type JsonDocument, NOT_UPGRADED } from '../../datatypes/json/document.js';
 import { Edit } from '../../datatypes/json/edit.js';
-import { JsonError } from '../../datatypes/json/json-error.js';
+import { InvalidPath, JsonError } from '../../datatypes/json/json-error.js';
+import { mutationOrder } from '../../datatypes/json/locations.js';
 import type { JsonNode } from '../../datatypes/json/node.js';
 import { type Match, matchesOf } from '../../datatypes/json/path-matches.js';
-import { LEGACY_ROOT, type Path, parsePath } from '../../datatypes/json/path-parser.js';
+import { LEGACY_ROOT, Path } from '../../datatypes/json/path-parser.js';
+import { parseJson } from '../../datatypes/json/text.js';
 import type { Json } from '../../datatypes/json/value.js';
 import type { KeyCall, KeyFunction } from '../../datatypes/key-type.js';
 import type { DescribedCommand } from '../../protocol/catalog/described-command.js';
 import { argumentsOf } from '../../protocol/catalog/redis-commands.js';
 import { parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { NOT_AN_INTEGER, wrongArity } from '../command-error.js';
+import { wrongArity } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { type Reply, writeReply } from '../reply.js';
 
@@ -21,10 +23,32 @@ const NO_KEY = "ERR could not perform this operation on a key that doesn't exist
 export const NO_PATH = 'ERR Path does not exist';
 /** Added to the length of each argument, so that it pays for being written. */
 const ARGUMENT_BYTES = 16;
-const WRONG_KEY_TYPE = 'WRONGTYPE Existing key has wrong Redis type';
+/** RedisJSON sends these without an error code. */
+const WRONG_KEY_TYPE = 'Existing key has wrong Redis type';
+const NOT_AN_INTEGER = "Couldn't parse as integer";
+
+/** The values that a command changes. */
+export interface WriteKind<V extends Json> {
+  readonly accepts: (value: Json) => value is V;
+  /** Completes the error of a legacy path that changes nothing. */
+  readonly otherwise: string;
+  /** Whether it moves the items of arrays, and therefore runs in `mutationOrder`. */
+  readonly shiftsItems?: boolean;
+  /** Whether a legacy path too gets a result for each match. */
+  readonly listsAll?: boolean;
+}
 
 export function refuseJson(text: string): never {
   throw new JsonError(text);
+}
+
+export function isValid(path: Path): boolean {
+  try {
+    return path.steps !== undefined;
+  } catch (error) {
+    if (error instanceof InvalidPath) return false;
+    throw error;
+  }
 }
 
 /** One call of a command on its document. Its methods throw `JsonError`. */
@@ -56,15 +80,25 @@ export class JsonCall {
   }
 
   pathAt(index: number): Path {
-    return index < this.args.length ? parsePath(this.args[index]) : LEGACY_ROOT;
+    return index < this.args.length ? new Path(this.args[index]) : LEGACY_ROOT;
   }
 
   integerAt(index: number, absent = 0): number {
     return index < this.args.length ? Number(parseInt64(this.args[index]) ?? refuseJson(NOT_AN_INTEGER)) : absent;
   }
 
-  matches({ steps }: Pick<Path, 'steps'>): Match[] {
-    return matchesOf(steps, (this.document.root ?? refuseJson(NO_KEY)).value, this.budget);
+  /** An argument that is no value to store. Unlike those, its errors have a code. */
+  operandAt(index: number): Json {
+    try {
+      return parseJson(this.args[index]);
+    } catch (error) {
+      throw error instanceof JsonError ? new JsonError(`ERR ${error.message}`) : error;
+    }
+  }
+
+  matches(path: Pick<Path, 'steps'>): Match[] {
+    const { value } = this.document.root ?? refuseJson(NO_KEY);
+    return matchesOf(path.steps, value, this.budget);
   }
 
   nodes(path: Pick<Path, 'steps'>): JsonNode[] {
@@ -73,31 +107,31 @@ export class JsonCall {
 
   /** JSONPath gets a reply for each match, and a legacy path for the first. `read` returns undefined for a wrong type. */
   readEach(path: Path, read: (value: Json) => Reply, legacy: { wrongType?: string; allowsNoMatch?: boolean }): Reply {
+    if (path.isLegacy && legacy.allowsNoMatch && !isValid(path)) return undefined;
     const matches = this.matches(path);
     if (!path.isLegacy) return matches.map(({ value }) => read(value));
     if (matches.length === 0) return legacy.allowsNoMatch ? undefined : refuseJson(NO_PATH);
     return read(matches[0].value) ?? (legacy.wrongType === undefined ? undefined : refuseJson(legacy.wrongType));
   }
 
-  /**
-   * Changes each match that `accepts` its value. Returns a result for each match, or for a legacy path the last result.
-   * `otherwise` completes the error of a legacy path that changes nothing.
-   */
+  /** Changes each match that has the right type. Returns a result for each, or for a legacy path the last result. */
   writeEach<V extends Json, R>(
     path: Path,
-    accepts: (value: Json) => value is V,
-    otherwise: string,
+    { accepts, otherwise, shiftsItems, listsAll }: WriteKind<V>,
     write: (node: JsonNode, value: V) => R,
   ): (R | undefined)[] | R | undefined {
-    let last: { readonly result: R } | undefined;
-    const results = this.nodes(path).map((matched) => {
-      const node = this.edit.current(matched);
+    const matches = this.matches(path);
+    const nodes = matches.map((match) => (accepts(match.value) ? this.edit.nodeAt(match) : undefined));
+    const results: (R | undefined)[] = matches.map(() => undefined);
+    let last: number | undefined;
+    for (const at of shiftsItems ? mutationOrder(matches) : matches.keys()) {
+      const node = nodes[at] && this.edit.current(nodes[at]);
       const value = node?.value ?? null;
-      if (node === undefined || !accepts(value)) return undefined;
-      last = { result: write(node, value) };
-      return last.result;
-    });
-    return path.isLegacy ? (last ?? refuseJson(`${NO_PATH} or ${otherwise}`)).result : results;
+      if (node === undefined || !accepts(value)) continue;
+      results[at] = write(node, value);
+      last = at;
+    }
+    return path.isLegacy && !listsAll ? results[last ?? refuseJson(`${NO_PATH} or ${otherwise}`)] : results;
   }
 
   /** Writes the reply, or returns the error. */
@@ -161,7 +195,7 @@ export function described({
   };
 }
 
-/** Defines a command on one document. `wordsMax` limits a command with optional arguments. */
+/** Defines a command on one document. As in RedisJSON, only a command with `wordsMax` refuses further arguments. */
 export function jsonCommand(
   { wordsMax = Number.POSITIVE_INFINITY, ...description }: Description & { readonly wordsMax?: number },
   command: (call: JsonCall) => Reply,

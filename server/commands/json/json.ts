@@ -3,11 +3,13 @@
 import type { CommandRow } from '../command.js';
 import { jsonContainerCommands } from './containers.js';
 import { jsonReadCommands } from './get-mget-type.js';
+import { jsonMset } from './mset.js';
 import { jsonScalarCommands } from './scalars.js';
 import { jsonWriteCommands } from './set-merge-del.js';
 
 export const jsonCommands: readonly CommandRow[] = [
   ...jsonWriteCommands,
+  jsonMset,
   ...jsonReadCommands,
   ...jsonScalarCommands,
   ...jsonContainerCommands,

@@ -2,8 +2,10 @@
 
 import { isInt64 } from '../../../cluster/versioning/decimal.js';
 import { newValue } from '../../datatypes/json/edit.js';
-import { parseJson, printJson } from '../../datatypes/json/text.js';
-import { arrayOf, isNumber, type Json } from '../../datatypes/json/value.js';
+import type { JsonNode } from '../../datatypes/json/node.js';
+import { LEGACY_ROOT } from '../../datatypes/json/path-parser.js';
+import { printJson } from '../../datatypes/json/text.js';
+import { arrayOf, isArray, isNumber, type Json } from '../../datatypes/json/value.js';
 import type { CommandRow } from '../command.js';
 import type { Reply } from '../reply.js';
 import { numberReply } from './get-mget-type.js';
@@ -28,24 +30,49 @@ const RAISE: Operation = {
 
 const isString = (value: Json): value is string => typeof value === 'string';
 const isBoolean = (value: Json): value is boolean => typeof value === 'boolean';
+const NUMBERS = { accepts: isNumber, otherwise: 'does not contains a number' };
 
-function calculate({ integers, doubles }: Operation, a: bigint | number, b: bigint | number): bigint | number {
-  const areIntegers = typeof a === 'bigint' && typeof b === 'bigint' && isInt64(a) && isInt64(b);
-  if (areIntegers) {
-    const integer = integers(a, b);
-    return integer !== undefined && isInt64(integer) ? integer : refuseJson(OVERFLOW);
+const isUint64 = (value: bigint): boolean => BigInt.asUintN(64, value) === value;
+
+/** `isPacked` says whether `a` is in an array of integers. RedisJSON calculates with unsigned ones only there. */
+function calculate(
+  { integers, doubles }: Operation,
+  a: bigint | number,
+  b: bigint | number,
+  isPacked: () => boolean,
+): bigint | number {
+  if (typeof a === 'bigint' && typeof b === 'bigint') {
+    const [integer, areSigned] = [integers(a, b), isInt64(a) && isInt64(b)];
+    if (areSigned && integer !== undefined && isInt64(integer)) return integer;
+    if (isPacked())
+      return integer !== undefined && (isInt64(integer) || isUint64(integer)) ? integer : refuseJson(OVERFLOW);
+    if (areSigned) refuseJson(OVERFLOW);
   }
   const result = doubles(Number(a), Number(b));
   return Number.isFinite(result) ? result : refuseJson('ERR result is not a number');
 }
 
+/** Whether RedisJSON packs the array. Its first item decides whether the packing is signed. */
+function isPackedIntegers(array: Json | undefined): boolean {
+  if (!isArray(array) || typeof array.values[0] !== 'bigint') return false;
+  const fits = isInt64(array.values[0]) ? isInt64 : isUint64;
+  return array.values.every((item) => typeof item === 'bigint' && fits(item));
+}
+
 function numberCommand(name: string, operation: Operation, summary: string): CommandRow {
   return jsonCommand({ name, arity: 4, access: 'grows', syntax: 'path:string value:double', summary }, (call) => {
-    const [{ steps, isLegacy }, by] = [call.pathAt(2), parseJson(call.args[3])];
-    if (!isNumber(by)) return refuseJson('ERR bad input number');
-    const path = { steps, isLegacy: isLegacy && !call.isResp3 };
-    const results = call.writeEach(path, isNumber, 'does not contains a number', (node, value) => {
-      const result = calculate(operation, value, by);
+    const path = call.pathAt(2);
+    const packed = new Map<JsonNode | undefined, boolean>();
+    let by: Json | undefined;
+    const kind = { ...NUMBERS, listsAll: call.isResp3 };
+    const results = call.writeEach(path, kind, (node, value) => {
+      by ??= call.operandAt(3);
+      if (!isNumber(by)) return refuseJson('bad input number');
+      const { parent } = node;
+      const result = calculate(operation, value, by, () => {
+        if (!packed.has(parent)) packed.set(parent, isPackedIntegers(parent?.value));
+        return packed.get(parent) === true;
+      });
       if (operation === ADD) call.edit.increment(node, by, result);
       else call.edit.set(node, newValue(result));
       return result;
@@ -58,20 +85,25 @@ function numberCommand(name: string, operation: Operation, summary: string): Com
 
 function toggle(call: JsonCall): Reply {
   const path = call.pathAt(2);
-  return call.writeEach(path, isBoolean, 'not a bool', (node, value) => {
+  return call.writeEach(path, { accepts: isBoolean, otherwise: 'not a bool' }, (node, value) => {
     call.edit.set(node, newValue(!value));
     return path.isLegacy ? `${!value}` : Number(!value);
   });
 }
 
 function append(call: JsonCall): Reply {
-  const { args } = call;
-  const [path, tail] = [call.pathAt(args.length === 4 ? 2 : args.length), parseJson(args[args.length - 1])];
-  if (!isString(tail)) return refuseJson(expected('string'));
-  return call.writeEach(path, isString, 'not a string', (node, value) => {
-    call.edit.set(node, newValue(value + tail));
-    return Buffer.byteLength(value + tail);
-  });
+  const hasPath = call.args.length > 3;
+  let tail: Json | undefined;
+  return call.writeEach(
+    hasPath ? call.pathAt(2) : LEGACY_ROOT,
+    { accepts: isString, otherwise: 'not a string' },
+    (node, value) => {
+      tail ??= call.operandAt(hasPath ? 3 : 2);
+      if (!isString(tail)) return refuseJson(expected('string'));
+      call.edit.set(node, newValue(value + tail));
+      return Buffer.byteLength(value + tail);
+    },
+  );
 }
 
 function length(call: JsonCall): Reply {
@@ -97,7 +129,6 @@ export const jsonScalarCommands: readonly CommandRow[] = [
     {
       name: 'json.strappend',
       arity: -3,
-      wordsMax: 4,
       access: 'grows',
       syntax: 'path:string? value:string',
       summary: 'Append to JSON strings',
@@ -108,7 +139,6 @@ export const jsonScalarCommands: readonly CommandRow[] = [
     {
       name: 'json.strlen',
       arity: -2,
-      wordsMax: 3,
       access: 'reads',
       syntax: 'path:string?',
       summary: 'Get the lengths of JSON strings, in bytes',

@@ -1,22 +1,19 @@
-/** The JSON commands that write values of any type: `JSON.SET`, `JSON.MSET`, `JSON.MERGE`, `JSON.DEL` and `JSON.CLEAR`. */
+/** The JSON commands that write values of any type: `JSON.SET`, `JSON.MERGE`, `JSON.DEL` and `JSON.CLEAR`. */
 
 import { type NewValue, newValue } from '../../datatypes/json/edit.js';
-import { FLOAT_WIDTHS, type FloatWidth, narrowArrays } from '../../datatypes/json/float-widths.js';
+import { FLOAT_WIDTHS, type FloatWidth } from '../../datatypes/json/float-widths.js';
+import { type Location, locationOf } from '../../datatypes/json/locations.js';
 import type { JsonNode } from '../../datatypes/json/node.js';
 import type { Path } from '../../datatypes/json/path-parser.js';
 import { parseJson } from '../../datatypes/json/text.js';
 import type { Container } from '../../datatypes/json/value.js';
 import { isContainer, isNumber, isObject, type Json } from '../../datatypes/json/value.js';
-import { namedFunction } from '../../datatypes/key-function.js';
-import { checkValues, keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
-import type { CommandRow, Handler } from '../command.js';
-import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';
-import { callNow } from '../function-call.js';
-import { runAtomically } from '../program.js';
+import type { CommandRow } from '../command.js';
+import { SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { OK, type Reply } from '../reply.js';
 import { NO_FORMAT } from './get-mget-type.js';
-import { described, type JsonCall, jsonCommand, jsonFunction, refuseJson } from './json-command.js';
+import { type JsonCall, jsonCommand, refuseJson } from './json-command.js';
 
 const WIDTHS: ReadonlyMap<string, FloatWidth> = new Map(Object.entries(FLOAT_WIDTHS));
 const NOT_ROOT = 'ERR new objects must be created at the root';
@@ -27,55 +24,69 @@ interface SetOptions {
   width?: FloatWidth;
 }
 
-function setOptions(args: readonly Buffer[]): SetOptions {
+/** Parses the options of `JSON.SET`, or of `JSON.MERGE`, which has only `FORMAT`. */
+function optionsOf(args: readonly Buffer[], name: 'json.set' | 'json.merge'): SetOptions {
   const options: SetOptions = {};
   for (let at = 4; at < args.length; at++) {
     const word = keyword(args[at]);
-    if ((word === 'NX' || word === 'XX') && options.condition === undefined) options.condition = word;
-    else if (word === 'FPHA' && at + 1 < args.length)
-      options.width = WIDTHS.get(keyword(args[++at])) ?? refuseJson('ERR FPHA must be FP16, BF16, FP32 or FP64');
-    else refuseJson(word === 'FORMAT' ? NO_FORMAT : SYNTAX_ERROR);
+    const operand = (): string => keyword(args[++at] ?? refuseJson(wrongArity(name)));
+    if (word === 'FORMAT') {
+      const format = operand();
+      if (format !== 'JSON' && format !== 'STRING') refuseJson(format === 'BSON' ? NO_FORMAT : 'ERR wrong format');
+    } else if (name === 'json.merge') refuseJson(SYNTAX_ERROR);
+    else if ((word === 'NX' || word === 'XX') && options.condition === undefined) options.condition = word;
+    else if (word === 'FPHA') options.width = WIDTHS.get(operand()) ?? refuseJson('ERR invalid FPHA type');
+    else refuseJson(SYNTAX_ERROR);
   }
   return options;
 }
 
 /** HOT PATH for the whole document, whose old value is not parsed. */
-function set(call: JsonCall): Reply {
-  const { condition, width } = setOptions(call.args);
-  const [path, parsed] = [call.pathAt(2), parseJson(call.args[3])];
-  if (width !== undefined) narrowArrays(parsed, width);
-  const value = newValue(parsed);
-  if (call.isMissing || path.steps.length === 0)
+export function set(call: JsonCall): Reply {
+  const { condition, width } = optionsOf(call.args, 'json.set');
+  const [path, value] = [call.pathAt(2), newValue(parseJson(call.args[3], { width }))];
+  if (call.isMissing || path.isRoot)
     return condition === (call.isMissing ? 'XX' : 'NX') ? undefined : create(call, path, value);
   const nodes = condition === 'NX' ? [] : call.nodes(path);
-  if (nodes.length === 0) return condition === 'XX' ? undefined : addMember(call, path, value);
+  if (nodes.length === 0) return condition === 'XX' ? undefined : addMember(call, newMemberOf(call, path), value);
   eachCurrent(call, nodes, (node) => call.edit.set(node, value));
   return OK;
 }
 
 function create(call: JsonCall, path: Path, value: NewValue): Reply {
-  if (path.steps.length > 0) refuseJson(NOT_ROOT);
+  if (!path.isRoot) refuseJson(NOT_ROOT);
   call.edit.setRoot(value);
   return OK;
 }
 
+export interface NewMember {
+  readonly parent: Location;
+  readonly name: string;
+}
+
 /** Only the last step of a path without wildcards can create a value. */
-function addMember(call: JsonCall, path: Path, value: NewValue): Reply {
+export function newMemberOf(call: JsonCall, path: Path): NewMember | undefined {
   const choices = path.steps.map(({ selector, isRecursive }) => {
     const named = selector.kind === 'names' ? selector.names : selector.kind === 'indexes' ? selector.indexes : [];
-    return named.length === 1 && !isRecursive ? named[0] : refuseJson('ERR wrong static path');
+    return named.length === 1 && !isRecursive ? named[0] : refuseJson('Err wrong static path');
   });
   const name = choices.at(-1);
   if (typeof name !== 'string')
     return call.matches(path).length > 0 ? undefined : refuseJson('ERR array index out of range');
-  const [parent] = call.nodes({ steps: path.steps.slice(0, -1) });
-  if (!isObject(parent?.text) || parent.children.named(name) !== undefined) return undefined;
-  call.edit.addMember(parent, name, value);
+  const [parent] = call.matches({ steps: path.steps.slice(0, -1) });
+  return parent && { parent: locationOf(parent), name };
+}
+
+export function addMember(call: JsonCall, member: NewMember | undefined, value: NewValue): Reply {
+  if (member === undefined) return undefined;
+  const parent = call.edit.follow(member.parent);
+  if (!isObject(parent?.text) || parent.children.named(member.name) !== undefined) return undefined;
+  call.edit.addMember(parent, member.name, value);
   return OK;
 }
 
 /** Returns how many of the nodes were still in the document when they were processed. */
-function eachCurrent({ edit }: JsonCall, nodes: readonly JsonNode[], write: (node: JsonNode) => void): number {
+export function eachCurrent({ edit }: JsonCall, nodes: readonly JsonNode[], write: (node: JsonNode) => void): number {
   let count = 0;
   for (const matched of nodes) {
     const node = edit.current(matched);
@@ -85,36 +96,19 @@ function eachCurrent({ edit }: JsonCall, nodes: readonly JsonNode[], write: (nod
   return count;
 }
 
-const setOne = jsonFunction(set);
-const SET_ONE = namedFunction('json.mset', setOne);
-
-const mset: Handler = (call) => {
-  const { args } = call;
-  if (args.length % 3 !== 1) fail(wrongArity('json.mset'));
-  checkValues(call, 3, 3);
-  const addresses = Array.from({ length: (args.length - 1) / 3 }, (_, at) => keyAt(call, 3 * at + 1));
-  runAtomically(call, addresses, function* (tx) {
-    const rollback = tx.savepoint();
-    try {
-      for (const [at, address] of addresses.entries()) {
-        callNow(tx, address, [SET_ONE, args[3 * at + 2], args[3 * at + 3]]);
-        yield;
-      }
-    } catch (error) {
-      rollback?.();
-      throw error;
-    }
-    return OK;
-  });
-};
-
 function merge(call: JsonCall): Reply {
-  if (call.args.length > 4) refuseJson(keyword(call.args[4]) === 'FORMAT' ? NO_FORMAT : SYNTAX_ERROR);
+  optionsOf(call.args, 'json.merge');
   const [path, patch] = [call.pathAt(2), parseJson(call.args[3])];
   if (call.isMissing) return create(call, path, newValue(patch));
-  const nodes = call.nodes(path);
-  if (nodes.length === 0) return addMember(call, path, newValue(patch));
-  eachCurrent(call, nodes, (node) => applyPatch(call, node, patch));
+  const matches = call.matches(path);
+  if (matches.length === 0) return addMember(call, newMemberOf(call, path), newValue(patch));
+  const { edit } = call;
+  const locations = matches.map(locationOf);
+  for (const [at, matched] of matches.map((match) => edit.nodeAt(match)).entries()) {
+    // The patch of an outer match may have written a new value in this one's place.
+    const node = edit.current(matched) ?? edit.follow(locations[at]);
+    if (node !== undefined) applyPatch(call, node, patch);
+  }
   return OK;
 }
 
@@ -159,7 +153,7 @@ function del(call: JsonCall): Reply {
   if (call.isMissing) return 0;
   const { document } = call;
   // A value inside another match is not counted.
-  const nodes = path.steps.length === 0 ? undefined : call.nodes(path).sort((a, b) => a.depth - b.depth);
+  const nodes = path.isRoot ? undefined : call.nodes(path).sort((a, b) => a.depth - b.depth);
   const count = nodes === undefined ? 1 : eachCurrent(call, nodes, (node) => call.edit.remove(node));
   if (nodes === undefined || (count > 0 && document.root?.children.length === 0)) call.edit.setRoot(undefined);
   return count;
@@ -177,7 +171,7 @@ function clear(call: JsonCall): Reply {
   return count;
 }
 
-const OPTIONAL_PATH = { arity: -2, wordsMax: 3, access: 'shrinks', syntax: 'path:string?' } as const;
+const OPTIONAL_PATH = { arity: -2, access: 'shrinks', syntax: 'path:string?' } as const;
 
 export const jsonWriteCommands: readonly CommandRow[] = [
   jsonCommand(
@@ -190,18 +184,6 @@ export const jsonWriteCommands: readonly CommandRow[] = [
     },
     set,
   ),
-  {
-    ...described({
-      name: 'json.mset',
-      arity: -4,
-      access: 'overwrites',
-      syntax: 'triplet:block*(key:key path:string value:string)',
-      summary: 'Atomically set values in several JSON documents',
-      keys: { first: 1, last: -1, step: 3 },
-    }),
-    onKey: setOne,
-    run: mset,
-  },
   jsonCommand(
     {
       name: 'json.merge',
@@ -218,7 +200,12 @@ export const jsonWriteCommands: readonly CommandRow[] = [
   ),
   jsonCommand({ name: 'json.forget', ...OPTIONAL_PATH, summary: 'The same as JSON.DEL' }, del),
   jsonCommand(
-    { name: 'json.clear', ...OPTIONAL_PATH, summary: 'Empty JSON arrays and objects, and set numbers to 0' },
+    {
+      name: 'json.clear',
+      ...OPTIONAL_PATH,
+      wordsMax: 3,
+      summary: 'Empty JSON arrays and objects, and set numbers to 0',
+    },
     clear,
   ),
 ];

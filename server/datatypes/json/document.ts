@@ -1,5 +1,6 @@
 /** A JSON document as a collection: its elements, and the tree that they form (`README.md`). */
 
+import type { DataType } from '../../../cluster/collections/data-type.js';
 import type { ElementChanges } from '../../../cluster/collections/rollback-log.js';
 import { NO_DOTS, RollbackLog } from '../../../cluster/collections/rollback-log.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
@@ -10,6 +11,7 @@ import { freshName, KIND } from './elements.js';
 import { PARSED_FACTOR } from './limits.js';
 import { type JsonNode, treeOf, WrittenNode } from './node.js';
 import { printJson } from './text.js';
+import type { Json } from './value.js';
 
 /** The encoding of an element, without its name and value. */
 const ELEMENT_BYTES = 12;
@@ -25,6 +27,7 @@ export class JsonDocument implements LoadedCollection {
   #roots = 0;
   #writtenBytes = 0;
   #tree: ReturnType<typeof treeOf> | undefined;
+  #printed: { readonly value: Json; readonly text: Buffer } | undefined;
   #mayHaveOrphans = true;
 
   constructor(
@@ -52,6 +55,11 @@ export class JsonDocument implements LoadedCollection {
     return this.elements().reduce((sum, element) => sum + bytesOf(element), 0);
   }
 
+  /** The parent of the roots, if the tree has been built. */
+  get top(): JsonNode | undefined {
+    return this.#tree?.top;
+  }
+
   get root(): JsonNode | undefined {
     if (this.#roots === 0) return undefined;
     this.#tree ??= treeOf([...this.#elements.values()]);
@@ -61,13 +69,17 @@ export class JsonDocument implements LoadedCollection {
   /** The compact text of the whole document, which must exist. */
   text(): Buffer {
     const [first] = this.#elements.values();
-    return this.#elements.size === 1 ? first.value : printJson(this.root?.value ?? null);
+    if (this.#elements.size === 1) return first.value;
+    const value = this.root?.value ?? null;
+    if (this.#printed === undefined || !Object.is(this.#printed.value, value))
+      this.#printed = { value, text: printJson(value) };
+    return this.#printed.text;
   }
 
   /** Replaces the whole document by a compact text, or deletes it. */
   setRoot(text: Buffer | undefined): void {
     for (const element of this.#elements.values()) this.delete(element);
-    this.#tree = undefined;
+    this.#tree = this.#printed = undefined;
     if (text !== undefined) this.write(KIND.root, text);
     this.#mayHaveOrphans = false;
   }
@@ -135,7 +147,10 @@ export class JsonDocument implements LoadedCollection {
   }
 }
 
-export const JSON_DOCUMENT = collectionType(JSON_TYPE, (elements, log) => new JsonDocument(elements, log));
+export const JSON_DOCUMENT: DataType<JsonDocument> = {
+  ...collectionType(JSON_TYPE, (elements, log) => new JsonDocument(elements, log)),
+  wasCostlyToRead: ({ top }) => top !== undefined,
+};
 
 /** Returns one unwritten root that holds all of a document. */
 export function flattened(elements: Iterable<Pick<Element, 'name' | 'value'>>): Element {

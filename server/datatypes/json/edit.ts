@@ -1,16 +1,24 @@
 /** The four writes of which all JSON commands consist: set, remove, insert and increment. They throw `JsonError`. */
 
 import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
-import { firstPosition, outerPosition, positionBetween, positionWithin, writerOf } from '../list-positions.js';
+import { positionAt, positionWithin, writerOf } from '../list-positions.js';
 import type { Budget } from './budget.js';
 import type { JsonDocument } from './document.js';
 import { encodeRemoval, encodeValue, KIND } from './elements.js';
 import { JsonError } from './json-error.js';
-import { DEPTH_MAX, ROW_FACTOR, STEPS_PER_WRITE } from './limits.js';
+import {
+  CONTAINER_WASTE_BYTES_MIN,
+  DEPTH_MAX,
+  ROW_FACTOR,
+  STEPS_PER_WRITE,
+  WASTE_BYTES_MIN,
+  WASTE_SHARE_MIN,
+} from './limits.js';
+import { indexIn, type Location } from './locations.js';
 import type { JsonNode } from './node.js';
 import type { Match } from './path-matches.js';
 import { printJson } from './text.js';
-import { depthOf, type Json, TOO_DEEP } from './value.js';
+import { depthOf, isObject, type Json } from './value.js';
 
 /** Odd, and far from the differences between the counters of consecutive commands. */
 const WRITER_STRIDE = 0x9e3779;
@@ -54,6 +62,15 @@ export class Edit {
     return node;
   }
 
+  /** The node that is now at a location. */
+  follow(location: Location): JsonNode | undefined {
+    let node = this.document.root;
+    this.budget.spend(location.length);
+    for (const step of location)
+      node = isObject(node?.text) ? node.children.named(step) : node?.children.at(indexIn(step) ?? -1);
+    return node;
+  }
+
   /** The node that is now in the place of `node`, since a path can match a value twice, or one inside another. */
   current(node: JsonNode): JsonNode | undefined {
     let last = node;
@@ -90,9 +107,7 @@ export class Edit {
     const [before, after] = [children.at(index - 1)?.position, children.at(index)?.position];
     // One command may insert at the same place twice.
     const writer = writerOf(this.document.log.dot) + (this.document.log.length - this.#logLength) * WRITER_STRIDE;
-    const end = before ?? after;
-    let position = end === undefined ? firstPosition(writer) : outerPosition(end, before === undefined, writer);
-    if (before !== undefined && after !== undefined) position = positionBetween(before, after, writer);
+    const position = positionAt(before, after, writer);
     for (const [at, value] of values.entries())
       this.#add(array, values.length === 1 ? position : positionWithin(position, at, writer), undefined, value);
   }
@@ -132,9 +147,12 @@ export class Edit {
   /** Completes the command. Only a command that has added something can exceed a limit. */
   end(): void {
     const { document, textBytesMax } = this;
-    for (const node of this.#shrunk) if (node.isAttached) this.#recordRemovals(node);
+    this.#recordRemovals();
     if (document.log.length === this.#logLength) return;
     document.dropOrphans();
+    // A rewrite would defeat concurrent writes to what it replaces.
+    const mayRewrite = document.log.source.rewritesUnchanged !== true;
+    if (mayRewrite && document.writtenBytes > WASTE_BYTES_MIN) this.#dropWaste();
     if (document.size === 0 || document.writtenBytes <= textBytesMax) return;
     const text = document.text();
     if (this.#hasAdded && text.length > Math.max(textBytesMax, this.#before.textBytes))
@@ -142,8 +160,7 @@ export class Edit {
         `ERR document would be ${text.length} bytes long; at most ${textBytesMax} are allowed (value-max-len)`,
       );
     if (document.storedBytes <= Math.max(ROW_FACTOR * textBytesMax, this.#before.storedBytes)) return;
-    // Rewriting the document would defeat concurrent writes to it.
-    if (document.log.source.rewritesUnchanged !== true) document.setRoot(text);
+    if (mayRewrite) document.setRoot(text);
     else if (this.#hasAdded)
       throw new JsonError(
         'ERR document has too many separately written values (value-max-len): write it whole with JSON.SET',
@@ -156,7 +173,7 @@ export class Edit {
   }
 
   #add(parent: JsonNode, position: string, name: string | undefined, { text, depth }: NewValue): JsonNode {
-    if (parent.depth + 1 + depth > DEPTH_MAX) throw new JsonError(TOO_DEEP);
+    if (parent.depth + 1 + depth > DEPTH_MAX) throw new JsonError('ERR recursion limit exceeded');
     this.budget.spend(STEPS_PER_WRITE, text.length + position.length);
     const node = this.document.writeNode(encodeValue({ parentId: parent.id, position, name }, text));
     parent.children.add(node);
@@ -164,8 +181,33 @@ export class Edit {
     return node;
   }
 
-  #recordRemovals({ id, children }: JsonNode): void {
-    for (const removal of children.removals) this.document.delete(removal);
-    children.removals = [this.document.write(KIND.removal, encodeRemoval(id, children.removed))];
+  /** Rule 6: writes again, with their present values, the containers whose past takes much of the document. */
+  #dropWaste(): void {
+    const { document } = this;
+    const wasteful: JsonNode[] = [];
+    let bytes = 0;
+    document.top?.eachWaste((container, wastedBytes) => {
+      if (wastedBytes < CONTAINER_WASTE_BYTES_MIN) return;
+      wasteful.push(container);
+      bytes += wastedBytes;
+    });
+    if (bytes < WASTE_BYTES_MIN || bytes < WASTE_SHARE_MIN * document.storedBytes) return;
+    if (wasteful[0].depth === 0) {
+      this.setRoot({ text: document.text(), depth: 0 });
+      return;
+    }
+    this.budget.extend(document.writtenBytes);
+    for (const container of wasteful) if (container.isAttached) this.set(container, newValue(container.value));
+    this.#recordRemovals();
+  }
+
+  #recordRemovals(): void {
+    for (const { id, children, isAttached } of this.#shrunk) {
+      if (!isAttached) continue;
+      for (const removal of children.removals) this.document.delete(removal);
+      children.removals = [this.document.write(KIND.removal, encodeRemoval(id, children.removed))];
+    }
+    // The log now knows of the holes.
+    this.#shrunk.clear();
   }
 }

@@ -1,21 +1,27 @@
-/** Narrow floating-point types, for `JSON.SET … FPHA` and the packed arrays of RedisJSON's dumps. */
+/**
+ * Narrow floating-point types. RedisJSON packs an array of floats into one whenever that loses nothing, or when
+ * `JSON.SET … FPHA` asks for it. Paths see the exact items, but the array as a whole is printed with fewer digits.
+ */
 
-import { JsonError } from './json-error.js';
-import { isContainer, isNumber, type Json } from './value.js';
+import { isNumber, type Json } from './value.js';
 
 export interface FloatWidth {
+  /** As in RedisJSON's errors. */
+  readonly name: string;
   readonly exponentBits: number;
   readonly fractionBits: number;
 }
 
 export const FLOAT_WIDTHS = {
-  FP16: { exponentBits: 5, fractionBits: 10 },
-  BF16: { exponentBits: 8, fractionBits: 7 },
-  FP32: { exponentBits: 8, fractionBits: 23 },
-  FP64: { exponentBits: 11, fractionBits: 52 },
+  FP16: { name: 'F16', exponentBits: 5, fractionBits: 10 },
+  BF16: { name: 'BF16', exponentBits: 8, fractionBits: 7 },
+  FP32: { name: 'F32', exponentBits: 8, fractionBits: 23 },
+  FP64: { name: 'F64', exponentBits: 11, fractionBits: 52 },
 } as const satisfies Record<string, FloatWidth>;
 
 const DOUBLE_DIGITS = 17;
+/** Allows for the rounding errors of RedisJSON's search for the fewest digits. */
+const DISTANCE_TOLERANCE = 1e-6;
 
 /** The value of a float of at most 32 bits. Infinite if its exponent is all ones. */
 export function floatOf(bits: number, { exponentBits, fractionBits }: FloatWidth): number {
@@ -26,10 +32,35 @@ export function floatOf(bits: number, { exponentBits, fractionBits }: FloatWidth
   return (bits >>> (exponentBits + fractionBits) === 0 ? 1 : -1) * (exponent > 2 * bias ? Infinity : size);
 }
 
-/** Rounds a double to the width, and returns the shortest decimal that rounds to the same. Infinite if it is too large. */
-export function narrowed(value: number, width: FloatWidth): number {
-  const exact = width === FLOAT_WIDTHS.FP64 ? undefined : rounded(value, width);
-  if (exact === undefined || exact === 0 || !Number.isFinite(exact)) return exact ?? value;
+export function fitsIn(value: number, width: FloatWidth): boolean {
+  return Number.isFinite(rounded(value, width));
+}
+
+/**
+ * Applies `FPHA` in place: the numbers before the first other item become floats of the width, as `JSON.GET` would
+ * print them. They must fit.
+ */
+export function narrowItems(items: Json[], width: FloatWidth): void {
+  const isPacked = items.every(isNumber);
+  for (let at = 0; isNumber(items[at]); at++) {
+    const exact = rounded(Number(items[at]), width);
+    items[at] = isPacked ? printedAs(exact, width) : exact;
+  }
+}
+
+/** Whether RedisJSON can print the item `exact` of a packed array as `printed`. A tie may go either way. */
+export function mayPrintAs(exact: number, printed: number): boolean {
+  return Object.values(FLOAT_WIDTHS).some((width) => {
+    if (rounded(printed, width) !== exact) return false;
+    const distance = Math.abs(printedAs(exact, width) - exact);
+    return Math.abs(Math.abs(printed - exact) - distance) <= DISTANCE_TOLERANCE * distance;
+  });
+}
+
+/** The shortest decimal that rounds to `exact`. A whole float of 16 bits keeps all its digits. */
+function printedAs(exact: number, width: FloatWidth): number {
+  if (width === FLOAT_WIDTHS.FP64 || exact === 0 || (width !== FLOAT_WIDTHS.FP32 && Number.isInteger(exact)))
+    return exact;
   for (let digits = 1; digits < DOUBLE_DIGITS; digits++) {
     const short = Number(exact.toPrecision(digits));
     if (rounded(short, width) === exact) return short;
@@ -37,25 +68,13 @@ export function narrowed(value: number, width: FloatWidth): number {
   return exact;
 }
 
-/** Narrows, in place, the doubles of every array that holds only numbers. Throws `JsonError`. */
-export function narrowArrays(value: Json, width: FloatWidth): void {
-  if (!isContainer(value)) return;
-  const { names, values } = value;
-  const isNumeric = names === undefined && values.every(isNumber);
-  for (const [at, child] of values.entries()) {
-    if (!isNumeric) narrowArrays(child, width);
-    else if (typeof child === 'number') values[at] = narrowed(child, width);
-    if (values[at] === Infinity || values[at] === -Infinity)
-      throw new JsonError('ERR value out of range for the FPHA type');
-  }
-}
-
-/** Rounds to nearest, ties to even. */
-function rounded(value: number, { exponentBits, fractionBits }: FloatWidth): number {
-  if (value === 0 || !Number.isFinite(value)) return value;
-  const bias = 2 ** (exponentBits - 1) - 1;
+/** Rounds to nearest, ties to even. Infinite if the value is too large. */
+function rounded(value: number, width: FloatWidth): number {
+  if (value === 0 || width === FLOAT_WIDTHS.FP64) return value;
+  if (width === FLOAT_WIDTHS.FP32) return Math.fround(value);
+  const bias = 2 ** (width.exponentBits - 1) - 1;
   const size = Math.abs(value);
-  const unit = 2 ** (Math.max(1 - bias, Math.floor(Math.log2(size))) - fractionBits);
+  const unit = 2 ** (Math.max(1 - bias, Math.floor(Math.log2(size))) - width.fractionBits);
   const nearest = Math.round(size / unit);
   const units = nearest - size / unit === 0.5 ? nearest - (nearest % 2) : nearest;
   return Math.sign(value) * (units * unit >= 2 ** (bias + 1) ? Infinity : units * unit);

@@ -6,16 +6,27 @@ export const PATH_BYTES_MAX = 64 * 1024;
 /** Nested filters and parentheses in a path. */
 export const FILTER_DEPTH_MAX = 32;
 export const PATTERN_CHARS_MAX = 512;
+/** A search with regular expressions may use at least this much CPU time, unless it has to wait that long for it. */
+export const PATTERN_CPU_MS_MAX = 1_500;
+export const PATTERN_WALL_MS_MAX = 8 * PATTERN_CPU_MS_MAX;
+/** Patterns may come from the document, and each compiled one may hold 8 MB. */
+export const PATTERNS_KEPT_MAX = 8;
 /** A command may take this many steps, and `STEPS_PER_BYTE` more for each byte of its document and arguments. */
 export const STEPS_MIN = 500_000;
 export const STEPS_PER_BYTE = 2;
 /** One step is a visit to one value. These convert other work into steps. */
 export const STEPS_PER_WRITE = 16;
+export const STEPS_PER_COMPARISON = 1 / 16;
 export const CHARS_PER_STEP = 16;
 /** Whatever its steps, a command handles fewer characters than the longest string can have. */
 export const CHARS_MAX = 400_000_000;
-/** Ignoring case makes compiling a range of characters beyond ASCII slow. */
-export const STEPS_PER_FOLDED_RANGE = 50_000;
+/** A container is worth rewriting if that saves this many bytes. */
+export const CONTAINER_WASTE_BYTES_MIN = 128;
+/** Such containers are rewritten once they waste this many bytes together, and this share of the stored document. */
+export const WASTE_BYTES_MIN = 4 * 1024;
+export const WASTE_SHARE_MIN = 1 / 3;
+/** The part of a position beyond this length counts as waste. */
+export const POSITION_BYTES_USUAL = 32;
 /** A stored document may be this many times as large as `value-max-len`. */
 export const ROW_FACTOR = 2;
 /** A merged document of this many times `value-max-len` can be restored. A frame between nodes holds four times. */

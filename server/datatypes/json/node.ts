@@ -13,12 +13,15 @@ import {
   NAME_CHARS,
   type Place,
 } from './elements.js';
+import { POSITION_BYTES_USUAL } from './limits.js';
 import { parseJson, printJson } from './text.js';
 import { arrayOf, type Container, isContainer, type Json, numberOf } from './value.js';
 
 /** Sorts after every position in a text. */
 const AFTER_TEXT = '\xff';
 const HOLE = 0n;
+/** `0,` and `"":0,`. */
+const [ITEM_HOLE_BYTES, MEMBER_HOLE_BYTES] = [2, 5];
 const TEXT_POSITION = firstPosition(0);
 
 /** A child in its container's text, by index, or a separately written one. */
@@ -79,6 +82,13 @@ export abstract class JsonNode {
     this.#children?.collect(elements);
     return elements;
   }
+
+  /** Visits the visible containers that have been written to, parents first, with `Children.wastedBytes`. */
+  eachWaste(visit: (container: JsonNode, wastedBytes: number) => void): void {
+    if (this.#children === undefined) return;
+    visit(this, this.#children.wastedBytes());
+    this.#children.eachNode((child) => child.eachWaste(visit));
+  }
 }
 
 /** A value with an element of its own. */
@@ -105,7 +115,7 @@ export class WrittenNode extends JsonNode {
   }
 
   get text(): Json {
-    if (this.#text === undefined) this.#text = parseJson(this.#bytes, true);
+    if (this.#text === undefined) this.#text = parseJson(this.#bytes, { hasHoles: true });
     return this.#text;
   }
 
@@ -222,6 +232,23 @@ export class Children {
     if (names !== undefined) names[index] = '';
     this.removed.add(index);
     this.#inline.delete(index);
+  }
+
+  /** What only the container's past needs: holes, long positions, and values that concurrent ones hide. */
+  wastedBytes(): number {
+    let bytes = this.removed.size * (this.text.names === undefined ? ITEM_HOLE_BYTES : MEMBER_HOLE_BYTES);
+    for (const nodes of this.#written.values()) {
+      const newest = newestOf(nodes);
+      bytes += Math.max(0, newest.position.length - POSITION_BYTES_USUAL);
+      for (const node of nodes) if (node !== newest) for (const { value } of node.collect([])) bytes += value.length;
+    }
+    return bytes;
+  }
+
+  /** Visits the visible children that have a node. */
+  eachNode(visit: (child: JsonNode) => void): void {
+    for (const node of this.#inline.values()) visit(node);
+    for (const nodes of this.#written.values()) visit(newestOf(nodes));
   }
 
   collect(elements: Element[]): void {

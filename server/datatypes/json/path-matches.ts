@@ -1,14 +1,12 @@
-/** Finds the values that a path selects. Pure. */
+/** Finds the values that a path selects, by the rules of RedisJSON's evaluator. */
 
-import { RE2JS, RE2JSException } from 're2js';
+import { isInt64 } from '../../../cluster/versioning/decimal.js';
 import type { Budget } from './budget.js';
-import { JsonError } from './json-error.js';
-import { PATTERN_CHARS_MAX, STEPS_PER_FOLDED_RANGE, STEPS_PER_WRITE } from './limits.js';
+import { PATTERNS_KEPT_MAX, STEPS_PER_COMPARISON } from './limits.js';
 import type { Filter, Operator, Selector, Step, Term } from './path-parser.js';
-import { areEqual, isContainer, isNumber, type Json } from './value.js';
-
-/** RE2 refuses more, also as the product of nested repetitions. */
-const REPEATS_MAX = 1_000;
+import { Pattern } from './pattern.js';
+import { withinTimeLimit } from './time-limit.js';
+import { areEqual, compareText, isContainer, isNumber, type Json } from './value.js';
 
 /** A value, and its place in the document. */
 export interface Match {
@@ -18,22 +16,24 @@ export interface Match {
   readonly index: number;
 }
 
-/** Returns the matches in document order. Throws `JsonError`. */
+/** Returns the matches in the order of RedisJSON's replies. Throws `JsonError`. */
 export function matchesOf(steps: readonly Step[], root: Json, budget: Budget): Match[] {
-  return new Search(root, budget).run(steps, root);
+  const search = (): Match[] => new Search(root, budget, new Map()).run(steps);
+  return steps.some(({ hasPattern }) => hasPattern) ? withinTimeLimit(search) : search();
 }
 
 class Search {
-  /** Undefined for an invalid pattern, which matches nothing. */
-  readonly #patterns = new Map<string, RE2JS | undefined>();
+  /** The values of the terms that start at `$`, which are the same for every child that a filter tests. */
+  #fromRoot: Map<Term, readonly Json[]> | undefined;
 
   constructor(
     private readonly root: Json,
     private readonly budget: Budget,
+    private readonly patterns: Map<string, Pattern>,
   ) {}
 
-  run(steps: readonly Step[], value: Json): Match[] {
-    let matches: Match[] = [{ value, parent: undefined, index: 0 }];
+  run(steps: readonly Step[]): Match[] {
+    let matches: Match[] = [{ value: this.root, parent: undefined, index: 0 }];
     for (const step of steps) {
       const next: Match[] = [];
       this.budget.spend(1);
@@ -45,13 +45,8 @@ class Search {
 
   #apply(step: Step, parent: Match, found: Match[]): void {
     const { selector, isRecursive } = step;
-    const { value } = parent;
-    if (!isContainer(value)) {
-      // A filter tests the children of a container, but a scalar itself.
-      if (selector.kind === 'filter' && !isRecursive && this.#holds(selector.filter, value)) found.push(parent);
-      return;
-    }
-    const { names, values } = value;
+    if (!isContainer(parent.value)) return;
+    const { names, values } = parent.value;
     const indexes = this.#indexes(selector, names, values);
     this.budget.spend(1 + indexes.length + (isRecursive ? values.length / 2 : 0));
     for (const index of indexes) found.push({ value: values[index], parent, index });
@@ -61,7 +56,8 @@ class Search {
 
   #indexes(selector: Selector, names: readonly string[] | undefined, values: readonly Json[]): number[] {
     const { length } = values;
-    const fromEnd = (index: number): number => (index < 0 ? index + length : index);
+    // An index before the start means the first item.
+    const fromEnd = (index: number): number => (index < 0 ? Math.max(0, index + length) : index);
     switch (selector.kind) {
       case 'all':
         return [...values.keys()];
@@ -73,11 +69,11 @@ class Search {
         return selector.names.map((name) => names.indexOf(name)).filter((index) => index >= 0);
       case 'indexes':
         this.budget.spend(selector.indexes.length - 1);
-        return names === undefined ? selector.indexes.map(fromEnd).filter((at) => at >= 0 && at < length) : [];
+        return names === undefined ? selector.indexes.map(fromEnd).filter((at) => at < length) : [];
       case 'slice': {
         const indexes: number[] = [];
         const end = names === undefined ? Math.min(length, fromEnd(selector.end)) : 0;
-        for (let at = Math.max(0, fromEnd(selector.start)); at < end; at += selector.stride) indexes.push(at);
+        for (let at = fromEnd(selector.start); at < end; at += selector.stride) indexes.push(at);
         return indexes;
       }
     }
@@ -91,60 +87,61 @@ class Search {
       case '||':
         return filter.parts.some((part) => this.#holds(part, value));
       case 'exists':
-        return this.#valueOf(filter.term, value) !== undefined;
-      case 'compare':
-        return this.#compare(this.#valueOf(filter.left, value), filter.operator, this.#valueOf(filter.right, value));
+        return this.#valuesOf(filter.term, value).length > 0;
+      case 'compare': {
+        const { left, operator, right } = filter;
+        if (operator === '=~' && 'literal' in left) return false;
+        const [lefts, rights] = [this.#valuesOf(left, value), this.#valuesOf(right, value)];
+        const arePaths = 'steps' in left && 'steps' in right;
+        // A comparison holds if any two values satisfy it, but != holds if no two are equal.
+        const tested = operator === '!=' ? '==' : operator;
+        const isSatisfied = lefts.some((a) => rights.some((b) => this.#compare(a, tested, b, arePaths)));
+        return isSatisfied !== (operator === '!=');
+      }
     }
   }
 
-  /** Undefined unless the term has exactly one value. */
-  #valueOf(term: Term, current: Json): Json | undefined {
-    if ('literal' in term) return term.literal;
-    const matches = this.run(term.steps, term.from === '@' ? current : this.root);
-    return matches.length === 1 ? matches[0].value : undefined;
+  #valuesOf(term: Term, current: Json): readonly Json[] {
+    if ('literal' in term) return [term.literal];
+    // In a filter inside a path from `@`, RedisJSON's `$` is that `@`.
+    if (term.from === '@') return new Search(current, this.budget, this.patterns).run(term.steps).map(valueIn);
+    this.#fromRoot ??= new Map();
+    const values = this.#fromRoot.get(term) ?? this.run(term.steps).map(valueIn);
+    this.#fromRoot.set(term, values);
+    return values;
   }
 
-  #compare(left: Json | undefined, operator: Operator, right: Json | undefined): boolean {
-    if (operator === '!=') return !this.#compare(left, '==', right);
-    if (left === undefined || right === undefined) return false;
+  #compare(left: Json, operator: Operator, right: Json, arePaths: boolean): boolean {
+    this.budget.spend(STEPS_PER_COMPARISON);
     if (operator === '=~') return typeof left === 'string' && typeof right === 'string' && this.#finds(right, left);
     if (isContainer(left) || isContainer(right)) return operator === '==' && areEqual(left, right, this.budget);
-    if (typeof left !== typeof right && !(isNumber(left) && isNumber(right))) return false;
-    this.budget.spend(0, typeof left === 'string' ? left.length : 0);
-    if (left === null || right === null) return operator.includes('=');
-    return operator.includes(left < right ? '<' : left > right ? '>' : '=');
+    let order: number;
+    if (isNumber(left) && isNumber(right)) order = compareNumbers(left, right, arePaths && operator === '==');
+    else if (typeof left === 'string' && typeof right === 'string') {
+      this.budget.spend(0, STEPS_PER_COMPARISON * Math.min(left.length, right.length));
+      if (operator === '==') return left === right;
+      order = compareText(left, right);
+    } else if (typeof left === typeof right) order = Number(left) - Number(right);
+    else return false;
+    return operator.includes(order < 0 ? '<' : order > 0 ? '>' : '=');
   }
 
-  #finds(pattern: string, text: string): boolean {
-    if (!this.#patterns.has(pattern)) this.#patterns.set(pattern, this.#compiled(pattern));
-    const compiled = this.#patterns.get(pattern);
-    // Matching is linear in the text and in the compiled pattern.
-    this.budget.spend(STEPS_PER_WRITE, 2 * text.length * (compiled?.programSize() ?? 0));
-    return compiled?.matcher(text).find() === true;
-  }
-
-  #compiled(pattern: string): RE2JS | undefined {
-    if (pattern.length > PATTERN_CHARS_MAX)
-      throw new JsonError(`ERR a regular expression may have at most ${PATTERN_CHARS_MAX} characters`);
-    this.budget.spend(compileSteps(pattern));
-    try {
-      const compiled = RE2JS.compile(pattern);
-      this.budget.spend(STEPS_PER_WRITE * compiled.programSize());
-      return compiled;
-    } catch (error) {
-      if (error instanceof RE2JSException) return undefined;
-      throw error;
-    }
+  #finds(source: string, text: string): boolean {
+    const { patterns } = this;
+    if (patterns.size > PATTERNS_KEPT_MAX) patterns.clear();
+    const pattern = patterns.get(source) ?? new Pattern(source);
+    patterns.set(source, pattern);
+    return pattern.isFoundIn(text);
   }
 }
 
-/** An estimate that is available before the work is done. */
-function compileSteps(pattern: string): number {
-  const repeats = Array.from(pattern.matchAll(/\{(?:\d*,)?(\d+),?\}/g), ([, count]) => Math.max(1, Number(count)));
-  const copies = Math.min(
-    REPEATS_MAX,
-    repeats.reduce((product, count) => product * count, 1),
-  );
-  const foldedRanges = /\(\?[a-zA-Z-]*i/.test(pattern) ? (pattern.match(/-(?:\\x|[^ -~])|\\[pP]/g)?.length ?? 0) : 0;
-  return pattern.length * STEPS_PER_WRITE * (STEPS_PER_WRITE + copies / 4) + foldedRanges * STEPS_PER_FOLDED_RANGE;
+function valueIn({ value }: Match): Json {
+  return value;
+}
+
+/** Unless `isExact`, only two signed 64-bit integers are compared as integers. */
+function compareNumbers(a: bigint | number, b: bigint | number, isExact: boolean): number {
+  const areIntegers = typeof a === 'bigint' && typeof b === 'bigint' && isInt64(a) && isInt64(b);
+  const [left, right] = isExact || areIntegers ? [a, b] : [Number(a), Number(b)];
+  return left < right ? -1 : Number(left > right);
 }

@@ -1,6 +1,6 @@
 /** Parses the two path dialects of RedisJSON. A *legacy* path is JSONPath without its `$`. Pure. */
 
-import { JsonError } from './json-error.js';
+import { InvalidPath, JsonError } from './json-error.js';
 import { FILTER_DEPTH_MAX, PATH_BYTES_MAX } from './limits.js';
 import { type Json, numberOf } from './value.js';
 
@@ -15,6 +15,8 @@ export interface Step {
   readonly selector: Selector;
   /** After `..`: the selector applies to the value and to everything below it. */
   readonly isRecursive: boolean;
+  /** Whether its filter has a regular expression, at any depth. */
+  readonly hasPattern: boolean;
 }
 
 export type Operator = '==' | '!=' | '<=' | '>=' | '<' | '>' | '=~';
@@ -24,13 +26,32 @@ export type Filter =
   | { readonly kind: 'exists'; readonly term: Term }
   | { readonly kind: 'compare'; readonly left: Term; readonly operator: Operator; readonly right: Term };
 
-export interface Path {
+/** As in RedisJSON, a path is parsed only when it is evaluated, so a missing key hides its errors. */
+export class Path {
   readonly isLegacy: boolean;
-  readonly steps: readonly Step[];
+  readonly isRoot: boolean;
+  readonly #text: string;
+  #steps: readonly Step[] | undefined;
+
+  /** Throws `JsonError`. */
+  constructor(bytes: Buffer) {
+    if (bytes.length > PATH_BYTES_MAX) throw new JsonError(`ERR a path may have at most ${PATH_BYTES_MAX} bytes`);
+    this.#text = bytes.toString();
+    this.isRoot = this.#text === '$' || this.#text === '.';
+    this.isLegacy = !/^\$(?:[.[]|$)/.test(this.#text);
+  }
+
+  /** Throws `InvalidPath`. */
+  get steps(): readonly Step[] {
+    const prefix = this.isLegacy && !this.#text.startsWith('.') ? '.' : '';
+    this.#steps ??= this.isRoot
+      ? []
+      : new PathParser(prefix + this.#text, Number(!this.isLegacy), prefix.length).whole();
+    return this.#steps;
+  }
 }
 
-export const LEGACY_ROOT: Path = { isLegacy: true, steps: [] };
-const ROOT: Path = { isLegacy: false, steps: [] };
+export const LEGACY_ROOT = new Path(Buffer.from('.'));
 
 const ALL: Selector = { kind: 'all' };
 const OPERATORS: readonly Operator[] = ['==', '!=', '<=', '>=', '<', '>', '=~'];
@@ -41,19 +62,9 @@ const STRIDE = /[1-9]\d*/y;
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?/y;
 const QUOTED = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/sy;
 
-/** Throws `JsonError`. */
-export function parsePath(bytes: Buffer): Path {
-  if (bytes.length > PATH_BYTES_MAX) throw new JsonError(`ERR a path may have at most ${PATH_BYTES_MAX} bytes`);
-  const text = bytes.toString();
-  if (text === '$' || text === '.') return text === '$' ? ROOT : LEGACY_ROOT;
-  const isLegacy = !/^\$[.[]/.test(text);
-  const prefix = isLegacy && !text.startsWith('.') ? '.' : '';
-  const parser = new PathParser(prefix + text, isLegacy ? 0 : 1, prefix.length);
-  return { isLegacy, steps: parser.whole() };
-}
-
 class PathParser {
   #depth = 0;
+  #patterns = 0;
 
   constructor(
     private readonly text: string,
@@ -71,11 +82,18 @@ class PathParser {
     for (;;) {
       const isRecursive = this.#takes('..');
       const hasDot = isRecursive || this.#takes('.');
-      if (this.#takes('[')) steps.push({ isRecursive, selector: this.#closed(this.#bracketed(), ']') });
-      else if (!hasDot) return steps;
-      else if (this.#takes('*')) steps.push({ isRecursive, selector: ALL });
-      else steps.push({ isRecursive, selector: { kind: 'names', names: [this.#match(NAME) ?? this.#fail('a name')] } });
+      const isBracket = this.#takes('[');
+      if (!hasDot && !isBracket) return steps;
+      const patterns = this.#patterns;
+      const selector = isBracket ? this.#closed(this.#bracketed(), ']') : (this.#bare() ?? this.#fail('a name'));
+      steps.push({ isRecursive, selector, hasPattern: this.#patterns > patterns });
     }
+  }
+
+  #bare(): Selector | undefined {
+    if (this.#takes('*')) return ALL;
+    const name = this.#match(NAME);
+    return name === undefined ? undefined : { kind: 'names', names: [name] };
   }
 
   #bracketed(): Selector {
@@ -109,6 +127,7 @@ class PathParser {
     if (this.#takes('(')) return this.#closed(this.#filter(), ')');
     const left = this.#term();
     const operator = OPERATORS.find((each) => this.#takes(each));
+    if (operator === '=~') this.#patterns++;
     return operator === undefined
       ? { kind: 'exists', term: left }
       : { kind: 'compare', left, operator, right: this.#term() };
@@ -116,7 +135,14 @@ class PathParser {
 
   #term(): Term {
     const from = (['@', '$'] as const).find((each) => this.#takes(each));
-    if (from !== undefined) return { from, steps: this.#steps() };
+    if (from !== undefined) {
+      // The first dot is optional.
+      const selector = this.#bare();
+      return {
+        from,
+        steps: [...(selector ? [{ selector, isRecursive: false, hasPattern: false }] : []), ...this.#steps()],
+      };
+    }
     const number = this.#match(NUMBER);
     if (number !== undefined) return { literal: numberOf(number) };
     const literal = this.#quoted() ?? KEYWORDS.find((each) => this.#takes(`${each}`));
@@ -165,6 +191,6 @@ class PathParser {
   }
 
   #fail(expected: string): never {
-    throw new JsonError(`ERR invalid JSON path: expected ${expected} at position ${this.at + 1 - this.prefixChars}`);
+    throw new InvalidPath(`ERR invalid JSON path: expected ${expected} at position ${this.at + 1 - this.prefixChars}`);
   }
 }

@@ -1,10 +1,10 @@
 /** Parses and prints JSON text as RedisJSON does. */
 
 import { isUtf8 } from 'node:buffer';
-import { printParseErrorCode, visit } from 'jsonc-parser';
 import type { Budget } from './budget.js';
 import { JsonError } from './json-error.js';
-import { isContainer, type Json, JsonBuilder, numberOf } from './value.js';
+import { type ParseOptions, TextParser } from './text-parser.js';
+import { isContainer, type Json } from './value.js';
 
 /** The options of `JSON.GET`. */
 export interface Layout {
@@ -14,34 +14,13 @@ export interface Layout {
 }
 
 export const COMPACT: Layout = { indent: '', newline: '', space: '' };
-const STRICT = { disallowComments: true };
 /** Doubles with these decimal exponents are printed without one. */
 const [PLAIN_EXPONENT_MIN, PLAIN_EXPONENT_MAX] = [-5, 15];
 
-/** Throws `JsonError`. A stored text `hasHoles`, which all have the same name. */
-export function parseJson(bytes: Buffer, hasHoles = false): Json {
-  if (!isUtf8(bytes)) throw new JsonError('ERR invalid JSON: it is not UTF-8');
-  const text = bytes.toString();
-  const builder = new JsonBuilder(hasHoles);
-  const end = (): void => builder.end();
-  visit(
-    text,
-    {
-      onObjectBegin: () => builder.begin('object'),
-      onArrayBegin: () => builder.begin('array'),
-      onObjectEnd: end,
-      onArrayEnd: end,
-      onObjectProperty: (name) => builder.name(name),
-      onLiteralValue: (value: Json, offset, length) =>
-        builder.add(typeof value === 'number' ? numberOf(text.slice(offset, offset + length)) : value),
-      onError(code, _offset, _length, line, column) {
-        const problem = printParseErrorCode(code).replace(/\B[A-Z]/g, ' $&');
-        throw new JsonError(`ERR invalid JSON: ${problem.toLowerCase()} at line ${line + 1} column ${column + 1}`);
-      },
-    },
-    STRICT,
-  );
-  return builder.result;
+/** Throws `JsonError`, whose message has no error code. */
+export function parseJson(bytes: Buffer, options: ParseOptions = {}): Json {
+  if (!isUtf8(bytes)) throw new JsonError("Couldn't parse as UTF-8 string");
+  return new TextParser(bytes.toString(), options).whole();
 }
 
 export function printJson(value: Json, layout = COMPACT, budget?: Budget): Buffer {

@@ -1,8 +1,6 @@
 /** JSON values that keep their member order, their 64-bit integers, and the difference between 1 and 1.0. */
 
 import type { Budget } from './budget.js';
-import { JsonError } from './json-error.js';
-import { DEPTH_MAX } from './limits.js';
 
 /** Integers are bigints. Every `number` is a finite double. */
 export type Json = null | boolean | string | bigint | number | Container;
@@ -15,10 +13,11 @@ export interface Container {
 
 export type JsonKind = 'null' | 'boolean' | 'string' | 'integer' | 'number' | 'array' | 'object';
 
-export const TOO_DEEP = `ERR recursion limit exceeded: JSON may be nested ${DEPTH_MAX} levels deep`;
 const INTEGER_MIN = -(2n ** 63n);
 const INTEGER_MAX = 2n ** 64n - 1n;
 const INTEGER = /^(?:0|-?[1-9]\d{0,19})$/;
+/** UTF-16 orders these differently. */
+const HIGH_CHARS = /[\ud800-\uffff]/;
 
 export function isContainer(value: Json | undefined): value is Container {
   return typeof value === 'object' && value !== null;
@@ -38,6 +37,13 @@ export function isNumber(value: Json | undefined): value is bigint | number {
 
 export function arrayOf(values: Json[]): Container {
   return { names: undefined, values };
+}
+
+/** A repeated member name keeps its first place and its last value. */
+export function objectOf(names: string[], values: Json[]): Container {
+  if (names.length < 2 || new Set(names).size === names.length) return { names, values };
+  const members = new Map(names.map((name, at) => [name, values[at]]));
+  return { names: [...members.keys()], values: [...members.values()] };
 }
 
 export function kindOf(value: Json): JsonKind {
@@ -78,43 +84,8 @@ export function areEqual(a: Json, b: Json, budget?: Budget): boolean {
   });
 }
 
-/** Assembles a value from the events of a parser. Its methods throw `JsonError`. */
-export class JsonBuilder {
-  readonly #open: Container[] = [arrayOf([])];
-
-  /** Unless `keepsDuplicates`, a repeated member name keeps its first place and its last value. */
-  constructor(private readonly keepsDuplicates = false) {}
-
-  get result(): Json {
-    return this.#open[0].values[0];
-  }
-
-  begin(kind: 'array' | 'object'): void {
-    if (this.#open.length > DEPTH_MAX) throw new JsonError(TOO_DEEP);
-    this.#open.push({ names: kind === 'object' ? [] : undefined, values: [] });
-  }
-
-  name(name: string): void {
-    this.#open[this.#open.length - 1].names?.push(checked(name));
-  }
-
-  add(value: Json): void {
-    if (typeof value === 'number' && !Number.isFinite(value)) throw new JsonError('ERR number out of range');
-    this.#open[this.#open.length - 1].values.push(typeof value === 'string' ? checked(value) : value);
-  }
-
-  end(): void {
-    const [container] = this.#open.splice(-1);
-    const { names, values } = container;
-    const isUnique = names === undefined || this.keepsDuplicates || new Set(names).size === names.length;
-    const members = isUnique ? undefined : new Map(names.map((name, at) => [name, values[at]]));
-    this.add(members === undefined ? container : { names: [...members.keys()], values: [...members.values()] });
-  }
-}
-
-const LONE_SURROGATE = /\p{Surrogate}/u;
-
-function checked(text: string): string {
-  if (LONE_SURROGATE.test(text)) throw new JsonError('ERR a JSON string has a lone surrogate');
-  return text;
+/** Orders strings as their UTF-8 bytes are ordered. */
+export function compareText(a: string, b: string): number {
+  if (HIGH_CHARS.test(a) && HIGH_CHARS.test(b)) return Buffer.from(a).compare(Buffer.from(b));
+  return a < b ? -1 : Number(a > b);
 }

@@ -2,9 +2,10 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type Token, Tokenizer, Type } from 'cborg';
-import { FLOAT_WIDTHS, type FloatWidth, floatOf, narrowed } from '../json/float-widths.js';
+import { FLOAT_WIDTHS, type FloatWidth, floatOf } from '../json/float-widths.js';
 import { JsonError } from '../json/json-error.js';
-import { integerOrDouble, type Json, JsonBuilder } from '../json/value.js';
+import { DEPTH_MAX } from '../json/limits.js';
+import { arrayOf, integerOrDouble, type Json, objectOf } from '../json/value.js';
 
 type Packing = readonly [bytes: number, read: (from: Buffer, at: number) => Json];
 
@@ -12,7 +13,7 @@ const unsigned = (bytes: number): Packing => [bytes, (from, at) => BigInt(from.r
 const signed = (bytes: number): Packing => [bytes, (from, at) => BigInt(from.readIntLE(at, bytes))];
 const float = (bytes: number, width: FloatWidth): Packing => [
   bytes,
-  (from, at) => narrowed(floatOf(from.readUIntLE(at, bytes), width), width),
+  (from, at) => floatOf(from.readUIntLE(at, bytes), width),
 ];
 
 const PACKINGS = new Map<unknown, Packing>([
@@ -34,12 +35,11 @@ const SCALARS: readonly Type[] = [Type.float, Type.true, Type.false, Type.null];
 /** Throws `JsonError`. */
 export function parseCbor(bytes: Buffer): Json {
   const reader = new CborReader(bytes);
-  reader.value(reader.next());
-  return reader.end();
+  const value = reader.value(reader.next(), 0);
+  return reader.isDone ? value : invalid('it has trailing bytes');
 }
 
 class CborReader {
-  readonly #builder = new JsonBuilder();
   readonly #tokens: Tokenizer;
 
   constructor(bytes: Buffer) {
@@ -55,38 +55,43 @@ class CborReader {
     }
   }
 
-  value(token: Token): void {
-    const { type, value } = token;
-    if (type === Type.array || type === Type.map) this.#container(type === Type.map ? 'object' : 'array', value);
-    else if (type === Type.tag)
-      this.#packed(PACKINGS.get(value) ?? invalid(`the tag ${value} is unknown`), this.next());
-    else if (type === Type.uint || type === Type.negint) this.#builder.add(integerOrDouble(BigInt(value)));
-    else this.#builder.add(SCALARS.includes(type) ? value : textOf(token));
+  get isDone(): boolean {
+    return this.#tokens.done();
   }
 
-  end(): Json {
-    return this.#tokens.done() ? this.#builder.result : invalid('it has trailing bytes');
+  /** `depth` is the number of containers around the value. */
+  value(token: Token, depth: number): Json {
+    const { type, value } = token;
+    if (type === Type.uint || type === Type.negint) return integerOrDouble(BigInt(value));
+    if (type !== Type.array && type !== Type.map && type !== Type.tag)
+      return SCALARS.includes(type) ? finite(value) : textOf(token);
+    if (depth >= DEPTH_MAX) invalid('it is nested too deeply');
+    if (type !== Type.tag) return this.#container(type === Type.map, value, depth + 1);
+    return unpacked(PACKINGS.get(value) ?? invalid(`the tag ${value} is unknown`), this.next());
   }
 
   /** `count` is infinite if a break ends the container. */
-  #container(kind: 'array' | 'object', count: number): void {
-    this.#builder.begin(kind);
+  #container(isObject: boolean, count: number, depth: number): Json {
+    const names: string[] = [];
+    const values: Json[] = [];
     for (let left = count; left > 0; left--) {
       const token = this.next();
       if (token.type === Type.break && count === Number.POSITIVE_INFINITY) break;
-      if (kind === 'object') this.#builder.name(textOf(token));
-      this.value(kind === 'object' ? this.next() : token);
+      if (isObject) names.push(textOf(token));
+      values.push(this.value(isObject ? this.next() : token, depth));
     }
-    this.#builder.end();
+    return isObject ? objectOf(names, values) : arrayOf(values);
   }
+}
 
-  #packed([size, read]: Packing, { type, value }: Token): void {
-    if (type !== Type.bytes || value.length % size !== 0) invalid('a packed array is damaged');
-    const bytes = Buffer.from(value);
-    this.#builder.begin('array');
-    for (let at = 0; at < bytes.length; at += size) this.#builder.add(read(bytes, at));
-    this.#builder.end();
-  }
+function unpacked([size, read]: Packing, { type, value }: Token): Json {
+  if (type !== Type.bytes || value.length % size !== 0) invalid('a packed array is damaged');
+  const bytes = Buffer.from(value);
+  return arrayOf(Array.from({ length: bytes.length / size }, (_, at) => finite(read(bytes, at * size))));
+}
+
+function finite(value: Json): Json {
+  return typeof value === 'number' && !Number.isFinite(value) ? invalid('a number is not finite') : value;
 }
 
 function textOf({ type, byteValue = Buffer.alloc(0) }: Token): string {
@@ -95,5 +100,5 @@ function textOf({ type, byteValue = Buffer.alloc(0) }: Token): string {
 }
 
 function invalid(reason: string): never {
-  throw new JsonError(`ERR invalid CBOR: ${reason}`);
+  throw new JsonError(`${reason} (CBOR)`);
 }

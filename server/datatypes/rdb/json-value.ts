@@ -41,7 +41,7 @@ export function readDocument(outer: RdbReader): Buffer {
     if (text.length > reader.stringBytesMax) throw new TooLong();
     return text;
   } catch (error) {
-    throw error instanceof JsonError ? new MalformedData(error.message.replace(/^ERR /, '')) : error;
+    throw error instanceof JsonError ? new MalformedData(`invalid JSON document: ${error.message}`) : error;
   }
 }
 

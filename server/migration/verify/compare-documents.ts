@@ -1,8 +1,9 @@
 /** Compares JSON documents. Member order is ignored, because Redis moves the last member into a deleted one's place. */
 
+import { mayPrintAs } from '../../datatypes/json/float-widths.js';
 import { JsonError } from '../../datatypes/json/json-error.js';
 import { parseJson, printJson } from '../../datatypes/json/text.js';
-import { areEqual, isContainer, type Json } from '../../datatypes/json/value.js';
+import { areEqual, isArray, isContainer, type Json } from '../../datatypes/json/value.js';
 import { type Difference, excerpt, mismatch } from './difference.js';
 import { both, type KeyPair, keyChanged, UnreadableKey } from './key-reader.js';
 
@@ -22,7 +23,8 @@ export async function compareDocuments(pair: KeyPair): Promise<Difference | unde
 /** Names the innermost value that differs. */
 function differenceAt(path: string, source: Json | undefined, cluster: Json | undefined): Difference | undefined {
   if (source !== undefined && cluster !== undefined && areEqual(source, cluster)) return undefined;
-  if (isContainer(source) && isContainer(cluster)) {
+  if (isPrintOf(source, cluster)) return undefined;
+  if (isContainer(source) && isContainer(cluster) && isArray(source) === isArray(cluster)) {
     const [ofSource, ofCluster] = [source, cluster].map(
       ({ names, values }) => new Map(values.map((value, at) => [JSON.stringify(names?.[at] ?? at), value])),
     );
@@ -30,8 +32,20 @@ function differenceAt(path: string, source: Json | undefined, cluster: Json | un
       const difference = differenceAt(`${path}[${step}]`, ofSource.get(step), ofCluster.get(step));
       if (difference !== undefined) return difference;
     }
+    return undefined;
   }
   return mismatch(`value at ${path}`, shown(source), shown(cluster));
+}
+
+/** Redis prints a packed array of floats with fewer digits than its items have. */
+function isPrintOf(source: Json | undefined, cluster: Json | undefined): boolean {
+  if (!isArray(source) || !isArray(cluster) || source.values.length !== cluster.values.length) return false;
+  return source.values.every((printed, at) => {
+    const exact = cluster.values[at];
+    return (
+      typeof printed === 'number' && typeof exact === 'number' && (printed === exact || mayPrintAs(exact, printed))
+    );
+  });
 }
 
 function shown(value: Json | undefined): string {

@@ -5,7 +5,7 @@ import type { Argument } from './connection.js';
 import type { Dataset } from './dataset.js';
 import { quoted } from './difference.js';
 
-const CHANGED = /^(?:WRONGTYPE|NOGROUP|ERR no such key)/;
+const CHANGED = /^(?:WRONGTYPE|Existing key has wrong|NOGROUP|ERR no such key)/;
 const FATAL = /^(?:NOPERM|NOAUTH|MASTERDOWN|ERR unknown command)/;
 const REDIRECTED = /^(?:MOVED|ASK) /;
 

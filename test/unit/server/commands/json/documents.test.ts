@@ -3,7 +3,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
+import { TextParser } from '../../../../../server/datatypes/json/text-parser.js';
 import { byMode } from '../../../../run-mode.js';
+import { stubMethod } from '../../../../simulation/stub-method.js';
 import { cartwheel, startFixture } from '../../migration/import-export/fixture.js';
 import { LiveServer } from '../live-server.js';
 
@@ -161,8 +163,7 @@ test.serial('excessive nesting, size and work are refused, and change nothing', 
     [/too much work/, 'JSON.GET', `$[${Array(5_000).fill('"text"')}]`],
     [/too much work/, 'JSON.RESP', `$[${Array(5_000).fill('"many"')}]`],
     [/too much work/, 'JSON.GET', 'INDENT', ' '.repeat(50_000)],
-    [/too much work/, 'JSON.DEL', '$.many[?($.many[?($.many[?(@>1)])])]'],
-    [/too much work/, 'JSON.DEL', '$.many[?($.text=~"(a+)+b")]'],
+    [/too much work/, 'JSON.DEL', '$.many[?($.many[*]>$.many[*])]'],
     [/too much work/, 'JSON.ARRINSERT', `$[${Array(5_000).fill('"many"')}]`, '0', '1'],
     [
       /too much work/,
@@ -174,7 +175,7 @@ test.serial('excessive nesting, size and work are refused, and change nothing', 
         .flat(),
     ],
     [/too much work/, 'JSON.GET', `$[${Array(5_000).fill('"deep"')}]`],
-    [/too much work/, 'JSON.GET', `$.text[?(@=~"(${'a?'.repeat(250)}){1000}")]`],
+    [/too much work/, 'JSON.GET', `$[?(@=~"(${'.'.repeat(45)}){1000}[^a]")]`],
     [/nested filters/, 'JSON.GET', `$[?${'('.repeat(10_000)}`],
   ] as const) {
     await t.throwsAsync(client.call(name, 'd', ...words), { message }, `${name} ${words[0].slice(0, 40)}`);
@@ -227,4 +228,65 @@ test.serial('documents are exported, imported and verified, whatever their membe
   await target.call('JSON.SET', 'd', 'a[1]', 1);
   t.regex((await verify()).text, /value at \$\["a"\]\[1\]: "1.0" at the source, "1" in the cluster/);
   t.like(await cartwheel('import', source.file, '-p', port), { code: 1 });
+});
+
+test.serial('ordinary filters search a large document', async (t) => {
+  const [client] = await connect(t);
+  const users = Array.from({ length: 10_000 }, (_, id) => ({ id, mail: `zoë.last${id}@example.com` }));
+  await client.call('JSON.SET', 'd', '$', JSON.stringify({ users, wanted: users.slice(0, 500).map(({ id }) => id) }));
+  for (const [filter, count] of [
+    ['@.mail =~ "^[\\w.]{1,64}@[a-z0-9.]{1,63}$"', 10_000],
+    ['@.mail =~ "(?i)\\bZOË\\b"', 10_000],
+    ['@.id == $.wanted[*]', 500],
+  ] as const)
+    t.is(JSON.parse(`${await client.call('JSON.GET', 'd', `$.users[?(${filter})].id`)}`).length, count, filter);
+});
+
+test.serial('every node parses a document once for all its reads, and shows each change', async (t) => {
+  const clients = await connect(t, 5);
+  const { whole } = TextParser.prototype;
+  let parsed = 0;
+  stubMethod(t, TextParser.prototype, 'whole', function (this: TextParser) {
+    const value = whole.call(this);
+    parsed += Number(JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? 0 : each)).length > 5_000);
+    return value;
+  });
+  await clients[0].call('JSON.SET', 'd', '$', JSON.stringify({ version: 0, items: Array(5_000).fill('item') }));
+  for (let version = 1; version <= 5; version++) {
+    await clients[version % 5].call('JSON.SET', 'd', '$.version', version);
+    parsed = 0;
+    for (let round = 0; round < 10; round++) {
+      for (const client of clients) {
+        t.is(await client.call('JSON.GET', 'd', 'version'), `${version}`);
+        t.is(JSON.parse(`${await client.call('JSON.GET', 'd')}`).version, version);
+      }
+    }
+    t.true(parsed <= clients.length, `${parsed} times`);
+  }
+  await clients[0].del('d');
+  for (const client of clients) t.is(await client.call('JSON.GET', 'd', 'version'), null);
+});
+
+test.serial('a small document stays small, whatever was removed from it or inserted into it', async (t) => {
+  const [client] = await connect(t);
+  const expectSmall = async (value: unknown) => {
+    t.is(await client.call('JSON.GET', 'd'), JSON.stringify(value));
+    t.true(Number(await client.call('JSON.DEBUG', 'MEMORY', 'd')) < 8_192);
+  };
+  const members = Object.fromEntries(Array.from({ length: 5_000 }, (_, at) => [`m${at}`, at]));
+  await client.call('JSON.SET', 'd', '$', JSON.stringify({ n: 1, l: Array(20_000).fill(3), o: { members } }));
+  await client.call('JSON.NUMINCRBY', 'd', 'n', 1);
+  await client.call('JSON.ARRTRIM', 'd', 'l', -2, -1);
+  await client.call('JSON.DEL', 'd', '$.o.members[?(@>0)]');
+  await expectSmall({ n: 2, l: [3, 3], o: { members: { m0: 0 } } });
+  const items = [...Array(10).keys()];
+  await client.call('JSON.SET', 'd', '$', JSON.stringify(items));
+  const batch = client.pipeline();
+  for (let at = 0; at < 3_000; at++) {
+    batch.call('JSON.ARRINSERT', 'd', '$', 5, at).call('JSON.ARRPOP', 'd', '$', at % 2 ? 0 : -1);
+    items.splice(5, 0, at);
+    items.splice(at % 2 ? 0 : -1, 1);
+  }
+  await batch.exec();
+  await expectSmall(items);
 });

@@ -3,10 +3,11 @@ import test from 'ava';
 import { encode, Token, Type } from 'cborg';
 import fc from 'fast-check';
 import { Budget } from '../../../../../server/datatypes/json/budget.js';
-import { FLOAT_WIDTHS, floatOf, narrowed } from '../../../../../server/datatypes/json/float-widths.js';
+import { mayPrintAs } from '../../../../../server/datatypes/json/float-widths.js';
 import { JsonError } from '../../../../../server/datatypes/json/json-error.js';
 import { matchesOf } from '../../../../../server/datatypes/json/path-matches.js';
-import { parsePath } from '../../../../../server/datatypes/json/path-parser.js';
+import { Path } from '../../../../../server/datatypes/json/path-parser.js';
+import { Pattern } from '../../../../../server/datatypes/json/pattern.js';
 import { parseJson, printJson } from '../../../../../server/datatypes/json/text.js';
 import { arrayOf, isContainer, type Json } from '../../../../../server/datatypes/json/value.js';
 import { FileParser } from '../../../../../server/datatypes/rdb/file-parser.js';
@@ -80,12 +81,13 @@ test('a value survives as text, and in both RDB encodings', (t) => {
   fc.assert(property, RUNS);
 });
 
-test('the parser accepts no text that JSON.parse refuses', (t) => {
+test('the parser accepts the texts that JSON.parse accepts, unless it cannot store them', (t) => {
   const property = fc.property(json, damage, (value, edits) => {
     const bytes = damaged(printJson(value), edits);
     const parsed = orError(() => parseJson(bytes));
-    if (parsed instanceof JsonError) t.regex(parsed.message, /^ERR [ -~]+$/);
-    else t.deepEqual(JSON.parse(`${printJson(parsed)}`), JSON.parse(`${bytes}`));
+    if (!(parsed instanceof JsonError)) t.deepEqual(JSON.parse(`${printJson(parsed)}`), JSON.parse(`${bytes}`));
+    else if (!/UTF-8|surrogate|out of range/.test(parsed.message)) t.throws(() => JSON.parse(`${bytes}`));
+    else t.pass();
   });
   fc.assert(property, RUNS);
 });
@@ -112,21 +114,58 @@ test('packed arrays are read at their own width', (t) => {
     ['d84d420080', '[-32768]'],
     ['d84e4400000080', '[-2147483648]'],
     ['d84f480000000000000080', '[-9223372036854775808]'],
-    ['d85444003c662e', '[1.0,0.1]'],
-    ['d85544cdcccc3d', '[0.1]'],
+    ['d85444003c662e', '[1.0,0.0999755859375]'],
+    ['d85544cdcccc3d', '[0.10000000149011612]'],
     ['d856489a9999999999b93f', '[0.1]'],
-    ['da0001000042cd3d', '[0.1]'],
+    ['da0001000042cd3d', '[0.10009765625]'],
     ['d85442007c', 'error: data'],
     ['d85543000000', 'error: data'],
     ['81'.repeat(10_000), 'error: data'],
     ['9b7fffffffffffffff', 'error: data'],
   ])
     t.is(restoredText(moduleValue(4, Buffer.from(hex, 'hex'))), expected, hex.slice(0, 30));
-  const single = fc.property(fc.float({ noNaN: true, noDefaultInfinity: true }), (value) => {
-    const bits = new Uint32Array(Float32Array.of(value).buffer)[0];
-    t.is(Math.fround(narrowed(floatOf(bits, FLOAT_WIDTHS.FP32), FLOAT_WIDTHS.FP32)), value);
+});
+
+test('every finite float of 16 bits, and random items of the other packings, are restored exactly', (t) => {
+  const restoredItems = (tag: string, items: ArrayBufferView): Json => {
+    const bytes = encode(Buffer.from(items.buffer));
+    return parseJson(Buffer.from(restoredText(moduleValue(4, Buffer.concat([Buffer.from(tag, 'hex'), bytes])))));
+  };
+  const all = Array.from({ length: 2 ** 16 }, (_, bits) => bits);
+  const single = (bits: number): number => new Float32Array(Uint32Array.of(bits).buffer)[0];
+  for (const [tag, infinite, widened] of [
+    ['d854', 0x7c00, (bits: number) => single(((bits & 0x8000) << 16) | ((bits & 0x7fff) << 13)) * 2 ** 112],
+    ['da00010000', 0x7f80, (bits: number) => single(bits << 16)],
+  ] as const) {
+    const finite = all.filter((bits) => (bits & infinite) !== infinite);
+    for (let at = 0; at < finite.length; at += 8_192) {
+      const part = finite.slice(at, at + 8_192);
+      t.deepEqual(restoredItems(tag, Uint16Array.from(part)), arrayOf(part.map(widened)));
+    }
+  }
+  const finite = { noNaN: true, noDefaultInfinity: true };
+  const packings = Object.entries({
+    40: fc.uint8Array(),
+    45: fc.uint16Array(),
+    46: fc.uint32Array(),
+    47: fc.bigUint64Array(),
+    48: fc.int8Array(),
+    '4d': fc.int16Array(),
+    '4e': fc.int32Array(),
+    '4f': fc.bigInt64Array(),
+    55: fc.float32Array(finite),
+    56: fc.float64Array(finite),
+  }).map(([tag, items]) => fc.tuple(fc.constant(tag), items as fc.Arbitrary<Float64Array>));
+  const property = fc.property(fc.oneof(...packings), ([tag, items]) => {
+    const values = Array.from<number, Json>(items, (item) => (tag.startsWith('5') ? item : BigInt(item)));
+    t.deepEqual(restoredItems(`d8${tag}`, items), arrayOf(values));
   });
-  fc.assert(single, RUNS);
+  fc.assert(property, RUNS);
+});
+
+test('a packed float is told from the digits that Redis prints for it, and from a rounded one', (t) => {
+  t.true(mayPrintAs(20.125, 20.13) && mayPrintAs(Math.fround(0.3), 0.3) && mayPrintAs(2 ** 31 + 256, 2147484000));
+  t.false(mayPrintAs(8190, 8192) || mayPrintAs(8192, 8190) || mayPrintAs(20.13, 20.125) || mayPrintAs(20.125, 20.126));
 });
 
 test('a file names the encodings that can not be read', (t) => {
@@ -146,7 +185,7 @@ test('any path gives an error or matches that lead to their values', (t) => {
   const path = fc.array(fc.constantFrom(' ', ...tokens), { maxLength: 12 }).map((parts) => parts.join(''));
   const property = fc.property(fc.constantFrom('', '$', '$..[?(@', '$.*'), path, json, (start, rest, root) => {
     const matches = orError(() =>
-      matchesOf(parsePath(Buffer.from(start + rest + (start.endsWith('@') ? ')]' : ''))).steps, root, new Budget(0)),
+      matchesOf(new Path(Buffer.from(start + rest + (start.endsWith('@') ? ')]' : ''))).steps, root, new Budget(0)),
     );
     if (matches instanceof JsonError) return void t.regex(matches.message, /^ERR invalid JSON path: expected/);
     for (const { value, parent, index } of matches)
@@ -166,10 +205,43 @@ test('the path of each value selects it in both dialects, and $..* selects them 
   }
   const property = fc.property(json, (root) => {
     const select = (path: string): Json[] =>
-      matchesOf(parsePath(Buffer.from(path)).steps, root, new Budget(0)).map(({ value }) => value);
+      matchesOf(new Path(Buffer.from(path)).steps, root, new Budget(0)).map(({ value }) => value);
     const all = [...pathsIn(root, '')];
     for (const [path, value] of all) t.deepEqual([select(`$${path}`), select(path)], [[value], [value]]);
     t.is(select('$..*').length, all.length);
   });
   fc.assert(property, RUNS);
+});
+
+test('a pattern matches as a JavaScript pattern with Unicode classes does', (t) => {
+  const word = '[\\p{Alphabetic}\\p{M}\\p{Nd}\\p{Pc}]';
+  const edge = `(?:(?<=${word})(?!${word})|(?<!${word})(?=${word}))`;
+  const tokens = Object.entries({
+    '\\w': word,
+    '\\W': `[^${word}]`,
+    '[\\W_]': `[[^${word}]_]`,
+    '[^\\W\\d]': `[${word}--\\p{Nd}]`,
+    '\\d': '\\p{Nd}',
+    '\\S': '\\P{White_Space}',
+    '\\u00e9': 'é',
+    '\\.': '\\.',
+    '.': '[^\\n]',
+    a: 'a',
+    𝒜: '𝒜',
+    '(é|a )': '(é|a )',
+  }).flatMap((pair) => ['', '*', '{1,2}'].map((repeat) => pair.map((atom) => atom + repeat)));
+  const token = fc.oneof(
+    fc.constantFrom(...tokens),
+    fc.constantFrom(['\\b', edge], ['\\B', `(?!${edge})`], ['^', '^'], ['$', '$']),
+  );
+  const texts = fc.array(fc.string({ unit: fc.constantFrom(...'aé𝒜٣_ .€\u2003\n'), maxLength: 5 }), {
+    minLength: 20,
+    maxLength: 20,
+  });
+  const property = fc.property(fc.array(token, { minLength: 1, maxLength: 4 }), texts, (parts, all) => {
+    const [ours, theirs] = [0, 1].map((side) => parts.map((part) => part[side]).join(''));
+    const [pattern, oracle] = [new Pattern(ours), new RegExp(`^[\\s\\S]*?(?:${theirs})`, 'v')];
+    for (const text of all) t.is(pattern.isFoundIn(text), oracle.test(text), `${ours} in ${JSON.stringify(text)}`);
+  });
+  fc.assert(property, { numRuns: RUNS.numRuns / 5 });
 });
