@@ -2,7 +2,7 @@
  * Applies the replication stream to the cluster: each command once, in order.
  *
  * Commands that arrive together run as one transaction, which is faster and keeps the source's transactions atomic. A command is never retried. If
- * it fails, or can't safely run here, its keys are read from the source instead. Such a value is ahead of the stream, so the commands that it
+ * it fails, or may have another effect here, its keys are read from the source instead. Such a value is ahead of the stream, so the commands that it
  * already includes are skipped.
  */
 import { isSearchCommand } from '../import-export/left-behind.js';
@@ -23,8 +23,11 @@ const BATCHES_IN_FLIGHT_MAX = 4;
 const STALE_MAX = 10_000;
 const IGNORED: readonly string[] = ['ping', 'replconf', 'select'];
 const CHANGES_DATABASES: readonly string[] = ['flushall', 'flushdb', 'swapdb'];
-/** `SORT … STORE` reads keys that it does not name. `FUNCTION` could delete libraries that a merge keeps. */
-const NEVER_REPLAYED: readonly string[] = ['sort', 'function'];
+/**
+ * `SORT … STORE` reads keys that it does not name. `FUNCTION` could delete libraries that a merge keeps. The effect of
+ * `JSON.*` depends on how the source's module evaluates paths and numbers.
+ */
+const NEVER_REPLAYED = /^(?:sort$|function$|json\.)/;
 
 /** A position in the stream, with the database that is selected there. */
 interface Checkpoint {
@@ -180,14 +183,19 @@ export class Replay {
     return { name, bytes, db, keys, probes: target.expiry.probesFor(name, words, names) };
   }
 
-  /** Adds one step (a command or transaction) to the batch. `end` is the stream offset after it. */
-  async #queueStep(commands: readonly PlannedCommand[], end: number, after: Checkpoint): Promise<void> {
+  /** Adds the safe commands of one step (a command or transaction) to the batch. `end` is the stream offset after it. */
+  async #queueStep(step: readonly PlannedCommand[], end: number, after: Checkpoint): Promise<void> {
     const { target, shard } = this.#parts;
+    const commands: PlannedCommand[] = [];
+    // Skipping a whole transaction would copy, for example, a large index with each document that it lists.
+    for (const command of step) {
+      if (this.#mayRun(command, end)) commands.push(command);
+      else this.#skip([command], end);
+    }
     const keys = commands.flatMap((command) => command.keys);
     const strictCount = keys.filter((key) => target.keyspaceOf(key)?.isStrict).length;
     const isStrict = strictCount > 0;
-    const isSafe = commands.every((command) => this.#mayRun(command, end));
-    if (!isSafe || (isStrict && strictCount < keys.length)) {
+    if (commands.length === 0 || (isStrict && strictCount < keys.length)) {
       this.#skip(commands, end);
       return;
     }
@@ -205,7 +213,7 @@ export class Replay {
   /** Whether the command would have the same effect here as it had at the source. */
   #mayRun({ name, keys }: PlannedCommand, end: number): boolean {
     const { target, shard } = this.#parts;
-    if (end <= this.#maybeAppliedUntil || this.unknown.has(name) || NEVER_REPLAYED.includes(name)) return false;
+    if (end <= this.#maybeAppliedUntil || this.unknown.has(name) || NEVER_REPLAYED.test(name)) return false;
     return keys.every((key) => {
       if (this.#stale.has(key) || this.#stale.includes(key, end)) return false;
       if (target.refused.has(key) || target.own?.has(key) || shard?.owns(key) === false) return false;

@@ -61,11 +61,9 @@ export class TouchedKeys {
 
 const collectionCommands = new Map<string, boolean>();
 
-/** Whether a command works only on hashes, lists, sets, sorted sets, streams or JSON documents. */
+/** Whether a command works only on hashes, lists, sets, sorted sets or streams. */
 export function isCollectionCommand(name: string): boolean {
-  const known =
-    collectionCommands.get(name) ??
-    (name.startsWith('json.') || COLLECTION_GROUPS.includes(redisCommand(name)?.group ?? ''));
+  const known = collectionCommands.get(name) ?? COLLECTION_GROUPS.includes(redisCommand(name)?.group ?? '');
   collectionCommands.set(name, known);
   return known;
 }

@@ -54,7 +54,7 @@ class Fixture {
     if (name === 'multi') this.#queue = [];
     else if (name === 'exec') return this.#execute(this.#queue ?? []);
     else if (name === 'flushdb') return Buffer.from('OK');
-    else if (name === 'json.incr') return new Error("ERR unknown command 'json.incr'");
+    else if (name === 'module.incr') return new Error("ERR unknown command 'module.incr'");
     else if (this.#queue === undefined) return this.#execute([key]);
     else this.#queue.push(key);
     return Buffer.from('QUEUED');
@@ -116,15 +116,15 @@ test('unknown commands are counted and their keys refetched', async (t) => {
   const replay = sides.replay();
   for (const words of [
     ['incr', 'a'],
-    ['json.incr', 'j'],
-    ['json.incr', 'j'],
+    ['module.incr', 'j'],
+    ['module.incr', 'j'],
     ['incr', 'b'],
   ]) {
     await replay.push(sides.write(...words));
     await replay.settle();
   }
   t.deepEqual(sides.ours, sides.theirs);
-  t.deepEqual([...replay.unknown], [['json.incr', 2]]);
+  t.deepEqual([...replay.unknown], [['module.incr', 2]]);
 });
 
 test('flushing another database does not replay writes that a refetched value already includes', async (t) => {
