@@ -6,21 +6,23 @@
  * already includes are skipped.
  */
 import { isSearchCommand } from '../import-export/left-behind.js';
+import { AheadKeys } from './ahead-keys.js';
 import { type PlannedCommand, runBatch } from './batch.js';
 import type { ShardView } from './cluster-keys.js';
 import { CopyNeeded, FatalFollowError } from './errors.js';
+import {
+  BATCH_BYTES_MAX,
+  BATCH_COMMANDS_MAX,
+  BATCHES_IN_FLIGHT_MAX,
+  STALE_KEYS_MAX,
+  STALE_STREAM_BYTES_MAX,
+} from './limits.js';
 import { type SourceCommand, wordsOf } from './source-parser.js';
 import { StaleKeys } from './stale-keys.js';
 import type { ClusterTarget } from './target.js';
 import { type DbKey, isCollectionCommand, type TouchedKeys } from './touched-keys.js';
 import type { ReadValue, ValueReader } from './value-reader.js';
 
-/** Limits of a batch. A transaction of the source is never split to fit. */
-const BATCH_COMMANDS_MAX = 1000;
-const BATCH_BYTES_MAX = 1024 * 1024;
-const BATCHES_IN_FLIGHT_MAX = 4;
-/** Stale keys are re-read from the source when the stream is idle, or when this many have accumulated. */
-const STALE_MAX = 10_000;
 const IGNORED: readonly string[] = ['ping', 'replconf', 'select'];
 const CHANGES_DATABASES: readonly string[] = ['flushall', 'flushdb', 'swapdb'];
 /**
@@ -65,7 +67,7 @@ export class Replay {
   /** Occurrences of each command that the cluster does not support. */
   readonly unknown: Map<string, number> = new Map();
   readonly #parts: ReplayDeps;
-  readonly #maybeAppliedUntil: number;
+  readonly #ahead: AheadKeys;
   readonly #stale: StaleKeys;
   readonly #databases = new Set<number>();
   #transaction: SourceCommand[] = [];
@@ -78,12 +80,15 @@ export class Replay {
   #wake: () => void = () => undefined;
   /** Whether a batch has failed since the last `settle`. */
   #hasFailed = false;
+  /** The stream position at the last `settle`. */
+  #settledAt: number;
 
   constructor(parts: ReplayDeps, { offset, db, maybeAppliedUntil }: ReplayStart) {
     this.#parts = parts;
-    this.#maybeAppliedUntil = maybeAppliedUntil;
-    this.#stale = new StaleKeys(parts.target, parts.reader, parts.shard);
+    this.#ahead = new AheadKeys(maybeAppliedUntil);
+    this.#stale = new StaleKeys(parts.target, parts.reader, parts.shard, this.#ahead);
     this.#received = this.#applied = { offset, db };
+    this.#settledAt = offset;
   }
 
   /** The stream position up to which all commands have been applied. */
@@ -117,8 +122,8 @@ export class Replay {
         commands.push(await this.#plan(each, db));
     }
     const after = { offset: command.end, db };
-    if (this.#hasFailed || this.#stale.size >= STALE_MAX) await this.settle();
-    this.#stale.advance(this.position);
+    if (this.#isRefetchDue) await this.settle();
+    this.#ahead.advance(this.position);
     if (commands.some(changesDatabases)) await this.#runDatabaseStep(commands, after);
     else if (commands.length > 0) await this.#queueStep(commands, after.offset, after);
     this.#received = after;
@@ -136,22 +141,24 @@ export class Replay {
   }
 
   /** Records that a value read directly from this source has been written to the cluster. */
-  onRefetched(value: ReadValue): void {
-    this.#stale.onRefetched(value);
+  onRefetched({ key, offset }: ReadValue): void {
+    this.#ahead.add(key, offset);
   }
 
   /**
    * After a failover, marks values that are ahead of the stream as stale. They may include writes that the new master
-   * never received.
+   * never received. Throws `CopyNeeded` if they are not all known by name.
    */
   markAheadStale(): void {
-    this.markStale(this.#stale.takeAhead(this.position, () => true));
+    if (this.position < this.#ahead.unknownUntil)
+      throw new CopyNeeded('the source failed over while the copy was catching up');
+    this.markStale(this.#ahead.take(this.position, () => true));
   }
 
   /** Called when the stream is idle. Sends the pending batch and re-reads the stale keys from the source. */
   async rest(): Promise<void> {
     await this.#send();
-    if (this.position >= this.#maybeAppliedUntil && this.#stale.size > 0) await this.settle();
+    if (this.position >= this.#ahead.unknownUntil && this.#stale.size > 0) await this.settle();
   }
 
   /** Waits until all received commands are applied and all stale keys are refetched. */
@@ -159,6 +166,7 @@ export class Replay {
     await this.drain();
     while (this.#stale.size > 0) await this.#stale.refresh();
     this.#hasFailed = false;
+    this.#settledAt = this.position;
     this.#checkpointIfIdle();
   }
 
@@ -166,6 +174,13 @@ export class Replay {
   async drain(): Promise<void> {
     await this.#send();
     await this.#outcomes;
+  }
+
+  /** Whether stale keys can't wait for an idle stream. They hold back the applied offset. */
+  get #isRefetchDue(): boolean {
+    const { size } = this.#stale;
+    const isOverdue = size > 0 && this.position - this.#settledAt >= STALE_STREAM_BYTES_MAX;
+    return this.#hasFailed || size >= STALE_KEYS_MAX || isOverdue;
   }
 
   async #plan(command: SourceCommand, db: number): Promise<PlannedCommand> {
@@ -213,9 +228,9 @@ export class Replay {
   /** Whether the command would have the same effect here as it had at the source. */
   #mayRun({ name, keys }: PlannedCommand, end: number): boolean {
     const { target, shard } = this.#parts;
-    if (end <= this.#maybeAppliedUntil || this.unknown.has(name) || NEVER_REPLAYED.test(name)) return false;
+    if (end <= this.#ahead.unknownUntil || this.unknown.has(name) || NEVER_REPLAYED.test(name)) return false;
     return keys.every((key) => {
-      if (this.#stale.has(key) || this.#stale.includes(key, end)) return false;
+      if (this.#stale.has(key) || this.#ahead.includes(key, end)) return false;
       if (target.refused.has(key) || target.own?.has(key) || shard?.owns(key) === false) return false;
       // With `reconcile=siblings` a write to a string adds a value instead of replacing it.
       return !target.keyspaceOf(key)?.keepsSiblings || isCollectionCommand(name);
@@ -227,7 +242,7 @@ export class Replay {
       if (this.unknown.has(name)) this.#countUnknown(name);
       // `owns` also detects that a slot has started migrating.
       this.markStale(keys.filter((key) => key.db >= 0 && this.#parts.shard?.owns(key) === false));
-      this.markStale(keys.filter((key) => !this.#stale.includes(key, end)));
+      this.markStale(keys.filter((key) => !this.#ahead.includes(key, end)));
     }
   }
 
@@ -250,7 +265,7 @@ export class Replay {
   async #changeDatabases(command: PlannedCommand, end: number): Promise<void> {
     const { target } = this.#parts;
     const isSwap = command.name === 'swapdb';
-    if (isSwap && (end <= this.#maybeAppliedUntil || target.refused.size > 0)) {
+    if (isSwap && (end <= this.#ahead.unknownUntil || target.refused.size > 0)) {
       throw new CopyNeeded('the source swapped databases');
     }
     await this.settle();
@@ -258,7 +273,7 @@ export class Replay {
     if (failed.size > 0) throw new CopyNeeded(`${command.name.toUpperCase()} failed in the cluster`);
     this.count++;
     const databases = isSwap ? wordsOf(command).slice(1).map(Number) : [command.db];
-    const ahead = this.#stale.takeAhead(this.position, (db) => command.name === 'flushall' || databases.includes(db));
+    const ahead = this.#ahead.take(this.position, (db) => command.name === 'flushall' || databases.includes(db));
     // These values were read from the source after its `SWAPDB`, so replaying the swap has moved them to the wrong
     // database.
     if (isSwap) this.markStale(ahead.flatMap(({ name }) => databases.map((db) => ({ db, name }))));
@@ -312,7 +327,7 @@ export class Replay {
   }
 
   #checkpoint(at: Checkpoint): void {
-    const isWritten = this.#stale.size === 0 && at.offset >= this.#maybeAppliedUntil;
+    const isWritten = this.#stale.size === 0 && at.offset >= this.#ahead.unknownUntil;
     if (isWritten && at.offset > this.#applied.offset) this.#applied = at;
   }
 }

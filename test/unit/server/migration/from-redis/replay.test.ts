@@ -1,6 +1,8 @@
 import test from 'ava';
 import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
+import { CopyNeeded } from '../../../../../server/migration/from-redis/errors.js';
+import { AHEAD_KEYS_MAX, STALE_STREAM_BYTES_MAX } from '../../../../../server/migration/from-redis/limits.js';
 import { Replay } from '../../../../../server/migration/from-redis/replay.js';
 import { type SourceCommand, wordsOf } from '../../../../../server/migration/from-redis/source-parser.js';
 import { ClusterTarget } from '../../../../../server/migration/from-redis/target.js';
@@ -137,4 +139,58 @@ test('flushing another database does not replay writes that a refetched value al
   for (const command of late) await replay.push(command);
   await replay.settle();
   t.is(sides.ours.get('a'), 2);
+});
+
+test('a document is copied, and the other commands of its transaction are replayed', async (t) => {
+  const sides = new Fixture();
+  const replay = sides.replay();
+  for (const words of [['multi'], ['incr', 'a'], ['json.incr', 'j'], ['incr', 'index'], ['exec']]) {
+    await replay.push(sides.write(...words));
+  }
+  await replay.drain();
+  t.is(replay.applied.offset, 0, 'the offset waits for the document');
+  await replay.rest();
+  t.deepEqual(
+    sides.ours,
+    new Map([
+      ['a', 1],
+      ['index', 1],
+      ['j', 1],
+    ]),
+  );
+  t.deepEqual(sides.reads, ['j']);
+  t.is(replay.applied.offset, replay.position);
+});
+
+test('a document is copied even if the stream is never idle', async (t) => {
+  const sides = new Fixture();
+  const replay = sides.replay();
+  await replay.push(sides.write('json.incr', 'j', 'x'.repeat(STALE_STREAM_BYTES_MAX)));
+  await replay.push(sides.write('ping'));
+  t.is(sides.ours.get('j'), 1);
+  t.is(replay.applied.offset, replay.position);
+});
+
+test('no command is applied twice when too many values are ahead of the stream to track', async (t) => {
+  const sides = new Fixture();
+  const replay = sides.replay();
+  const late = sides.write('incr', '0');
+  sides.ours.set('0', 1);
+  for (let key = 0; key < AHEAD_KEYS_MAX; key++) {
+    replay.onRefetched({
+      key: { db: 0, name: Buffer.from(`${key}`) },
+      payload: undefined,
+      expiryMs: 0,
+      offset: late.end,
+    });
+  }
+  await replay.push({ ...late, name: 'ping', end: 1 });
+  t.throws(() => replay.markAheadStale(), { instanceOf: CopyNeeded }, 'a failover needs a full copy');
+  await replay.push(late);
+  await replay.rest();
+  await replay.push(sides.write('incr', '0'));
+  await replay.settle();
+  t.is(sides.ours.get('0'), 2);
+  t.deepEqual(sides.reads, ['0']);
+  t.is(replay.applied.offset, replay.position);
 });
