@@ -2,6 +2,7 @@
 
 import type { NodeAddress } from '../../client/connection-options.js';
 import { NodeClient, type NodeReply } from '../../client/node-client.js';
+import { shownName } from '../import-export/key-report.js';
 import type { DbKey } from './touched-keys.js';
 
 const OFFSET = /^master_repl_offset:(\d+)/m;
@@ -46,7 +47,10 @@ export class ValueReader {
     const [payload, expiry, info] = await this.#readInTransaction(key, isAsking).catch((error: unknown) => {
       // A source at `maxmemory` refuses to queue even read-only commands.
       if (error instanceof Error && error.message.startsWith('OOM')) return this.#readInPipeline(key, isAsking);
-      throw error;
+      if (!(error instanceof Error && error.message.startsWith('NOPERM'))) throw error;
+      throw new Error(
+        `${error.message}: ${shownName(key.name)} in database ${key.db} can't be read from the source, so the copy is not complete`,
+      );
     });
     const expiryMs = Number(expiry) + (this.#hasPexpiretime ? 0 : Date.now());
     return {
