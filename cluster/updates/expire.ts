@@ -31,10 +31,15 @@ export const EXPIRE_IF_GREATER = 4;
 export const EXPIRE_IF_LESS = 8;
 /** For `GETEX`: fail with `WRONGTYPE` unless the key is a string. */
 export const EXPIRE_IF_STRING = 16;
+/**
+ * Not a condition: the client gave a positive TTL. If it has passed when the update runs, the key still expires instead
+ * of being deleted, so that it gets its `expired` event.
+ */
+export const EXPIRE_AFTER_TTL = 32;
 
 export interface ExpireUpdate {
   readonly kind: 'expire';
-  /** A combination of `EXPIRE_IF_*` flags, or 0 for no condition. */
+  /** A combination of `EXPIRE_*` flags, or 0 for no condition. */
   readonly condition: number;
   /** Unix time in ms. 0 removes the expiry (`PERSIST`), and a time in the past deletes the key. */
   readonly expiryMs: number;
@@ -45,7 +50,9 @@ export const EXPIRE: UpdateKind<ExpireUpdate> = {
   encode: (writer, { condition, expiryMs }) => void writer.u8(condition).u64(expiryMs),
   decode: (reader) => ({ kind: 'expire', condition: reader.u8(), expiryMs: reader.u64() }),
   bytesMax: () => 0,
-  apply(state, update, env) {
+  apply(state, given, env) {
+    const isLate = (given.condition & EXPIRE_AFTER_TTL) !== 0 && isPast(given, env);
+    const update = isLate ? { ...given, expiryMs: env.nowMs + 1 } : given;
     const [newest] = state.live;
     if (newest?.kind !== undefined && (update.condition & EXPIRE_IF_STRING) !== 0) return refused(WRONG_TYPE);
     if (newest === undefined || !meetsCondition(keyExpiryMs(newest), update)) return unchanged(newest?.value);

@@ -1,6 +1,12 @@
 /** Expiry of keys. The time is absolute and part of the value, so a key expires at the same instant on all replicas. */
 
-import { EXPIRE_IF_GREATER, EXPIRE_IF_LESS, EXPIRE_IF_NONE, EXPIRE_IF_SOME } from '../../../cluster/updates/expire.js';
+import {
+  EXPIRE_AFTER_TTL,
+  EXPIRE_IF_GREATER,
+  EXPIRE_IF_LESS,
+  EXPIRE_IF_NONE,
+  EXPIRE_IF_SOME,
+} from '../../../cluster/updates/expire.js';
 import { absoluteExpiryMs, type ExpiryUnit } from '../arguments/expiry.js';
 import { integerOf } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
@@ -46,7 +52,7 @@ function expireHandler(name: string, unit: ExpiryUnit, isAbsolute: boolean): Han
     const value = integerOf(args[2]);
     const expiryMs = absoluteExpiryMs(value, unit, isAbsolute, job.nowMs());
     if (expiryMs === undefined) fail(`ERR invalid expire time in '${name}' command`);
-    changeExpiry(call, condition, expiryMs);
+    changeExpiry(call, !isAbsolute && value > 0n ? condition | EXPIRE_AFTER_TTL : condition, expiryMs);
   };
 }
 

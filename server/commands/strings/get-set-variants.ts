@@ -1,7 +1,7 @@
 /** `SETNX`, `SETEX`, `PSETEX`, `GETSET`, `GETDEL` and `GETEX`. */
 
 import type { Failure } from '../../../cluster/failure.js';
-import { EXPIRE_IF_STRING } from '../../../cluster/updates/expire.js';
+import { EXPIRE_AFTER_TTL, EXPIRE_IF_STRING } from '../../../cluster/updates/expire.js';
 import { GETDEL_UPDATE } from '../../../cluster/updates/string-operations.js';
 import { EXPIRY_OPTIONS, type ExpiryArgument, type ExpiryUnit, positiveExpiryMs } from '../arguments/expiry.js';
 import { checkKey, checkValue, keyAt } from '../arguments/key-argument.js';
@@ -86,13 +86,14 @@ const getEx: Handler = (call) => {
   } else if (expiryMs !== NEVER && expiryMs <= nowMs) {
     getDel(call);
   } else {
-    getAndExpire(call, expiryMs);
+    getAndExpire(call, expiryMs, expiry?.isAbsolute === false);
   }
 };
 
 /** Returns the value and sets its absolute expiry (0 for none). Preserves all siblings, like `EXPIRE`. */
-function getAndExpire(call: Call, expiryMs: number): void {
-  updateKey(call, { kind: 'expire', condition: EXPIRE_IF_STRING, expiryMs }, (applied, value) => {
+function getAndExpire(call: Call, expiryMs: number, isTtl: boolean): void {
+  const condition = isTtl ? EXPIRE_IF_STRING | EXPIRE_AFTER_TTL : EXPIRE_IF_STRING;
+  updateKey(call, { kind: 'expire', condition, expiryMs }, (applied, value) => {
     if (applied && value === undefined) throw errorOf(VALUE_UNKNOWN);
     call.server.statistics.countLookup(value !== undefined);
     return value;

@@ -17,6 +17,7 @@ import type { WantedKey } from '../../../cluster/executor/locked-key.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { ReadDone } from '../../../cluster/quorum/get.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { EXPIRE_AFTER_TTL } from '../../../cluster/updates/expire.js';
 import type { Update } from '../../../cluster/updates/update.js';
 import type { ObjectBytes, Written } from '../../../cluster/versioning/codec.js';
 import { collectionTypeOf } from '../../../cluster/versioning/collection.js';
@@ -245,8 +246,9 @@ export class ObservedKeys implements Keys {
       return { ...this.#accessOfSet(address, expiryMs), args: [command, expiry] };
     }
     if (kind !== 'expire') return newAccess(address, kind === 'delete' ? 'delete' : 'write');
-    const { expiryMs } = change;
-    return newAccess(address, expiryMs !== 0 && expiryMs <= this.nowMs() ? 'delete' : 'expire', expiryMs);
+    const { condition, expiryMs } = change;
+    const isPast = (condition & EXPIRE_AFTER_TTL) === 0 && expiryMs !== 0 && expiryMs <= this.nowMs();
+    return newAccess(address, isPast ? 'delete' : 'expire', expiryMs);
   }
 
   /** Records writes that are about to start, checking for missing keys if required. Returns the completion callback. */
