@@ -2,7 +2,8 @@
  * Announces expired hash fields. Every replica notices them, and the key's leader announces them.
  *
  * A field of a large hash has a row, and is noticed when that row is replaced. The fields of a small hash expire without
- * any write, so their deadlines are remembered when the hash is written or loaded.
+ * any write, so their deadlines are remembered when the hash is written or loaded. A short TTL can have
+ * passed by then.
  */
 
 import { ElementExpiries } from '../../collections/element-expiries.js';
@@ -13,10 +14,11 @@ import { type Address, elementName, isElement } from '../../ring/address.js';
 import type { Entry } from '../../storage/cache/entry.js';
 import { siblingExpiryMs, siblingKind } from '../../versioning/codec.js';
 import { collectionTypeOf, decodeCollection } from '../../versioning/collection.js';
-import { hasKind, siblingsOffset, storedValue } from '../../versioning/encoded.js';
+import { hasKind, newestDot, siblingCount, siblingsOffset, storedValue } from '../../versioning/encoded.js';
 import { foldedObject, visibleSibling } from '../../versioning/folded.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
-import { FIELD_POLL_MS, WATCHED_FIELDS_MAX } from './limits.js';
+import { FIELD_POLL_MS, WATCHED_FIELDS_MAX, WRITE_TIME_TOLERANCE_MS } from './limits.js';
+import { RecentExpiries } from './recent-expiries.js';
 
 /** `fields` are binary strings. `isEmptied` is true if they were the last ones. */
 export type FieldListener = (address: Address, fields: readonly string[], isEmptied: boolean) => void;
@@ -52,6 +54,7 @@ export class FieldNotifier {
   #expired = new Map<string, Expired>();
   /** The expired rows of large hashes. They are reported during a write, when the replica must not be read. */
   readonly #rows: { readonly row: Address; readonly expiryMs: number }[] = [];
+  #recent = new RecentExpiries(0);
   #watchedCount = 0;
   /** The hashes that were forgotten since `#checks` was built. It keeps their names until their deadlines. */
   #forgottenCount = 0;
@@ -61,6 +64,7 @@ export class FieldNotifier {
   /** Sets or clears the listener. Without one, the notifier does no work. */
   setListener(listener: FieldListener | undefined): void {
     const { replica, world } = this.node;
+    if (listener === undefined || this.#listener === undefined) this.#recent = new RecentExpiries(world.clock.nowMs());
     this.#listener = listener;
     replica.expiry.onFieldExpired = listener && this.#rowExpired;
     replica.expired.watchRecords(listener && this.#watch);
@@ -90,7 +94,7 @@ export class FieldNotifier {
       this.#forget(before);
     }
     const flushedUpTo = this.node.replica.flushedUpTo(address.db);
-    const hash = isCollection ? smallHash(address, record, nowMs, flushedUpTo) : undefined;
+    const hash = isCollection ? smallHash(address, record, nowMs, flushedUpTo, this.#recent) : undefined;
     if (hash === undefined || this.#watchedCount + hash.deadlines.length > WATCHED_FIELDS_MAX) return;
     this.#watchedCount += hash.deadlines.length;
     this.#hashes.set(address.name, hash);
@@ -98,8 +102,7 @@ export class FieldNotifier {
   };
 
   #announce(): void {
-    const { replica, world } = this.node;
-    const nowMs = world.clock.nowMs();
+    const nowMs = this.node.world.clock.nowMs();
     if (this.#forgottenCount > this.#hashes.size) this.#rebuildChecks();
     for (const name of this.#checks.popDue(nowMs)) {
       const hash = this.#hashes.get(name);
@@ -109,16 +112,29 @@ export class FieldNotifier {
       else this.#checks.add([{ name, expiryMs: hash.deadlines[0].expiryMs }]);
     }
     for (const { row, expiryMs } of this.#rows.splice(0)) {
-      const header = replica.peek(row.owner);
-      const keyExpiryMs = header ? siblingExpiryMs(header, siblingsOffset(header)) : 0;
-      // The rows of an expired key are swept later, when their own deadlines may have passed too.
-      if (keyExpiryMs === 0 || keyExpiryMs > expiryMs) this.#expiredOf(row.owner).fields.push(elementName(row));
+      const [{ owner }, name] = [row, elementName(row)];
+      // A field that expires while its hash becomes large is noticed in both forms.
+      if (this.#recent.has(owner.name, name, expiryMs) || this.#endedBefore(owner, expiryMs, nowMs)) continue;
+      this.#expiredOf(owner).fields.push(name);
     }
+    this.#recent.trim(nowMs);
     const all = this.#expired;
     this.#expired = new Map();
     for (const { address, fields, isEmptied } of all.values()) {
-      if (isLeader(this.node, address)) this.#listener?.(address, fields, isEmptied ?? this.#hasNoRows(address));
+      if (isLeader(this.node, address))
+        this.#listener?.(address, fields, isEmptied !== false && this.#isGone(address, isEmptied === undefined));
     }
+  }
+
+  /** Whether a large hash expired, or was deleted or replaced, before this time. Its rows are swept later. */
+  #endedBefore(owner: Address, expiryMs: number, nowMs: number): boolean {
+    const { hybridClock, replica } = this.node;
+    const header = replica.peek(owner);
+    if (!header) return false;
+    const keyExpiryMs = siblingExpiryMs(header, siblingsOffset(header));
+    if (keyExpiryMs !== 0 && keyExpiryMs <= expiryMs) return true;
+    const writtenMs = nowMs - hybridClock.ageMs(newestDot(header).counter);
+    return !hasKind(header, LARGE) && writtenMs + WRITE_TIME_TOLERANCE_MS < expiryMs;
   }
 
   #rebuildChecks(): void {
@@ -127,16 +143,16 @@ export class FieldNotifier {
     this.#forgottenCount = 0;
   }
 
-  /** A deleted hash keeps hidden rows until all its fields have been announced. */
-  #hasNoRows(owner: Address): boolean {
+  /** A deleted large hash keeps hidden rows until all its fields have been announced. */
+  #isGone(owner: Address, isLarge: boolean): boolean {
     const { replica, world } = this.node;
     const { elements } = replica;
     const record = replica.peek(owner);
     const object = record ? foldedObject(record, world.clock.nowMs()) : undefined;
     const at = object === undefined ? -1 : visibleSibling(object, world.clock.nowMs(), true);
-    // A client has created the key again, and its new value has no rows.
-    if (object !== undefined && at >= 0 && siblingKind(object, at) !== LARGE) return false;
-    return elements.knownSummary(owner)?.count === 0 && !elements.hasHidden(owner);
+    // A client has created the key again, so a deletion event would follow the event of that write.
+    if (object !== undefined && at >= 0 && !(isLarge && siblingKind(object, at) === LARGE)) return false;
+    return !isLarge || (elements.knownSummary(owner)?.count === 0 && !elements.hasHidden(owner));
   }
 
   #takeDue({ address, deadlines, isAll, flushedUpTo }: SmallHash, nowMs: number): void {
@@ -144,7 +160,10 @@ export class FieldNotifier {
     this.#watchedCount -= due.length;
     if (due.length === 0 || flushedUpTo !== this.node.replica.flushedUpTo(address.db)) return;
     const expired = this.#expiredOf(address);
-    for (const { name } of due) expired.fields.push(name);
+    for (const { name, expiryMs } of due) {
+      expired.fields.push(name);
+      this.#recent.add(address.name, name, expiryMs);
+    }
     expired.isEmptied = isAll && deadlines.length === 0;
   }
 
@@ -161,17 +180,25 @@ export class FieldNotifier {
   }
 }
 
-/** Returns undefined unless the record holds a small hash with fields that expire before the key. */
-function smallHash(address: Address, record: Buffer, nowMs: number, flushedUpTo: number): SmallHash | undefined {
+/** Returns undefined unless the record holds a small hash with unannounced fields that expire before the key. */
+function smallHash(
+  address: Address,
+  record: Buffer,
+  nowMs: number,
+  flushedUpTo: number,
+  recent: RecentExpiries,
+): SmallHash | undefined {
+  // Siblings are merged as of now, because an earlier time could show values that no client has seen.
+  const sinceMs = siblingCount(record) === 1 ? Math.min(recent.sinceMs, nowMs) : nowMs;
   const object = foldedObject(record, nowMs);
-  const at = visibleSibling(object, nowMs, true);
+  const at = visibleSibling(object, sinceMs, true);
   if (at < 0 || siblingKind(object, at) !== COLLECTION) return undefined;
   const value = storedValue(object, at);
   if (collectionTypeOf(value) !== 'hash') return undefined;
   const { elements, keyExpiryMs = siblingExpiryMs(object, at) } = decodeCollection(value);
-  const live = elements.filter(
-    ({ expiryMs, dot }) => (expiryMs === 0 || expiryMs > nowMs) && dot.counter > flushedUpTo,
-  );
+  const isPending = ({ name, expiryMs }: Deadline): boolean =>
+    expiryMs === 0 || expiryMs > nowMs || (expiryMs > sinceMs && !recent.has(address.name, name, expiryMs));
+  const live = elements.filter((element) => isPending(element) && element.dot.counter > flushedUpTo);
   const deadlines = live
     .filter(({ expiryMs }) => expiryMs !== 0 && (keyExpiryMs === 0 || expiryMs < keyExpiryMs))
     .map(({ name, expiryMs }) => ({ name, expiryMs }))

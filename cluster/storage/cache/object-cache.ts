@@ -38,9 +38,9 @@ export class ObjectCache {
   readonly usage = new Usage();
   /** No value in memory expires before this time, in ms since 1970. */
   firstExpiryMs = Number.POSITIVE_INFINITY;
-  /** Called when an entry's record is written or loaded. */
+  /** Called when an entry's record is written or loaded, and first with a value that expired before it was written. */
   onRecord: ((entry: Entry, record: Buffer) => void) | undefined;
-  /** The same, only for records with an expiry. */
+  /** Called when a record with an expiry is written or loaded. */
   onExpiring: (entry: Entry, record: Buffer) => void = () => undefined;
   /** Called when an entry with an expiry is dropped from the cache. */
   onExpiringRemoved: (entry: Entry) => void = () => undefined;

@@ -1,7 +1,9 @@
 import { type Address, isElement, type KeyCursor } from '../../ring/address.js';
+import { siblingExpiryMs } from '../../versioning/codec.js';
+import { siblingsOffset } from '../../versioning/encoded.js';
 import type { Entry } from '../cache/entry.js';
 import { EXPIRING, recordExpiryMs } from '../cache/record.js';
-import { EXPIRY_SAMPLE_STEPS } from './limits.js';
+import { EXPIRY_SAMPLE_STEPS, LATE_EXPIRY_MS } from './limits.js';
 
 /** Weight of a new sample in the moving average. */
 const SAMPLE_WEIGHT = 0.1;
@@ -39,6 +41,16 @@ export class ExpiryStats {
     if (expiryMs > this.nowMs() || (next !== undefined && recordExpiryMs(next) === expiryMs)) return;
     if (!isField) this.expired++;
     (isField ? this.onFieldExpired : this.onExpired)?.(key.address, expiryMs);
+  }
+
+  /** Called when `object` expired before it could be stored, so that its tombstone replaces `record`. */
+  recordLateArrival(address: Address, record: Buffer | undefined, object: Buffer): void {
+    const expiryMs = recordExpiryMs(object);
+    if (expiryMs <= this.nowMs() - LATE_EXPIRY_MS) return;
+    // An earlier version with this expiry is counted by `recordRemoval`.
+    if (record !== undefined && siblingExpiryMs(record, siblingsOffset(record)) === expiryMs) return;
+    this.expired++;
+    this.onExpired?.(address, expiryMs);
   }
 
   /**

@@ -5,6 +5,9 @@ export const EXPIRED_BATCH_SIZE = 512;
 export const EXPIRY_ROWS = 256;
 export const EXPIRIES_WRITTEN_AFTER_MS = 100;
 
+/** A value or field that is stored within this time after its expiry still gets an expiry event. */
+export const LATE_EXPIRY_MS = 10_000;
+
 /** Keys examined per sample of the average TTL. */
 export const EXPIRY_SAMPLE_STEPS = 500;
 

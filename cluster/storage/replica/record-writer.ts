@@ -11,6 +11,7 @@ import {
   encodeReplacing,
   hasKind,
   joinBytes,
+  newestDot,
   objectLength,
   replacingBytes,
   siblingCount,
@@ -22,6 +23,7 @@ import {
 import { firstExpiryMs, withoutExpired } from '../../versioning/expired.js';
 import { LARGE } from '../../versioning/kinds.js';
 import { decodeHeader } from '../../versioning/large-collection.js';
+import { isSameDot } from '../../versioning/object.js';
 import type { RowGroup } from '../../versioning/row-group.js';
 import type { DataSize } from '../cache/data-size.js';
 import type { Entry } from '../cache/entry.js';
@@ -201,7 +203,7 @@ export class RecordWriter {
    */
   prepareBulkRow(address: Address, replaced: Buffer | undefined, given: Buffer, merges: boolean): Buffer | undefined {
     const { partition, db, key } = address;
-    const object = merges ? this.#merged(address, replaced, given) : given;
+    const object = merges ? this.#mergedElement(db, replaced, given) : given;
     if (object === undefined || object === replaced || this.#watermarks.isFlushed(db, object)) return undefined;
     const record = Buffer.allocUnsafe(objectLength(object) + RECORD_TRAILER_BYTES);
     this.#fill(record, replaced, object);
@@ -277,15 +279,27 @@ export class RecordWriter {
   /**
    * Merges `object` into `record`. Returns `record` itself if nothing changes, or undefined if `object` was flushed.
    */
-  #merged(entry: KeyCursor, record: Buffer | undefined, object: Buffer): Buffer | undefined {
+  #merged(entry: Entry, record: Buffer | undefined, object: Buffer): Buffer | undefined {
     const { db } = entry;
+    if (isElement(entry)) return this.#mergedElement(db, record, object);
     const survivors = this.#watermarks.survivorsOf(db, object);
     if (survivors === undefined) return undefined;
     // A replica that is behind must not bring back an expired value that this one has removed.
-    const skipsExpiry = isElement(entry) || firstExpiryMs(survivors) === 0;
-    const incoming = skipsExpiry ? survivors : this.#withoutExpired(entry, survivors);
+    const incoming = firstExpiryMs(survivors) === 0 ? survivors : this.#withoutExpired(entry, survivors);
     const local = record && this.#watermarks.survivorsOf(db, record);
-    return local === undefined ? incoming : joinBytes(local, incoming);
+    const joined = local === undefined ? incoming : joinBytes(local, incoming);
+    if (incoming !== survivors && isExpiredOnArrival(survivors, local, joined)) {
+      this.#cache.onRecord?.(entry, survivors);
+      this.#expiry.recordLateArrival(entry.address, local, survivors);
+    }
+    return joined;
+  }
+
+  /** Like `#merged`. An element is stored even if it has expired, because only the key's leader deletes it. */
+  #mergedElement(db: number, record: Buffer | undefined, object: Buffer): Buffer | undefined {
+    const survivors = this.#watermarks.survivorsOf(db, object);
+    const local = survivors && record && this.#watermarks.survivorsOf(db, record);
+    return survivors === undefined || local === undefined ? survivors : joinBytes(local, survivors);
   }
 
   #withoutExpired(row: KeyCursor, object: Buffer): Buffer {
@@ -392,6 +406,12 @@ export class RecordWriter {
     if (record !== undefined) this.#size.changed(entry.partition, -entry.bytes);
     entry.fingerprint = 0;
   }
+}
+
+/** Whether `object` is a new version of the key, of which the merge has left only a tombstone. */
+function isExpiredOnArrival(object: Buffer, local: Buffer | undefined, joined: Buffer): boolean {
+  const dot = newestDot(object);
+  return !isLiveRecord(joined) && isSameDot(dot, newestDot(joined)) && !(local && isSameDot(dot, newestDot(local)));
 }
 
 /** The fingerprint of the entry's record, for the observer. Usually it is already known. */
