@@ -67,16 +67,19 @@ local globals = {
 }
 
 -- Lua's own range check overflows if the range has 2^31 elements or more.
-local RESULTS_MAX = 8000
-function globals.unpack(list, first, last)
-  if first and type(list) == 'table' then
-    local from, to = tonumber(first), tonumber(last or #list)
+-- The arguments are passed on as given, because they share a stack of this size with the results.
+local STACK_MAX = 8000
+function globals.unpack(...)
+  local list, first, last = ...
+  if type(list) == 'table' then
+    local from, to = 1, #list
+    if first or last then from, to = tonumber(first or from), tonumber(last or to) end
     if from and to then
       if to - from <= -1 or to >= 2 ^ 31 then return end
-      if not (to - from < RESULTS_MAX) then error('too many results to unpack', 2) end
+      if not (to - from < STACK_MAX - select('#', ...)) then error('too many results to unpack', 2) end
     end
   end
-  return unpack(list, first, last)
+  return unpack(...)
 end
 
 function globals.rawset(t, key, value)

@@ -31,3 +31,13 @@ local function toInt(number)
   number = number < 0 and ceil(number) or floor(number)
   return (number + 2 ^ 31) % 2 ^ 32 - 2 ^ 31
 end
+
+-- The stack of a C function, which holds its arguments and its results.
+local STACK_MAX = 8000
+local unpack = unpack
+
+-- `unpack` for as many results as a C function with fewer than three arguments can return.
+local function spread(values, first, last)
+  if last - first < STACK_MAX - 3 then return unpack(values, first, last) end
+  return values[first], spread(values, first + 1, last)
+end

@@ -1,9 +1,7 @@
 -- `cmsgpack`: MessagePack without binary and extension types (hot path).
-local concat, next, select, unpack = table.concat, next, select, unpack
+local concat, next, select = table.concat, next, select
 
 local DEPTH_MAX = 16
--- Maximum number of values that Lua's `unpack` can return.
-local RESULTS_MAX = 7997
 
 local BYTES = {}
 for code = 0, 255 do
@@ -131,7 +129,6 @@ local function pack(...)
   return bytes
 end
 
-local TOO_MANY = 'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)'
 -- See msgpack-reader.ts.
 local _, read = ...
 
@@ -150,9 +147,9 @@ local function readMany(text, limit, offset, isPart)
     count, at = count + 1, behind
     results[count] = value
   end
-  if count > RESULTS_MAX then error(TOO_MANY, 3) end
-  if not isPart then return unpack(results, 1, count) end
-  return at > #text and -1 or at - 1, unpack(results, 1, count)
+  if not isPart then return spread(results, 1, count) end
+  if count + 2 > STACK_MAX then error('stack overflow (in function mp_unpack_full)', 3) end
+  return at > #text and -1 or at - 1, spread(results, 1, count)
 end
 
 return {

@@ -53,8 +53,12 @@ do
     return (type(number) ~= 'number' or number >= 0 and number < 2 ^ 31) and areShort(count - 1, ...)
   end
 
+  -- `areShort` copies the remaining arguments in each step.
+  local CHECKED_MAX = 100
+
   function longFormat(text, ...)
-    if type(text) ~= 'string' or areShort(select('#', ...), ...) then return format(text, ...) end
+    local count = select('#', ...)
+    if type(text) ~= 'string' or count <= CHECKED_MAX and areShort(count, ...) then return format(text, ...) end
     local values, at = { ... }, 0
     local short = gsub(text, '%%([-+ #0]*)(%d*)(%.?%d*)(.?)', function(flags, width, precision, kind)
       if kind == '%' then return nil end
@@ -66,6 +70,6 @@ do
       values[at] = integer(flags, width, precision, kind, number)
       return '%s'
     end)
-    return format(short, unpack(values, 1, select('#', ...)))
+    return format(short, unpack(values, 1, count))
   end
 end

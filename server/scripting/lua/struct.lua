@@ -1,14 +1,12 @@
 -- `struct`: packs C structures into strings, with the type sizes of 64-bit Linux.
 local find, match, rep, reverse = string.find, string.match, string.rep, string.reverse
-local select, unpack, concat = select, unpack, table.concat
+local select, concat = select, table.concat
 
 local SIZES = { b = 1, B = 1, h = 2, H = 2, l = 8, L = 8, T = 8, f = 4, d = 8, x = 1 }
 local SIGNED = { b = true, h = true, l = true, i = true }
 local INTEGERS = { b = true, B = true, h = true, H = true, l = true, L = true, T = true, i = true, I = true }
 local INTEGER_BYTES_MAX = 32
 local ALIGNMENT = 8
--- Maximum number of values that Lua's `unpack` can return.
-local RESULTS_MAX = 7997
 
 local function band(number, mask)
   local common, place = 0, 1
@@ -146,7 +144,7 @@ local function unpacked(...)
     local option, size, padding = nextOption(layout, at)
     at = at + padding
     if at < 0 or at + size > #data then error(badArgument(2, 'unpack', 'data string too short'), 2) end
-    if count >= RESULTS_MAX then error('stack overflow (too many results)', 2) end
+    if given + count + 2 > STACK_MAX then error('stack overflow (too many results)', 2) end
     local value
     if INTEGERS[option] or option == 'f' or option == 'd' then
       local bytes = sub(data, at + 1, at + size)
@@ -182,7 +180,7 @@ local function unpacked(...)
     at = at + size
   end
   results[count + 1] = at + 1
-  return unpack(results, 1, count + 1)
+  return spread(results, 1, count + 1)
 end
 
 local function size(...)

@@ -309,3 +309,29 @@ tonumber('ffffffff',16), tonumber('ffffffffff',16), tonumber(' 0X123456789abcdef
 tonumber('-1',16), tonumber('-0',16), tonumber('-ffffffffff',16), tonumber('+zzzzzzzzz',36.5), tonumber(('10'):rep(30),2)
 tonumber(12345678901,16), tonumber('-1.5e20',10), tonumber('fffffffffg',16), tonumber('',16), tonumber(nil), tonumber('7')
 `);
+
+/** Calls whose arguments and results fill the stack of a C function. They use `n` items `t`, or `n` bytes `s`. */
+const STACK_CALLS = lines(`
+unpack(t)
+unpack(t, 1)
+unpack(t, 1, n)
+unpack(t, nil, nil)
+unpack(t, 1, n, 'ignored')
+select(2, unpack(t))
+s:byte(1, -1)
+string.char(unpack(t))
+cmsgpack.unpack(s)
+cmsgpack.unpack_limit(s, n)
+struct.unpack(('b'):rep(n), s)
+struct.unpack(('b'):rep(n), s, 1)
+`);
+
+export const STACK_CASES: readonly string[] = [
+  ...STACK_CALLS.flatMap((call) =>
+    [7996, 7997, 7998, 7999, 8000].map(
+      (n) =>
+        `(function(n) local t, s = {}, ('a'):rep(n) for i = 1, n do t[i] = i % 256 end local r = {${call}} return #r, r[2], r[#r] == 0 end)(${n})`,
+    ),
+  ),
+  "(function() local t = {} for i = 1, 7000 do t[i] = i end return #('%d'):rep(7000):format(unpack(t)) end)()",
+];

@@ -2,7 +2,15 @@ import test from 'ava';
 import fc from 'fast-check';
 import { Reference } from '../../../commands/reference.js';
 import { compareLibraries } from './library-comparison.js';
-import { BIT_CASES, CJSON_CASES, CMSGPACK_CASES, MATH_CASES, STRUCT_CASES, TONUMBER_CASES } from './lua-cases.js';
+import {
+  BIT_CASES,
+  CJSON_CASES,
+  CMSGPACK_CASES,
+  MATH_CASES,
+  STACK_CASES,
+  STRUCT_CASES,
+  TONUMBER_CASES,
+} from './lua-cases.js';
 
 // Disable BUSY replies, because a script may exceed the default five-second threshold on a busy machine.
 const redis = await Reference.open('lua-libraries', ['--busy-reply-threshold', '0']);
@@ -15,6 +23,7 @@ const CASES = {
   bit: BIT_CASES,
   math: MATH_CASES,
   tonumber: TONUMBER_CASES,
+  'the stack limit': STACK_CASES,
 };
 
 for (const [name, cases] of Object.entries(CASES)) {
