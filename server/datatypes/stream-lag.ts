@@ -4,7 +4,7 @@ import type { Group } from './stream-group.js';
 import { LOWEST_ID } from './stream-id.js';
 
 /** Returns the number of entries ever added up to `id`, including those since removed. */
-function countedUpTo(stream: Stream, id: string): number | undefined {
+export function countedUpTo(stream: Stream, id: string): number | undefined {
   const { added, length, lastId, firstId, deletedId } = stream;
   if (added === 0) return 0;
   if (length === 0 && id <= lastId) return added;

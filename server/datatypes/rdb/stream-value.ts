@@ -24,6 +24,7 @@ import type { Insertion } from '../producers.js';
 import { Stream } from '../stream.js';
 import type { Group } from '../stream-group.js';
 import { idOf, partsOf } from '../stream-id.js';
+import { countedUpTo } from '../stream-lag.js';
 import { ITEMS_PER_STEP } from '../work.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
 import { nodeEntries } from './stream-nodes.js';
@@ -85,8 +86,8 @@ function* readGroup(reader: RdbReader, stream: Stream, version: number): Work<vo
   const name = reader.string().toString('latin1');
   if (stream.group(name) !== undefined) throw new MalformedData('duplicate consumer group');
   const lastId = readId(reader);
-  const read = version >= 2 ? reader.long() : UNKNOWN;
-  stream.createGroup(name, lastId, read === UNKNOWN ? undefined : Number(read));
+  // Version 1 has no `entries-read`. Redis derives it where the group's position allows that.
+  stream.createGroup(name, lastId, version >= 2 ? readCount(reader) : countedUpTo(stream, lastId));
   const group = stream.group(name) as Group;
   const pending = new Map<string, Pick<Pending, 'deliveredMs' | 'count'>>();
   for (let left = reader.length(); left > 0; left--) {
@@ -177,6 +178,11 @@ function newLog(): RollbackLog {
 /** The input can be any u64, so clamp it to a safe integer. */
 function readTime(reader: RdbReader): number {
   return Math.min(Number(reader.take(8).readBigUInt64LE()), Number.MAX_SAFE_INTEGER);
+}
+
+function readCount(reader: RdbReader): number | undefined {
+  const count = reader.long();
+  return count === UNKNOWN ? undefined : Number(count);
 }
 
 function readId(reader: RdbReader): string {
