@@ -25,6 +25,7 @@ import { hasFullOrder, type Start, startInOrder } from './ordering.js';
 import { unconfirmedPatternError } from './pattern-check.js';
 import { declaresNoWrites } from './scripting/eval-script.js';
 import type { Server } from './server.js';
+import { explainMissingCommand } from './unsupported-features.js';
 
 /** In the unknown-command error, Redis truncates the command name, and the combined arguments, to this length. */
 const QUOTED_BYTES_MAX = 128;
@@ -396,9 +397,9 @@ function unknownCommand(args: readonly Buffer[]): string {
     quoted += `'${excerpt(args[i], QUOTED_BYTES_MAX - quoted.length)}' `;
   }
   const name = excerpt(args[0], QUOTED_BYTES_MAX);
-  // Clients detect search by this error's usual start.
-  if (/^ft\./i.test(name))
-    return `ERR unknown command '${name}': search (FT.*) is not supported, so read documents by key`;
+  const explanation = explainMissingCommand(name);
+  // Clients detect a missing module by this error's usual start.
+  if (explanation !== undefined) return `ERR unknown command '${name}': ${explanation}`;
   return `ERR unknown command '${name}'${args.length > 1 ? `, with args beginning with: ${quoted}` : ''}`;
 }
 

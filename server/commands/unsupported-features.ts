@@ -10,6 +10,26 @@ import { HELP_ROW } from './subcommand-help.js';
 const NO_MODULES =
   'ERR MODULE command not allowed. If the enable-module-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
 
+/** The command families of Redis 8.8 that Cartwheel lacks. They stay unknown commands, and `COMMAND` omits them. */
+const MISSING_FAMILIES: readonly (readonly [names: RegExp, explanation: string])[] = [
+  [/^(_?ft|search)\./i, 'search (FT.*) is not supported, so read documents by key'],
+  [/^bf\./i, 'Bloom filters (BF.*) are not supported, so use a set or a bitmap'],
+  [/^cf\./i, 'cuckoo filters (CF.*) are not supported, so use a set'],
+  [/^cms\./i, 'count-min sketches (CMS.*) are not supported, so count in a hash with HINCRBY'],
+  [/^topk\./i, 'top-k lists (TOPK.*) are not supported, so count in a sorted set with ZINCRBY'],
+  [/^tdigest\./i, 't-digests (TDIGEST.*) are not supported, so rank the values in a sorted set'],
+  [/^(ts|timeseries)\./i, 'time series (TS.*) are not supported, so use a stream or a sorted set'],
+  [
+    /^v(add|card|dim|emb|getattr|info|ismember|links|randmember|range|rem|setattr|sim)$/i,
+    'vector sets are not supported',
+  ],
+];
+
+/** Explains an unknown command if it belongs to a family of Redis that Cartwheel lacks. */
+export function explainMissingCommand(name: string): string | undefined {
+  return MISSING_FAMILIES.find(([names]) => names.test(name))?.[1];
+}
+
 const modules: readonly CommandRow[] = [
   { name: 'list', summary: 'Lists ReJSON, which is built in', run: always(MODULES) },
   alwaysRefused('load', 'modules cannot be loaded', NO_MODULES),

@@ -16,6 +16,24 @@ function field(info: string, name: string): string | undefined {
     ?.slice(name.length + 1);
 }
 
+test('the commands of missing Redis modules are unknown, with an explanation', async (t) => {
+  const client = await t.context.connect();
+  for (const [name, family] of [
+    ['FT._LIST', 'search'],
+    ['BF.ADD', 'Bloom filters'],
+    ['cf.add', 'cuckoo filters'],
+    ['CMS.INCRBY', 'count-min sketches'],
+    ['TOPK.ADD', 'top-k lists'],
+    ['TDIGEST.ADD', 't-digests'],
+    ['TS.ADD', 'time series'],
+    ['VADD', 'vector sets'],
+    ['vsim', 'vector sets'],
+  ]) {
+    t.regex(await client.ask(`${name} k`), new RegExp(`^-ERR unknown command '${name}': ${family} .*not supported`));
+  }
+  t.is(await client.ask('vadder'), "-ERR unknown command 'vadder'\r\n");
+});
+
 test('an unknown command is quoted with the beginning of its arguments', async (t) => {
   const client = await t.context.connect();
   const [x, y] = ['x'.repeat(150), 'y'.repeat(100)];
