@@ -6,7 +6,8 @@ import { HttpError } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
 import { keyPage } from './key-page.js';
 import { keyView } from './key-view.js';
-import { STREAMS_MAX } from './limits.js';
+import { DOCUMENT_BYTES_MAX, STREAMS_MAX } from './limits.js';
+import { excerptOf } from './replies.js';
 import type { RequestBody } from './request-body.js';
 import type { ConsoleSession } from './sessions.js';
 
@@ -34,6 +35,9 @@ const KEY_HANDLERS: {
   key: inDatabase((client, args) => keyView(client, args.bytes('key'))),
   elements: inDatabase((client, args) =>
     elementPage(client, args.bytes('key'), args.text('type'), args.text('cursor')),
+  ),
+  document: inDatabase(async (client, args) =>
+    excerptOf(await client.call('JSON.GET', args.bytes('key')), DOCUMENT_BYTES_MAX),
   ),
   merge: inDatabase(async (client, args) => {
     await client.call('SET', args.bytes('key'), args.bytes('value'), 'CONTEXT', args.text('token'), 'KEEPTTL');

@@ -24,6 +24,8 @@ export interface Api {
   keys: [{ readonly db: number; readonly prefix: string; readonly type: string; readonly cursor: string }, KeyPage];
   key: [NamedKey, KeyDetails];
   elements: [NamedKey & { readonly type: string; readonly cursor: string }, ElementPage];
+  /** The compact text of a JSON document. Empty if the key does not exist. */
+  document: [NamedKey, Excerpt];
   merge: [NamedKey & { readonly token: string; readonly value: string }, Nothing];
 }
 

@@ -36,14 +36,28 @@ export function plainText(bytes: string): string | undefined {
   return text === undefined || HIDDEN.test(text.replaceAll(/[\n\t]/g, '')) ? undefined : text;
 }
 
+/**
+ * Decodes JSON text, which has its own escapes, and adds JSON escapes for invisible characters. A character that was
+ * truncated at the end is dropped.
+ */
+export function visibleJson(bytes: string): string {
+  const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(arrayOf(bytes), { stream: true });
+  const escapeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return text.replaceAll(new RegExp(HIDDEN, 'gu'), (char) => char.split('').map(escapeUnit).join(''));
+}
+
 export function bytesOfText(text: string): string {
   return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');
 }
 
 function decoded(bytes: string): string | undefined {
   try {
-    return UTF8.decode(Uint8Array.from(bytes, (byte) => byte.charCodeAt(0)));
+    return UTF8.decode(arrayOf(bytes));
   } catch {
     return undefined;
   }
+}
+
+function arrayOf(bytes: string): Uint8Array {
+  return Uint8Array.from(bytes, (byte) => byte.charCodeAt(0));
 }

@@ -21,6 +21,10 @@ export const BODY_BYTES_MAX = 7 * VALUE_BYTES_MAX;
 export const SIBLINGS_BYTES_MAX = 4 * VALUE_BYTES_MAX;
 /** Collection elements are truncated to this size for display. */
 export const ELEMENT_BYTES_MAX = 2048;
+/** JSON documents are truncated to this size for display. */
+export const DOCUMENT_BYTES_MAX = 8 * VALUE_BYTES_MAX;
+/** Maximum rows under one branch of a document. More members or items are grouped into ranges. */
+export const TREE_CHILDREN_MAX = 100;
 
 /** Larger collections load only after a click, because the key's leader may have to read the entire collection. */
 export const AUTOLOAD_ELEMENTS_MAX = 20_000;

@@ -17,6 +17,7 @@ import {
   Table,
   timeText,
 } from './components.js';
+import { DocumentTree } from './document-tree.js';
 import { Pager, usePages } from './pagination.js';
 import { Groups } from './queues-view.js';
 import { letterOf, Siblings } from './siblings.js';
@@ -50,9 +51,8 @@ export function KeyPanel({ named }: { named: NamedKey }) {
             <>
               <KeySummary of={key} />
               {key.type === 'string' && <Siblings named={named} view={key} written={() => reload(true)} />}
-              {key.type !== 'string' && (key.length !== null || key.type === 'ReJSON-RL') && (
-                <Elements named={named} view={key} />
-              )}
+              {key.type === 'ReJSON-RL' && <DocumentTree named={named} />}
+              {key.type !== 'string' && key.length !== null && <Elements named={named} view={key} />}
             </>
           )}
         </QueryResult>

@@ -205,6 +205,23 @@ longTest('keys and elements are paginated', async (t) => {
   await waitForCard(page, 'jobs', 'element0a*:0');
 });
 
+longTest('a JSON document is a tree that shows its values as stored, and expands with the keyboard', async (t) => {
+  const { address, client } = await startConsoleCluster(t, 1);
+  const user = String.raw`{"say":"a \"b\"\n","html":"${HTML}"}`;
+  const items = JSON.stringify(Array.from({ length: 250 }, (_, at) => `item ${at}`));
+  await client.call('JSON.SET', 'doc', '$', `{"9":18446744073709551615,"1":1.0,"user":${user},"items":${items}}`);
+  const page = await openTab(t, browser);
+  await page.goto(`${address}#view=keys&key=doc`);
+  await waitForCard(page, 'doc', '"9": 18446744073709551615"1": 1.0"user": { 2 members }"items": [ 250 items ]');
+  await page.locator('summary', { hasText: '"user"' }).press('Enter');
+  await waitForCard(page, 'doc', String.raw`"say": "a \"b\"\n""html": "${HTML}"`);
+  await page.keyboard.press('Tab');
+  await page.keyboard.press('Space');
+  await page.locator('summary', { hasText: '200 … 249' }).click();
+  await waitForCard(page, 'doc', '249: "item 249"');
+  t.is(await page.locator('.tree .leaf').count(), 54);
+});
+
 longTest('the console enforces ACLs, and a user without permissions sees no data', async (t) => {
   const { cluster, address, client } = await startConsoleCluster(t, 1);
   await writeSiblings(client, 'secret:plan', ['dominate', 'retreat']);
