@@ -94,7 +94,10 @@ export class FieldNotifier {
       this.#forget(before);
     }
     const flushedUpTo = this.node.replica.flushedUpTo(address.db);
-    const hash = isCollection ? smallHash(address, record, nowMs, flushedUpTo, this.#recent) : undefined;
+    // Siblings, and another node's write, may show fields that were replaced before their deadline.
+    const mayBeLate = siblingCount(record) === 1 && this.node.identity.hasIssued(newestDot(record));
+    const sinceMs = mayBeLate ? Math.min(this.#recent.sinceMs, nowMs) : nowMs;
+    const hash = isCollection ? smallHash(address, record, nowMs, sinceMs, flushedUpTo, this.#recent) : undefined;
     if (hash === undefined || this.#watchedCount + hash.deadlines.length > WATCHED_FIELDS_MAX) return;
     this.#watchedCount += hash.deadlines.length;
     this.#hashes.set(address.name, hash);
@@ -185,11 +188,10 @@ function smallHash(
   address: Address,
   record: Buffer,
   nowMs: number,
+  sinceMs: number,
   flushedUpTo: number,
   recent: RecentExpiries,
 ): SmallHash | undefined {
-  // Siblings are merged as of now, because an earlier time could show values that no client has seen.
-  const sinceMs = siblingCount(record) === 1 ? Math.min(recent.sinceMs, nowMs) : nowMs;
   const object = foldedObject(record, nowMs);
   const at = visibleSibling(object, sinceMs, true);
   if (at < 0 || siblingKind(object, at) !== COLLECTION) return undefined;

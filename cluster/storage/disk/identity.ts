@@ -28,7 +28,14 @@
 import { readU64, writeU64 } from '../../bytes/words.js';
 import { type Store, StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
-import { type ActorId, actorBytes, INCARNATION_BYTES, makeActor, nextEpoch } from '../../versioning/actor.js';
+import {
+  type ActorId,
+  actorBytes,
+  INCARNATION_BYTES,
+  incarnationOf,
+  makeActor,
+  nextEpoch,
+} from '../../versioning/actor.js';
 import { COUNTER_KEY, type CounterWatermark, decodeWatermark, encodeWatermark } from './counter-watermark.js';
 import { STORAGE_KIND, storageKey } from './layout.js';
 import { readRow, writeRows } from './store-calls.js';
@@ -176,6 +183,11 @@ export class Identity {
   /** Resolves when the identity rows are durable. Rejects with `StoreError`. */
   saved(): Promise<void> {
     return this.#saving;
+  }
+
+  /** Whether a write has its dot from this data directory. */
+  hasIssued({ actor }: { readonly actor: ActorId }): boolean {
+    return incarnationOf(actor) === incarnationOf(this.#actor);
   }
 
   /** The actor under which this node mints dots now. */

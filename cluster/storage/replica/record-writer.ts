@@ -288,7 +288,9 @@ export class RecordWriter {
     const incoming = firstExpiryMs(survivors) === 0 ? survivors : this.#withoutExpired(entry, survivors);
     const local = record && this.#watermarks.survivorsOf(db, record);
     const joined = local === undefined ? incoming : joinBytes(local, incoming);
-    if (incoming !== survivors && isExpiredOnArrival(survivors, local, joined)) {
+    // Another node's write may be late because it was long on its way, and may have been replaced there in time.
+    const isOwn = incoming !== survivors && this.#identity.hasIssued(newestDot(survivors));
+    if (isOwn && isExpiredOnArrival(survivors, local, joined)) {
       this.#cache.onRecord?.(entry, survivors);
       this.#expiry.recordLateArrival(entry.address, local, survivors);
     }
