@@ -144,8 +144,8 @@ export class OneRowCache {
     const isHit = cached !== undefined && hasSameBytes(cached.source, source);
     const live = isHit ? cached.live : OneRow.open(type, detached(held, newest), NO_DOTS, true);
     const result = read(live);
-    if (live !== undefined && type.wasCostlyToRead?.(live.value) === true)
-      this.#keep(name, isHit ? cached.source : copyOf(source), live);
+    if (live !== undefined && !isHit && type.wasCostlyToRead?.(live.value) === true)
+      this.#keep(name, copyOf(source), live);
     return result;
   }
 

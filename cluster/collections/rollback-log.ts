@@ -21,6 +21,8 @@ export interface DotSource {
   readonly writesHistories: boolean;
   /** Whether assigning an unchanged value must be a write, because a concurrent removal may exist (rule 5). */
   readonly rewritesUnchanged?: boolean;
+  /** Whether no write to the key can be concurrent with this one, even if the network is partitioned right now. */
+  readonly isSoleWriter?: boolean;
   nextDot(): Dot;
   /** The circumstances of a write with this dot. `nowMs` is the time at which it has read the key. */
   revision(dot: Dot, nowMs?: number): Revision;

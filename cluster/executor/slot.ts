@@ -105,7 +105,12 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
 
   get rewritesUnchanged(): boolean {
     const { horizon, site } = this.quorum;
-    return horizon.mayConflict(this.address) && !site.hasHome(this.address);
+    return horizon.isPartitioned || (site.isShared(this.address) && !site.hasHome(this.address));
+  }
+
+  get isSoleWriter(): boolean {
+    const { horizon, site } = this.quorum;
+    return horizon.isAlone && !site.isShared(this.address);
   }
 
   get absentOrigin(): Dot | undefined {

@@ -61,12 +61,12 @@ export class Horizon {
 
   /** Whether another site, or the other side of a network partition, may be writing the row. */
   mayConflict(row: KeyCursor): boolean {
-    return this.#isPartitioned || this.#deps.site.isShared(row);
+    return this.isPartitioned || this.#deps.site.isShared(row);
   }
 
   /** All writes to the row from before this time have arrived. Infinity unless `mayConflict`. */
   of(row: KeyCursor): number {
-    return Math.min(this.#deps.site.horizonOf(row), this.#isPartitioned ? this.#settled : ALWAYS);
+    return Math.min(this.#deps.site.horizonOf(row), this.isPartitioned ? this.#settled : ALWAYS);
   }
 
   /** Whether the horizon has passed `time`, and is not far behind. */
@@ -78,7 +78,7 @@ export class Horizon {
   settling(row: KeyCursor, now: number): Settling {
     this.#advance(now);
     const { site } = this.#deps;
-    const isAlone = this.#peerCount === 0;
+    const { isAlone } = this;
     const settled = Math.min(isAlone ? ALWAYS : this.#settled, site.isShared(row) ? site.settled : ALWAYS);
     return {
       settled,
@@ -88,7 +88,12 @@ export class Horizon {
     };
   }
 
-  get #isPartitioned(): boolean {
+  get isAlone(): boolean {
+    return this.#peerCount === 0;
+  }
+
+  /** Whether another side of this cluster may be writing, or its writes may still be arriving. */
+  get isPartitioned(): boolean {
     if (!this.#wasPartitioned) return false;
     const { hybridClock, leaders, writersMin } = this.#deps;
     this.#partitionedAt = hybridClock.nowUs();
@@ -104,7 +109,7 @@ export class Horizon {
     this.#aheadMs = Math.round((hybridClock.nowMs() - clock.nowMs()) / AHEAD_STEP_MS) * AHEAD_STEP_MS || 0;
     // No real time passes in a leap of the hybrid clock.
     const calmSince = Math.max(this.#partitionedAt, hybridClock.leaps.at(-1)?.to ?? 0);
-    if (!this.#isPartitioned && now - calmSince >= SETTLING_US)
+    if (!this.isPartitioned && now - calmSince >= SETTLING_US)
       this.#settled = Math.max(this.#settled, now - SETTLING_US);
   }
 

@@ -85,7 +85,7 @@ export class List implements LoadedCollection {
     const name = this.#nameBetween(index, index);
     this.#elements.insert(index, this.#log.element(name, value));
     // Renaming an element would defeat its concurrent removal.
-    if (name.length > positionBytes(NESTED_LEVELS_MAX) && this.#log.source.rewritesUnchanged !== true)
+    if (name.length > positionBytes(NESTED_LEVELS_MAX) && this.#log.source.isSoleWriter === true)
       this.#shortenNames(index);
   }
 

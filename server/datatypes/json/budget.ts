@@ -1,7 +1,7 @@
 import { JsonError } from './json-error.js';
 import { CHARS_MAX, CHARS_PER_STEP, STEPS_MIN, STEPS_PER_BYTE } from './limits.js';
 
-export const TOO_MUCH_WORK = 'ERR the path matches too many values, or needs too much work: make it more specific';
+const TOO_MUCH_WORK = 'ERR the path matches too many values, or needs too much work: make it more specific';
 
 /** Bounds the work of one command. It counts steps, not time, so that every node gives the same reply. */
 export class Budget {

@@ -8,7 +8,6 @@ import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { collectionType, type LoadedCollection } from '../key-type.js';
 import { newElement } from '../new-element.js';
 import { freshName, KIND } from './elements.js';
-import { PARSED_FACTOR } from './limits.js';
 import { type JsonNode, treeOf, WrittenNode } from './node.js';
 import { printJson } from './text.js';
 import type { Json } from './value.js';
@@ -17,6 +16,7 @@ import type { Json } from './value.js';
 const ELEMENT_BYTES = 12;
 /** The history of a sum that one node has incremented, without its name. */
 const SUM_HISTORY_BYTES = 50;
+const NODE_MEMORY_BYTES = 600;
 
 export const NOT_UPGRADED =
   'ERR JSON documents can be written once every node, at every site, runs release 1.1.0 or later';
@@ -43,7 +43,9 @@ export class JsonDocument implements LoadedCollection {
   }
 
   get bytes(): number {
-    return this.#writtenBytes * (this.#tree === undefined ? 1 : PARSED_FACTOR);
+    let bytes = this.#writtenBytes;
+    for (const { parsedBytes } of this.#tree?.written.values() ?? []) bytes += NODE_MEMORY_BYTES + parsedBytes;
+    return bytes;
   }
 
   /** An upper bound of the stored size, and of the length of `text()`. */

@@ -150,9 +150,7 @@ export class Edit {
     this.#recordRemovals();
     if (document.log.length === this.#logLength) return;
     document.dropOrphans();
-    // A rewrite would defeat concurrent writes to what it replaces.
-    const mayRewrite = document.log.source.rewritesUnchanged !== true;
-    if (mayRewrite && document.writtenBytes > WASTE_BYTES_MIN) this.#dropWaste();
+    if (document.log.source.isSoleWriter === true && document.writtenBytes > WASTE_BYTES_MIN) this.#dropWaste();
     if (document.size === 0 || document.writtenBytes <= textBytesMax) return;
     const text = document.text();
     if (this.#hasAdded && text.length > Math.max(textBytesMax, this.#before.textBytes))
@@ -160,7 +158,8 @@ export class Edit {
         `ERR document would be ${text.length} bytes long; at most ${textBytesMax} are allowed (value-max-len)`,
       );
     if (document.storedBytes <= Math.max(ROW_FACTOR * textBytesMax, this.#before.storedBytes)) return;
-    if (mayRewrite) document.setRoot(text);
+    // Rewriting the document would defeat concurrent writes to it.
+    if (document.log.source.rewritesUnchanged !== true) document.setRoot(text);
     else if (this.#hasAdded)
       throw new JsonError(
         'ERR document has too many separately written values (value-max-len): write it whole with JSON.SET',

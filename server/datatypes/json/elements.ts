@@ -30,6 +30,8 @@ export interface Place {
   readonly name: string | undefined;
 }
 
+type IndexRange = readonly [first: number, count: number];
+
 const ROOT_PLACE: Place = { parentId: '', position: '', name: '' };
 
 /** `sequence` tells the elements of one command apart. */
@@ -77,12 +79,12 @@ export function encodeRemoval(containerId: string, removed: ReadonlySet<number>)
   return to.finish();
 }
 
-export function decodeRemoval(value: Buffer): { readonly containerId: string; readonly indexes: readonly number[] } {
+export function decodeRemoval(value: Buffer): { readonly containerId: string; readonly ranges: readonly IndexRange[] } {
   const from = new FieldReader(value);
   const containerId = from.bytes().toString('latin1');
-  const indexes: number[] = [];
-  while (!from.isAtEnd()) for (let [at, left] = [from.u32(), from.u32()]; left > 0; left--) indexes.push(at++);
-  return { containerId, indexes };
+  const ranges: IndexRange[] = [];
+  while (!from.isAtEnd()) ranges.push([from.u32(), from.u32()]);
+  return { containerId, ranges };
 }
 
 function wordText(word: number): string {

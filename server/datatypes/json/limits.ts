@@ -6,9 +6,6 @@ export const PATH_BYTES_MAX = 64 * 1024;
 /** Nested filters and parentheses in a path. */
 export const FILTER_DEPTH_MAX = 32;
 export const PATTERN_CHARS_MAX = 512;
-/** A search with regular expressions may use at least this much CPU time, unless it has to wait that long for it. */
-export const PATTERN_CPU_MS_MAX = 1_500;
-export const PATTERN_WALL_MS_MAX = 8 * PATTERN_CPU_MS_MAX;
 /** Patterns may come from the document, and each compiled one may hold 8 MB. */
 export const PATTERNS_KEPT_MAX = 8;
 /** A command may take this many steps, and `STEPS_PER_BYTE` more for each byte of its document and arguments. */
@@ -20,6 +17,12 @@ export const STEPS_PER_COMPARISON = 1 / 16;
 export const CHARS_PER_STEP = 16;
 /** Whatever its steps, a command handles fewer characters than the longest string can have. */
 export const CHARS_MAX = 400_000_000;
+/** Compiling an atom of a pattern, a Unicode class, and a range beyond ASCII whose case is ignored. */
+export const STEPS_PER_ATOM = 16;
+export const STEPS_PER_CLASS = 10_000;
+export const STEPS_PER_FOLDED_RANGE = 50_000;
+/** Building a transition of a pattern's DFA, without the size of its state. */
+export const STEPS_PER_TRANSITION = 16;
 /** A container is worth rewriting if that saves this many bytes. */
 export const CONTAINER_WASTE_BYTES_MIN = 128;
 /** Such containers are rewritten once they waste this many bytes together, and this share of the stored document. */
@@ -31,5 +34,6 @@ export const POSITION_BYTES_USUAL = 32;
 export const ROW_FACTOR = 2;
 /** A merged document of this many times `value-max-len` can be restored. A frame between nodes holds four times. */
 export const RESTORED_FACTOR = 3;
-/** The memory of a parsed text, as a multiple of its length. */
-export const PARSED_FACTOR = 8;
+/** The memory of a parsed value, and the further memory of a parsed container. */
+export const VALUE_MEMORY_BYTES = 48;
+export const CONTAINER_MEMORY_BYTES = 250;

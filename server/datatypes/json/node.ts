@@ -15,7 +15,7 @@ import {
 } from './elements.js';
 import { POSITION_BYTES_USUAL } from './limits.js';
 import { parseJson, printJson } from './text.js';
-import { arrayOf, type Container, isContainer, type Json, numberOf } from './value.js';
+import { arrayOf, type Container, isContainer, type Json, memoryOf, numberOf } from './value.js';
 
 /** Sorts after every position in a text. */
 const AFTER_TEXT = '\xff';
@@ -100,6 +100,8 @@ export class WrittenNode extends JsonNode {
   readonly place: Place;
   /** The element with the current holes in its text. Undefined if it must be encoded again. */
   erased: Element | undefined;
+  /** The memory of the parsed text. */
+  parsedBytes = 0;
   readonly #bytes: Buffer;
   #text: Json | undefined;
 
@@ -115,7 +117,10 @@ export class WrittenNode extends JsonNode {
   }
 
   get text(): Json {
-    if (this.#text === undefined) this.#text = parseJson(this.#bytes, { hasHoles: true });
+    if (this.#text === undefined) {
+      this.#text = parseJson(this.#bytes, { hasHoles: true });
+      this.parsedBytes = 2 * this.#bytes.length + memoryOf(this.#text);
+    }
     return this.#text;
   }
 
@@ -167,11 +172,15 @@ export class Children {
   ) {}
 
   get length(): number {
-    return this.text.values.length - this.removed.size + this.#written.size;
+    return this.text.values.length - this.#holeCount + this.#written.size;
   }
 
   get lengthWithHoles(): number {
     return this.text.values.length + this.#written.size;
+  }
+
+  get #holeCount(): number {
+    return this.text.values.length === 0 ? 0 : this.removed.size;
   }
 
   /** The visible child at an index. */
@@ -223,7 +232,7 @@ export class Children {
     return { nodes, wasInText };
   }
 
-  /** Leaves a hole in the text, so that the indexes of the other children stay. */
+  /** Leaves a hole in the text, so that the indexes of the other children stay. The last of them takes all holes along. */
   erase(index: number): void {
     const { names, values } = this.text;
     if (index >= values.length) return;
@@ -232,11 +241,19 @@ export class Children {
     if (names !== undefined) names[index] = '';
     this.removed.add(index);
     this.#inline.delete(index);
+    if (this.removed.size < values.length) return;
+    values.length = 0;
+    names?.splice(0);
+    this.owner.holder.erased = undefined;
+  }
+
+  eraseAll(first: number, count: number): void {
+    for (let index = first; index < Math.min(first + count, this.text.values.length); index++) this.erase(index);
   }
 
   /** What only the container's past needs: holes, long positions, and values that concurrent ones hide. */
   wastedBytes(): number {
-    let bytes = this.removed.size * (this.text.names === undefined ? ITEM_HOLE_BYTES : MEMBER_HOLE_BYTES);
+    let bytes = this.#holeCount * (this.text.names === undefined ? ITEM_HOLE_BYTES : MEMBER_HOLE_BYTES);
     for (const nodes of this.#written.values()) {
       const newest = newestOf(nodes);
       bytes += Math.max(0, newest.position.length - POSITION_BYTES_USUAL);
@@ -304,10 +321,10 @@ export function treeOf(elements: readonly Element[]): { top: JsonNode; written: 
     return node;
   };
   for (const element of ofKind(KIND.removal)) {
-    const { containerId, indexes } = decodeRemoval(element.value);
+    const { containerId, ranges } = decodeRemoval(element.value);
     const children = find(containerId)?.children;
     children?.removals.push(element);
-    for (const index of indexes) children?.erase(index);
+    for (const [first, count] of ranges) children?.eraseAll(first, count);
   }
   for (const node of written.values()) find(node.place.parentId)?.children.add(node);
   for (const element of ofKind(KIND.sum)) {

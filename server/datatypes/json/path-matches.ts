@@ -5,7 +5,6 @@ import type { Budget } from './budget.js';
 import { PATTERNS_KEPT_MAX, STEPS_PER_COMPARISON } from './limits.js';
 import type { Filter, Operator, Selector, Step, Term } from './path-parser.js';
 import { Pattern } from './pattern.js';
-import { withinTimeLimit } from './time-limit.js';
 import { areEqual, compareText, isContainer, isNumber, type Json } from './value.js';
 
 /** A value, and its place in the document. */
@@ -18,8 +17,7 @@ export interface Match {
 
 /** Returns the matches in the order of RedisJSON's replies. Throws `JsonError`. */
 export function matchesOf(steps: readonly Step[], root: Json, budget: Budget): Match[] {
-  const search = (): Match[] => new Search(root, budget, new Map()).run(steps);
-  return steps.some(({ hasPattern }) => hasPattern) ? withinTimeLimit(search) : search();
+  return new Search(root, budget, new Map()).run(steps);
 }
 
 class Search {
@@ -129,7 +127,7 @@ class Search {
   #finds(source: string, text: string): boolean {
     const { patterns } = this;
     if (patterns.size > PATTERNS_KEPT_MAX) patterns.clear();
-    const pattern = patterns.get(source) ?? new Pattern(source);
+    const pattern = patterns.get(source) ?? new Pattern(source, this.budget);
     patterns.set(source, pattern);
     return pattern.isFoundIn(text);
   }

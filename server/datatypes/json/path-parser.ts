@@ -15,8 +15,6 @@ export interface Step {
   readonly selector: Selector;
   /** After `..`: the selector applies to the value and to everything below it. */
   readonly isRecursive: boolean;
-  /** Whether its filter has a regular expression, at any depth. */
-  readonly hasPattern: boolean;
 }
 
 export type Operator = '==' | '!=' | '<=' | '>=' | '<' | '>' | '=~';
@@ -64,7 +62,6 @@ const QUOTED = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/sy;
 
 class PathParser {
   #depth = 0;
-  #patterns = 0;
 
   constructor(
     private readonly text: string,
@@ -84,9 +81,8 @@ class PathParser {
       const hasDot = isRecursive || this.#takes('.');
       const isBracket = this.#takes('[');
       if (!hasDot && !isBracket) return steps;
-      const patterns = this.#patterns;
       const selector = isBracket ? this.#closed(this.#bracketed(), ']') : (this.#bare() ?? this.#fail('a name'));
-      steps.push({ isRecursive, selector, hasPattern: this.#patterns > patterns });
+      steps.push({ isRecursive, selector });
     }
   }
 
@@ -127,7 +123,6 @@ class PathParser {
     if (this.#takes('(')) return this.#closed(this.#filter(), ')');
     const left = this.#term();
     const operator = OPERATORS.find((each) => this.#takes(each));
-    if (operator === '=~') this.#patterns++;
     return operator === undefined
       ? { kind: 'exists', term: left }
       : { kind: 'compare', left, operator, right: this.#term() };
@@ -140,7 +135,7 @@ class PathParser {
       const selector = this.#bare();
       return {
         from,
-        steps: [...(selector ? [{ selector, isRecursive: false, hasPattern: false }] : []), ...this.#steps()],
+        steps: [...(selector ? [{ selector, isRecursive: false }] : []), ...this.#steps()],
       };
     }
     const number = this.#match(NUMBER);

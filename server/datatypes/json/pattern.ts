@@ -4,8 +4,15 @@
  */
 
 import { RE2JS, RE2JSException } from 're2js';
+import type { Budget } from './budget.js';
 import { JsonError } from './json-error.js';
-import { PATTERN_CHARS_MAX } from './limits.js';
+import {
+  PATTERN_CHARS_MAX,
+  STEPS_PER_ATOM,
+  STEPS_PER_CLASS,
+  STEPS_PER_FOLDED_RANGE,
+  STEPS_PER_TRANSITION,
+} from './limits.js';
 
 const WORD = '\\p{Alphabetic}\\p{M}\\p{Nd}\\p{Pc}\u200c\u200d';
 const WORD_CHAR = new RegExp(`[${WORD}]`, 'u');
@@ -17,6 +24,8 @@ const CLASSES: Readonly<Record<string, string>> = {
   '\\S': '\\P{White_Space}',
 };
 const NOT_ASCII = /[\u0080-\uffff]/;
+/** RE2 refuses more. */
+const REPEATS_MAX = 1_000;
 const CODE_POINTS = 0x110000;
 
 const ESCAPE = /\\(?:[pPxuU]\{[^}]*\}|[pP].|x..|u.{4}|U.{8}|.)/gsu;
@@ -40,14 +49,22 @@ export class Pattern {
   readonly #compiled = new Map<Form, RE2JS | undefined>();
 
   /** Throws `JsonError`, as `isFoundIn` does. */
-  constructor(private readonly source: string) {
+  constructor(
+    private readonly source: string,
+    private readonly budget: Budget,
+  ) {
     if (source.length > PATTERN_CHARS_MAX)
       throw new JsonError(`ERR a regular expression may have at most ${PATTERN_CHARS_MAX} characters`);
   }
 
   isFoundIn(text: string): boolean {
-    const form = !NOT_ASCII.test(text) ? 'ascii' : /\\[bB]/.test(this.source) ? 'padded' : 'unicode';
-    if (!this.#compiled.has(form)) this.#compiled.set(form, compiled(translated(this.source, form)));
+    const { source, budget } = this;
+    const form = !NOT_ASCII.test(text) ? 'ascii' : /\\[bB]/.test(source) ? 'padded' : 'unicode';
+    if (!this.#compiled.has(form)) {
+      budget.spend(compileSteps(source, form));
+      this.#compiled.set(form, compiled(translated(source, form), budget));
+    }
+    budget.spend(1 + (form === 'padded' ? text.length / 2 : 0), text.length);
     return this.#compiled.get(form)?.test(form === 'padded' ? text.replace(/./gsu, withPadding) : text) === true;
   }
 }
@@ -57,13 +74,55 @@ function withPadding(char: string): string {
   return padding + char + padding;
 }
 
-function compiled(pattern: string): RE2JS | undefined {
+/** An estimate that is available before the work is done. A repetition copies what it repeats. */
+function compileSteps(source: string, form: Form): number {
+  /** The atoms of each open group, and those that a repetition would apply to. */
+  const groups = [0];
+  let last = 0;
+  for (const [token, operator] of source.matchAll(TOKEN)) {
+    if (operator?.[0] === '{') {
+      const copies = Math.min(REPEATS_MAX, Math.max(1, ...(operator.match(/\d+/g) ?? []).map(Number)));
+      groups[groups.length - 1] += last * (copies - 1);
+      last *= copies;
+    } else if (operator?.[0] === '(' && !operator.endsWith(')')) groups.push(0);
+    else if (token === ')' && groups.length > 1) {
+      last = groups.pop() ?? 0;
+      groups[groups.length - 1] += last;
+    } else {
+      groups[groups.length - 1]++;
+      last = '*+?'.includes(token) ? last + 1 : 1;
+    }
+  }
+  const atoms = groups.reduce((sum, count) => sum + count) * (form === 'padded' ? 3 : 1);
+  const classes = source.match(form === 'ascii' ? /\\[pP]/g : /\\[pPwW]/g)?.length ?? 0;
+  const foldedRanges = /\(\?[a-zA-Z-]*i/.test(source) ? (source.match(/-(?:\\[xuU]|[^ -~])/g)?.length ?? 0) : 0;
+  return (source.length + atoms) * STEPS_PER_ATOM + classes * STEPS_PER_CLASS + foldedRanges * STEPS_PER_FOLDED_RANGE;
+}
+
+/**
+ * The work of matching varies a hundredfold for the same sizes, because RE2 builds the states of its DFA on demand. Each
+ * new transition is therefore charged as it is built, and a search for which the DFA gives up is charged its worst case.
+ */
+function compiled(pattern: string, budget: Budget): RE2JS | undefined {
+  let regex: RE2JS;
   try {
-    return RE2JS.compile(pattern);
+    regex = RE2JS.compile(pattern);
   } catch (error) {
     if (error instanceof RE2JSException) return undefined;
     throw error;
   }
+  const { dfa } = regex.re2();
+  const [step, match] = [dfa.step.bind(dfa), dfa.match.bind(dfa)];
+  dfa.step = (state, kind, rune, anchor) => {
+    if (!state.next?.[kind]) budget.spend(STEPS_PER_TRANSITION + 2 * state.nfaStates.length + dfa.numClasses / 8);
+    return step(state, kind, rune, anchor);
+  };
+  dfa.match = (input, at, anchor) => {
+    const isFound = match(input, at, anchor);
+    if (isFound === null) budget.spend(input.endPos() * regex.programSize());
+    return isFound;
+  };
+  return regex;
 }
 
 function translated(source: string, form: Form): string {
@@ -74,7 +133,8 @@ function translated(source: string, form: Form): string {
     const atom = token === '{' || (token.startsWith('\\') && token.length > 1) ? `[${token}]` : token;
     return `(?:${padding}${atom.replace(ESCAPE, (escaped) => inClass(escaped, form))}${padding})`;
   });
-  return form === 'padded' ? `\\A(?:${ANY.repeat(3)})*?(?:${pattern})` : pattern;
+  // With an anchor at its start, a pattern would get another engine than the DFA. The last branch never matches.
+  return `${form === 'padded' ? `\\A(?:${ANY.repeat(3)})*?(?:${pattern})` : pattern}|\\z\\x00`;
 }
 
 /** Unicode is always on. */

@@ -1,6 +1,7 @@
 /** JSON values that keep their member order, their 64-bit integers, and the difference between 1 and 1.0. */
 
 import type { Budget } from './budget.js';
+import { CONTAINER_MEMORY_BYTES, VALUE_MEMORY_BYTES } from './limits.js';
 
 /** Integers are bigints. Every `number` is a finite double. */
 export type Json = null | boolean | string | bigint | number | Container;
@@ -69,6 +70,15 @@ export function depthOf(value: Json): number {
   let depth = 0;
   for (const child of value.values) depth = Math.max(depth, depthOf(child));
   return depth + 1;
+}
+
+/** The approximate memory of a parsed value, without the text of which its strings are slices. */
+export function memoryOf(value: Json): number {
+  if (!isContainer(value)) return VALUE_MEMORY_BYTES;
+  let bytes =
+    CONTAINER_MEMORY_BYTES * (value.names === undefined ? 1 : 2) + (value.names?.length ?? 0) * VALUE_MEMORY_BYTES;
+  for (const child of value.values) bytes += memoryOf(child);
+  return bytes;
 }
 
 /** Ignores member order. An integer differs from a double. */

@@ -257,6 +257,33 @@ testHistories({
     },
   },
 
+  'a write to a JSON array survives its trimming at the start of a network partition': {
+    async run() {
+      const [, site] = await linkedSites([{ nodes: 5 }]);
+      await site.advance(30_000);
+      const [key, leader, second, third] = site.key();
+      const others = site.machines.filter((each) => ![leader, second, third].includes(each));
+      await site.run(leader, 'json.set', key, '$', JSON.stringify({ log: Array(5_000).fill(1) }));
+      await site.advance(1_000);
+      for (const one of [leader, second]) for (const other of [third, ...others]) site.cut(one, other);
+      await site.run(leader, 'json.arrtrim', key, '$.log', '-1', '-1');
+      await site.advance(8_000);
+      await site.run(third, 'json.arrappend', key, '$.log', '2');
+      site.heal();
+      await site.advance(30_000);
+      assert.match(await site.run(third, 'json.get', key), /\{"log":\[1,2\]\}/);
+    },
+  },
+
+  'a write to a JSON array survives the concurrent removal of all or most of its items': {
+    async run() {
+      const start = JSON.stringify({ log: Array(5_000).fill(1) });
+      const append = (b: Scenario) => send(b, 'json.arrappend k $.log 2');
+      await expectAt(await concurrently(start, 'json.clear k $.log', append), 'json.get k', '{"log":[2]}');
+      await expectAt(await concurrently(start, 'json.arrtrim k $.log -1 -1', append), 'json.get k', '{"log":[1,2]}');
+    },
+  },
+
   'a change to a JSON document that another site has flushed leaves no key': {
     async run() {
       const sites = await concurrently('{"a":1}', 'flush', (b) => send(b, 'json.set k $.b 2'));

@@ -12,7 +12,7 @@ for (const [kind, length, pops] of [
   ['a growing list', 10, false],
 ] as const) {
   test.serial(`LINSERT keeps the order of ${kind}`, async (t) => {
-    const nodes = await LiveServer.startCluster(3);
+    const nodes = [await LiveServer.start()];
     const client = new Redis(nodes[0].port);
     t.teardown(async () => {
       client.disconnect();
@@ -33,13 +33,13 @@ for (const [kind, length, pops] of [
   });
 }
 
-for (const rewritesUnchanged of [false, true]) {
-  const title = rewritesUnchanged ? 'are never renamed while other writers may remove them' : 'keep short names';
+for (const isSoleWriter of [true, false]) {
+  const title = isSoleWriter ? 'keep short names' : 'are never renamed if other writers may remove them';
   test(`the elements of a list ${title}`, (t) => {
     let counter = 0;
     const log = new RollbackLog({
       ...NO_DOTS,
-      rewritesUnchanged,
+      isSoleWriter,
       nextDot: () => ({ actor: 'ab'.repeat(8), counter: ++counter }) as Dot,
     });
     const list = new List([], log);
@@ -50,7 +50,7 @@ for (const rewritesUnchanged of [false, true]) {
       list.insert(1 + (at >> 1), Buffer.from(`${at}`));
     }
     const longest = Math.max(...list.elements().map(({ name }) => name.length));
-    t.true(longest <= (rewritesUnchanged ? inserts / 2 : 177), `${longest} bytes`);
-    t.true(log.length - 2 <= (rewritesUnchanged ? 1 : 30) * inserts, `${log.length} writes`);
+    t.true(longest <= (isSoleWriter ? 177 : inserts / 2), `${longest} bytes`);
+    t.true(log.length - 2 <= (isSoleWriter ? 30 : 1) * inserts, `${log.length} writes`);
   });
 }

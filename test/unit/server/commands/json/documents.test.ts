@@ -175,7 +175,10 @@ test.serial('excessive nesting, size and work are refused, and change nothing', 
         .flat(),
     ],
     [/too much work/, 'JSON.GET', `$[${Array(5_000).fill('"deep"')}]`],
-    [/too much work/, 'JSON.GET', `$[?(@=~"(${'.'.repeat(45)}){1000}[^a]")]`],
+    [/too much work/, 'JSON.GET', '$[?(@=~"(.....){1000}[^a]")]'],
+    [/too much work/, 'JSON.GET', `$[?(@=~"(${'a?'.repeat(100)}){1000}")]`],
+    [/too much work/, 'JSON.DEL', '$.many[?($.text=~"(a+)+[bc]")]'],
+    [/too much work/, 'JSON.GET', ...Array.from({ length: 50 }, (_, at) => `$[?(@=~"a{${300 + at}}[bc]")]`)],
     [/nested filters/, 'JSON.GET', `$[?${'('.repeat(10_000)}`],
   ] as const) {
     await t.throwsAsync(client.call(name, 'd', ...words), { message }, `${name} ${words[0].slice(0, 40)}`);
@@ -289,4 +292,17 @@ test.serial('a small document stays small, whatever was removed from it or inser
   }
   await batch.exec();
   await expectSmall(items);
+});
+
+test.serial('a cluster drops the holes of a container when its last original child goes', async (t) => {
+  const [client, other] = await connect(t, 5);
+  const members = Object.fromEntries(Array.from({ length: 5_000 }, (_, at) => [`m${at}`, at]));
+  await client.call('JSON.SET', 'd', '$', JSON.stringify({ l: Array(20_000).fill(3), members }));
+  await other.call('JSON.ARRAPPEND', 'd', 'l', 4);
+  await client.call('JSON.ARRTRIM', 'd', 'l', -2, -1);
+  await other.call('JSON.CLEAR', 'd', 'members');
+  await client.call('JSON.ARRPOP', 'd', 'l', 0);
+  await other.call('JSON.ARRINSERT', 'd', 'l', 0, 5);
+  t.is(await client.call('JSON.GET', 'd'), '{"l":[5,4],"members":{}}');
+  t.true(Number(await client.call('JSON.DEBUG', 'MEMORY', 'd')) < 1_000);
 });

@@ -240,7 +240,7 @@ test('a pattern matches as a JavaScript pattern with Unicode classes does', (t) 
   });
   const property = fc.property(fc.array(token, { minLength: 1, maxLength: 4 }), texts, (parts, all) => {
     const [ours, theirs] = [0, 1].map((side) => parts.map((part) => part[side]).join(''));
-    const [pattern, oracle] = [new Pattern(ours), new RegExp(`^[\\s\\S]*?(?:${theirs})`, 'v')];
+    const [pattern, oracle] = [new Pattern(ours, new Budget(0)), new RegExp(`^[\\s\\S]*?(?:${theirs})`, 'v')];
     for (const text of all) t.is(pattern.isFoundIn(text), oracle.test(text), `${ours} in ${JSON.stringify(text)}`);
   });
   fc.assert(property, { numRuns: RUNS.numRuns / 5 });
