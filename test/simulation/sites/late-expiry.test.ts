@@ -12,6 +12,8 @@ testHistories({
         nodeOf(site).onExpired(({ key }) => events.push(`${name} ${key}`));
         nodeOf(site).onFieldsExpired(({ key }) => events.push(`${name} ${key}`));
       }
+      await send(a, 'hset late keep 1');
+      await a.advance(1_000);
       area.cut(a, b, 3_000);
       await send(a, 'hsetex late px 500 fields 1 f v');
       await a.advance(20_000);
