@@ -20,8 +20,6 @@ export const FLOAT_WIDTHS = {
 } as const satisfies Record<string, FloatWidth>;
 
 const DOUBLE_DIGITS = 17;
-/** Allows for the rounding errors of RedisJSON's search for the fewest digits. */
-const DISTANCE_TOLERANCE = 1e-6;
 
 /** The value of a float of at most 32 bits. Infinite if its exponent is all ones. */
 export function floatOf(bits: number, { exponentBits, fractionBits }: FloatWidth): number {
@@ -46,15 +44,6 @@ export function narrowItems(items: Json[], width: FloatWidth): void {
     const exact = rounded(Number(items[at]), width);
     items[at] = isPacked ? printedAs(exact, width) : exact;
   }
-}
-
-/** Whether RedisJSON can print the item `exact` of a packed array as `printed`. A tie may go either way. */
-export function mayPrintAs(exact: number, printed: number): boolean {
-  return Object.values(FLOAT_WIDTHS).some((width) => {
-    if (rounded(printed, width) !== exact) return false;
-    const distance = Math.abs(printedAs(exact, width) - exact);
-    return Math.abs(Math.abs(printed - exact) - distance) <= DISTANCE_TOLERANCE * distance;
-  });
 }
 
 /** The shortest decimal that rounds to `exact`. A whole float of 16 bits keeps all its digits. */

@@ -14,7 +14,7 @@ import {
   STEPS_PER_TRANSITION,
 } from './limits.js';
 
-const WORD = '\\p{Alphabetic}\\p{M}\\p{Nd}\\p{Pc}\u200c\u200d';
+const WORD = '\\p{Alphabetic}\u200c\u200d\\p{M}\\p{Nd}\\p{Pc}';
 const WORD_CHAR = new RegExp(`[${WORD}]`, 'u');
 const CLASSES: Readonly<Record<string, string>> = {
   '\\w': WORD,
@@ -28,7 +28,11 @@ const NOT_ASCII = /[\u0080-\uffff]/;
 const REPEATS_MAX = 1_000;
 const CODE_POINTS = 0x110000;
 
-const ESCAPE = /\\(?:[pPxuU]\{[^}]*\}|[pP].|x..|u.{4}|U.{8}|.)/gsu;
+const ESCAPE = /\\(?:[pPxuU]\{[^}]*\}|[pP].|x..|u.{4}|U.{8}|[0-7]{1,3}|.)/gsu;
+/** Any escape, with the text of `\Q…\E`. */
+const QUOTED = /\\Q(.*?)(?:\\E|$)|\\./gsu;
+/** RE2's errors for what Rust accepts: other names of Unicode classes, and more than 1,000 repetitions. */
+const BEYOND_RE2 = /invalid repeat count|invalid character class range: `\\[pP]/;
 const CLASS = /\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]/su;
 /** What matches no character: operators, the start of a group, flags and assertions. */
 const OPERATOR = /\((?:\?(?:P?<\w+>|[a-zA-Z-]*[:)]))?|\{\d+(?:,\d*)?\}|[|)*+?^$]|\\[AzbB]/u;
@@ -45,16 +49,20 @@ const ANY = '(?s:.)';
 type Form = 'ascii' | 'unicode' | 'padded';
 
 export class Pattern {
+  private readonly source: string;
   /** Undefined if the pattern is invalid. It then matches nothing. */
   readonly #compiled = new Map<Form, RE2JS | undefined>();
 
   /** Throws `JsonError`, as `isFoundIn` does. */
   constructor(
-    private readonly source: string,
+    source: string,
     private readonly budget: Budget,
   ) {
     if (source.length > PATTERN_CHARS_MAX)
       throw new JsonError(`ERR a regular expression may have at most ${PATTERN_CHARS_MAX} characters`);
+    this.source = source.replace(QUOTED, (escaped, text?: string) =>
+      text === undefined ? escaped : RE2JS.quote(text),
+    );
   }
 
   isFoundIn(text: string): boolean {
@@ -108,8 +116,9 @@ function compiled(pattern: string, budget: Budget): RE2JS | undefined {
   try {
     regex = RE2JS.compile(pattern);
   } catch (error) {
-    if (error instanceof RE2JSException) return undefined;
-    throw error;
+    if (!(error instanceof RE2JSException)) throw error;
+    if (!BEYOND_RE2.test(error.message)) return undefined;
+    throw new JsonError(`ERR regular expressions do not support this: ${error.message.slice(0, PATTERN_CHARS_MAX)}`);
   }
   const { dfa } = regex.re2();
   const [step, match] = [dfa.step.bind(dfa), dfa.match.bind(dfa)];

@@ -135,6 +135,8 @@ GET d $[?(@.s=~"^n\\w\\b")].n => [2.5]
 GET d $[?(@.s=~"[a-z&&[^n]]")] => -ERR regular expressions do not support [a-z&&[^n]
 SET d $ ["\\uffee","\\ud83d\\ude00"] ; GET d $[?(@>$[0])] => ["😀"]
 SET d $ [18446744073709551614,1] ; GET d $[?(@==18446744073709551615)] => [18446744073709551614]
+GET d $[?(@.s=~"\\Q.\\E|^\\156[\\w-.]$")].n => [2.5]
+GET d $[?(@.s=~"\\p{Letter}")] => -ERR regular expressions do not support this: error parsing regexp: invalid character class range: \`\\p{Letter}\`
 GET none $[ => nil
 GET d z a[ => {"z":1}
 MGET d $[ => *1 nil

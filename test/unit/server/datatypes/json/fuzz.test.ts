@@ -3,7 +3,6 @@ import test from 'ava';
 import { encode, Token, Type } from 'cborg';
 import fc from 'fast-check';
 import { Budget } from '../../../../../server/datatypes/json/budget.js';
-import { mayPrintAs } from '../../../../../server/datatypes/json/float-widths.js';
 import { JsonError } from '../../../../../server/datatypes/json/json-error.js';
 import { matchesOf } from '../../../../../server/datatypes/json/path-matches.js';
 import { Path } from '../../../../../server/datatypes/json/path-parser.js';
@@ -161,11 +160,6 @@ test('every finite float of 16 bits, and random items of the other packings, are
     t.deepEqual(restoredItems(`d8${tag}`, items), arrayOf(values));
   });
   fc.assert(property, RUNS);
-});
-
-test('a packed float is told from the digits that Redis prints for it, and from a rounded one', (t) => {
-  t.true(mayPrintAs(20.125, 20.13) && mayPrintAs(Math.fround(0.3), 0.3) && mayPrintAs(2 ** 31 + 256, 2147484000));
-  t.false(mayPrintAs(8190, 8192) || mayPrintAs(8192, 8190) || mayPrintAs(20.13, 20.125) || mayPrintAs(20.125, 20.126));
 });
 
 test('a file names the encodings that can not be read', (t) => {

@@ -1,0 +1,17 @@
+import test from 'ava';
+import { compareDocuments } from '../../../../server/migration/verify/compare-documents.js';
+import type { KeyPair } from '../../../../server/migration/verify/key-reader.js';
+
+function compared(printed: string, items: string, stored: string) {
+  const reader = (replies: Record<string, string>) => ({
+    request: async (_command: string, path: string) => Buffer.from(replies[path]),
+  });
+  const source = reader({ '.': `{"v":${printed}}`, '$["v"][*]': items });
+  return compareDocuments([source, reader({ '.': `{"v":${stored}}` })] as unknown as KeyPair);
+}
+
+test('an array of floats is compared by its exact items, if Redis prints it with fewer digits', async (t) => {
+  t.is(await compared('[100.1]', '[100.125]', '[100.125]'), undefined);
+  t.truthy(await compared('[100.1]', '[100.1]', '[100.125]'));
+  t.truthy(await compared('[8192.0]', '[8192.0]', '[8190.0]'));
+});
