@@ -110,7 +110,7 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
 
   get isSoleWriter(): boolean {
     const { horizon, site } = this.quorum;
-    return horizon.isAlone && !site.isShared(this.address);
+    return horizon.isAlone && !site.wasShared(this.address);
   }
 
   get absentOrigin(): Dot | undefined {

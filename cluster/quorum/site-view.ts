@@ -24,6 +24,8 @@ const SPARED_ENTRIES = 4;
 export class SiteView {
   /** This site's id. Undefined unless it has links. */
   id: SiteId | undefined;
+  /** Whether the site has or had links. A former site may still write its keys, and may be merged again. */
+  wasLinked = false;
   number = 0;
   /** Longest prefix first. */
   homes: readonly HomeRule[] = [];
@@ -54,6 +56,11 @@ export class SiteView {
   /** Whether the row is replicated to other sites. */
   isShared(row: KeyCursor): boolean {
     return this.id !== undefined && !this.keyspaces.ofRow(row).isLocal;
+  }
+
+  /** Whether another site may have the row. */
+  wasShared(row: KeyCursor): boolean {
+    return this.wasLinked && !this.keyspaces.ofRow(row).isLocal;
   }
 
   /** `now` is the hybrid time. A time is settled once the horizon has passed it, and then the moment when it did. */

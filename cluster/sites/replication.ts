@@ -109,7 +109,8 @@ export class Replication {
 
   #updateView(): void {
     const { hybridClock, registry, site } = this.node;
-    const { id, checkpoint } = registry.state;
+    const { id, table, checkpoint } = registry.state;
+    site.wasLinked = table.size > 1;
     site.id = registry.links.size > 0 ? id : undefined;
     site.number = site.isLinked ? registry.number : 0;
     site.advanceHorizon(

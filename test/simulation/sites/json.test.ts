@@ -7,7 +7,7 @@ import { Prng } from '../prng.js';
 import { DB } from '../row-name.js';
 import type { Scenario } from '../scenario.js';
 import { stubMethod } from '../stub-method.js';
-import { converge, expectAt, FOREVER_MS, linkedSites, nodeOf, SINGLE, send, sitesOf } from './linked-sites.js';
+import { converge, expectAt, FOREVER_MS, linkedSites, nodeOf, SINGLE, send, sitesOf, tryLink } from './linked-sites.js';
 import { testHistories } from './test-histories.js';
 
 const [HISTORIES, ROUNDS] = byMode([6, 12], [60, 20]);
@@ -281,6 +281,21 @@ testHistories({
       const append = (b: Scenario) => send(b, 'json.arrappend k $.log 2');
       await expectAt(await concurrently(start, 'json.clear k $.log', append), 'json.get k', '{"log":[2]}');
       await expectAt(await concurrently(start, 'json.arrtrim k $.log -1 -1', append), 'json.get k', '{"log":[1,2]}');
+    },
+  },
+
+  'a write to a JSON array survives its trimming at a former site that is merged again': {
+    async run() {
+      const [, a, b] = await linkedSites([SINGLE, SINGLE]);
+      await send(a, `json.set k $ ${JSON.stringify({ log: Array(5_000).fill(1) })}`);
+      await converge(a, b);
+      assert.equal(await a.waitFor(sitesOf(a).remove('b', false)), undefined);
+      await a.advance(3_000);
+      await send(a, 'json.arrtrim k $.log -1 -1');
+      await send(b, 'json.arrappend k $.log 2');
+      assert.equal(await tryLink(b, a, true), undefined);
+      await converge(a, b);
+      await expectAt([a, b], 'json.get k', '{"log":[1,2]}');
     },
   },
 
