@@ -6,8 +6,8 @@ export const PATH_BYTES_MAX = 64 * 1024;
 /** Nested filters and parentheses in a path. */
 export const FILTER_DEPTH_MAX = 32;
 export const PATTERN_CHARS_MAX = 512;
-/** Patterns may come from the document, and each compiled one may hold 8 MB. */
-export const PATTERNS_KEPT_MAX = 8;
+/** A search discards its compiled patterns once they have taken this many steps. A step holds at most 64 bytes. */
+export const PATTERN_STEPS_KEPT_MAX = 1_000_000;
 /** A command may take this many steps, and `STEPS_PER_BYTE` more for each byte of its document and arguments. */
 export const STEPS_MIN = 500_000;
 export const STEPS_PER_BYTE = 2;
@@ -21,6 +21,8 @@ export const CHARS_MAX = 400_000_000;
 export const STEPS_PER_ATOM = 16;
 export const STEPS_PER_CLASS = 10_000;
 export const STEPS_PER_FOLDED_RANGE = 50_000;
+/** The atoms that each copy of a Unicode class counts as, because the compiler visits its ranges again. */
+export const ATOMS_PER_CLASS = 24;
 /** Building a transition of a pattern's DFA, without the size of its state. */
 export const STEPS_PER_TRANSITION = 16;
 /** A container is worth rewriting if that saves this many bytes. */

@@ -2,9 +2,9 @@
 
 import { isInt64 } from '../../../cluster/versioning/decimal.js';
 import type { Budget } from './budget.js';
-import { PATTERNS_KEPT_MAX, STEPS_PER_COMPARISON } from './limits.js';
+import { STEPS_PER_COMPARISON } from './limits.js';
 import type { Filter, Operator, Selector, Step, Term } from './path-parser.js';
-import { Pattern } from './pattern.js';
+import { Patterns } from './pattern.js';
 import { areEqual, compareText, isContainer, isNumber, type Json } from './value.js';
 
 /** A value, and its place in the document. */
@@ -17,7 +17,7 @@ export interface Match {
 
 /** Returns the matches in the order of RedisJSON's replies. Throws `JsonError`. */
 export function matchesOf(steps: readonly Step[], root: Json, budget: Budget): Match[] {
-  return new Search(root, budget, new Map()).run(steps);
+  return new Search(root, budget, new Patterns(budget)).run(steps);
 }
 
 class Search {
@@ -27,7 +27,7 @@ class Search {
   constructor(
     private readonly root: Json,
     private readonly budget: Budget,
-    private readonly patterns: Map<string, Pattern>,
+    private readonly patterns: Patterns,
   ) {}
 
   run(steps: readonly Step[]): Match[] {
@@ -111,7 +111,8 @@ class Search {
 
   #compare(left: Json, operator: Operator, right: Json, arePaths: boolean): boolean {
     this.budget.spend(STEPS_PER_COMPARISON);
-    if (operator === '=~') return typeof left === 'string' && typeof right === 'string' && this.#finds(right, left);
+    if (operator === '=~')
+      return typeof left === 'string' && typeof right === 'string' && this.patterns.isFound(right, left);
     if (isContainer(left) || isContainer(right)) return operator === '==' && areEqual(left, right, this.budget);
     let order: number;
     if (isNumber(left) && isNumber(right)) order = compareNumbers(left, right, arePaths && operator === '==');
@@ -122,14 +123,6 @@ class Search {
     } else if (typeof left === typeof right) order = Number(left) - Number(right);
     else return false;
     return operator.includes(order < 0 ? '<' : order > 0 ? '>' : '=');
-  }
-
-  #finds(source: string, text: string): boolean {
-    const { patterns } = this;
-    if (patterns.size > PATTERNS_KEPT_MAX) patterns.clear();
-    const pattern = patterns.get(source) ?? new Pattern(source, this.budget);
-    patterns.set(source, pattern);
-    return pattern.isFoundIn(text);
   }
 }
 

@@ -7,7 +7,9 @@ import { RE2JS, RE2JSException } from 're2js';
 import type { Budget } from './budget.js';
 import { JsonError } from './json-error.js';
 import {
+  ATOMS_PER_CLASS,
   PATTERN_CHARS_MAX,
+  PATTERN_STEPS_KEPT_MAX,
   STEPS_PER_ATOM,
   STEPS_PER_CLASS,
   STEPS_PER_FOLDED_RANGE,
@@ -48,15 +50,40 @@ const ANY = '(?s:.)';
  */
 type Form = 'ascii' | 'unicode' | 'padded';
 
-export class Pattern {
+type Meter = Pick<Budget, 'spend'>;
+
+/** The patterns of one search. They may come from the document, so there may be any number of them. */
+export class Patterns implements Meter {
+  readonly #kept = new Map<string, Pattern>();
+  #steps = 0;
+
+  constructor(private readonly budget: Budget) {}
+
+  /** Throws `JsonError`. */
+  isFound(source: string, text: string): boolean {
+    if (this.#steps > PATTERN_STEPS_KEPT_MAX) {
+      this.#kept.clear();
+      this.#steps = 0;
+    }
+    const pattern = this.#kept.get(source) ?? new Pattern(source, this);
+    this.#kept.set(source, pattern);
+    return pattern.isFoundIn(text);
+  }
+
+  spend(steps: number, chars = 0): void {
+    this.#steps += steps;
+    this.budget.spend(steps, chars);
+  }
+}
+
+class Pattern {
   private readonly source: string;
   /** Undefined if the pattern is invalid. It then matches nothing. */
   readonly #compiled = new Map<Form, RE2JS | undefined>();
 
-  /** Throws `JsonError`, as `isFoundIn` does. */
   constructor(
     source: string,
-    private readonly budget: Budget,
+    private readonly budget: Meter,
   ) {
     if (source.length > PATTERN_CHARS_MAX)
       throw new JsonError(`ERR a regular expression may have at most ${PATTERN_CHARS_MAX} characters`);
@@ -87,6 +114,7 @@ function compileSteps(source: string, form: Form): number {
   /** The atoms of each open group, and those that a repetition would apply to. */
   const groups = [0];
   let last = 0;
+  const classesIn = (text: string): number => text.match(form === 'ascii' ? /\\[pP]/g : /\\[pPwW]/g)?.length ?? 0;
   for (const [token, operator] of source.matchAll(TOKEN)) {
     if (operator?.[0] === '{') {
       const copies = Math.min(REPEATS_MAX, Math.max(1, ...(operator.match(/\d+/g) ?? []).map(Number)));
@@ -97,12 +125,13 @@ function compileSteps(source: string, form: Form): number {
       last = groups.pop() ?? 0;
       groups[groups.length - 1] += last;
     } else {
-      groups[groups.length - 1]++;
-      last = '*+?'.includes(token) ? last + 1 : 1;
+      const size = 1 + classesIn(token) * ATOMS_PER_CLASS + (token.match(/\\[dD]|.{32}/gs)?.length ?? 0);
+      groups[groups.length - 1] += size;
+      last = '*+?'.includes(token) ? last + 1 : size;
     }
   }
   const atoms = groups.reduce((sum, count) => sum + count) * (form === 'padded' ? 3 : 1);
-  const classes = source.match(form === 'ascii' ? /\\[pP]/g : /\\[pPwW]/g)?.length ?? 0;
+  const classes = classesIn(source);
   const foldedRanges = /\(\?[a-zA-Z-]*i/.test(source) ? (source.match(/-(?:\\[xuU]|[^ -~])/g)?.length ?? 0) : 0;
   return (source.length + atoms) * STEPS_PER_ATOM + classes * STEPS_PER_CLASS + foldedRanges * STEPS_PER_FOLDED_RANGE;
 }
@@ -111,7 +140,7 @@ function compileSteps(source: string, form: Form): number {
  * The work of matching varies a hundredfold for the same sizes, because RE2 builds the states of its DFA on demand. Each
  * new transition is therefore charged as it is built, and a search for which the DFA gives up is charged its worst case.
  */
-function compiled(pattern: string, budget: Budget): RE2JS | undefined {
+function compiled(pattern: string, budget: Meter): RE2JS | undefined {
   let regex: RE2JS;
   try {
     regex = RE2JS.compile(pattern);

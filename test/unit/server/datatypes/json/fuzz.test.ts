@@ -6,7 +6,7 @@ import { Budget } from '../../../../../server/datatypes/json/budget.js';
 import { JsonError } from '../../../../../server/datatypes/json/json-error.js';
 import { matchesOf } from '../../../../../server/datatypes/json/path-matches.js';
 import { Path } from '../../../../../server/datatypes/json/path-parser.js';
-import { Pattern } from '../../../../../server/datatypes/json/pattern.js';
+import { Patterns } from '../../../../../server/datatypes/json/pattern.js';
 import { parseJson, printJson } from '../../../../../server/datatypes/json/text.js';
 import { arrayOf, isContainer, type Json } from '../../../../../server/datatypes/json/value.js';
 import { FileParser } from '../../../../../server/datatypes/rdb/file-parser.js';
@@ -234,8 +234,16 @@ test('a pattern matches as a JavaScript pattern with Unicode classes does', (t) 
   });
   const property = fc.property(fc.array(token, { minLength: 1, maxLength: 4 }), texts, (parts, all) => {
     const [ours, theirs] = [0, 1].map((side) => parts.map((part) => part[side]).join(''));
-    const [pattern, oracle] = [new Pattern(ours, new Budget(0)), new RegExp(`^[\\s\\S]*?(?:${theirs})`, 'v')];
-    for (const text of all) t.is(pattern.isFoundIn(text), oracle.test(text), `${ours} in ${JSON.stringify(text)}`);
+    const [patterns, oracle] = [new Patterns(new Budget(0)), new RegExp(`^[\\s\\S]*?(?:${theirs})`, 'v')];
+    for (const text of all) t.is(patterns.isFound(ours, text), oracle.test(text), `${ours} in ${JSON.stringify(text)}`);
   });
   fc.assert(property, { numRuns: RUNS.numRuns / 5 });
+});
+
+test('a search compiles each of its patterns once, and pays for every copy of a Unicode class', (t) => {
+  const patterns = new Patterns(new Budget(0));
+  for (let item = 0; item < 2_000; item++)
+    for (let rule = 0; rule < 20; rule++) t.is(patterns.isFound(`fruit ${rule};`, `fruit ${item};`), item === rule);
+  t.true(new Patterns(new Budget(0)).isFound('^\\w{1,64}@\\w{1,255}$', 'é@é'));
+  t.throws(() => new Patterns(new Budget(0)).isFound('\\w{1000}'.repeat(17), 'é'), { message: /too much work/ });
 });
