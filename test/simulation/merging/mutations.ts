@@ -23,8 +23,8 @@ export const MUTATIONS = [
     rule: 5,
     bug: 'an unchanged value is not written',
     file: 'executor/slot.js',
-    from: 'horizon.mayConflict(this.address) &&',
-    to: 'false &&',
+    from: 'get rewritesUnchanged() {',
+    to: 'get rewritesUnchanged() { return false;',
   },
   { rule: 6, bug: 'the oldest origin wins', file: 'merging/fold.js', from: '(a.dot, b.dot)', to: '(b.dot, a.dot)' },
 ] as const;
