@@ -15,7 +15,7 @@ import type { StrictKeys } from './executor/strict-keys.js';
 import type { Peers } from './membership/peers.js';
 import type { Store } from './ports/store.js';
 import { BatchReplica } from './quorum/batches/batch-replica.js';
-import { BatchSender, type CommitFeatures } from './quorum/batches/batch-sender.js';
+import { BatchSender } from './quorum/batches/batch-sender.js';
 import { IntentLog } from './quorum/batches/intent-log.js';
 import { Receipts } from './quorum/batches/receipts.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
@@ -39,6 +39,7 @@ import { Session } from './routing/session.js';
 import { Preloader } from './services/preloading/preloader.js';
 import type { StrictBase } from './strict/strict-node.js';
 import { QUERY_KIND, type Queries } from './wire/queries.js';
+import type { Features } from './wire/versions.js';
 
 export interface CoreOptions
   extends CollectionOptions,
@@ -47,9 +48,7 @@ export interface CoreOptions
   readonly peers: Pick<Peers, 'get' | 'values'>;
   readonly databases: Pick<Databases, 'stored' | 'storedNumbers'>;
   readonly forwarding: Forwarding;
-  /** Whether every node reads disk format 9. */
-  readonly mayWriteFormat9: () => boolean;
-  readonly features: CommitFeatures;
+  readonly features: Features;
   readonly store: Store;
 }
 
@@ -80,7 +79,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
       grants: () => this.#grants,
       openSession: () => this.openSession(),
     });
-    const locking = { quorum, table, large, strict, reader: new KeyReader(quorum, large, options.mayWriteFormat9) };
+    const locking = { quorum, table, large, strict, reader: new KeyReader(quorum, large) };
     const oneRows = new OneRowCache(() => quorum.replica.memoryBytesMax * ONE_ROW_CACHE_SHARE);
     const batches = new BatchSender(quorum, self, options.features, new IntentLog(quorum, options.store));
     const receipts = new Receipts(quorum);
@@ -119,7 +118,6 @@ export class Core<S extends StrictKeys = StrictKeys> {
         const writes = [
           ...[...batches.unfinished.values()].flatMap((record) => record.whenSettled(leads) ?? []),
           ...this.#batchReplica.tails.settleFor(leads),
-          ...grants.legacy.completeAll(),
         ];
         return writes.length === 0 ? undefined : Promise.all(writes);
       },
@@ -155,9 +153,6 @@ export class Core<S extends StrictKeys = StrictKeys> {
       QUERY_KIND.collection,
       collectionQueryHandler(quorum, large.preloader, (id, from) => deferredReplies.chunk(id, from)),
     );
-    // Protocol 11 nodes may ask this node to run a script. The empty response declines, so the script runs on its
-    // origin node.
-    queries.on(QUERY_KIND.operations, (_from, _body, respond) => respond(Buffer.alloc(0)));
     const requests = new InboundRequests({ ...this.routing, valueBytesMax }, queries);
     queries.on(QUERY_KIND.relayedUpdate, requests.answerRelayed);
     return requests;

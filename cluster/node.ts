@@ -96,7 +96,6 @@ import { Peer } from './wire/peer.js';
 import { PeerService } from './wire/peer-service.js';
 import { QUERY_KIND, Queries } from './wire/queries.js';
 import { StampRounds } from './wire/stamp-rounds.js';
-import { VERSION_FORMAT_9 } from './wire/versions.js';
 
 /** A Dynamo node. Constructs and connects all components. */
 export class ClusterNode {
@@ -201,7 +200,7 @@ export class ClusterNode {
     if (options.listen !== undefined) await node.#service.listen(options.listen);
     if (node.sites !== undefined) await node.sites.listen();
     node.#leaders.start(() => preloader.isRecovering, startup.startsGradually);
-    node.#upgrade.watch(node.peers, node.sites?.onUpgraded);
+    node.#upgrade.watch(node.peers);
     node.peers.start();
     for (const task of node.#tasks) task.start();
     await node.#core.intentLog.recover();
@@ -243,7 +242,6 @@ export class ClusterNode {
     this.#keys = new ClusterKeys(
       { world, store, peers: this.peers },
       stored.keys ?? deriveKeys(secret, hybridClock.nowUs()),
-      (id) => wire.peerSecrets.provedBy(id),
       ({ scan }) => this.#windows.reorder(hashOfCluster(scan)),
     );
     // A standalone node's keys must not replace those of a cluster that it joins later.
@@ -394,18 +392,9 @@ export class ClusterNode {
     this.#core.decodeProgram = decode;
   }
 
-  /** Whether no node runs an earlier release. */
-  get isUpgraded(): boolean {
-    return this.#upgrade.hasCommitRecords;
-  }
-
   /** Whether a command on the key runs at a leader, and its outcome can be recovered if the reply is lost. */
   hasReceipts(address: Address): boolean {
-    return (
-      this.#upgrade.isFinalized &&
-      !this.strict.covers(address) &&
-      placementOf(this.#core.routing.quorum, address).written > 1
-    );
+    return !this.strict.covers(address) && placementOf(this.#core.routing.quorum, address).written > 1;
   }
 
   /** Commits the jobs of this tick without waiting for its end. No job may be running. */
@@ -571,7 +560,6 @@ export class ClusterNode {
       isCache: this.#isEvicting,
       features: upgrade,
       store,
-      mayWriteFormat9: () => upgrade.versionMin >= VERSION_FORMAT_9,
     };
     return new Core(quorum, coreOptions, makeStrict);
   }
@@ -591,7 +579,6 @@ export class ClusterNode {
         membership,
         forest,
         options: site,
-        upgrade: this.#upgrade,
         patterns: this.patterns,
         queries: this.queries,
         throttle: this.#throttle,
@@ -710,6 +697,7 @@ export class ClusterNode {
     );
     queries.on(QUERY_KIND.stamp, stampHandler(forwarding.lateness));
     queries.on(QUERY_KIND.clusterKeys, this.#keys.answer);
+    queries.on(QUERY_KIND.finalizedVersion, this.#upgrade.answer);
     queries.on(QUERY_KIND.patterns, this.patterns.answer);
     queries.on(QUERY_KIND.clock, clockRounds.respond);
     queries.on(QUERY_KIND.waiting, this.blockedClients.answer);
@@ -733,7 +721,6 @@ export class ClusterNode {
   }
 
   #linkObstacle(): string | undefined {
-    if (!this.#upgrade.supportsSites) return 'has not finished its upgrade';
     if (this.following.state.versions.get(SOURCE_ENTRY)?.text) return 'replicates from a Redis server';
     return this.evictor.policy === 'noeviction' ? undefined : 'evicts keys: maxmemory-policy must be noeviction';
   }

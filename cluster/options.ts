@@ -12,7 +12,6 @@ import type { EvictionPolicy } from './storage/cache/eviction-policy.js';
 import type { Thresholds } from './thresholds.js';
 import type { ActorId } from './versioning/actor.js';
 import { frameBytesMax, SILENT_MAX_MS } from './wire/limits.js';
-import { PeerSecrets } from './wire/peer-secrets.js';
 import type { WireOptions } from './wire/wire-options.js';
 
 /** Options for opening a node. */
@@ -88,7 +87,6 @@ export function wireOf(
   return {
     clusterName: options.clusterName,
     secrets: options.secrets,
-    peerSecrets: new PeerSecrets(),
     partitionCount: patterns.partitioner.partitionCount,
     patterns,
     nodeId,

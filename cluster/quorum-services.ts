@@ -72,7 +72,6 @@ export class QuorumServices {
         placementOf: (address) => routes.placement(address.partition, keyspaces.ofRow(address).n),
         keyspaces,
         counters,
-        isUpgraded: () => upgrade.isFinalized,
         strict: deps.strict,
         writersMin,
         memberCount: () => membership.members().length,
@@ -81,8 +80,8 @@ export class QuorumServices {
           replica.isDiskShort &&
           keyspaces.rows().every(({ n }) => routes.own(n).every((partition) => routes.placement(partition, n).n > 1)),
         hintCountFor: (id) => this.hints.hintCountFor(id),
-        allowsShares: () => upgrade.hasCommitRecords && keyspaces.rows().every(({ n, r, w }) => r + w > n),
-        hasOrdering: () => upgrade.hasOrdering,
+        allowsShares: () => keyspaces.rows().every(({ n, r, w }) => r + w > n),
+        hasOrdering: () => upgrade.has('ordering'),
         hasClientTraffic: () => this.throttle.load().isBusy,
         hasHeavyKeys: (prefix) => hasHeavyKeys(replica, prefix),
       },
@@ -116,7 +115,6 @@ export class QuorumServices {
       leaders: this.leaders,
       site,
       writersMin,
-      format: upgrade,
     });
     // Kept values must not cost live ones their space, nor get a site removed.
     replica.expiry.renewable = (row) =>

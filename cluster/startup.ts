@@ -2,6 +2,7 @@
  * The state that a node loads from its data directory and from reachable peers before its components are constructed.
  */
 
+import { refuseEarlyUpgrade } from './early-upgrade.js';
 import { fetchPeerTimes } from './membership/clocks/startup-time.js';
 import { WallClock } from './membership/clocks/wall-clock.js';
 import { contactBy } from './membership/links.js';
@@ -73,7 +74,7 @@ type WireAs = (id: NodeId) => WireOptions;
 /** A joining node waits here for the membership log. Rejects with `StoreError`. */
 export async function loadStartupState(machine: World, disk: Store, options: NodeOptions): Promise<StartupState> {
   const upgrade = await Upgrade.open(disk, machine.log, options.protocolVersionMax);
-  const store = new TombstoneStore(disk, () => upgrade.hasLatestFormat);
+  const store = new TombstoneStore(disk);
   const contacted = new Set<NodeId>();
   const { partitionCount } = 'founders' in options.membership ? options.membership : options.membership.ring();
   const patterns = await openPatterns(machine, store, options, partitionCount);
@@ -89,6 +90,9 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     );
   };
   const membership = await membershipOf(machine, store, options, wireAs, contacted);
+  const { self } = membership;
+  const peers = membership.nodes().filter(({ id }) => id !== self.id);
+  await upgrade.makeCurrent((isNew) => refuseEarlyUpgrade(machine, wireAs(self.id), peers, isNew));
   const clock = new WallClock(machine.clock);
   const world = { ...machine, clock };
   const { hybridClock, reachedPeerCount, isClusterBusy } = await hybridClockOf(

@@ -165,7 +165,6 @@ export class LargeCollections<P extends Preloading = Preloading> {
   async #clockAtPeers(address: Address): Promise<VersionVector | Failure> {
     const { sync } = this;
     if (sync.isCurrent(address)) return new Map();
-    // Earlier releases do not know the query for the clock, so their rows are compared.
     const clock = this.#quorum.leaders.areAllCaughtUp ? await sync.clockAtPeers(address) : undefined;
     if (clock !== undefined) return clock;
     if (await sync.syncWithReplicas(address)) return new Map();

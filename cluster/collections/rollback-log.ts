@@ -6,19 +6,12 @@
 
 import { addTo } from '../bytes/add-to.js';
 import { copyOf } from '../bytes/short-bytes.js';
-import type { SiteId } from '../versioning/actor.js';
-import type { CollectionType, Element } from '../versioning/collection.js';
-import type { Sums } from '../versioning/format-10/sums.js';
-import { addToSums } from '../versioning/format-10/sums.js';
+import type { Element } from '../versioning/collection.js';
 import type { ElementWrite, Intent } from '../versioning/merging/element-entries.js';
 import type { Revision } from '../versioning/merging/revision.js';
 import type { Dot } from '../versioning/object.js';
 
 export interface DotSource {
-  /** Set if the site has links. */
-  readonly siteId?: SiteId | undefined;
-  /** False while the key is written in format 10. */
-  readonly writesHistories: boolean;
   /** Whether assigning an unchanged value must be a write, because a concurrent removal may exist (rule 5). */
   readonly rewritesUnchanged?: boolean;
   /** Whether no write to the key can be concurrent with this one, even if the network is partitioned right now. */
@@ -32,7 +25,7 @@ function outsideJob(): never {
   throw new Error('a value was written outside a job');
 }
 
-export const NO_DOTS: DotSource = { writesHistories: true, nextDot: outsideJob, revision: outsideJob };
+export const NO_DOTS: DotSource = { nextDot: outsideJob, revision: outsideJob };
 
 const NO_ELEMENTS: readonly Element[] = [];
 
@@ -84,10 +77,10 @@ export class RollbackLog {
   }
 
   /** Logs a write, and returns the new element. `before` is the element that it replaces. */
-  element(name: string, given: Buffer, before?: Element, expiryMs = 0, intent?: Intent, sums?: Sums): Element {
+  element(name: string, given: Buffer, before?: Element, expiryMs = 0, intent?: Intent): Element {
     const value = this.copiesValues && given.length > 0 ? copyOf(given) : given;
     const { dot } = this;
-    const after: Element = sums === undefined ? { name, value, dot, expiryMs } : { name, value, dot, expiryMs, sums };
+    const after: Element = { name, value, dot, expiryMs };
     if (expiryMs !== 0) this.hasExpiries = true;
     if (intent !== undefined) this.#hasIntents = true;
     this.#append({ name, dot, before, after, intent });
@@ -95,10 +88,8 @@ export class RollbackLog {
   }
 
   /** Like `element`, for a number to which `by` was added. It keeps its expiry. */
-  incremented(type: CollectionType, name: string, value: Buffer, before: Element | undefined, by: string): Element {
-    const { writesHistories, siteId } = this.source;
-    const sums = writesHistories ? undefined : addToSums(type, before, by, this.dot, siteId);
-    return this.element(name, value, before, before?.expiryMs, { kind: 'increment', by }, sums);
+  incremented(name: string, value: Buffer, before: Element | undefined, by: string): Element {
+    return this.element(name, value, before, before?.expiryMs, { kind: 'increment', by });
   }
 
   /** Logs an assignment of the value that the element has. Only if `DotSource.rewritesUnchanged`. */

@@ -82,27 +82,25 @@ function withRoomForSweeper(row: ObjectBytes): ObjectBytes {
 
 /**
  * Returns the tombstone for a hash field's row, or undefined unless the field has expired. It keeps the entries while a
- * concurrent renewal could bring them back, or a later write needs them for its markers. `renewable` is undefined
- * for format 10.
+ * concurrent renewal could bring them back, or a later write needs them for its markers.
  */
 export function expiredField(
   object: ObjectBytes,
   hidden: VersionVector,
   nowMs: number,
-  renewable: number | undefined,
+  renewable: number,
 ): Written | undefined {
   const isSwept = newestLiveSibling(object, 0) < 0;
   if (isSwept ? !someHistory(object, keepsField) : !hasHistory(object) && newestLiveSibling(object, nowMs) >= 0)
     return undefined;
   const set = entriesOfRow('hash', siblingsIn(object));
-  const isSettled = highestCounter(object) < (renewable ?? 0);
+  const isSettled = highestCounter(object) < renewable;
   const freed = freedRow(set);
   if (isSwept) return isSettled ? freed : undefined;
   // A deletion or expiry of the key may have removed the TTL, and not the value.
   const left = set.entries.filter((entry) => isMarker(entry) || !isObsolete(hidden, entry.dot));
   if (hasHistory(object) && [set.entries, left].some((entries) => readElement('hash', '', entries, nowMs)))
     return undefined;
-  if (renewable === undefined) return DELETED;
   if (renewable === Number.POSITIVE_INFINITY) return freed;
   // A deletion of the key only hides rows, and could not show a tombstone again.
   if (!isSettled && hasRunningTtl(set.entries, nowMs)) return undefined;

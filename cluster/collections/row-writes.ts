@@ -1,6 +1,6 @@
 /** HOT PATH. Adds the history that a changed element row needs, given the row that it replaces. Pure. */
 import { type ObjectBytes, siblingHasHistory, siblingsIn, type Written } from '../versioning/codec.js';
-import { dotAt, hasHistory, siblingCount, siblingsOffset } from '../versioning/encoded.js';
+import { dotAt, siblingCount, siblingsOffset } from '../versioning/encoded.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { applyWrites, carriesEntries } from '../versioning/merging/element-entries.js';
 import { encodeHistory, NO_HISTORY } from '../versioning/merging/history.js';
@@ -21,7 +21,6 @@ export function writtenOver(
   source: DotSource,
 ): Written {
   const { name, element, written, writes, changes } = row;
-  if (!source.writesHistories && (stored === null || !hasHistory(stored))) return written;
   if (changes !== undefined)
     return stored === null || isSingle(stored) ? written : withLosers(stored, row, header, dot);
   const { type, hidden } = header;

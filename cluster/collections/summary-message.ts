@@ -9,7 +9,7 @@
  *   rest      u8 3 | id u64 | from u64    the next part of a large response (`deferred-replies.ts`)
  *   missed    u8 4 | owner | from u32     next u32 (0 on the last page) | rows whose writes the requester missed
  *   ahead     u8 5 | owner                empty. The receiver would be the key's next leader, and preloads it (`preloader.ts`)
- *   clock     u8 6 | owner                u8 1 | the joined vector clock of the rows. Since protocol 15
+ *   clock     u8 6 | owner                u8 1 | the joined vector clock of the rows
  *
  *   owner            db u8 | slot u16 | key
  *   row              name | length u32 | object

@@ -163,8 +163,7 @@ export class Batch {
     if (!quorum.leaders.canLead(placement, address)) return undefined;
     if (placement.written === 1) return placement;
     const { group } = placement;
-    if (this.#checked === undefined && this.deps.batches.isEnabled() && canCheck(quorum, keyspace, placement))
-      this.#checked = { keyspace, group };
+    if (this.#checked === undefined && canCheck(quorum, keyspace, placement)) this.#checked = { keyspace, group };
     return this.#checked?.keyspace === keyspace && this.#checked.group === group ? placement : undefined;
   }
 

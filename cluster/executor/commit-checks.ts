@@ -6,17 +6,9 @@
 import { chunksByBytes } from '../bytes/chunks.js';
 import { conflict, type Failure } from '../failure.js';
 import { type BatchContent, type ReadKey, type ReceiptList, readBytes } from '../quorum/batches/batch-message.js';
-import {
-  addReplicaSets,
-  type BatchRoute,
-  canCheck,
-  furtherWitnesses,
-  hasWitness,
-  routeOf,
-} from '../quorum/batches/batch-route.js';
+import { addReplicaSets, type BatchRoute, canCheck, routeOf } from '../quorum/batches/batch-route.js';
 import { type BatchRefusal, confirmAtReplica } from '../quorum/batches/batch-write.js';
 import { encodeReceipts, type TrackedRequest } from '../quorum/batches/receipts.js';
-import { unreachableQuorum } from '../quorum/key-placement.js';
 import { holdersWanted } from '../quorum/linearizable.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
@@ -32,17 +24,12 @@ const NOT_ACCEPTED: Failure = conflict('BatchRefused');
 export class CommitChecks {
   readonly #tracked: TrackedRequest[] = [];
   #receipts: readonly ReceiptList[] | undefined;
-  #isAnnounced = false;
 
   constructor(
     private readonly batch: Batch,
     private readonly jobs: readonly Job[],
   ) {
     for (const { request, state } of jobs) if (request !== undefined && state !== 'ended') this.#tracked.push(request);
-  }
-
-  get hasRequests(): boolean {
-    return this.#tracked.length > 0;
   }
 
   /**
@@ -100,28 +87,6 @@ export class CommitChecks {
       if (refusal !== undefined) return this.failureOf(refusal);
     }
     return undefined;
-  }
-
-  /**
-   * Only for a rolling upgrade from a release before protocol 15, in which some batches are written as ordinary puts.
-   * Those carry no receipts, so another node must first learn that the forwarded requests may take effect.
-   */
-  async announce(): Promise<Failure | undefined> {
-    const { batches, quorum } = this.batch.deps;
-    const isDue = !this.#isAnnounced && this.hasRequests;
-    this.#isAnnounced = true;
-    if (!isDue) return undefined;
-    this.recordReceipts();
-    const slot = [...this.batch.slots.values()].find(({ address }) => hasWitness(quorum, address));
-    if (slot === undefined) return undefined;
-    const receipts = encodeReceipts(this.#tracked, Number.POSITIVE_INFINITY, false);
-    const route = { sets: addReplicaSets(quorum, [], [slot]), peers: [], admits: this.admits };
-    return (
-      unreachableQuorum(quorum, slot.address) ??
-      this.failureOf(
-        await confirmAtReplica(batches, { ...route, peers: furtherWitnesses(quorum, route) }, { receipts }),
-      )
-    );
   }
 
   /** Maps a refusal to a failure. Only valid if no witness has applied the record. */

@@ -23,7 +23,7 @@ import { collectionTypeOf, elementCount } from '../versioning/collection.js';
 import { clockCounter, siblingsOffset, soleValue, someHistory } from '../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
 import { JSON_TYPE } from '../versioning/json-type.js';
-import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import { COLLECTION } from '../versioning/kinds.js';
 import { refreshHeader, vacantHeader } from '../versioning/merging/header-write.js';
 import { isVacant } from '../versioning/merging/history.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
@@ -137,8 +137,8 @@ export class CommitRows {
     return undefined;
   }
 
-  /** With `mayPack`, the rows of a very large change go into `steps`. */
-  async encodeSlowly(slot: Slot, mayPack: boolean): Promise<Failure | undefined> {
+  /** Unless they are strict, the rows of a very large change go into `steps`. */
+  async encodeSlowly(slot: Slot): Promise<Failure | undefined> {
     const { manyRows } = slot;
     if (!slot.isManyRows || manyRows === undefined) return this.#grow(slot);
     const drained = this.#dirty.get(slot);
@@ -153,7 +153,7 @@ export class CommitRows {
       const from = this.rows.length;
       const failure =
         (await this.#encodeLoaded(slot, manyRows, manyRows.dirtyRows({ changes: new Map(chunk), writes }))) ??
-        (mayPack ? this.pack(from) : undefined);
+        (this.batch.strict === undefined ? this.pack(from) : undefined);
       if (failure !== undefined) return failure;
       this.batch.keepAlive();
       await sleep(world.timers, 0);
@@ -297,11 +297,8 @@ export class CommitRows {
     // If the key may be written elsewhere, every commit rewrites the header, because any deletion may be concurrent.
     const mayConflict = held.stored.length > 1 || this.batch.deps.quorum.horizon.mayConflict(slot.address);
     if (isStale || mayConflict || (someHistory(object, isVacant) && slot.manyRows?.isMissing === false)) {
-      const { expiryMs, value } = held.newest;
       const refresh = slot.manyRows?.isMissing === true ? vacantHeader : refreshHeader;
-      const header = slot.writesHistories
-        ? refresh(collectionTypeOf(value), held.stored, slot.revision(dot))
-        : { tombstone: false, kind: LARGE, expiryMs, value };
+      const header = refresh(collectionTypeOf(held.newest.value), held.stored, slot.revision(dot));
       const failure = this.batch.replace(slot, header, dot.counter);
       if (failure !== undefined) return failure;
     }
@@ -321,11 +318,11 @@ export class CommitRows {
     return undefined;
   }
 
-  /** Strict keys, and earlier releases during an upgrade, limit the rows that commit atomically with a header. */
+  /** Strict keys limit the rows that commit atomically with a header. */
   #rowsWithHeaderMax({ address }: Slot): number {
     const { deps, remote, strict } = this.batch;
-    const { batches, quorum } = deps;
-    if (strict === undefined && batches.features.hasCommitRecords) return Number.POSITIVE_INFINITY;
+    const { quorum } = deps;
+    if (strict === undefined) return Number.POSITIVE_INFINITY;
     const isAtomic = remote === undefined && isPrimary(quorum, address) && hasWitness(quorum, address);
     return isAtomic ? quorum.thresholds.groupRowsMax - this.rows.length - 1 : 0;
   }

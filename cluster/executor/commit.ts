@@ -90,13 +90,12 @@ export class Commit implements BatchListener {
 
   async #encodeInSteps(): Promise<void> {
     const { deps, slots, strict } = this.batch;
-    const mayPack = strict === undefined && deps.batches.features.hasCommitRecords;
     const slow: Slot[] = [];
     const sample = new LeaderSample(deps.quorum);
     for await (const step of inSteps(deps.quorum, slots.values())) {
       sample.add(step);
       if (!this.#encode(step, slow)) return;
-      const failure = mayPack && !this.#rows.areFew ? this.#rows.pack(0) : undefined;
+      const failure = strict === undefined && !this.#rows.areFew ? this.#rows.pack(0) : undefined;
       if (failure !== undefined) return this.#abort(failure);
     }
     this.batch.sample = sample;
@@ -105,7 +104,6 @@ export class Commit implements BatchListener {
 
   #proceed(slow: readonly Slot[]): void {
     const batch = this.batch;
-    if (this.#needsLegacyLocks) batch.beginRemote();
     if (slow.length === 0 && batch.remote === undefined && batch.isFresh) this.#write();
     else void this.#prepare(slow, batch.remote !== undefined || slow.some((slot) => !this.#rows.onlyLoads(slot)));
   }
@@ -118,9 +116,7 @@ export class Commit implements BatchListener {
     // A witness that restarts keeps its rows, but no longer completes the record. With R = 1, no job would read them.
     const readsOne = ({ address }: Slot): boolean => deps.quorum.keyspaces.ofRow(address).r === 1;
     if (mayBeApplied && [...slots.values()].some(readsOne)) deps.quorum.replica.noteCommitInDoubt();
-    const mayPut = refusal === 'declined' && unverified.length === 0 && !deps.batches.features.hasCommitRecords;
-    if (mayPut) void this.#putLegacy();
-    else this.#abort(this.#checks.failureOf(refusal));
+    this.#abort(this.#checks.failureOf(refusal));
   }
 
   store(merge: () => boolean): void {
@@ -180,20 +176,14 @@ export class Commit implements BatchListener {
     const stale = mustVerify ? await this.#checks.verify() : undefined;
     if (stale !== undefined) return this.#abort(stale);
     const { strict } = batch;
-    const mayPack =
-      strict === undefined && (batch.remote === undefined || batch.deps.batches.features.hasCommitRecords);
     const pacer = new Pacer(batch.deps.quorum);
     for (const slot of slow) {
       batch.keepAlive();
       if (batch.isLarge) await pacer.pauseIfDue();
-      const failure = await this.#rows.encodeSlowly(slot, mayPack);
+      const failure = await this.#rows.encodeSlowly(slot);
       if (failure !== undefined) return this.#abort(failure);
     }
     if (strict !== undefined) return this.#commitStrict();
-    const isLegacy = !batch.deps.batches.features.hasCommitRecords && !this.#rows.isEmpty;
-    const needsAnnouncement = isLegacy && (batch.remote !== undefined || this.#rows.steps.length > 0);
-    const unannounced = needsAnnouncement ? await this.#checks.announce() : undefined;
-    if (unannounced !== undefined) return this.#abort(unannounced);
     // A read-only batch must confirm its locks too, because its reads could otherwise be stale.
     return (await batch.holdsLocks()) && batch.hasSameLeaders ? this.#write() : this.#abort(LEADER_GONE);
   }
@@ -206,7 +196,7 @@ export class Commit implements BatchListener {
   }
 
   #follow(path: WritePath): void {
-    const { deps, remote } = this.batch;
+    const { deps } = this.batch;
     if ('route' in path && this.#awaitsEarlyWrites()) return;
     switch (path.kind) {
       case 'record':
@@ -222,9 +212,6 @@ export class Commit implements BatchListener {
         break;
       case 'verify':
         void this.#prepare([], true);
-        break;
-      case 'legacy':
-        void (remote === undefined ? this.#putLegacy() : this.#commitLegacy());
         break;
       case 'no quorum':
         deps.quorum.counters.write_quorum_failures++;
@@ -312,17 +299,14 @@ export class Commit implements BatchListener {
 
   #beginRecord(): RecordId {
     const { deps, remote, slots } = this.batch;
-    const { batches, quorum } = deps;
+    const { quorum } = deps;
     const { hybridClock, leaders } = quorum;
     this.#beginSending();
     this.#owesUnlocks = remote !== undefined;
     // A node that is ineligible has no epoch to lose, but may still hold locks at others or lead as a fallback.
     const leadsAsPrimary = ({ address, leader }: Slot): boolean =>
       leader.peer === undefined && placementOf(quorum, address).isPrimary;
-    const isFenced =
-      leaders.isInEpoch(leaders.epoch) ||
-      !batches.features.hasCommitRecords ||
-      [...slots.values()].some(leadsAsPrimary);
+    const isFenced = leaders.isInEpoch(leaders.epoch) || [...slots.values()].some(leadsAsPrimary);
     return {
       id: remote?.id ?? hybridClock.next(),
       epoch: isFenced ? leaders.epoch : NO_EPOCH,
@@ -414,37 +398,5 @@ export class Commit implements BatchListener {
     this.#state = 'applied';
     if (failure?.code === 'LeaderGone' && batch.isTooSlow) this.done(TOO_SLOW);
     else this.done(failure?.code === 'Unavailable' ? LEADER_GONE : failure);
-  }
-
-  // The remaining methods serve only a rolling upgrade from a release before protocol 15.
-
-  /** Earlier releases take records only from a leader that has disk space. */
-  get #needsLegacyLocks(): boolean {
-    const { batches, quorum } = this.batch.deps;
-    if (!quorum.replica.isDiskShort || batches.features.hasCommitRecords) return false;
-    return [...this.batch.slots.values()].some(({ address }) => placementOf(quorum, address).n > 1);
-  }
-
-  async #putLegacy(): Promise<void> {
-    const batch = this.batch;
-    batch.deps.quorum.paths['commit during an upgrade']++;
-    this.#state = 'preparing';
-    if (!this.#checks.hasRequests && batch.isFresh) return this.#put();
-    batch.outlastTick();
-    const failure = await this.#checks.announce();
-    if (failure === undefined && (await batch.holdsLocks()) && batch.hasSameLeaders) this.#put();
-    else this.#abort(failure ?? LEADER_GONE);
-  }
-
-  async #commitLegacy(): Promise<void> {
-    const { deps, leaders, remote } = this.batch;
-    assert(remote !== undefined);
-    deps.quorum.paths['commit during an upgrade']++;
-    this.#apply('unsure');
-    const parts = [...leaders.values()].map((leader) => ({
-      leader,
-      rows: this.#rows.rows.filter((row) => row.leader.id === leader.id),
-    }));
-    this.done(await remote.commitLegacy(parts));
   }
 }

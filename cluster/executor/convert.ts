@@ -1,7 +1,7 @@
 /** Converts a batch's collection that has outgrown one row (`cluster/collections/growth.ts`). */
 
 import assert from 'node:assert/strict';
-import { clockAfter, loggedWrite } from '../collections/closing.js';
+import { loggedWrite } from '../collections/closing.js';
 import { hiddenBy } from '../collections/element-rows.js';
 import { type Growing, type Grown, Growth } from '../collections/growth.js';
 import { joinedRows } from '../collections/joined-rows.js';
@@ -16,8 +16,7 @@ import type { FinalRow } from '../quorum/write-all.js';
 import { clockIn, type Written } from '../versioning/codec.js';
 import { type CollectionType, collectionClock, type Element } from '../versioning/collection.js';
 import { clockCounter, joinBytes } from '../versioning/encoded.js';
-import { keyExpiryMs } from '../versioning/key-expiry.js';
-import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import { COLLECTION } from '../versioning/kinds.js';
 import { type BaseElement, encodeBase } from '../versioning/merging/base.js';
 import { type RevisedCollection, reviseCollection } from '../versioning/merging/collection-write.js';
 import { carriesEntries, plainEntries } from '../versioning/merging/element-entries.js';
@@ -48,28 +47,26 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
   const type = live.type.name;
   assert(type !== undefined, 'only collections can be converted to many rows');
   const dot = slot.nextDot();
-  const revised = slot.writesHistories
-    ? reviseCollection(held.stored, loggedWrite(type, held, log), slot.revision(dot, held.nowMs))
-    : undefined;
+  const revised = reviseCollection(held.stored, loggedWrite(type, held, log), slot.revision(dot, held.nowMs));
   const before = keyStateOf(quorum, address, key.object, slot.nowMs).newest;
   // Strict keys get new dots: their replicas store only committed values, and have no concurrent writes to merge.
   const merges = batch.strict === undefined;
   const source = slot.leaderRows ?? large.localRows(address);
-  const replaced = revised?.history.replaced;
+  const { replaced } = revised.history;
   const growing: Growing = {
     address,
     type,
-    clock: revised?.clock ?? clockAfter(held, dot),
+    clock: revised.clock,
     committed: merges && before?.kind === COLLECTION ? collectionClock(before.value) : NO_MARKS,
     // An earlier write of the batch may have truncated the clock that was read from the replicas.
     keyClock: key.object === null ? slot.keyClock : joinClocks(slot.keyClock, clockIn(key.object)),
-    born: revised?.history.born ?? 0,
+    born: revised.history.born,
     isStrict: !merges,
     hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? NO_MARKS,
     elements: () => live.each(),
     deferred: live.deferred ?? [],
-    hasEntries: revised !== undefined && carriesEntries(type),
-    withEntries: merges && revised !== undefined ? elementsWithEntries(type, live, revised) : [],
+    hasEntries: carriesEntries(type),
+    withEntries: merges ? elementsWithEntries(type, live, revised) : [],
     removed: replaced && removedRowsOf(quorum.site, slot, replaced),
     rowsWithHeaderMax,
   };
@@ -92,10 +89,7 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
     ],
   );
   if ('code' in joined || slot.isFlushed) return 'code' in joined ? beforeWriting(joined) : [];
-  const failure = batch.replace(
-    slot,
-    revised ? headerOf(slot, growing, grown, revised, merges) : format10Header(batch, live, grown),
-  );
+  const failure = batch.replace(slot, headerOf(slot, growing, grown, revised, merges));
   if (failure !== undefined) return failure;
   if (grown.rowNames !== undefined && source.isLocal) large.recordGrown(address, grown.rowNames);
   if (slot.remoteLeader === undefined) large.sync.markSynced(address);
@@ -138,15 +132,6 @@ function headerOf(
   const { object, actor } = slot.key;
   const clock = new Map(revised.clock).set(dot.actor, object === null ? 0 : clockCounter(object, actor));
   return grownHeader(header, revised, { at: dot.counter, bytes: encodeBase(type, clock, kept, withEntries) }, dot);
-}
-
-function format10Header({ deps }: Batch, { held: { newest } }: OneRow, { header }: Grown): Written {
-  return {
-    tombstone: false,
-    kind: LARGE,
-    expiryMs: newest === undefined ? 0 : keyExpiryMs(newest),
-    value: deps.reader.encodeHeader(header),
-  };
 }
 
 function withoutDuplicates(rows: readonly FinalRow[]): FinalRow[] {

@@ -34,11 +34,11 @@ export function mayDelete(batch: Batch, slot: Slot): boolean {
   const mayLackRows = slot.key.mayLackRows === true || batch.deps.large.sync.mayLackRows(slot.address);
   if (batch.strict === undefined && mayLackRows) return false;
   // A deletion that cannot list its rows waits for those of other sites.
-  return (slot.writesHistories && !isHuge(batch, slot)) || !slot.awaitsRemoteRows();
+  return !isHuge(batch, slot) || !slot.awaitsRemoteRows();
 }
 
 export function mayDeleteAfterRead(batch: Batch, slot: Slot): boolean {
-  if (!mayDelete(batch, slot) || (slot.writesHistories && mayBeRefilled(batch, slot))) return false;
+  if (!mayDelete(batch, slot) || mayBeRefilled(batch, slot)) return false;
   return batch.deps.quorum.site.writeRefusal(slot.address) === undefined;
 }
 

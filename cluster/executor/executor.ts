@@ -174,16 +174,15 @@ export class Executor {
 
   /** The node that leads all these keys, if it can commit them in one batch with receipts. */
   soleLeader(keys: readonly WantedKey[]): Target | undefined {
-    const { batches, quorum, strict } = this.deps;
+    const { quorum, strict } = this.deps;
     const first = keys.at(0)?.address;
-    if (first === undefined || !batches.isEnabled() || !hasWitness(quorum, first)) return undefined;
+    if (first === undefined || !hasWitness(quorum, first)) return undefined;
     const keyspace = quorum.keyspaces.ofRow(first);
     const home = quorum.routes.placement(first.partition, keyspace.n);
     const leader = quorum.leaders.leaderOf(home, first);
     for (const { address } of keys) {
       const placement = quorum.routes.placement(address.partition, keyspace.n);
       if (quorum.keyspaces.ofRow(address) !== keyspace || (strict.isOn && strict.covers(address))) return undefined;
-      if (placement.group !== home.group && !batches.features.hasCommitRecords) return undefined;
       if (quorum.leaders.leaderOf(placement, address)?.id !== leader?.id) return undefined;
     }
     return leader;
@@ -201,7 +200,6 @@ export class Executor {
 
   /** Where a program on these keys may be sent: to their leader, or to a host if they have several. */
   forwardingOf(keys: readonly WantedKey[]): 'leader' | 'host' | undefined {
-    if (!this.deps.batches.features.hasCommitRecords) return undefined;
     const leader = this.soleLeader(keys);
     if (leader !== undefined) return leader.peer && 'leader';
     return keys.length > 1 && this.mayHost(keys) ? 'host' : undefined;

@@ -61,10 +61,10 @@ export class KeyQueues {
   }
 
   #advance(queue: KeyQueue): void {
-    const { batches, quorum } = this.deps;
+    const { quorum } = this.deps;
     queue.running = NO_JOBS;
     if (queue.waiting.length === 0) this.#queues.delete(queue.address.name);
-    else if (!batches.isEnabled() || placementOf(quorum, queue.address).n === 1)
+    else if (placementOf(quorum, queue.address).n === 1)
       this.#runAlone(queue, queue.waiting.splice(0, quorum.thresholds.keyJobsMax));
     else if (this.#ready.push(queue) === 1) quorum.world.timers.endOfTick(this.#runReady);
   }

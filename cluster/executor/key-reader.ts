@@ -36,7 +36,6 @@ import {
   withoutTrailer,
 } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
-import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader, encodeHeader } from '../versioning/large-collection.js';
 import { refersToRows } from '../versioning/merging/history.js';
 import { originAfterFlush } from '../versioning/object.js';
@@ -57,7 +56,6 @@ export class KeyReader {
   constructor(
     private readonly quorum: QuorumDependencies,
     private readonly large: LargeCollections,
-    private readonly mayWriteFormat9: () => boolean,
   ) {
     this.#absorber = new Absorber(quorum, large);
   }
@@ -166,11 +164,6 @@ export class KeyReader {
     );
   }
 
-  /** Encodes a header, omitting `grownFrom` during a rolling upgrade because protocol 11 nodes reject it. */
-  encodeHeader(header: LargeHeader): Buffer {
-    return encodeHeader(this.mayWriteFormat9() ? header : { ...header, grownFrom: new Map() });
-  }
-
   #locked(address: Address, local: ObjectBytes | null, { failure, object: read }: QuorumRead): LockedKey {
     const { hybridClock, identity, replica } = this.quorum;
     // The database may have been flushed since the read.
@@ -226,7 +219,7 @@ export class KeyReader {
       tombstone: false,
       kind: LARGE,
       expiryMs: held.newest.expiryMs,
-      value: this.encodeHeader(header),
+      value: encodeHeader(header),
     };
     // Backdate the merge: it is not a client write, so a concurrent client write must remain newer.
     const counter = backdatedCounter(quorum, address, object, Number.POSITIVE_INFINITY);

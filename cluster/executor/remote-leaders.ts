@@ -3,7 +3,6 @@
 import type { RowSource } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
-import type { FinalRow } from '../quorum/write-all.js';
 import type { Peer } from '../wire/peer.js';
 import type { LockSet } from './lock-set.js';
 import type { Granted, LockedKey, LockRequest } from './locked-key.js';
@@ -11,12 +10,6 @@ import type { Granted, LockedKey, LockRequest } from './locked-key.js';
 export interface RemoteLeaders {
   /** `local` holds the batch's locks on this node. From now on they must be released through the returned object. */
   begin(local: LockSet): RemoteLocks;
-}
-
-/** The rows that a batch writes to one leader's keys. */
-export interface CommitPart {
-  readonly leader: Target;
-  readonly rows: FinalRow[];
 }
 
 export interface RemoteLocks {
@@ -43,11 +36,6 @@ export interface RemoteLocks {
   announceQuorum(leaders: readonly Peer[]): void;
   /** The outcome of the commit is unknown. The leaders must determine it before they release their locks. */
   disown(leaders: readonly Target[]): void;
-  /**
-   * Only for a rolling upgrade from a release before protocol 15. Writes the rows and releases all locks. `parts` has
-   * every leader, also those without rows.
-   */
-  commitLegacy(parts: readonly CommitPart[]): Promise<Failure | undefined>;
   /** `mayLackRows`: the keys were written, and this leader may have missed the write. */
   unlock(leader: Target, mayLackRows: boolean): void;
   /** Releases all locks of a batch that has written nothing. */

@@ -124,7 +124,7 @@ export class BatchRunner {
     }
     if (wanted.length > TRANSACTION_KEYS_MAX) return this.#fail(jobs, TOO_MANY_KEYS);
     if (isLarge) return this.#waitAndRun(jobs, wanted, undefined);
-    const mayCheck = wanted.length > 0 && this.deps.batches.isEnabled() && jobs.every(({ retries }) => retries === 0);
+    const mayCheck = wanted.length > 0 && jobs.every(({ retries }) => retries === 0);
     const kind = mayCheck && wanted.every(({ address }) => isLeader(quorum, address)) ? 'checked' : undefined;
     if (kind === 'checked') {
       const batch = new Batch(this.deps, kind);

@@ -23,11 +23,10 @@ import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { Summary } from '../storage/counts/tally.js';
 import type { UpdateEnv } from '../updates/update-kind.js';
-import type { ActorId, SiteId } from '../versioning/actor.js';
+import type { ActorId } from '../versioning/actor.js';
 import { readActor } from '../versioning/actor.js';
 import type { ObjectBytes, Written } from '../versioning/codec.js';
 import { clockIn } from '../versioning/codec.js';
-import { hasHistory } from '../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
 import { JSON_TYPE } from '../versioning/json-type.js';
 import { LARGE } from '../versioning/kinds.js';
@@ -45,8 +44,6 @@ const NO_ROWS: readonly FinalRow[] = [];
 
 export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   readonly address: Address;
-  /** A key that has a history was written by a node that knew that all sites can read one. */
-  readonly writesHistories: boolean;
   readonly flushedUpTo: number;
   /** The key's object, including the batch's writes except those still in a decoded value's log. */
   object: ObjectBytes | null;
@@ -86,7 +83,6 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
     this.address = key.address;
     this.object = key.object;
     this.summary = key.summary;
-    this.writesHistories = quorum.horizon.writesHistories || (key.object !== null && hasHistory(key.object));
     this.flushedUpTo = quorum.replica.flushedUpTo(key.address.db);
   }
 
@@ -97,10 +93,6 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   get actorId(): ActorId {
     this.#actorId ??= readActor(this.key.actor, 0);
     return this.#actorId;
-  }
-
-  get siteId(): SiteId | undefined {
-    return this.quorum.site.id;
   }
 
   get rewritesUnchanged(): boolean {
@@ -262,15 +254,11 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   }
 
   updateContext(): UpdateEnv {
-    const { keyspaces, site } = this.quorum;
+    const { keyspaces } = this.quorum;
     return {
       nowMs: this.nowMs,
       newestDecides: keyspaces.ofRow(this.address).reconcile === 'newest',
-      revise: this.writesHistories ? () => this.revision(this.nextDot()) : undefined,
-      actor: this.actorId,
-      absentOrigin: this.absentOrigin,
-      site: site.id && { id: site.id, reapedBefore: this.reapedBefore ?? 1 },
-      elementsSeen: () => this.rowClock,
+      revise: () => this.revision(this.nextDot()),
     };
   }
 }

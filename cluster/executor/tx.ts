@@ -338,7 +338,7 @@ export class Tx implements Keys {
   #removeEmpty(slot: Slot): boolean {
     const batch = this.#batch;
     const isDeleted = mayDelete(batch, slot);
-    if (isDeleted ? !this.#mayRemove(slot) : !slot.writesHistories) return !isDeleted;
+    if (isDeleted && !this.#mayRemove(slot)) return false;
     const { stored, values } = slot.held;
     const revision = slot.revision(slot.nextDot());
     slot.removesExpired ||= !isDeleted && slot.header.type === 'hash';
@@ -479,7 +479,7 @@ export class Tx implements Keys {
   #mayRemove(slot: Slot): boolean {
     const { deps, strict } = this.#batch;
     const { horizon } = deps.quorum;
-    if (!slot.writesHistories || strict !== undefined || !horizon.mayConflict(slot.address)) return true;
+    if (strict !== undefined || !horizon.mayConflict(slot.address)) return true;
     slot.removal ??= removalByClock(slot, horizon.of(slot.address), isHuge(this.#batch, slot));
     if (slot.removal === undefined) this.#recordNeed(slot, NEEDS_REMOVAL, true);
     return slot.removal !== undefined;

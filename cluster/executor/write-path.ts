@@ -9,12 +9,12 @@ import type { CommitRows } from './commit-rows.js';
 
 export type WritePath =
   | { readonly kind: 'record' | 'large record'; readonly route: BatchRoute; readonly content: BatchContent }
-  /** `verify`: a replica must first confirm what the batch has read. `legacy` serves only a rolling upgrade. */
-  | { readonly kind: 'no witness' | 'verify' | 'legacy' }
+  /** `verify`: a replica must first confirm what the batch has read. */
+  | { readonly kind: 'no witness' | 'verify' }
   | { readonly kind: 'no quorum'; readonly failure: Failure };
 
 export function writePathOf(batch: Batch, rows: CommitRows, checks: CommitChecks): WritePath {
-  const { batches, quorum } = batch.deps;
+  const { quorum } = batch.deps;
   const sets = rows.replicaSets();
   for (const { keyspace, placement } of sets) {
     const failure = missingWriters(placement, keyspace);
@@ -26,8 +26,6 @@ export function writePathOf(batch: Batch, rows: CommitRows, checks: CommitChecks
   const content = checks.contentWith(rows.rows, rows.storage);
   const isOneMessage = rows.areFew && bytesOf(content) <= quorum.thresholds.batchBytesMax;
   if (content.isChecked && !(isOneMessage && checks.canBeChecked(route))) return { kind: 'verify' };
-  if (!batches.features.hasCommitRecords && rows.steps.length === 0)
-    return isOneMessage && suitsProtocol13(batch, route) ? { kind: 'record', route, content } : { kind: 'legacy' };
   // Without a witness, only the intent log can make several rows atomic.
   const isLogged = route.peers.length === 0 && isQuorumAlone(route) && content.rows.length > 1;
   return { kind: isOneMessage && !isLogged ? 'record' : 'large record', route, content };
@@ -39,7 +37,7 @@ export function writePathOf(batch: Batch, rows: CommitRows, checks: CommitChecks
  * messages follow the record on the same links.
  */
 export function keepsLocks({ deps, remote }: Batch, { rows }: CommitRows, { sets }: BatchRoute): boolean {
-  if (!deps.batches.features.hasOrdering || (remote === undefined && sets.length === 1)) return false;
+  if (!deps.batches.features.has('ordering') || (remote === undefined && sets.length === 1)) return false;
   const { name } = rows[0].address.owner;
   return rows.some(({ address }) => address.owner.name !== name);
 }
@@ -55,12 +53,6 @@ function needsNoWitness({ deps, remote, unverified }: Batch, all: CommitRows, ro
   const bytes = rows.reduce((sum, row) => sum + rowBytes(row), 0);
   const isOnePut = rows.length <= thresholds.groupRowsMax && bytes <= thresholds.batchBytesMax;
   return isOnePut && route.sets.length === 1 && route.sets[0].placement.isPrimary;
-}
-
-function suitsProtocol13({ deps, remote }: Batch, { sets, peers }: BatchRoute): boolean {
-  const [{ keyspace, placement }] = sets;
-  const isShared = sets.length === 1 && placement.isPrimary && keyspace.w > 1 && peers.length > 0;
-  return deps.batches.isEnabled() && remote === undefined && isShared;
 }
 
 function bytesOf({ rows, reads, receipts }: BatchContent): number {

@@ -29,8 +29,6 @@ export interface HorizonDependencies {
   readonly site: SiteView;
   /** The lowest W of any keyspace. If at least this many nodes are unreachable, they can form a write quorum. */
   readonly writersMin: number;
-  /** See `Upgrade.writesHistories`. */
-  readonly format: { readonly writesHistories: boolean };
 }
 
 export class Horizon {
@@ -53,10 +51,6 @@ export class Horizon {
       this.#countPeers();
     });
     deps.peers.onRemoved(() => this.#countPeers());
-  }
-
-  get writesHistories(): boolean {
-    return this.#deps.format.writesHistories;
   }
 
   /** Whether another site, or the other side of a network partition, may be writing the row. */

@@ -3,23 +3,16 @@
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { type Durability, type LoadWaiter, REFUSED, STORED, type WriteWaiter } from '../storage/replica/replica.js';
+import { type Durability, type LoadWaiter, STORED, type WriteWaiter } from '../storage/replica/replica.js';
 import { mergeTogether } from '../storage/replica/when-known.js';
 import type { ObjectBytes } from '../versioning/codec.js';
-import { highestCounter, objectLength, sameObject, versionFingerprint } from '../versioning/encoded.js';
+import { highestCounter, objectLength, versionFingerprint } from '../versioning/encoded.js';
 import type { RowGroup } from '../versioning/row-group.js';
 import type { KeyPrefetcher } from '../wire/messages.js';
 import type { Inbound, PeerRequests } from '../wire/peer-service.js';
 import { rejectsCounter } from './counter-overflow.js';
 import type { QuorumDependencies } from './dependencies.js';
-import {
-  PUT_CLOCK_DRIFT,
-  PUT_LEADER_INELIGIBLE,
-  PUT_OVERLOADED,
-  PUT_STORE_FAILED,
-  PUT_STORED,
-  PUT_STORED_WITH_MORE,
-} from './put-status.js';
+import { PUT_CLOCK_DRIFT, PUT_LEADER_INELIGIBLE, PUT_OVERLOADED, PUT_STORE_FAILED, PUT_STORED } from './put-status.js';
 
 export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardTogether' | 'query'> {
   readonly #node: QuorumDependencies;
@@ -38,24 +31,12 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
     return true;
   }
 
-  put(
-    from: Inbound,
-    requestId: number,
-    address: Address,
-    durability: Durability,
-    object: Buffer,
-    compares = false,
-  ): void {
+  put(from: Inbound, requestId: number, address: Address, durability: Durability, object: Buffer): void {
     if (this.#refuses(from, requestId, object)) return;
     const waiter = new InboundPut(from, requestId, 1);
     const { replica } = this.#node;
     const result = replica.merge(address, object, durability, waiter);
-    if (compares && result !== REFUSED) {
-      // A key that has to be loaded first counts as different.
-      const held = replica.peek(address);
-      if (held === undefined || held === null || !sameObject(held, object)) waiter.success = PUT_STORED_WITH_MORE;
-    }
-    if (result === STORED) from.replyPut(requestId, waiter.success);
+    if (result === STORED) from.replyPut(requestId, PUT_STORED);
   }
 
   putHinted(
@@ -121,8 +102,6 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
 
 /** Waits until objects and hints are stored. */
 class InboundPut implements WriteWaiter {
-  /** The status to send on success. */
-  success = PUT_STORED;
   #failure: Failure | undefined;
 
   /** `awaited` is the number of `stored` calls to expect. */
@@ -134,8 +113,7 @@ class InboundPut implements WriteWaiter {
 
   stored(failure: Failure | undefined): void {
     this.#failure ??= failure;
-    if (--this.awaited === 0)
-      this.from.replyPut(this.requestId, this.#failure ? putStatus(this.#failure) : this.success);
+    if (--this.awaited === 0) this.from.replyPut(this.requestId, this.#failure ? putStatus(this.#failure) : PUT_STORED);
   }
 }
 

@@ -28,11 +28,10 @@ export interface FinalRow {
 /**
  * - `key`: single-key jobs, written by their leader, without retries.
  * - `led`: this node leads all keys, and stops if another node does by now.
- * - `whole`: the whole batch, written without its leader.
  * - `part`: the commit is decided, so these rows are never abandoned.
  * - `step`: like `part`, for rows that replicas may store individually or in bulk.
  */
-export type WriteScope = 'key' | 'led' | 'whole' | 'part' | 'step';
+export type WriteScope = 'key' | 'led' | 'part' | 'step';
 
 /**
  * How far a write got. `local`: all reads on this node see the rows. `elsewhere`: other replicas may have rows that the

@@ -16,7 +16,6 @@ import { NODE_ID } from '../ring/node-id-codec.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
-import type { LegacyCommits } from './legacy-commits.js';
 
 const FENCE = fieldsOf({ origin: NODE_ID, id: U64 });
 const FENCED = Buffer.of(0);
@@ -25,7 +24,6 @@ export class Fences {
   constructor(
     private readonly sender: BatchSender,
     private readonly witness: Pick<BatchReplica, 'fence' | 'isFenced'>,
-    private readonly legacy: Pick<LegacyCommits, 'complete' | 'completeFrom'>,
     private readonly peers: Pick<Peers, 'get' | 'values'>,
   ) {}
 
@@ -52,7 +50,7 @@ export class Fences {
 
   #fenceHere(origin: NodeId, id: number): Promise<unknown> {
     const own = origin === this.sender.self ? this.sender.unfinished.get(id) : undefined;
-    return Promise.all([this.witness.fence(origin, id), own?.outcome, this.legacy.complete(origin, id)]);
+    return Promise.all([this.witness.fence(origin, id), own?.outcome]);
   }
 
   /** A node that times out may have the record, so it is asked until it responds or counts as down. */
@@ -60,9 +58,7 @@ export class Fences {
     const { leaders } = this.sender.node;
     while (!leaders.isStopped) {
       const response = await queryOrRelay(leaders, peer, QUERY_KIND.fence, encode(FENCE, { origin, id }));
-      if (response === 'timeout') continue;
-      if (typeof response === 'string' || response.length > 0) return;
-      if ((await this.legacy.completeFrom(peer, origin, id)) !== 'timeout') return;
+      if (response !== 'timeout') return;
     }
   }
 }

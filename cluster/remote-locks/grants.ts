@@ -20,7 +20,6 @@ import type { NodeId } from '../ring/ring.js';
 import { incarnationOf } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { Fences } from './fences.js';
-import { LegacyCommits } from './legacy-commits.js';
 import { FAILED_CHECKS_MAX, GRANT_MS_MAX, GRANTS_CHECK_MS } from './limits.js';
 
 interface Grant {
@@ -50,7 +49,6 @@ interface Grant {
 export class Grants {
   readonly self: NodeId;
   readonly fences: Fences;
-  readonly legacy: LegacyCommits;
   /** Keyed by `nameOf`. */
   readonly #grants = new Map<string, Grant>();
   #timer: Timer | undefined;
@@ -62,8 +60,7 @@ export class Grants {
     witness: Pick<BatchReplica, 'fence' | 'isFenced'>,
   ) {
     this.self = sender.self;
-    this.legacy = new LegacyCommits(deps.quorum, this);
-    this.fences = new Fences(sender, witness, this.legacy, peers);
+    this.fences = new Fences(sender, witness, peers);
   }
 
   get hasGrants(): boolean {
@@ -142,7 +139,7 @@ export class Grants {
     return true;
   }
 
-  locksOf(owner: NodeId, id: number): LockSet | undefined {
+  #locksOf(owner: NodeId, id: number): LockSet | undefined {
     return this.#held(owner, id)?.locks;
   }
 
@@ -174,7 +171,7 @@ export class Grants {
 
   /** Only valid if the batch did not write the keys locked here, or this node has all of its rows. */
   unlock(owner: NodeId, id: number): void {
-    const locks = this.locksOf(owner, id);
+    const locks = this.#locksOf(owner, id);
     this.#grants.delete(nameOf(owner, id));
     // An abandoned lock set unlocks itself once this node has switched to a new actor.
     locks?.unlock();
@@ -182,14 +179,14 @@ export class Grants {
 
   /** Unlocks the keys of a batch that was written without this node. */
   async abandon(owner: NodeId, id: number): Promise<void> {
-    const locks = this.locksOf(owner, id);
+    const locks = this.#locksOf(owner, id);
     this.#grants.delete(nameOf(owner, id));
     if (locks !== undefined) await this.#abandon(locks);
   }
 
   /** The origin node does not know whether the batch has committed. */
   disowned(owner: NodeId, id: number): void {
-    this.locksOf(owner, id)?.revoke();
+    this.#locksOf(owner, id)?.revoke();
   }
 
   /** Whether the node responds, directly or through a relay. */
@@ -199,7 +196,6 @@ export class Grants {
 
   stop(): void {
     this.#timer?.stop();
-    this.legacy.stop();
   }
 
   #held(owner: NodeId, id: number): Grant | undefined {

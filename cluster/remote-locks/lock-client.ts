@@ -17,11 +17,10 @@ import type { RowSource } from '../collections/row-source.js';
 import { LOCK_WAIT_MS_MAX, RENEW_MS } from '../executor/limits.js';
 import { LOCK_TIMEOUT, type LockSet } from '../executor/lock-set.js';
 import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
-import type { CommitPart, RemoteLeaders, RemoteLocks } from '../executor/remote-leaders.js';
+import type { RemoteLeaders, RemoteLocks } from '../executor/remote-leaders.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import { sleep } from '../ports/timers.js';
-import type { CommitFeatures } from '../quorum/batches/batch-sender.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { queryOrRelay } from '../quorum/eligibility/relay.js';
 import type { NodeId } from '../ring/ring.js';
@@ -29,27 +28,23 @@ import { fetchReplies, isReplyHandle } from '../routing/deferred-replies.js';
 import type { Peer } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
+import type { Features } from '../wire/versions.js';
 import type { Grants } from './grants.js';
 import { LeaderRows } from './leader-rows.js';
-import { LegacyClient } from './legacy-client.js';
 import { GRANT_MS_MAX, GRANTS_CHECK_MS, UNLOCK_RETRY_MS } from './limits.js';
-import { decodeGranted, encodeLockQuery, failureIn, type TransactionQuery } from './lock-messages.js';
+import { decodeGranted, encodeLockQuery, failureIn, NO_ROWS, type TransactionQuery } from './lock-messages.js';
 
 const MALFORMED: Failure = { code: 'Overloaded', reason: 'a node sent a malformed transaction response' };
 
 type Relay = (peer: Peer) => Promise<boolean>;
 
 export class LockClient implements RemoteLeaders {
-  readonly legacy: LegacyClient;
-
   constructor(
     readonly quorum: QuorumDependencies,
     readonly grants: Grants,
     readonly self: NodeId,
-    readonly features: CommitFeatures,
-  ) {
-    this.legacy = new LegacyClient(quorum, grants.legacy, self, this);
-  }
+    readonly features: Features,
+  ) {}
 
   begin(local: LockSet): RemoteLocks {
     const id = this.quorum.hybridClock.next();
@@ -65,7 +60,7 @@ export class LockClient implements RemoteLeaders {
   /** Like `RemoteLocks.unlock`. An undefined `peer` means this node. */
   unlock(peer: Peer | undefined, id: number, mayLackRows: boolean, relay?: Relay): void {
     if (peer !== undefined) {
-      const written = { kind: 'commit', id, own: 0, changed: [], durability: undefined } as const;
+      const written = { kind: 'abandon', id, unused: NO_ROWS } as const;
       void (mayLackRows ? this.deliver(peer, written, relay) : this.deliver(peer, { kind: 'release', ids: [id] }));
     } else if (mayLackRows) void this.grants.abandon(this.self, id);
     else this.grants.unlock(this.self, id);
@@ -114,7 +109,7 @@ class BatchLocks implements RemoteLocks {
     const client = this.client;
     const { hybridClock, leaders, world } = client.quorum;
     const isFirst = !this.#requested.has(peer);
-    const waits = mode === 'wait' && (isFirst || client.features.hasOrdering);
+    const waits = mode === 'wait' && (isFirst || client.features.has('ordering'));
     const kind = isFirst ? (waits ? 'take' : 'add') : waits ? 'next' : 'more';
     const query = { kind, id: this.id, asked: hybridClock.next(), wanted } as const;
     const isSent = peer.reachable() || leaders.via(peer.id) !== undefined;
@@ -181,9 +176,5 @@ class BatchLocks implements RemoteLocks {
 
   disown(leaders: readonly Target[]): void {
     for (const { peer } of leaders) if (peer) void this.client.deliver(peer, { kind: 'disown', id: this.id });
-  }
-
-  commitLegacy(parts: readonly CommitPart[]): Promise<Failure | undefined> {
-    return this.client.legacy.commit(this.id, parts);
   }
 }

@@ -10,58 +10,34 @@
  *                  flags 1: has the epoch; 2: has the summary of a large collection; 16: the leader's disk is nearly full;
  *                  32: the leader may lack elements, so the collection must not be deleted as empty;
  *                  4: followed by length u32 | row clock; 8: followed by rows u64 | elements u64 | length u32 | reach, in decimal;
- *                  64, since protocol 15: followed by the ends of a list (`list-ends.ts`)
+ *                  64: followed by the ends of a list (`list-ends.ts`)
  *                  after strict keys: length u32 | epoch configuration (`../strict/queries.ts`)
  *                  if too large for a frame: a handle for fetching it (`../routing/deferred-replies.ts`)
- *   commit    u8 2 | id u64 | own u32 | safe u8 | count u32 | count × (key, object)
- *                  the first `own` keys belong to this leader. safe 0: it replicates those;
- *                  otherwise it merges all keys locally, with durability safe - 1
- *                  count 0: the keys were written without this leader. From protocol 15 on, only this form is sent
- *   release   u8 3 | count u32 | count × id u64      unlocks; after a commit, confirms that all leaders have it
- *   ask       u8 4 | node 20 | id u64                before protocol 15: requests the commit of that node's transaction
- *   response  u8 0 | count u32 | count × (key, object)      count 0: unknown
+ *   abandon   u8 2 | id u64 | 9 zero bytes           the keys were written without this leader
+ *   release   u8 3 | count u32 | count × id u64      unlocks
  *   hold      u8 5 | id u64                          renews the locks
  *   response  u8 0, or empty if the locks are lost
  *   add       u8 6 | as `take`                       locks the keys only if they have no holder or waiter
  *   response  as for `take`, or empty if nothing was locked
  *   more      u8 7 | as `take`                       like `add`, if the transaction still holds locks at this leader
- *   disown    u8 8 | id u64                          since protocol 15: the leader must fence the transaction, then unlock
+ *   disown    u8 8 | id u64                          the leader must fence the transaction, then unlock
  *   next      u8 9 | as `take`                       since protocol 16: like `take`, if the transaction still holds locks at this leader
  *   written   u8 10 | id u64                         since protocol 16: the leader unlocks once it has stored the record
- *   take, add, more + 64: includes the origin's versions. `asked` is followed by a stamp (`../wire/forward-stamp.ts`), each key by
- *                  known u8 | fingerprint u32, if known is 1
  *   failure   as in the reply to a forwarded operation (`../routing/forward-message.ts`); the first byte is not 0
  *   key       db u8 | slot u16 | length u32 | key
  * ```
  */
 
 import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
-import {
-  type Codec,
-  decode,
-  encode,
-  enumOf,
-  fieldsOf,
-  listOf,
-  oneOf,
-  prefixed,
-  rawOf,
-  U32,
-  U64,
-  type ValueOf,
-} from '../bytes/codecs.js';
+import { type Codec, decode, encode, listOf, oneOf, rawOf, U64, type ValueOf } from '../bytes/codecs.js';
 import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
-import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
-import { NODE_ID } from '../ring/node-id-codec.js';
 import { FAILURE } from '../routing/forward-message.js';
 import type { Extent } from '../storage/counts/collection-counts.js';
-import { BUFFER, type Durability, FSYNC, LOG } from '../storage/replica/replica.js';
 import { ACTOR_BYTES, type ActorId } from '../versioning/actor.js';
 import { withoutTrailer } from '../versioning/encoded.js';
-import { STAMP_BYTES } from '../wire/forward-stamp.js';
-import { CLOCK, checked, OBJECT, withAddresses } from '../wire/row-fields.js';
+import { CLOCK, checked, withAddresses } from '../wire/row-fields.js';
 import { LIST_ENDS } from './list-ends.js';
 
 /** Indexed by the wire value of `reads`, minus 1. */
@@ -74,9 +50,10 @@ const IS_LEADER_FULL = 16;
 const MAY_LACK_ROWS = 32;
 const HAS_ENDS = 64;
 const IS_STRICT = 8;
-const WITH_VERSIONS = 64;
+/** In place of the rows that earlier protocols sent. */
+export const NO_ROWS = Buffer.alloc(9);
 
-function lockRequest(key: Codec<Address>, withVersions: boolean): Codec<LockRequest> {
+function lockRequest(key: Codec<Address>): Codec<LockRequest> {
   return {
     write(to, { address, reads, rows, isStrict }) {
       key.write(to, address);
@@ -84,56 +61,35 @@ function lockRequest(key: Codec<Address>, withVersions: boolean): Codec<LockRequ
     },
     read(from) {
       const [address, reads] = [key.read(from), from.u8()];
-      if (withVersions && from.u8() === 1) from.u32();
       return { address, reads: reads !== 0, rows: ROWS[(reads & ~IS_STRICT) - 1], isStrict: (reads & IS_STRICT) !== 0 };
     },
   };
 }
 
-export const lockMessages = withAddresses((address) => {
-  const changed = listOf(fieldsOf<FinalRow>({ address, object: OBJECT }));
-  const lock = { id: U64, asked: U64, wanted: listOf(lockRequest(address, false)) };
-  const held = { id: U64, asked: U64, stamp: rawOf(STAMP_BYTES), wanted: listOf(lockRequest(address, true)) };
-  return {
-    query: oneOf('kind', {
-      take: [1, lock],
-      commit: [
-        2,
-        { id: U64, own: U32, durability: enumOf<Durability | undefined>([undefined, BUFFER, LOG, FSYNC]), changed },
-      ],
-      release: [3, { ids: listOf(U64) }],
-      ask: [4, { owner: NODE_ID, id: U64 }],
-      hold: [5, { id: U64 }],
-      add: [6, lock],
-      more: [7, lock],
-      disown: [8, { id: U64 }],
-      next: [9, lock],
-      written: [10, { id: U64 }],
-    }),
-    /**
-     * Protocol 11 nodes send their local versions so that the leader can skip a read. This leader ignores them and
-     * always reads.
-     */
-    withVersions: oneOf('kind', {
-      take: [WITH_VERSIONS + 1, held],
-      add: [WITH_VERSIONS + 6, held],
-      more: [WITH_VERSIONS + 7, held],
-    }),
-    /** The response to `ask`. */
-    knownRows: prefixed(0, changed),
-  };
+const lockQueries = withAddresses((address) => {
+  const lock = { id: U64, asked: U64, wanted: listOf(lockRequest(address)) };
+  return oneOf('kind', {
+    take: [1, lock],
+    abandon: [2, { id: U64, unused: rawOf(NO_ROWS.length) }],
+    release: [3, { ids: listOf(U64) }],
+    hold: [5, { id: U64 }],
+    add: [6, lock],
+    more: [7, lock],
+    disown: [8, { id: U64 }],
+    next: [9, lock],
+    written: [10, { id: U64 }],
+  });
 });
 
-export type TransactionQuery = ValueOf<ReturnType<typeof lockMessages>['query']>;
+export type TransactionQuery = ValueOf<ReturnType<typeof lockQueries>>;
 
 export function encodeLockQuery(query: TransactionQuery, partitionCount: number): Buffer {
-  return encode(lockMessages(partitionCount).query, query);
+  return encode(lockQueries(partitionCount), query);
 }
 
 /** Decodes a request from a copy of `body`. Throws `MalformedFields`. */
 export function decodeLockQuery(body: Buffer, partitionCount: number): TransactionQuery {
-  const { query, withVersions } = lockMessages(partitionCount);
-  return decode<TransactionQuery>((body[0] & WITH_VERSIONS) === 0 ? query : withVersions, Buffer.from(body));
+  return decode(lockQueries(partitionCount), Buffer.from(body));
 }
 
 /** Returns the failure in a response, or undefined on success. Throws `MalformedFields`. */

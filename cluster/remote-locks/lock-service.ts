@@ -1,13 +1,11 @@
-/** Serves the lock and commit requests of batches at other nodes (`QUERY_KIND.transaction`). */
+/** Serves the lock requests of batches at other nodes (`QUERY_KIND.transaction`). */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
 import { encode } from '../bytes/codecs.js';
-import { mayHaveRows } from '../collections/key-state.js';
 import type { BatchDependencies } from '../executor/batch.js';
-import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
+import type { Granted, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { isLeader } from '../quorum/key-placement.js';
-import { isRetryable } from '../quorum/outcome.js';
 import { type DeferredReplies, TOO_MANY_LARGE_REPLIES } from '../routing/deferred-replies.js';
 import { FAILURE } from '../routing/forward-message.js';
 import { FRAME_HEADER_BYTES } from '../wire/frames.js';
@@ -17,21 +15,13 @@ import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import type { Grants } from './grants.js';
 import { ENDS_KEYS_MAX } from './limits.js';
 import { withListEnds } from './list-ends.js';
-import { decodeLockQuery, encodeGranted, lockMessages, type TransactionQuery } from './lock-messages.js';
+import { decodeLockQuery, encodeGranted, type TransactionQuery } from './lock-messages.js';
 
 const EMPTY = Buffer.alloc(0);
 const DONE = Buffer.of(0);
-/**
- * Returned to a protocol 11 node that requests a whole collection as one object, which it does if it has never had a
- * direct link to this node.
- */
-const NO_LINK: Failure = {
-  code: 'Overloaded',
-  reason: 'a large collection can not be locked through a relay during an upgrade',
-};
 
 export interface LockServiceDependencies
-  extends Pick<BatchDependencies, 'quorum' | 'strict' | 'large' | 'batches' | 'valueBytesMax'> {
+  extends Pick<BatchDependencies, 'quorum' | 'strict' | 'large' | 'valueBytesMax'> {
   readonly grants: Grants;
   readonly deferredReplies: DeferredReplies;
 }
@@ -40,19 +30,15 @@ export function lockQueryHandler({
   quorum,
   strict,
   large,
-  batches,
   grants,
   deferredReplies,
   valueBytesMax,
 }: LockServiceDependencies): QueryResponder {
   const { partitionCount } = quorum.routes;
   const quietLog = new RateLimitedLog(quorum.world.clock, quorum.world.log);
-  const encodeGrant = (wanted: readonly LockRequest[], granted: Granted | Failure | undefined): Buffer => {
+  const encodeGrant = (granted: Granted | Failure | undefined): Buffer => {
     if (granted === undefined) return EMPTY;
     if ('code' in granted) return encode(FAILURE, granted);
-    const wantsAllElements = ({ object }: LockedKey, at: number): boolean =>
-      wanted[at].reads && wanted[at].rows === undefined && object !== null && mayHaveRows(object);
-    if (granted.keys.some(wantsAllElements)) return encode(FAILURE, NO_LINK);
     const reply = encodeGranted(granted, quorum.replica.isDiskShort);
     if (reply.length + FRAME_HEADER_BYTES <= frameBytesMax(valueBytesMax)) return reply;
     return (
@@ -60,7 +46,7 @@ export function lockQueryHandler({
     );
   };
   const addEnds = (granted: Granted | Failure | undefined): Promise<Granted> | typeof granted => {
-    if (granted === undefined || 'code' in granted || !batches.features.hasCommitRecords) return granted;
+    if (granted === undefined || 'code' in granted) return granted;
     if (granted.keys.length > ENDS_KEYS_MAX || !granted.keys.some(({ atLeader }) => atLeader)) return granted;
     return Promise.all(granted.keys.map((key) => withListEnds({ large, quorum }, key))).then((keys) => ({
       ...granted,
@@ -93,24 +79,14 @@ export function lockQueryHandler({
           void grants
             .lock(kind, from, id, wanted, asked)
             .then(addEnds)
-            .then((granted) => reply(encodeGrant(wanted, granted)));
+            .then((granted) => reply(encodeGrant(granted)));
         break;
       }
-      case 'commit': {
-        const { id, changed, own, durability } = query;
-        const done = (failure?: Failure): void => reply(failure ? encode(FAILURE, toWireFailure(failure)) : DONE);
-        if (changed.length > 0) grants.legacy.commit(from, id, changed, own, done, durability);
-        else {
-          grants.legacy.forget(from, id);
-          void grants.abandon(from, id).then(() => done());
-        }
+      case 'abandon':
+        void grants.abandon(from, query.id).then(() => reply(DONE));
         break;
-      }
       case 'release':
-        for (const id of query.ids) {
-          grants.legacy.forget(from, id);
-          grants.unlock(from, id);
-        }
+        for (const id of query.ids) grants.unlock(from, id);
         reply(DONE);
         break;
       case 'written':
@@ -123,15 +99,6 @@ export function lockQueryHandler({
         break;
       case 'hold':
         void grants.renew(from, query.id).then((isHeld) => reply(isHeld ? DONE : EMPTY));
-        break;
-      case 'ask':
-        reply(encode(lockMessages(partitionCount).knownRows, grants.legacy.rowsOf(query.owner, query.id)));
     }
   };
-}
-
-/** In these messages, a store failure means that nothing was written. */
-function toWireFailure(failure: Failure): Failure {
-  if (failure.code !== 'StoreFailed' || isRetryable(failure)) return failure;
-  return { code: 'OutcomeUnknown', reason: failure.reason };
 }

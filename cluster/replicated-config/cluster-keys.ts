@@ -16,7 +16,7 @@ const ROW_NAME = 'cluster keys';
 const SCAN_KEY_BYTES = 16;
 /**
  * The row, the request and the response. `since` is the hybrid time of the derivation. `generation` counts how often the
- * keys had to give way to those of an older release.
+ * keys gave way to those of an older node during an upgrade to release 1.1.0.
  */
 const KEYS = fieldsOf({ generation: U64, since: U64, token: rawOf(32), scan: rawOf(SCAN_KEY_BYTES) });
 
@@ -38,22 +38,14 @@ export function loadClusterKeys(store: Store): Promise<DerivedKeys | undefined> 
 
 export class ClusterKeys {
   readonly #state: ReplicatedState<DerivedKeys>;
-  /** Once per link, or two old nodes with different secrets would take turns forever. */
-  readonly #yieldedTo = new Set<NodeId>();
 
-  /** `secretOf` returns the secret that a connected peer has proved. */
-  constructor(
-    deps: ReplicationDependencies,
-    initial: DerivedKeys,
-    private readonly secretOf: (id: NodeId) => string | undefined,
-    onChange: (keys: DerivedKeys) => void,
-  ) {
+  constructor(deps: ReplicationDependencies, initial: DerivedKeys, onChange: (keys: DerivedKeys) => void) {
     this.#state = new ReplicatedState(deps, initial, {
       name: ROW_NAME,
       queryKind: QUERY_KIND.clusterKeys,
       row: { key: rowKey(ROW_NAME), encode: (keys) => encode(KEYS, keys) },
       join: preferred,
-      syncWith: (peer) => this.#exchange(peer),
+      syncWith: (peer) => this.syncWith(peer),
       onMerged: () => onChange(this.current),
     });
   }
@@ -69,26 +61,11 @@ export class ClusterKeys {
 
   /** Call on each new link, before it carries a scan. */
   syncWith(peer: Peer): void {
-    this.#yieldedTo.delete(peer.id);
-    this.#exchange(peer);
-  }
-
-  #exchange(peer: Peer): void {
     void this.#state.query(
       peer,
       () => encode(KEYS, this.current),
-      (body) => (body.length === 0 ? this.#yieldTo(peer.id) : this.#merge(decodeKeys(body), peer.id)),
+      (body) => this.#merge(decodeKeys(body), peer.id),
     );
-  }
-
-  /** A node of an older release cannot adopt keys, so its own must win. */
-  #yieldTo(id: NodeId): void {
-    const secret = this.secretOf(id);
-    if (secret === undefined || this.#yieldedTo.has(id)) return;
-    const keys = deriveKeys(secret, 0);
-    if (keys.token.equals(this.current.token)) return;
-    this.#yieldedTo.add(id);
-    this.#merge({ ...keys, generation: this.current.generation + 1 }, id);
   }
 
   readonly answer: QueryResponder = (from, body, respond) => {

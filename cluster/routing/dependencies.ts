@@ -1,9 +1,9 @@
 import type { Executor } from '../executor/executor.js';
 import type { LockTable } from '../executor/lock-table.js';
-import type { CommitFeatures } from '../quorum/batches/batch-sender.js';
 import type { Receipts } from '../quorum/batches/receipts.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { DeadlineTracker } from '../wire/forward-stamp.js';
+import type { Features } from '../wire/versions.js';
 import type { DeferredReplies } from './deferred-replies.js';
 import type { OpenRequests } from './open-requests.js';
 import type { PopGate } from './pop-gate.js';
@@ -20,7 +20,7 @@ export interface Forwarding {
 /** The parts of a node needed to forward requests and to serve forwarded ones. */
 export interface RoutingDependencies {
   readonly quorum: QuorumDependencies;
-  readonly features: CommitFeatures;
+  readonly features: Features;
   readonly executor: Executor;
   readonly popGate: PopGate;
   readonly table: LockTable;

@@ -12,7 +12,6 @@
  *   success:  effect u8 | optional previous value | optional object     effect 3: the origin must store the object
  *   flags in the kind of an update:
  *     RETRY    it may have run before
- *     SEEN     its fields are preceded by bytes that describe the origin's version
  *     TRACKED  its fields are preceded by a ticket: id u64 | confirmed u64
  *   key, bytes: length u32, then that many bytes;  optional bytes: u8 0, or u8 1 and bytes
  * ```
@@ -84,7 +83,6 @@ const KIND_PUT = 0x42;
 const RETRY = 0x80;
 const APPLIED_AND_WRITTEN = 2;
 const AWAITS_ORIGIN = 3;
-const SEEN = 0x20;
 const TRACKED = 0x10;
 
 // Failure codes are part of the wire format: only append new ones.
@@ -202,10 +200,8 @@ function readOperation(reader: FieldReader, kind: number, address: Address): For
     };
   }
   const isRetry = (kind & RETRY) !== 0;
-  // Protocol 11 nodes send their version to save the leader a read. Skip it.
-  if ((kind & SEEN) !== 0) reader.bytes();
   const ticket = (kind & TRACKED) === 0 ? undefined : { id: reader.u64(), confirmed: reader.u64() };
-  const change = kindWithCode(kind & ~RETRY & ~SEEN & ~TRACKED).decode(reader, isRetry);
+  const change = kindWithCode(kind & ~RETRY & ~TRACKED).decode(reader, isRetry);
   const acceptedAt = reader.u64();
   return ticket
     ? { kind: 'modify', address, change, acceptedAt, isRetry, ticket }

@@ -55,7 +55,6 @@ async function offerOnce(
   const { forwarding, openRequests, quorum } = node;
   const sentUs = quorum.world.clock.monotonicUs();
   const tickets = jobs.map(({ keys }) => openRequests.open(leader, keys[0].address, sentUs));
-  if (!tickets.every((ticket) => ticket !== undefined)) return [];
   const clients = jobs.map(({ client }) => client);
   const programs = jobs.map(({ client, mayNeedMore, forwardable }, at) => {
     const request = forwardable?.encode(leader.id) ?? NO_REPLY;

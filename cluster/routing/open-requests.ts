@@ -33,14 +33,13 @@ export class OpenRequests {
 
   constructor(
     private readonly quorum: QuorumDependencies,
-    private readonly batches: Pick<BatchSender, 'isEnabled' | 'self'>,
+    private readonly batches: Pick<BatchSender, 'self'>,
     private readonly receipts: Receipts,
     private readonly peers: { values(): Iterable<Peer> },
   ) {}
 
-  /** HOT PATH. Returns undefined while some nodes run a version without receipts. */
-  open(leader: Peer, address: Address, sentUs: number): OpenTicket | undefined {
-    if (!this.batches.isEnabled()) return undefined;
+  /** HOT PATH. */
+  open(leader: Peer, address: Address, sentUs: number): OpenTicket {
     const tickets = this.#tickets;
     while (this.#head < tickets.length && tickets[this.#head].isClosed) this.#head++;
     if (this.#head * 2 > tickets.length) {

@@ -21,7 +21,7 @@ export function putRouteOf(
   keyspace: KeyspaceRow = quorum.keyspaces.ofRow(address),
   placement: Placement = quorum.routes.placement(address.partition, keyspace.n),
 ): PutRoute {
-  if (!features.hasOrdering || !isLinearizable(keyspace, placement)) return 'unordered';
+  if (!features.has('ordering') || !isLinearizable(keyspace, placement)) return 'unordered';
   const leader = quorum.leaders.leaderOf(placement, address);
   if (leader === undefined || !isReachable(leader)) return 'unordered';
   const isLedHere = leader.peer === undefined && quorum.leaders.canLead(placement, address);

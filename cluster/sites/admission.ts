@@ -13,7 +13,6 @@ import type { SiteId } from '../versioning/actor.js';
 import { ACTOR_BYTES, readActor } from '../versioning/actor.js';
 import type { SiteCalls, SiteSummary, Survey } from './calls.js';
 import type { SiteConnection } from './connection.js';
-import type { FormatUpgrade } from './format-switch.js';
 import type { Greetings } from './greetings.js';
 import { lostLibrary, withDigests } from './libraries.js';
 import { SITES_MAX } from './limits.js';
@@ -27,18 +26,21 @@ import { type Home, NO_SITE, type SiteEntry, UNLINKED } from './site-state.js';
 type JoinRequest = ValueOf<SiteCalls['join']['request']>;
 type Admitted = ValueOf<SiteCalls['join']['response']>;
 
-const OTHERS_ARE_OLDER = 'the linked sites must finish their upgrade to this release first';
+const OTHERS_ARE_OLDER = 'the linked sites must finish their upgrade to release 1.1.0 or later first';
 const PATTERNS_IN_USE =
   '. Both have used their placement patterns: start the new site on empty directories, and link it before clients connect';
 
 export interface AdmissionDependencies {
-  readonly upgrade: FormatUpgrade;
   readonly patterns: PlacementPatterns;
   readonly databases: Databases;
   readonly forest: MerkleForest;
   readonly libraries: ReplicatedConfig;
   /** Returns the reason why this node's configuration rules out a link, if any. */
   obstacle(): string | undefined;
+}
+
+function refuseOldSite({ survey }: JoinRequest): never {
+  throw new LinkError(`${survey.name} runs an older release or has not finished its upgrade: upgrade it first`);
 }
 
 export class Admission {
@@ -55,19 +57,17 @@ export class Admission {
     this.#patterns = new SitePatterns(node, mesh, deps.patterns);
     rpc.on(calls.survey, () => this.#surveyNode());
     mesh.on(calls.survey, () => this.survey());
-    for (const join of [calls.join, calls.joinSwitched]) {
-      rpc.on(join, (request) => this.#exclusively(() => this.#admit(request, join === calls.joinSwitched)));
-      mesh.handlers.on(join, (request) => {
-        // Checked first, because a node of an older release would only fail to answer.
-        this.#surveyNode();
-        if (registry.lowestSite !== registry.state.id) return mesh.call(registry.lowestSite, join, request);
-        const [first] = membership
-          .nodes()
-          .map(({ id }) => id)
-          .sort();
-        return rpc.call(first, join, request);
-      });
-    }
+    rpc.on(calls.join, (request) => this.#exclusively(() => this.#admit(request)));
+    mesh.handlers.on(calls.join, (request) => {
+      if (registry.lowestSite !== registry.state.id) return mesh.call(registry.lowestSite, calls.join, request);
+      const [first] = membership
+        .nodes()
+        .map(({ id }) => id)
+        .sort();
+      return rpc.call(first, calls.join, request);
+    });
+    rpc.on(calls.oldJoin, refuseOldSite);
+    mesh.handlers.on(calls.oldJoin, refuseOldSite);
   }
 
   /** Links this site to the one at `address`. Rejects with `LinkError`. */
@@ -96,8 +96,6 @@ export class Admission {
   /** Rejects with `LinkError` unless all nodes of this site answer and agree. */
   async survey(): Promise<Survey> {
     const { calls, membership, rpc } = this.node;
-    // Checked first, because a node of an older release would only fail to answer.
-    this.#surveyNode();
     const all = await Promise.all(membership.nodes().map(({ id }) => rpc.call(id, calls.survey, null)));
     const [first] = all;
     if (all.some(({ name, settings }) => name !== first.name || settings !== first.settings))
@@ -137,10 +135,9 @@ export class Admission {
   }
 
   async #request({ send }: SiteConnection, merges: boolean): Promise<Admitted> {
-    const { calls } = this.node;
+    const { join } = this.node.calls;
     await this.#patterns.agreeWith(send);
     const survey = await this.survey();
-    const join = this.deps.upgrade.writesHistories ? calls.joinSwitched : calls.join;
     const { greeting, sites } = await invoke(send, join, { survey, merges }).catch((error: unknown) => {
       throw asLinkError(error).message === `unknown call ${join.code}` ? new LinkError(OTHERS_ARE_OLDER) : error;
     });
@@ -174,15 +171,9 @@ export class Admission {
     };
   }
 
-  async #admit(request: JoinRequest, hasSwitched: boolean): Promise<Admitted> {
+  async #admit(request: JoinRequest): Promise<Admitted> {
     const { calls, registry } = this.node;
     const { name } = request.survey;
-    if (hasSwitched !== this.deps.upgrade.writesHistories)
-      throw new LinkError(
-        hasSwitched
-          ? OTHERS_ARE_OLDER
-          : `${name} runs an older release or has not finished its upgrade: upgrade it first`,
-      );
     if ([...registry.links.values()].some((site) => site.name === name))
       throw new LinkError(
         `a site is already named ${name}: to replace it, first run link remove ${name} --lost at a linked site`,

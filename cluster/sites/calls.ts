@@ -193,6 +193,10 @@ export interface LostLinkNotice {
 const UPGRADE_STAGES = ['upgrading', 'finalized', 'switched'] as const;
 export type UpgradeStage = (typeof UPGRADE_STAGES)[number];
 
+/** See `upgrade-stage.ts`. Release 1.1.0 knows only the first call, and earlier releases neither. */
+export const UPGRADE_STAGE = { code: 20, request: NO_FIELDS, response: enumOf<UpgradeStage>(UPGRADE_STAGES) };
+export const READS_ALL_ROWS = { code: 23, request: NO_FIELDS, response: NO_FIELDS };
+
 export type SiteCalls = ReturnType<typeof siteCalls>;
 
 /** A node that receives a call over a link answers for its site, often by repeating the call at other nodes. */
@@ -210,11 +214,9 @@ export function siteCalls(partitioner: Partitioner) {
   return {
     /** An empty response means that the caller's site was removed. */
     greet: call(1, GREETING, maybe(GREETING)),
-    /** From a site that writes format 10. */
-    join: call(2, JOIN_REQUEST, JOIN_RESPONSE),
-    /** From a site that writes histories (`format-switch.ts`). */
-    joinSwitched: call(19, JOIN_REQUEST, JOIN_RESPONSE),
-    upgradeStage: call(20, NO_FIELDS, enumOf<UpgradeStage>(UPGRADE_STAGES)),
+    /** From a site that has not finished its upgrade to release 1.1.0. It is always refused. */
+    oldJoin: call(2, JOIN_REQUEST, JOIN_RESPONSE),
+    join: call(19, JOIN_REQUEST, JOIN_RESPONSE),
     /** Responds with the site's placement patterns. With `isOffer`, it first adopts the caller's if it can. */
     patterns: call(21, fieldsOf({ patterns: PATTERN_LIST, isOffer: FLAG }), PATTERN_LIST),
     survey: call(3, NO_FIELDS, SURVEY),

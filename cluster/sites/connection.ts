@@ -49,7 +49,7 @@ interface PendingCall {
 export class SiteConnection implements LinkEvents, FrameHandler {
   /** Set once the other site's greeting is accepted. */
   site: SiteId | undefined;
-  /** Set while the dialler's greeting is in flight. The listener's calls can arrive before it ends, and must wait. */
+  /** Set while the greeting and its checks are in flight. The other end's calls can arrive before they end, and must wait. */
   greeted: Promise<unknown> | undefined;
   isAuthenticated = false;
   /** Set at the dialler by the handshake. */
@@ -144,10 +144,7 @@ export class SiteConnection implements LinkEvents, FrameHandler {
     if (kind === FRAME.closing) return body.toString('utf8', 0, CLOSING_TEXT_BYTES_MAX).replace(/\p{Cc}/gu, ' ');
     if (!this.isAuthenticated) return this.#handshake(kind, body);
     if (kind === FRAME.request) {
-      const handle = (): Promise<Buffer> => this.endpoint.handle(body, this);
-      void (this.greeted?.then(handle, handle) ?? handle()).then((response) =>
-        this.#write(FRAME.response, id, response),
-      );
+      void this.endpoint.handle(body, this).then((response) => this.#write(FRAME.response, id, response));
     } else if (kind === FRAME.response) {
       this.#pending.get(id)?.resolve(body);
       this.#pending.delete(id);

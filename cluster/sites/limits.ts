@@ -53,5 +53,6 @@ export const PROGRESS_POLL_MS = 10;
 export const DRAIN_TIMEOUT_MS = 20_000;
 
 assert(2 * PING_MS < SILENCE_MS && MERGE_TRIES_MAX * MERGE_RETRY_MS < CALL_TIMEOUT_MS);
-/** How often a node that has finished its upgrade asks whether the other sites have. */
-export const FORMAT_POLL_MS = 500;
+/** How a new connection waits for a site of release 1.1.0 that is about to finish its upgrade. */
+export const STAGE_POLL_MS = 500;
+export const STAGE_POLLS_MAX = 6;

@@ -14,6 +14,7 @@ import { PING_MS } from './limits.js';
 import { LostLinks } from './lost-links.js';
 import { asLinkError, type Call, CallHandlers, invoke, LinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';
+import { checkUpgradeStage, serveUpgradeStage } from './upgrade-stage.js';
 
 const NO_SECRET = 'no other node is connected, and this node has no link-secret-file';
 
@@ -46,9 +47,12 @@ export class Mesh {
     this.handlers.on(calls.greet, async (greeting, connection) => {
       this.lostLinks.inspect(greeting);
       if (greeting.to === registry.state.id && registry.state.table.get(greeting.from)?.isRemoved) return undefined;
-      await this.#accept(greeting, connection);
+      await this.#accept(greeting);
+      // A dialler of release 1.1.0 answers the checks only after this response.
+      if (connection.site === undefined && connection.greeted === undefined) void this.#use(connection, greeting.from);
       return greetings.greetingFor(greeting.from);
     });
+    serveUpgradeStage(node, this.handlers);
   }
 
   /** Also starts dialling the linked sites. */
@@ -66,10 +70,11 @@ export class Mesh {
 
   /** Serves a call for linked sites only. */
   on<Q, R>(call: Call<Q, R>, handler: (request: Q, from: SiteId) => R | Promise<R>): void {
-    this.handlers.on(call, (request, { site }) => {
+    const serve = (request: Q, { site }: SiteConnection): R | Promise<R> => {
       if (site === undefined || !this.node.registry.links.has(site)) throw new LinkError('the sites are not linked');
       return handler(request, site);
-    });
+    };
+    this.handlers.on(call, (request, from) => from.greeted?.then(() => serve(request, from)) ?? serve(request, from));
   }
 
   isConnected(site: SiteId): boolean {
@@ -96,7 +101,7 @@ export class Mesh {
     const { calls, registry } = this.node;
     const own = this.greetings.greetingFor(site);
     const response = await (connection ? invoke(connection.send, calls.greet, own) : this.call(site, calls.greet, own));
-    if (response !== undefined) return this.#accept(response, connection);
+    if (response !== undefined) return this.#accept(response);
     if (own.from === registry.state.id) await registry.update({ removedBy: [site] });
     throw new LinkError('this site was removed');
   }
@@ -162,15 +167,33 @@ export class Mesh {
     return connection;
   }
 
-  async #accept(greeting: Greeting, connection: SiteConnection | undefined): Promise<void> {
+  async #accept(greeting: Greeting): Promise<void> {
     const refusal = this.greetings.refusal(greeting);
     if (refusal !== undefined) throw new LinkError(refusal);
     await this.greetings.accept(greeting);
-    if (connection === undefined) return;
-    const site = this.node.registry.links.get(greeting.from)?.name;
-    if (!this.isConnected(greeting.from)) this.node.world.log.info({ site }, 'the link to a site is up');
-    connection.site = greeting.from;
-    this.failures.delete(greeting.from);
+  }
+
+  /** Makes the connection one to `site` once `greeting` and the checks have succeeded, and closes it otherwise. */
+  #use(connection: SiteConnection, site: SiteId, greeting?: Promise<void>): Promise<unknown> {
+    const check = async (): Promise<void> => {
+      await greeting;
+      await checkUpgradeStage(this.node, connection.send);
+      const { name } = this.node.registry.links.get(site) ?? {};
+      if (!this.isConnected(site)) this.node.world.log.info({ site: name }, 'the link to a site is up');
+      connection.site = site;
+      this.failures.delete(site);
+    };
+    connection.greeted = check()
+      .catch((error: unknown) => this.#refuse(connection, site, asLinkError(error).message))
+      .finally(() => {
+        connection.greeted = undefined;
+      });
+    return connection.greeted;
+  }
+
+  #refuse(connection: SiteConnection, site: SiteId, reason: string): void {
+    this.#fail(site, connection.error === undefined || connection.isMisconfigured ? 'refused' : 'down', reason);
+    connection.close(reason);
   }
 
   /** Always the oldest connection, so that batches arrive in order. */
@@ -211,16 +234,8 @@ export class Mesh {
   async #connect(site: SiteId, address: PeerAddress): Promise<void> {
     this.#dialling.add(site);
     const connection = await this.#open(address);
-    try {
-      if (connection.error !== undefined) throw new LinkError(dialErrorText(connection, address));
-      connection.greeted = this.greet(site, connection);
-      await connection.greeted;
-      connection.greeted = undefined;
-    } catch (error) {
-      const reason = asLinkError(error).message;
-      this.#fail(site, connection.error === undefined || connection.isMisconfigured ? 'refused' : 'down', reason);
-      connection.close(reason);
-    }
+    if (connection.error !== undefined) this.#refuse(connection, site, dialErrorText(connection, address));
+    else await this.#use(connection, site, this.greet(site, connection));
     this.#dialling.delete(site);
   }
 

@@ -9,12 +9,25 @@ import { queryOrRelay } from '../quorum/eligibility/relay.js';
 import type { NodeId } from '../ring/ring.js';
 import type { CallError } from '../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
+import type { SeedPeer } from '../wire/seed-peer.js';
 import { CALL_TIMEOUT_MS, LONG_POLL_MS } from './limits.js';
-import { type Call, CallHandlers, invoke, LinkError } from './rpc.js';
+import { type Call, CallHandlers, invoke, LinkError, requestOf, responseOf } from './rpc.js';
 
 /** A request carries a call, or the ticket to poll for. A response carries the result, or that ticket. */
 const MESSAGE = oneOf('kind', { data: [0, { bytes: BYTES }], ticket: [1, { ticket: U64 }] });
 type Message = ValueOf<typeof MESSAGE>;
+
+/** For a quick call at startup. Resolves to undefined if the node has no site options. Rejects with `LinkError`. */
+export async function callSeed<Q, R>(seed: SeedPeer, call: Call<Q, R>, request: Q): Promise<R | undefined> {
+  const response = await seed.query(
+    QUERY_KIND.siteCall,
+    encode(MESSAGE, { kind: 'data', bytes: requestOf(call, request) }),
+  );
+  if (response.length === 0) return undefined;
+  const message = typeof response === 'string' ? undefined : tryDecode(() => decode(MESSAGE, response));
+  if (message?.kind !== 'data') throw new LinkError('the node does not answer');
+  return responseOf(call, message.bytes);
+}
 
 export class NodeRpc extends CallHandlers<NodeId> {
   readonly #slowCalls = new Map<number, Promise<Buffer>>();

@@ -42,7 +42,15 @@ export function asLinkError(error: unknown): LinkError {
 
 /** Calls `send` synchronously, so calls keep their order. Rejects with `LinkError`. */
 export async function invoke<Q, R>(send: (bytes: Buffer) => Promise<Buffer>, call: Call<Q, R>, request: Q): Promise<R> {
-  const bytes = await send(call.bytesOf?.(request) ?? encode(prefixed(call.code, call.request), request));
+  return responseOf(call, await send(requestOf(call, request)));
+}
+
+export function requestOf<Q, R>(call: Call<Q, R>, request: Q): Buffer {
+  return call.bytesOf?.(request) ?? encode(prefixed(call.code, call.request), request);
+}
+
+/** Throws `LinkError`. */
+export function responseOf<Q, R>(call: Call<Q, R>, bytes: Buffer): R {
   if (bytes[0] === FAILED) throw new LinkError(bytes.toString('utf8', 1));
   try {
     return decode(prefixed(OK, call.response), bytes);

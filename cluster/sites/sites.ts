@@ -17,7 +17,6 @@ import { Admission, type AdmissionDependencies } from './admission.js';
 import { type SiteSummary, siteCalls } from './calls.js';
 import { ChangeLog } from './change-log.js';
 import { SiteChannels } from './channels.js';
-import { FormatSwitch } from './format-switch.js';
 import { Greetings } from './greetings.js';
 import { Homes, type HomesDependencies } from './homes.js';
 import { SiteLibraries } from './libraries.js';
@@ -64,9 +63,7 @@ export class Sites implements BackgroundTask {
   readonly #homes: Homes;
   readonly #upkeep: Upkeep;
   readonly #replication: Replication;
-  readonly #format: FormatSwitch;
   #running: Promise<unknown> = Promise.resolve();
-  #switching: Promise<void> = Promise.resolve();
 
   constructor(deps: SitesDependencies, loaded: SiteState) {
     const { databases, membership, options, peers, queries, quorum, store, valueBytesMax } = deps;
@@ -92,7 +89,6 @@ export class Sites implements BackgroundTask {
     this.#reports = new Reports(node, this.#log, (site) => mesh.isConnected(site), deps.strict);
     this.#upkeep = new Upkeep(node, mesh, this.#reports, this.#log.senders);
     this.#admission = new Admission(node, mesh, greetings, deps);
-    this.#format = new FormatSwitch(node, mesh, deps.upgrade, () => this.syncWithPeers());
     this.#replication = new Replication(
       node,
       mesh,
@@ -134,11 +130,6 @@ export class Sites implements BackgroundTask {
     await Promise.all(Array.from(peers.values(), (peer) => peer.reachable() && registry.syncWith(peer)));
   }
 
-  /** Call once this site has finalized the latest protocol version. */
-  readonly onUpgraded = (): void => {
-    this.#switching = this.#format.run();
-  };
-
   listen(): Promise<void> {
     return this.#mesh.listen();
   }
@@ -150,7 +141,7 @@ export class Sites implements BackgroundTask {
   async stop(): Promise<void> {
     this.#node.pause.stop();
     this.#mesh.stop();
-    await Promise.all([this.#running, this.#switching, this.#node.registry.stop()]);
+    await Promise.all([this.#running, this.#node.registry.stop()]);
   }
 
   /** Links this site to the one at `address`, and to all that it is linked to. Resolves to all these sites as they were before, or to the reason for a refusal. */
@@ -217,7 +208,7 @@ export class Sites implements BackgroundTask {
 
   status(): LinkStatus[] {
     return Array.from(this.#log.senders.values(), (sender) =>
-      linkStatus(this.#node, this.#mesh, this.#reports, sender, this.#format.awaits(sender.site)),
+      linkStatus(this.#node, this.#mesh, this.#reports, sender),
     );
   }
 

@@ -8,6 +8,7 @@ import type { Mesh } from './mesh.js';
 import type { Reports } from './reports.js';
 import type { Sender, SenderStats } from './sender.js';
 import type { SiteNode } from './site-node.js';
+import { NOT_UPGRADED } from './upgrade-stage.js';
 
 /** The times describe the whole site, and are undefined until they are known. The counts describe this node. */
 export interface LinkStatus extends Readonly<SenderStats> {
@@ -21,7 +22,7 @@ export interface LinkStatus extends Readonly<SenderStats> {
   /** How far the other site's wall clock is ahead, at least. Negative if it is behind. */
   readonly skewMs: number | undefined;
   readonly dirtyPartitions: number;
-  /** Whether concurrent writes still merge as in the previous release, because this site has not confirmed its upgrade. */
+  /** Whether the link is refused, because this site has not finished its upgrade to release 1.1.0. */
   readonly delaysUpgrade: boolean;
 }
 
@@ -45,7 +46,6 @@ export function linkStatus(
   mesh: Mesh,
   reports: Reports,
   { dirty, progress, site, skewMs, stats }: Sender,
-  delaysUpgrade: boolean,
 ): LinkStatus {
   const ageMs = (time: number): number | undefined =>
     time === 0 ? undefined : Math.max(0, Math.round(hybridClock.ageMs(time)));
@@ -59,7 +59,7 @@ export function linkStatus(
     verifiedAgoMs: ageMs(reports.verifiedAt(site)),
     skewMs,
     dirtyPartitions: dirty.size,
-    delaysUpgrade,
+    delaysUpgrade: mesh.failures.get(site)?.reason === NOT_UPGRADED,
   };
   if (mesh.reaches(site)) return { ...common, state: isLive ? 'live' : 'catching-up' };
   return { ...common, state: 'down', ...mesh.failures.get(site) };

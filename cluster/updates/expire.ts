@@ -8,7 +8,6 @@ import { expireCollection } from '../versioning/merging/collection-write.js';
 import { expireHeader } from '../versioning/merging/header-write.js';
 import { writeString } from '../versioning/merging/string-write.js';
 import type { Sibling } from '../versioning/object.js';
-import { rewriteWithExpiry } from './format-10/counters.js';
 import {
   changed,
   refused,
@@ -74,10 +73,7 @@ function isPast({ expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): boolean {
 }
 
 /** Rewrites every live value with the new expiry. Each keeps its place, so a concurrent `SET` still wins. */
-function setExpiry(state: UpdatedKey, { expiryMs }: ExpireUpdate, env: UpdateEnv): UpdateOutcome {
-  const { revise } = env;
-  if (revise === undefined) return rewriteWithExpiry(state, expiryMs, env);
-  const { live, siblings } = state;
+function setExpiry({ live, siblings }: UpdatedKey, { expiryMs }: ExpireUpdate, { revise }: UpdateEnv): UpdateOutcome {
   const expire = (before: Sibling): Written => {
     const { kind, value } = before;
     if (kind === COLLECTION) return expireCollection(siblings, before, expiryMs, revise());

@@ -25,7 +25,6 @@ import { dotAt, newestLiveSibling, siblingCount, siblingsOffset } from '../versi
 import { addToOwnSubtotal } from '../versioning/merging/history.js';
 import { writeString } from '../versioning/merging/string-write.js';
 import { SUBTOTAL_IDLE } from '../versioning/merging/subtotals.js';
-import { incrementCounter } from './format-10/counters.js';
 import type { UpdatedKey } from './update-kind.js';
 import { changed, refused, type UpdateEnv, type UpdateKind, type UpdateOutcome, WRONG_TYPE } from './update-kind.js';
 
@@ -77,7 +76,6 @@ export function applyIncrement(
   if (!isFloat && !isInt64(sum.scale === 0 ? sum.units : BigInt(decimalText(sum)))) return refused(WOULD_OVERFLOW);
   if (isFloat && ![number, by, sum].every(isModerate)) return refused(WOULD_BE_INFINITE);
   const [before, value] = [live ?? values[0], bytesOfText(decimalText(sum))];
-  if (env.revise === undefined) return changed(value, [incrementCounter(before, by, env, expiryMs)]);
   const intent = { kind: 'increment', by: decimalText(by) } as const;
   // Removing a TTL that does not exist is not a write.
   const setsTtl = expiryMs !== 0 || (live?.expiryMs ?? 0) !== 0;

@@ -1,14 +1,11 @@
 /** The interface that every kind of update implements, with its input and outcome types. */
 
 import type { FieldReader, FieldWriter } from '../bytes/byte-fields.js';
-import type { ActorId, SiteId } from '../versioning/actor.js';
 import type { Written } from '../versioning/codec.js';
-import { collectionClock, encodeSeen } from '../versioning/collection.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
-import { decodeHeader, deletionClock } from '../versioning/large-collection.js';
 import { deleteCollections } from '../versioning/merging/collection-write.js';
 import type { Revision } from '../versioning/merging/revision.js';
-import { type Dot, isLive, type Sibling, type VersionVector } from '../versioning/object.js';
+import { isLive, type Sibling, type VersionVector } from '../versioning/object.js';
 
 /** The current contents of a key. All lists are ordered newest first. */
 export interface UpdatedKey {
@@ -24,16 +21,8 @@ export interface UpdateEnv {
   readonly nowMs: number;
   /** If set, only the newest value can be visible (see `visibleSibling`). A context still covers all siblings. */
   readonly newestDecides: boolean;
-  /** Returns the circumstances of a new write. Undefined while the node writes format 10. */
-  readonly revise?: (() => Revision) | undefined;
-  /** The remaining fields are only for format 10. The actor issues the key's next dot. */
-  readonly actor: ActorId;
-  /** See `RevisedKey.absentOrigin`. */
-  readonly absentOrigin: Dot | undefined;
-  /** Set if other sites replicate the key. See `RevisedKey.reapedBefore`. */
-  readonly site?: { readonly id: SiteId; readonly reapedBefore: number } | undefined;
-  /** For a large collection, returns each actor's latest element write. */
-  readonly elementsSeen?: () => VersionVector;
+  /** Returns the circumstances of a new write. */
+  readonly revise: () => Revision;
 }
 
 /** The result of an update. If `written` is undefined, nothing is written. */
@@ -78,17 +67,9 @@ export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong k
  * Returns the tombstone that replaces all of a key's values. For a collection, it carries the clock of the element
  * writes that the delete observed.
  */
-export function tombstoneOf(
-  { siblings, values }: Omit<UpdatedKey, 'live'>,
-  { revise, elementsSeen }: UpdateEnv,
-): Written {
-  const collection = values.find(({ kind, tombstone }) => !tombstone && (kind === COLLECTION || kind === LARGE));
-  if (collection === undefined) return TOMBSTONE;
-  if (revise !== undefined) return deleteCollections(siblings, revise());
-  const { kind, value } = collection;
-  const seen =
-    kind === COLLECTION ? collectionClock(value) : deletionClock(decodeHeader(value), elementsSeen?.() ?? new Map());
-  return { tombstone: true, expiryMs: 0, value: encodeSeen(seen) };
+export function tombstoneOf({ siblings, values }: Omit<UpdatedKey, 'live'>, { revise }: UpdateEnv): Written {
+  const hasCollection = values.some(({ kind, tombstone }) => !tombstone && (kind === COLLECTION || kind === LARGE));
+  return hasCollection ? deleteCollections(siblings, revise()) : TOMBSTONE;
 }
 
 export function unchanged(previous: Buffer | undefined): UpdateOutcome {

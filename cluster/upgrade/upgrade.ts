@@ -3,49 +3,39 @@
  *
  * - `format`: the store layout (see `../storage/disk/layout.ts`). Releases that do not support it refuse to open the
  *   directory.
- * - `spoken`: the peer protocol version of the last finalized upgrade, if any. Lower versions are refused.
- * - `histories`: present once the node writes siblings with histories, which no linked site may be too old for.
- *
- * A new directory starts with the latest format. A directory written by an older release keeps its format number until
- * the cluster upgrade is finalized, so a downgrade is possible until then.
+ * - `spoken`: the peer protocol version of the last finalized upgrade. Lower versions are refused. A new directory has
+ *   none until the node knows whether its cluster is new too.
+ * - `histories`: present once the node writes format 11, which no peer or linked site may be too old for.
  */
 import type { PeerSet } from '../membership/peers.js';
 import type { Log } from '../ports/log.js';
 import { type Store, StoreError } from '../ports/store.js';
 import { DISK_FORMAT, DISK_FORMAT_MIN, STORAGE_KIND, storageKey } from '../storage/disk/layout.js';
 import { readRow, writeRows } from '../storage/disk/store-calls.js';
-import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN, VERSION_RECORDS, VERSION_SITES } from '../wire/versions.js';
+import type { Peer } from '../wire/peer.js';
+import { queryPeer } from '../wire/peer-calls.js';
+import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
+import { FEATURE_VERSIONS, type Feature, type Features, VERSION_MAX, VERSION_MIN } from '../wire/versions.js';
 
 const FORMAT_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'format');
 const FINALIZED_VERSION_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'spoken');
 const HISTORIES_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'histories');
-/** The protocol versions at which an upgrade can be finalized, with the disk format that each enables. */
-const FORMAT_BY_VERSION: ReadonlyMap<number, number> = new Map([
-  [VERSION_BATCHES, 9],
-  [VERSION_SITES, 10],
-  [VERSION_RECORDS, DISK_FORMAT],
-  [VERSION_MAX, DISK_FORMAT],
-]);
+/** The finalized version of a node that has a new directory, and has met only such nodes. */
+const NEW = 0;
 
-export class Upgrade {
+export class Upgrade implements Features {
   readonly #store: Store;
   readonly #log: Log;
   readonly #versionMax: number;
-  readonly #formatAtStart: number;
-  /** The version of the last finalized upgrade, or 0 if there was none. May be below `VERSION_MIN`. */
   #finalizedVersion: number;
-  /** Value of the `spoken` row, which follows `#finalizedVersion`. */
-  #storedVersion: number;
-  #writesHistories = false;
-  #onCommitRecords: (() => void) | undefined;
+  #isCurrent: boolean;
 
-  private constructor(store: Store, log: Log, format: number, spoken: number, versionMax: number) {
+  private constructor(store: Store, log: Log, finalizedVersion: number, versionMax: number, isCurrent: boolean) {
     this.#store = store;
     this.#log = log;
-    this.#finalizedVersion = spoken;
-    this.#storedVersion = spoken;
-    this.#formatAtStart = format;
+    this.#finalizedVersion = finalizedVersion;
     this.#versionMax = Math.max(versionMax, this.versionMin);
+    this.#isCurrent = isCurrent;
   }
 
   /**
@@ -56,13 +46,14 @@ export class Upgrade {
     const rows = await Promise.all(
       [FORMAT_KEY, FINALIZED_VERSION_KEY, HISTORIES_KEY].map((key) => readRow(store, key)),
     );
-    const [format, spoken = 0, histories] = rows.map((row) => row?.readUInt16LE(0));
+    const [format, spoken = NEW, histories] = rows.map((row) => row?.readUInt16LE(0));
     const error = compatibilityError(format ?? DISK_FORMAT, spoken);
     if (error !== undefined) throw new StoreError(error);
     // Write the format before any other row, so that an older release cannot misread the data.
     if (format === undefined) await writeRows(store, [{ key: FORMAT_KEY, value: u16(DISK_FORMAT) }], false);
-    const upgrade = new Upgrade(store, log, format ?? DISK_FORMAT, spoken, versionMax);
-    upgrade.#writesHistories = histories !== undefined;
+    const isCurrent = histories !== undefined;
+    const finalized = format === undefined || isCurrent ? spoken : Math.max(spoken, VERSION_MIN);
+    const upgrade = new Upgrade(store, log, finalized, versionMax, isCurrent);
     const fields = { asked: versionMax, spoken: upgrade.#versionMax };
     if (versionMax < upgrade.versionMin) {
       const effect =
@@ -84,83 +75,77 @@ export class Upgrade {
     return Math.max(this.#finalizedVersion, VERSION_MIN);
   }
 
-  /** Whether every node speaks at least protocol 13. */
-  get isFinalized(): boolean {
-    return this.#finalizedVersion >= VERSION_BATCHES;
-  }
-
-  /** Whether releases that know nothing of sites can neither connect to this node nor open its directory. */
-  get supportsSites(): boolean {
-    return this.#storedVersion >= VERSION_SITES;
-  }
-
-  /** Whether the directory is marked so that no release before format 11 opens it. */
-  get hasLatestFormat(): boolean {
-    return this.#formatAtStart === DISK_FORMAT || this.#storedVersion >= VERSION_RECORDS;
-  }
-
-  /** Whether every node speaks at least protocol 15. */
-  get hasCommitRecords(): boolean {
-    return this.#finalizedVersion >= VERSION_RECORDS;
-  }
-
-  /** Whether every node speaks at least protocol 16. */
-  get hasOrdering(): boolean {
-    return this.#finalizedVersion >= VERSION_MAX;
-  }
-
-  /** Whether writes record their history and merge by it. Until then, they are written and merged as in format 10. */
-  get writesHistories(): boolean {
-    return this.#writesHistories;
-  }
-
-  /** Call once every node of every site speaks protocol 15. It cannot be undone. */
-  beginHistories(): void {
-    if (this.#writesHistories) return;
-    this.#writesHistories = true;
-    this.#store.write([{ key: HISTORIES_KEY, value: u16(1) }], true, (error) => {
-      if (error !== undefined) this.#log.warn({ reason: error.message }, 'could not persist the change of format');
-    });
+  has(feature: Feature): boolean {
+    return this.#finalizedVersion >= FEATURE_VERSIONS[feature];
   }
 
   /**
-   * Finalizes the highest version that all other nodes use, once they are reachable or one has finalized it. Calls
-   * `onCommitRecords` once that is 15 or later.
+   * Call before any record is written. If the directory is empty, or its cluster had not finished its upgrade to release
+   * 1.1.0, this marks it as finished, unless `checkPeers` rejects.
    */
-  watch(peers: PeerSet, onCommitRecords: () => void = () => this.beginHistories()): void {
-    if (this.hasCommitRecords) onCommitRecords();
-    else this.#onCommitRecords = onCommitRecords;
+  async makeCurrent(checkPeers: (isNew: boolean) => Promise<void>): Promise<void> {
+    if (this.#isCurrent) return;
+    const isNew = this.#finalizedVersion === NEW;
+    await checkPeers(isNew);
+    const rows = [
+      { key: FORMAT_KEY, value: u16(DISK_FORMAT) },
+      ...(isNew ? [] : [{ key: FINALIZED_VERSION_KEY, value: u16(this.#finalizedVersion) }]),
+      { key: HISTORIES_KEY, value: u16(1) },
+    ];
+    await writeRows(this.#store, rows, !isNew);
+    this.#isCurrent = true;
+  }
+
+  /**
+   * Finalizes the highest version that all other nodes use, once they are reachable or one has finalized it. A new cluster
+   * needs only a majority, because a founder that has yet to start has no earlier release to go back to.
+   */
+  watch(peers: PeerSet): void {
+    const newPeers = new Set<Peer>();
     const check = (): void => {
       if (this.#finalizedVersion === this.#versionMax) return;
-      let [common, finalizedByPeer] = [this.#versionMax, 0];
-      for (const peer of peers.values()) {
-        common = Math.min(common, peer.reachable() ? (peer.version() ?? 0) : 0);
-        // A new or restored node receives rows of the new format even while another node is down.
-        finalizedByPeer = Math.max(finalizedByPeer, peer.versionMin() ?? 0);
-      }
-      this.#finalize(Math.max(common, finalizedByPeer));
+      const all = [...peers.values()];
+      const reachable = all.filter((peer) => peer.reachable());
+      const founders = reachable.filter((peer) => newPeers.has(peer)).length + 1;
+      const isFounded = this.#finalizedVersion === NEW && 2 * founders > all.length + 1;
+      if (reachable.length === all.length || (isFounded && founders > reachable.length))
+        this.#finalize(Math.min(this.#versionMax, ...reachable.map((peer) => peer.version() ?? VERSION_MIN)));
+      // A new or restored node gets the messages of the new version even while another node is down.
+      const finalizedByPeer = Math.max(...all.map((peer) => peer.versionMin() ?? 0));
+      if (finalizedByPeer > VERSION_MIN) this.#finalize(finalizedByPeer);
     };
-    peers.onAdded((peer) => peer.onReachableChange(check));
+    const ask = async (peer: Peer): Promise<void> => {
+      while (this.#finalizedVersion === NEW && peer.reachable()) {
+        const response = await queryPeer(peer, QUERY_KIND.finalizedVersion, Buffer.alloc(0));
+        if (response === 'timeout') continue;
+        if (typeof response === 'string') return;
+        const version = response.length < 2 ? VERSION_MIN : response.readUInt16LE(0);
+        if (version === NEW) newPeers.add(peer);
+        else this.#finalize(Math.min(version, this.#versionMax));
+        return check();
+      }
+    };
+    peers.onAdded((peer) =>
+      peer.onReachableChange(() => {
+        check();
+        void ask(peer);
+      }),
+    );
     peers.onRemoved(check);
     check();
   }
 
+  /** Serves `QUERY_KIND.finalizedVersion`. */
+  readonly answer: QueryResponder = (_from, _body, respond) => respond(u16(this.#finalizedVersion));
+
   #finalize(version: number): void {
-    const format = FORMAT_BY_VERSION.get(version);
-    if (format === undefined || version <= this.#finalizedVersion) return;
-    const hadCommitRecords = this.hasCommitRecords;
+    if (version <= this.#finalizedVersion) return;
     this.#finalizedVersion = version;
-    const rows = [
-      { key: FORMAT_KEY, value: u16(Math.max(format, this.#formatAtStart)) },
-      { key: FINALIZED_VERSION_KEY, value: u16(version) },
-    ];
-    this.#store.write(rows, true, (error) => {
-      if (error === undefined) this.#storedVersion = version;
-      else this.#log.warn({ reason: error.message }, 'could not persist the finalized upgrade');
+    this.#store.write([{ key: FINALIZED_VERSION_KEY, value: u16(version) }], true, (error) => {
+      if (error !== undefined) this.#log.warn({ reason: error.message }, 'could not persist the finalized upgrade');
     });
-    const name = version === VERSION_MAX ? 'the latest version' : `version ${version}`;
-    this.#log.info({ version }, `all nodes speak ${name}: older ones are refused from now on`);
-    if (this.hasCommitRecords && !hadCommitRecords) this.#onCommitRecords?.();
+    if (version === VERSION_MAX)
+      this.#log.info({ version }, 'all nodes speak the latest version: older ones are refused from now on');
   }
 }
 

@@ -22,7 +22,6 @@ import { encode, U16 } from '../bytes/codecs.js';
 import type { NodeId } from '../ring/ring.js';
 import { ACTOR_BYTES, type ActorId, readActor } from '../versioning/actor.js';
 import { CHALLENGE, type ClosingReason, HELLO, messageName, PROOF, READY } from './messages.js';
-import type { PeerSecrets } from './peer-secrets.js';
 import { unsupportedVersion, VERSION_MIN } from './versions.js';
 
 export const NONCE_BYTES = 32;
@@ -32,7 +31,7 @@ const GREETING_BYTES = 96;
 const MAGIC = Buffer.from('CTWHEEL\n', 'latin1');
 /** Feature bits. Receivers ignore those that they do not know. Bit 0 is obsolete but always set. */
 const FEATURES = 1;
-/** Set by a dialler with several secrets. If the listener echoes it, PROOF has one MAC for each. */
+/** Set by a dialler with several secrets, whose PROOF has one MAC for each. Release 1.1.0 expects the listener to echo it. */
 const SEVERAL_PROOFS = 2;
 const HAS_PATTERNS = 4;
 const FEATURES_AT = 12;
@@ -71,7 +70,6 @@ export interface Party {
   readonly clusterName: string;
   /** The two sides must have one secret in common. */
   readonly secrets: readonly string[];
-  readonly peerSecrets: PeerSecrets;
   readonly partitionCount: number;
   readonly nodeId: NodeId;
   readonly actor: ActorId;
@@ -147,17 +145,13 @@ export class DiallingHandshake {
       }
       this.other = other;
       this.awaited = READY;
-      const { secrets, peerSecrets } = this.party;
-      const offered =
-        other.bytes[FEATURES_AT] & SEVERAL_PROOFS ? secrets : [peerSecrets.attempt(other.identity.nodeId, secrets)];
-      const proofs = offered.map((secret) => mac(secret, ROLE_DIALLER, this.greeting, other.bytes));
+      const proofs = this.party.secrets.map((secret) => mac(secret, ROLE_DIALLER, this.greeting, other.bytes));
       return { step: 'send', kind: PROOF, body: Buffer.concat(proofs) };
     }
     const secret = provedSecret(this.party, ROLE_LISTENER, this.greeting, this.other.bytes, body);
     if (secret === undefined) return wrongSecret();
     const refusal = checkPatterns(this.party, this.greeting, this.other.bytes);
     if (refusal !== undefined) return refusal;
-    this.party.peerSecrets.confirm(this.other.identity.nodeId, secret);
     return {
       step: 'ready',
       identity: this.other.identity,

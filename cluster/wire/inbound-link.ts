@@ -49,7 +49,6 @@ import {
   PING,
   PONG,
   PUT,
-  PUT_COMPARED,
   PUT_HINTED,
   PUT_TOGETHER,
   PutFields,
@@ -86,10 +85,10 @@ export interface PeerRequests {
    * rejection and returns true.
    */
   rejectsLeader(from: Inbound, requestId: number): boolean;
-  put(from: Inbound, requestId: number, address: Address, durability: number, object: Buffer, compares: boolean): void;
+  put(from: Inbound, requestId: number, address: Address, durability: number, object: Buffer): void;
   /**
    * Like `put`, with this node as a fallback for `target`. In both, `object` is validated and usable only during the
-   * call. In `put`, `compares` asks whether this node has versions that the object lacks.
+   * call.
    */
   putHinted(
     from: Inbound,
@@ -214,14 +213,13 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
     if (requestId !== this.nextRequestId) return `received request ${requestId}, expected ${this.nextRequestId}`;
     this.nextRequestId = (requestId + 1) >>> 0;
     switch (kind) {
-      case PUT:
-      case PUT_COMPARED: {
+      case PUT: {
         const fields = this.putFields;
         const error = fields.read(bytes, start, end, this.partitionCount);
         if (error !== undefined) return error;
         const { address, durability, object } = fields;
         if (fields.isFromLeader && this.requests.rejectsLeader(this, requestId)) return undefined;
-        this.requests.put(this, requestId, address, durability, object, kind === PUT_COMPARED);
+        this.requests.put(this, requestId, address, durability, object);
         fields.clear();
         return undefined;
       }

@@ -31,7 +31,7 @@ export const FORWARD_REPLY = 21;
 export const QUERY = 22;
 export const DECLINED = 24;
 export const PUT_HINTED = 25;
-export const PUT_COMPARED = 26;
+// 26 is retired.
 export const PUT_TOGETHER = 27;
 export const FORWARD_TOGETHER = 28;
 
@@ -62,7 +62,6 @@ export const MESSAGES: readonly MessageRow[] = [
   { kind: QUERY, name: 'QUERY', from: 'dialler', body: 'question' },
   { kind: DECLINED, name: 'DECLINED', from: 'listener', body: '' },
   { kind: PUT_HINTED, name: 'PUT_HINTED', from: 'dialler', body: 'target 20, then as PUT' },
-  { kind: PUT_COMPARED, name: 'PUT_COMPARED', from: 'dialler', body: 'as PUT' },
   { kind: PUT_TOGETHER, name: 'PUT_TOGETHER', from: 'dialler', body: 'target 20, durability u8, rows' },
   { kind: FORWARD_TOGETHER, name: 'FORWARD_TOGETHER', from: 'dialler', body: 'count u16, operations' },
 ];
@@ -114,7 +113,7 @@ export interface KeyPrefetcher {
  * none.
  */
 export function expectKey(keys: KeyPrefetcher, kind: number, bytes: Buffer, start: number, end: number): void {
-  if ((kind === PUT || kind === PUT_COMPARED) && end - start > PUT_FIELDS_BYTES) {
+  if (kind === PUT && end - start > PUT_FIELDS_BYTES) {
     const keyStart = start + PUT_FIELDS_BYTES;
     keys.expect(bytes[start + 2] ?? 0, bytes, keyStart, Math.min(end, keyStart + readU32(bytes, start + 4)));
   } else if (kind === GET && end - start > GET_FIELDS_BYTES) {
@@ -131,7 +130,7 @@ export function putBodyBytes({ key }: Address, objectLength: number): number {
   return PUT_FIELDS_BYTES + key.length + objectLength;
 }
 
-/** Appends a PUT of `object[0 .. objectLength)`, or a PUT_COMPARED. */
+/** Appends a PUT of `object[0 .. objectLength)`. */
 export function appendPut(
   out: OutBuffer,
   requestId: number,
@@ -139,9 +138,8 @@ export function appendPut(
   durability: number,
   object: Buffer,
   objectLength: number,
-  kind = PUT,
 ): void {
-  const at = appendHeader(out, kind, requestId, putBodyBytes(address, objectLength), object.length - objectLength);
+  const at = appendHeader(out, PUT, requestId, putBodyBytes(address, objectLength), object.length - objectLength);
   writePut(out.bytes, at, address, durability, object, objectLength);
 }
 

@@ -31,7 +31,6 @@ import {
   GetReplyFields,
   getBodyBytes,
   messageName,
-  PUT,
   PUT_REPLY,
   putBodyBytes,
   putHintedBodyBytes,
@@ -209,7 +208,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     const id = this.issue(handler, PUT_REPLY, connection);
     if (id < 0) return;
     const { writer } = connection;
-    appendPut(writer.out, id, address, durability, object, objectLength, PUT);
+    appendPut(writer.out, id, address, durability, object, objectLength);
     writer.appended();
   }
 

@@ -1,7 +1,7 @@
 /** Node-to-node queries. A query is a QUERY frame whose first byte is its kind, and the response is a FORWARD_REPLY. */
 import type { NodeId } from '../ring/ring.js';
 
-/** The first byte of a query. Codes are never reused. 11 and 24 are retired. */
+/** The first byte of a query. Codes are never reused. 11, 24 and 33 are retired. */
 export const QUERY_KIND = {
   countKeys: 1,
   treeNodes: 2,
@@ -33,7 +33,6 @@ export const QUERY_KIND = {
   following: 30,
   makeSafe: 31,
   insight: 32,
-  operations: 33,
   rows: 34,
   strict: 35,
   strictRules: 36,
@@ -48,6 +47,7 @@ export const QUERY_KIND = {
   userHistory: 45,
   fence: 46,
   patterns: 47,
+  finalizedVersion: 48,
 } as const;
 
 /**

@@ -2,22 +2,29 @@
  * The versions of the peer protocol. Two nodes speak the highest that both know; `PROTOCOL.md` describes how to add one.
  */
 
-export const VERSION_MIN = 11;
-/** Version 12 has the same messages as 11, and enables disk format 9. */
-export const VERSION_FORMAT_9 = 12;
-/** Version 13 adds checked batches, receipts, forwarded scripts and prefix claims. */
-export const VERSION_BATCHES = 13;
-/** Version 14 adds the queries and rows of linked sites, and enables disk format 10. */
-export const VERSION_SITES = 14;
-/** Version 15 commits every batch with a record, and enables disk format 11. */
-export const VERSION_RECORDS = 15;
-/** Version 16 makes the keys of a healthy cluster linearizable. */
+export const VERSION_MIN = 15;
 export const VERSION_MAX = 16;
 
-/** Version 15 also adds the query for the connections of a node. */
-export const VERSION_CLIENT_LIST = 15;
+/** What some supported version lacks, with the version that adds it. A row goes once `VERSION_MIN` has reached it. */
+export const FEATURE_VERSIONS = {
+  /** Leaders order plain writes and blocking pops, and keep a transaction's locks until it has its quorum. */
+  ordering: 16,
+} as const;
+
+export type Feature = keyof typeof FEATURE_VERSIONS;
+
+export interface Features {
+  /** Whether every node has the feature, and no node without it can connect any more. */
+  has(feature: Feature): boolean;
+}
+
+const UNSUPPORTED = /peer protocol \d+ is not supported/;
 
 /** The reason for refusing a peer whose highest version is below `VERSION_MIN`. */
 export function unsupportedVersion(version: number): string {
-  return `peer protocol ${version} is not supported: upgrade every node to release 0.3.0 (protocol 11) first`;
+  return `peer protocol ${version} is not supported: upgrade every node to release 1.1.0 (protocol 15) first`;
+}
+
+export function isUnsupportedVersion(reason: string): boolean {
+  return UNSUPPORTED.test(reason);
 }

@@ -2,7 +2,6 @@ import type { NodeId } from '../ring/ring.js';
 import type { ActorId } from '../versioning/actor.js';
 import type { Party, PatternCheck } from './handshake.js';
 import { SILENT_MAX_MS } from './limits.js';
-import type { PeerSecrets } from './peer-secrets.js';
 import { VERSION_MAX } from './versions.js';
 
 const PEER_TIMEOUT_BYTES = 2;
@@ -12,7 +11,6 @@ export interface WireOptions {
   readonly clusterName: string;
   /** Returns the current cluster secrets. Called for each handshake. */
   readonly secrets: () => readonly string[];
-  readonly peerSecrets: PeerSecrets;
   readonly partitionCount: number;
   readonly patterns?: PatternCheck;
   readonly nodeId: NodeId;
@@ -39,13 +37,12 @@ export interface WireOptions {
 
 /** How this node introduces itself in a new handshake. */
 export function partyOf(options: WireOptions): Party {
-  const { clusterName, peerSecrets, partitionCount, nodeId } = options;
+  const { clusterName, partitionCount, nodeId } = options;
   const actor = options.actor();
   const versionMin = options.versionMin();
   return {
     clusterName,
     secrets: options.secrets(),
-    peerSecrets,
     partitionCount,
     nodeId,
     actor,

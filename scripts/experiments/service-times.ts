@@ -47,7 +47,7 @@ export function costOfBytes({ leader, replica }: ServiceTimes, partitions: numbe
     } else if (kind === QUERY && bytes[start] === QUERY_KIND.transaction) {
       const request = decodeLockQuery(bytes.subarray(start + 1, end), partitions);
       if (request.kind === 'take') costUs += leader.part / 2;
-      else if (request.kind === 'commit') costUs += leader.part / 2 + request.own * leader.key;
+      else if (request.kind === 'abandon') costUs += leader.part / 2;
       else if (request.kind === 'release') costUs += request.ids.length * leader.unlock;
     }
   };

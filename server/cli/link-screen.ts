@@ -58,8 +58,7 @@ function warnings(report: LinkReport): string[] {
     ...unwritable.map(({ prefix }) => `${prefixText(prefix)} is read-only here until link home completes for it`),
   ];
   for (const { name: site, skewMs = 0, delaysUpgrade } of links) {
-    if (delaysUpgrade)
-      texts.push(`${site} has not finished its upgrade, so concurrent writes still merge as before it`);
+    if (delaysUpgrade) texts.push(`${site} has not finished its upgrade, so no writes cross its link`);
     if (Math.abs(skewMs) >= SKEW_WARNING_MS)
       texts.push(`the clock of ${site} differs by ${ageText(Math.abs(skewMs))}, so keys expire there at other times`);
   }

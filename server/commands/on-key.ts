@@ -116,11 +116,10 @@ function readHandler(called: NamedFunction, isShared: boolean): Handler {
         return runAtLeader(server, slot, keys, address, request, { isContinuation: true, isShared });
       const { random } = server;
       // Spreading the object is slow.
-      const { nextDot, revision, writesHistories } = NO_DOTS;
+      const { nextDot, revision } = NO_DOTS;
       const context = {
         nextDot,
         revision,
-        writesHistories,
         nowMs: held.nowMs,
         random,
         position: 0,

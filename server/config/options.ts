@@ -334,7 +334,7 @@ export const OPTION_ROWS = [
     'protocol-version-max',
     integer(1, VERSION_MAX),
     VERSION_MAX,
-    "Highest peer protocol version to use. Set it to the previous release's version to keep a downgrade possible during a rolling upgrade, and remove it afterwards. Values below 11 mean 11. Has no effect once the upgrade is complete.",
+    "Highest peer protocol version to use. Set it to the previous release's version to keep a downgrade possible during a rolling upgrade, and remove it afterwards. Values below 15 mean 15. Has no effect once the upgrade is complete.",
   ),
   row('request-timeout-ms', milliseconds(10, 600_000), 1000, 'How long a read or write waits for replicas.'),
   row(

@@ -64,15 +64,14 @@ export class Keyed implements LoadedCollection {
 
   /** Stores `value`, the result of incrementing the field by `by`. Keeps the field's expiry. */
   increase(name: string, value: Buffer, by: string): void {
-    this.byName.put(this.#log.incremented('hash', name, value, this.byName.get(name), by));
+    this.byName.put(this.#log.incremented(name, value, this.byName.get(name), by));
   }
 
   /** Sets an existing field's expiry; 0 removes it. */
   expire(name: string, expiryMs: number): void {
     const existing = this.byName.get(name);
     if (existing === undefined) return;
-    const sums = this.#log.source.writesHistories ? undefined : existing.sums;
-    this.byName.put(this.#log.element(name, existing.value, existing, expiryMs, EXPIRES, sums));
+    this.byName.put(this.#log.element(name, existing.value, existing, expiryMs, EXPIRES));
   }
 
   /** Returns whether the element existed. */

@@ -5,7 +5,7 @@ import type { DataType } from '../../cluster/collections/data-type.js';
 import type { RollbackLog } from '../../cluster/collections/rollback-log.js';
 import { type Collection, decodeCollection, type Element } from '../../cluster/versioning/collection.js';
 import { JSON_TYPE } from '../../cluster/versioning/json-type.js';
-import { JsonDocument, NOT_UPGRADED } from './json/document.js';
+import { JsonDocument } from './json/document.js';
 import type { KeyFunction } from './key-type.js';
 import { List } from './list.js';
 
@@ -19,12 +19,10 @@ class Replaceable {
   ) {}
 
   /** The elements get new dots, because their existing dots belong to another key. */
-  put(collection: Buffer, expiryMs: number): string | undefined {
+  put(collection: Buffer, expiryMs: number): void {
     const { type, elements } = decodeCollection(collection);
-    if (type === JSON_TYPE && !this.log.source.writesHistories) return NOT_UPGRADED;
     const renamed = type === 'list' ? this.#pushed(elements) : type === JSON_TYPE ? this.#asRoot(elements) : undefined;
     this.written = { type, elements: renamed ?? this.#withNewDots(elements), expiryMs };
-    return undefined;
   }
 
   /** A document gets a new ID, so that concurrent writes to the one it replaces do not apply to it. */
@@ -69,8 +67,8 @@ export const replaceCollection: KeyFunction<Replaceable> = {
   run(key, { args: [, , condition, expiry, collection], out }) {
     if (collection === undefined) return 'ERR there is nothing to write';
     const mayWrite = key.isMissing || condition?.length === 0;
-    const error = mayWrite ? key.put(collection, Number(expiry?.toString('latin1'))) : undefined;
-    if (error === undefined) out.integer(mayWrite ? 1 : 0);
-    return error;
+    if (mayWrite) key.put(collection, Number(expiry?.toString('latin1')));
+    out.integer(mayWrite ? 1 : 0);
+    return undefined;
   },
 };

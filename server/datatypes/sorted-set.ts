@@ -67,7 +67,7 @@ export class SortedSet implements LoadedCollection {
 
   /** Stores `score`, the result of incrementing the member by `by`. */
   increase(name: string, score: number, by: number): void {
-    this.#put(this.#log.incremented('zset', name, bytesOf(score + 0), this.byName.get(name), String(by)));
+    this.#put(this.#log.incremented(name, bytesOf(score + 0), this.byName.get(name), String(by)));
   }
 
   /** Returns whether the member existed. */

@@ -2,7 +2,6 @@ import type { NodeId } from '../../cluster/ring/ring.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import { DiallingHandshake, NONCE_BYTES, type Party } from '../../cluster/wire/handshake.js';
 import { CHALLENGE, HELLO, PROOF, READY } from '../../cluster/wire/messages.js';
-import { PeerSecrets } from '../../cluster/wire/peer-secrets.js';
 import { VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
 import { pause } from '../../scripts/harness/processes/wait.js';
 import type { Prng } from '../simulation/prng.js';
@@ -34,7 +33,6 @@ export function partyOf(cluster: Cluster, prng: Prng): Party {
   return {
     clusterName: cluster.clusterName,
     secrets: [cluster.secret],
-    peerSecrets: new PeerSecrets(),
     partitionCount: cluster.partitionCount,
     nodeId: prng.bytes(20).toString('hex') as NodeId,
     actor: prng.bytes(8).toString('hex') as ActorId,

@@ -11,7 +11,6 @@ import {
   PING,
   PROOF,
   PUT,
-  PUT_COMPARED,
   PUT_HINTED,
   PUT_TOGETHER,
   QUERY,
@@ -207,7 +206,6 @@ function anyRequest(cluster: Cluster, prng: Prng): [kind: number, body: Buffer] 
   const { partitionCount } = cluster;
   return prng.pick([
     (): [number, Buffer] => [PUT, putBody(prng, partitionCount)],
-    (): [number, Buffer] => [PUT_COMPARED, putBody(prng, partitionCount)],
     (): [number, Buffer] => [PUT_TOGETHER, groupBody(prng, partitionCount)],
     (): [number, Buffer] => [PUT_HINTED, Buffer.concat([prng.bytes(20), putBody(prng, partitionCount)])],
     (): [number, Buffer] => [GET, getBody(prng, partitionCount)],

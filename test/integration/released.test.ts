@@ -103,9 +103,9 @@ longTest(
   async (t) => {
     const [node] = await start(t, FIRST, [...SIBLINGS, '--protocol-version-max', '1']);
     const lines = () => logLines(node?.start.logPath ?? '');
-    t.true(lines().some(({ asked, spoken }) => asked === 1 && spoken === 11));
-    const hasLink = () => lines().some(({ msg, version }) => msg === 'the peer is reachable' && version === 11);
-    await waitUntil('a link of version 11 is established', READY_MS, () => hasLink() || 'no such link');
+    t.true(lines().some(({ asked, spoken }) => asked === 1 && spoken === 15));
+    const hasLink = () => lines().some(({ msg, version }) => msg === 'the peer is reachable' && version === 15);
+    await waitUntil('a link of version 15 is established', READY_MS, () => hasLink() || 'no such link');
   },
 );
 

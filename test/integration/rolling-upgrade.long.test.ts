@@ -5,7 +5,7 @@ import { Redis } from 'ioredis';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { buildRevision } from '../../scripts/bench/throughput/revision.js';
 import { NodeProcess } from '../../scripts/harness/processes/node-process.js';
-import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
@@ -15,7 +15,6 @@ import { SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
 import { logLines } from './log-lines.js';
 import { CATCH_UP_MS, READY_MS, STOP_MS, TestCluster, temporaryDir, waitUntilCaughtUp } from './processes.js';
-import { addLink, startSite } from './sites/site-fixtures.js';
 import { UpgradeLoad } from './upgrade-load.js';
 import {
   Counters,
@@ -28,11 +27,9 @@ import {
   type Workload,
 } from './upgrade-workloads.js';
 
-const RELEASE_0_3 = { name: '0.3.0', commit: 'adab41750786b35eef004fbda695a292804f3375', protocol: 11 };
-const PRE_RELEASE_1_0 = { name: '1.0.0-pre', commit: '3aa24c2e59ef2fdd057defe1e920bf1fefcf4eed', protocol: 13 };
 const RELEASE_1_0 = { name: '1.0.0', commit: 'b428d4648cfb9e84fdd73289f87ada85498c36db', protocol: 14 };
 const RELEASE_1_1 = { name: '1.1.0', commit: '85583302a195d449dcf4ce8bc148bb01eeddb834', protocol: 15 };
-type Release = typeof PRE_RELEASE_1_0;
+type Release = typeof RELEASE_1_0;
 const NODE_COUNT = 3;
 /** The minimum of acknowledged requests per operation and node, while all nodes are up and while one is down. */
 const REQUESTS_ALL_UP = 80;
@@ -60,10 +57,6 @@ async function programOf(release: Release): Promise<string> {
 test.after.always(() => removeDir(buildDir));
 
 for (const [release, shutdown] of [
-  [RELEASE_0_3, 'stopped'],
-  [RELEASE_0_3, 'killed'],
-  [PRE_RELEASE_1_0, 'killed'],
-  [RELEASE_1_0, 'stopped'],
   [RELEASE_1_1, 'stopped'],
   [RELEASE_1_1, 'killed'],
 ] as const) {
@@ -126,67 +119,49 @@ for (const [release, shutdown] of [
   );
 }
 
-test.serial('1.0.0-pre can return until finalization, and only then can the cluster be linked', async (t) => {
-  t.timeout(TEST_MS);
-  const program = await programOf(PRE_RELEASE_1_0);
-  const cluster = await TestCluster.start({ nodeCount: 2, program });
-  t.teardown(() => cluster.close());
-  const old = cluster.node(0);
-  t.teardown(() => old.kill());
-  const stop = async (node: NodeProcess) => t.is((await node.stop(STOP_MS, () => undefined))?.code, 0, node.logTail());
-  const increment = async (expected: number): Promise<void> => {
-    await waitUntilCaughtUp(cluster.ports);
-    t.is(await sendCommand(old.port, 'INCR', 'count'), expected);
-  };
-  const other = await startSite(t, 'other');
-  const linkPorts = await freePorts(2);
-  const linkArgs = linkPorts.map((port) => [
-    '--site-name',
-    'upgraded',
-    '--link-port',
-    `${port}`,
-    '--link-secret-file',
-    other.secretFile,
-  ]);
-  await increment(1);
-  await stop(old);
-  await cluster.upgrade(0, linkArgs[0]);
-  await increment(2);
-  await t.throwsAsync(addLink(old, other.linkPort), { message: /upgrade/ });
-  await t.throwsAsync(addLink(other, linkPorts[0]), { message: /upgrade/ });
-  await stop(cluster.node(0));
-  void old.launch();
-  await old.ready(1, READY_MS);
-  await increment(3);
-  await stop(old);
-  await cluster.upgrade(0);
-  await stop(cluster.node(1));
-  await cluster.upgrade(1, linkArgs[1]);
-  await waitUntilFinalized(cluster);
-  await waitUntil('the link is added', READY_MS, () => addLink(other, linkPorts[0]).then((): true => true));
+test.serial(
+  'a node that is upgraded too early says so, and release 1.1.0 takes its directory from there',
+  async (t) => {
+    t.timeout(TEST_MS);
+    const [older, previous] = [await programOf(RELEASE_1_0), await programOf(RELEASE_1_1)];
+    const cluster = await TestCluster.start({ nodeCount: NODE_COUNT, program: older });
+    t.teardown(() => cluster.close());
+    const nodes = [...cluster.nodes];
+    t.teardown(() => Promise.all(nodes.map((node) => node.kill())).then(() => undefined));
+    let count = 0;
+    const replace = async (at: number, program: string): Promise<void> => {
+      await nodes[at].stop(STOP_MS, () => undefined);
+      nodes[at] = new NodeProcess({ ...nodes[at].start, program });
+      void nodes[at].launch();
+      await nodes[at].ready(NODE_COUNT - 1, READY_MS);
+      await waitUntilCaughtUp(cluster.ports);
+      for (const port of cluster.ports) t.is(await sendCommand(port, 'HINCRBY', 'hash', 'count', '1'), ++count);
+    };
+    const refuse = async (at: number, reason: RegExp): Promise<void> => {
+      await nodes[at].stop(STOP_MS, () => undefined);
+      const early = new NodeProcess({ ...nodes[at].start, program: NODE_PROGRAM });
+      t.teardown(() => early.kill());
+      t.not((await early.launch()).code, 0);
+      t.regex(early.logTail(), /upgraded too early: .*Start release 1\.1\.0 on this data directory/);
+      t.regex(early.logTail(), reason);
+    };
 
-  await stop(cluster.node(0));
-  t.not((await old.launch()).code, 0);
-  t.regex(old.logTail(), /has format 11, and this version reads 7 to 9/);
-  const empty = new NodeProcess({ ...old.start, args: [...old.start.args, '--dir', join(cluster.dir, 'empty')] });
-  t.teardown(() => empty.kill());
-  void empty.launch();
-  await waitUntil(
-    '1.0.0-pre is refused',
-    READY_MS,
-    () => empty.logTail().includes('no common protocol version') || empty.logTail(),
-  );
-  await empty.kill();
-  await cluster.revive(0);
-  await increment(4);
-  await waitUntil(
-    'the other site has the count',
-    READY_MS,
-    async () => (await sendCommand(other.port, 'GET', 'count')) === '4' || 'it differs',
-  );
-});
+    await refuse(0, /uses the peer protocol of a release before 1\.1\.0/);
+    await replace(0, previous);
+    await replace(1, previous);
+    // Only a node that has not finalized 1.1.0 can answer.
+    await nodes[2].stop(STOP_MS, () => undefined);
+    await refuse(0, /has not finished its upgrade to release 1\.1\.0/);
+    nodes[2] = new NodeProcess(nodes[2].start);
+    void nodes[2].launch();
+    await replace(0, previous);
+    await replace(2, previous);
+    for (const at of nodes.keys()) await replace(at, NODE_PROGRAM);
+    await waitUntilFinalized({ nodes });
+  },
+);
 
-async function waitUntilFinalized({ nodes }: TestCluster): Promise<void> {
+async function waitUntilFinalized({ nodes }: { readonly nodes: readonly NodeProcess[] }): Promise<void> {
   const isFinalized = ({ start }: NodeProcess): boolean =>
     logLines(start.logPath).some(
       ({ msg, version }) => version === VERSION_MAX && `${msg}`.startsWith('all nodes speak the latest'),

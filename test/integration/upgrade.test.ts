@@ -2,7 +2,7 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { VERSION_BATCHES, VERSION_MAX } from '../../cluster/wire/versions.js';
+import { VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { byMode } from '../run-mode.js';
 import { ElasticLoad, waitUntilConverged } from './elastic-load.js';
@@ -11,7 +11,7 @@ import { READY_MS, TestCluster } from './processes.js';
 
 const WORKERS = byMode(6, 12);
 const LATEST = ['--protocol-version-max', `${VERSION_MAX}`];
-const OLDER = VERSION_BATCHES - 1;
+const OLDER = VERSION_MIN;
 const EARLIER = ['--protocol-version-max', `${OLDER}`];
 const ARGS = ['--enable-debug-command', 'local', '--exchange-period-ms', '2000'];
 

@@ -3,7 +3,6 @@ import test, { type ExecutionContext } from 'ava';
 import { ReplicaSync } from '../../cluster/collections/replica-sync.js';
 import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { CLAIM } from '../../cluster/quorum/eligibility/limits.js';
-import { VERSION_BATCHES, VERSION_MAX } from '../../cluster/wire/versions.js';
 import { longTest } from '../long-test.js';
 import { sampledVariants } from '../run-mode.js';
 import { begin, keysOf, LOGGED, Pipelines } from './leader-pipelines.js';
@@ -31,19 +30,6 @@ test.serial('transactions from all nodes on one prefix give it a single leader u
   await scenario.advance(CLAIM.idleMs + CLAIM.changeMs);
   t.is(leadersOf(keys).size, 3);
   for (const key of keys) t.is(await scenario.run(scenario.node(1), 'get', key), `${9 * CLAIM.programs}`);
-});
-
-test.serial('a cluster with an older node makes no claims', async (t) => {
-  const { scenario, leadersOf } = await begin(t, 3, { protocolVersionMax: VERSION_BATCHES - 1 });
-  const keys = keysOf(scenario, 'q:');
-  for (const machine of scenario.machines) {
-    machine.crash('process');
-    machine.options = { ...machine.options, protocolVersionMax: VERSION_MAX };
-    await scenario.small.recover(3_000_000);
-    await runPrograms(scenario, [machine], keys, 2 * CLAIM.programs);
-    await scenario.advance(CLAIM.changeMs);
-    t.is(leadersOf(keys).size, machine === scenario.node(3) ? 1 : 3);
-  }
 });
 
 test.serial('a claim ends when keys under its prefix become strict', async (t) => {

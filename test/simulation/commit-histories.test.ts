@@ -261,20 +261,6 @@ history('both other primaries die with a batch in flight: it commits through fal
   await s.endsWith({ [X]: '3' });
 });
 
-history(
-  'during an upgrade, a leader dies after ordinary puts: in doubt',
-  { nodes: 4, protocolVersionMax: 14, thresholds: { batchRowsMax: 0 }, needs: 'the announcement of ordinary puts' },
-  async (s) => {
-    s.scenario.delay(s.leader, s.others[0], FAILOVER_MS);
-    const pending = s.scenario.command(s.others[0], 'incrby', X, '1');
-    await s.scenario.advance(COMMIT_MS);
-    s.leader.crash('process');
-    s.reset(s.leader, s.others[0]);
-    assert.equal(await s.reply(pending), IN_DOUBT);
-    await s.endsWith({ [X]: '2' });
-  },
-);
-
 history('a leader whose store lags dies after its commit: the reply is recovered', { nodes: 4 }, async (s) => {
   Object.defineProperty(s.leader.node?.replica, 'canBuffer', { value: false });
   s.scenario.delay(s.leader, s.others[0], FAILOVER_MS);

@@ -65,7 +65,6 @@ export const MUTATIONS = {
     }),
   'tail completion before a hand-over': (t) => stubMethod(t, Tails.prototype, 'settleFor', () => []),
   'distrust of a tail after a lost epoch': (t) => stubMethod(t, LeaderSelection.prototype, 'isInEpoch', () => true),
-  'the announcement of ordinary puts': (t) => stubMethod(t, CommitChecks.prototype, 'announce', async () => undefined),
   'a new actor after an undecided batch': (t) => stubMethod(t, Replica.prototype, 'renewActor', () => undefined),
   'a new epoch after an undecided batch': (t) =>
     stubMethod(t, LeaderSelection.prototype, 'stepDown', LeaderSelection.prototype.writeRejected),

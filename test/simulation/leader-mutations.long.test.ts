@@ -10,7 +10,6 @@ import { EligibilityTable } from '../../cluster/quorum/eligibility/eligibility-t
 import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { InboundRequests } from '../../cluster/routing/inbound-requests.js';
 import { Peer } from '../../cluster/wire/peer.js';
-import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { FAULT_CASES, runFaultCase } from './leader-faults.js';
 import { REFUSED, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
@@ -19,7 +18,6 @@ import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const SECOND_MS = 1_000;
 const LOGGED = { ...ROW, durability: 'log' } as const;
-const VERSION_WITHOUT_BATCHES = 12;
 const KEY = 'key';
 /** Many seeds are tried, because any change in timing changes which seeds expose a bug. */
 const SEEDS_MAX = 100;
@@ -104,8 +102,8 @@ async function appendWithoutReplicas(): Promise<string> {
 }
 
 /** The replies to two concurrent appends: at a leader that never learns that it was revoked, and at its successor. */
-async function raceWithRevokedLeader(t: ExecutionContext, protocolVersionMax: number): Promise<string[]> {
-  const scenario = await Scenario.begin([LOGGED], 3, { protocolVersionMax });
+async function raceWithRevokedLeader(t: ExecutionContext): Promise<string[]> {
+  const scenario = await Scenario.begin([LOGGED], 3);
   const [leader, successor] = scenario.primariesOf(KEY);
   await scenario.advance(3 * SECOND_MS);
   scenario.cutOff(leader);
@@ -118,8 +116,7 @@ async function raceWithRevokedLeader(t: ExecutionContext, protocolVersionMax: nu
   await scenario.advance(5 * SECOND_MS);
   const requests = [scenario.command(leader, 'append', KEY, 'a')];
   // A message takes 0.5 ms: the replicas have answered the leader's read, and its write has not left yet.
-  // With puts the successor reads first too, so both start together.
-  if (protocolVersionMax > VERSION_WITHOUT_BATCHES) await scenario.advance(0.75);
+  await scenario.advance(0.75);
   requests.push(scenario.command(successor, 'append', KEY, 'b'));
   await scenario.until('both', () => requests.every(({ answer }) => answer !== undefined));
   EligibilityTable.prototype.merge = merge;
@@ -228,16 +225,9 @@ test.serial('detects a leader that does not notify its peers again after a recon
 
 test.serial('detects replicas that accept batches from a revoked leader', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  t.deepEqual(await raceWithRevokedLeader(t, VERSION_MAX), [REFUSED, '1']);
+  t.deepEqual(await raceWithRevokedLeader(t), [REFUSED, '1']);
   stubMethod(t, BatchReplica.prototype, 'refusal', refusalInAnyEpoch);
-  t.deepEqual(await raceWithRevokedLeader(t, VERSION_MAX), ['1', '1']);
-});
-
-test.serial('detects replicas that accept puts from a revoked leader', async (t) => {
-  t.timeout(TEST_TIMEOUT_MS);
-  t.deepEqual(await raceWithRevokedLeader(t, VERSION_WITHOUT_BATCHES), [REFUSED, '1']);
-  stubMethod(t, InboundRequests.prototype, 'rejectsLeader', () => false);
-  t.deepEqual(await raceWithRevokedLeader(t, VERSION_WITHOUT_BATCHES), ['1', '1']);
+  t.deepEqual(await raceWithRevokedLeader(t), ['1', '1']);
 });
 
 detects(

@@ -1,7 +1,6 @@
 /** A node hands over its keys before it stops, and takes them back step by step. Serial, because `begin` replaces a method. */
 import test from 'ava';
 import { SHARE } from '../../cluster/quorum/eligibility/limits.js';
-import { VERSION_SITES } from '../../cluster/wire/versions.js';
 import { begin, Pipelines } from './leader-pipelines.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
@@ -58,14 +57,6 @@ test.serial('a node without a share leads a key that has no other eligible prima
   t.deepEqual([...leadersOf([key])], [second.id]);
   for (const machine of [second, third]) machine.crash('process');
   await scenario.advance(5_000);
-  t.deepEqual([...leadersOf([key])], [first.id]);
-});
-
-test.serial('shares are not used before the upgrade has ended', async (t) => {
-  const { scenario, leadersOf } = await begin(t, 3, { protocolVersionMax: VERSION_SITES });
-  const [key, first] = scenario.key();
-  await scenario.advance(2_000);
-  await scenario.waitFor(first.drain());
   t.deepEqual([...leadersOf([key])], [first.id]);
 });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { FieldReader } from '../../cluster/bytes/byte-fields.js';
 import type { PeerSet } from '../../cluster/membership/peers.js';
+import { type BatchVerdict, decodeBatch, VERDICTS } from '../../cluster/quorum/batches/batch-message.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
@@ -48,8 +49,6 @@ export class SentPut extends Sent {
     readonly object: Buffer,
     /** The intended primary, if the peer receives this write as a fallback. */
     readonly hintedFor?: NodeId,
-    /** Whether the response should also report if the peer holds other versions. */
-    readonly compares = false,
   ) {
     super(handler, peer);
   }
@@ -133,6 +132,19 @@ export class SentBody extends Sent {
   }
 }
 
+/** A commit record with one row. */
+export class SentRecord {
+  constructor(
+    readonly query: SentBody,
+    readonly key: string,
+    readonly object: Buffer,
+  ) {}
+
+  reply(verdict: BatchVerdict = 'stored'): void {
+    this.query.reply(Buffer.of(VERDICTS.indexOf(verdict)));
+  }
+}
+
 /** The links of a node, which the test changes. */
 export class FakePeers implements PeerSet {
   readonly #byId = new Map<NodeId, Peer>();
@@ -188,6 +200,8 @@ export class FakePeer {
   /** The reported time at which the last get was sent. */
   lastSentUs = 0;
   actorId: ActorId | undefined;
+  /** Returns the response to a query that the test should not see. */
+  autoReply: ((body: Buffer) => Buffer | undefined) | undefined;
   /** Undefined if the peer has never connected. */
   protocolVersion: number | undefined = VERSION_MAX;
   readonly puts: SentPut[] = [];
@@ -279,12 +293,11 @@ export class FakePeer {
     durability: number,
     object: Buffer,
     length: number,
-    compares = false,
   ): void {
     if (this.#fails(handler)) return;
     this.order.push('put');
     const copy = Buffer.from(object.subarray(0, length));
-    this.puts.push(new SentPut(handler, this.asPeer(), partition, db, durability, key, copy, undefined, compares));
+    this.puts.push(new SentPut(handler, this.asPeer(), partition, db, durability, key, copy));
   }
 
   /** Retains the coordinator's buffer without copying it, like a socket that cannot send yet. */
@@ -345,8 +358,22 @@ export class FakePeer {
 
   query(handler: ReplyHandler, body: Buffer): void {
     if (this.#fails(handler)) return;
-    this.order.push('query');
-    this.queries.push(new SentBody(handler, this.asPeer(), Buffer.from(body)));
+    const sent = new SentBody(handler, this.asPeer(), Buffer.from(body));
+    const response = this.autoReply?.(body);
+    if (response !== undefined) queueMicrotask(() => sent.reply(response));
+    else {
+      this.order.push('query');
+      this.queries.push(sent);
+    }
+  }
+
+  /** The unanswered commit records that have rows. */
+  records(partitionCount: number): SentRecord[] {
+    return this.queries.flatMap((query) => {
+      if (query.isAnswered || query.body[0] !== QUERY_KIND.batch) return [];
+      const [row] = decodeBatch(query.body.subarray(1), partitionCount).rows;
+      return row === undefined ? [] : new SentRecord(query, row.address.key, row.object);
+    });
   }
 
   /** Answers each pending read of one key, as a GET or as a comparison of versions: this peer holds the same version. */

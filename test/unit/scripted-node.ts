@@ -8,6 +8,7 @@ import { newPathCounts } from '../../cluster/paths.js';
 import { type KeyspaceRow, Keyspaces } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { Routes } from '../../cluster/placement/routes.js';
 import type { World } from '../../cluster/ports/world.js';
+import { type BatchVerdict, decodeBatch, VERDICTS } from '../../cluster/quorum/batches/batch-message.js';
 import type { HintKeeper, QuorumDependencies } from '../../cluster/quorum/dependencies.js';
 import { HedgeQueue } from '../../cluster/quorum/hedge.js';
 import { Horizon } from '../../cluster/quorum/horizon.js';
@@ -33,12 +34,13 @@ import { encodeObject, type ObjectBytes } from '../../cluster/versioning/codec.j
 import { HybridClock } from '../../cluster/versioning/hybrid-clock.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
 import { DeadlineTracker } from '../../cluster/wire/forward-stamp.js';
+import { QUERY_KIND } from '../../cluster/wire/queries.js';
 import { addressAt } from './address-at.js';
 import { ChangingMembership } from './changing-membership.js';
 import { ManualWorld } from './cluster/storage/disk/manual-world.js';
 import { OpenedReplica, PARTITIONS } from './cluster/storage/replica/opened-replica.js';
 import { FakeLeaders } from './fake-leaders.js';
-import { FakePeer, FakePeers, valuesOf } from './fake-peer.js';
+import { FakePeer, FakePeers, type SentRecord, valuesOf } from './fake-peer.js';
 
 export const HEDGE_DELAY_MS = 20;
 export const VALUE_BYTES_MAX = 1_000_000;
@@ -67,6 +69,8 @@ export interface ScriptedOptions {
   readonly disk?: MemoryDisk;
   /** Leaves the cache cold, so that records must be loaded from disk. */
   readonly cold?: boolean;
+  /** The peers call every version stale that a job has read only locally, so that it reads a quorum. */
+  readonly readsQuorum?: boolean;
   readonly storeLatencyMs?: number;
   readonly forwardWithinMs?: number;
   /** The maximum age of a fallback's copy. Unlimited by default. */
@@ -75,6 +79,11 @@ export interface ScriptedOptions {
   readonly draw?: number;
   /** By default the node runs no commands on collections. */
   readonly core?: Partial<CoreOptions>;
+}
+
+function refuseCheck(body: Buffer): Buffer | undefined {
+  const isChecked = body[0] === QUERY_KIND.batch && decodeBatch(body.subarray(1), PARTITIONS).isChecked;
+  return isChecked ? Buffer.of(VERDICTS.indexOf('stale')) : undefined;
 }
 
 /** Records hints in memory. The test decides when they become durable. */
@@ -151,10 +160,10 @@ export class ScriptedNode {
     const peers = members.slice(1).map(({ id }) => new FakePeer(id));
     const membership = membershipOf(members);
     const { replica, identity } = opened;
+    if (options.readsQuorum) for (const peer of peers) peer.autoReply = refuseCheck;
     const hints = new FakeHints();
     const hybridClock = new HybridClock(world.clock, { floor: identity.counterFloor });
     const [leaders, site] = [new FakeLeaders(), new SiteView(0, new Keyspaces([DEFAULT_KEYSPACE]), () => true)];
-    const format = { writesHistories: true };
     const quorum: QuorumDependencies = {
       horizon: new Horizon({
         clock: world.clock,
@@ -163,7 +172,6 @@ export class ScriptedNode {
         leaders,
         site,
         writersMin: 2,
-        format,
       }),
       // The cast is safe: only peers use the transport, never the coordinator.
       world: world as unknown as World,
@@ -200,9 +208,8 @@ export class ScriptedNode {
       valueBytesMax: VALUE_BYTES_MAX,
       isCache: () => false,
       freeHeapBytes: () => Number.POSITIVE_INFINITY,
-      features: { isFinalized: false, hasCommitRecords: false, hasOrdering: false },
+      features: { has: () => false },
       store: opened.store,
-      mayWriteFormat9: () => true,
       ...options.core,
     };
     const core = new Core(quorum, coreOptions, () => NO_STRICT_KEYS);
@@ -237,6 +244,26 @@ export class ScriptedNode {
   /** Merges an object from another node into the local replica. */
   hold(key: string, object: ObjectBytes, slot: Slot = SLOT_OF_OWN): void {
     this.node.replica.merge(addressAt(partitionOfSlot(slot), 0, key), object, 0, { stored: () => undefined });
+  }
+
+  /** The unanswered commit records at all peers. */
+  records(): SentRecord[] {
+    return this.peers.flatMap((peer) => peer.records(PARTITIONS));
+  }
+
+  /** Answers all unanswered commit records. */
+  answerRecords(verdict?: BatchVerdict): Promise<void> {
+    for (const record of this.records()) record.reply(verdict);
+    return this.advance(0);
+  }
+
+  /** No peer can tell what became of a forwarded request. */
+  async loseReceipts(): Promise<void> {
+    for (let round = 0; round < 2; round++) {
+      for (const query of this.peers.flatMap(({ queries }) => queries))
+        if (!query.isAnswered && query.body[0] === QUERY_KIND.outcome) query.reply(Buffer.alloc(0));
+      await this.advance(0);
+    }
   }
 
   advance(ms: number): Promise<void> {

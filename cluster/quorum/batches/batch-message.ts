@@ -35,7 +35,6 @@ export interface ReceiptList {
 export interface BatchContent {
   readonly rows: readonly FinalRow[];
   readonly reads: readonly ReadKey[];
-  /** In a batch without rows, receipts only announce that these requests may take effect through ordinary puts. */
   readonly receipts: readonly ReceiptList[];
   /** Whether a replica must reject the batch if it holds a version of any key that the leader has not seen. */
   readonly isChecked: boolean;
@@ -47,7 +46,7 @@ export interface BatchContent {
 
 export const EMPTY_BATCH: BatchContent = { rows: [], reads: [], receipts: [], isChecked: false, storage: 'whole' };
 
-/** The part of a record that one message carries, or asks its receiver to store. Since protocol 15. */
+/** The part of a record that one message carries, or asks its receiver to store. */
 const PORTION = oneOf('kind', {
   /** The indexes of the rows of which the receiver is a primary. */
   share: [1, { rows: listOf(U32) }],

@@ -140,7 +140,6 @@ export class BatchReplica {
     const { replica } = this.node;
     const { id, rows, receipts, durability, storage } = batch;
     if (rows.length === 0) {
-      for (const list of receipts) this.receipts.keep(sender, list, false);
       respond('stored');
       return;
     }

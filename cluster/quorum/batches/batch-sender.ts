@@ -6,6 +6,7 @@ import type { NodeId } from '../../ring/ring.js';
 import { BUFFER, type Durability } from '../../storage/cache/waiters.js';
 import type { Peer, QueryHandler } from '../../wire/peer.js';
 import { QUERY_KIND } from '../../wire/queries.js';
+import type { Features } from '../../wire/versions.js';
 import type { QuorumDependencies } from '../dependencies.js';
 import { queryOrRelay } from '../eligibility/relay.js';
 import { type BatchContent, batchEncoder, EMPTY_BATCH, type Portion } from './batch-message.js';
@@ -14,16 +15,6 @@ import { COMMIT_NOTICE_MS } from './limits.js';
 
 const NO_IDS: readonly number[] = [];
 const IGNORE_RESPONSE: QueryHandler = { forwardReplied: () => undefined, failed: () => undefined };
-
-/** What all nodes of the cluster understand. */
-export interface CommitFeatures {
-  /** Protocol 13: records for one replica set, and receipts. */
-  readonly isFinalized: boolean;
-  /** Protocol 15: records for every batch. */
-  readonly hasCommitRecords: boolean;
-  /** Protocol 16: leaders order plain writes, and keep a transaction's locks until it has its quorum. */
-  readonly hasOrdering: boolean;
-}
 
 /** A record of this node that it is still sending or writing. */
 export interface OwnRecord {
@@ -42,14 +33,9 @@ export class BatchSender {
   constructor(
     readonly node: QuorumDependencies,
     readonly self: NodeId,
-    readonly features: CommitFeatures,
+    readonly features: Features,
     readonly log: IntentLog,
   ) {}
-
-  /** Whether every node speaks protocol 13. */
-  isEnabled(): boolean {
-    return this.features.isFinalized;
-  }
 
   /** `handler` is never called synchronously. */
   send(

@@ -208,7 +208,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     const isOpen = this.#refusal === 'declined' || (this.#refusal === 'disk full' && this.#storesAll());
     // A record that may have been applied cannot be rolled back, and no primary is left to check it.
     const needsCheck = this.content.isChecked && !this.#mayBeApplied;
-    const mayGoOn = isOpen && this.#bytes > 0 && !needsCheck && this.sender.features.hasCommitRecords;
+    const mayGoOn = isOpen && this.#bytes > 0 && !needsCheck;
     const further = mayGoOn && this.#state === 'sent' ? furtherWitnesses(this.#node, this.route) : [];
     leaders.checkStall();
     if (further.length > 0) this.#sendFurther(further);
@@ -415,7 +415,7 @@ function isStronger(refusal: BatchRefusal, other: BatchRefusal): boolean {
 export function confirmAtReplica(
   sender: BatchSender,
   route: BatchRoute,
-  content: Partial<Omit<BatchContent, 'rows'>>,
+  content: Pick<BatchContent, 'reads' | 'isChecked'>,
 ): Promise<BatchRefusal | undefined> {
   if (route.peers.length === 0) return Promise.resolve('declined');
   const { hybridClock, leaders } = sender.node;

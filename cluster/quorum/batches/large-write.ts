@@ -68,9 +68,8 @@ export class LargeWrite implements OwnRecord {
   }
 
   async #decide(): Promise<void> {
-    const { features, node } = this.sender;
-    // Earlier releases cannot hold the record.
-    const refusal = features.hasCommitRecords ? await this.#deposit() : undefined;
+    const { node } = this.sender;
+    const refusal = await this.#deposit();
     if (typeof refusal === 'object') return this.listener.failed(refusal);
     if (refusal !== undefined) return this.listener.refused(refusal, this.#holders.length > 0);
     const { steps, storage } = this.content;

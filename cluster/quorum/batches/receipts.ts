@@ -168,11 +168,7 @@ export class Receipts {
 }
 
 /** HOT PATH. A list has at most `bytesMax` bytes, unless it holds a single receipt. */
-export function encodeReceipts(
-  requests: readonly TrackedRequest[],
-  bytesMax: number,
-  withReplies = true,
-): ReceiptList[] {
+export function encodeReceipts(requests: readonly TrackedRequest[], bytesMax: number): ReceiptList[] {
   const byOrigin = new Map<NodeId, TrackedRequest[]>();
   for (const request of requests) addTo(byOrigin, request.origin, request);
   const lists: ReceiptList[] = [];
@@ -185,7 +181,7 @@ export function encodeReceipts(
         const request = own[at];
         const { length: start } = writer;
         const { length } = writer.u64(request.id).u32(0);
-        if (withReplies) request.writeReply(writer);
+        request.writeReply(writer);
         writer.patchLength(length);
         if (start > 0 && writer.length > bytesMax) {
           writer.truncate(start);

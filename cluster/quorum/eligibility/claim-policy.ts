@@ -16,8 +16,6 @@ export interface ClaimDependencies {
   readonly keyspaces: Keyspaces;
   readonly counters: Pick<Counters, 'prefix_claims' | 'prefix_releases'>;
   readonly placementOf: (address: Address) => Placement;
-  /** Whether every node supports prefix claims. */
-  readonly isUpgraded: () => boolean;
   /** Whether this replica has a collection of at least `CLAIM.heavyRows` rows under the prefix. */
   readonly hasHeavyKeys: (prefix: string) => boolean;
   readonly strict: () => { covers(address: Address): boolean; overlaps(prefix: string): boolean };
@@ -56,7 +54,7 @@ export class ClaimPolicy {
     this.#jobs = 0;
     const placement = this.deps.placementOf(address);
     const prefix = address.key.slice(0, address.key.indexOf(SEPARATOR) + 1);
-    if (prefix === '' || prefix.length > CLAIM.keyBytesMax || !placement.isPrimary || !this.deps.isUpgraded()) return;
+    if (prefix === '' || prefix.length > CLAIM.keyBytesMax || !placement.isPrimary) return;
     const claim = this.leaders.claimOn(placement, address);
     if (claim !== undefined && (claim.node !== this.deps.self || claim.prefix !== prefix)) return;
     if (claim !== undefined && !isReceived) this.#usedMs.set(prefix, this.#nowMs);
@@ -68,7 +66,7 @@ export class ClaimPolicy {
 
   /** HOT PATH. */
   noteProgram(keys: readonly ProgramKey[]): void {
-    if (keys.length < 2 || !this.deps.isUpgraded()) return;
+    if (keys.length < 2) return;
     for (const { address } of keys) {
       const claim = this.leaders.claimOn(this.deps.placementOf(address), address);
       if (claim?.node === this.deps.self) this.#usedMs.set(claim.prefix, this.#nowMs);

@@ -52,7 +52,7 @@ interface SelectionDependencies extends ClaimDependencies {
   readonly lacksSpace: () => boolean;
   /** The number of hints held for a node, or undefined until hints are loaded. */
   readonly hintCountFor: (id: NodeId) => number | undefined;
-  /** Whether every node knows shares, and every keyspace has R + W > N, so that a new leader sees earlier writes. */
+  /** Whether every keyspace has R + W > N, so that a new leader sees earlier writes. */
   readonly allowsShares: () => boolean;
   /** Whether every node speaks protocol 16. */
   readonly hasOrdering: () => boolean;

@@ -146,7 +146,7 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   async #deleteExpired(elements: readonly Address[]): Promise<void> {
-    const { horizon, replica, world } = this.node;
+    const { replica, world } = this.node;
     const [{ owner }] = elements;
     // The TTL of a field also ends its versions in a small sibling, so it must be kept for as long as that is.
     const isOnlyVersion = this.locks.strict.covers(owner) || (await this.locks.reader.consolidate(owner));
@@ -155,7 +155,7 @@ export class ElementSweep extends BackgroundLoop {
     const hidden = hiddenBy(replica.peek(owner) ?? null, nowMs) ?? NOTHING;
     const rows = elements.flatMap((address): RowPut[] => {
       const object = replica.peek(address);
-      const written = object && expiredField(object, hidden, nowMs, horizon.writesHistories ? renewable : undefined);
+      const written = object && expiredField(object, hidden, nowMs, renewable);
       // The context covers only the expired version, so concurrent writes survive.
       return object && written ? [{ address, context: decodeObject(object).clock, written: [written] }] : [];
     });

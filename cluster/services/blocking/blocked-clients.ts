@@ -17,12 +17,12 @@ import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX } from '../../routing/limits.js';
 import type { PopGate } from '../../routing/pop-gate.js';
-import type { Upgrade } from '../../upgrade/upgrade.js';
 import type { CollectionType } from '../../versioning/collection.js';
 import { newestLiveSibling } from '../../versioning/encoded.js';
 import type { Peer } from '../../wire/peer.js';
 import type { CallError } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
+import type { Features } from '../../wire/versions.js';
 import {
   AHEAD,
   type BlockingMessage,
@@ -92,7 +92,7 @@ export class BlockedClients {
     private readonly node: QuorumDependencies,
     private readonly peers: PeerSet,
     private readonly self: NodeId,
-    private readonly upgrade: Pick<Upgrade, 'isFinalized' | 'hasCommitRecords' | 'hasOrdering'>,
+    private readonly features: Features,
     popGate: Pick<PopGate, 'queues'>,
   ) {
     const { clock, timers } = node.world;
@@ -123,7 +123,7 @@ export class BlockedClients {
 
   /** Whether all leaders understand a `PopTurn`. */
   get hasTurns(): boolean {
-    return this.upgrade.hasOrdering;
+    return this.features.has('ordering');
   }
 
   /**
@@ -137,8 +137,8 @@ export class BlockedClients {
     isOverdue: () => boolean,
   ): Promise<Contested> {
     const contested: Contested = new Map();
-    // A leader of protocol 15 counts the client itself. Earlier ones also queue clients on the destination of `BLMOVE`.
-    if (!this.hasTurns && (this.#waiters.has(id) || !this.upgrade.hasCommitRecords)) return contested;
+    // A leader of protocol 15 counts the client itself.
+    if (!this.hasTurns && this.#waiters.has(id)) return contested;
     const { clock, timers } = this.node.world;
     const untilUs = clock.monotonicUs() + LEADER_WAIT_MS_MAX * 1000;
     const ask = async (peer: Peer | undefined, entries: readonly WaiterAtKey[]): Promise<unknown> => {
@@ -319,7 +319,7 @@ export class BlockedClients {
   #locate(waiter: LocalWaiter): void {
     const { id, type } = waiter;
     const addresses = waiter.addresses();
-    const hasMany = addresses.length >= SET_KEYS_MIN && type !== 'stream' && this.upgrade.isFinalized;
+    const hasMany = addresses.length >= SET_KEYS_MIN && type !== 'stream';
     const sets = hasMany ? this.#splitter.split(addresses) : undefined;
     waiter.sets = sets && [...sets.values()].every(({ length }) => length <= MESSAGE_BYTES) ? sets : undefined;
     waiter.registeredKeys = waiter.sets === undefined ? addresses : [];

@@ -9,9 +9,9 @@
  *   call    u8 3 | id u64 | length u32, key
  *                  from the leader: wakes a waiter for this key, or for any key if omitted. Response: outcome u8
  *   sets    u8 4 | count u32 | count × id u64 | count u32 | count × (id u64 | type u8 | length u32, keys)
- *                  to the leader, since protocol 13: waiters with many keys that leave, then those that enter
+ *                  to the leader: waiters with many keys that leave, then those that enter
  *   contested  u8 5 | as enter
- *                  to the leader, since protocol 15. Response: for each key u8, the clients ahead (`AHEAD`)
+ *                  to the leader. Response: for each key u8, the clients ahead (`AHEAD`)
  *   keys    any number of (db u8 | length u32, key)
  * ```
  */

@@ -100,8 +100,6 @@ class ScanWave {
     if (peer === undefined) return this.responder.pages(query);
     const response = await queryPeer(peer, QUERY_KIND.scan, encodeScanQuery(query));
     if (typeof response === 'string') return undefined;
-    // An older node cannot report versions, so all of its keys will be read.
-    if (response.length === 0 && query.findsSiblings) return this.#pagesOf(target, { ...query, findsSiblings: false });
     return decodeScanResponse(response, query.positions, query.findsSiblings);
   }
 

@@ -13,17 +13,13 @@ import { mergeScans } from '../disk/merged-scans.js';
 export class TombstoneStore implements Store {
   readonly diskSpace: DiskSpace;
 
-  /** `isEnabled` is false while a release that knows no separate tombstones may still open the directory. */
-  constructor(
-    private readonly inner: Store,
-    private readonly isEnabled: () => boolean,
-  ) {
+  constructor(private readonly inner: Store) {
     this.diskSpace = inner.diskSpace;
   }
 
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void {
     this.inner.get(key, (error, value) => {
-      if (error === undefined && value === undefined && this.#covers(key)) this.inner.get(tombstoneKey(key), done);
+      if (error === undefined && value === undefined && isRecord(key)) this.inner.get(tombstoneKey(key), done);
       else done(error, value);
     });
   }
@@ -32,7 +28,7 @@ export class TombstoneStore implements Store {
     const rows: StoreWrite[] = [];
     for (const write of writes) {
       const { key, value } = write;
-      if (!this.#covers(key) || (value !== undefined && newestLiveSibling(value, 0) >= 0)) rows.push(write);
+      if (!isRecord(key) || (value !== undefined && newestLiveSibling(value, 0) >= 0)) rows.push(write);
       else rows.push({ key: tombstoneKey(key), value }, { key, value: undefined });
     }
     this.inner.write(rows, sync, done);
@@ -40,7 +36,7 @@ export class TombstoneStore implements Store {
 
   scan(from: Buffer, to: Buffer, isReverse = false, skipsTombstones = false): StoreScan {
     const live = this.inner.scan(from, to, isReverse);
-    if (skipsTombstones || !this.#covers(from)) return live;
+    if (skipsTombstones || !isRecord(from)) return live;
     const deleted = this.inner.scan(tombstoneKey(from), tombstoneKey(to), isReverse);
     const next: StoreScan['next'] = async (count, bytesMax) =>
       (await deleted.next(count, bytesMax)).map(({ key, value }) => ({ key: withKind(key, STORAGE_KIND.data), value }));
@@ -50,10 +46,10 @@ export class TombstoneStore implements Store {
   close(): Promise<void> {
     return this.inner.close();
   }
+}
 
-  #covers(key: Buffer): boolean {
-    return key[0] === STORAGE_KIND.data && this.isEnabled();
-  }
+function isRecord(key: Buffer): boolean {
+  return key[0] === STORAGE_KIND.data;
 }
 
 /** Also converts the upper bound of all records, which starts with the next kind. */

@@ -20,10 +20,10 @@
 import { tryDecode } from '../../bytes/byte-fields.js';
 import { decode, encode, fieldsOf, maybe, U64 } from '../../bytes/codecs.js';
 import { readU64, writeU64 } from '../../bytes/words.js';
-import { ACTOR_BYTES, type ActorId, NO_ACTOR, readActor, type SiteId, writeActor } from '../actor.js';
+import { ACTOR_BYTES, type ActorId, NO_ACTOR, readActor, writeActor } from '../actor.js';
 import { type Decimal, decimalText, type Scale, unitsAt } from '../decimal.js';
 import type { Dot } from '../object.js';
-import { admitActor, currentTotals, joinGroups, SITE_GROUPS, type SiteGroups } from './site-groups.js';
+import { currentTotals, joinGroups, SITE_GROUPS, type SiteGroups } from './site-groups.js';
 import {
   isCanonicalUnits,
   isNegative,
@@ -97,17 +97,6 @@ export function counterValue({ base, totals, scale }: Counter): Decimal {
   let units = base;
   for (const { added, subtracted } of totals.values()) units += added - subtracted;
   return { units, scale };
-}
-
-/** The counter after `actor` has added `by`, which may be negative. `site` is set if the actor's site is linked. */
-export function increment(counter: Counter, actor: ActorId, by: Decimal, site?: SiteId): Counter {
-  const admitted = site === undefined ? counter : { ...counter, ...admitActor(counter, site, actor, addTotals) };
-  const scaled = rescale(admitted, by.scale);
-  const units = unitsAt(by, scaled.scale);
-  const { added, subtracted } = scaled.totals.get(actor) ?? ZERO_TOTALS;
-  const totals = new Map(scaled.totals);
-  totals.set(actor, units >= 0n ? { added: added + units, subtracted } : { added, subtracted: subtracted - units });
-  return { ...scaled, totals };
 }
 
 /**
@@ -232,17 +221,13 @@ function areSiteFields(bytes: Buffer): boolean {
   return fields !== undefined && hasSiteFields(fields) && encode(SITE_FIELDS, fields).equals(bytes);
 }
 
-function addTotals(a: Totals, b: Totals): Totals {
-  return { added: a.added + b.added, subtracted: a.subtracted + b.subtracted };
-}
-
 function isTextAt(value: Buffer, start: number, end: number, text: string): boolean {
   if (end - start !== text.length) return false;
   for (let i = 0; i < text.length; i++) if (value[start + i] !== text.charCodeAt(i)) return false;
   return true;
 }
 
-function rescale(counter: Counter, scale: Scale): Counter {
+export function rescale(counter: Counter, scale: Scale): Counter {
   if (counter.scale >= scale) return counter;
   const at = (units: bigint): bigint => unitsAt({ units, scale: counter.scale }, scale);
   const totals = new Map<ActorId, Totals>();

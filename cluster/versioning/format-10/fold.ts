@@ -1,8 +1,7 @@
 /**
  * Merges siblings as format 10 did. Used if no sibling has a history, so that an upgrade changes no value. Pure.
  *
- * The readers in this folder are needed as long as format 10 can be opened, and the writers as long as protocol 14 is
- * spoken.
+ * This folder is needed as long as format 10 can be opened.
  */
 import { COLLECTION, COUNTER, LARGE, SUMMED } from '../kinds.js';
 import type { Sibling } from '../object.js';

@@ -24,17 +24,13 @@ interface SiteGroup {
 
 export type SiteGroups = ReadonlyMap<SiteId, SiteGroup>;
 
-interface Grouped<Total> {
+export interface Grouped<Total> {
   readonly totals: ReadonlyMap<ActorId, Total>;
   readonly groups?: SiteGroups | undefined;
 }
 
-/** The first actors belong to no group and are never compacted, so most numbers need no groups. */
-const UNGROUPED_MAX = 4;
 /** A full group compacts its older half. */
-const GROUP_ACTORS_MAX = 16;
-/** The number of totals is stored in one byte. */
-export const ENCODABLE_TOTALS_MAX = 255;
+export const GROUP_ACTORS_MAX = 16;
 
 const ACTOR = hexOf(ACTOR_BYTES) as Codec<ActorId>;
 
@@ -44,33 +40,6 @@ function byActor<V>(value: Codec<V>): Codec<ReadonlyMap<ActorId, V>> {
 }
 
 export const SITE_GROUPS: Codec<SiteGroups> = byActor(fieldsOf<SiteGroup>({ compactedUpTo: U64, ranks: byActor(U64) }));
-
-/**
- * Prepares a number for an increment by an actor of `site`. The sum of the totals does not change. A new group starts at
- * `firstRank`, which must exceed the ranks of any earlier group in the same epoch.
- */
-export function admitActor<Total>(
-  number: Grouped<Total>,
-  site: SiteId,
-  actor: ActorId,
-  add: (a: Total, b: Total) => Total,
-  firstRank = 1,
-): Grouped<Total> {
-  if (number.totals.has(actor) || (number.groups === undefined && number.totals.size < UNGROUPED_MAX)) return number;
-  const group = number.groups?.get(site);
-  const [totals, ranks] = [new Map(number.totals), new Map(group?.ranks)];
-  let compactedUpTo = group?.compactedUpTo ?? 0;
-  const nextRank = group === undefined ? firstRank : Math.max(compactedUpTo, ...ranks.values()) + 1;
-  if (ranks.size >= GROUP_ACTORS_MAX) compactedUpTo = [...ranks.values()].sort((a, b) => b - a)[GROUP_ACTORS_MAX / 2];
-  for (const [old, rank] of ranks) {
-    if (rank > compactedUpTo) continue;
-    const [total, compacted] = [totals.get(old), totals.get(site)];
-    if (total !== undefined) totals.set(site, compacted === undefined ? total : add(compacted, total));
-    totals.delete(old);
-    ranks.delete(old);
-  }
-  return { totals, groups: new Map(number.groups).set(site, { compactedUpTo, ranks: ranks.set(actor, nextRank) }) };
-}
 
 /** Commutative, associative and idempotent. */
 export function joinGroups(a: SiteGroups | undefined, b: SiteGroups | undefined): SiteGroups | undefined {

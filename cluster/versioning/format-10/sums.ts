@@ -12,21 +12,13 @@ import { tryDecode } from '../../bytes/byte-fields.js';
 import { decode, encode } from '../../bytes/codecs.js';
 import { allocBytes, binaryText, writeText } from '../../bytes/short-bytes.js';
 import { readU64, writeU64 } from '../../bytes/words.js';
-import { ACTOR_BYTES, type ActorId, readActor, type SiteId, writeActor } from '../actor.js';
+import { ACTOR_BYTES, type ActorId, readActor, writeActor } from '../actor.js';
 import { arithmeticOf } from '../arithmetic.js';
-import { type Dot, hasSeen, NEVER_WRITTEN, newerDotFirst, type VersionVector } from '../object.js';
-import {
-  actorsSinceCompaction,
-  admitActor,
-  currentTotals,
-  ENCODABLE_TOTALS_MAX,
-  joinGroups,
-  SITE_GROUPS,
-  type SiteGroups,
-} from './site-groups.js';
+import { type Dot, hasSeen, newerDotFirst, type VersionVector } from '../object.js';
+import { actorsSinceCompaction, currentTotals, joinGroups, SITE_GROUPS, type SiteGroups } from './site-groups.js';
 
 /** `counter` is the timestamp of the actor's latest increment. */
-interface Total {
+export interface Total {
   readonly counter: number;
   readonly amount: string;
 }
@@ -45,44 +37,6 @@ export interface Summed {
 }
 
 const EPOCH_BYTES = ACTOR_BYTES + 8;
-const ACTORS_MAX = 64;
-const AMOUNT_BYTES_MAX = 255;
-
-/**
- * Returns the sums after `dot.actor` adds `by`. Returns undefined if there are too many actors or digits, in which case
- * the write counts as a plain overwrite.
- */
-export function addToSums(
-  type: string,
-  before: Summed | undefined,
-  by: string,
-  dot: Dot,
-  site?: SiteId,
-): Sums | undefined {
-  const epoch = before?.sums?.epoch ?? before?.dot ?? NEVER_WRITTEN;
-  const sums = before?.sums && site !== undefined ? admitted(type, before.sums, site, dot) : before?.sums;
-  const totals = new Map(sums?.totals);
-  const amount = arithmeticOf(type).add(totals.get(dot.actor)?.amount ?? '0', by);
-  totals.set(dot.actor, { counter: dot.counter, amount });
-  const groups = sums?.groups;
-  if (groups !== undefined) return isEncodable(totals) ? { epoch, totals, groups } : undefined;
-  return totals.size > ACTORS_MAX || amount.length > AMOUNT_BYTES_MAX ? undefined : { epoch, totals };
-}
-
-/** Ranks start at the current time, because an element that is removed and recreated can have the same epoch again. */
-function admitted(type: string, sums: Sums, site: SiteId, { actor, counter }: Dot): Omit<Sums, 'epoch'> {
-  const add = (a: Total, b: Total): Total => ({
-    counter: Math.max(a.counter, b.counter),
-    amount: arithmeticOf(type).add(a.amount, b.amount),
-  });
-  return admitActor(sums, site, actor, add, counter);
-}
-
-function isEncodable(totals: Sums['totals']): boolean {
-  return (
-    totals.size <= ENCODABLE_TOTALS_MAX && [...totals.values()].every(({ amount }) => amount.length <= AMOUNT_BYTES_MAX)
-  );
-}
 
 /**
  * Merges two concurrent versions of an element: the newer one, plus the increments that only the older one has. If

@@ -1,5 +1,5 @@
 /** `CLIENT LIST`, for this node or, with `client-list-scope cluster`, for all nodes. */
-import { VERSION_CLIENT_LIST } from '../../../cluster/wire/versions.js';
+import { VERSION_MIN } from '../../../cluster/wire/versions.js';
 import { formatClientInfo } from '../../net/connection/client-info.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Handler } from '../command.js';
@@ -15,7 +15,7 @@ export const listClients: Handler = ({ server, connection, job, args, slot }) =>
   if (server.config.clientListScope === 'node' || job.isNested) return respond(slot, verbatim(local));
   const words = args.map((word) => word.toString('latin1'));
   void server.allNodes
-    .queryPeers<string>(QUERY_NAME, words, VERSION_CLIENT_LIST)
+    .queryPeers<string>(QUERY_NAME, words, VERSION_MIN)
     .then((remote) => respond(slot, verbatim(local + remote.join(''))));
 };
 

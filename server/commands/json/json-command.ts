@@ -1,7 +1,7 @@
 /** What the JSON commands share: their definitions, their errors, and how the two path dialects shape a reply. */
 
 import { Budget } from '../../datatypes/json/budget.js';
-import { JSON_DOCUMENT, type JsonDocument, NOT_UPGRADED } from '../../datatypes/json/document.js';
+import { JSON_DOCUMENT, type JsonDocument } from '../../datatypes/json/document.js';
 import { Edit } from '../../datatypes/json/edit.js';
 import { InvalidPath, JsonError } from '../../datatypes/json/json-error.js';
 import { mutationOrder } from '../../datatypes/json/locations.js';
@@ -72,7 +72,6 @@ export class JsonCall {
   }
 
   get edit(): Edit {
-    if (!this.document.log.source.writesHistories) refuseJson(NOT_UPGRADED);
     if (this.#edit === undefined)
       this.budget.extend(this.args.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, 0));
     this.#edit ??= new Edit(this.document, this.budget, this.call.valueBytesMax);

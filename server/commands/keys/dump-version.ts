@@ -49,7 +49,7 @@ export function* dumpPiece(
       ? ['', server.random.bytes(DUMP_ID_BYTES).toString('hex'), '0']
       : (CURSOR.exec(cursor) ?? fail(BAD_CURSOR));
   const key = yield* readMerged(server, keys, address);
-  const hasPieces = key.isLarge && keys.missing === undefined && server.node.isUpgraded;
+  const hasPieces = key.isLarge && keys.missing === undefined;
   const words = [DUMP_PIECE, ...[`${version}`, id, number].map((word) => Buffer.from(word))];
   const piece = hasPieces ? decodePiece(yield* inspect(keys, address, words, false)) : undefined;
   if (piece === undefined && cursor !== START) fail(INTERRUPTED);

@@ -18,9 +18,6 @@ const ELEMENT_BYTES = 12;
 const SUM_HISTORY_BYTES = 50;
 const NODE_MEMORY_BYTES = 600;
 
-export const NOT_UPGRADED =
-  'ERR JSON documents can be written once every node, at every site, runs release 1.1.0 or later';
-
 export class JsonDocument implements LoadedCollection {
   /** As they were written. The tree has their texts with holes. */
   readonly #elements = new Map<string, Element>();

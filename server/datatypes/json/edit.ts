@@ -1,6 +1,5 @@
 /** The four writes of which all JSON commands consist: set, remove, insert and increment. They throw `JsonError`. */
 
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { positionAt, positionWithin, writerOf } from '../list-positions.js';
 import type { Budget } from './budget.js';
 import type { JsonDocument } from './document.js';
@@ -139,7 +138,7 @@ export class Edit {
     this.budget.spend(STEPS_PER_WRITE);
     // Concurrent first increments all assign the number in the text, so it counts once.
     const before = node.sum ?? log.element(name, printJson(node.value));
-    node.sum = document.put(log.incremented(JSON_TYPE, name, printJson(result), before, `${printJson(by)}`));
+    node.sum = document.put(log.incremented(name, printJson(result), before, `${printJson(by)}`));
     node.invalidate();
     this.#hasAdded = true;
   }

@@ -1,4 +1,5 @@
-/** Two linked sites of the release that introduced sites are upgraded one after the other, under load. */
+/** Two linked sites of the release that introduced sites are upgraded one after the other, under load. The link pauses while one is too old. */
+import { join } from 'node:path';
 import test from 'ava';
 import { buildRevision } from '../../../scripts/bench/throughput/revision.js';
 import { NodeProcess } from '../../../scripts/harness/processes/node-process.js';
@@ -12,6 +13,7 @@ import { READY_MS, STOP_MS, temporaryDir } from '../processes.js';
 import { addLink, launchNode, startSite } from './site-fixtures.js';
 
 const RELEASE_1_0 = 'b428d4648cfb9e84fdd73289f87ada85498c36db';
+const RELEASE_1_1 = '85583302a195d449dcf4ce8bc148bb01eeddb834';
 /** Enough for the collections to become large in the middle of the upgrade. */
 const ROUNDS_PER_STATE = 60;
 const TEST_MS = 900_000;
@@ -20,7 +22,8 @@ test('two sites of release 1.0.0 with unmerged writes are upgraded one after the
   t.timeout(TEST_MS);
   const buildDir = temporaryDir();
   t.teardown(() => removeDir(buildDir));
-  const { program: released } = await buildRevision(RELEASE_1_0, buildDir);
+  const { program: released } = await buildRevision(RELEASE_1_0, join(buildDir, '1.0.0'));
+  const { program: previous } = await buildRevision(RELEASE_1_1, join(buildDir, '1.1.0'));
   const sites = [await startSite(t, 'fra', [], released), await startSite(t, 'nyc', [], released)];
   await addLink(sites[1], sites[0].linkPort);
   const nodes = sites.map(({ node }) => node);
@@ -86,20 +89,28 @@ test('two sites of release 1.0.0 with unmerged writes are upgraded one after the
   await writeAtBoth();
   await stop(1);
   await Promise.all([writeAt(0), writeAt(0, 'idle')]);
+  await clients[0].hset('ttl', 'g', 1);
   await stop(0);
   await start(1, released);
+  await clients[1].pipeline().hset('ttl', 'f', 1).expire('ttl', 3_600).hset('ttl', 'f', 2).exec();
   await Promise.all([writeAt(1), writeAt(1, 'idle')]);
   await Promise.all([start(0, NODE_PROGRAM), writeAt(1)]);
+  await waitUntil('the link is refused', READY_MS, async () => (await isDelayed(sites[0])) || 'it is not');
+  const before = Number(await clients[1].get('busy:count'));
   await writeAtBoth();
-  await check();
-  t.true(await isDelayed(sites[0]));
+  t.is(Number(await clients[1].get('busy:count')), before + ROUNDS_PER_STATE);
 
-  await Promise.all([stop(1), writeAt(0)]);
-  await Promise.all([start(1, NODE_PROGRAM), writeAt(0)]);
-  do await writeAtBoth();
-  while ((await Promise.all(sites.map(isDelayed))).includes(true));
-  await writeAtBoth();
-  await check();
+  for (const program of [previous, NODE_PROGRAM]) {
+    await Promise.all([stop(1), writeAt(0)]);
+    await Promise.all([start(1, program), writeAt(0)]);
+    await writeAtBoth();
+    await check();
+    t.false(await isDelayed(sites[0]));
+  }
+  // The first write keeps the TTL that the old siblings showed.
+  const deadline = await clients[0].pexpiretime('ttl');
+  await clients[0].hset('ttl', 'g', 2);
+  t.true(deadline > 0 && (await clients[0].pexpiretime('ttl')) === deadline);
   await Promise.all([writeAt(0, 'idle'), writeAt(1, 'idle')]);
   await check();
 });

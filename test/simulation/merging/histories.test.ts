@@ -5,9 +5,6 @@ import { ROUND_DROP } from '../../../cluster/repair/tombstones/reap-request.js';
 import { isElement } from '../../../cluster/ring/address.js';
 import { EXCHANGE_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
-import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
-import { hasHistory } from '../../../cluster/versioning/encoded.js';
-import { VERSION_MAX, VERSION_SITES } from '../../../cluster/wire/versions.js';
 import { call } from '../commit-stage.js';
 import { isCaughtUp } from '../leaks.js';
 import type { Machine } from '../machine.js';
@@ -15,7 +12,6 @@ import { DB } from '../row-name.js';
 import { Scenario } from '../scenario.js';
 import {
   caughtUp,
-  converge,
   expectAt,
   FOREVER_MS,
   holdBack,
@@ -28,28 +24,13 @@ import {
   rowsAt,
   SINGLE,
   send,
-  sitesOf,
   tryLink,
 } from '../sites/linked-sites.js';
 import { testHistories } from '../sites/test-histories.js';
-import { stubGetter } from '../stub-method.js';
 import { clusterSides, deliver, rowsByKey } from './sides.js';
 
 const LARGE = { ...SINGLE, ...LOGGED, smallElementsMax: 2 };
-const OLD = { ...LARGE, protocolVersionMax: VERSION_SITES };
 const FREED_MS = 150_000;
-const SWITCH_MS = 10_000;
-
-async function upgrade(site: Scenario): Promise<void> {
-  await restartAll(site, (machine) => {
-    machine.options = { ...machine.options, protocolVersionMax: VERSION_MAX };
-  });
-  await site.advance(SWITCH_MS);
-}
-
-async function hasHistories(site: Scenario): Promise<boolean> {
-  return [...(await rowsAt(site)).values()].some(hasHistory);
-}
 
 testHistories({
   'a large list does not count the rows of a concurrent set that has expired': {
@@ -176,9 +157,8 @@ testHistories({
   },
   'a full disk accepts removals and TTLs, although they add a history': {
     async run() {
-      const site = await Scenario.begin(LOGGED.keyspaces, 1, OLD);
+      const site = await Scenario.begin(LOGGED.keyspaces, 1, LARGE);
       for (const line of ['sadd set a b c d', 'set text value']) await send(site, line);
-      await upgrade(site);
       site.fillDisk(site.node(1), true);
       for (const line of ['srem set a', 'expire set 9', 'expire text 9']) await expectAt([site], line, ':1');
     },
@@ -474,62 +454,6 @@ testHistories({
       deliver({ scenario: a, machines: a.machines }, rows.get('hash') ?? []);
       await a.advance(10);
       await expectAt([a], 'hgetall hash', 'g 1');
-    },
-  },
-  'the first write after an upgrade keeps the TTL that old siblings showed': {
-    async run() {
-      const [area, a, b] = await linkedSites([OLD, OLD]);
-      area.cut(a, b, FOREVER_MS);
-      await send(a, 'hset hash g 1');
-      for (const line of ['hset hash f 1', 'expire hash 900', 'hset hash f 2']) await send(b, line);
-      a.heal();
-      await caughtUp(a, b);
-      const deadline = await send(a, 'pexpiretime hash');
-      assert.notEqual(deadline, ':-1');
-      for (const site of [a, b]) await upgrade(site);
-      await send(a, 'hset hash g 2');
-      await expectAt([a], 'pexpiretime hash', deadline);
-    },
-  },
-  'no site writes the new format until all are upgraded, and increments add up across the change': {
-    async run() {
-      const [area, a, b] = await linkedSites([OLD, OLD]);
-      let count = 0;
-      const writeConcurrently = async (): Promise<void> => {
-        area.cut(a, b, FOREVER_MS);
-        for (const site of [a, b]) {
-          count++;
-          for (const line of ['incr count', 'hincrby hash sum 1', 'zincrby scores 1 sum', `zadd scores 0 m${count}`])
-            await send(site, line);
-        }
-        a.heal();
-      };
-      const check = async (): Promise<void> => {
-        await caughtUp(a, b);
-        for (const line of ['get count', 'hget hash sum', 'zscore scores sum'])
-          await expectAt([a, b], line, `${count}`);
-        await expectAt([a, b], 'zcard scores', `:${count + 1}`);
-      };
-      await writeConcurrently();
-      await upgrade(a);
-      await writeConcurrently();
-      await check();
-      assert(sitesOf(a).status()[0].delaysUpgrade);
-      assert(!(await hasHistories(a)));
-      await writeConcurrently();
-      await upgrade(b);
-      assert(!sitesOf(a).status()[0].delaysUpgrade);
-      for (let round = 0; round < 2; round++) {
-        await writeConcurrently();
-        await check();
-      }
-      assert(await hasHistories(a));
-      await converge(a, b);
-      const c = await area.add('c', OLD);
-      assert.match((await tryLink(c, a)) ?? 'linked', /older release/);
-    },
-    mutations: {
-      'an upgraded site does not wait for the others': (t) => stubGetter(t, Upgrade.prototype, 'writesHistories', true),
     },
   },
 });

@@ -1,7 +1,7 @@
 /** The configuration that a seed draws, and what `guarantees.md` promises for it. */
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Thresholds } from '../../../cluster/thresholds.js';
-import { VERSION_MAX, VERSION_RECORDS, VERSION_SITES } from '../../../cluster/wire/versions.js';
+import { VERSION_MAX, VERSION_MIN } from '../../../cluster/wire/versions.js';
 import type { Prng } from '../prng.js';
 import { ROW } from '../small-cluster.js';
 
@@ -69,7 +69,7 @@ export function drawConfiguration(random: Prng, nodes = random.pick(NODE_COUNTS)
     backgroundRate: random.pick([5, 50, 500, 50_000]),
     smallElementsMax: random.chance(0.8) ? random.pick([2, 4, 8]) : undefined,
     thresholds: Object.fromEntries(thresholds),
-    protocolVersionMax: [VERSION_SITES, VERSION_RECORDS][random.below(10)] ?? VERSION_MAX,
+    protocolVersionMax: random.below(10) < 2 ? VERSION_MIN : VERSION_MAX,
     hasRestrictedUser: random.chance(0.2),
     stallUsMax: random.pick([0, 0, 4_000, 20_000]),
   };
@@ -90,9 +90,9 @@ export function survivesLeaderChange(configuration: Configuration): boolean {
 }
 
 /** "A command takes effect once": whether a client gets its reply although another node fails. */
-export function recoversReplies({ nodes, keyspace: { n, r, w, sloppy }, protocolVersionMax }: Configuration): boolean {
+export function recoversReplies({ nodes, keyspace: { n, r, w, sloppy } }: Configuration): boolean {
   const hasSpareReplica = (sloppy ? nodes : n) > Math.max(r, w);
-  return w > 1 && hasSpareReplica && protocolVersionMax >= VERSION_RECORDS;
+  return w > 1 && hasSpareReplica;
 }
 
 export function describeConfiguration({ keyspace, thresholds, ...rest }: Configuration): string {

@@ -1,8 +1,3 @@
-/**
- * Injects one fault, and waits until the cluster has recovered from it. Clients send a burst of commands as the fault
- * begins, while it lasts, and as it ends. The fault begins at a random message of the first burst.
- */
-import { VERSION_RECORDS } from '../../../cluster/wire/versions.js';
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import type { Configuration } from './configuration.js';
@@ -38,19 +33,11 @@ const CATCH_UP_BURSTS = 2;
 const CATCH_UP_STEP_US_MAX = 200_000;
 const LINK_DOWN_US_MAX = 20_000_000;
 
-export function drawFaults(
-  random: Prng,
-  { nodes, protocolVersionMax }: Configuration,
-  count = random.pick(FAULT_COUNTS),
-): FaultKind[] {
-  // Until an upgrade is finalized, a crash or a pause may apply part of a transaction (`rolling-restart.md`).
-  const kinds: FaultKind[] =
-    protocolVersionMax < VERSION_RECORDS
-      ? ['restart']
-      : ['crash', 'crash', 'crash', 'pause', 'pause', 'pause', 'restart'];
+export function drawFaults(random: Prng, { nodes }: Configuration, count = random.pick(FAULT_COUNTS)): FaultKind[] {
+  const kinds: FaultKind[] = ['crash', 'crash', 'crash', 'pause', 'pause', 'pause', 'restart'];
   // Between two nodes, a lost link is a network partition.
   if (nodes > 2) kinds.push('link loss');
-  if (protocolVersionMax >= VERSION_RECORDS) kinds.push('full disk');
+  kinds.push('full disk');
   return Array.from({ length: count }, () => random.pick(kinds));
 }
 

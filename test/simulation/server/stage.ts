@@ -1,5 +1,3 @@
-/** What the workloads of a run share: connections, key names, time, and the record of faults and violations. */
-import { VERSION_RECORDS } from '../../../cluster/wire/versions.js';
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import { Client, type Command, type Reply } from './client.js';
@@ -40,9 +38,8 @@ export class Stage {
     faults: readonly FaultKind[],
   ) {
     const { machines } = cluster.small;
-    // A lost link changes no leader. Before protocol 15, though, a commit cannot reach its leader through a relay.
-    const losesOnlyLinks =
-      configuration.protocolVersionMax >= VERSION_RECORDS && faults.every((kind) => kind === 'link loss');
+    // A lost link changes no leader.
+    const losesOnlyLinks = faults.every((kind) => kind === 'link loss');
     this.isOrdered = faults.length === 0 || losesOnlyLinks || survivesLeaderChange(configuration);
     this.focus = random.pick(machines);
     this.origins = machines.slice(0, configuration.origins);

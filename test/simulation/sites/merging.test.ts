@@ -9,7 +9,6 @@ import { TOKEN_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { SiteExchange } from '../../../cluster/sites/site-exchange.js';
 import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { isLiveRecord } from '../../../cluster/storage/cache/record.js';
-import { VERSION_SITES } from '../../../cluster/wire/versions.js';
 import type { Scenario } from '../scenario.js';
 import { stubGetter, stubMethod } from '../stub-method.js';
 import type { SiteSetup } from '../wide-area.js';
@@ -33,8 +32,6 @@ import {
 import { testHistories } from './test-histories.js';
 
 const LARGE_SITE = { ...SINGLE, smallElementsMax: 2 };
-/** Such a site writes format 10, in which a deletion does not await late rows. */
-const NOT_UPGRADED = { protocolVersionMax: VERSION_SITES };
 /** Long enough for two sweeps and the margin of the horizon. */
 const SWEEPS_MS = 35_000;
 /** The form that a key's leader receives, with two empty options at the end. */
@@ -73,8 +70,8 @@ async function partialList(
   await expectAt([a, b], 'lrange list 0 -1', expected);
 }
 
-async function sumsOfManyActors(setup: SiteSetup): Promise<void> {
-  const site = { ...SINGLE, ...LOGGED, ...setup };
+async function sumsOfManyActors(): Promise<void> {
+  const site = { ...SINGLE, ...LOGGED };
   const [area, a, b] = await linkedSites([site, site]);
   const increments = ['incrby count 1', 'hincrby hash field 1', 'zincrby zset 1 member'];
   for (const line of increments) await send(a, line);
@@ -159,13 +156,7 @@ testHistories({
 
   'sums stay exact when both sites pass 64 actors during a cut': {
     isLong: true,
-    run: () => sumsOfManyActors({}),
-  },
-
-  'before the upgrade too, sums stay exact when both sites pass 64 actors': {
-    isLong: true,
-    run: () => sumsOfManyActors(NOT_UPGRADED),
-    mutations: { 'totals are not grouped by site': (t) => stubGetter(t, Slot.prototype, 'siteId', undefined) },
+    run: sumsOfManyActors,
   },
 
   'a deleted value stays deleted although many actors wrote its key during a cut': {
@@ -199,14 +190,6 @@ testHistories({
 
   'a header that arrives an hour before its rows survives a read': {
     run: () => partialList(isElement, 'llen list', 'p q r s'),
-  },
-
-  'before the upgrade too, a header that arrives an hour before its rows survives a read': {
-    isLong: true,
-    run: () => partialList(isElement, 'llen list', 'p q r s', { ...LARGE_SITE, ...NOT_UPGRADED }),
-    mutations: {
-      'an empty header is deleted at once': (t) => stubMethod(t, SiteView.prototype, 'mayLackRows', () => false),
-    },
   },
 
   'popping the only element that has arrived hides no older one': {

@@ -1,16 +1,17 @@
 /** Histories of sites that are upgraded. */
 import assert from 'node:assert/strict';
-import { Upgrade } from '../../../cluster/upgrade/upgrade.js';
-import { VERSION_BATCHES, VERSION_MAX, VERSION_SITES } from '../../../cluster/wire/versions.js';
+import { encode, prefixed } from '../../../cluster/bytes/codecs.js';
+import { READS_ALL_ROWS, UPGRADE_STAGE, type UpgradeStage } from '../../../cluster/sites/calls.js';
+import { CallHandlers } from '../../../cluster/sites/rpc.js';
+import { VERSION_MAX, VERSION_MIN } from '../../../cluster/wire/versions.js';
 import { byMode } from '../../run-mode.js';
 import type { Machine } from '../machine.js';
 import type { Scenario } from '../scenario.js';
-import { stubGetter } from '../stub-method.js';
 import { WideArea } from '../wide-area.js';
-import { converge, expectAt, LOGGED, SINGLE, send, tryLink } from './linked-sites.js';
+import { converge, expectAt, LOGGED, linkedSites, restartAll, SINGLE, send, sitesOf, tryLink } from './linked-sites.js';
 import { testHistories } from './test-histories.js';
 
-const OLD = { ...LOGGED, protocolVersionMax: VERSION_BATCHES };
+const OLD = { ...LOGGED, protocolVersionMax: VERSION_MIN };
 const [FEW, MANY] = byMode([8, 32], [256, 1_024]);
 
 async function upgrade(site: Scenario, machine: Machine, whileDown?: () => Promise<void>): Promise<void> {
@@ -21,31 +22,31 @@ async function upgrade(site: Scenario, machine: Machine, whileDown?: () => Promi
 }
 
 testHistories({
-  'a link is refused in both directions until the last node is upgraded': {
+  'a site of an earlier release gets no rows until every site can read them': {
     async run() {
-      const area = new WideArea(1);
-      const [a, b] = [await area.add('a', OLD), await area.add('b', SINGLE)];
-      await send(a, 'incrby count 1');
-      for (const machine of a.machines) {
-        assert.match((await tryLink(a, b)) ?? 'linked', /upgrade/);
-        assert.match((await tryLink(b, a)) ?? 'linked', /upgrade/);
-        await upgrade(a, machine);
+      const [, a, b] = await linkedSites([SINGLE, SINGLE]);
+      const { handle } = CallHandlers.prototype;
+      let stage: UpgradeStage | undefined;
+      CallHandlers.prototype.handle = function (this: CallHandlers<unknown>, bytes, from) {
+        const isStage = bytes[0] === UPGRADE_STAGE.code;
+        if (isStage && stage !== undefined) return Promise.resolve(encode(prefixed(0, UPGRADE_STAGE.response), stage));
+        return handle.call(this, isStage || bytes[0] === READS_ALL_ROWS.code ? Buffer.of(255) : bytes, from);
+      };
+      try {
+        await restartAll(a);
+        await send(a, 'incrby count 1');
+        for (stage of [undefined, 'upgrading', 'finalized'] as const) {
+          await a.advance(20_000);
+          assert(sitesOf(a).status()[0].delaysUpgrade);
+          await expectAt([b], 'exists count', ':0');
+        }
+        stage = 'switched';
+        await converge(a, b);
+        await expectAt([b], 'get count', '1');
+        assert(!sitesOf(a).status()[0].delaysUpgrade);
+      } finally {
+        CallHandlers.prototype.handle = handle;
       }
-      assert.equal(await tryLink(b, a), undefined);
-      await converge(a, b);
-      await expectAt([a, b], 'get count', '1');
-    },
-  },
-  'a site without the protocol of links cannot link to a site of the next release': {
-    async run() {
-      const area = new WideArea(1);
-      const a = await area.add('a', OLD);
-      const b = await area.add('b', { ...SINGLE, protocolVersionMax: VERSION_SITES });
-      assert.match((await tryLink(a, b)) ?? 'linked', /has not finished its upgrade/);
-      assert.match((await tryLink(b, a)) ?? 'linked', /has not finished its upgrade/);
-    },
-    mutations: {
-      'admission ignores an unfinished upgrade': (t) => stubGetter(t, Upgrade.prototype, 'supportsSites', true),
     },
   },
   [`${FEW} partitions and N=3 are upgraded, link to ${MANY} and N=5, and restart node by node under writes`]: {

@@ -1,5 +1,3 @@
-/** Blocked clients receive what is pushed, each element goes to one client, and clients are served in arrival order. */
-import { VERSION_RECORDS } from '../../../../cluster/wire/versions.js';
 import { type Client, type Command, type Reply, stringsOf } from '../client.js';
 import type { Stage, Workload } from '../stage.js';
 
@@ -29,8 +27,6 @@ export function elementIn({ value }: Reply): string | undefined {
 
 export function blockedClients(stage: Stage): Workload {
   const { random } = stage;
-  // Earlier releases cannot be asked whether a key has waiters (`rolling-restart.md`).
-  const queuesArrivals = stage.configuration.protocolVersionMax >= VERSION_RECORDS;
 
   const step = async (early: Client): Promise<void> => {
     const [key] = stage.keys('b', 1);
@@ -80,7 +76,7 @@ export function blockedClients(stage: Stage): Workload {
   const checkOrder = (key: string, received: (string | undefined)[], elements: string[], startUs: number): void => {
     if (stage.isOrdered && received[0] !== undefined && received[0] === received[1])
       stage.report(`applied twice: two clients popped ${received[0]} from ${key}`);
-    else if (queuesArrivals && stage.isHealthySince(startUs) && `${received}` !== `${elements}`)
+    else if (stage.isHealthySince(startUs) && `${received}` !== `${elements}`)
       stage.report(`blocked client overtaken: the clients of ${key} received ${received}`);
   };
 

@@ -3,7 +3,7 @@ import { elementsIn, writtenOf } from '../../../../cluster/collections/element-r
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { encodeObject } from '../../../../cluster/versioning/codec.js';
 import type { Element } from '../../../../cluster/versioning/collection.js';
-import { addToSums } from '../../../../cluster/versioning/format-10/sums.js';
+import { addToSums } from '../versioning/format-10-writers.js';
 
 const ACTOR = '0a'.repeat(8) as ActorId;
 

@@ -43,7 +43,6 @@ export class Side implements KeyContext {
   readonly random = nodeRandom;
   readonly isManyRows = false;
   readonly valueBytesMax = 2 ** 20;
-  readonly writesHistories = true;
   object: ObjectBytes | null = null;
 
   /** `position` is the index of this side's leader in the key's preference list. */
@@ -86,8 +85,6 @@ export class Side implements KeyContext {
     const applying = {
       nowMs: this.nowMs,
       newestDecides: true,
-      actor: this.actor,
-      absentOrigin: undefined,
       revise: () => this.revision(this.nextDot()),
     };
     const { written = [], context } = applyUpdate(this.object, DELETE, applying);

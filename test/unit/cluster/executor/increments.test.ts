@@ -1,15 +1,19 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { decodeObject, encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
+import { decodeBatch, VERDICTS } from '../../../../cluster/quorum/batches/batch-message.js';
+import { clockIn, decodeObject, encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
 import { joinBytes } from '../../../../cluster/versioning/encoded.js';
 import { foldSiblings } from '../../../../cluster/versioning/folded.js';
-import { encodeCounter, increment } from '../../../../cluster/versioning/format-10/counter.js';
+import { encodeCounter } from '../../../../cluster/versioning/format-10/counter.js';
 import { startingAt } from '../../../../cluster/versioning/format-10/counter-fold.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
-import type { Sibling } from '../../../../cluster/versioning/object.js';
+import { hasSeen, type Sibling } from '../../../../cluster/versioning/object.js';
+import { QUERY_KIND } from '../../../../cluster/wire/queries.js';
 import { byMode } from '../../../run-mode.js';
 import type { FakePeer } from '../../fake-peer.js';
 import { actorNamed, type Client, counterAt, ScriptedNode } from '../../scripted-node.js';
+import { PARTITIONS } from '../storage/replica/opened-replica.js';
+import { increment } from '../versioning/format-10-writers.js';
 
 const INT64_MAX = 2n ** 63n - 1n;
 
@@ -19,7 +23,7 @@ function adds(scripted: ScriptedNode, client: Client, units: bigint): Promise<vo
   return scripted.advance(0);
 }
 
-/** A fake replica that serves gets and puts of one object. */
+/** A fake replica that serves gets, puts and commit records of one object. */
 class Replica {
   constructor(
     readonly peer: FakePeer,
@@ -28,14 +32,23 @@ class Replica {
 
   /** Answers all pending requests. Returns false if there were none. */
   answer(): boolean {
-    const puts = this.peer.puts.filter(({ isAnswered }) => !isAnswered);
     const gets = this.peer.gets.filter(({ isAnswered }) => !isAnswered);
+    const puts = this.peer.puts.filter(({ isAnswered }) => !isAnswered);
+    const batches = this.peer.queries.filter(({ isAnswered, body }) => !isAnswered && body[0] === QUERY_KIND.batch);
     for (const put of puts) {
       this.held = joinBytes(this.held, put.object);
       put.reply();
     }
+    for (const query of batches) {
+      const { rows, reads, isChecked } = decodeBatch(query.body.subarray(1), PARTITIONS);
+      const clocks = [...rows, ...reads].map(({ object }) => (object === null ? new Map() : clockIn(object)));
+      const isStale =
+        isChecked && !decodeObject(this.held).siblings.every(({ dot }) => clocks.every((clock) => hasSeen(clock, dot)));
+      if (!isStale) for (const { object } of rows) this.held = joinBytes(this.held, object);
+      query.reply(Buffer.of(VERDICTS.indexOf(isStale ? 'stale' : 'stored')));
+    }
     for (const get of gets) get.reply(this.held);
-    return puts.length + gets.length > 0;
+    return puts.length + gets.length + batches.length > 0;
   }
 }
 
@@ -49,9 +62,9 @@ function counterObject(epoch: number, value: bigint): Buffer {
   return encodeObject({ clock: new Map([[first, dot.counter]]), siblings: [sibling] });
 }
 
-/** Encodes another coordinator's write. It supersedes `on` if `hasSeen`, and is concurrent otherwise. */
-function written(on: ObjectBytes, hasSeen: boolean, sibling: Omit<Sibling, 'dot'>, counter: number): Buffer {
-  const clock = hasSeen ? new Map(decodeObject(on).clock) : new Map();
+/** Encodes another coordinator's write. Unless it `supersedes` `on`, it is concurrent. */
+function written(on: ObjectBytes, supersedes: boolean, sibling: Omit<Sibling, 'dot'>, counter: number): Buffer {
+  const clock = supersedes ? new Map(decodeObject(on).clock) : new Map();
   clock.set(other, counter);
   return encodeObject({ clock, siblings: [{ ...sibling, dot: { actor: other, counter } }] });
 }
@@ -77,17 +90,14 @@ function shownIn(object: ObjectBytes | null | undefined, nowMs: number): string 
   return newest === undefined || newest.tombstone ? undefined : newest.value.toString();
 }
 
-test('an increment of a counter takes one read and one write', async (t) => {
+test('an increment of a counter takes one message to each replica', async (t) => {
   const { scripted, client, settle: respondToAll } = await open();
   await adds(scripted, client, 2n);
   await respondToAll();
   t.like(client.last(), { applied: true, previous: '7', failure: undefined });
   t.deepEqual(
-    scripted.peers.map(({ gets, puts }) => [gets.length, puts.length]),
-    [
-      [1, 1],
-      [0, 1],
-    ],
+    scripted.peers.map(({ order }) => order),
+    [['query'], ['query']],
   );
 });
 
@@ -123,13 +133,12 @@ const remoteWrite = fc.record({
   /** Relative to the counter's epoch. */
   atMs: fc.constantFrom(-500, 500),
   kind: fc.constantFrom('text', 'number', 'added', 'deleted', 'expired'),
-  holders: fc.constantFrom<readonly number[]>([0], [0, 1]),
   by: fc.bigInt({ min: -9n, max: 9n }),
 });
 
-test('an increment has the same result whether this node or only the replica that it reads holds a write', async (t) => {
+test('an increment has the same result whether this node or only the other replicas hold a write', async (t) => {
   await fc.assert(
-    fc.asyncProperty(remoteWrite, async ({ hasSeen, atMs, kind, holders, by }) => {
+    fc.asyncProperty(remoteWrite, async ({ hasSeen: isLater, atMs, kind, by }) => {
       const results = [];
       for (const isHeldHere of [false, true]) {
         const { scripted, base, epoch, client, replicas, settle: respondToAll } = await open();
@@ -143,11 +152,9 @@ test('an increment has the same result whether this node or only the replica tha
           expired: { ...plain('100'), expiryMs: nowMs - 100 },
         }[kind];
         // 'added' is always concurrent: had it seen the base counter, it would include that total.
-        const hasSeenBase = hasSeen && kind !== 'added' && atMs > 0;
+        const hasSeenBase = isLater && kind !== 'added' && atMs > 0;
         const theirs = written(base, hasSeenBase, sibling, epoch + atMs * 1000);
-        for (const [position, replica] of replicas.entries()) {
-          if (holders.includes(position)) replica.held = joinBytes(base, theirs);
-        }
+        for (const replica of replicas) replica.held = joinBytes(base, theirs);
         if (isHeldHere) scripted.hold('k', theirs);
         await adds(scripted, client, by);
         await respondToAll();

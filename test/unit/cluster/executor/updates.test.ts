@@ -1,11 +1,10 @@
 import test from 'ava';
 import { UpdateJob } from '../../../../cluster/executor/jobs.js';
-import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
+import { mayHaveWritten } from '../../../../cluster/quorum/outcome.js';
 import { encodeReply } from '../../../../cluster/routing/forward-message.js';
 import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
 import type { Update } from '../../../../cluster/updates/update.js';
 import { decodeObject } from '../../../../cluster/versioning/codec.js';
-import { AS_LEADER } from '../../../../cluster/wire/limits.js';
 import { longTest } from '../../../long-test.js';
 import { addressAt } from '../../address-at.js';
 import { valuesOf } from '../../fake-peer.js';
@@ -21,7 +20,7 @@ function setIf(condition: 'always' | 'absent' | 'present', value: string): Updat
 const DELETE: Update = { kind: 'delete', context: undefined };
 
 test('an update is evaluated on a quorum read and supersedes it', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
   await scripted.advance(0);
@@ -34,8 +33,8 @@ test('an update is evaluated on a quorum read and supersedes it', async (t) => {
   const theirs = { actor: actorNamed('b'), counter: counterAt(scripted.world, 1_000), value: 'theirs' };
   scripted.peer(0).gets[1]?.reply(objectWith(theirs));
   await scripted.advance(0);
-  const [sent] = scripted.peer(1).puts.filter(({ key }) => key === 'other');
-  t.deepEqual(sent?.values(), ['mine']);
+  const [sent] = scripted.records().filter(({ key }) => key === 'other');
+  t.deepEqual(valuesOf(sent?.object), ['mine']);
   t.is(decodeObject(sent?.object ?? Buffer.alloc(0)).clock.get(theirs.actor), theirs.counter);
   sent?.reply();
   await scripted.advance(0);
@@ -43,7 +42,7 @@ test('an update is evaluated on a quorum read and supersedes it', async (t) => {
 });
 
 test('of two NX sets of one key one takes effect', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const [first, second] = [scripted.openClient(), scripted.openClient()];
   first.modify('k', setIf('absent', 'first'));
   second.modify('k', setIf('absent', 'second'));
@@ -55,9 +54,8 @@ test('of two NX sets of one key one takes effect', async (t) => {
   );
   scripted.peer(0).gets[0]?.replySame();
   await scripted.advance(0);
-  for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
-  await scripted.advance(0);
-  for (const peer of scripted.peers) peer.puts[0]?.reply();
+  await scripted.answerRecords();
+  for (const peer of scripted.peers) peer.replySameToReads();
   await scripted.advance(0);
   t.like(first.last(), { applied: true });
   t.like(second.last(), { applied: false, previous: 'first', failure: undefined });
@@ -65,9 +63,10 @@ test('of two NX sets of one key one takes effect', async (t) => {
 });
 
 test('an update whose read fails unblocks the next one', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient();
   client.modify('k', DELETE, 'one');
+  await scripted.advance(0);
   scripted.openClient().modify('k', DELETE, 'two');
   await scripted.advance(0);
   for (const peer of scripted.peers) peer.gets[0]?.fail('timeout');
@@ -77,37 +76,39 @@ test('an update whose read fails unblocks the next one', async (t) => {
 });
 
 test('an update whose write fails is not reported as applied', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient();
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'x' }));
   client.modify('k', DELETE);
   await scripted.advance(0);
   scripted.peer(0).gets[0]?.replySame();
   await scripted.advance(0);
-  for (const peer of scripted.peers) peer.puts[0]?.fail('timeout');
-  await scripted.advance(0);
-  t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
+  await scripted.answerRecords('store failed');
+  for (let ms = 0; ms < 60_000 && client.outcomes.length === 0; ms += 100) {
+    for (const put of scripted.peers.flatMap(({ puts }) => puts)) if (!put.isAnswered) put.fail('timeout');
+    await scripted.advance(100);
+  }
+  const { applied, failure } = client.last();
+  t.true(applied === false && failure !== undefined && mayHaveWritten(failure));
 });
 
-test('an update fails, but may still persist, if one replica rejects its leader', async (t) => {
-  const scripted = await ScriptedNode.open();
+test('an update is not stored if the replicas reject its leader', async (t) => {
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
   await scripted.advance(0);
   scripted.peer(0).gets[0]?.replySame();
   await scripted.advance(0);
-  const [put] = scripted.peer(1).puts;
-  t.is(put?.durability, AS_LEADER);
-  put?.reply(PUT_LEADER_INELIGIBLE);
-  await scripted.advance(0);
-  t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
+  t.true(scripted.records().length > 0);
+  await scripted.answerRecords('ineligible');
+  t.deepEqual([client.outcomes, scripted.heldValues('k')], [[], []]);
   // A plain put needs no leader.
   client.put('other', 'value');
   t.is(scripted.peer(1).puts.at(-1)?.durability, 0);
 });
 
 test('a no-op update sends no put', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient();
   client.modify('k', DELETE);
   await scripted.advance(0);
@@ -115,21 +116,25 @@ test('a no-op update sends no put', async (t) => {
   await scripted.advance(0);
   t.like(client.last(), { applied: false, failure: undefined, previous: undefined, object: undefined });
   t.deepEqual(
-    scripted.peers.map(({ puts }) => puts.length),
-    [0, 0],
+    scripted.peers.map(({ order }) => order),
+    [['get'], []],
   );
 });
 
 test('updates of the same key in two databases do not block each other', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient();
+  let ended = 0;
   for (const db of [0, 1])
-    client.session.modify(addressAt(partitionOfSlot(SLOT_OF_OWN), db, 'k'), DELETE, undefined, () => undefined);
-  t.is(scripted.peer(0).gets.length + scripted.peer(1).gets.length, 2);
+    client.session.modify(addressAt(partitionOfSlot(SLOT_OF_OWN), db, 'k'), DELETE, undefined, () => ended++);
+  await scripted.advance(0);
+  for (const peer of scripted.peers) peer.replySameToReads();
+  await scripted.advance(0);
+  t.is(ended, 2);
 });
 
 test('an update sees a sibling that arrived during its quorum read', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
   await scripted.advance(0);
@@ -143,7 +148,12 @@ test('an update reloads a record that was evicted during its quorum read', async
   const before = await ScriptedNode.open({ keyspace: { ...ALONE, durability: 'log' }, nodes: 1 });
   const disk = await before.opened.stop(before.node.hybridClock.last);
 
-  const scripted = await ScriptedNode.open({ disk, memoryBytesMax: 20_000, keyspace: { durability: 'log' } });
+  const scripted = await ScriptedNode.open({
+    disk,
+    readsQuorum: true,
+    memoryBytesMax: 20_000,
+    keyspace: { durability: 'log' },
+  });
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
   await scripted.advance(5);
@@ -160,10 +170,7 @@ test('an update reloads a record that was evicted during its quorum read', async
   await scripted.advance(20);
   t.is(scripted.node.replica.stats().loads, loads + 1, 'the record was no longer in memory');
   t.like(client.last(), { applied: false, previous: 'arrived' });
-  t.deepEqual(
-    scripted.peer(0).puts.filter(({ key }) => key === 'k'),
-    [],
-  );
+  t.deepEqual(scripted.records(), []);
 });
 
 test('an update that cannot reload its key unlocks it and is forwarded to the next leader', async (t) => {
@@ -207,7 +214,7 @@ function retry(scripted: ScriptedNode, change: Update, ranSince: number | undefi
 }
 
 test('a retried update that finds its own value counts as applied once W replicas have it', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const replies: boolean[] = [];
   const run = (ranSince: number | undefined): void => retry(scripted, setIf('absent', 'mine'), ranSince, replies);
   const counter = counterAt(scripted.world);
@@ -222,13 +229,12 @@ test('a retried update that finds its own value counts as applied once W replica
   for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
   t.deepEqual(replies, [false]);
-  scripted.peer(0).puts[0]?.reply();
-  await scripted.advance(0);
+  await scripted.answerRecords();
   t.deepEqual(replies, [false, true]);
 });
 
 test('a retried update does not mistake an earlier write for its own', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const replies: boolean[] = [];
   const counter = counterAt(scripted.world);
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter, tombstone: true }));
@@ -260,14 +266,13 @@ test('an update returns the correct previous value even if the next update overw
 const incr: Update = { kind: 'increment', by: { units: 2n, scale: 0 }, isFloat: false };
 
 test('without a read quorum, a caught-up leader accepts increments but no other update', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient();
   client.modify('k', incr);
   await scripted.advance(0);
   for (const peer of [0, 1]) scripted.peer(peer).gets[0]?.fail('timeout');
   await scripted.advance(0);
-  scripted.peer(0).puts[0]?.reply();
-  await scripted.advance(0);
+  await scripted.answerRecords();
   t.like(client.last(), { failure: undefined, applied: true, previous: '2' });
   client.modify('k', setIf('present', 'x'));
   await scripted.advance(0);
@@ -276,46 +281,40 @@ test('without a read quorum, a caught-up leader accepts increments but no other 
   t.is(client.last().failure?.code, 'ReadQuorumNotMet');
 });
 
-test('queued updates run as one batch, after a read that starts after their arrival', async (t) => {
-  const scripted = await ScriptedNode.open();
+test('updates of one tick share a record, and later ones wait for a read that starts after their arrival', async (t) => {
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const append = appendUpdate(Buffer.from('+'), 100);
-  const clients = [0, 1, 2, 3].map(() => scripted.openClient());
-  for (const client of clients) client.modify('k', append);
+  const [first, second, late] = [0, 1, 2].map(() => scripted.openClient());
+  for (const client of [first, second]) client.modify('k', append);
   await scripted.advance(0);
-  t.is(scripted.peer(0).gets.length, 1);
-  scripted.peer(0).gets[0]?.reply(undefined);
-  await scripted.advance(0);
-  t.is(scripted.peer(0).gets.length, 2, 'the first read began before the others came');
-  const late = scripted.openClient();
   late.modify('k', append);
   await scripted.advance(0);
+  t.is(scripted.peer(0).gets.length, 1);
   const theirs = { actor: actorNamed('b'), counter: counterAt(scripted.world, 1_000), value: 'theirs' };
-  scripted.peer(0).gets[1]?.reply(objectWith(theirs));
-  for (const put of scripted.peer(0).puts) put.reply();
+  scripted.peer(0).gets[0]?.reply(objectWith(theirs));
   await scripted.advance(0);
-  t.is(scripted.peers.flatMap(({ gets }) => gets).length, 3, 'one came while that read was in flight');
+  t.deepEqual(valuesOf(scripted.records()[0].object), ['theirs++']);
+  await scripted.answerRecords();
+  t.is(scripted.peers.flatMap(({ gets }) => gets).length, 2);
   for (const peer of scripted.peers) peer.replySameToReads();
   await scripted.advance(0);
-  for (const put of scripted.peer(0).puts) if (!put.isAnswered) put.reply();
-  await scripted.advance(0);
+  await scripted.answerRecords();
   t.deepEqual(
-    [...clients, late].map((client) => client.last().values),
-    [['+'], ['theirs+'], ['theirs++'], ['theirs+++'], ['theirs++++']],
+    [first, second, late].map((client) => client.last().values),
+    [['theirs+'], ['theirs++'], ['theirs+++']],
   );
 });
 
-test('queued increments share one write, and each returns its own result', async (t) => {
+test('queued increments share one record, and each returns its own result', async (t) => {
   const scripted = await ScriptedNode.open();
   const clients = [0, 1, 2, 3].map(() => scripted.openClient());
   for (const client of clients) client.modify('k', incr);
   await scripted.advance(0);
-  scripted.peer(0).gets[0]?.reply(undefined);
-  await scripted.advance(0);
-  scripted.peer(0).gets[1]?.replySame();
-  await scripted.advance(0);
-  t.is(scripted.peer(0).puts.length, 2);
-  for (const put of scripted.peer(0).puts) put.reply();
-  await scripted.advance(0);
+  await scripted.answerRecords();
+  t.deepEqual(
+    scripted.peers.map(({ order }) => order),
+    [['query'], ['query']],
+  );
   t.deepEqual(
     clients.map((client) => client.last().previous),
     ['2', '4', '6', '8'],

@@ -1,17 +1,14 @@
 import test from 'ava';
 import { KeyReader } from '../../../../cluster/executor/key-reader.js';
 import { RENEW_MS } from '../../../../cluster/executor/limits.js';
-import type { Failure } from '../../../../cluster/failure.js';
 import { BatchSender } from '../../../../cluster/quorum/batches/batch-sender.js';
 import { IntentLog } from '../../../../cluster/quorum/batches/intent-log.js';
-import { WRITE_RETRY_MS } from '../../../../cluster/quorum/limits.js';
-import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
 import { Grants } from '../../../../cluster/remote-locks/grants.js';
-import { GRANT_MS_MAX, RELEASE_DELAY_MS, UNLOCK_RETRY_MS } from '../../../../cluster/remote-locks/limits.js';
+import { GRANT_MS_MAX, UNLOCK_RETRY_MS } from '../../../../cluster/remote-locks/limits.js';
 import { LockClient } from '../../../../cluster/remote-locks/lock-client.js';
 import type { Update } from '../../../../cluster/updates/update.js';
 import { joinBytes } from '../../../../cluster/versioning/encoded.js';
-import { AS_LEADER } from '../../../../cluster/wire/limits.js';
+import { QUERY_KIND } from '../../../../cluster/wire/queries.js';
 import { addressAt } from '../../address-at.js';
 import { FakePeers } from '../../fake-peer.js';
 import { actorNamed, objectWith, ScriptedNode } from '../../scripted-node.js';
@@ -31,12 +28,12 @@ const OLD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
 
 /** Opens a leader that grants locks to batches running on peer 0. */
 async function open() {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const { core, membership, node: quorum, peers } = scripted;
   const { large, strict } = core;
   const { table } = core.routing;
-  const reader = new KeyReader(quorum, large, () => true);
-  const features = { isFinalized: true, hasCommitRecords: true, hasOrdering: true };
+  const reader = new KeyReader(quorum, large);
+  const features = { has: () => true };
   const sender = new BatchSender(quorum, membership.self.id, features, new IntentLog(quorum, scripted.opened.store));
   const witness = { fence: async () => undefined, isFenced: () => false };
   const grants = new Grants({ quorum, table, large, strict, reader }, new FakePeers(peers), sender, witness);
@@ -51,13 +48,19 @@ async function open() {
 test('an update queued behind a remotely written batch reads the key again', async (t) => {
   const { scripted, grants, answerReads, owner } = await open();
   scripted.hold('k', OLD);
-  const readCount = () => scripted.peers.flatMap(({ gets, queries }) => [...gets, ...queries]).length;
+  const readCount = () =>
+    scripted.peers.flatMap(({ gets, queries }) => [
+      ...gets,
+      ...queries.filter(({ body }) => body[0] === QUERY_KIND.sameVersions),
+    ]).length;
   scripted.openClient().modify('k', SET);
+  await scripted.advance(0);
   const granted = grants.lock('take', owner, 1, [{ address: ADDRESS, reads: true }], 1);
   scripted.openClient().modify('k', SET);
   for (let reads = 1; reads <= 2; reads++) {
     t.is(readCount(), reads);
     await answerReads();
+    await scripted.answerRecords();
   }
   t.like(await granted, { keys: [{ address: ADDRESS }] });
   t.is(readCount(), 2);
@@ -83,8 +86,8 @@ test('a batch keeps its locks as long as it renews them', async (t) => {
 test('a lock release is resent until the peer responds', async (t) => {
   const { scripted, client } = await open();
   const peer = scripted.peer(0);
-  for (const id of [1, 2]) client.legacy.releaseLater(peer.asPeer(), id);
-  await scripted.advance(RELEASE_DELAY_MS);
+  client.unlock(peer.asPeer(), 1, false);
+  await scripted.advance(0);
   t.is(peer.queries.length, 1);
   peer.queries[0]?.fail('unreachable');
   await scripted.advance(UNLOCK_RETRY_MS);
@@ -93,23 +96,6 @@ test('a lock release is resent until the peer responds', async (t) => {
   peer.queries[1]?.reply(Buffer.of(0));
   await scripted.advance(2 * UNLOCK_RETRY_MS);
   t.is(peer.queries.length, 2);
-});
-
-test('a commit by a superseded leader is not retried', async (t) => {
-  const { scripted, table, grants, owner } = await open();
-  scripted.hold('k', OLD);
-  await grants.lock('take', owner, 1, [{ address: ADDRESS, reads: false }], 1);
-  const object = objectWith({ actor: actorNamed('b'), counter: 6, value: 'new' });
-  const answered = new Promise<Failure | undefined>((resolve) =>
-    grants.legacy.commit(owner, 1, [{ address: ADDRESS, object }], 1, resolve),
-  );
-  const [put] = scripted.peer(0).puts;
-  t.is(put?.durability, AS_LEADER);
-  put?.reply(PUT_LEADER_INELIGIBLE);
-  t.like(await answered, { code: 'WriteQuorumNotMet', attempted: true });
-  t.true(table.isFree(ADDRESS.name));
-  await scripted.advance(10 * WRITE_RETRY_MS);
-  t.is(scripted.peer(0).puts.length, 1);
 });
 
 test('a key that was unlocked while it was read is not resolved for the batch', async (t) => {

@@ -72,6 +72,7 @@ test('a read-only command is retried when the writes batched with it fail', asyn
     const { scripted, heard: received, lastOf } = await open(['write a', 'read b', 'write c']);
     t.deepEqual(lastOf(2).words, ['write a', 'read b', 'write c']);
     lastOf(2).sent?.reply(failing(failure));
+    await scripted.loseReceipts();
     t.deepEqual(received, [`write a: ${failure.code}`, `write c: ${failure.code}`]);
     await scripted.advance(POLL_MS);
     t.like(lastOf(2), { words: ['read b'], isRetry: false });

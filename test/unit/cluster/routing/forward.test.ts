@@ -57,8 +57,12 @@ test('an operation is retried transparently on the next primary when its coordin
       1,
       'a write is retried only once the first coordinator can no longer start it',
     );
+    await scripted.loseReceipts();
     await scripted.advance(RETRY_AFTER_MS);
-    t.deepEqual(orders(scripted), [[], ['forward', 'forward', 'forward'], ['forward', 'forward', 'forward']]);
+    t.deepEqual(
+      scripted.peers.map(({ forwards }) => forwards.length),
+      [0, 3, 3],
+    );
     const retries = scripted.peer(1).forwards.map(({ body }) => decodeRequest(body, PARTITIONS));
     t.deepEqual(
       retries.map(({ kind, address }) => [kind, address.key]),
@@ -121,7 +125,7 @@ test('a possibly applied write keeps its first error when the retry is rejected'
   client.modify('k', DELETE);
   await scripted.advance(0);
   scripted.peer(2).forwards[0]?.reply(encodeReply({ ...NOTHING, failure: failed }));
-  await scripted.advance(0);
+  await scripted.loseReceipts();
   scripted.peer(2).forwards[1]?.reply(encodeReply({ ...NOTHING, failure: busy }));
   t.deepEqual(client.last().failure, failed);
 });
@@ -142,8 +146,9 @@ test('every attempt of an update carries the same acceptedAt, later than all rep
   t.true(first.kind === 'modify' && first.acceptedAt > done);
   scripted.peer(2).up = false;
   scripted.peer(2).forwards[1]?.fail('timeout');
+  await scripted.loseReceipts();
   await scripted.advance(RETRY_AFTER_MS);
-  t.deepEqual(sentTo(1, 0), { ...first, isRetry: true });
+  t.deepEqual({ ...sentTo(1, 0), ticket: undefined }, { ...first, isRetry: true, ticket: undefined });
 });
 
 test('the outcome of a timed-out write stays unknown when other coordinators reject the retry', async (t) => {
@@ -182,9 +187,10 @@ test('after StoreFailed a put moves to another node, while an update retries on 
     const sent = scripted.peer(2).forwards[run];
     t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), { kind: 'modify', isRetry: run > 1 });
     sent?.reply(encodeReply({ ...NOTHING, failure }));
+    await scripted.loseReceipts();
   }
   t.deepEqual(client.last().failure, failure);
-  t.deepEqual(orders(scripted).slice(0, 2), [[], ['forward']]);
+  t.deepEqual([scripted.peer(0).forwards.length, scripted.peer(1).forwards.length], [0, 1]);
 });
 
 test('without a reachable primary the first reachable fallback coordinates, here this node itself', async (t) => {
@@ -269,7 +275,7 @@ test('a malformed reply leaves the outcome unknown and is logged', async (t) => 
 });
 
 test('an update refused by the first primary is retried there, then runs locally once this node is leader', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', DELETE);
   client.get('k', 'held back');
@@ -290,7 +296,7 @@ test('an update refused by the first primary is retried there, then runs locally
 });
 
 test('an update runs locally if its first primary goes down while the key is loading', async (t) => {
-  const scripted = await ScriptedNode.open({ cold: true });
+  const scripted = await ScriptedNode.open({ cold: true, readsQuorum: true });
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', DELETE);
   scripted.peer(0).up = false;

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { FieldWriter } from '../../../../cluster/bytes/byte-fields.js';
 import { readU64 } from '../../../../cluster/bytes/words.js';
-import { PUT_LEADER_INELIGIBLE, PUT_STORED, PUT_STORED_WITH_MORE } from '../../../../cluster/quorum/put-status.js';
+import { PUT_LEADER_INELIGIBLE, PUT_STORED } from '../../../../cluster/quorum/put-status.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import {
   appendRequest,
@@ -112,24 +112,6 @@ test('writes from an ineligible leader are rejected', async (t) => {
   (scripted.node.leaders as FakeLeaders).ineligible.add(replies.peerId);
   t.true(requests.rejectsLeader(replies, 2));
   t.deepEqual(replies.puts, [[2, PUT_LEADER_INELIGIBLE]]);
-});
-
-test('a comparing put reports whether the replica has versions that the object lacks', async (t) => {
-  const { scripted, requests, replies } = await open();
-  const newer = objectWith({ actor: actorNamed('d'), counter: 5, value: 'beside' });
-  const compare = (id: number, durability: typeof BUFFER | typeof LOG, object: Buffer): void =>
-    transient(object, (slice) => requests.put(replies, id, addressAt(PARTITION, 0, 'k'), durability, slice, true));
-  compare(1, BUFFER, OLD);
-  compare(2, BUFFER, NEW);
-  compare(3, BUFFER, OLD);
-  compare(4, LOG, newer);
-  await scripted.advance(5);
-  t.deepEqual(replies.puts, [
-    [1, PUT_STORED],
-    [2, PUT_STORED],
-    [3, PUT_STORED_WITH_MORE],
-    [4, PUT_STORED_WITH_MORE],
-  ]);
 });
 
 test('a hinted put is acknowledged once both object and hint reach the requested durability', async (t) => {

@@ -6,12 +6,13 @@ import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
 import type { Update } from '../../../../cluster/updates/update.js';
 import { encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
 import { siblingsOffset, siblingValue } from '../../../../cluster/versioning/encoded.js';
-import { encodeCounter, increment } from '../../../../cluster/versioning/format-10/counter.js';
+import { encodeCounter } from '../../../../cluster/versioning/format-10/counter.js';
 import { startingAt } from '../../../../cluster/versioning/format-10/counter-fold.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
 import type { FakePeer } from '../../fake-peer.js';
 import { actorNamed, counterAt, RETRY_AFTER_MS, ScriptedNode, SLOT_OF_PEER } from '../../scripted-node.js';
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
+import { increment } from '../versioning/format-10-writers.js';
 
 const REMOTE_ACTOR = actorNamed('a');
 const ONE: Update = { kind: 'increment', by: { units: 1n, scale: 0 }, isFloat: false };

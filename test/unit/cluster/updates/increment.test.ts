@@ -3,7 +3,6 @@ import fc from 'fast-check';
 import { boundedIncrement } from '../../../../cluster/updates/bounded-increment.js';
 import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
 import { applyUpdate, type Update } from '../../../../cluster/updates/update.js';
-import type { UpdateEnv } from '../../../../cluster/updates/update-kind.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { survivorsOf } from '../../../../cluster/versioning/flushed.js';
@@ -18,6 +17,7 @@ import {
   put,
   type VersionedObject,
 } from '../../../../cluster/versioning/object.js';
+import { updateEnv } from './update-env.js';
 
 const NOW_MS = 1_000_000;
 const LATER_MS = 2_000_000;
@@ -30,10 +30,11 @@ class Replicas {
   #counter = 1_000_000_000;
 
   /** Applies an update at one replica, as a coordinator would. Returns the client's reply. */
-  change(replica: number, change: Update, overrides: Partial<UpdateEnv> = {}): string {
+  change(replica: number, change: Update, overrides: Parameters<typeof updateEnv>[1] = {}): string {
     const object = this.objects[replica];
     const actor = ACTORS[replica] ?? ('' as never);
-    const env = { nowMs: this.nowMs, newestDecides: true, actor, absentOrigin: NEVER_WRITTEN, ...overrides };
+    this.#counter = Math.max(this.#counter, this.nowMs * 1000);
+    const env = updateEnv(this.nowMs, { nextDot: () => ({ actor, counter: this.#counter + 1 }), ...overrides });
     const outcome = applyUpdate(object === undefined ? null : encodeObject(object), change, env);
     if (outcome.refusal !== undefined) return outcome.refusal;
     for (const written of outcome.written ?? []) {
@@ -47,7 +48,7 @@ class Replicas {
     return outcome.previous?.toString() ?? '';
   }
 
-  incr(replica: number, by = 1, overrides: Partial<UpdateEnv> = {}): string {
+  incr(replica: number, by = 1, overrides: Parameters<typeof updateEnv>[1] = {}): string {
     return this.change(replica, { kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false }, overrides);
   }
 
@@ -65,7 +66,7 @@ class Replicas {
   }
 
   /** Applies a flush at one replica. Returns the counter epoch that absent keys have from then on. */
-  flush(replica: number, upTo: number): Partial<UpdateEnv> {
+  flush(replica: number, upTo: number): Parameters<typeof updateEnv>[1] {
     const object = this.objects[replica];
     const left = object && survivorsOf(encodeObject(object), upTo);
     this.objects[replica] = left && decodeObject(left);
@@ -267,7 +268,7 @@ test('invalid increments are rejected with the error texts of Redis', (t) => {
   t.is(replicas.incr(0), '5');
 });
 
-test('a counter with too many actors starts a new epoch with the same value', (t) => {
+test('a full counter of format 10 keeps its value when a further actor increments it', (t) => {
   const totals = new Map<ActorId, { added: bigint; subtracted: bigint }>();
   for (let i = 0; i < TOTALS_MAX; i++)
     totals.set(i.toString(16).padStart(16, '0') as ActorId, { added: 1n, subtracted: 0n });

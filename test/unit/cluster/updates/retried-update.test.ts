@@ -7,19 +7,12 @@ import {
   setRangeUpdate,
 } from '../../../../cluster/updates/string-operations.js';
 import { applyRetry as applyAgainSince, applyUpdate, type Update } from '../../../../cluster/updates/update.js';
-import type { UpdateEnv } from '../../../../cluster/updates/update-kind.js';
-import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { Written } from '../../../../cluster/versioning/codec.js';
-import { NEVER_WRITTEN } from '../../../../cluster/versioning/object.js';
 import { actorNamed, objectWith } from '../../scripted-node.js';
+import { updateEnv } from './update-env.js';
 
 const NOW_MS = 1_000_000;
-const envOf = (newestDecides: boolean): UpdateEnv => ({
-  nowMs: NOW_MS,
-  newestDecides,
-  actor: 'f'.repeat(16) as ActorId,
-  absentOrigin: NEVER_WRITTEN,
-});
+const envOf = (newestDecides: boolean) => updateEnv(NOW_MS, { newestDecides });
 /** The dot counter of the stored version in these tests. */
 const COUNTER = 5;
 const applyRetry = (...[object, change, env]: Parameters<typeof applyUpdate>) =>

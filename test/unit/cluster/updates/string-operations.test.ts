@@ -8,8 +8,8 @@ import {
   setBitUpdate,
   setRangeUpdate,
 } from '../../../../cluster/updates/string-operations.js';
-import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { NEVER_WRITTEN } from '../../../../cluster/versioning/object.js';
+import { updateEnv } from './update-env.js';
 
 const values = fc.option(
   fc.uint8Array({ maxLength: 20 }).map((bytes) => Buffer.from(bytes)),
@@ -17,7 +17,7 @@ const values = fc.option(
 );
 const added = fc.uint8Array({ minLength: 1, maxLength: 10 }).map((bytes) => Buffer.from(bytes));
 
-const env = { nowMs: 0, newestDecides: true, actor: 'a'.repeat(16) as ActorId, absentOrigin: undefined };
+const env = updateEnv(0);
 
 /** Applies the operation and returns the resulting value and the reply, decoded as latin1. */
 function outcomeOf(value: Buffer | undefined, operation: OperationUpdate) {

@@ -8,24 +8,13 @@ import {
 } from '../../../../cluster/updates/expire.js';
 import { appendUpdate, GETDEL_UPDATE } from '../../../../cluster/updates/string-operations.js';
 import { applyUpdate, type Update } from '../../../../cluster/updates/update.js';
-import type { UpdateEnv } from '../../../../cluster/updates/update-kind.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
-import {
-  isLive,
-  NEVER_WRITTEN,
-  newerDotFirst,
-  type Sibling,
-  type VersionVector,
-} from '../../../../cluster/versioning/object.js';
+import { isLive, newerDotFirst, type Sibling, type VersionVector } from '../../../../cluster/versioning/object.js';
+import { updateEnv } from './update-env.js';
 
 const NOW_MS = 1_000_000;
-const envOf = (newestDecides: boolean): UpdateEnv => ({
-  nowMs: NOW_MS,
-  newestDecides,
-  actor: 'f'.repeat(16) as ActorId,
-  absentOrigin: NEVER_WRITTEN,
-});
+const envOf = (newestDecides: boolean) => updateEnv(NOW_MS, { newestDecides });
 const ACTORS = ['a', 'b', 'c'].map((digit) => digit.repeat(16) as ActorId);
 const EMPTY_CONTEXT: VersionVector = new Map();
 

@@ -11,8 +11,8 @@ import {
   encodeSeen,
 } from '../../../../cluster/versioning/collection.js';
 import { mergeCollections, withoutSeen } from '../../../../cluster/versioning/format-10/collection-fold.js';
-import { addToSums } from '../../../../cluster/versioning/format-10/sums.js';
 import type { Dot } from '../../../../cluster/versioning/object.js';
+import { addToSums } from './format-10-writers.js';
 import { ACTORS, anyClock, inOrder } from './objects.js';
 
 const [A = '' as ActorId, B = '' as ActorId, C = '' as ActorId] = ACTORS;

@@ -7,9 +7,9 @@ import {
   counterValue,
   decodeCounter,
   encodeCounter,
-  increment,
   mergeCounters,
 } from '../../../../cluster/versioning/format-10/counter.js';
+import { increment } from './format-10-writers.js';
 import { ACTORS } from './objects.js';
 
 const anyDecimal: fc.Arbitrary<Decimal> = fc.oneof(

@@ -1,12 +1,10 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { incrementCounter } from '../../../../cluster/updates/format-10/counters.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { decodeCollection, encodeCollection } from '../../../../cluster/versioning/collection.js';
 import { foldSiblings } from '../../../../cluster/versioning/folded.js';
 import { counterError } from '../../../../cluster/versioning/format-10/counter.js';
-import { addToSums } from '../../../../cluster/versioning/format-10/sums.js';
 import { COLLECTION } from '../../../../cluster/versioning/kinds.js';
 import {
   join,
@@ -16,6 +14,7 @@ import {
   type VersionedObject,
 } from '../../../../cluster/versioning/object.js';
 import { byMode } from '../../../run-mode.js';
+import { addToSums, incrementCounter } from './format-10-writers.js';
 
 const KINDS = ['INCRBY', 'HINCRBY', 'ZINCRBY'] as const;
 const GRACE = 1_000_000;

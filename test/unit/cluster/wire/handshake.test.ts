@@ -1,4 +1,3 @@
-import { createHmac } from 'node:crypto';
 import test from 'ava';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { FRAME_HEADER_BYTES } from '../../../../cluster/wire/frames.js';
@@ -9,7 +8,6 @@ import {
   type Party,
 } from '../../../../cluster/wire/handshake.js';
 import { CHALLENGE, HELLO, PROOF, READY } from '../../../../cluster/wire/messages.js';
-import { PeerSecrets } from '../../../../cluster/wire/peer-secrets.js';
 import { GOLDEN } from './golden.js';
 import { DIALLER, DIALLER_NONCE, LISTENER, LISTENER_NONCE } from './parties.js';
 
@@ -140,20 +138,4 @@ test('a listener with two secrets answers a released dialler with the released b
   const l = listener({ secrets: ['another', ...LISTENER.secrets] });
   t.deepEqual(sent(l.receive(HELLO, body(GOLDEN.hello))), body(GOLDEN.challenge));
   t.deepEqual(sent(l.receive(PROOF, body(GOLDEN.proof))), body(GOLDEN.ready));
-});
-
-test('a dialler offers a released listener one secret per dial, and keeps the one that works', (t) => {
-  const party = { secrets: ['a', 'b', 'c'], peerSecrets: new PeerSecrets() };
-  const challenge = body(GOLDEN.challenge);
-  const withLength = (greeting: Buffer): Buffer => Buffer.concat([Buffer.of(greeting.length, 0, 0, 0), greeting]);
-  const connects = (): boolean => {
-    const d = dialler(party);
-    const mac = (role: number): Buffer =>
-      createHmac('sha256', 'b')
-        .update('cartwheel peer handshake\n')
-        .update(Buffer.concat([Buffer.of(role), withLength(d.hello()), withLength(challenge)]))
-        .digest();
-    return sent(d.receive(CHALLENGE, challenge)).equals(mac(1)) && d.receive(READY, mac(2)).step === 'ready';
-  };
-  t.deepEqual([connects(), connects(), connects()], [false, true, true]);
 });

@@ -22,7 +22,6 @@ import {
   MESSAGES,
   PING,
   PONG,
-  PUT_COMPARED,
   PutFields,
   PutHintedFields,
   QUERY,
@@ -46,7 +45,6 @@ const ROWS = { addresses: [addressAt(255, 15, KEY), addressAt(0, 0, 'k')], objec
 test('messages encode to the golden bytes', (t) => {
   const rows: [Buffer, (out: OutBuffer) => void][] = [
     [GOLDEN.put, (out) => appendPut(out, 1, addressAt(255, 15, KEY), 1, OBJECT, OBJECT.length)],
-    [GOLDEN.putCompared, (out) => appendPut(out, 1, addressAt(255, 15, KEY), 1, OBJECT, OBJECT.length, PUT_COMPARED)],
     [GOLDEN.putHinted, (out) => appendPutHinted(out, 5, TARGET, addressAt(255, 15, KEY), 1, OBJECT, OBJECT.length)],
     [GOLDEN.putTogether, (out) => appendPutTogether(out, 5, TARGET, ROWS, rowGroupBytes(ROWS), 1)],
     [GOLDEN.putReply, (out) => appendPutReply(out, 1, 0)],

@@ -51,9 +51,8 @@ export class Requests implements PeerRequests {
     return this.refusal !== undefined;
   }
 
-  put(from: Inbound, id: number, { partition, db, key }: Address, d: number, object: Buffer, compares: boolean): void {
-    const verb = compares ? 'compare and put' : 'put';
-    this.record(from, id, `${verb} ${partition} ${db} ${d} ${key} ${object.toString('hex')}`);
+  put(from: Inbound, id: number, { partition, db, key }: Address, d: number, object: Buffer): void {
+    this.record(from, id, `put ${partition} ${db} ${d} ${key} ${object.toString('hex')}`);
   }
   putHinted(
     from: Inbound,

@@ -4,13 +4,11 @@ import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { Party } from '../../../../cluster/wire/handshake.js';
 import { frameBytesMax, SILENT_MAX_MS } from '../../../../cluster/wire/limits.js';
-import { PeerSecrets } from '../../../../cluster/wire/peer-secrets.js';
 import type { WireOptions } from '../../../../cluster/wire/wire-options.js';
 
 export const DIALLER: Party = {
   clusterName: 'cartwheel',
   secrets: ['open sesame'],
-  peerSecrets: new PeerSecrets(),
   partitionCount: 256,
   nodeId: 'aa'.repeat(20) as NodeId,
   actor: `${'a1'.repeat(6)}0001` as ActorId,
@@ -31,7 +29,6 @@ export function optionsOf(party: Party): WireOptions {
   return {
     clusterName,
     secrets: () => secrets,
-    peerSecrets: new PeerSecrets(),
     partitionCount,
     nodeId,
     actor: () => actor,

@@ -8,12 +8,12 @@ import { DIALLER, DIALLER_NONCE, LISTENER, LISTENER_NONCE } from './parties.js';
 
 const CURRENT = { versionMin: VERSION_MIN, versionMax: VERSION_MAX };
 
-/** The ranges that the releases 0.1.0 and 0.2.0 offer. */
+/** The ranges that the releases 0.1.0 and 1.0.0 offer. */
 for (const older of [
   { versionMin: 1, versionMax: 5 },
-  { versionMin: 5, versionMax: 9 },
+  { versionMin: 11, versionMax: 14 },
 ]) {
-  const reason = `peer protocol ${older.versionMax} is not supported: upgrade every node to release 0.3.0 (protocol 11) first`;
+  const reason = `peer protocol ${older.versionMax} is not supported: upgrade every node to release 1.1.0 (protocol 15) first`;
   for (const [role, dialler, listener] of [
     ['dialler', older, CURRENT],
     ['listener', CURRENT, older],
@@ -32,10 +32,10 @@ for (const older of [
   }
 }
 
-test('a node that offers the versions 5 to 11 is accepted in both directions', async (t) => {
-  const released = { versionMin: 5, versionMax: 11 };
+test('a node that offers the versions 11 to 15 is accepted in both directions', async (t) => {
+  const released = { versionMin: 11, versionMax: 15 };
   for (const pair of [new Pair(released, CURRENT), new Pair(CURRENT, released)]) {
-    t.is((await pair.connect()).peer.version(), 11);
+    t.is((await pair.connect()).peer.version(), 15);
   }
 });
 

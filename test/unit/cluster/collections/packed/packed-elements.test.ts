@@ -5,9 +5,9 @@ import { PackedElements } from '../../../../../cluster/collections/packed/packed
 import { PackedMap } from '../../../../../cluster/collections/packed/packed-map.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../../cluster/versioning/collection.js';
-import { addToSums } from '../../../../../cluster/versioning/format-10/sums.js';
 import { longTest } from '../../../../long-test.js';
 import { byMode } from '../../../../run-mode.js';
+import { addToSums } from '../../versioning/format-10-writers.js';
 
 const keyOfValue = (value: Buffer): number => value[0] ?? -1;
 const nameOf = (number: number): string =>

@@ -74,7 +74,6 @@ export class EligibilityNode {
         placementOf: ({ partition }) => this.#routes.placement(partition, N),
         keyspaces: new Keyspaces([ROW, { ...ROW, prefix: 'with:weak:', r: 1 }]),
         counters: this.counters,
-        isUpgraded: () => true,
         hasHeavyKeys: (prefix) => prefix === 'heavy:',
         strict: () => ({ covers: () => this.isStrict, overlaps: () => this.isStrict }),
         writersMin: W,

@@ -31,17 +31,19 @@ test('a store with separate tombstones reads like a plain one, and can skip thos
     fc.option(fc.integer({ min: 1, max: 200 }), { nil: undefined }),
     async (changes, upgradeAt, count, bytesMax) => {
       const timers = new NodeTimers();
-      let isUpgraded = false;
-      const [plain, store] = [new MemoryStore(timers), new TombstoneStore(new MemoryStore(timers), () => isUpgraded)];
+      const [plain, inner] = [new MemoryStore(timers), new MemoryStore(timers)];
+      const store = new TombstoneStore(inner);
       const unskipped = new Set<string>();
       for (const [at, { name, to }] of changes.entries()) {
-        isUpgraded ||= at === upgradeAt;
+        const isUpgraded = at >= upgradeAt;
         const dot = { actor: actorNamed('a'), counter: at + 1 };
         const value =
           to === 'nothing'
             ? undefined
             : objectWith(to === 'value' ? { ...dot, value: name } : { ...dot, tombstone: true });
-        await Promise.all([plain, store].map((each) => writeRows(each, [{ key: keyOf(name), value }], false)));
+        await Promise.all(
+          [plain, isUpgraded ? store : inner].map((each) => writeRows(each, [{ key: keyOf(name), value }], false)),
+        );
         if (to === 'value' || (to === 'tombstone' && !isUpgraded)) unskipped.add(name);
         else unskipped.delete(name);
       }
