@@ -33,6 +33,8 @@ export type Failure =
       readonly isLedElsewhere?: boolean;
       /** `answered` and `needed` count zones instead of replicas. */
       readonly countsZones?: boolean;
+      /** They count machines. The peer protocol does not carry this flag. */
+      readonly countsMachines?: boolean;
     }
   /** Fewer than R replicas answered. */
   | { readonly code: 'ReadQuorumNotMet'; readonly answered: number; readonly needed: number }

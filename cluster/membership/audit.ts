@@ -19,6 +19,8 @@ const MESSAGES: Record<EventKind, string> = {
   gone: 'a node has left the cluster',
   replace: 'a node takes the place of another one',
   update: 'a node has changed',
+  machine: 'a node has announced its machine',
+  spread: 'the replicas are spread over the current machines',
 };
 
 /** The kinds of input or request that can be rejected. */
@@ -41,6 +43,7 @@ export class Audit {
       ...audit(content?.node, from, content?.kind ?? 'unknown event'),
       at,
       zone: member?.zone,
+      machine: member?.machine,
       replaced,
     };
     const message = content === undefined ? 'an event that only a newer version knows' : MESSAGES[content.kind];

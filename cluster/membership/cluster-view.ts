@@ -6,7 +6,7 @@ import { type NodeId, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { MembershipEvent } from './event.js';
 import { Fold, type Folded } from './fold.js';
-import { isSameAddress, type Member, type MemberAddress, type MemberState } from './membership.js';
+import { isSameAddress, type Member, type MemberAddress, type MemberState, ringNodeOf } from './membership.js';
 import { foundersOf, MembershipLog } from './membership-log.js';
 import { heldPartitions } from './ownership.js';
 import { OwnershipTable } from './ownership-table.js';
@@ -138,7 +138,7 @@ export class ClusterView {
     members.sort(byId);
     leaving.sort(byId);
     if (this.#folded.owners !== owners || !sameNodes(members, this.#members)) {
-      this.#ring = members.length === 0 ? undefined : new Ring(this.#folded.owners, members);
+      this.#ring = members.length === 0 ? undefined : new Ring(this.#folded.owners, members.map(ringNodeOf));
       this.#members = members;
     }
     this.#nodes = leaving.length === 0 ? this.#members : [...this.#members, ...leaving];

@@ -11,7 +11,9 @@
  *
  *   found, join, update   56: port u16 | peer port u16 | weight u16 | host bytes u8 | host | zone bytes u8 | zone
  *   replace               the same, then the replaced node's id (20)
- *   leave, forget, gone   nothing
+ *   machine               56: name bytes u8 | name, which is empty if the node no longer has the option
+ *   leave, forget, gone,  nothing
+ *   spread
  * ```
  *
  * Events of an unknown format or kind are stored and forwarded unchanged.
@@ -23,7 +25,17 @@ import { TEXT_BYTES_MAX } from './limits.js';
 import type { Member } from './membership.js';
 
 /** Append-only: never reuse or renumber a code. */
-export const EVENT_KIND = { found: 1, join: 2, leave: 3, forget: 4, gone: 5, replace: 6, update: 7 } as const;
+export const EVENT_KIND = {
+  found: 1,
+  join: 2,
+  leave: 3,
+  forget: 4,
+  gone: 5,
+  replace: 6,
+  update: 7,
+  machine: 8,
+  spread: 9,
+} as const;
 
 export type EventKind = keyof typeof EVENT_KIND;
 
@@ -41,7 +53,8 @@ export interface EventId {
 export type EventContent =
   | { readonly kind: 'found' | 'join' | 'update'; readonly node: NodeId; readonly member: Member }
   | { readonly kind: 'replace'; readonly node: NodeId; readonly member: Member; readonly replaced: NodeId }
-  | { readonly kind: 'leave' | 'forget' | 'gone'; readonly node: NodeId };
+  | { readonly kind: 'machine'; readonly node: NodeId; readonly machine: string }
+  | { readonly kind: 'leave' | 'forget' | 'gone' | 'spread'; readonly node: NodeId };
 
 export interface MembershipEvent {
   readonly dot: EventId;
@@ -98,6 +111,7 @@ export function makeEvent(dot: EventId, by: NodeId, content: EventContent): Memb
   header.write(content.node, NODE_AT, ID_BYTES, 'hex');
   const parts: Buffer[] = [header];
   if ('member' in content) parts.push(memberBytes(content.member));
+  if ('machine' in content) parts.push(textBytes(content.machine));
   if ('replaced' in content) parts.push(Buffer.from(content.replaced, 'hex'));
   return { dot, by, content, bytes: Buffer.concat(parts) };
 }
@@ -121,8 +135,12 @@ export function readId(bytes: Buffer, at: number): NodeId {
 }
 
 function readContent(kind: EventKind, node: NodeId, body: Buffer): EventContent | string {
-  if (kind === 'leave' || kind === 'forget' || kind === 'gone') {
+  if (kind === 'leave' || kind === 'forget' || kind === 'gone' || kind === 'spread') {
     return body.length === 0 ? { kind, node } : `${kind} event is too long`;
+  }
+  if (kind === 'machine') {
+    const name = readText(body, 0);
+    return name?.end === body.length ? { kind, node, machine: name.text } : 'machine event has no valid name';
   }
   const read = readMember(node, body);
   if (typeof read === 'string') return read;

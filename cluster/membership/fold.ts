@@ -4,10 +4,10 @@
  */
 import { claim } from '../ring/claim.js';
 import { replaceNode } from '../ring/replace-node.js';
-import type { NodeId } from '../ring/ring.js';
+import type { NodeId, RingNode } from '../ring/ring.js';
 import type { EventContent, MembershipEvent } from './event.js';
 import { FOLD_STRIDE, RECENT_FOLDS } from './limits.js';
-import type { Member, MemberState } from './membership.js';
+import { type Member, type MemberState, ringNodeOf } from './membership.js';
 
 /** The state of one node according to the events. */
 export interface FoldedNode {
@@ -117,6 +117,13 @@ class Step {
         return;
       case 'update':
         this.#update(content.member);
+        return;
+      case 'machine':
+        this.#amend(content.node, { machine: content.machine || undefined });
+        return;
+      // The tokens stay with their owners, because preference lists skip nodes that share a machine.
+      case 'spread':
+        for (const [id, { member }] of this.#nodes) this.#amend(id, { ringMachine: member.machine });
     }
   }
 
@@ -132,7 +139,13 @@ class Step {
       return;
     }
     this.#nodes.set(replaced, { ...old, state: 'forgotten', isFounder: false, ownershipSince: counter });
-    this.#owners = replaceNode(this.#partitionCount, this.#members(), this.#owners, old.member, replacement);
+    this.#owners = replaceNode(
+      this.#partitionCount,
+      this.#members(),
+      this.#owners,
+      ringNodeOf(old.member),
+      replacement,
+    );
   }
 
   /** Ends the membership of a node, unless it is the only member. */
@@ -149,14 +162,19 @@ class Step {
   #update(member: Member): void {
     const entry = this.#nodes.get(member.id);
     if (entry === undefined) return;
-    this.#nodes.set(member.id, { ...entry, member });
+    this.#amend(member.id, member);
     const { zone, weight } = entry.member;
     if (entry.state === 'member' && (zone !== member.zone || weight !== member.weight)) this.#claim();
   }
 
-  #members(): Member[] {
-    const members: Member[] = [];
-    for (const { member, state } of this.#nodes.values()) if (state === 'member') members.push(member);
+  #amend(id: NodeId, fields: Partial<Member>): void {
+    const entry = this.#nodes.get(id);
+    if (entry !== undefined) this.#nodes.set(id, { ...entry, member: { ...entry.member, ...fields } });
+  }
+
+  #members(): RingNode[] {
+    const members: RingNode[] = [];
+    for (const { member, state } of this.#nodes.values()) if (state === 'member') members.push(ringNodeOf(member));
     return members;
   }
 

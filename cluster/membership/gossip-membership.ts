@@ -35,6 +35,8 @@ const NO_LINKS: GossipLinks = {
 const DUPLICATE_NODE =
   'another process runs as this node on a copy of its data directory, and the cluster uses that process: stopping, and keeping the directory';
 
+const NOT_UPGRADED = 'the upgrade is not finalized: nodes of release 1.1.0 would compute other replicas';
+
 export class GossipMembership implements ElasticMembership {
   /** Whether this process has completed an exchange, which would have revealed that its data directory was lost. */
   hasGossiped = false;
@@ -49,6 +51,9 @@ export class GossipMembership implements ElasticMembership {
   readonly #memberAtSeed = new Map<string, Member>();
   #onDuplicate: () => void = () => undefined;
   #links: GossipLinks = NO_LINKS;
+  #maySpread: () => boolean = () => false;
+  /** Whether this node has joined with a `machine` that the ring does not use yet. */
+  #owesSpread = false;
   #roundCount = 0;
   #lastUs: number | undefined;
 
@@ -107,11 +112,15 @@ export class GossipMembership implements ElasticMembership {
     return this.own.declare(changes);
   }
 
-  /** Returns the background task that gossips over these links and, if necessary, joins the cluster. */
-  gossipTask(links: GossipLinks): BackgroundTask {
+  /**
+   * Returns the background task that gossips over these links and, if necessary, joins the cluster. `maySpread` says
+   * whether all nodes understand `spread` events.
+   */
+  gossipTask(links: GossipLinks, maySpread = this.#maySpread): BackgroundTask {
     return {
       start: () => {
         this.#links = links;
+        this.#maySpread = maySpread;
         this.#rounds.start();
       },
       stop: async () => {
@@ -159,6 +168,13 @@ export class GossipMembership implements ElasticMembership {
     if (error !== undefined) this.own.audit.refused('forget', id, THIS_NODE, error);
     else if (state !== 'gone' && state !== 'forgotten') await this.own.announce({ kind: 'forget', node: id });
     return error;
+  }
+
+  async spread(): Promise<string | undefined> {
+    if (this.state() !== 'member') return 'this node is not a member';
+    if (!this.#maySpread()) return NOT_UPGRADED;
+    await this.own.announce({ kind: 'spread', node: this.self.id });
+    return undefined;
   }
 
   onDuplicate(callback: () => void): void {
@@ -227,7 +243,21 @@ export class GossipMembership implements ElasticMembership {
     const hasReachedPeer = this.nodes().some(({ id }) => id !== this.self.id && this.#links.isReachable(id));
     const error = this.#replaceError();
     if (error !== undefined) this.own.audit.refused('join', this.self.id, THIS_NODE, error);
-    else if (hasReachedPeer) await this.own.announceJoin(this.#joinEvent());
+    else if (hasReachedPeer) await this.#join();
+  }
+
+  /** A join moves data anyway, so it also spreads the replicas over the machines. */
+  async #join(): Promise<void> {
+    await this.own.announceJoin(this.#joinEvent());
+    this.#owesSpread = this.plan.machine !== undefined;
+    await this.#announceMachine();
+  }
+
+  async #announceMachine(): Promise<void> {
+    const { machine } = this.plan;
+    if (machine !== this.self.machine)
+      await this.own.announce({ kind: 'machine', node: this.self.id, machine: machine ?? '' });
+    if (this.#owesSpread) this.#owesSpread = (await this.spread()) !== undefined;
   }
 
   /**
@@ -238,7 +268,10 @@ export class GossipMembership implements ElasticMembership {
     const known = this.self;
     const isMoved = this.#roundCount > 0 && !isSameAddress(known, this.plan.self);
     const other = isMoved ? await processAt(this.contact, this.own.world.random, known) : undefined;
-    if (other === undefined || this.#links.isSelf(other)) return this.own.announceChanges();
+    if (other === undefined || this.#links.isSelf(other)) {
+      await this.own.announceChanges();
+      return this.#announceMachine();
+    }
     this.own.audit.logChange('copy', known.id, `${known.host}:${known.peerPort}`, DUPLICATE_NODE);
     this.#onDuplicate();
   }

@@ -1,4 +1,4 @@
-import type { NodeId, Ring } from '../ring/ring.js';
+import type { NodeId, Ring, RingNode } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 
 /** A node of the cluster, as all nodes know it. */
@@ -13,6 +13,20 @@ export interface Member {
   readonly zone: string;
   /** The node's relative share of the partitions. */
   readonly weight: number;
+  /** The `machine` option that the node has last announced, if any. See `machineOf`. */
+  readonly machine?: string | undefined;
+  /** Its `machine` at the last `spread` event. The ring uses it in place of `host`. */
+  readonly ringMachine?: string | undefined;
+}
+
+/** The machine on which the node runs. Nodes on one machine fail together. */
+export function machineOf({ machine, host }: Member): string {
+  return machine ?? host;
+}
+
+/** The node as the ring sees it. A node that moves to another machine keeps its partitions. */
+export function ringNodeOf({ id, zone, weight, host, ringMachine }: Member): RingNode {
+  return { id, zone, weight, host: ringMachine ?? host };
 }
 
 /**
@@ -68,6 +82,8 @@ export interface ElasticMembership extends Membership {
    * failure.
    */
   forget(id: NodeId): Promise<string | undefined>;
+  /** Makes the ring follow the machines that the nodes are on now. Resolves to an error message on failure. */
+  spread(): Promise<string | undefined>;
   /** Joins the cluster of the node at that address. Resolves with the reason if that is not possible. */
   meet(address: MemberAddress): Promise<string | undefined>;
   /** Calls `callback` if another process runs with this node's id and the cluster is using that process. */

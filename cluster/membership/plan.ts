@@ -17,6 +17,8 @@ export interface MembershipPlan {
   /** The id of a dead node that this node replaces. */
   readonly replace: NodeId | undefined;
   readonly partitionCount: number;
+  /** The name of this node's machine, if its host does not identify it. */
+  readonly machine?: string | undefined;
 }
 
 /**

@@ -52,12 +52,20 @@ export interface Placement {
   readonly isMoving: boolean;
   /** Placements with the same number have the same nodes in the same roles. Their fallbacks may be in another order. */
   readonly group: number;
+  /** Undefined if each target has a machine of its own, or if all primaries are on one. */
+  readonly sharedMachines?: MachineCounts | undefined;
   /**
    * Maintained by `cluster/quorum/eligibility/leader-selection.ts`: the version of its state at which this node was last found to lead any
    * of these keys, and the monotonic time since which it has led them.
    */
   ledAt: number;
   ledSinceUs: number;
+}
+
+/** The numbers of machines that run a partition's primaries, and all of its targets. */
+export interface MachineCounts {
+  readonly ofPrimaries: number;
+  readonly ofTargets: number;
 }
 
 /** The role in which a node serves the keys of a partition. */

@@ -1,8 +1,9 @@
-import type { Membership } from '../membership/membership.js';
+import { type Membership, machineOf } from '../membership/membership.js';
 import type { PeerSet } from '../membership/peers.js';
 import { Partitioner } from '../ring/partitioner.js';
 import type { NodeId, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
+import { sharedMachinesOf } from './machines.js';
 import { assignRoles, isHolder, type Placement } from './placement.js';
 import type { Target } from './target.js';
 
@@ -32,6 +33,7 @@ export class Routes {
   readonly #groups = new Map<string, number>();
   #ring: Ring;
   #zones: ReadonlyMap<NodeId, string | undefined> = new Map();
+  #machines: ReadonlyMap<NodeId, string> = new Map();
   /** The nodes that requests can be routed to: this node and its peers. */
   #known: readonly NodeId[] = [];
   /** Nodes that are leaving, and so are off the ring, in the order of their ids. */
@@ -95,8 +97,9 @@ export class Routes {
     const known = this.#membership.nodes().flatMap(({ id }) => (this.#isKnown(id) ? [id] : []));
     let isSame = ring === this.#ring && areEqual(known, this.#known);
     this.#zones = new Map(this.#membership.nodes().map(({ id, zone }) => [id, zone || undefined]));
-    for (const [id, { peer, zone }] of this.#targets) {
-      if (peer === this.#peers.get(id) && zone === this.#zones.get(id)) continue;
+    this.#machines = new Map(this.#membership.nodes().map((member) => [member.id, machineOf(member)]));
+    for (const [id, { peer, zone, machine }] of this.#targets) {
+      if (peer === this.#peers.get(id) && zone === this.#zones.get(id) && machine === this.#machines.get(id)) continue;
       this.#targets.delete(id);
       isSame = false;
     }
@@ -170,9 +173,10 @@ export class Routes {
     const ids = [...primaries, ...receivers, ...retiring, ...fallbacks];
     const written = ids.length - fallbacks.length;
     const ownPosition = ids.indexOf(this.#selfId);
+    const targets = ids.map((id) => this.#target(id));
     return {
       partition,
-      targets: ids.map((id) => this.#target(id)),
+      targets,
       n: primaries.length,
       receivers: receivers.length,
       retiring: retiring.length,
@@ -182,6 +186,7 @@ export class Routes {
       isOwn: ownPosition >= 0 && ownPosition < written,
       isMoving,
       group: this.#groupOf(primaries, receivers, retiring),
+      sharedMachines: sharedMachinesOf(targets, primaries.length),
       ledAt: 0,
       ledSinceUs: 0,
     };
@@ -197,7 +202,7 @@ export class Routes {
   #target(id: NodeId): Target {
     const known = this.#targets.get(id);
     if (known !== undefined) return known;
-    const target = { id, peer: this.#peers.get(id), zone: this.#zones.get(id) };
+    const target = { id, peer: this.#peers.get(id), zone: this.#zones.get(id), machine: this.#machines.get(id) };
     this.#targets.set(id, target);
     return target;
   }

@@ -10,6 +10,8 @@ export interface Target {
   readonly peer: Peer | undefined;
   /** Undefined if the node has no zone. */
   readonly zone?: string | undefined;
+  /** The machine on which the node runs, or last ran. */
+  readonly machine?: string | undefined;
 }
 
 /** Whether this node can reach the target, as far as it knows. */

@@ -1,3 +1,4 @@
+import { machineOfTarget } from '../placement/machines.js';
 import { type Placement, roleAt } from '../placement/placement.js';
 import { countReachable, type Target } from '../placement/target.js';
 import { zoneOf } from '../placement/zones.js';
@@ -17,11 +18,14 @@ export class Fallbacks {
     private readonly needsZones: boolean,
   ) {}
 
-  /** Assigns the next reachable fallback to `primary`. Returns undefined if none is left. */
-  take(primary: NodeId): Peer | undefined {
+  /** Assigns the next reachable fallback that is not on the machine `avoided` to `primary`. Returns undefined if none is left. */
+  take(primary: NodeId, avoided?: string): Peer | undefined {
     const { targets, written } = this.placement;
-    const isFree = ({ id, peer }: Target, position: number): boolean =>
-      position >= written && peer?.reachable() === true && !this.primaryOf.has(id);
+    const isFree = (target: Target, position: number): boolean =>
+      position >= written &&
+      target.peer?.reachable() === true &&
+      !this.primaryOf.has(target.id) &&
+      machineOfTarget(target) !== avoided;
     const fallback = this.needsZones ? this.#chooseByZone(primary, targets.filter(isFree)) : targets.find(isFree);
     if (fallback !== undefined) this.primaryOf.set(fallback.id, primary);
     return fallback?.peer;

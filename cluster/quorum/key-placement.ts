@@ -2,6 +2,7 @@
 
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
+import { lacksSecondMachine } from '../placement/machines.js';
 import type { Placement } from '../placement/placement.js';
 import { countReachable, firstReachable, type Target } from '../placement/target.js';
 import { writableZones } from '../placement/zones.js';
@@ -49,10 +50,13 @@ export function missingWriters(placement: Placement, keyspace: KeyspaceRow): Wri
   const needed = Math.min(w, n);
   const answered = countReachable(targets, 0, sloppy ? targets.length : n);
   if (answered < needed) return { code: 'WriteQuorumNotMet', answered, needed, attempted: false };
-  if (writeZones === undefined) return undefined;
-  const zones = writableZones(placement, keyspace);
-  if (zones >= writeZones) return undefined;
-  return { code: 'WriteQuorumNotMet', answered: zones, needed: writeZones, attempted: false, countsZones: true };
+  if (writeZones !== undefined) {
+    const zones = writableZones(placement, keyspace);
+    if (zones < writeZones)
+      return { code: 'WriteQuorumNotMet', answered: zones, needed: writeZones, attempted: false, countsZones: true };
+  }
+  if (!lacksSecondMachine(placement, keyspace)) return undefined;
+  return { code: 'WriteQuorumNotMet', answered: 1, needed: 2, attempted: false, countsMachines: true };
 }
 
 /**
@@ -62,8 +66,10 @@ export function missingWriters(placement: Placement, keyspace: KeyspaceRow): Wri
 export function isTransientRefusal(node: PlacementNode, address: Address, failure: Failure): boolean {
   if (!('needed' in failure) || !isRetryable(failure) || isDiskFull(failure)) return false;
   if ('countsZones' in failure) return unreachableQuorum(node, address) === undefined;
-  const { targets, n } = placementOf(node, address);
-  const candidates = node.keyspaces.ofRow(address).sloppy ? targets.length : n;
+  const [placement, keyspace] = [placementOf(node, address), node.keyspaces.ofRow(address)];
+  if (failure.code === 'WriteQuorumNotMet' && lacksSecondMachine(placement, keyspace)) return false;
+  const { targets, n } = placement;
+  const candidates = keyspace.sloppy ? targets.length : n;
   return countReachable(targets, 0, candidates) >= Math.min(failure.needed, candidates);
 }
 

@@ -34,7 +34,8 @@ export function isDiskFull(failure: Failure): boolean {
 
 export type WriteQuorumFailure = Extract<Failure, { readonly code: 'WriteQuorumNotMet' }>;
 
-export function writeQuorumCounts({ answered, needed, countsZones }: WriteQuorumFailure): string {
+export function writeQuorumCounts({ answered, needed, countsZones, countsMachines }: WriteQuorumFailure): string {
+  if (countsMachines === true) return `${answered} of ${needed} required machines`;
   return `${answered} of ${needed} required ${countsZones === true ? 'zones' : 'replicas'}`;
 }
 

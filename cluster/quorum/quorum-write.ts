@@ -11,6 +11,7 @@
 
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
+import { machineIn, machineOfTarget, secondMachine } from '../placement/machines.js';
 import { type Placement, roleAt } from '../placement/placement.js';
 import { countReachable, isReachable } from '../placement/target.js';
 import { zoneOf } from '../placement/zones.js';
@@ -30,7 +31,7 @@ import type { WriteDependencies } from './dependencies.js';
 import { type DurabilityPlan, durabilityPlan } from './durability.js';
 import { Fallbacks, primaryCoveredLocally } from './fallbacks.js';
 import { missingWriters } from './key-placement.js';
-import { asPartialWrite, beforeWriting } from './outcome.js';
+import { asPartialWrite, beforeWriting, type WriteQuorumFailure } from './outcome.js';
 import { PUT_LEADER_INELIGIBLE, PUT_STORE_FAILED, PUT_STORED } from './put-status.js';
 import type { Policy, ReplicateDone, RowPut } from './row-put.js';
 import { QUORUM_FAILED, QUORUM_MET, Tally } from './tally.js';
@@ -60,6 +61,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   #isFallback = false;
   /** Created when the first primary fails. */
   #fallbacks: Fallbacks | undefined;
+  /** A primary that has not stored the objects. */
+  #missedPrimary: NodeId | undefined;
   #finished = false;
 
   /** All `rows` must have the same replicas and settings (see `replicate.ts`). */
@@ -113,6 +116,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   putReplied(peer: Peer, status: number): void {
     if (status === PUT_STORED && this.#needsZones) this.#countZone(peer.id, this.#fallbacks?.primaryOf.get(peer.id));
+    if (status === PUT_STORED && this.#tally.lacksMachine) this.#tally.countMachine(machineIn(this.placement, peer.id));
     if (status === PUT_LEADER_INELIGIBLE) this.#rejectedAsLeader();
     else if (status !== PUT_STORED) this.#missed(peer.id, status === PUT_STORE_FAILED);
     else if (this.#isTransitional(peer.id)) this.#countTransitional();
@@ -190,7 +194,9 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     const { targets, n, isPrimary, isOwn } = this.placement;
     const w = this.#w;
     const primaries = countReachable(targets, 0, n);
-    const missing = primaries < w || this.#needsZones ? missingWriters(this.placement, this.keyspace) : undefined;
+    this.#tally.expectMachines(secondMachine(this.placement, this.keyspace));
+    const mayLack = primaries < w || this.#needsZones || (primaries < n && this.#tally.lacksMachine);
+    const missing = mayLack ? missingWriters(this.placement, this.keyspace) : undefined;
     const { notAfterUs } = this.policy;
     if (missing !== undefined || (notAfterUs !== undefined && isPast(notAfterUs, this.node))) {
       this.#finish(missing ?? { code: 'WriteQuorumNotMet', answered: 0, needed: w, attempted: false });
@@ -267,6 +273,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     const { targets } = this.placement;
     const position = targets.findIndex((target) => target.id === primary);
     const role = roleAt(this.placement, position);
+    if (role === 'primary') this.#missedPrimary ??= primary;
     if (primary !== this.#coveredPrimary && role !== 'receiver') {
       const needed = role !== 'retiring' && (failed || this.#needsZones || this.#tally.attainable - 1 < this.#w);
       if (needed && !this.#finished && this.keyspace.sloppy && this.#sendToFallback(primary)) return;
@@ -277,13 +284,24 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     this.#count(false);
   }
 
-  #sendToFallback(primary: NodeId): boolean {
+  #sendToFallback(primary: NodeId, avoidedMachine?: string): boolean {
     this.#fallbacks ??= new Fallbacks(this.placement, this.#needsZones);
-    const peer = this.#fallbacks.take(primary);
+    const peer = this.#fallbacks.take(primary, avoidedMachine);
     if (peer === undefined) return false;
     this.node.counters.stand_ins++;
     this.#objects.send(peer, this, this.#durabilityByte, primary);
     return true;
+  }
+
+  /** If all nodes have responded and only one machine has the objects, sends them to a fallback on another. */
+  #trySecondMachine(): boolean {
+    const { lacksMachine, outstanding, successes, firstMachine } = this.#tally;
+    if (!lacksMachine || outstanding > 0 || successes < this.#w) return false;
+    if (this.#missedPrimary === undefined || !this.keyspace.sloppy) return false;
+    this.#tally.expect(1);
+    if (this.#sendToFallback(this.#missedPrimary, firstMachine)) return true;
+    this.#tally.discard();
+    return false;
   }
 
   /** Whether the node is receiving the partition, or is a former primary that still holds it. */
@@ -349,6 +367,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     const { isPrimary, isOwn, ownPosition, targets } = this.placement;
     if (this.#needsZones && ownPosition >= 0 && (isOwn || this.#isFallback))
       this.#countZone(targets[ownPosition].id, isOwn ? undefined : this.#coveredPrimary);
+    if (this.#tally.lacksMachine && ownPosition >= 0 && (isOwn || this.#isFallback))
+      this.#tally.countMachine(machineOfTarget(targets[ownPosition]));
     if (isOwn && !isPrimary) this.#countTransitional();
     else this.#count(isPrimary || this.#isFallback);
   }
@@ -371,18 +391,22 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
       return;
     }
     if (this.policy.merges === true && this.#localWaits > 0 && this.#localFailure === undefined) return;
+    if (this.#trySecondMachine()) return;
     const w = this.#w;
     const verdict = this.#tally.verdict(w);
     if (verdict === QUORUM_MET && (this.#isSynced || !this.#plan.localRequired)) this.#finish(undefined);
     else if (verdict === QUORUM_FAILED || this.#tally.outstanding === 0) {
-      const { successes, zones, zonesNeeded } = this.#tally;
-      const lacksZones = successes >= w && zones < zonesNeeded;
-      const counts = lacksZones
-        ? { answered: zones, needed: zonesNeeded, countsZones: true }
-        : { answered: successes, needed: w };
       // A local store failure is more informative than the number of acknowledgements.
-      this.#finish(this.#localFailure ?? { code: 'WriteQuorumNotMet', ...counts, attempted: true });
+      this.#finish(this.#localFailure ?? { code: 'WriteQuorumNotMet', ...this.#shortfall(), attempted: true });
     }
+  }
+
+  /** What a failed write lacks: replicas, zones or machines. */
+  #shortfall(): Omit<WriteQuorumFailure, 'code' | 'attempted'> {
+    const { successes, zones, zonesNeeded, lacksMachine } = this.#tally;
+    if (successes >= this.#w && zones < zonesNeeded) return { answered: zones, needed: zonesNeeded, countsZones: true };
+    if (successes >= this.#w && lacksMachine) return { answered: 1, needed: 2, countsMachines: true };
+    return { answered: successes, needed: this.#w };
   }
 
   get #needsZones(): boolean {

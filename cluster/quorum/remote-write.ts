@@ -18,8 +18,8 @@ interface RowGroupWrite {
 }
 
 /**
- * Returns false, without side effects, unless all primaries are other nodes and reachable. If one fails, `writeWithHints`
- * takes over. Calls `done` once.
+ * Returns false, without side effects, unless all primaries are other nodes and reachable, and any W of them will do. If
+ * one fails, `writeWithHints` takes over. Calls `done` once.
  */
 export function tryWriteRemotely(
   { keyspace, placement, rows }: RowGroupWrite,
@@ -32,6 +32,7 @@ export function tryWriteRemotely(
   const peers = targets.slice(0, n).flatMap(({ peer }) => (peer?.reachable() === true ? peer : []));
   const objects = rows.flatMap(({ final }) => (final === undefined ? [] : [final]));
   if (peers.length < n || objects.length < rows.length || keyspace.writeZones !== undefined) return false;
+  if ((placement.sharedMachines?.ofPrimaries ?? n) < n) return false;
   let [missing, isDone, hasFailed] = [Math.min(keyspace.w, n), false, false];
   const end: ReplicateDone = (failure) => {
     if (isDone) return;

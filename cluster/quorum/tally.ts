@@ -1,5 +1,7 @@
 /** HOT PATH. Counts the responses to one quorum read or write. It sends nothing, and does not know what is read or written. */
 
+import type { SecondMachine } from '../placement/machines.js';
+
 export const QUORUM_MET = 0;
 /** The outcome depends on responses that are still outstanding. */
 export const QUORUM_PENDING = 1;
@@ -19,6 +21,8 @@ export class Tally {
   #transitional = 0;
   #transitionalAwaited = 0;
   #zones: Set<string> | undefined;
+  #firstMachine: string | undefined;
+  #secondMachine: SecondMachine = 'ignored';
 
   /** `isSloppy`: transitional replicas count towards the quorum, as fallbacks do. */
   constructor(
@@ -29,6 +33,16 @@ export class Tally {
   /** The number of zones that have responded successfully. */
   get zones(): number {
     return this.#zones?.size ?? 0;
+  }
+
+  /** Whether the write should be on two machines, and is not yet. */
+  get lacksMachine(): boolean {
+    return this.#secondMachine !== 'ignored';
+  }
+
+  /** The machine of the first successful response, if machines are counted. */
+  get firstMachine(): string | undefined {
+    return this.#firstMachine;
   }
 
   /** Requests that have neither succeeded nor failed. */
@@ -54,6 +68,17 @@ export class Tally {
   /** Sets how many of the expected responses come from reachable transitional replicas. */
   awaitTransitional(replicas: number): void {
     this.#transitionalAwaited = replicas;
+  }
+
+  /** Must be called before the first response. */
+  expectMachines(second: SecondMachine): void {
+    this.#secondMachine = second;
+  }
+
+  /** Records the machine of a successful response, in addition to counting the response. */
+  countMachine(machine: string): void {
+    this.#firstMachine ??= machine;
+    if (machine !== this.#firstMachine) this.#secondMachine = 'ignored';
   }
 
   /** A primary, or a fallback in place of one, has responded successfully. */
@@ -85,6 +110,8 @@ export class Tally {
     const counted = this.isSloppy ? successes : this.#regular;
     if (counted < quorum) return counted + this.#outstanding < quorum ? QUORUM_FAILED : QUORUM_PENDING;
     if (this.zones < this.zonesNeeded) return this.#outstanding === 0 ? QUORUM_FAILED : QUORUM_PENDING;
+    if (this.lacksMachine && this.#outstanding > 0) return QUORUM_PENDING;
+    if (this.#secondMachine === 'required') return QUORUM_FAILED;
     const wanted = quorum + this.#transitionalAwaited;
     return successes >= wanted || successes + this.#outstanding < wanted ? QUORUM_MET : QUORUM_PENDING;
   }

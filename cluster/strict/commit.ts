@@ -17,6 +17,7 @@ import { LEADER_GONE } from '../executor/locked-key.js';
 import type { Slot } from '../executor/slot.js';
 import type { StrictTransaction } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
+import { machineIn } from '../placement/machines.js';
 import type { Target } from '../placement/target.js';
 import { majoritiesSpan } from '../placement/zones.js';
 import type { RowsToWrite } from '../quorum/row-put.js';
@@ -195,6 +196,16 @@ export class StrictCommit implements StrictTransaction {
     return this.#configs.get(group)?.voters.some(isSpread) === false;
   }
 
+  /** Whether only one machine has the prepared write, although a voter on another is reachable. */
+  #awaitsMachine(group: StrictGroup, config: EpochConfig, taken: Agreements): boolean {
+    const placement = placementOf(this.node, group);
+    if (placement.sharedMachines === undefined) return false;
+    const machines = new Set(Array.from(taken.of(group).keys(), (id) => machineIn(placement, id)));
+    const isElsewhere = (id: NodeId): boolean =>
+      this.node.rpc.isReachable(id) && !machines.has(machineIn(placement, id));
+    return machines.size === 1 && votersOf([[group, config]]).some(isElsewhere);
+  }
+
   /**
    * Sends the prepare request, first to groups that need every voter for a majority. If one of those voters is down,
    * the other groups never see the write, so their keys are not blocked.
@@ -216,7 +227,9 @@ export class StrictCommit implements StrictTransaction {
     for (const groups of unanimous.length > 0 ? [unanimous, all] : [all]) {
       const voters = votersOf(groups).filter((id) => !sent.has(id) && rpc.isReachable(id));
       for (const id of voters) sent.add(id);
-      const isEnough = (): boolean => isOver || taken.haveMajorities(groups);
+      const awaitsMachine = (): boolean =>
+        prepare.rows.length > 0 && groups.some(([group, config]) => this.#awaitsMachine(group, config, taken));
+      const isEnough = (): boolean => isOver || (taken.haveMajorities(groups) && !awaitsMachine());
       await rpc.gather(
         queries.vote,
         voters.map((id) => [id, request]),

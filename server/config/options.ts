@@ -207,6 +207,13 @@ export const OPTION_ROWS = [
       defaultDoc: 'none',
     },
   ),
+  row(
+    'machine',
+    text(253, { form: /^[\w.:-]*$/, description: 'up to 253 letters, digits and any of ._:-' }),
+    '',
+    'Name of the [machine](zones.md#machines) that runs this node. Set it if nodes on one machine announce different hosts, as containers do.',
+    { defaultDoc: '`announce-host`' },
+  ),
   row('weight', integer(1, WEIGHT_MAX), 1, "This node's share of the partitions, relative to other nodes."),
   row('n', integer(1, 16), 3, 'Replicas of each key (N).'),
   row('r', integer(1, 16), 2, 'Replicas that must answer a read (R).'),

@@ -103,7 +103,8 @@ function membershipPlan(config: Config, peers: readonly ParsedPeer[]): Membershi
     throw new ConfigError("option 'peer-port' must be given with 'seeds': other nodes must know it");
   }
   const replaced = replace === '' ? undefined : (replace as NodeId);
-  return planOf({ host, port, peerPort, zone, weight }, peers, seeds, replaced, partitions);
+  const plan = planOf({ host, port, peerPort, zone, weight }, peers, seeds, replaced, partitions);
+  return { ...plan, machine: config.machine || undefined };
 }
 
 function peerOf(text: string): ParsedPeer {

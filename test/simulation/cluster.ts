@@ -41,6 +41,8 @@ export interface ClusterOptions {
   readonly nodes: number;
   /** Machines are assigned to this many zones in turn. By default they have no zone. */
   readonly zones?: number | undefined;
+  /** The `machine` option of the node at `host`, which is read at each start. Needs `isElastic`. */
+  readonly machineOption?: ((host: string) => string | undefined) | undefined;
   /** If true, membership is gossiped and nodes can join. Otherwise it is a static list. */
   readonly isElastic: boolean;
   readonly partitionCount: number;
@@ -221,7 +223,7 @@ export class Cluster {
   }
 
   #membershipOf(host: string, join: JoinOptions | undefined): NodeOptions['membership'] {
-    const { partitionCount } = this.#options;
+    const { partitionCount, machineOption } = this.#options;
     const self = this.#listedNode(host);
     if (!this.#options.isElastic) return new StaticMembership(self, this.#founders, partitionCount);
     const { replaces, seeds = [] } = join ?? {};
@@ -231,6 +233,9 @@ export class Cluster {
       seeds: seeds.map((seed) => ({ host: seed.host, port: PEER_PORT })),
       replace: replaces?.id,
       partitionCount,
+      get machine() {
+        return machineOption?.(host);
+      },
     };
   }
 

@@ -25,6 +25,7 @@ export const STRICT_ROW = { ...ROW, durability: 'log', sloppy: false } as const;
 export interface SmallClusterOptions {
   readonly nodes: number;
   readonly zones?: number;
+  readonly machineOption?: ClusterOptions['machineOption'];
   readonly site?: ClusterOptions['site'];
   readonly random: Prng;
   /** The message delay. Defaults to 500. */
@@ -75,6 +76,7 @@ export class SmallCluster {
       nodes,
       site,
       zones: options.zones,
+      machineOption: options.machineOption,
       times: options.times ?? DEFAULT_TIMES,
       isElastic,
       partitionCount,

@@ -9,6 +9,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Failure } from '../../failure.js';
+import { machineIn, secondMachine } from '../../placement/machines.js';
 import type { Placement } from '../../placement/placement.js';
 import { zoneOf } from '../../placement/zones.js';
 import type { NodeId } from '../../ring/ring.js';
@@ -102,6 +103,10 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     this.#tallies = route.sets.map(({ keyspace, placement }) => {
       const { local, remote, localRequired } = durabilityPlan(keyspace);
       const tally = new Tally(false, keyspace.writeZones);
+      const second = secondMachine(placement, keyspace);
+      const hasFallbacks = keyspace.sloppy && placement.targets.length > placement.n;
+      // If the tally fails, ordinary puts follow, which can find a second machine among the fallbacks.
+      tally.expectMachines(second === 'awaited' && hasFallbacks ? 'required' : second);
       // If this node stores none of the rows, their replicas make the synced write of `fsync-one`.
       const asked = placement.isPrimary ? remote : local;
       if (asked > this.#remoteDurability) this.#remoteDurability = asked;
@@ -197,6 +202,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
       else tally.discard();
       this.#hasMissedPrimary ||= !isStored;
       if (isStored && tally.zonesNeeded > 0) tally.countZone(zoneOf(placement, id));
+      if (isStored && tally.lacksMachine) tally.countMachine(machineIn(placement, id));
     }
   }
 

@@ -8,6 +8,7 @@
  */
 
 import { readLocal } from '../../background/replica-calls.js';
+import { keepsSecondMachine } from '../../placement/machines.js';
 import type { Target } from '../../placement/target.js';
 import { spanWriteZones } from '../../placement/zones.js';
 import type { Address } from '../../ring/address.js';
@@ -76,7 +77,7 @@ export class OrphanHandoff {
     );
     if (stored.filter((isStored) => isStored).length < needed) return;
     const holders = primaries.filter((_, at) => stored[at]);
-    if (!spanWriteZones(placement, keyspace, holders)) return;
+    if (!spanWriteZones(placement, keyspace, holders) || !keepsSecondMachine(placement, keyspace, holders)) return;
     counters.orphans_handed_over++;
     this.cleanup.remove(address, versionFingerprint(record));
   }

@@ -15,6 +15,7 @@
 
 import { Pause } from '../../background/pause.js';
 import { readLocal } from '../../background/replica-calls.js';
+import { keepsSecondMachine } from '../../placement/machines.js';
 import { spanWriteZones } from '../../placement/zones.js';
 import type { ScannedRow } from '../../storage/replica/partition-scan.js';
 import { joinBytes, sameObject, versionFingerprint } from '../../versioning/encoded.js';
@@ -112,7 +113,8 @@ export class Cleanup {
     const queried = [...differing].flatMap(([peer, leaves]) => (leaves?.has(leaf) === true ? [peer] : []));
     const have = await Promise.all(queried.map((peer) => has(peer, orphan, fingerprint)));
     if (differing.size < Math.min(keyspace.w, placement.n)) return;
-    if (!spanWriteZones(placement, keyspace, [...differing.keys()])) return;
+    const holders = [...differing.keys()];
+    if (!spanWriteZones(placement, keyspace, holders) || !keepsSecondMachine(placement, keyspace, holders)) return;
     if (!have.every((isHeld) => isHeld)) {
       await this.#handoff.handOff(orphan);
       return;

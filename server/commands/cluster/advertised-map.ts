@@ -1,4 +1,5 @@
 /** The cluster topology that this node advertises to clients. */
+import { lacksSecondMachine } from '../../../cluster/placement/machines.js';
 import { writableZones } from '../../../cluster/placement/zones.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Server } from '../server.js';
@@ -22,9 +23,11 @@ export function mapOf(server: Server, connection?: ClientConnection): ClusterMap
     partitionCount: node.routes.partitionCount,
     keyspace,
     placement: (partition) => node.routes.placement(partition, keyspace.n),
-    lacksZones: (partition) =>
-      keyspace.writeZones !== undefined &&
-      writableZones(node.routes.placement(partition, keyspace.n), keyspace) < keyspace.writeZones,
+    lacksDomains: (partition) => {
+      const placement = node.routes.placement(partition, keyspace.n);
+      const lacksZones = keyspace.writeZones !== undefined && writableZones(placement, keyspace) < keyspace.writeZones;
+      return lacksZones || lacksSecondMachine(placement, keyspace);
+    },
     isReachable: (id) => node.isReachable(id),
     lastSeenMs: (id) => {
       const agoMs = node.peers.get(id)?.silenceMs();

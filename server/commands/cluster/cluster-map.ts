@@ -21,8 +21,8 @@ interface ClusterView {
   readonly keyspace: Pick<KeyspaceRow, 'w' | 'sloppy'>;
   /** Returns the nodes that serve this partition in the default keyspace. */
   placement(partition: Partition): ShownPlacement;
-  /** Whether too few zones are reachable for the default keyspace's `write-zones`. */
-  lacksZones?(partition: Partition): boolean;
+  /** Whether too few zones or machines are reachable for writes to the default keyspace. */
+  lacksDomains?(partition: Partition): boolean;
   /** Whether node `id` is reachable. True for the local node. */
   isReachable(id: NodeId): boolean;
   /** Unix time in ms of the last message from node `id`. 0 if there was none, and for the local node. */
@@ -83,7 +83,7 @@ export function clusterMap(view: ClusterView): ClusterMap {
     if (master === undefined) continue;
     const { first, last } = slotsOf(partition as Partition, view.partitionCount);
     const writers = (sloppy ? list : list.slice(0, n)).filter((node) => node.isReachable);
-    if (writers.length < Math.min(w, n) || view.lacksZones?.(partition as Partition))
+    if (writers.length < Math.min(w, n) || view.lacksDomains?.(partition as Partition))
       slotsWithoutQuorum += last - first + 1;
     const before = ranges.at(-1);
     if (before?.master === master) ranges[ranges.length - 1] = { ...before, last };

@@ -36,6 +36,7 @@ export const joins = (k: number): EventContent => ({ kind: 'join', node: idAt(k)
 export const leaves = (k: number): EventContent => ({ kind: 'leave', node: idAt(k) });
 export const forgets = (k: number): EventContent => ({ kind: 'forget', node: idAt(k) });
 export const isGone = (k: number): EventContent => ({ kind: 'gone', node: idAt(k) });
+export const runsOn = (k: number, machine: string): EventContent => ({ kind: 'machine', node: idAt(k), machine });
 export const replaces = (k: number, old: number): EventContent => ({
   kind: 'replace',
   node: idAt(k),
@@ -51,11 +52,14 @@ const content: fc.Arbitrary<EventContent> = fc.oneof(
   fc
     .tuple(fc.constantFrom('join' as const, 'update' as const), node, shape)
     .map(([kind, k, more]) => ({ kind, node: idAt(k), member: memberAt(k, more) })),
-  fc.tuple(fc.constantFrom('leave' as const, 'forget' as const, 'gone' as const), node).map(([kind, k]) => ({
-    kind,
-    node: idAt(k),
-  })),
+  fc
+    .tuple(fc.constantFrom('leave' as const, 'forget' as const, 'gone' as const, 'spread' as const), node)
+    .map(([kind, k]) => ({
+      kind,
+      node: idAt(k),
+    })),
   fc.tuple(node, node).map(([k, old]) => replaces(k, old)),
+  fc.tuple(node, fc.constantFrom('', 'a', 'b', 'c')).map(([k, machine]) => runsOn(k, machine)),
 );
 
 const INCARNATIONS = ['0123456789ab', 'cafecafecafe', 'ffffffffffff'];

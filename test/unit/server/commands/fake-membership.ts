@@ -94,6 +94,10 @@ export class FakeMembership implements ElasticMembership {
     return this.#recordCall('leave');
   }
 
+  spread(): Promise<string | undefined> {
+    return this.#recordCall('spread');
+  }
+
   forget(id: NodeId): Promise<string | undefined> {
     return this.#recordCall(`forget ${id}`);
   }
