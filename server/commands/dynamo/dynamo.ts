@@ -104,6 +104,11 @@ function leave({ server, slot }: Call): void {
   void replyAfterChange(server, slot, membership.leave());
 }
 
+/** Replies before the data has moved. */
+function spread({ server, slot }: Call): void {
+  void replyAfterChange(server, slot, changeableMembership(server).spread());
+}
+
 function transfers({ server, slot }: Call): void {
   const members = membersOf(server);
   const shown = server.node.transfers().map((transfer) => ({ ...transfer, member: members.get(transfer.peer) }));
@@ -311,6 +316,16 @@ const subcommands: readonly CommandRow[] = [
     summary: 'Returns the preference list of a key, and which of its nodes are reachable',
     tips: ['nondeterministic_output'],
     run: owners,
+  },
+  {
+    ...COMMON,
+    ...ADMIN,
+    name: 'spread',
+    since: '1.2.0',
+    arity: 2,
+    complexity: 'O(1); the transfers continue in the background',
+    summary: "Moves the replicas of each partition to distinct machines, by the nodes' current `machine` options",
+    run: spread,
   },
   {
     ...COMMON,

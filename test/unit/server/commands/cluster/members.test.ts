@@ -100,6 +100,7 @@ test('a static membership rejects changes', async (t) => {
   const id = live.server.node.membership.self.id;
   t.regex(await client.ask('CLUSTER MEET 10.0.0.4 7004'), /^-ERR this node is standalone/);
   t.regex(await client.ask('DYNAMO LEAVE'), /^-ERR this node is standalone/);
+  t.regex(await client.ask('DYNAMO SPREAD'), /^-ERR this node is standalone/);
   t.is(await client.ask(`CLUSTER FORGET ${id}`), "-ERR I tried hard but I can't forget myself...\r\n");
   t.is(await client.ask('DYNAMO TRANSFERS'), '*0\r\n');
 });
