@@ -35,6 +35,7 @@ const PROGRAM: Column = { title: 'version', cell: ({ program }) => program ?? NO
 
 const COLUMNS: readonly Column[] = [
   { title: 'zone', hideIfAll: NONE, cell: ({ zone }) => zone || NONE },
+  { title: 'machine', hideIfAll: NONE, cell: ({ machine, host }) => (machine === host ? NONE : machine) },
   { title: 'weight', isNumber: true, hideIfAll: '1', cell: ({ weight }) => String(weight) },
   { title: 'share', isNumber: true, cell: ({ share }) => `${(share * 100).toFixed(1)} %` },
   { title: 'state', cell: stateText },
@@ -72,8 +73,8 @@ export function screenLines(status: ClusterStatus): string[] {
 
 /** Returns the health summary, which shows whether the operator needs to act. */
 function verdictLines(status: ClusterStatus): string[] {
-  const { stopped, atRisk } = writeWarnings(status);
-  const warnings = [stopped, atRisk].flatMap((text) => (text === undefined ? [] : `WARNING: ${text}`));
+  const { stopped, atRisk, onOneMachine } = writeWarnings(status);
+  const warnings = [stopped, atRisk, onOneMachine].flatMap((text) => (text === undefined ? [] : `WARNING: ${text}`));
   if (status.faults.length > 0) return [`UNHEALTHY: ${status.faults.join('; ')}`, ...warnings];
   return stopped === undefined ? ['healthy', ...warnings] : warnings;
 }

@@ -1,5 +1,6 @@
 /** The `INFO` sections on membership and rebalancing, from this node's view. */
 import { createHash } from 'node:crypto';
+import { machineOf } from '../../../cluster/membership/membership.js';
 import type { Ring } from '../../../cluster/ring/ring.js';
 import { elasticOf } from '../cluster/membership-changes.js';
 import type { Server } from '../server.js';
@@ -80,6 +81,7 @@ function memberFields(server: Server): InfoField[] {
       `to_receive=${toReceive}`,
       `to_hand_over=${toHandOver}`,
       `tls_port=${node.portRegistry.portsOf(member).tls}`,
+      `machine=${machineOf(member)}`,
     ];
     return [`member${index}`, values.join(',')];
   });

@@ -1,6 +1,6 @@
 /** `INFO quorum`: which writes this node can serve with the nodes that it reaches. */
 import type { Partition } from '../../../cluster/ring/slots.js';
-import { majorityOf, writeMargin } from '../../monitoring/status/write-margin.js';
+import { isQuorumOnOneMachine, majorityOf, writeMargin } from '../../monitoring/status/write-margin.js';
 import { mapOf } from '../cluster/advertised-map.js';
 import type { Server } from '../server.js';
 import type { InfoField } from './info-section.js';
@@ -30,6 +30,7 @@ function marginFields({ node }: Server): InfoField[] {
       `write_zones=${row.writeZones ?? 1}`,
       `failures_tolerated=${failuresTolerated}`,
       `partitions_stopped=${partitionsStopped}`,
+      `partitions_on_one_machine=${placements.filter((placement) => isQuorumOnOneMachine(placement, w)).length}`,
       ...(row.isLocal ? ['link=no'] : []),
     ];
     return [`quorum_${keyspaceFieldName(row.prefix)}`, values.join(',')];

@@ -29,8 +29,8 @@ export function HealthBanner({ status: { data, failure } }: { status: QueryState
 }
 
 function Verdict({ status }: { status: StatusReport }) {
-  const { stopped, atRisk } = writeWarnings(status);
-  const warning = [...(atRisk ? [atRisk] : []), ...placementHints(status)].map((text) => (
+  const { stopped, atRisk, onOneMachine } = writeWarnings(status);
+  const warning = [...[atRisk, onOneMachine].flatMap((text) => text ?? []), ...placementHints(status)].map((text) => (
     <p class="writes warn">{text}.</p>
   ));
   const isWritable = stopped === undefined;

@@ -28,6 +28,7 @@ export function nodesIn({ info }: NodeResponse): NodeStatus[] {
         peerPort: count('peer_port'),
         tlsPort: count('tls_port'),
         zone: pairs.get('zone') ?? '',
+        machine: pairs.get('machine') ?? pairs.get('host') ?? '',
         weight: count('weight'),
         state: pairs.get('state') ?? '',
         reachable: pairs.get('reachable') === '1',
@@ -125,6 +126,7 @@ function keyspacesIn(info: InfoFields): KeyspaceStatus[] {
       writeZones: count('write_zones'),
       failuresTolerated: count('failures_tolerated'),
       partitionsStopped: count('partitions_stopped'),
+      partitionsOnOneMachine: count('partitions_on_one_machine'),
       ...(pairs.get('link') === 'no' && { isLocal: true }),
     };
   });

@@ -44,7 +44,10 @@ function findingsOf(status: BaseStatus): Finding[] {
   const { asked, askedState, state, nodes, differingKeyspaces, differingUsers, site } = status;
   const findings: Finding[] = [];
   if (state !== 'ok') {
-    findings.push(['too few nodes to write', `${RESTORE_NODES} With write-zones, they must span that many zones.`]);
+    findings.push([
+      'too few nodes to write',
+      `${RESTORE_NODES} They may also need to span two machines, or the zones of write-zones.`,
+    ]);
   }
   if (askedState === 'gone' || askedState === 'forgotten') {
     findings.push([`${asked} is ${askedState}`, 'This node is no longer a member. Stop it, and query another node.']);

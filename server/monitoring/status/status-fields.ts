@@ -49,6 +49,8 @@ export interface NodeStatus {
   /** The TLS client port, or 0 if the queried node knows of none. */
   readonly tlsPort: number;
   readonly zone: string;
+  /** The node's `machine` option, or else its host. */
+  readonly machine: string;
   readonly weight: number;
   /** `member` or `leaving`. */
   readonly state: string;
@@ -109,6 +111,8 @@ export interface KeyspaceStatus {
   readonly failuresTolerated: number;
   /** The number of partitions that reject writes now. */
   readonly partitionsStopped: number;
+  /** The number of partitions of which one machine has `w` replicas, and at least two. */
+  readonly partitionsOnOneMachine: number;
   /** Present only with `link=no`. */
   readonly isLocal?: boolean;
 }

@@ -1,12 +1,13 @@
 /** How many more nodes can fail before a keyspace rejects writes. Pure. */
 
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
+import { machineOfTarget, secondMachine } from '../../../cluster/placement/machines.js';
 import type { Placement } from '../../../cluster/placement/placement.js';
 import { isReachable, type Target } from '../../../cluster/placement/target.js';
 import { majoritiesSpan } from '../../../cluster/placement/zones.js';
 
 type WriteRule = Pick<KeyspaceRow, 'w' | 'sloppy' | 'strict' | 'writeZones'>;
-type Replicas = Pick<Placement, 'targets' | 'n' | 'written'>;
+type Replicas = Pick<Placement, 'targets' | 'n' | 'written' | 'sharedMachines'>;
 
 export interface WriteMargin {
   /** How many more nodes may fail, whichever they are, with every partition still writable. */
@@ -20,16 +21,18 @@ export function writeMargin(fullRule: WriteRule, placements: readonly Replicas[]
   const { writeZones: _, ...withoutZones } = fullRule;
   // A sloppy quorum can use any node, so partitions differ only in the zones of their primaries.
   const sloppyByZones = new Map<string, number>();
-  const failures = placements.map(({ targets, n, written }) => {
+  const failures = placements.map((placement) => {
+    const { targets, n, written } = placement;
     const primaries = targets.slice(0, n);
     // The zones of a moving partition's primaries are transient, and its other replicas make up for them.
     const rule = written > n ? withoutZones : fullRule;
     if (rule.strict) return failuresToStopStrict(rule, primaries);
-    if (!rule.sloppy) return failuresToStop(rule, primaries, primaries);
+    const toLoseMachine = failuresToLoseSecondMachine(rule, placement);
+    if (!rule.sloppy) return Math.min(toLoseMachine, failuresToStop(rule, primaries, primaries));
     const zones = [written > n, ...primaries.map(({ zone }) => zone)].join();
     const count = sloppyByZones.get(zones) ?? failuresToStop(rule, primaries, targets);
     sloppyByZones.set(zones, count);
-    return count;
+    return Math.min(toLoseMachine, count);
   });
   return {
     failuresTolerated: Math.max(0, Math.min(...failures) - 1),
@@ -39,6 +42,25 @@ export function writeMargin(fullRule: WriteRule, placements: readonly Replicas[]
 
 export function majorityOf(n: number): number {
   return Math.floor(n / 2) + 1;
+}
+
+/** Whether one machine has `quorum` primaries of the partition, and at least two. */
+export function isQuorumOnOneMachine({ targets, n }: Replicas, quorum: number): boolean {
+  return mostOnOneMachine(targets.slice(0, n)) >= Math.max(2, quorum);
+}
+
+function mostOnOneMachine(targets: readonly Target[]): number {
+  const counts = new Map<string, number>();
+  for (const machine of targets.map(machineOfTarget)) counts.set(machine, (counts.get(machine) ?? 0) + 1);
+  return Math.max(0, ...counts.values());
+}
+
+/** In the worst case, only the machine with the most nodes is left. */
+function failuresToLoseSecondMachine(rule: WriteRule, placement: Replicas): number {
+  if (secondMachine(placement, rule) !== 'required') return Number.POSITIVE_INFINITY;
+  const { targets, written } = placement;
+  const reachable = (rule.sloppy ? targets : targets.slice(0, written)).filter(isReachable);
+  return reachable.length - mostOnOneMachine(reachable);
 }
 
 /** The fewest failures that stop writes to a partition. `candidates` are the nodes that may acknowledge them. */

@@ -36,6 +36,18 @@ test('writes that have stopped with all nodes up replace "healthy", but add no f
   t.deepEqual(status.faults, []);
 });
 
+test('a machine that holds a quorum gets a warning that is not a fault, unless the cluster is on loopback', (t) => {
+  const firstLines = (...machines: readonly string[]): string[] => {
+    const members = machines.map((machine, at) => `${memberLine(at + 1)},machine=${machine}`);
+    const status = statusWith([...members, `${marginLine('default', 1)},n=2,partitions_on_one_machine=3`]);
+    return screenLines(status).slice(0, 2);
+  };
+  t.is(firstLines('a', 'a')[0], 'healthy');
+  t.regex(firstLines('a', 'a')[1], /^WARNING: one machine holds a quorum of 3 of \d+ partitions: use more machines$/);
+  t.regex(firstLines('a', 'b')[1], /: run DYNAMO SPREAD$/);
+  t.notRegex(firstLines('127.0.0.1', '127.0.0.1').join(), /WARNING/);
+});
+
 test('a node is down since the latest contact that any node remembers', (t) => {
   const members = [memberLine(2), memberLine(3, { reachable: false })];
   const heard = (ms: number): string => `last_heard_ms_${idOf(3)}:${ms}`;

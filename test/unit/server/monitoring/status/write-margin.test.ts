@@ -1,8 +1,9 @@
 import test from 'ava';
 import fc from 'fast-check';
 import type { KeyspaceRow } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
+import { sharedMachinesOf } from '../../../../../cluster/placement/machines.js';
 import type { Placement } from '../../../../../cluster/placement/placement.js';
-import { countReachable } from '../../../../../cluster/placement/target.js';
+import { countReachable, type Target } from '../../../../../cluster/placement/target.js';
 import { majoritiesSpan } from '../../../../../cluster/placement/zones.js';
 import { missingWriters } from '../../../../../cluster/quorum/key-placement.js';
 import { writeMargin } from '../../../../../server/monitoring/status/write-margin.js';
@@ -21,6 +22,7 @@ const CLUSTERS = fc.record({
     maxLength: 3,
   }),
   zones: fc.array(fc.constantFrom(undefined, 'x', 'y', 'z'), { minLength: NODES.length }),
+  machines: fc.array(fc.constantFrom(...'abcdef'), { minLength: NODES.length }),
   up: fc.subarray(NODES, { minLength: 2 }),
 });
 
@@ -35,11 +37,15 @@ function rejectsWrites(placement: Placement, rule: KeyspaceRow): boolean {
 }
 
 test("the write margin agrees with the write path's own check under every set of failures", (t) => {
-  const property = fc.property(CLUSTERS, ({ rule, lists, zones, up }) => {
+  const property = fc.property(CLUSTERS, ({ rule, lists, zones, machines, up }) => {
     const placementsWith = (alive: readonly number[]) =>
       lists.map(({ order, n }) => {
-        const targets = order.map((node) => ({ zone: zones[node], peer: { reachable: () => alive.includes(node) } }));
-        return { n, written: n, targets } as unknown as Placement;
+        const targets = order.map((node) => ({
+          zone: zones[node],
+          machine: machines[node],
+          peer: { reachable: () => alive.includes(node) },
+        })) as Target[];
+        return { n, written: n, targets, sharedMachines: sharedMachinesOf(targets, n) } as unknown as Placement;
       });
     const stoppedWith = (alive: readonly number[]): number =>
       placementsWith(alive).filter((placement) => rejectsWrites(placement, rule as KeyspaceRow)).length;
