@@ -33,7 +33,14 @@ export async function start(options: readonly string[], environment: Environment
   // The other founders may be down or empty too, while later pods still run the cluster.
   const seeds = isFounder && isNew ? await runningSeeds(environment) : [];
   const cluster = seeds.length === 0 ? usual : ['--seeds', ...seeds, ...founders];
-  const argv = [...options, ...cluster, ...cacheOptions(config, environment)];
+  // Read at each start, because a pod can move to another machine with its volume.
+  const machine = config.machine || environment.POD_NODE_NAME;
+  const argv = [
+    ...options,
+    ...cluster,
+    ...cacheOptions(config, environment),
+    ...(machine ? ['--machine', machine] : []),
+  ];
   const serving = serve(zone === undefined ? argv : [...argv, '--zone', zone]);
   process.off('SIGTERM', exit);
   await serving;

@@ -24,6 +24,14 @@ test("the chart's default image tag is the package's version", async (t) => {
   t.is(manifestOf(await renderChart({}), 'StatefulSet').spec.template.spec.containers[0].image, `cartwheel:${version}`);
 });
 
+test('each pod learns its machine, also without zones', async (t) => {
+  const [{ env }] = manifestOf(await renderChart({}), 'StatefulSet').spec.template.spec.containers;
+  t.like(
+    env.find(({ name }) => name === 'POD_NODE_NAME'),
+    { valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
+  );
+});
+
 test('scaling does not change the pod template', async (t) => {
   const { template } = manifestOf(await renderChart({}), 'StatefulSet').spec;
   for (const replicas of [0, 5])

@@ -41,8 +41,8 @@ test('a pod leaves only when it is scaled away, and can return on its old volume
   const added = start('db-1');
   await settled([founder, added]);
   t.deepEqual(
-    (await added.status()).nodes.map(({ zone }) => zone),
-    ['east', 'east'],
+    (await added.status()).nodes.map(({ zone, machine }) => `${zone} ${machine}`),
+    ['east machine', 'east machine'],
   );
   const keys = [...'abcdefghijklmnop'];
   await added.call('MSET', ...keys.flatMap((key) => [key, key]));

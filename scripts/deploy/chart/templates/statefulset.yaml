@@ -105,9 +105,9 @@ spec:
               valueFrom: {secretKeyRef: {name: {{ $secret }}, key: cluster-secret}}
             - name: CARTWHEEL_REQUIREPASS
               valueFrom: {secretKeyRef: {name: {{ $secret }}, key: password}}
-            {{- if .Values.zones.enabled }}
             - name: POD_NODE_NAME
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            {{- if .Values.zones.enabled }}
             - name: POD_ZONE_LABEL
               value: {{ .Values.zones.label | quote }}
             - name: CARTWHEEL_WRITE_ZONES
