@@ -32,7 +32,7 @@ export function machineIn({ targets }: Pick<Placement, 'targets'>, id: NodeId): 
   return id;
 }
 
-export function countMachines(targets: readonly Target[]): number {
+function countMachines(targets: readonly Target[]): number {
   return new Set(targets.map(machineOfTarget)).size;
 }
 
