@@ -661,7 +661,7 @@ export class ClusterNode {
         ? [
             gossip.gossipTask(
               gossipLinks(this.peers, () => this.#identity.actor, queryOrRelay.bind(undefined, this.#leaders)),
-              () => this.#upgrade.hasOrdering,
+              () => this.#upgrade.has('spread'),
             ),
           ]
         : []),
