@@ -1,17 +1,20 @@
 /** `cartwheel export` and `cartwheel backup`: write all keys of a running cluster into an RDB file. */
 
+import { tmpdir } from 'node:os';
 import { messageOf } from '../client/connection-options.js';
 import { NodeClient } from '../client/node-client.js';
 import { type Loss, RDB_VERSION } from '../datatypes/rdb/versioned-payload.js';
 import { DatabaseWatch } from '../migration/import-export/database-watch.js';
 import { KeyExport, type OnLoss } from '../migration/import-export/export-keys.js';
 import { KeyReport } from '../migration/import-export/key-report.js';
-import { writeNewFile } from '../migration/import-export/new-file.js';
+import { type Fill, writeNewFile } from '../migration/import-export/new-file.js';
 import { refuseOtherServer } from '../migration/import-export/other-server.js';
 import { ProgressLine } from '../migration/import-export/progress-line.js';
+import { writeStandardOutput } from '../migration/import-export/stream-output.js';
+import { unnamedFile } from '../migration/import-export/unnamed-file.js';
 import { countText } from '../monitoring/status/format.js';
 import { printError } from '../process/print-error.js';
-import { type ExportCommand, exportUsage, type FileOptions, readFileOptions } from './file-options.js';
+import { type ExportCommand, exportUsage, type FileOptions, readFileOptions, STANDARD_STREAM } from './file-options.js';
 
 /** For each kind of data loss: the message printed per key, and the label of its total. */
 const LOSS_TEXTS: Readonly<Record<Loss, readonly [reason: string, label: string]>> = {
@@ -25,9 +28,21 @@ const LOSS_TEXTS: Readonly<Record<Loss, readonly [reason: string, label: string]
   siblings: ['Redis loads only the newest of its siblings', 'keys with siblings, of which Redis loads only the newest'],
 };
 
+type Warn = (text: string) => void;
+
+interface Output {
+  /** For messages. */
+  readonly name: string;
+  /** Whether an export that lacks keys is still finished. If not, it fails before its checksum. */
+  readonly acceptsIncomplete: boolean;
+  /** Receives the summary. */
+  readonly messages: NodeJS.WritableStream;
+  write<T>(fill: Fill<T>): Promise<T>;
+}
+
 /** Returns the exit code: 0 on success, or 1 if the export failed or is incomplete. */
 export async function runExport(argv: readonly string[], command: ExportCommand = 'export'): Promise<number> {
-  const warn = (text: string): void => printError(`cartwheel ${command}`, text);
+  const warn: Warn = (text) => printError(`cartwheel ${command}`, text);
   const options = readFileOptions(argv, process.env, command);
   if (typeof options === 'string') {
     if (options === '') process.stdout.write(exportUsage(command));
@@ -37,7 +52,7 @@ export async function runExport(argv: readonly string[], command: ExportCommand 
   let client: NodeClient | undefined;
   try {
     client = await NodeClient.open(options.address, undefined, options.timeoutMs);
-    return await exportFile(options, client, warn);
+    return await exportKeys(options, client, outputOf(options.file), warn);
   } catch (error) {
     warn(messageOf(error));
     return 1;
@@ -51,8 +66,15 @@ export function runBackup(argv: readonly string[]): Promise<number> {
   return runExport(argv, 'backup');
 }
 
-async function exportFile(options: FileOptions, client: NodeClient, warn: (text: string) => void): Promise<number> {
-  const { file, version, fitsVersion, listsAll } = options;
+/** The reader of a pipe does not see the exit code, so an incomplete export must not look complete there. */
+function outputOf(file: string): Output {
+  return file === STANDARD_STREAM
+    ? { name: 'the output', acceptsIncomplete: false, messages: process.stderr, write: writeStandardOutput }
+    : { name: file, acceptsIncomplete: true, messages: process.stdout, write: (fill) => writeNewFile(file, fill) };
+}
+
+async function exportKeys(options: FileOptions, client: NodeClient, output: Output, warn: Warn): Promise<number> {
+  const { version, fitsVersion, listsAll } = options;
   const progress = new ProgressLine(process.stderr);
   const report = new KeyReport((line) => {
     progress.end();
@@ -71,32 +93,54 @@ async function exportFile(options: FileOptions, client: NodeClient, warn: (text:
   }
   const unseeded = await unseededFrom(client);
   let ofOtherHomes = 0;
-  const { keys, change } = await writeNewFile(file, async (write, overwriteStart, truncate) => {
-    const keys = new KeyExport(client, write, version, onLoss, fitsVersion ? overwriteStart : undefined);
-    keys.truncate = truncate;
-    keys.onOtherHome = (db, name, reason) => {
-      ofOtherHomes++;
-      report.add(db, name, `this strict key is left out: ${reason}`);
-    };
-    await keys.run((done) => progress.show(done, `${countText(keys.written)} keys`));
-    return { keys, change: await watch.change() };
-  }).finally(() => progress.end());
+  let isComplete = false;
+  const judge = async (): Promise<void> => {
+    const change = await watch.change();
+    progress.end();
+    report.end();
+    if (change !== undefined)
+      warn(`${change} during this run, so ${output.name} may lack keys or have them in another database`);
+    for (const site of unseeded)
+      warn(`this site may not have received all keys of site ${site} yet, so ${output.name} may lack some`);
+    isComplete = report.count === 0 && change === undefined && unseeded.length === 0;
+    if (!isComplete && !output.acceptsIncomplete)
+      throw new Error(`${output.name} is incomplete, so it gets no checksum. To keep such an export, name a file`);
+  };
+  const summary = await output
+    .write(async (write, overwriteStart, truncate) => {
+      const keys = new KeyExport(client, write, version, onLoss, fitsVersion ? overwriteStart : undefined);
+      keys.truncate = truncate;
+      if (truncate === undefined) keys.openSpool = () => unnamedFile(tmpdir());
+      keys.onOtherHome = (db, name, reason) => {
+        ofOtherHomes++;
+        report.add(db, name, `this strict key is left out: ${reason}`);
+      };
+      keys.beforeChecksum = judge;
+      await keys.run((done) => progress.show(done, `${countText(keys.written)} keys`));
+      return summaryOf(keys, losses, ofOtherHomes, fitsVersion);
+    })
+    .finally(() => progress.end());
+  output.messages.write(summary);
+  return isComplete ? 0 : 1;
+}
 
-  report.end();
-  const print = (label: string, count: number) => process.stdout.write(`${label}: ${countText(count)}\n`);
-  for (const [loss, count] of losses) print(LOSS_TEXTS[loss][1], count);
-  if (ofOtherHomes > 0) print('strict keys left out (save them at their home site)', ofOtherHomes);
-  if (keys.forRedis88 > 0) print('arrays and streams for which Redis must be 8.8 or later', keys.forRedis88);
+function summaryOf(
+  keys: KeyExport,
+  losses: ReadonlyMap<Loss, number>,
+  ofOtherHomes: number,
+  namesRedis: boolean,
+): string {
+  const lines: string[] = [];
+  const add = (label: string, count: number) => lines.push(`${label}: ${countText(count)}`);
+  for (const [loss, count] of losses) add(LOSS_TEXTS[loss][1], count);
+  if (ofOtherHomes > 0) add('strict keys left out (save them at their home site)', ofOtherHomes);
+  if (keys.forRedis88 > 0) add('arrays and streams for which Redis must be 8.8 or later', keys.forRedis88);
   if (keys.documents > 0)
-    print('JSON documents, for which Redis must be 8.0 or later, or have a JSON module', keys.documents);
-  if (fitsVersion && keys.documents === 0)
-    process.stdout.write(`the file loads in Redis ${oldestRedis(keys.neededVersion)} or later\n`);
-  print('keys written', keys.written);
-  if (change !== undefined)
-    warn(`${change} during this run, so ${file} may lack keys or have them in another database`);
-  for (const site of unseeded)
-    warn(`this site may not have received all keys of site ${site} yet, so ${file} may lack some`);
-  return report.count === 0 && change === undefined && unseeded.length === 0 ? 0 : 1;
+    add('JSON documents, for which Redis must be 8.0 or later, or have a JSON module', keys.documents);
+  if (namesRedis && keys.documents === 0)
+    lines.push(`the file loads in Redis ${oldestRedis(keys.neededVersion)} or later`);
+  add('keys written', keys.written);
+  return `${lines.join('\n')}\n`;
 }
 
 /** The linked sites whose first copy to this site is not known to be complete. */

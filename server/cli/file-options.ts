@@ -8,6 +8,9 @@ import {
 } from '../client/connection-options.js';
 import { RDB_VERSION } from '../datatypes/rdb/versioned-payload.js';
 
+/** In place of a file name: standard input or standard output. */
+export const STANDARD_STREAM = '-';
+
 /** The options of `cartwheel import`, `restore`, `export` and `backup`. */
 export interface FileOptions {
   /** The name under which the tool was started, for its messages. */
@@ -43,6 +46,7 @@ export type ExportCommand = 'export' | 'backup';
 export function importUsage(command: ImportCommand): string {
   return `Usage: cartwheel ${command} FILE [--check] [--replace] [--damaged] [--skip-modules] [--port P] [--host H] [--user U] [--pass W] [--tls …]
 Writes a backup, or an RDB file of Redis (up to 8.8) or Valkey (up to 9.1), into a running cluster.
+If FILE is -, copies standard input to a temporary file in TMPDIR, and loads that.
 Exits with 0 only if the cluster then has every key as the file has it. Run it again to resume an interrupted ${command}.
   --check    only reads the file, counts its keys and names what would be left behind; exit code 1 only if it is damaged
   --replace  overwrites existing keys and function libraries; without it they stay, and those that differ are named
@@ -59,6 +63,7 @@ const DEFAULT_VERSION_USAGE: Readonly<Record<ExportCommand, string>> = {
 export function exportUsage(command: ExportCommand): string {
   return `Usage: cartwheel ${command} FILE [--version 7|7.4|8] [--port P] [--host H] [--user U] [--pass W] [--tls …]
 Writes all keys of a running cluster into an RDB file. FILE must not exist. Names what the file cannot hold, and then exits with 1.
+If FILE is -, writes to standard output, which gets its final checksum only if nothing is missing.
   --version 7    for Redis 7.0 and Valkey
   --version 7.4  also keeps the TTLs of hash fields
   --version 8    keeps everything. Arrays, XNACK and IDMP state need Redis 8.8

@@ -10,10 +10,11 @@ import { type ImportCounts, KeyImport, nameOf } from '../migration/import-export
 import { KeyReport } from '../migration/import-export/key-report.js';
 import { SKIP_ADVICE } from '../migration/import-export/left-behind.js';
 import { findMissing, mayEvict } from '../migration/import-export/missing-keys.js';
+import { fileInput, type RdbInput, rereadable, standardInput } from '../migration/import-export/rdb-input.js';
 import { readEntries } from '../migration/import-export/read-file.js';
 import { countText } from '../monitoring/status/format.js';
 import { printError } from '../process/print-error.js';
-import { type FileOptions, type ImportCommand, importUsage, readFileOptions } from './file-options.js';
+import { type FileOptions, type ImportCommand, importUsage, readFileOptions, STANDARD_STREAM } from './file-options.js';
 
 /** The labels of the counts, in the order in which they are printed. */
 const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[] = [
@@ -44,10 +45,11 @@ export async function runImport(argv: readonly string[], command: ImportCommand 
   }
   let client: NodeClient | undefined;
   try {
-    if (options.checksOnly || !options.allowsDamaged) await check(options, warn);
+    const input = await openInput(options);
+    if (options.checksOnly || !options.allowsDamaged) await check(input, options, warn);
     if (options.checksOnly) return 0;
     client = await NodeClient.open(options.address, undefined, options.timeoutMs);
-    return await importFile(options, client, warn);
+    return await importFile(input, options, client, warn);
   } catch (error) {
     warn(messageOf(error));
     return 1;
@@ -61,8 +63,14 @@ export function runRestore(argv: readonly string[]): Promise<number> {
   return runImport(argv, 'restore');
 }
 
+/** An import reads its input more than once, because it writes nothing until the checksum has been verified. */
+async function openInput({ file, checksOnly }: FileOptions): Promise<RdbInput> {
+  if (file !== STANDARD_STREAM) return fileInput(file);
+  return checksOnly ? standardInput() : rereadable(standardInput());
+}
+
 /** Reads the whole file, and rejects if it is damaged. With `--check` it prints what the file holds. */
-async function check({ file, checksOnly, listsAll }: FileOptions, warn: Warn): Promise<void> {
+async function check(input: RdbInput, { checksOnly, listsAll }: FileOptions, warn: Warn): Promise<void> {
   const parser = new FileParser(true);
   const counts = { keys: 0, libraries: 0 };
   const report = new KeyReport(warn, listsAll);
@@ -71,15 +79,15 @@ async function check({ file, checksOnly, listsAll }: FileOptions, warn: Warn): P
     if (checksOnly && entry.kind === 'module') report.add(entry.db, entry.name, `its type is ${entry.typeName}`);
   };
   try {
-    await readEntries(file, parser, count, () => 'checked');
+    await readEntries(input, parser, count, () => 'checked');
   } catch (error) {
     if (!(error instanceof UnreadableFile)) throw error;
     const hint = counts.keys + counts.libraries + parser.counted > 0 ? ' (--damaged loads the readable part)' : '';
-    throw new Error(`${file}: ${error.message}. Nothing was written${hint}`);
+    throw new Error(`${input.name}: ${error.message}. Nothing was written${hint}`);
   }
   if (!checksOnly) return;
   report.end();
-  warnAbout(file, parser, warn);
+  warnAbout(input.name, parser, warn);
   print('function libraries', counts.libraries);
   print('keys', counts.keys + parser.counted);
 }
@@ -100,7 +108,7 @@ async function laterWrites(baseFile: string): Promise<string[]> {
   return names.filter((_, index) => sizes[index] > 0);
 }
 
-async function importFile(options: FileOptions, client: NodeClient, warn: Warn): Promise<number> {
+async function importFile(input: RdbInput, options: FileOptions, client: NodeClient, warn: Warn): Promise<number> {
   const { command, file, replaces, listsAll, skipsModules } = options;
   const report = new KeyReport(warn, listsAll);
   const keys = new KeyImport(client, replaces);
@@ -112,24 +120,24 @@ async function importFile(options: FileOptions, client: NodeClient, warn: Warn):
   const failures: unknown[] = [];
   const fail = (error: unknown): void => void failures.push(error);
   const status = (): string => `${countText(counts.written + counts.kept)} keys`;
-  await readEntries(file, parser, (entry) => keys.take(entry), status).catch(fail);
+  await readEntries(input, parser, (entry) => keys.take(entry), status).catch(fail);
   // Entries that were read before a failure are still written.
   await keys.end().catch(fail);
   for (const [name, text] of COUNT_TEXTS) if (counts[name] > 0 || name === 'written') print(text, counts[name]);
   if (failures.length > 0) {
     report.end();
-    warn(`${file}: ${failureText(failures[0], parser, command)}`);
+    warn(`${input.name}: ${failureText(failures[0], parser, command)}`);
     return 1;
   }
-  warnAbout(file, parser, warn);
-  const later = parser.isAofBase ? await laterWrites(file) : [];
+  warnAbout(input.name, parser, warn);
+  const later = parser.isAofBase && file !== STANDARD_STREAM ? await laterWrites(file) : [];
   if (later.length > 0)
     warn(`not loaded: ${later.join(', ')}. Load the directory in redis-server, run SAVE, and ${command} that dump`);
   const change = await watch.change();
   if (change !== undefined) warn(`${change} during the ${command}: run it again`);
   if (change !== undefined || watch.refusal !== undefined || (await mayEvict(client))) {
     let missing = 0;
-    await findMissing(file, client, ({ db, name }) => {
+    await findMissing(input, client, ({ db, name }) => {
       missing++;
       report.add(db, name, `it is missing after the ${command}`);
     });
@@ -142,7 +150,9 @@ async function importFile(options: FileOptions, client: NodeClient, warn: Warn):
   }
   const failsForModules = !skipsModules && counts.ofModules + parser.moduleData.size > 0;
   if (failsForModules) warn(SKIP_ADVICE);
-  const isComplete = report.count === counts.ofModules && change === undefined && later.length === 0;
+  // On standard input, a base file comes without its directory, so later writes cannot be ruled out.
+  const lacksWrites = later.length > 0 || (parser.isAofBase && file === STANDARD_STREAM);
+  const isComplete = report.count === counts.ofModules && change === undefined && !lacksWrites;
   return isComplete && !failsForModules ? 0 : 1;
 }
 

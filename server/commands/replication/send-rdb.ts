@@ -10,10 +10,9 @@
  * ```
  */
 import { randomBytes } from 'node:crypto';
-import { type FileHandle, open, rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import { type Loss, RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
 import { type FileContent, KeyExport } from '../../migration/import-export/export-keys.js';
+import { unnamedFile } from '../../migration/import-export/unnamed-file.js';
 import { keyOf } from '../../migration/to-redis/copy-state.js';
 import type { StreamedReply } from '../../migration/to-redis/streamed-reply.js';
 import type { InProcessClient } from './in-process-client.js';
@@ -81,12 +80,4 @@ export async function sendDump(
   } finally {
     await file.close();
   }
-}
-
-/** Opens a temporary file and unlinks it, so that it disappears even if the process crashes. */
-async function unnamedFile(dir: string): Promise<FileHandle> {
-  const path = join(dir, `sync-${randomBytes(MARK_BYTES).toString('hex')}.unfinished`);
-  const file = await open(path, 'wx+', 0o600);
-  await rm(path);
-  return file;
 }

@@ -53,8 +53,8 @@ export class KeyExport {
   forRedis88 = 0;
   /** Written JSON documents. A server without a JSON module refuses a file that has one. */
   documents = 0;
-  /** The newest RDB version among the written values. */
-  neededVersion: number = RDB_VERSION.redis70;
+  /** The newest RDB version among the written values, and of a header that cannot be rewritten. */
+  neededVersion: number;
   /** The databases that have keys, whether written or omitted. */
   readonly databases = new Set<number>();
   /** If set, strict keys that only another site can read are reported here and omitted. Otherwise the export fails. */
@@ -63,6 +63,8 @@ export class KeyExport {
   truncate: ((length: number) => Promise<void>) | undefined;
   /** For an output that cannot be truncated: opens a temporary file, in which a large key waits until it is complete. */
   openSpool: (() => Promise<FileHandle>) | undefined;
+  /** Runs before the checksum is written. If it rejects, every reader sees the output as truncated. */
+  beforeChecksum: (() => Promise<void>) | undefined;
   readonly #client: CommandClient;
   readonly #write: (bytes: Buffer) => Promise<void>;
   readonly #version: number;
@@ -85,6 +87,7 @@ export class KeyExport {
     onLoss: OnLoss = () => undefined,
     overwriteStart?: WriteBytes,
   ) {
+    this.neededVersion = overwriteStart === undefined ? Math.min(version, RDB_VERSION.redis74) : RDB_VERSION.redis70;
     this.#overwriteStart = overwriteStart;
     this.#client = client;
     this.#write = write;
@@ -109,6 +112,7 @@ export class KeyExport {
       await this.#overwriteStart(needed);
       this.#crc = crc64WithStart(this.#crc, this.#length, header, needed);
     }
+    await this.beforeChecksum?.();
     await this.#write(this.#crc);
   }
 

@@ -5,6 +5,7 @@ import { withRetries } from '../../client/retry.js';
 import { type FileKey, FileParser } from '../../datatypes/rdb/file-parser.js';
 import type { CommandClient } from './export-keys.js';
 import { expiresAtMs } from './key-expiry.js';
+import type { RdbInput } from './rdb-input.js';
 import { readEntries } from './read-file.js';
 
 /** Whether the node may evict keys. Assumes so if unknown, e.g. because the user may not run `INFO`. */
@@ -14,7 +15,11 @@ export async function mayEvict(node: CommandClient): Promise<boolean> {
 }
 
 /** Reads the file again, and calls `onMissing` for each unexpired key that does not exist. */
-export async function findMissing(file: string, node: CommandClient, onMissing: (key: FileKey) => void): Promise<void> {
+export async function findMissing(
+  input: RdbInput,
+  node: CommandClient,
+  onMissing: (key: FileKey) => void,
+): Promise<void> {
   const inFlight = new InFlight();
   const call = async (...words: readonly (Buffer | string)[]) => {
     const reply = await withRetries(() => node.call(...words));
@@ -23,7 +28,7 @@ export async function findMissing(file: string, node: CommandClient, onMissing: 
   };
   let db: number | undefined;
   await readEntries(
-    file,
+    input,
     new FileParser(),
     async (key) => {
       if (key.kind !== 'key') return;

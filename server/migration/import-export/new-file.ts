@@ -4,15 +4,21 @@ import { syncPath } from '../../../cluster/storage/disk/node-sync.js';
 
 export type WriteBytes = (bytes: Buffer) => Promise<void>;
 
+/** Produces the content of an output. A pipe offers only `write`. */
+export type Fill<T> = (
+  write: WriteBytes,
+  overwriteStart?: WriteBytes,
+  truncate?: (length: number) => Promise<void>,
+) => Promise<T>;
+
+export const UNFINISHED = '.unfinished';
+
 /**
  * Creates `path` with what `fill` writes. The name appears only when the content is complete, and both survive a power loss once this resolves.
  * Rejects if `path` exists.
  */
-export async function writeNewFile<T>(
-  path: string,
-  fill: (write: WriteBytes, overwriteStart: WriteBytes, truncate: (length: number) => Promise<void>) => Promise<T>,
-): Promise<T> {
-  const unfinished = `${path}.unfinished`;
+export async function writeNewFile<T>(path: string, fill: Fill<T>): Promise<T> {
+  const unfinished = path + UNFINISHED;
   await refuseExisting(path);
   // Remove the leftover of a killed run. A concurrent run keeps writing to its unlinked file and fails when it
   // finishes.
