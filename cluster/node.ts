@@ -150,7 +150,7 @@ export class ClusterNode {
   readonly users: ReplicatedConfig;
   /** ACL users from this node's configuration. */
   readonly configuredUsers: LocalConfig;
-  /** The source and progress of replication from an external Redis server. */
+  /** The source and progress of replication from an external Redis server, and the times of scheduled backups. */
   readonly following: ReplicatedConfig;
   readonly strict: Strict;
   /** Replication to other sites. Undefined unless `NodeOptions.site` is set. */

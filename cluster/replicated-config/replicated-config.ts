@@ -35,7 +35,7 @@ export interface ConfigKind {
 export const LIBRARIES: ConfigKind = { name: 'libraries', queryKind: QUERY_KIND.libraries };
 export const USERS: ConfigKind = { name: 'users', queryKind: QUERY_KIND.users };
 export const USER_HISTORY: ConfigKind = { name: 'past users', queryKind: QUERY_KIND.userHistory, changesOften: true };
-/** The Redis server from which the cluster replicates, and the progress. */
+/** The Redis server from which the cluster replicates, and the progress of that and of scheduled backups. */
 export const FOLLOWING: ConfigKind = { name: 'following', queryKind: QUERY_KIND.following, changesOften: true };
 
 /** The entry of `FOLLOWING` that names the server. */

@@ -7,6 +7,7 @@ import type { Timers } from '../../cluster/ports/timers.js';
 import type { AccessControl } from '../acl/access-control.js';
 import type { Config } from '../config/config.js';
 import type { Settings } from '../config/settings.js';
+import { BackupTimes } from '../migration/backups/backup-times.js';
 import { Following } from '../migration/from-redis/following.js';
 import { ClusterReports } from '../monitoring/cluster/cluster-reports.js';
 import { ScatterGather } from '../monitoring/cluster/scatter-gather.js';
@@ -94,6 +95,7 @@ export class Server {
   readonly lostPeers: LostPeers;
   readonly pause: ClientPause;
   readonly following: Following;
+  readonly backupTimes: BackupTimes;
   readonly waitingWrites: WriteBackpressure;
   readonly saves: Saves;
   readonly scripting: Scripting;
@@ -107,6 +109,7 @@ export class Server {
     this.settings = deps.settings;
     this.config = deps.settings.config;
     this.node = deps.node;
+    this.backupTimes = new BackupTimes(deps.node.following);
     this.following = new Following(deps.node.following, deps.clients);
     const applyEviction = (): void => configureEviction(this.node, this.config, this.following.id !== undefined);
     applyEviction();

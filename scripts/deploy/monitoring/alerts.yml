@@ -148,6 +148,17 @@ groups:
           summary: "{{ $labels.instance }} has partitions awaiting validation although all nodes are up"
           description: Tombstones cannot be purged until validation ends. INFO healing shows which nodes it is waiting for.
 
+      # For a daily schedule. Applies from the first attempt on, so a cluster without scheduled backups is exempt.
+      - alert: CartwheelBackupOverdue
+        expr: |
+          time() - max by (job) (cartwheel_backup_last_completed_timestamp_seconds) > 24 * 3600
+          and max by (job) (cartwheel_backup_last_started_timestamp_seconds + cartwheel_backup_last_completed_timestamp_seconds) > 0
+        for: 3h
+        labels: { severity: warning }
+        annotations:
+          summary: "No backup of {{ $labels.job }} has completed for over a day"
+          description: See the log of the backup job. If you have ended the schedule, run DYNAMO BACKUP RESET.
+
       - alert: CartwheelClockWrong
         expr: cartwheel_clock_right == 0
         for: 5m

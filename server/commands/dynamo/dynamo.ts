@@ -14,6 +14,7 @@ import { fail, wrongArity } from '../command-error.js';
 import { OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
+import { backup } from './dynamo-backup.js';
 import { canStop } from './dynamo-can-stop.js';
 import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';
@@ -174,6 +175,28 @@ const KEY: Pick<CommandRow, 'keys' | 'arguments'> = {
 };
 
 const subcommands: readonly CommandRow[] = [
+  {
+    ...COMMON,
+    ...ADMIN,
+    name: 'backup',
+    since: '1.2.0',
+    arity: 3,
+    flags: ['admin', 'noscript', 'no_multi', 'stale'],
+    complexity: 'O(N) where N is the number of nodes',
+    summary: 'Records on all nodes that a scheduled backup has started or completed, or clears both times',
+    arguments: [
+      {
+        name: 'event',
+        type: 'oneof',
+        arguments: [
+          { name: 'started', type: 'pure-token', token: 'STARTED' },
+          { name: 'completed', type: 'pure-token', token: 'COMPLETED' },
+          { name: 'reset', type: 'pure-token', token: 'RESET' },
+        ],
+      },
+    ],
+    run: backup,
+  },
   {
     ...COMMON,
     ...ADMIN,

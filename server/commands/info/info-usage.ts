@@ -91,7 +91,7 @@ function diskFields({ space }: Server['disk']): InfoField[] {
   ];
 }
 
-function persistenceFields({ node, saves, disk }: Server): InfoField[] {
+function persistenceFields({ node, saves, disk, backupTimes }: Server): InfoField[] {
   const replica = node.replica.stats();
   return [
     // Client libraries wait for `loading:0` before sending commands.
@@ -123,6 +123,8 @@ function persistenceFields({ node, saves, disk }: Server): InfoField[] {
     ['store_failures', replica.storeFailures],
     ['store_disk_nearly_full', Number(replica.isDiskShort)],
     ...diskFields(disk),
+    ['backup_last_started_time', backupTimes.lastS('started')],
+    ['backup_last_completed_time', backupTimes.lastS('completed')],
   ];
 }
 

@@ -152,6 +152,16 @@ const STORE: readonly MetricRow[] = [
   metric('disk_free_bytes', 'store_disk_free_bytes', 'Free space on the disk of the data directory.'),
   metric('disk_size_bytes', 'store_disk_size_bytes', 'Size of the disk of the data directory.'),
   metric('disk_nearly_full', 'store_disk_nearly_full', '1 while the node rejects writes that need more disk space.'),
+  metric(
+    'backup_last_started_timestamp_seconds',
+    'backup_last_started_time',
+    'When a scheduled backup of the cluster last started, or 0.',
+  ),
+  metric(
+    'backup_last_completed_timestamp_seconds',
+    'backup_last_completed_time',
+    'When a scheduled backup of the cluster last completed, or 0.',
+  ),
   metric('data_bytes', 'data_bytes', 'The size of the data that this node holds.'),
   metric('store_failures_total', 'store_failures', 'Failed store reads and writes.'),
   metric('store_dirty_bytes', 'store_dirty_bytes', 'Bytes not yet written to the store.'),

@@ -17,6 +17,8 @@ const DAY_S = 86_400;
 const NODES = [0, 1, 2];
 const EXPIRY = 'cartwheel_tls_certificate_expiry_timestamp_seconds';
 const FAILURES = 'cartwheel_quorum_failures_total';
+const BACKUP_STARTED = 'cartwheel_backup_last_started_timestamp_seconds';
+const BACKUP_COMPLETED = 'cartwheel_backup_last_completed_timestamp_seconds';
 
 interface ClusterState {
   readonly down?: readonly number[];
@@ -54,6 +56,8 @@ const HEALTHY: Readonly<Record<string, number>> = {
   redis_rejected_connections_total: 0,
   redis_acl_access_denied_auth_total: 0,
   [FAILURES]: 0,
+  [BACKUP_STARTED]: 0,
+  [BACKUP_COMPLETED]: 0,
   [EXPIRY]: 30 * DAY_S,
 };
 
@@ -99,6 +103,13 @@ const SCENARIOS: readonly (readonly [string, Scenario, Readonly<Record<string, n
   ],
   ['a node refills', reporting('cartwheel_partitions_under_replicated', 9), { UnderReplicated: 10 * MINUTE_S }],
   ['all copies of a partition are lost', reporting('cartwheel_partitions_lost_total', 1), { PartitionsLost: 0 }],
+  // The time is 20 minutes when this scenario begins.
+  ['backups stop', reporting(BACKUP_COMPLETED, 20 * MINUTE_S - 1), { BackupOverdue: 27 * HOUR_S }],
+  [
+    'no backup ever completes',
+    (s) => (s < DAY_S + HOUR_S ? {} : { metrics: { [BACKUP_STARTED]: DAY_S + HOUR_S } }),
+    { BackupOverdue: 28 * HOUR_S },
+  ],
   ['a clock is wrong', reporting('cartwheel_clock_right', 0), { ClockWrong: 5 * MINUTE_S }],
   ['keyspaces differ', reporting('cartwheel_nodes_with_other_keyspaces', 2), { KeyspacesDiffer: HOUR_S }],
   ['memory runs low', reporting('redis_memory_used_rss_bytes', 86), { MemoryHigh: 10 * MINUTE_S }],
@@ -245,6 +256,14 @@ test.serial('a link that works for all nodes but one fires no alert', (t) => {
     link: (node) => (node === 0 ? { state: 'refused', lagS: UNKNOWN, verifiedS: UNKNOWN } : LIVE),
   });
   return assertAlerts(t, { scenario, durationS: 3 * HOUR_S, alerts: {} });
+});
+
+test.serial('daily backups fire no alert, even if only one node knows of them', (t) => {
+  const scenario: Scenario = (s) => {
+    const lastS = s - (s % DAY_S) + 1;
+    return { metrics: { [BACKUP_STARTED]: lastS, [BACKUP_COMPLETED]: lastS } };
+  };
+  return assertAlerts(t, { scenario, durationS: 2 * DAY_S, alerts: {} });
 });
 
 longTest('other Prometheus jobs, including redis_exporter, fire no alert', (t) => {
