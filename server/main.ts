@@ -44,7 +44,7 @@ async function runClient(
     import: async () => (await import('./cli/import.js')).runImport,
     restore: async () => (await import('./cli/import.js')).runRestore,
     export: async () => (await import('./cli/export.js')).runExport,
-    backup: async () => (await import('./cli/export.js')).runBackup,
+    backup: async () => (await import('./cli/backup.js')).runBackup,
     verify: async () => (await import('./cli/verify.js')).runVerify,
     link: async () => (await import('./cli/link.js')).runLink,
     follow: async () => {

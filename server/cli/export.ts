@@ -1,4 +1,4 @@
-/** `cartwheel export` and `cartwheel backup`: write all keys of a running cluster into an RDB file. */
+/** `cartwheel export`: writes all keys of a running cluster into an RDB file. `cartwheel backup` builds on it. */
 
 import { tmpdir } from 'node:os';
 import { messageOf } from '../client/connection-options.js';
@@ -28,7 +28,7 @@ const LOSS_TEXTS: Readonly<Record<Loss, readonly [reason: string, label: string]
   siblings: ['Redis loads only the newest of its siblings', 'keys with siblings, of which Redis loads only the newest'],
 };
 
-type Warn = (text: string) => void;
+export type Warn = (text: string) => void;
 
 interface Output {
   /** For messages. */
@@ -41,7 +41,16 @@ interface Output {
 }
 
 /** Returns the exit code: 0 on success, or 1 if the export failed or is incomplete. */
-export async function runExport(argv: readonly string[], command: ExportCommand = 'export'): Promise<number> {
+export function runExport(argv: readonly string[]): Promise<number> {
+  return runTool(argv, 'export', exportToFile);
+}
+
+/** Parses the arguments, and returns the exit code of `run`, or 1 if it rejects. */
+export async function runTool(
+  argv: readonly string[],
+  command: ExportCommand,
+  run: (options: FileOptions, warn: Warn) => Promise<number>,
+): Promise<number> {
   const warn: Warn = (text) => printError(`cartwheel ${command}`, text);
   const options = readFileOptions(argv, process.env, command);
   if (typeof options === 'string') {
@@ -49,21 +58,22 @@ export async function runExport(argv: readonly string[], command: ExportCommand 
     else warn(`${options}\n\n${exportUsage(command).trimEnd()}`);
     return options === '' ? 0 : 1;
   }
-  let client: NodeClient | undefined;
   try {
-    client = await NodeClient.open(options.address, undefined, options.timeoutMs);
-    return await exportKeys(options, client, outputOf(options.file), warn);
+    return await run(options, warn);
   } catch (error) {
     warn(messageOf(error));
     return 1;
-  } finally {
-    client?.close();
   }
 }
 
-/** Like `runExport`, but defaults to the oldest RDB format that preserves all data. */
-export function runBackup(argv: readonly string[]): Promise<number> {
-  return runExport(argv, 'backup');
+export function exportToFile(options: FileOptions, warn: Warn): Promise<number> {
+  return exportKeys(options, outputOf(options.file), warn);
+}
+
+/** Returns the exit code. Rejects if the output was not finished. */
+export async function exportKeys(options: FileOptions, output: Output, warn: Warn): Promise<number> {
+  const client = await NodeClient.open(options.address, undefined, options.timeoutMs);
+  return exportThrough(client, options, output, warn).finally(() => client.close());
 }
 
 /** The reader of a pipe does not see the exit code, so an incomplete export must not look complete there. */
@@ -73,7 +83,7 @@ function outputOf(file: string): Output {
     : { name: file, acceptsIncomplete: true, messages: process.stdout, write: (fill) => writeNewFile(file, fill) };
 }
 
-async function exportKeys(options: FileOptions, client: NodeClient, output: Output, warn: Warn): Promise<number> {
+async function exportThrough(client: NodeClient, options: FileOptions, output: Output, warn: Warn): Promise<number> {
   const { version, fitsVersion, listsAll } = options;
   const progress = new ProgressLine(process.stderr);
   const report = new KeyReport((line) => {
@@ -104,7 +114,9 @@ async function exportKeys(options: FileOptions, client: NodeClient, output: Outp
       warn(`this site may not have received all keys of site ${site} yet, so ${output.name} may lack some`);
     isComplete = report.count === 0 && change === undefined && unseeded.length === 0;
     if (!isComplete && !output.acceptsIncomplete)
-      throw new Error(`${output.name} is incomplete, so it gets no checksum. To keep such an export, name a file`);
+      throw new Error(
+        `${output.name} is incomplete, and was not finished. Only an export to a named file is kept in that case`,
+      );
   };
   const summary = await output
     .write(async (write, overwriteStart, truncate) => {

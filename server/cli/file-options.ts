@@ -16,6 +16,10 @@ export interface FileOptions {
   /** The name under which the tool was started, for its messages. */
   readonly command: ImportCommand | ExportCommand;
   readonly file: string;
+  /** Set for `backup --into`: `file` is a directory or an rclone remote, to which a dated backup is added. */
+  readonly addsToStore: boolean;
+  /** How many complete backups stay there. Undefined keeps all. */
+  readonly keep: number | undefined;
   /** Import: overwrite existing keys. */
   readonly replaces: boolean;
   /** Import: write the readable part of a damaged file, instead of nothing. */
@@ -55,9 +59,12 @@ Exits with 0 only if the cluster then has every key as the file has it. Run it a
 ${COMMON_USAGE}`;
 }
 
-const DEFAULT_VERSION_USAGE: Readonly<Record<ExportCommand, string>> = {
+const OWN_USAGE: Readonly<Record<ExportCommand, string>> = {
   export: 'The default is --version 7.',
-  backup: 'Without --version, backup uses the oldest format that the keys need, and says which Redis loads the file.',
+  backup: `Without --version, backup uses the oldest format that the keys need, and says which Redis loads the file.
+  --into PLACE   instead of FILE: adds a dated backup to a directory or to an rclone remote (NAME:PATH), reads it back,
+                 and updates the cluster's backup metrics
+  --keep N       with --into: then deletes all but the newest N complete backups`,
 };
 
 export function exportUsage(command: ExportCommand): string {
@@ -67,7 +74,7 @@ If FILE is -, writes to standard output, which gets its final checksum only if n
   --version 7    for Redis 7.0 and Valkey
   --version 7.4  also keeps the TTLs of hash fields
   --version 8    keeps everything. Arrays, XNACK and IDMP state need Redis 8.8
-${DEFAULT_VERSION_USAGE[command]}
+${OWN_USAGE[command]}
 ${COMMON_USAGE}`;
 }
 
@@ -84,6 +91,7 @@ const COMMON_OPTIONS = {
   timeout: { type: 'string', default: '60' },
 } as const;
 const EXPORT_OPTIONS = { ...COMMON_OPTIONS, version: { type: 'string' } } as const;
+const BACKUP_OPTIONS = { ...EXPORT_OPTIONS, into: { type: 'string' }, keep: { type: 'string' } } as const;
 const IMPORT_OPTIONS = {
   ...COMMON_OPTIONS,
   check: { type: 'boolean', default: false },
@@ -91,6 +99,7 @@ const IMPORT_OPTIONS = {
   damaged: { type: 'boolean', default: false },
   'skip-modules': { type: 'boolean', default: false },
 } as const;
+const OPTIONS_OF = { import: IMPORT_OPTIONS, restore: IMPORT_OPTIONS, export: EXPORT_OPTIONS, backup: BACKUP_OPTIONS };
 
 /** Returns an error message for invalid arguments, or '' for `--help`. */
 export function readFileOptions(
@@ -98,14 +107,18 @@ export function readFileOptions(
   environment: Readonly<Record<string, string | undefined>>,
   command: ImportCommand | ExportCommand,
 ): FileOptions | string {
-  const isImport = command === 'import' || command === 'restore';
-  const usageError = unknownArgumentError(argv, isImport ? IMPORT_OPTIONS : EXPORT_OPTIONS, 1);
+  const usageError = unknownArgumentError(argv, OPTIONS_OF[command], 1);
   if (usageError !== undefined) return usageError;
   try {
-    const every = { ...EXPORT_OPTIONS, ...IMPORT_OPTIONS };
+    const every = { ...BACKUP_OPTIONS, ...IMPORT_OPTIONS };
     const { values, positionals } = parseArgs({ args: [...argv], options: every, allowPositionals: true });
     if (values.help) return '';
-    const [file] = positionals;
+    const { into, keep } = values;
+    const [file = into] = positionals;
+    if (into !== undefined && positionals.length > 0) return 'expected either a file or --into';
+    if (into === '' || into === STANDARD_STREAM) return '--into: expected a directory or an rclone remote';
+    if (keep !== undefined && into === undefined) return '--keep needs --into';
+    if (keep !== undefined && !/^[1-9]\d*$/.test(keep)) return '--keep: expected a number of backups, at least 1';
     const version = VERSIONS.get(values.version ?? (command === 'backup' ? '8' : '7'));
     if (version === undefined) return `--version: expected 7, 7.4 or 8, not '${values.version}'`;
     const timeoutS = Number(values.timeout);
@@ -118,6 +131,8 @@ export function readFileOptions(
     return {
       command,
       file,
+      addsToStore: into !== undefined,
+      keep: keep === undefined ? undefined : Number(keep),
       checksOnly,
       replaces,
       allowsDamaged,

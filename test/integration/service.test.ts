@@ -2,7 +2,7 @@ import test from 'ava';
 import { valuesOf } from './service-unit.js';
 
 test('the systemd unit uses absolute paths and does not need procps', (t) => {
-  const commands = ['ExecStartPre', 'ExecStart', 'ExecReload'].flatMap(valuesOf);
+  const commands = ['ExecStartPre', 'ExecStart', 'ExecReload'].flatMap((setting) => valuesOf(setting));
   t.is(commands.length, 4);
   for (const command of commands) t.regex(command, /^\+?\/(?:usr\/)?bin\/(?:chown|env|sh) /);
 });

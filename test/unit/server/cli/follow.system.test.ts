@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { runBackup } from '../../../../server/cli/export.js';
+import { runBackup } from '../../../../server/cli/backup.js';
 import { runFollow } from '../../../../server/cli/follow.js';
 import { TIMEOUTS } from '../../../../server/migration/to-redis/limits.js';
 import { Source } from '../../../../server/migration/to-redis/source.js';

@@ -1,0 +1,48 @@
+/** `cartwheel backup`. With `--into`, it is the job that the systemd timer and the chart's CronJob run. */
+import { messageOf } from '../client/connection-options.js';
+import { NodeClient } from '../client/node-client.js';
+import { withRetries } from '../client/retry.js';
+import { type BackupStore, directoryStore } from '../migration/backups/backup-store.js';
+import type { BackupEvent } from '../migration/backups/backup-times.js';
+import { isRemote, RcloneStore } from '../migration/backups/rclone-store.js';
+import { applyRetention, backupName, isIntact } from '../migration/backups/retention.js';
+import { exportKeys, exportToFile, runTool, type Warn } from './export.js';
+import type { FileOptions } from './file-options.js';
+
+/** Like `runExport`, but defaults to the oldest RDB format that preserves all data. */
+export function runBackup(argv: readonly string[]): Promise<number> {
+  return runTool(argv, 'backup', (options, warn) => (options.addsToStore ? addBackup : exportToFile)(options, warn));
+}
+
+/** A backup counts as complete once it has been read back from the store. */
+async function addBackup(options: FileOptions, warn: Warn): Promise<number> {
+  const { file: place, keep } = options;
+  const store = isRemote(place) ? new RcloneStore(place) : directoryStore(place);
+  const name = backupName(new Date());
+  const hasStarted = await report('started', options, warn);
+  await exportKeys(
+    options,
+    { name, acceptsIncomplete: false, messages: process.stdout, write: (fill) => store.write(name, fill) },
+    warn,
+  );
+  await checkStored(store, name);
+  process.stdout.write(`stored and read back: ${name}\n`);
+  const hasCompleted = await report('completed', options, warn);
+  if (keep !== undefined)
+    await applyRetention(store, name, keep, (old) => warn(`${old} is damaged, and does not count for --keep`));
+  return hasStarted && hasCompleted ? 0 : 1;
+}
+
+async function checkStored(store: BackupStore, name: string): Promise<void> {
+  if (await isIntact(store.read(name))) return;
+  await store.remove(name);
+  throw new Error(`${name} was damaged when it was read back, and has been deleted`);
+}
+
+/** Returns whether the cluster has recorded the event. A backup is worth more than its metric, so a refusal only warns. */
+async function report(event: BackupEvent, { address, timeoutMs }: FileOptions, warn: Warn): Promise<boolean> {
+  const client = await NodeClient.open(address, undefined, timeoutMs);
+  const reply = await withRetries(() => client.call('DYNAMO', 'BACKUP', event)).finally(() => client.close());
+  if (reply instanceof Error) warn(`the cluster has not recorded that the backup ${event}: ${messageOf(reply)}`);
+  return !(reply instanceof Error);
+}

@@ -1,0 +1,120 @@
+/** `cartwheel backup --into`, with a directory and with a script that stands in for rclone. */
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
+import { shell } from './cartwheel-shell.js';
+import { TestCluster } from './processes.js';
+import { valuesOf } from './service-unit.js';
+
+const RULES = /ACL SETUSER backup on '>secret' (.*)/.exec(readFileSync('server/docs/backup.md', 'utf8'))?.[1] ?? '';
+/** `UPLOAD` replaces the upload of standard input to the file `$3`. */
+const RCLONE = `#!/bin/bash -e
+set -- "\${@#remote:}"
+case $1 in
+  rcat) eval "\${UPLOAD:-cat > \\$3}" ;;
+  moveto) mv "$3" "$4" ;;
+  cat) cat "$3" ;;
+  lsf) ls "$3" ;;
+  deletefile) rm "$3" ;;
+esac`;
+
+const cluster = await TestCluster.start({ nodeCount: 2 });
+const [port = 0, otherPort = 0] = cluster.ports;
+mkdirSync(join(cluster.dir, 'bin'));
+writeFileSync(join(cluster.dir, 'bin/rclone'), RCLONE, { mode: 0o755 });
+await sendCommand(port, 'ACL', 'SETUSER', 'backup', 'on', '>secret', ...RULES.replaceAll("'", '').split(' '));
+await sendCommand(port, 'SET', 'key', 'value');
+test.after.always(() => cluster.close());
+test.beforeEach(() => sendCommand(port, 'DYNAMO', 'BACKUP', 'RESET'));
+
+const newDir = () => mkdtempSync(join(cluster.dir, 'backups-'));
+const filesIn = (dir: string) => readdirSync(dir).sort();
+const lastS = async (event: string) => Number(await infoField(otherPort, 'persistence', `backup_last_${event}_time`));
+
+/** Runs the command line of the systemd service. */
+function backUp(place: string, keep: number, variables = '') {
+  const [command = ''] = valuesOf('ExecStart', 'cartwheel-backup.service');
+  return shell(
+    cluster.dir,
+    `export PATH=$PWD/bin:$PATH REDISCLI_AUTH=secret BACKUP_OPTIONS='--user backup -p ${port}' ${variables}
+    BACKUP_INTO=${place} BACKUP_KEEP=${keep}
+    ${command.replace('/usr/bin/env ', '')}`,
+  );
+}
+
+for (const [kind, prefix] of [
+  ['a directory', ''],
+  ['a remote', 'remote:'],
+]) {
+  test.serial(`${kind} keeps the newest complete backups, and a truncated one does not count`, async (t) => {
+    const dir = newDir();
+    for (let run = 0; run < 3; run++) t.like(await backUp(prefix + dir, 3), { code: 0, errorOutput: '' });
+    const [, second = '', third = ''] = filesIn(dir);
+    truncateSync(join(dir, third), 30);
+    const { code, output, errorOutput } = await backUp(prefix + dir, 2);
+    t.is(code, 0);
+    t.is(errorOutput, `cartwheel backup: ${third} is damaged, and does not count for --keep\n`);
+    const newest = /read back: (.*)/.exec(output)?.[1];
+    t.deepEqual(filesIn(dir), [second, third, newest]);
+    t.like(await shell(dir, `cartwheel restore ${newest} --check`), {
+      code: 0,
+      output: 'function libraries: 0\nkeys: 1\n',
+    });
+  });
+}
+
+for (const [what, upload, message] of [
+  ['fails after the last byte', 'cat > $3; exit 5', /rclone rcat failed with exit code 5/],
+  ['fails at once', 'exit 5', /rclone rcat failed with exit code 5/],
+  ['silently loses the last byte', 'head -c -1 > $3', /was damaged when it was read back/],
+  ['silently changes a value', 'LC_ALL=C sed s/value/walue/ > $3', /was damaged when it was read back/],
+] as const) {
+  test.serial(`an upload that ${what} is not recorded as complete, and deletes no backup`, async (t) => {
+    const dir = newDir();
+    const old = 'cartwheel-20200101T000000.000Z.rdb';
+    writeFileSync(join(dir, old), '');
+    const { code, errorOutput } = await backUp(`remote:${dir}`, 1, `UPLOAD='${upload}'`);
+    t.is(code, 1);
+    t.regex(errorOutput, message);
+    t.deepEqual(
+      filesIn(dir).filter((name) => name.endsWith('.rdb')),
+      [old],
+    );
+    t.deepEqual([(await lastS('started')) > 0, await lastS('completed')], [true, 0]);
+  });
+}
+
+test.serial('a backup that lacks a key is not kept', async (t) => {
+  await sendCommand(port, 'ARSET', 'array', '0', 'a');
+  t.teardown(() => sendCommand(port, 'DEL', 'array'));
+  for (const prefix of ['', 'remote:']) {
+    const dir = newDir();
+    const { code, errorOutput } = await backUp(
+      prefix + dir,
+      1,
+      `BACKUP_OPTIONS='--user backup -p ${port} --version 7'`,
+    );
+    t.regex(errorOutput, /is incomplete/);
+    t.deepEqual([code, filesIn(dir), await lastS('completed')], [1, [], 0]);
+  }
+});
+
+test.serial('a user that may not report still gets a backup, with exit code 1', async (t) => {
+  await sendCommand(port, 'ACL', 'SETUSER', 'backup', '-dynamo|backup');
+  t.teardown(() => sendCommand(port, 'ACL', 'SETUSER', 'backup', '+dynamo|backup'));
+  const dir = newDir();
+  const { code, errorOutput } = await backUp(dir, 1);
+  t.regex(errorOutput, /has not recorded that the backup completed: NOPERM/);
+  t.deepEqual([code, filesIn(dir).length], [1, 1]);
+});
+
+test.serial('another node reports the last complete backup, also after all nodes were killed', async (t) => {
+  const beforeS = Math.floor(Date.now() / 1000);
+  t.like(await backUp(newDir(), 1), { code: 0 });
+  const completedS = await lastS('completed');
+  t.true(completedS >= beforeS);
+  await Promise.all(cluster.nodes.map((node) => node.kill()));
+  await Promise.all([cluster.revive(0), cluster.revive(1)]);
+  t.is(await lastS('completed'), completedS);
+});
