@@ -46,6 +46,29 @@ serviceMonitor:
   interval: 15s
   labels: {}
 
+# A CronJob that runs `cartwheel backup --into`: see server/docs/backup.md.
+backup:
+  enabled: false
+  schedule: "0 3 * * *"
+  # How many complete backups stay.
+  keep: 7
+  # An rclone remote, such as s3:bucket/shop. Build the image with --build-arg PACKAGES="rclone ca-certificates".
+  remote: ""
+  # A Secret whose keys become environment variables, such as RCLONE_CONFIG_S3_TYPE.
+  envSecret: ""
+  # Instead of remote: a PersistentVolumeClaim.
+  existingClaim: ""
+  # The ACL user, and the key of the chart's Secret or existingSecret that has its password.
+  user: default
+  passwordKey: password
+  # For a cloud's workload identity.
+  serviceAccountName: ""
+  resources: {}
+  # Further options of `cartwheel backup`, such as --tls, and the volumes with their files.
+  extraArgs: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
 # Links to other clusters: see server/docs/sites.md.
 sites:
   enabled: false

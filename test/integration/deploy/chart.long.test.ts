@@ -3,12 +3,14 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
+import { readFileOptions } from '../../../server/cli/file-options.js';
 import { temporaryDir } from '../processes.js';
 import { CHART, DEPLOY_DIR, manifestOf, renderChart, runTool } from './render.js';
 
 test('the chart passes helm lint, with and without its optional parts', async (t) => {
   for (const more of [
     '',
+    ',backup.enabled=true,backup.remote=s3:a,backup.envSecret=a',
     ',zones.enabled=true,sentinel.enabled=true,serviceMonitor.enabled=true',
     ',options.aclfile=a,serviceMonitor.enabled=true,sites.enabled=true,sites.name=a,sites.secret=a,sites.tlsSecret=a',
   ]) {
@@ -50,6 +52,33 @@ test('pods find each other before they are ready, and all selectors match', asyn
   t.like(template.metadata.labels, manifestOf(all, 'PodDisruptionBudget').spec.selector.matchLabels);
   t.like(headless.metadata.labels, monitor.spec.selector.matchLabels);
   t.is(monitor.metadata.labels.release, 'monitoring');
+});
+
+test('the backup job reaches the Service as its own user, and is not mistaken for a node', async (t) => {
+  const backup = { enabled: true, existingClaim: 'saved', keep: 3, user: 'backup', passwordKey: 'backup-password' };
+  const all = await renderChart({ backup });
+  const { metadata, spec } = manifestOf(all, 'CronJob', 'cartwheel-backup').spec.jobTemplate.spec.template;
+  const [{ args, env, volumeMounts }] = spec.containers;
+  t.like(readFileOptions(args.slice(1), { REDISCLI_AUTH: 'secret' }, 'backup'), {
+    file: volumeMounts[1]?.mountPath,
+    addsToStore: true,
+    keep: 3,
+    address: { host: 'cartwheel.shop.svc.cluster.local', port: 6379, credentials: { user: 'backup' } },
+  });
+  t.deepEqual(env, [
+    { name: 'REDISCLI_AUTH', valueFrom: { secretKeyRef: { name: 'cartwheel', key: 'backup-password' } } },
+  ]);
+  t.deepEqual(spec.volumes[1], { name: 'backup', persistentVolumeClaim: { claimName: 'saved' } });
+  t.true(
+    Object.entries(manifestOf(all, 'Service').spec.selector).some(([name, value]) => metadata.labels[name] !== value),
+  );
+});
+
+test('the backup job is optional, and needs exactly one destination', async (t) => {
+  for (const values of [{}, { backup: null }])
+    t.false((await renderChart(values)).some(({ kind }) => kind === 'CronJob'));
+  for (const places of [{}, { remote: 's3:a', existingClaim: 'a' }])
+    await t.throwsAsync(renderChart({ backup: { enabled: true, ...places } }), { message: /set either backup.remote/ });
 });
 
 test('pods may read only their StatefulSet and pods, and with zones the Kubernetes nodes', async (t) => {

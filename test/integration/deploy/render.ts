@@ -49,6 +49,15 @@ interface Kinds {
       };
     };
   };
+  CronJob: {
+    spec: {
+      jobTemplate: {
+        spec: {
+          template: { metadata: { labels: Variables }; spec: { containers: [ContainerSpec]; volumes: object[] } };
+        };
+      };
+    };
+  };
   Service: { spec: { selector: Variables } };
   PodDisruptionBudget: { spec: { selector: { matchLabels: Variables } } };
   Secret: { data: Variables };
