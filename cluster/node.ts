@@ -37,6 +37,7 @@ import { WritesInFlight } from './quorum/writes-in-flight.js';
 import { QuorumServices } from './quorum-services.js';
 import type { AntiEntropy } from './repair/anti-entropy/anti-entropy.js';
 import { CatchUp } from './repair/anti-entropy/catch-up.js';
+import { SyncCoverage } from './repair/anti-entropy/sync-coverage.js';
 import type { HintedHandoff } from './repair/handoff/hinted-handoff.js';
 import type { TransferProgress } from './repair/rebalance/progress.js';
 import type { Rebalancer } from './repair/rebalance/rebalancer.js';
@@ -287,6 +288,7 @@ export class ClusterNode {
       writes: this.writes,
       frameBytesMax: wire.frameBytesMax,
       valueBytesMax: options.valueBytesMax,
+      keyspaceAgreement: this.keyspaceAgreement,
       strict: () => this.strict,
       evicts: this.#isEvicting,
       leaderWork: () => this.#core.leading,
@@ -610,15 +612,13 @@ export class ClusterNode {
   }
 
   #createCatchUp(): CatchUp {
-    const { keyspaces, membership } = this;
+    const { keyspaces, membership, routes } = this;
     const [world, gossip] = [this.#world, this.#gossip];
     return new CatchUp({
       timers: world.timers,
       leaders: this.#leaders,
       others: this.peers,
-      memberCount: () => membership.members().length,
-      writersMin: Math.min(...keyspaces.rows().flatMap(({ w }) => (w > 1 ? w : []))),
-      needsAllPeers: keyspaces.rows().some(({ n, w }) => n > 1 && w === 1),
+      coverage: new SyncCoverage({ membership, keyspaces, routes, agreement: this.keyspaceAgreement }),
       gossip: async ({ id }) => this.#hasGossiped() || (await gossip?.compareWith(id)) === undefined,
       // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
       compare: (peer) => this.antiEntropy.compareAll(peer, (n) => !this.keyspaceAgreement.lacks(peer.id, n)),

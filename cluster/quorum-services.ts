@@ -7,6 +7,7 @@ import { PeerLoads } from './membership/peer-loads.js';
 import type { Peers } from './membership/peers.js';
 import type { NodeOptions } from './options.js';
 import type { PathCounts } from './paths.js';
+import type { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement.js';
 import { Routes } from './placement/routes.js';
 import type { Store } from './ports/store.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
@@ -16,10 +17,12 @@ import { CLAIM } from './quorum/eligibility/limits.js';
 import { HedgeQueue } from './quorum/hedge.js';
 import { Horizon } from './quorum/horizon.js';
 import { SiteView } from './quorum/site-view.js';
+import { canAcknowledge, weakestRule } from './quorum/write-rule.js';
 import type { WritesInFlight } from './quorum/writes-in-flight.js';
 import type { HandoffNode } from './repair/handoff/handoff-node.js';
 import { HintedHandoff } from './repair/handoff/hinted-handoff.js';
 import type { Address } from './ring/address.js';
+import type { NodeId } from './ring/ring.js';
 import type { StartupState } from './startup.js';
 import type { Identity } from './storage/disk/identity.js';
 import type { Replica } from './storage/replica/replica.js';
@@ -38,6 +41,7 @@ interface QuorumServicesDependencies {
   readonly writes: WritesInFlight;
   readonly frameBytesMax: number;
   readonly valueBytesMax: number;
+  readonly keyspaceAgreement: KeyspaceAgreement;
   /** These three are built later, and are not called during construction. */
   readonly strict: () => Strict;
   readonly evicts: () => boolean;
@@ -60,7 +64,7 @@ export class QuorumServices {
     const isMember = (actor: ActorId): boolean => isActorOfMember(actor, identity, peers);
     const routes = new Routes(membership, peers, patterns.partitioner);
     const members = membership instanceof GossipMembership ? membership : undefined;
-    const writersMin = Math.min(...keyspaces.rows().map(({ w }) => w));
+    const { w, writeZones } = weakestRule(keyspaces.rows());
     this.leaders = new LeaderSelection(
       {
         world,
@@ -73,7 +77,7 @@ export class QuorumServices {
         keyspaces,
         counters,
         strict: deps.strict,
-        writersMin,
+        writersMin: w,
         memberCount: () => membership.members().length,
         evicts: deps.evicts,
         lacksSpace: () =>
@@ -108,13 +112,19 @@ export class QuorumServices {
     };
     this.hints = new HintedHandoff(this.handoff, { bytesMax: options.hintBytesMax, windowMs: options.hintWindowMs });
     const site = new SiteView(options.tombstoneGraceMs, keyspaces, isMember);
+    // A peer that has not reported its keyspaces may write in a single zone.
+    const mayWrite = (ids: readonly NodeId[]): boolean =>
+      canAcknowledge(
+        membership.nodes().filter(({ id }) => ids.includes(id)),
+        { w, writeZones: Math.min(writeZones, ...ids.map((id) => deps.keyspaceAgreement.writeZonesOf(id) ?? 1)) },
+      );
     const horizon = new Horizon({
       clock: world.clock,
       hybridClock,
       peers,
       leaders: this.leaders,
       site,
-      writersMin,
+      mayWrite,
     });
     // Kept values must not cost live ones their space, nor get a site removed.
     replica.expiry.renewable = (row) =>

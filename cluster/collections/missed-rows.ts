@@ -4,6 +4,7 @@ import { mergeRow } from '../background/replica-calls.js';
 import { chunksOf } from '../bytes/chunks.js';
 import type { ReadDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
+import { canAcknowledge } from '../quorum/write-rule.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/replica/replica.js';
 import { type ObjectBytes, siblingsIn } from '../versioning/codec.js';
@@ -62,11 +63,11 @@ export function canReadMissWrites(node: ReadDependencies, address: Address): boo
 
 /** Joins the versions that all possible holders have of a row. Undefined if none has it. */
 export async function readFromAll(node: ReadDependencies, address: Address): Promise<ObjectBytes | undefined> {
-  return joinCopies(await askHolders(node, address));
+  return joinCopies(await askHolders(possibleHolders(node, address), address));
 }
 
-function askHolders(node: ReadDependencies, address: Address): Promise<(ReplicaResult | CallError)[]> {
-  return Promise.all(possibleHolders(node, address).map((peer) => getFrom(peer, address, 0)));
+function askHolders(holders: readonly Peer[], address: Address): Promise<(ReplicaResult | CallError)[]> {
+  return Promise.all(holders.map((peer) => getFrom(peer, address, 0)));
 }
 
 function joinCopies(copies: readonly (ReplicaResult | CallError)[]): ObjectBytes | undefined {
@@ -80,12 +81,15 @@ export async function findMissedHeader(
   owner: Address,
   keyClock: VersionVector,
 ): Promise<'found' | 'none' | 'unknown'> {
-  const unreachable = placementOf(node, owner).targets.filter(({ peer }) => peer?.reachable() === false).length;
-  const copies = await askHolders(node, owner);
+  const unreachable = placementOf(node, owner).targets.filter(({ peer }) => peer?.reachable() === false);
+  const holders = possibleHolders(node, owner);
+  const copies = await askHolders(holders, owner);
   const siblings = [joinCopies(copies), node.replica.peek(owner)].flatMap((copy) => (copy ? siblingsIn(copy) : []));
   if (siblings.some(({ kind, dot }) => kind === LARGE && !hasSeen(keyClock, dot))) return 'found';
-  const failed = copies.filter((copy) => copy === 'unreachable' || copy === 'timeout' || copy === 'refused').length;
-  return failed + unreachable >= node.keyspaces.ofRow(owner).w ? 'unknown' : 'none';
+  const failed = holders.filter((_peer, at) =>
+    ['unreachable', 'timeout', 'refused'].some((error) => copies[at] === error),
+  );
+  return canAcknowledge([...unreachable, ...failed], { w: node.keyspaces.ofRow(owner).w }) ? 'unknown' : 'none';
 }
 
 /** Like `readFromAll`, and stores the results. */

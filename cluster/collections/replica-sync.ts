@@ -6,11 +6,12 @@
 
 import { mergeRow, readLocal } from '../background/replica-calls.js';
 import { chunksOf } from '../bytes/chunks.js';
-import { countReachable, type Target } from '../placement/target.js';
+import { countReachable, isReachable, type Target } from '../placement/target.js';
 import { sleep } from '../ports/timers.js';
 import type { QuorumDependencies, ReadDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { encodeSameVersions, type HeldVersion, isSame as isSameVersion } from '../quorum/same-versions.js';
+import { canAcknowledge } from '../quorum/write-rule.js';
 import type { Address } from '../ring/address.js';
 import type { Summary } from '../storage/counts/tally.js';
 import { BUFFER } from '../storage/replica/replica.js';
@@ -82,7 +83,8 @@ export class ReplicaSync {
     const { w, sloppy } = this.#node.keyspaces.ofRow(address);
     const nearest = Math.min(targets.length, sloppy ? written + n : written);
     const holders = mayBeAnywhere(this.#node, address) ? targets.length : nearest;
-    return holders - countReachable(targets, 0, holders) < (this.#node.replica.mayLackOwnWrites ? 1 : w);
+    const absent = targets.slice(0, holders).filter((target) => !isReachable(target));
+    return !canAcknowledge(absent, { w: this.#node.replica.mayLackOwnWrites ? 1 : w });
   }
 
   /** Records that the leader has compared the rows, or has just written all of them itself. */

@@ -539,9 +539,10 @@ export class Tx implements Keys {
     if (use.kind === 'set') return isBlind(use);
     // The key may have been deleted on other replicas, so only a caught-up primary may increment it.
     const { quorum } = this.#batch.deps;
-    const { isPrimary, ownPosition, targets } = placementOf(quorum, address);
+    const placement = placementOf(quorum, address);
+    if (use.kind !== 'increment' || !placement.isPrimary) return false;
     const { w } = quorum.keyspaces.ofRow(address);
-    return use.kind === 'increment' && isPrimary && quorum.leaders.readersNeeded([targets[ownPosition]], w) === 0;
+    return !quorum.leaders.mayMissWrites(placement, w, [placement.targets[placement.ownPosition]]);
   }
 
   #miss(address: Address): void {

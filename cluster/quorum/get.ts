@@ -9,7 +9,7 @@ import { copyOf } from '../bytes/short-bytes.js';
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
-import { countReachable } from '../placement/target.js';
+import { countReachable, type Target } from '../placement/target.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER, type Durability, LOG, type LoadWaiter } from '../storage/replica/replica.js';
 import type { ObjectBytes } from '../versioning/codec.js';
@@ -81,6 +81,8 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
    * lazily.
    */
   #different: (ObjectBytes | null | undefined)[] | undefined;
+  /** The targets beyond the primaries that have responded. Allocated lazily. */
+  #otherResponders: Target[] | undefined;
   #writtenBack: { readonly peers: readonly Peer[]; readonly result: ObjectBytes } | undefined;
   #localFailure: Failure | undefined;
   /** The version that this get last read from, or merged into, the local replica. */
@@ -142,7 +144,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     const position = this.#positionOf(peer);
     this.#endedMask |= bitOf(position);
     this.#tally.count();
-    if (position >= this.placement.n) this.#mergeFallback(object);
+    if (position >= this.placement.n) this.#mergeFallback(position, object);
     else if (same) this.#sameMask |= 1 << position;
     else this.#mergeDifferent(position, object);
     this.#advance();
@@ -177,19 +179,18 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     return this.#localFailure === undefined && this.node.replica.serves(this.address.partition);
   }
 
-  /** How many responses are needed if no primary that has responded is caught up. Otherwise 0. */
-  #readersNeeded(): number {
+  /** Whether an acknowledged write may be on none of the nodes that have responded. */
+  #mayMissWrites(): boolean {
     const { leaders } = this.node;
     const { r, sloppy, w, n: nodes } = this.keyspace;
     const { isPrimary, n, ownPosition, targets } = this.placement;
     // Without fallbacks, any R replicas include one of the W. With R + W <= N, stale reads are allowed.
-    if (!sloppy || r + w <= nodes || (isPrimary && leaders.areAllCaughtUp)) return 0;
-    const primaries = targets.filter((_target, position) => {
-      if (position >= n) return false;
-      if (position === ownPosition) return this.#isLocalReadable();
-      return this.#hasResponded(position);
+    if (!sloppy || r + w <= nodes || (isPrimary && leaders.areAllCaughtUp)) return false;
+    const responders = targets.filter((target, position) => {
+      if (position === ownPosition) return this.#isLocalReadable() && localReplicaCounts(this.placement);
+      return position < n ? this.#hasResponded(position) : this.#otherResponders?.includes(target);
     });
-    return leaders.readersNeeded(primaries, Math.min(w, n));
+    return leaders.mayMissWrites(this.placement, w, responders);
   }
 
   #queryUntilQuorum(nowUs: number): void {
@@ -257,7 +258,9 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
    * Merges a fallback's object into the result, so that read repair sends it to the primaries. Fallbacks are not
    * repaired.
    */
-  #mergeFallback(object: Buffer | undefined): void {
+  #mergeFallback(position: number, object: Buffer | undefined): void {
+    this.#otherResponders ??= [];
+    this.#otherResponders.push(this.placement.targets[position]);
     if (object === undefined || mayBeReaped(this.node, object)) return;
     this.#merged = this.#merged === null ? Buffer.from(object) : joinBytes(this.#merged, Buffer.from(object));
     this.#different ??= [];
@@ -275,9 +278,10 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
       this.#finish(this.#localFailure ?? { code: 'ReadQuorumNotMet', answered: tally.successes, needed: this.#r });
     }
     if (verdict !== QUORUM_MET || (tally.successes < this.#responsesWanted && tally.outstanding > 0)) return;
-    const needed = this.#readersNeeded();
-    if (tally.verdict(needed) === QUORUM_MET) this.#finish(undefined);
+    if (!this.#mayMissWrites()) this.#finish(undefined);
     else if (tally.outstanding === 0 && !this.#queryNext(this.node.world.clock.monotonicUs())) {
+      const { n, targets } = this.placement;
+      const needed = targets.length - Math.min(this.keyspace.w, n) + 1;
       this.#finish({ code: 'ReadQuorumNotMet', answered: tally.successes, needed });
     }
   }

@@ -8,6 +8,7 @@
 import type { PeerSet } from '../membership/peers.js';
 import type { Clock } from '../ports/clock.js';
 import type { KeyCursor } from '../ring/address.js';
+import type { NodeId } from '../ring/ring.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
 import type { Settling } from '../versioning/merging/revision.js';
 import type { LeaderView } from './eligibility/leader-view.js';
@@ -27,14 +28,15 @@ export interface HorizonDependencies {
   readonly peers: Pick<PeerSet, 'onAdded' | 'onRemoved' | 'values'>;
   readonly leaders: Pick<LeaderView, 'areAllCaughtUp'>;
   readonly site: SiteView;
-  /** The lowest W of any keyspace. If at least this many nodes are unreachable, they can form a write quorum. */
-  readonly writersMin: number;
+  /** Whether these peers can acknowledge a write without any other node. */
+  readonly mayWrite: (ids: readonly NodeId[]) => boolean;
 }
 
 export class Horizon {
   readonly #deps: HorizonDependencies;
   #peerCount = 0;
   #unreachable = 0;
+  #mayOthersWrite = false;
   #wasPartitioned = false;
   /** When the cluster was last partitioned, and when any node was last missing or behind. */
   #partitionedAt: number;
@@ -89,9 +91,9 @@ export class Horizon {
   /** Whether another side of this cluster may be writing, or its writes may still be arriving. */
   get isPartitioned(): boolean {
     if (!this.#wasPartitioned) return false;
-    const { hybridClock, leaders, writersMin } = this.#deps;
+    const { hybridClock, leaders } = this.#deps;
     this.#partitionedAt = hybridClock.nowUs();
-    this.#wasPartitioned = this.#unreachable >= writersMin || (this.#peerCount > 0 && !leaders.areAllCaughtUp);
+    this.#wasPartitioned = this.#mayOthersWrite || (this.#peerCount > 0 && !leaders.areAllCaughtUp);
     return this.#wasPartitioned;
   }
 
@@ -108,11 +110,13 @@ export class Horizon {
   }
 
   #countPeers(): void {
-    const { hybridClock, peers, writersMin } = this.#deps;
+    const { hybridClock, mayWrite, peers } = this.#deps;
     const all = [...peers.values()];
     this.#peerCount = all.length;
-    this.#unreachable = all.filter((peer) => !peer.reachable()).length;
-    this.#wasPartitioned ||= this.#unreachable >= writersMin;
+    const unreachable = all.flatMap((peer) => (peer.reachable() ? [] : peer.id));
+    this.#unreachable = unreachable.length;
+    this.#mayOthersWrite = mayWrite(unreachable);
+    this.#wasPartitioned ||= this.#mayOthersWrite;
     this.#incompleteAt = hybridClock.nowUs();
   }
 }

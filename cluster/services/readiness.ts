@@ -1,6 +1,7 @@
 /**
  * Decides whether clients should be sent to this node. Only the default keyspace's quorums count: otherwise a keyspace
- * with one replica would make all nodes unready whenever one is down.
+ * with one replica would make all nodes unready whenever one is down. A node that can serve only some requests stays
+ * ready, because the other nodes are then usually no better off, and a load balancer would drop them all.
  */
 
 import { isElastic, type MemberState, type Membership } from '../membership/membership.js';
@@ -13,6 +14,7 @@ import type { ReadDependencies } from '../quorum/dependencies.js';
 import type { LeaderSelection } from '../quorum/eligibility/leader-selection.js';
 import { missingWriters } from '../quorum/key-placement.js';
 import { writeQuorumCounts } from '../quorum/outcome.js';
+import { canAcknowledge } from '../quorum/write-rule.js';
 import type { CatchUp } from '../repair/anti-entropy/catch-up.js';
 import type { RefillProgress } from '../repair/rebalance/refill.js';
 import type { Partition } from '../ring/slots.js';
@@ -25,17 +27,23 @@ export interface Unready {
 interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'routes'> {
   readonly leaders: Pick<
     LeaderSelection,
-    'isCaughtUp' | 'isKnownToLag' | 'isLinkExpected' | 'readersNeeded' | 'yieldsForSpace'
+    'isCaughtUp' | 'isKnownToLag' | 'isLinkExpected' | 'mayMissWrites' | 'yieldsForSpace'
   >;
   readonly membership: Membership;
   readonly peers: Pick<PeerSet, 'values'>;
   /** Whether a peer responded during startup, before any link was connected. */
   readonly hasReachedPeers: boolean;
   readonly hasGossiped: () => boolean;
-  readonly catchUp: Pick<CatchUp, 'awaits'>;
+  readonly catchUp: Pick<CatchUp, 'awaits' | 'canFinishWith'>;
   readonly refill: () => RefillProgress | undefined;
   /** Whether the default keyspace is strict. */
   readonly strictness: () => 'no' | 'pending' | 'yes';
+}
+
+/** Why a node cannot read, and why it cannot write, the keys of a partition. */
+interface Obstacles {
+  readonly toRead: string | undefined;
+  readonly toWrite: string | undefined;
 }
 
 const BY_MEMBER_STATE: Readonly<Partial<Record<MemberState, Unready>>> = {
@@ -55,7 +63,7 @@ export class Readiness {
 
   constructor(private readonly deps: ReadinessDependencies) {}
 
-  /** Returns undefined if this node has its data, and can read and write every key of the default keyspace. */
+  /** Returns undefined if this node has its data, and should serve the default keyspace. */
   check(): Unready | undefined {
     if (this.isStopping) return STOPPING;
     const { membership, refill } = this.deps;
@@ -73,43 +81,62 @@ export class Readiness {
    * that, if all others have restarted too, or if this node has no space for the missed writes.
    */
   #awaitsCatchUp(): boolean {
-    const { catchUp, hasGossiped, hasReachedPeers, keyspaces, leaders, peers } = this.deps;
+    const { catchUp, hasGossiped, hasReachedPeers, leaders, peers } = this.deps;
     if (this.#hasBeenReady || leaders.yieldsForSpace) return false;
     const others = [...peers.values()];
     const up = others.filter((peer) => peer.reachable() || leaders.isLinkExpected(peer.id));
     // Only gossip tells a node that its data directory is not the one that the cluster knows.
     if ((hasReachedPeers || up.length > 0) && !hasGossiped()) return true;
     if (leaders.isCaughtUp) return up.length === others.length && up.some(({ id }) => catchUp.awaits(id));
-    const canCatchUp = keyspaces.rows().every(({ w }) => w === 1 || others.length - up.length < w);
-    return canCatchUp && up.some(({ id }) => !leaders.isKnownToLag(id));
+    return catchUp.canFinishWith(up) && up.some(({ id }) => !leaders.isKnownToLag(id));
   }
 
   #checkQuorums(): Unready | undefined {
     const { keyspaces, routes } = this.deps;
     const keyspace = keyspaces.of('');
     const strictness = this.deps.strictness();
-    const checked = new Set<number>();
+    const groups = new Map<number, Obstacles>();
     for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
       const placement = routes.placement(partition, keyspace.n);
-      if (checked.has(placement.group)) continue;
-      checked.add(placement.group);
-      const reason =
-        strictness === 'no' ? this.#missingQuorum(placement, keyspace) : missingMajority(placement, keyspace);
-      if (reason !== undefined) return { state: 'no quorum', reason };
+      if (groups.has(placement.group)) continue;
+      const obstacles =
+        strictness === 'no' ? this.#obstacles(placement, keyspace) : strictObstacles(placement, keyspace);
+      groups.set(placement.group, obstacles);
     }
+    const all = [...groups.values()];
+    const [reason] = all.flatMap(({ toRead, toWrite }) => toWrite ?? toRead ?? []);
+    if (reason !== undefined && !this.#servesDespite(all, keyspace)) return { state: 'no quorum', reason };
     return strictness === 'pending' ? BECOMING_STRICT : undefined;
   }
 
-  #missingQuorum(placement: Placement, keyspace: KeyspaceRow): string | undefined {
+  /** Whether this node should get clients although it must reject some of their requests. */
+  #servesDespite(all: readonly Obstacles[], keyspace: KeyspaceRow): boolean {
+    const { leaders, membership, peers } = this.deps;
+    const unreachable = new Set([...peers.values()].flatMap((peer) => (peer.reachable() ? [] : peer.id)));
+    if (!this.#hasBeenReady && [...unreachable].some((id) => leaders.isLinkExpected(id))) return false;
+    if (all.some(({ toRead, toWrite }) => toRead === undefined && toWrite === undefined)) return true;
+    if (all.every(({ toRead, toWrite }) => toRead !== undefined && toWrite !== undefined)) return false;
+    // This node can only read, or only write. It yields to what may be the larger side of a network partition.
+    const nodes = membership.nodes();
+    const absent = nodes.filter(({ id }) => unreachable.has(id));
+    const toServe = { ...keyspace, w: Math.max(keyspace.r, keyspace.w) };
+    return 2 * absent.length <= nodes.length || !canAcknowledge(absent, toServe);
+  }
+
+  #obstacles(placement: Placement, keyspace: KeyspaceRow): Obstacles {
     const missing = missingWriters(placement, keyspace);
-    if (missing !== undefined) return `${writeQuorumCounts(missing)} can be reached for writes`;
+    const toWrite = missing && `${writeQuorumCounts(missing)} can be reached for writes`;
+    return { toRead: this.#missingReaders(placement, keyspace), toWrite };
+  }
+
+  #missingReaders(placement: Placement, keyspace: KeyspaceRow): string | undefined {
     const { targets, n } = placement;
     const { r, w, sloppy } = keyspace;
-    const primaries = targets.slice(0, n).filter(isReachable);
-    const afterDowntime = sloppy && r + w > keyspace.n ? this.deps.leaders.readersNeeded(primaries, Math.min(w, n)) : 0;
-    const needed = Math.max(Math.min(r, n), afterDowntime);
-    const readers = countReachable(targets, 0, sloppy ? targets.length : n);
-    return readers < needed ? `${readers} of ${needed} required replicas can be reached for reads` : undefined;
+    const readers = (sloppy ? targets : targets.slice(0, n)).filter(isReachable);
+    const needed = Math.min(r, n);
+    if (readers.length < needed) return `${readers.length} of ${needed} required replicas can be reached for reads`;
+    const mayMissWrites = sloppy && r + w > keyspace.n && this.deps.leaders.mayMissWrites(placement, w, readers);
+    return mayMissWrites ? 'no replica that has caught up can be reached for reads' : undefined;
   }
 }
 
@@ -121,9 +148,15 @@ function refilling(progress: RefillProgress | undefined): Unready | undefined {
   return { state: 'refilling', reason: `this node has received ${received} of ${total} partitions${next}` };
 }
 
-function missingMajority({ targets, n, receivers }: Placement, { writeZones }: KeyspaceRow): string | undefined {
+function strictObstacles(placement: Placement, keyspace: KeyspaceRow): Obstacles {
+  const { targets, n } = placement;
   const reachable = countReachable(targets, 0, n);
-  if (2 * reachable <= n) return `strict keys need a majority, and ${reachable} of ${n} replicas can be reached`;
+  if (2 * reachable > n) return { toRead: undefined, toWrite: missingZones(placement, keyspace) };
+  const reason = `strict keys need a majority, and ${reachable} of ${n} replicas can be reached`;
+  return { toRead: reason, toWrite: reason };
+}
+
+function missingZones({ targets, n, receivers }: Placement, { writeZones }: KeyspaceRow): string | undefined {
   const zones = targets.slice(0, n).map(({ zone }) => zone);
   // The voters do not follow the primaries until all receivers have their data.
   if (writeZones === undefined || receivers > 0 || majoritiesSpan(writeZones, n, zones)) return undefined;

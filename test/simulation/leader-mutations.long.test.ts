@@ -290,6 +290,6 @@ test.serial('without relaying, a node cannot update keys whose leader it cannot 
 test.serial('detects missed values when a read quorum needs no caught-up primary', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   t.is(await appendWithoutReplicas(), REFUSED);
-  stubMethod(t, LeaderSelection.prototype, 'readersNeeded', () => 0);
+  stubMethod(t, LeaderSelection.prototype, 'mayMissWrites', () => false);
   t.is(await appendWithoutReplicas(), '4', 'the append did not see the old value');
 });

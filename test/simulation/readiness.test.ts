@@ -6,33 +6,45 @@ import { ROW } from './small-cluster.js';
 const DETECTED_MS = 5_000;
 const KEYS = Array.from({ length: 40 }, (_, index) => `key${index}`);
 
-async function servesAllKeys(scenario: Scenario, machine: Machine): Promise<boolean> {
-  for (const key of KEYS)
-    for (const words of [
-      ['get', key],
-      ['set', key, '1'],
-    ])
-      if ((await scenario.tryRun(machine, ...words)) === REFUSED) return false;
-  return true;
+/** The number of keys that the node can both read and write. */
+async function countServed(scenario: Scenario, machine: Machine): Promise<number> {
+  let served = 0;
+  for (const key of KEYS) {
+    const replies = [await scenario.tryRun(machine, 'get', key), await scenario.tryRun(machine, 'set', key, '1')];
+    if (!replies.includes(REFUSED)) served++;
+  }
+  return served;
 }
 
 for (const settings of [{}, { sloppy: false }, { strict: true }, { r: 3, w: 1 }]) {
-  test.serial(
-    `as nodes die, a node is ready exactly while it serves all keys: ${JSON.stringify(settings)}`,
-    async (t) => {
-      const scenario = await Scenario.begin([{ ...ROW, ...settings }], 4);
-      const [survivor, ...others] = scenario.machines;
+  test.serial(`as nodes die, a node is ready while it serves any key: ${JSON.stringify(settings)}`, async (t) => {
+    const scenario = await Scenario.begin([{ ...ROW, ...settings }], 4);
+    const [survivor, ...others] = scenario.machines;
+    await scenario.advance(DETECTED_MS);
+    for (const other of others) {
+      t.is(survivor.node?.readiness.check(), undefined, `before ${other.host} dies`);
+      other.crash('process');
       await scenario.advance(DETECTED_MS);
-      t.is(survivor.node?.readiness.check(), undefined);
-      for (const other of others) {
-        other.crash('process');
-        await scenario.advance(DETECTED_MS);
-        t.is(survivor.node?.readiness.check() === undefined, await servesAllKeys(scenario, survivor), other.host);
-      }
-      t.is(survivor.node?.readiness.check()?.state, 'no quorum');
-    },
-  );
+    }
+    t.is(await countServed(scenario, survivor), 0);
+    t.is(survivor.node?.readiness.check()?.state, 'no quorum');
+  });
 }
+
+test.serial('the survivors stay ready while some keys are unreadable', async (t) => {
+  const scenario = await Scenario.begin([{ ...ROW, durability: 'log' }], 5, { partitionCount: 32 });
+  const [key, restarted, ...lost] = scenario.key();
+  await scenario.advance(DETECTED_MS);
+  for (const machine of [restarted, ...lost]) machine.crash('process');
+  await scenario.advance(DETECTED_MS);
+  restarted.start();
+  await scenario.advance(DETECTED_MS);
+  t.is(await scenario.tryRun(restarted, 'get', key), REFUSED);
+  for (const machine of scenario.machines.filter((each) => !lost.includes(each))) {
+    t.true((await countServed(scenario, machine)) > 0);
+    t.is(machine.node?.readiness.check(), undefined, machine.host);
+  }
+});
 
 test.serial('a restarted node becomes ready only when it has the writes that it missed', async (t) => {
   const scenario = await Scenario.begin([{ ...ROW, durability: 'log' }], 3);
@@ -40,7 +52,7 @@ test.serial('a restarted node becomes ready only when it has the writes that it 
   await scenario.advance(DETECTED_MS);
   restarted.crash('process');
   await scenario.advance(DETECTED_MS);
-  t.true(await servesAllKeys(scenario, other));
+  t.is(await countServed(scenario, other), KEYS.length);
   restarted.start();
   await scenario.until(
     'readiness',

@@ -113,7 +113,7 @@ test.serial(
       await writeEverywhere('second'),
       new Set(['NOREPLICAS 1 of 2 required zones can be reached; nothing was written']),
     );
-    t.is(survivors[0].node?.readiness.check()?.reason, '1 of 2 required zones can be reached for writes');
+    t.is(survivors[0].node?.readiness.check(), undefined, 'it still serves reads');
     for (const { host } of survivors)
       for (const name of COMMANDS)
         t.false(survivors.some((one) => scenario.holds(one, `{${key}}second${host}${name}`)));
@@ -126,14 +126,13 @@ test.serial('a lone node does not acknowledge writes that need two zones', async
 });
 
 test.serial('a strict write is rejected if a majority of its replicas shares a zone', async (t) => {
-  for (const [zones, reply, state] of [
-    [3, '+OK', undefined],
-    [2, 'Refused', 'no quorum'],
+  for (const [zones, reply] of [
+    [3, '+OK'],
+    [2, 'Refused'],
   ] as const) {
     const scenario = await Scenario.begin([{ ...ZONED, strict: true }], 3, { zones });
     await scenario.advance(DETECTED_MS);
     t.is(await scenario.run(scenario.node(1), 'set', 'key', '1'), reply);
-    t.is(scenario.node(1).node?.readiness.check()?.state, state);
   }
 });
 

@@ -67,8 +67,8 @@ export class FakeLeaders implements LeaderView {
     return true;
   }
 
-  readersNeeded(): number {
-    return 0;
+  mayMissWrites(): boolean {
+    return false;
   }
 
   noteProgram(): void {}

@@ -171,7 +171,7 @@ export class ScriptedNode {
         peers: new FakePeers(peers),
         leaders,
         site,
-        writersMin: 2,
+        mayWrite: (ids) => ids.length >= 2,
       }),
       // The cast is safe: only peers use the transport, never the coordinator.
       world: world as unknown as World,

@@ -17,7 +17,7 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
-import { keyspaceDifference, keyspaceText, replicationFactorsIn } from './keyspace-text.js';
+import { keyspaceDifference, keyspaceText, replicationFactorsIn, writeZonesIn } from './keyspace-text.js';
 import type { KeyspaceRow } from './keyspaces.js';
 import { KEYSPACE_DIFFERENCE_CHARS_MAX } from './limits.js';
 
@@ -32,6 +32,8 @@ export class KeyspaceAgreement {
   readonly #digest: Buffer;
   readonly #differences = new Map<NodeId, string>();
   readonly #ns = new Map<NodeId, readonly number[]>();
+  readonly #writeZones = new Map<NodeId, number>();
+  #writeZonesMin = Number.POSITIVE_INFINITY;
 
   constructor(log: Log, rows: readonly KeyspaceRow[]) {
     this.#log = log;
@@ -49,6 +51,16 @@ export class KeyspaceAgreement {
     return this.#ns.get(id)?.includes(n) === false;
   }
 
+  /** The lowest `write-zones` that the peer has last reported for a keyspace with W > 1. */
+  writeZonesOf(id: NodeId): number | undefined {
+    return this.#writeZones.get(id);
+  }
+
+  /** The lowest `writeZonesOf` any peer since this node started. */
+  get writeZonesMin(): number {
+    return this.#writeZonesMin;
+  }
+
   /** Handles `QUERY_KIND.keyspaces`. */
   readonly respond: QueryResponder = (_from, body, reply) => {
     if (body.equals(this.#digest)) reply(Buffer.of(SAME));
@@ -62,6 +74,9 @@ export class KeyspaceAgreement {
     if (typeof reply === 'string' || reply.length === 0) return;
     const text = reply.readUInt8(0) === SAME ? this.#text : reply.toString('latin1', 1, TEXT_BYTES_MAX);
     this.#ns.set(peer.id, replicationFactorsIn(text));
+    const writeZones = writeZonesIn(text);
+    this.#writeZones.set(peer.id, writeZones);
+    this.#writeZonesMin = Math.min(this.#writeZonesMin, writeZones);
     this.#record(peer, keyspaceDifference(this.#text, text));
   }
 

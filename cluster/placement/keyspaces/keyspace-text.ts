@@ -55,6 +55,12 @@ export function replicationFactorsIn(text: string): number[] {
   return [...settingsByPrefix(text).values()].map((settings) => Number(/^n=(\d+)/.exec(settings)?.[1]));
 }
 
+/** The lowest `write-zones` among the keyspaces with W > 1 in a text, which may be anything. */
+export function writeZonesIn(text: string): number {
+  const rows = [...settingsByPrefix(text).values()].filter((settings) => !settings.includes(' w=1 '));
+  return Math.min(...rows.map((settings) => Number(/ write-zones=(\d+)/.exec(settings)?.[1] ?? 1)));
+}
+
 function settingsByPrefix(text: string): Map<string, string> {
   const settings = new Map<string, string>();
   for (const line of text.split('\n')) {

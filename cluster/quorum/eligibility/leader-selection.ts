@@ -9,7 +9,7 @@ import { tryDecode } from '../../bytes/byte-fields.js';
 import { bytesOfText } from '../../bytes/short-bytes.js';
 import type { Placement } from '../../placement/placement.js';
 import type { Routes } from '../../placement/routes.js';
-import type { Target } from '../../placement/target.js';
+import { isReachable, type Target } from '../../placement/target.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
 import { type Address, ownerKey, parseAddressName } from '../../ring/address.js';
@@ -18,6 +18,7 @@ import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import { RECOVERY_DETECTION_MS } from '../../wire/limits.js';
 import type { Peer } from '../../wire/peer.js';
 import type { QueryResponder } from '../../wire/queries.js';
+import { canAcknowledge } from '../write-rule.js';
 import { type ClaimDependencies, ClaimPolicy } from './claim-policy.js';
 import { ClaimIndex, type LiveClaim, primaryOf } from './claims.js';
 import { encodeHintCount, readEligibilityMessage } from './eligibility-message.js';
@@ -288,7 +289,7 @@ export class LeaderSelection implements LeaderView {
     return this.#areAllCaughtUp;
   }
 
-  isNodeCaughtUp({ id }: Target): boolean {
+  isNodeCaughtUp({ id }: Pick<Target, 'id'>): boolean {
     return this.#eligibility.isCaughtUp(id);
   }
 
@@ -302,12 +303,14 @@ export class LeaderSelection implements LeaderView {
     return this.#eligibility.isEligible(id) && this.via(id) === undefined;
   }
 
-  readersNeeded(primaries: readonly Target[], w: number): number {
-    const { evicts, memberCount } = this.deps;
-    if (evicts() || primaries.some((target) => this.isNodeCaughtUp(target))) return 0;
-    const members = memberCount();
+  mayMissWrites({ targets, n }: Placement, w: number, responders: readonly Target[]): boolean {
+    const isSource = (target: Target): boolean => targets.indexOf(target) < n && this.isNodeCaughtUp(target);
+    if (this.deps.evicts() || responders.some(isSource)) return false;
+    const rule = { w: Math.min(w, n) };
     // With W = 1 any node could have the only copy, also one that never comes back.
-    return w === 1 ? Math.min(members, this.#reachablePeers().length + 1) : members - w + 1;
+    const awaited = rule.w === 1 ? targets.filter(isReachable) : targets;
+    const absent = awaited.filter((target) => !responders.includes(target));
+    return canAcknowledge(absent, rule);
   }
 
   checkStall(): void {
@@ -395,8 +398,7 @@ export class LeaderSelection implements LeaderView {
   }
 
   #refreshCaughtUp(): void {
-    this.#areAllCaughtUp =
-      this.isCaughtUp && this.#reachablePeers().every((peer) => this.isNodeCaughtUp({ id: peer.id, peer }));
+    this.#areAllCaughtUp = this.isCaughtUp && this.#reachablePeers().every((peer) => this.isNodeCaughtUp(peer));
     this.#caughtUpAt = this.#stamp;
   }
 

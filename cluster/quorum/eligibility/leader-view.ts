@@ -76,10 +76,10 @@ export interface LeaderView {
   /** HOT PATH. Whether this node and all reachable nodes are caught up. A read that includes a primary then needs only R responses. */
   readonly areAllCaughtUp: boolean;
   /**
-   * Returns the minimum number of responses, independent of R, that a read needs to see every write acknowledged with W
-   * = `w`. Returns 0 if any of the responding `primaries` is caught up.
+   * Whether a write that was acknowledged with W = `w` may be on none of the `responders`, which are among the
+   * placement's targets. False if one of them is a caught-up primary.
    */
-  readersNeeded(primaries: readonly Target[], w: number): number;
+  mayMissWrites(placement: Placement, w: number, responders: readonly Target[]): boolean;
   /**
    * Reports that a replica rejected a write this node made as leader. This node then leads no keys until all reachable
    * nodes have confirmed which nodes are eligible.

@@ -9,11 +9,13 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
+import { canAcknowledge } from '../write-rule.js';
 import { encodeReach } from './eligibility-message.js';
 import { LINK_POLL_MS, REACH_MS_MAX } from './limits.js';
 
 interface LinkDependencies {
   readonly world: Pick<World, 'timers'>;
+  readonly self: NodeId;
   readonly others: { get(id: NodeId): Peer | undefined; values(): Iterable<Peer> };
   /** The minimum number of nodes needed for any write to succeed. */
   readonly writersMin: number;
@@ -61,7 +63,7 @@ export class LostLinks {
     if (this.#lost.has(id)) return;
     this.#lost.add(id);
     this.#unsure.add(id);
-    const { others, world, writersMin } = this.deps;
+    const { others, self, world, writersMin } = this.deps;
     while (!peer.reachable() && others.get(id) === peer && this.revoker.isEligible(id) && !this.#isStopped) {
       const queried = [...others.values()].filter((other) => other.reachable());
       const responses = await Promise.all(queried.map((other) => probeVia(other, id)));
@@ -73,7 +75,8 @@ export class LostLinks {
       // Check the other links again. If they are gone too, this node is the isolated one.
       const reachable = [...others.values()].filter((other) => other.reachable());
       const areSure = reachable.every((other) => responses[queried.indexOf(other)] === false);
-      if (areSure && reachable.length + 1 >= writersMin) {
+      // Zones are ignored, because a side with too few of them still needs leaders for its reads.
+      if (areSure && canAcknowledge([{ id: self }, ...reachable], { w: writersMin })) {
         this.revoker.revoke(id);
         break;
       }

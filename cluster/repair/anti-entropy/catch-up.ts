@@ -1,7 +1,7 @@
 /**
- * Catch-up after downtime. Every acknowledged write is on W nodes, so a node is caught up once it has received the
- * hints of, and run anti-entropy with, all but W - 1 nodes of the ring. Reads do not wait for W = 1, but its
- * copies are complete only after a sync with all their other holders.
+ * Catch-up after downtime. A node is caught up once it has received the hints of, and run anti-entropy with, enough
+ * peers (`sync-coverage.ts`). Reads do not wait for W = 1, but its copies are complete only after a sync with all their
+ * other holders.
  *
  * A node that has rejected writes needs the same sync before its copies are complete, but keeps leading and serving.
  */
@@ -16,16 +16,13 @@ import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { CATCH_UP_RETRY_MS, RESYNC_WAIT_MS_MAX, RESYNC_WAIT_MS_MIN } from './limits.js';
+import type { SyncCoverage } from './sync-coverage.js';
 
 interface CatchUpDependencies {
   readonly timers: Timers;
   readonly leaders: LeaderSelection;
   readonly others: { values(): Iterable<Peer> };
-  readonly memberCount: () => number;
-  /** The lowest W above 1 among the keyspaces. */
-  readonly writersMin: number;
-  /** Whether a replicated keyspace has W = 1, so that the catch-up goes on until it has covered every peer. */
-  readonly needsAllPeers: boolean;
+  readonly coverage: Pick<SyncCoverage, 'isEnough' | 'needsAllPeers'>;
   /** Resolves to whether this node has compared its membership and ownership with a peer's. */
   readonly gossip: (peer: Peer) => Promise<boolean>;
   /** Compares all rows that this node and another one share, and repairs what differs. Resolves to whether they are the same now. */
@@ -38,6 +35,7 @@ export class CatchUp implements BackgroundTask {
   #isStopped = false;
   /** The peers that were not synced yet when this node last counted as caught up. Empty without `needsAllPeers`. */
   #unsynced = new Set<NodeId>();
+  #wasCaughtUp = false;
   #missedWrites = 0;
   #resyncing: Promise<void> | undefined;
   /** Whether a missed write may be on a single node, so that the current resync must cover all of them. */
@@ -50,6 +48,12 @@ export class CatchUp implements BackgroundTask {
   /** Whether this node, although caught up, may lack writes that only this peer has acknowledged. */
   awaits(id: NodeId): boolean {
     return this.#unsynced.has(id);
+  }
+
+  /** Whether a sync with these peers would let this node catch up. */
+  canFinishWith(peers: readonly Peer[]): boolean {
+    const { coverage, leaders } = this.deps;
+    return coverage.isEnough(new Map(peers.map(({ id }) => [id, leaders.isNodeCaughtUp({ id })])), this.#wasCaughtUp);
   }
 
   /** Whether this node has rejected writes, and has not recovered them yet. */
@@ -94,6 +98,7 @@ export class CatchUp implements BackgroundTask {
       const since = leaders.epoch;
       if (!(await this.#syncWithEnough(since))) continue;
       leaders.markCaughtUp(since);
+      this.#wasCaughtUp = true;
       caughtUp = since;
       await this.#syncWithRest(since);
     }
@@ -101,15 +106,15 @@ export class CatchUp implements BackgroundTask {
 
   /** Returns false if a new epoch has started or the node is stopping. */
   async #syncWithEnough(since: number): Promise<boolean> {
-    const { leaders, memberCount, needsAllPeers, others, writersMin } = this.deps;
-    const synced = new Set<NodeId>();
+    const { coverage, leaders, others } = this.deps;
+    const synced = new Map<NodeId, boolean>();
     while (leaders.epoch === since) {
       for (const peer of others.values()) {
-        if (peer.reachable() && !synced.has(peer.id) && (await this.#syncWith(peer))) synced.add(peer.id);
+        await this.#addTo(synced, peer);
         if (this.#isStopped || leaders.epoch !== since) return false;
       }
-      if (synced.size + 1 >= memberCount() - writersMin + 1) {
-        if (needsAllPeers)
+      if (coverage.isEnough(synced, this.#wasCaughtUp)) {
+        if (coverage.needsAllPeers)
           this.#unsynced = new Set([...others.values()].flatMap(({ id }) => (synced.has(id) ? [] : id)));
         return true;
       }
@@ -145,13 +150,24 @@ export class CatchUp implements BackgroundTask {
 
   /** Returns whether enough peers were synced. Gives up at the first rejection beyond the `missed` ones. */
   async #syncOnce(missed: number): Promise<boolean> {
-    const { memberCount, needsAllPeers, others, writersMin } = this.deps;
-    let synced = 0;
+    const { coverage, others } = this.deps;
+    const synced = new Map<NodeId, boolean>();
     for (const peer of [...others.values()]) {
       if (this.#isStopped || missed !== this.#missedWrites) return false;
-      if (peer.reachable() && (await this.#syncWith(peer))) synced++;
+      await this.#addTo(synced, peer);
     }
-    return synced >= memberCount() - (needsAllPeers || this.#isInDoubt ? 1 : writersMin);
+    if (coverage.needsAllPeers || this.#isInDoubt) return [...others.values()].every(({ id }) => synced.has(id));
+    return coverage.isEnough(synced, this.#wasCaughtUp);
+  }
+
+  /** Syncs with a peer that is not in `synced`, or that has caught up since. See `Synced`. */
+  async #addTo(synced: Map<NodeId, boolean>, peer: Peer): Promise<void> {
+    const { leaders } = this.deps;
+    const { id } = peer;
+    const [term, isCaughtUp] = [leaders.termOf(id), leaders.isNodeCaughtUp(peer)];
+    const isDue = !synced.has(id) || (isCaughtUp && synced.get(id) === false);
+    if (isDue && peer.reachable() && (await this.#syncWith(peer)))
+      synced.set(id, isCaughtUp && leaders.termOf(id) === term);
   }
 
   async #syncWith(peer: Peer): Promise<boolean> {

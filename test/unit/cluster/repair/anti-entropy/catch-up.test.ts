@@ -1,8 +1,13 @@
 import test from 'ava';
+import { KeyspaceAgreement } from '../../../../../cluster/placement/keyspaces/keyspace-agreement.js';
+import { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
+import { Routes } from '../../../../../cluster/placement/routes.js';
 import { encodeHintCount } from '../../../../../cluster/quorum/eligibility/eligibility-message.js';
 import { ELIGIBLE_DELAY_MS } from '../../../../../cluster/quorum/eligibility/limits.js';
 import { CatchUp } from '../../../../../cluster/repair/anti-entropy/catch-up.js';
 import { CATCH_UP_RETRY_MS } from '../../../../../cluster/repair/anti-entropy/limits.js';
+import { SyncCoverage } from '../../../../../cluster/repair/anti-entropy/sync-coverage.js';
+import { ROW } from '../../../../simulation/small-cluster.js';
 import { EligibilityNode, W } from '../../quorum/eligibility/eligibility-node.js';
 
 const NODES = 5;
@@ -14,13 +19,17 @@ function open(): { readonly node: EligibilityNode; readonly differs: Set<number>
   const node = new EligibilityNode(NODES);
   const differs = new Set<number>();
   const compared: number[] = [];
+  const keyspaces = new Keyspaces([{ ...ROW, w: W }]);
   new CatchUp({
     timers: node.world.timers,
     leaders: node.leaders,
     others: node.others,
-    memberCount: () => NODES,
-    writersMin: W,
-    needsAllPeers: false,
+    coverage: new SyncCoverage({
+      membership: node.membership,
+      keyspaces,
+      routes: new Routes(node.membership, node.others),
+      agreement: new KeyspaceAgreement(node.world.log, keyspaces.rows()),
+    }),
     gossip: async () => true,
     compare: async ({ id }) => {
       const position = node.peers.findIndex((peer) => peer.id === id);

@@ -1,0 +1,86 @@
+/** What the nodes of the other zones may conclude while one zone is absent. */
+import test from 'ava';
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
+import type { Machine } from './machine.js';
+import { REFUSED, Scenario } from './scenario.js';
+import { ROW } from './small-cluster.js';
+
+const LOGGED = { ...ROW, durability: 'log' } as const;
+const ZONED = { ...LOGGED, writeZones: 2 } as const;
+const DETECTED_MS = 5_000;
+
+/** Six nodes in three zones. Returns the nodes of each zone. */
+async function begin(keyspace: KeyspaceRow): Promise<[Scenario, Machine[], Machine[], Machine[]]> {
+  const scenario = await Scenario.begin([keyspace], 6, { zones: 3 });
+  await scenario.advance(DETECTED_MS);
+  const zone = (first: number): Machine[] => [scenario.node(first), scenario.node(first + 3)];
+  return [scenario, zone(1), zone(2), zone(3)];
+}
+
+async function crash(scenario: Scenario, machines: readonly Machine[]): Promise<void> {
+  for (const machine of machines) machine.crash('process');
+  await scenario.advance(DETECTED_MS);
+}
+
+async function restart(scenario: Scenario, machines: readonly Machine[], keyspace: KeyspaceRow): Promise<void> {
+  await crash(scenario, machines);
+  for (const machine of machines) {
+    machine.options = { ...machine.options, keyspaces: [keyspace] };
+    machine.start();
+  }
+  await scenario.advance(DETECTED_MS);
+}
+
+const catchingUp = (machines: readonly Machine[]) => machines.filter(({ node }) => node?.isCatchingUp !== false).length;
+
+for (const [keyspace, waiting] of [
+  [ZONED, 0],
+  [LOGGED, 4],
+] as const) {
+  const title = waiting === 0 ? 'catch up with write-zones' : 'wait for it without write-zones';
+  test.serial(`nodes that restart in turn while a zone is lost ${title}`, async (t) => {
+    const [scenario, a, b, c] = await begin(keyspace);
+    await scenario.run(a[0], 'set', 'key', '1');
+    await crash(scenario, c);
+    for (const machine of [...a, ...b]) await restart(scenario, [machine], keyspace);
+    t.is(catchingUp([...a, ...b]), waiting);
+    t.is((await scenario.tryRun(a[0], 'get', 'key')) === REFUSED, waiting > 0);
+  });
+}
+
+test.serial('two zones that were cut off from each other catch up without the third', async (t) => {
+  const [scenario, a, b, c] = await begin(ZONED);
+  await crash(scenario, c);
+  for (const one of a) for (const other of b) scenario.cut(one, other);
+  await scenario.advance(DETECTED_MS);
+  scenario.heal();
+  await scenario.advance(2 * DETECTED_MS);
+  t.is(catchingUp([...a, ...b]), 0);
+});
+
+test.serial('a write that one zone acknowledged before write-zones was raised is never reported missing', async (t) => {
+  const [scenario, a, b, c] = await begin(LOGGED);
+  await crash(scenario, [...a, ...b]);
+  t.is(await scenario.run(c[0], 'set', 'key', '1'), '+OK');
+  const value = await scenario.run(c[0], 'get', 'key');
+  await crash(scenario, c);
+  await restart(scenario, [...a, ...b], ZONED);
+  t.is(await scenario.tryRun(a[0], 'get', 'key'), REFUSED);
+  await restart(scenario, c, ZONED);
+  t.is(await scenario.run(a[0], 'get', 'key'), value);
+});
+
+test.serial('a node waits for a lost zone while a peer has a lower write-zones', async (t) => {
+  const [scenario, a, , c] = await begin(LOGGED);
+  await crash(scenario, c);
+  await restart(scenario, [a[0]], ZONED);
+  t.is(catchingUp([a[0]]), 1);
+});
+
+test.serial('a zone that is cut off is unready, and the other zones are ready', async (t) => {
+  const [scenario, a, b, c] = await begin(ZONED);
+  for (const one of c) for (const other of [...a, ...b]) scenario.cut(one, other);
+  await scenario.advance(DETECTED_MS);
+  const statesOf = (machines: Machine[]) => new Set(machines.map(({ node }) => node?.readiness.check()?.state));
+  t.deepEqual([statesOf([...a, ...b]), statesOf(c)], [new Set([undefined]), new Set(['no quorum'])]);
+});
