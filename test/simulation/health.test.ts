@@ -180,6 +180,16 @@ test.serial('a keyspace without a spare copy is reported only when there is noth
   t.is(verdictAt(scenario, first), 'UNSAFE');
 });
 
+test.serial('a node cannot stop while the two others cannot reach each other', async (t) => {
+  const scenario = await begin([LOGGED], 3);
+  const [first, second, third] = scenario.machines;
+  scenario.cut(second, third);
+  await scenario.advance(DETECTED_MS);
+  t.is(verdictAt(scenario, first), 'UNSAFE');
+  scenario.heal();
+  await until(scenario, () => verdictAt(scenario, first) === 'OK');
+});
+
 test.serial('the only node of a zone that writes need cannot stop', async (t) => {
   const scenario = await begin([{ ...LOGGED, writeZones: 2 }], 3, { zones: 2 });
   t.deepEqual(scenario.machines.map((machine) => verdictAt(scenario, machine)).sort(), ['NOSPARE', 'OK', 'OK']);

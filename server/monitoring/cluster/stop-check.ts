@@ -1,10 +1,12 @@
 /**
  * Decides whether this node can stop: every partition must keep a quorum of complete copies on other nodes. Each peer is
- * asked for its copies, because this node may not have noticed yet that the peer has died or lost its disk.
+ * asked for its copies, because this node may not have noticed yet that the peer has died or lost its disk. Every
+ * remaining node must reach that quorum over its own links.
  */
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import { writableZones } from '../../../cluster/placement/zones.js';
+import { canAcknowledge } from '../../../cluster/quorum/write-rule.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import type { StopObstacle } from '../status/stop-obstacle.js';
@@ -16,6 +18,8 @@ export interface CopyReport {
   readonly complete: Readonly<Record<number, readonly Partition[]>>;
   /** The nodes that have yet to receive hints from it. */
   readonly hinted: readonly NodeId[];
+  /** The nodes to which it has no link. Absent up to 1.1.0. */
+  readonly unlinked?: readonly NodeId[];
   readonly isReady: boolean;
   readonly isStopping: boolean;
   /** Whether it leads strict keys whose voters have no majority. */
@@ -26,10 +30,11 @@ type Reports = ReadonlyMap<NodeId, CopyReport>;
 
 const RESET_ADVICE = '. Strict keys have no majority: if those nodes have lost their data, run DYNAMO STRICT RESET';
 
-export function copyReportOf({ copies, hints, keyspaces, readiness, strict }: ClusterNode): CopyReport {
+export function copyReportOf({ copies, hints, keyspaces, peers, readiness, strict }: ClusterNode): CopyReport {
   return {
     complete: Object.fromEntries(keyspaces.ns.map((n) => [n, copies.own(n)])),
     hinted: hints.byTarget().flatMap(({ target, count }) => (count > 0 ? target : [])),
+    unlinked: [...peers.values()].flatMap((peer) => (peer.reachable() ? [] : peer.id)),
     isReady: readiness.check() === undefined,
     isStopping: readiness.isStopping,
     lacksMajority: strict.stats().withoutMajority > 0,
@@ -39,7 +44,9 @@ export function copyReportOf({ copies, hints, keyspaces, readiness, strict }: Cl
 /** Returns undefined if this node can stop. An obstacle that will pass takes precedence over a permanent one. */
 export function stopObstacleOf(node: ClusterNode, reports: GatherResult<CopyReport>): StopObstacle | undefined {
   const remaining = remainingNodes(node.membership.self.id, reports);
-  const obstacles = node.keyspaces.rows().flatMap((row) => obstacleIn(row, node, remaining, reports.responses) ?? []);
+  const obstacles = viewsOf(remaining, reports.responses).flatMap((view) =>
+    node.keyspaces.rows().flatMap((row) => obstacleIn(row, node, view, reports.responses) ?? []),
+  );
   return obstacles.find(({ code }) => code === 'UNSAFE') ?? obstacles[0];
 }
 
@@ -54,10 +61,26 @@ function remainingNodes(self: NodeId, { responses, unsupported }: GatherResult<C
   return remaining;
 }
 
+interface View {
+  readonly remaining: ReadonlySet<NodeId>;
+  /** The node whose links limit `remaining`, if any. */
+  readonly from?: NodeId;
+}
+
+/** All remaining nodes, and then those that each node with a lost link still reaches. Either end may report the loss. */
+function viewsOf(remaining: ReadonlySet<NodeId>, reports: Reports): View[] {
+  const lacks = (one: NodeId, other: NodeId): boolean => reports.get(one)?.unlinked?.includes(other) === true;
+  const views = [...remaining].map((from) => ({
+    from,
+    remaining: new Set([...remaining].filter((id) => !lacks(from, id) && !lacks(id, from))),
+  }));
+  return [{ remaining }, ...views.filter((view) => view.remaining.size < remaining.size)];
+}
+
 function obstacleIn(
   row: KeyspaceRow,
   node: ClusterNode,
-  remaining: ReadonlySet<NodeId>,
+  { remaining, from }: View,
   reports: Reports,
 ): StopObstacle | undefined {
   const failing = failingPartitions(row, node, remaining, reports);
@@ -67,9 +90,14 @@ function obstacleIn(
   const effect = `${failing.length} of ${node.routes.partitionCount} partitions of ${keyspace} would lack a quorum of complete copies (${quorum})`;
   const awaited = new Set(failing.flat());
   if (awaited.size === 0) return { code: 'NOSPARE', reason: `${effect}, because it has no copy to spare` };
-  const addresses = node.membership.nodes().flatMap(({ id, host, port }) => (awaited.has(id) ? `${host}:${port}` : []));
+  const addressesOf = (ids: ReadonlySet<NodeId>): string =>
+    node.membership
+      .nodes()
+      .flatMap(({ id, host, port }) => (ids.has(id) ? `${host}:${port}` : []))
+      .join(', ');
+  const link = from === undefined ? '' : `${addressesOf(new Set([from]))} to reach `;
   const reset = [...reports.values()].some(({ lacksMajority }) => lacksMajority) ? RESET_ADVICE : '';
-  return { code: 'UNSAFE', reason: `${effect}; wait for ${addresses.join(', ')}${reset}` };
+  return { code: 'UNSAFE', reason: `${effect}; wait for ${link}${addressesOf(awaited)}${reset}` };
 }
 
 /** For each partition that would lack a quorum, returns the nodes whose recovery could change that. */
@@ -91,7 +119,8 @@ function failingPartitions(
       .completeAt({ partition, n })
       .filter((id) => remaining.has(id) && reported.get(id)?.has(partition) !== false);
     const spansZones = writeZones === 0 || writableZones(placement, row, ({ id }) => remaining.has(id)) >= writeZones;
-    if (left.length >= quorum && spansZones) continue;
+    const holders = placement.targets.filter(({ id }) => left.includes(id));
+    if (canAcknowledge(holders, { w: quorum }) && spansZones) continue;
     const absent = placement.targets
       .map(({ id }) => id)
       .filter((id, position) => (position < placement.written ? !left.includes(id) : !spansZones && !remaining.has(id)))
