@@ -29,6 +29,8 @@ const SMALL_THRESHOLDS: Readonly<Record<keyof Thresholds, readonly number[]>> = 
 
 export interface Configuration {
   readonly nodes: number;
+  /** The nodes are assigned to this many zones in turn. */
+  readonly zones?: number;
   readonly keyspace: KeyspaceRow;
   /** Clients connect to this many of the nodes. */
   readonly origins: number;
@@ -93,6 +95,11 @@ export function survivesLeaderChange(configuration: Configuration): boolean {
 export function recoversReplies({ nodes, keyspace: { n, r, w, sloppy } }: Configuration): boolean {
   const hasSpareReplica = (sloppy ? nodes : n) > Math.max(r, w);
   return w > 1 && hasSpareReplica;
+}
+
+/** `zones.md`: whether writes continue after a whole zone is lost. */
+export function writesWithoutDomain({ zones }: Configuration): boolean {
+  return zones !== 2;
 }
 
 export function describeConfiguration({ keyspace, thresholds, ...rest }: Configuration): string {

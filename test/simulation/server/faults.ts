@@ -2,11 +2,11 @@ import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import type { Configuration } from './configuration.js';
 import type { MessageMoment } from './interruptible-process.js';
-import type { Fault, FaultKind } from './reply-checker.js';
+import type { Fault, NodeFaultKind } from './reply-checker.js';
 import type { Stage } from './stage.js';
 
 /** Below, around and well above the failure detection timeout. A paused node loses its locks after about 2 s. */
-const DURATIONS_MS: Readonly<Record<FaultKind, readonly number[]>> = {
+const DURATIONS_MS: Readonly<Record<NodeFaultKind, readonly number[]>> = {
   crash: [20, 20, 300, 1_200, 2_500],
   restart: [20, 300, 1_200],
   pause: [20, 700, 1_200, 1_800, 3_000, 3_000, 3_000, 3_000],
@@ -33,8 +33,8 @@ const CATCH_UP_BURSTS = 2;
 const CATCH_UP_STEP_US_MAX = 200_000;
 const LINK_DOWN_US_MAX = 20_000_000;
 
-export function drawFaults(random: Prng, { nodes }: Configuration, count = random.pick(FAULT_COUNTS)): FaultKind[] {
-  const kinds: FaultKind[] = ['crash', 'crash', 'crash', 'pause', 'pause', 'pause', 'restart'];
+export function drawFaults(random: Prng, { nodes }: Configuration, count = random.pick(FAULT_COUNTS)): NodeFaultKind[] {
+  const kinds: NodeFaultKind[] = ['crash', 'crash', 'crash', 'pause', 'pause', 'pause', 'restart'];
   // Between two nodes, a lost link is a network partition.
   if (nodes > 2) kinds.push('link loss');
   kinds.push('full disk');
@@ -52,11 +52,11 @@ export function stallLink({ random, cluster, configuration: { stallUsMax } }: St
 /** Starts clients on some of `machines`, and resolves when they are done. */
 export type Burst = (machines?: readonly Machine[]) => Promise<unknown>;
 
-export async function injectFault(stage: Stage, kind: FaultKind, burst: Burst): Promise<void> {
+export async function injectFault(stage: Stage, kind: NodeFaultKind, burst: Burst): Promise<void> {
   const { random, cluster } = stage;
   const victim = random.pick([stage.focus, random.pick(cluster.small.machines)]);
   const durationUs = random.pick(DURATIONS_MS[kind]) * 1_000;
-  const fault: Fault = {
+  const fault: Fault<NodeFaultKind> = {
     kind,
     victim,
     beganUs: stage.nowUs,
@@ -89,16 +89,22 @@ export async function injectFault(stage: Stage, kind: FaultKind, burst: Burst): 
     await stage.sleep(random.below(CATCH_UP_STEP_US_MAX));
     await burst();
   }
+  await recover(stage, [fault]);
+}
+
+/** Waits until the cluster has recovered from faults that have ended. */
+export async function recover(stage: Stage, faults: readonly Fault[]): Promise<void> {
+  const { cluster } = stage;
   cluster.isThrottled = false;
   await stage.until(() => cluster.isHealthy);
   await cluster.repair();
   cluster.isThrottled = true;
-  fault.recoveredUs = stage.nowUs;
+  for (const fault of faults) fault.recoveredUs = stage.nowUs;
   cluster.small.trace.line('run', 'the cluster has recovered');
 }
 
 /** Calls `action` in the middle of the victim's work, and resolves with its result. */
-function atRandomMessage<T>(stage: Stage, victim: Machine, action: () => Promise<T>): Promise<T> {
+export function atRandomMessage<T>(stage: Stage, victim: Machine, action: () => Promise<T>): Promise<T> {
   const { random, cluster } = stage;
   const process = cluster.serverOn(victim)?.process;
   if (process === undefined) throw new Error(`${victim.host} has not recovered`);
@@ -136,7 +142,7 @@ async function holdOutput(stage: Stage, { kind, victim }: Fault, durationUs: num
 }
 
 /** Returns the function that ends the fault. */
-function begin(stage: Stage, { kind, victim }: Fault, durationUs: number): () => Promise<void> | void {
+function begin(stage: Stage, { kind, victim }: Fault<NodeFaultKind>, durationUs: number): () => Promise<void> | void {
   const { random, cluster, configuration } = stage;
   switch (kind) {
     case 'crash':

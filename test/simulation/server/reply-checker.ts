@@ -1,7 +1,7 @@
 /** Decides which errors `guarantees.md` allows: "Reads and writes go on" and "A command takes effect once". */
 import type { Machine } from '../machine.js';
 import type { Reply } from './client.js';
-import { type Configuration, recoversReplies } from './configuration.js';
+import { type Configuration, recoversReplies, writesWithoutDomain } from './configuration.js';
 
 /** Errors that the workloads provoke, and check themselves. */
 const PROVOKED = /^(?:NOPERM |NOSCRIPT |ERR no such key|ERR ACL failure|EXECABORT .* previous errors)/;
@@ -18,10 +18,12 @@ const RETRY_US_MIN = 100_000;
 /** This long after a fault has ended, every node serves its clients again. */
 const RETURN_US = 5_000_000;
 
-export type FaultKind = 'crash' | 'restart' | 'pause' | 'link loss' | 'full disk';
+export type NodeFaultKind = 'crash' | 'restart' | 'pause' | 'link loss' | 'full disk';
+/** The loss of a zone or a machine is one fault for each of its nodes. */
+export type FaultKind = NodeFaultKind | 'zone loss' | 'machine loss';
 
-export interface Fault {
-  readonly kind: FaultKind;
+export interface Fault<Kind = FaultKind> {
+  readonly kind: Kind;
   readonly victim: Machine;
   beganUs: number;
   /** Infinite until the victim is back. */
@@ -50,6 +52,14 @@ export function replyViolation(
   }
   if (!CLUSTER_ERROR.test(error)) return 'unexpected error';
   if (faults.length === 0) return 'error without a fault';
+  if (faults.some(({ kind }) => kind === 'zone loss' || kind === 'machine loss')) {
+    const excuses = ({ kind, victim, beganUs, endedUs: backUs }: Fault): boolean => {
+      const isDown = kind === 'restart' || victim === machine || !writesWithoutDomain(configuration);
+      if (isDown || endedUs >= backUs) return sentUs < backUs + (kind === 'restart' ? FAILOVER_US : RETURN_US);
+      return sentUs < beganUs + FAILOVER_US;
+    };
+    return faults.some(excuses) ? undefined : 'refused for too long';
+  }
   // The promise covers the failure of a node other than the client's, and says nothing about links.
   const isExcused = lacksWriters || faults.some(({ kind, victim }) => victim === machine || kind === 'link loss');
   if (!recoversReplies(configuration)) return undefined;

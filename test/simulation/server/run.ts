@@ -1,8 +1,9 @@
-/** One run of the whole server. The seed draws a configuration, a few workloads, and up to three successive faults. */
+/** One run of the whole server. The seed draws a configuration, a few workloads, and up to three successive faults, or the loss of a zone or a machine. */
 
 import type { LeadersOptions } from '../leaders.js';
 import { Prng } from '../prng.js';
 import { buffered, drawConfiguration } from './configuration.js';
+import { drawDomains, loseDomain } from './domain-faults.js';
 import { drawFaults, injectFault } from './faults.js';
 import { type CreateWorkload, runWorkloads, type ServerResult } from './run-workloads.js';
 import { blockedClients } from './workloads/blocked-clients.js';
@@ -37,14 +38,24 @@ const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
 ];
 const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));
 const BUFFERED_SEED_PERIOD = 3;
+const DOMAIN_SEED_PERIOD = 4;
+
+function drawWorkloads(random: Prng): CreateWorkload[] {
+  return [...new Set(Array.from({ length: random.pick([1, 1, 1, 2, 3]) }, () => random.pick(WORKLOADS)))];
+}
 
 export function simulateServer({ seed, print }: Pick<LeadersOptions, 'seed' | 'print'>): Promise<ServerResult> {
   const random = new Prng(seed);
+  if (seed % DOMAIN_SEED_PERIOD === 0) {
+    const { configuration, kind } = drawDomains(random);
+    const plan = { random, configuration, faults: [kind], workloads: drawWorkloads(random), print };
+    return runWorkloads(plan, (stage, burst) => loseDomain(stage, kind, burst));
+  }
   const durable = drawConfiguration(random);
   const faults = drawFaults(random, durable);
   // With `durability buffer`, a crash may lose acknowledged writes.
   const configuration = faults.includes('crash') || seed % BUFFERED_SEED_PERIOD > 0 ? durable : buffered(durable);
-  const workloads = [...new Set(Array.from({ length: random.pick([1, 1, 1, 2, 3]) }, () => random.pick(WORKLOADS)))];
+  const workloads = drawWorkloads(random);
   return runWorkloads({ random, configuration, faults, workloads, print }, async (stage, burst) => {
     if (stage.random.chance(0.5)) await burst();
     for (const kind of faults) await injectFault(stage, kind, burst);
