@@ -618,7 +618,13 @@ export class ClusterNode {
       timers: world.timers,
       leaders: this.#leaders,
       others: this.peers,
-      coverage: new SyncCoverage({ membership, keyspaces, routes, agreement: this.keyspaceAgreement }),
+      coverage: new SyncCoverage({
+        membership,
+        keyspaces,
+        routes,
+        agreement: this.keyspaceAgreement,
+        countsMachines: () => this.#upgrade.hasOrdering,
+      }),
       gossip: async ({ id }) => this.#hasGossiped() || (await gossip?.compareWith(id)) === undefined,
       // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
       compare: (peer) => this.antiEntropy.compareAll(peer, (n) => !this.keyspaceAgreement.lacks(peer.id, n)),

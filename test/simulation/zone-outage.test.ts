@@ -1,6 +1,7 @@
-/** What the nodes of the other zones may conclude while one zone is absent. */
+/** What the nodes of the other zones may conclude while one zone or machine is absent. */
 import test from 'ava';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
+import { VERSION_MAX, VERSION_RECORDS } from '../../cluster/wire/versions.js';
 import type { Machine } from './machine.js';
 import { REFUSED, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
@@ -76,6 +77,27 @@ test.serial('a node waits for a lost zone while a peer has a lower write-zones',
   await restart(scenario, [a[0]], ZONED);
   t.is(catchingUp([a[0]]), 1);
 });
+
+for (const [protocolVersionMax, waiting] of [
+  [VERSION_MAX, 0],
+  [VERSION_RECORDS, 1],
+]) {
+  const title = waiting === 0 ? 'catches up without a lost machine' : 'waits for a lost machine during an upgrade';
+  test.serial(`a restarted node ${title}`, async (t) => {
+    // The zones spread the replicas over the machines, which an unfinished upgrade could not do.
+    const machineOption = (host: string): string => `${Number(host.slice(1)) % 3}`;
+    const scenario = await Scenario.begin([LOGGED], 6, {
+      zones: 3,
+      isElastic: true,
+      machineOption,
+      protocolVersionMax,
+    });
+    await scenario.advance(DETECTED_MS);
+    await crash(scenario, [scenario.node(3), scenario.node(6)]);
+    await restart(scenario, [scenario.node(1)], LOGGED);
+    t.is(catchingUp([scenario.node(1)]), waiting);
+  });
+}
 
 test.serial('a zone that is cut off is unready, and the other zones are ready', async (t) => {
   const [scenario, a, b, c] = await begin(ZONED);

@@ -16,13 +16,13 @@ import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { CATCH_UP_RETRY_MS, RESYNC_WAIT_MS_MAX, RESYNC_WAIT_MS_MIN } from './limits.js';
-import type { SyncCoverage } from './sync-coverage.js';
+import type { SyncCoverage, Synced } from './sync-coverage.js';
 
 interface CatchUpDependencies {
   readonly timers: Timers;
   readonly leaders: LeaderSelection;
   readonly others: { values(): Iterable<Peer> };
-  readonly coverage: Pick<SyncCoverage, 'isEnough' | 'needsAllPeers'>;
+  readonly coverage: Pick<SyncCoverage, 'isEnough' | 'markCaughtUp' | 'needsAllPeers'>;
   /** Resolves to whether this node has compared its membership and ownership with a peer's. */
   readonly gossip: (peer: Peer) => Promise<boolean>;
   /** Compares all rows that this node and another one share, and repairs what differs. Resolves to whether they are the same now. */
@@ -35,7 +35,6 @@ export class CatchUp implements BackgroundTask {
   #isStopped = false;
   /** The peers that were not synced yet when this node last counted as caught up. Empty without `needsAllPeers`. */
   #unsynced = new Set<NodeId>();
-  #wasCaughtUp = false;
   #missedWrites = 0;
   #resyncing: Promise<void> | undefined;
   /** Whether a missed write may be on a single node, so that the current resync must cover all of them. */
@@ -53,7 +52,7 @@ export class CatchUp implements BackgroundTask {
   /** Whether a sync with these peers would let this node catch up. */
   canFinishWith(peers: readonly Peer[]): boolean {
     const { coverage, leaders } = this.deps;
-    return coverage.isEnough(new Map(peers.map(({ id }) => [id, leaders.isNodeCaughtUp({ id })])), this.#wasCaughtUp);
+    return coverage.isEnough(new Map(peers.map(({ id }) => [id, leaders.isNodeCaughtUp({ id })])));
   }
 
   /** Whether this node has rejected writes, and has not recovered them yet. */
@@ -91,14 +90,14 @@ export class CatchUp implements BackgroundTask {
   }
 
   async #run(): Promise<void> {
-    const { leaders } = this.deps;
+    const { coverage, leaders } = this.deps;
     let caughtUp: number | undefined;
     // This node may be revoked meanwhile. Each new eligibility epoch needs a new catch-up.
     while (leaders.epoch !== caughtUp && !this.#isStopped) {
       const since = leaders.epoch;
       if (!(await this.#syncWithEnough(since))) continue;
       leaders.markCaughtUp(since);
-      this.#wasCaughtUp = true;
+      coverage.markCaughtUp();
       caughtUp = since;
       await this.#syncWithRest(since);
     }
@@ -110,10 +109,10 @@ export class CatchUp implements BackgroundTask {
     const synced = new Map<NodeId, boolean>();
     while (leaders.epoch === since) {
       for (const peer of others.values()) {
-        await this.#addTo(synced, peer);
+        if (this.#isDue(synced, peer)) await this.#addTo(synced, peer);
         if (this.#isStopped || leaders.epoch !== since) return false;
       }
-      if (coverage.isEnough(synced, this.#wasCaughtUp)) {
+      if (coverage.isEnough(synced)) {
         if (coverage.needsAllPeers)
           this.#unsynced = new Set([...others.values()].flatMap(({ id }) => (synced.has(id) ? [] : id)));
         return true;
@@ -154,20 +153,22 @@ export class CatchUp implements BackgroundTask {
     const synced = new Map<NodeId, boolean>();
     for (const peer of [...others.values()]) {
       if (this.#isStopped || missed !== this.#missedWrites) return false;
-      await this.#addTo(synced, peer);
+      if (this.#isDue(synced, peer)) await this.#addTo(synced, peer);
     }
     if (coverage.needsAllPeers || this.#isInDoubt) return [...others.values()].every(({ id }) => synced.has(id));
-    return coverage.isEnough(synced, this.#wasCaughtUp);
+    return coverage.isEnough(synced);
   }
 
-  /** Syncs with a peer that is not in `synced`, or that has caught up since. See `Synced`. */
+  /** Whether the peer is reachable, and was not synced or has caught up since. */
+  #isDue(synced: Synced, peer: Peer): boolean {
+    const wasCaughtUp = synced.get(peer.id);
+    return peer.reachable() && (wasCaughtUp === undefined || (!wasCaughtUp && this.deps.leaders.isNodeCaughtUp(peer)));
+  }
+
   async #addTo(synced: Map<NodeId, boolean>, peer: Peer): Promise<void> {
     const { leaders } = this.deps;
-    const { id } = peer;
-    const [term, isCaughtUp] = [leaders.termOf(id), leaders.isNodeCaughtUp(peer)];
-    const isDue = !synced.has(id) || (isCaughtUp && synced.get(id) === false);
-    if (isDue && peer.reachable() && (await this.#syncWith(peer)))
-      synced.set(id, isCaughtUp && leaders.termOf(id) === term);
+    const [term, isCaughtUp] = [leaders.termOf(peer.id), leaders.isNodeCaughtUp(peer)];
+    if (await this.#syncWith(peer)) synced.set(peer.id, isCaughtUp && leaders.termOf(peer.id) === term);
   }
 
   async #syncWith(peer: Peer): Promise<boolean> {

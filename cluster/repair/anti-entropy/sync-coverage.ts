@@ -2,9 +2,11 @@
  * Decides whether a node has synced with enough peers to have every acknowledged write of its partitions. See "Reads
  * after downtime" in `cluster/quorum/eligibility/README.md`.
  */
-import type { Membership } from '../../membership/membership.js';
+import { type Membership, machineOf } from '../../membership/membership.js';
 import type { KeyspaceAgreement } from '../../placement/keyspaces/keyspace-agreement.js';
-import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
+import type { KeyspaceRow, Keyspaces } from '../../placement/keyspaces/keyspaces.js';
+import { secondMachine } from '../../placement/machines.js';
+import type { Placement } from '../../placement/placement.js';
 import type { Routes } from '../../placement/routes.js';
 import { canAcknowledge, type WriteRule, weakestRule } from '../../quorum/write-rule.js';
 import type { NodeId } from '../../ring/ring.js';
@@ -14,6 +16,8 @@ interface CoverageDependencies {
   readonly keyspaces: Pick<Keyspaces, 'rows'>;
   readonly routes: Pick<Routes, 'own' | 'placement'>;
   readonly agreement: Pick<KeyspaceAgreement, 'writeZonesMin' | 'writeZonesOf'>;
+  /** Whether all nodes wait for a second machine. Those of release 1.1.0 do not. */
+  readonly countsMachines: () => boolean;
 }
 
 /** The peers that a node has synced with, each with whether it was caught up throughout that sync. */
@@ -23,40 +27,55 @@ export class SyncCoverage {
   /** Whether a replicated keyspace has W = 1, so that any peer may have the only copy of a write. */
   readonly needsAllPeers: boolean;
   /** Reads do not wait for keyspaces with W = 1. */
-  readonly #rule: Required<WriteRule>;
-  /** The N of the other keyspaces. */
-  readonly #ns: readonly number[];
+  readonly #rows: readonly KeyspaceRow[];
+  /** The rule that applied when this process last caught up. */
+  #caughtUpUnder: WriteRule | undefined;
 
   constructor(private readonly deps: CoverageDependencies) {
     const rows = deps.keyspaces.rows();
-    const awaited = rows.filter(({ w }) => w > 1);
     this.needsAllPeers = rows.some(({ n, w }) => n > 1 && w === 1);
-    this.#rule = weakestRule(awaited);
-    this.#ns = [...new Set(awaited.map(({ n }) => n))];
+    this.#rows = rows.filter(({ w }) => w > 1);
   }
 
-  /** `wasCaughtUp`: whether this process has been caught up before. */
-  isEnough(synced: Synced, wasCaughtUp: boolean): boolean {
+  markCaughtUp(): void {
+    this.#caughtUpUnder = this.#currentRule();
+  }
+
+  isEnough(synced: Synced): boolean {
     const { agreement, membership } = this.deps;
-    const { w, writeZones } = this.#rule;
-    const others = membership.nodes().filter(({ id }) => id !== membership.self.id);
-    const absent = others.filter(({ id }) => !synced.has(id));
-    if (!canAcknowledge(absent, { w })) return true;
-    const excludes = (...zones: number[]): boolean =>
-      !canAcknowledge(absent, { w, writeZones: Math.min(writeZones, ...zones) });
-    // Writes from before `write-zones` was raised may be in one zone. Only a replica that was caught up since has them all.
-    if (wasCaughtUp && excludes(agreement.writeZonesMin)) return true;
-    return excludes(...others.flatMap(({ id }) => agreement.writeZonesOf(id) ?? [])) && this.#hasSources(synced);
+    const absent = membership
+      .nodes()
+      .filter(({ id }) => id !== membership.self.id && !synced.has(id))
+      .map((node) => ({ ...node, machine: machineOf(node) }));
+    if (!canAcknowledge(absent, { w: weakestRule(this.#rows).w })) return true;
+    const rule = this.#currentRule();
+    if (canAcknowledge(absent, rule)) return false;
+    // Earlier writes may be in one zone or on one machine. Only a replica that has been caught up has them all.
+    if (this.#rows.every((row) => this.#placementsOf(row).every((placement) => hasSource(placement, synced))))
+      return true;
+    if (this.#caughtUpUnder === undefined) return false;
+    const lowestSeen = { ...rule, writeZones: agreement.writeZonesMin };
+    return !canAcknowledge(absent, weakestRule([rule, this.#caughtUpUnder, lowestSeen]));
   }
 
-  /** Whether each partition of this node was synced with a caught-up primary. */
-  #hasSources(synced: Synced): boolean {
-    const { routes } = this.deps;
-    return this.#ns.every((n) =>
-      routes.own(n).every((partition) => {
-        const placement = routes.placement(partition, n);
-        return placement.targets.slice(0, placement.n).some(({ id }) => synced.get(id) === true);
-      }),
-    );
+  /** What every new write to this node's partitions needs, whichever node coordinates it. */
+  #currentRule(): WriteRule {
+    const { agreement, countsMachines, membership } = this.deps;
+    const { w, writeZones } = weakestRule(this.#rows);
+    const reported = membership.nodes().flatMap(({ id }) => agreement.writeZonesOf(id) ?? []);
+    const needsTwoMachines = (row: KeyspaceRow): boolean =>
+      this.#placementsOf(row).every((placement) => secondMachine(placement, row) === 'required');
+    const writeMachines = countsMachines() && this.#rows.every(needsTwoMachines) ? 2 : 1;
+    return { w, writeZones: Math.min(writeZones, ...reported), writeMachines };
   }
+
+  #placementsOf({ n }: KeyspaceRow): Placement[] {
+    const { routes } = this.deps;
+    return routes.own(n).map((partition) => routes.placement(partition, n));
+  }
+}
+
+/** Whether the partition was synced with a caught-up primary. */
+function hasSource({ targets, n }: Placement, synced: Synced): boolean {
+  return targets.slice(0, n).some(({ id }) => synced.get(id) === true);
 }

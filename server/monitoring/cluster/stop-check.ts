@@ -5,6 +5,8 @@
  */
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
+import { lacksSecondMachine } from '../../../cluster/placement/machines.js';
+import type { Target } from '../../../cluster/placement/target.js';
 import { writableZones } from '../../../cluster/placement/zones.js';
 import { canAcknowledge } from '../../../cluster/quorum/write-rule.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
@@ -112,23 +114,28 @@ function failingPartitions(
   const quorum = quorumOf(row, node);
   // A node of an earlier release, or without this N, cannot report its copies, so this node's view of it is used.
   const reported = new Map([...reports].map(([id, { complete }]) => [id, complete[n] && new Set(complete[n])]));
+  const remains = ({ id }: Target): boolean => remaining.has(id);
   const failing: NodeId[][] = [];
   for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
     const placement = routes.placement(partition, n);
     const left = copies
       .completeAt({ partition, n })
       .filter((id) => remaining.has(id) && reported.get(id)?.has(partition) !== false);
-    const spansZones = writeZones === 0 || writableZones(placement, row, ({ id }) => remaining.has(id)) >= writeZones;
+    const spansDomains =
+      (writeZones === 0 || writableZones(placement, row, remains) >= writeZones) &&
+      !lacksSecondMachine(placement, row, remains);
     const holders = placement.targets.filter(({ id }) => left.includes(id));
-    if (canAcknowledge(holders, { w: quorum }) && spansZones) continue;
+    if (canAcknowledge(holders, { w: quorum }) && spansDomains) continue;
     const absent = placement.targets
       .map(({ id }) => id)
-      .filter((id, position) => (position < placement.written ? !left.includes(id) : !spansZones && !remaining.has(id)))
+      .filter((id, position) =>
+        position < placement.written ? !left.includes(id) : !spansDomains && !remaining.has(id),
+      )
       .filter((id) => id !== membership.self.id);
     // While a lower N is rolled out, the nodes that have it release copies permanently.
     const hasReleased = (id: NodeId): boolean =>
       reports.get(id)?.isReady === true && reported.get(id) === undefined && !membership.holds(id, partition, n);
-    const isLowered = absent.length > 0 && absent.every(hasReleased) && left.length > 0 && spansZones;
+    const isLowered = absent.length > 0 && absent.every(hasReleased) && left.length > 0 && spansDomains;
     if (!isLowered) failing.push(absent.filter((id) => !hasReleased(id)));
   }
   return failing;

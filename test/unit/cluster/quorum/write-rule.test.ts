@@ -5,10 +5,13 @@ import { canAcknowledge, type WriteRule, weakestRule } from '../../../../cluster
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 
 const NODES = fc
-  .array(fc.record({ zone: fc.constantFrom(undefined, '', 'a', 'b', 'c') }), { maxLength: 6 })
+  .array(
+    fc.record({ zone: fc.constantFrom(undefined, '', 'a', 'b', 'c'), machine: fc.constantFrom(undefined, 'x', 'y') }),
+    { maxLength: 6 },
+  )
   .map((nodes) => nodes.map((node, at) => ({ ...node, id: `${at}` as NodeId })));
 const RULE = fc.record(
-  { w: fc.integer({ min: 1, max: 4 }), writeZones: fc.integer({ min: 2, max: 3 }) },
+  { w: fc.integer({ min: 1, max: 4 }), writeZones: fc.integer({ min: 2, max: 3 }), writeMachines: fc.constant(2) },
   { requiredKeys: ['w'] },
 );
 
@@ -19,10 +22,12 @@ function subsetsOf(nodes: Nodes): Nodes[] {
 }
 
 /** Whether the write path acknowledges a write that exactly these nodes have stored. */
-function isAcknowledged(holders: Nodes, { w, writeZones }: WriteRule): boolean {
+function isAcknowledged(holders: Nodes, { w, writeZones, writeMachines }: WriteRule): boolean {
   const tally = new Tally(true, writeZones);
   tally.expect(holders.length);
-  for (const { zone } of holders) {
+  tally.expectMachines(writeMachines === 2 ? 'required' : 'ignored');
+  for (const { id, machine, zone } of holders) {
+    tally.countMachine(machine ?? id);
     tally.count();
     tally.countZone(zone || undefined);
   }

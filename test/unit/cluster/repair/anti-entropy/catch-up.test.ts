@@ -29,6 +29,7 @@ function open(): { readonly node: EligibilityNode; readonly differs: Set<number>
       keyspaces,
       routes: new Routes(node.membership, node.others),
       agreement: new KeyspaceAgreement(node.world.log, keyspaces.rows()),
+      countsMachines: () => true,
     }),
     gossip: async () => true,
     compare: async ({ id }) => {
