@@ -31,6 +31,8 @@ export interface Configuration {
   readonly nodes: number;
   /** The nodes are assigned to this many zones in turn. */
   readonly zones?: number;
+  /** The nodes run on this many machines in turn. Needs `isElastic`. */
+  readonly machines?: number;
   readonly keyspace: KeyspaceRow;
   /** Clients connect to this many of the nodes. */
   readonly origins: number;
@@ -97,9 +99,14 @@ export function recoversReplies({ nodes, keyspace: { n, r, w, sloppy } }: Config
   return w > 1 && hasSpareReplica;
 }
 
-/** `zones.md`: whether writes continue after a whole zone is lost. */
+/** `zones.md`: whether writes continue after a whole zone or machine is lost. */
 export function writesWithoutDomain({ zones }: Configuration): boolean {
   return zones !== 2;
+}
+
+/** The `machine` option of the node at `host`. */
+export function machineOption({ machines }: Configuration, host: string): string | undefined {
+  return machines === undefined ? undefined : `machine-${Number.parseInt(host.slice(1), 10) % machines}`;
 }
 
 export function describeConfiguration({ keyspace, thresholds, ...rest }: Configuration): string {

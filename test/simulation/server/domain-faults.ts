@@ -1,19 +1,27 @@
 /** Fails a zone or a machine as a whole, restarts the other nodes in turn, and checks the promises of `zones.md`. */
+import assert from 'node:assert/strict';
+import { isElastic } from '../../../cluster/membership/membership.js';
+import type { ClusterNode } from '../../../cluster/node.js';
+import type { Partition } from '../../../cluster/ring/slots.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
-import { type Configuration, drawConfiguration, writesWithoutDomain } from './configuration.js';
+import { type Configuration, drawConfiguration, machineOption, writesWithoutDomain } from './configuration.js';
 import { atRandomMessage, type Burst, recover } from './faults.js';
 import type { Fault, FaultKind } from './reply-checker.js';
 import type { Stage } from './stage.js';
 
-const LAYOUTS: readonly Pick<Configuration, 'nodes' | 'zones'>[] = [
+const LAYOUTS: readonly Pick<Configuration, 'nodes' | 'zones' | 'machines' | 'isElastic'>[] = [
   { nodes: 3, zones: 3 },
   { nodes: 5, zones: 3 },
   { nodes: 6, zones: 3 },
   { nodes: 6, zones: 3 },
   { nodes: 7, zones: 4 },
   { nodes: 4, zones: 2 },
+  { nodes: 5, machines: 3, isElastic: true },
+  { nodes: 6, machines: 3, isElastic: true },
+  { nodes: 7, machines: 3, isElastic: true },
+  { nodes: 7, machines: 4, isElastic: true },
 ];
 /** Failure detection, and the revocation of the lost leaders. */
 const SETTLE_US = 4_000_000;
@@ -24,18 +32,22 @@ const KEYS_PER_CHECK = 12;
 export function drawDomains(random: Prng): { configuration: Configuration; kind: FaultKind } {
   const layout = random.pick(LAYOUTS);
   const drawn = drawConfiguration(random, layout.nodes);
-  const keyspace = { ...drawn.keyspace, n: 3, r: 2, w: 2, ...(layout.zones && { writeZones: 2 }) };
+  // With two zones, some keys keep one replica, so their reads need a fallback.
+  const sloppy = drawn.keyspace.sloppy || layout.zones === 2;
+  const keyspace = { ...drawn.keyspace, sloppy, n: 3, r: 2, w: 2, ...(layout.zones && { writeZones: 2 }) };
   const configuration = { ...drawn, ...layout, keyspace, origins: layout.nodes, protocolVersionMax: VERSION_MAX };
-  return { configuration, kind: 'zone loss' };
+  return { configuration, kind: layout.zones ? 'zone loss' : 'machine loss' };
 }
 
 export async function loseDomain(stage: Stage, kind: FaultKind, burst: Burst): Promise<void> {
   const { random, cluster, configuration } = stage;
   const { machines, cluster: hosts } = cluster.small;
   const victim = random.pick([stage.focus, random.pick(machines)]);
-  const lost = machines.filter((machine) => hosts.zoneOf(machine) === hosts.zoneOf(victim));
+  const domainOf = (machine: Machine): string => machineOption(configuration, machine.host) ?? hosts.zoneOf(machine);
+  const lost = machines.filter((machine) => domainOf(machine) === domainOf(victim));
   const survivors = machines.filter((machine) => !lost.includes(machine));
   const ledger = new Ledger(stage);
+  if (kind === 'machine loss') await spreadReplicas(stage);
   await ledger.write(machines);
   const first = Promise.all([burst(), ledger.write(machines)]);
   const [faults, end] = await atRandomMessage(stage, victim, async () => {
@@ -58,6 +70,25 @@ export async function loseDomain(stage: Stage, kind: FaultKind, burst: Burst): P
   await Promise.all([first, early, during, burst()]);
   await recover(stage, faults);
   await ledger.check(machines);
+}
+
+/** Like `DYNAMO SPREAD`. Resolves once the replicas of each key are on distinct machines. */
+async function spreadReplicas(stage: Stage): Promise<void> {
+  const { cluster, configuration } = stage;
+  const nodes = cluster.small.machines.flatMap(({ node }) => node ?? []);
+  const holdsForAll = (field: 'machine' | 'ringMachine'): boolean =>
+    nodes.every(({ membership }) => membership.nodes().every((member) => member[field] !== undefined));
+  const isMoving = ({ routes }: ClusterNode): boolean =>
+    Array.from({ length: routes.partitionCount }).some((_, at) =>
+      routes.isMoving(at as Partition, [configuration.keyspace.n]),
+    );
+  await stage.until(() => holdsForAll('machine') && nodes.every(({ isUpgraded }) => isUpgraded));
+  const [{ membership }] = nodes;
+  assert(isElastic(membership));
+  assert.equal(await membership.spread(), undefined);
+  cluster.isThrottled = false;
+  await stage.until(() => holdsForAll('ringMachine') && !nodes.some(isMoving) && cluster.isHealthy);
+  cluster.isThrottled = true;
 }
 
 function record(stage: Stage, kind: FaultKind, victim: Machine): Fault {

@@ -6,7 +6,7 @@ import { isCaughtUp } from '../leaks.js';
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import { SmallCluster } from '../small-cluster.js';
-import type { Configuration } from './configuration.js';
+import { type Configuration, machineOption } from './configuration.js';
 import { InterruptibleProcess } from './interruptible-process.js';
 import { simulatedServer } from './simulated-server.js';
 
@@ -40,6 +40,7 @@ export class ServerCluster {
       random,
       print,
       keyspaces: [keyspace],
+      machineOption: (host) => machineOption(configuration, host),
       placementPatterns: ['group:*:'],
       tampering: {
         world: (machine, world) => {

@@ -41,7 +41,7 @@ export class Stage {
     // A lost link changes no leader.
     const losesOnlyLinks = faults.every((kind) => kind === 'link loss');
     // Two nodes that fail together may be the only ones with a write that is in doubt.
-    const losesSeveral = configuration.nodes > (configuration.zones ?? configuration.nodes);
+    const losesSeveral = configuration.nodes > (configuration.zones ?? configuration.machines ?? configuration.nodes);
     this.isOrdered = faults.length === 0 || losesOnlyLinks || (survivesLeaderChange(configuration) && !losesSeveral);
     this.focus = random.pick(machines);
     this.origins = machines.slice(0, configuration.origins);
