@@ -623,7 +623,7 @@ export class ClusterNode {
         keyspaces,
         routes,
         agreement: this.keyspaceAgreement,
-        countsMachines: () => this.#upgrade.hasOrdering,
+        countsMachines: () => this.#upgrade.has('machines'),
       }),
       gossip: async ({ id }) => this.#hasGossiped() || (await gossip?.compareWith(id)) === undefined,
       // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
@@ -667,7 +667,7 @@ export class ClusterNode {
         ? [
             gossip.gossipTask(
               gossipLinks(this.peers, () => this.#identity.actor, queryOrRelay.bind(undefined, this.#leaders)),
-              () => this.#upgrade.has('spread'),
+              () => this.#upgrade.has('machines'),
             ),
           ]
         : []),

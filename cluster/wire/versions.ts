@@ -9,8 +9,8 @@ export const VERSION_MAX = 16;
 export const FEATURE_VERSIONS = {
   /** Leaders order plain writes and blocking pops, and keep a transaction's locks until it has its quorum. */
   ordering: 16,
-  /** The ring places replicas by the machines that a `spread` event fixes. */
-  spread: 16,
+  /** Writes wait for a second machine, and a `spread` event places the replicas by machine. */
+  machines: 16,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -1,7 +1,7 @@
 /** What the nodes of the other zones may conclude while one zone or machine is absent. */
 import test from 'ava';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
-import { VERSION_MAX, VERSION_RECORDS } from '../../cluster/wire/versions.js';
+import { VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
 import type { Machine } from './machine.js';
 import { REFUSED, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
@@ -80,7 +80,7 @@ test.serial('a node waits for a lost zone while a peer has a lower write-zones',
 
 for (const [protocolVersionMax, waiting] of [
   [VERSION_MAX, 0],
-  [VERSION_RECORDS, 1],
+  [VERSION_MIN, 1],
 ]) {
   const title = waiting === 0 ? 'catches up without a lost machine' : 'waits for a lost machine during an upgrade';
   test.serial(`a restarted node ${title}`, async (t) => {

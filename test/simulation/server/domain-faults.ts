@@ -82,7 +82,7 @@ async function spreadReplicas(stage: Stage): Promise<void> {
     Array.from({ length: routes.partitionCount }).some((_, at) =>
       routes.isMoving(at as Partition, [configuration.keyspace.n]),
     );
-  await stage.until(() => holdsForAll('machine') && nodes.every(({ isUpgraded }) => isUpgraded));
+  await stage.until(() => holdsForAll('machine'));
   const [{ membership }] = nodes;
   assert(isElastic(membership));
   assert.equal(await membership.spread(), undefined);
