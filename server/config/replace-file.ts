@@ -1,6 +1,6 @@
 import { chmodSync, closeSync, fsyncSync, openSync, renameSync, rmSync, statSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { syncDir } from '../../cluster/storage/disk/node-sync.js';
+import { syncDirBlocking } from '../../cluster/storage/disk/node-sync.js';
 
 const NEW_ONLY = 'wx';
 
@@ -18,7 +18,7 @@ export function replaceFile(path: string, content: string | Buffer, newMode?: nu
     rmSync(temporary, { force: true });
     throw error;
   }
-  syncDir(dirname(path));
+  syncDirBlocking(dirname(path));
 }
 
 function writeSynced(path: string, content: string | Buffer, mode: number): void {

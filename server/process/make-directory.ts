@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { syncDir } from '../../cluster/storage/disk/node-sync.js';
+import { syncDirBlocking } from '../../cluster/storage/disk/node-sync.js';
 import { ConfigError } from '../config/config-lines.js';
 
 /**
@@ -14,7 +14,7 @@ export function makeDirectory(path: string, option: string): void {
   try {
     for (const dir of missing) {
       mkdirSync(dir);
-      syncDir(dirname(dir));
+      syncDirBlocking(dirname(dir));
     }
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);

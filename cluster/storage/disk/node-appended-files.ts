@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path';
 import { atEndOfTick } from '../../ports/node-timers.js';
 import { StoreError } from '../../ports/store.js';
 import type { InlineWriteLimiter } from './inline-write-limiter.js';
-import { syncHandle, syncPath } from './node-sync.js';
+import { syncDir, syncHandle, syncPath } from './node-sync.js';
 
 const NUMBER_DIGITS = 12;
 const BUFFER_BYTES = 64 * 1024;
@@ -293,8 +293,8 @@ export class AppendedFiles<F extends AppendedFile, L extends AppendBuffer<F>> {
       file.syncedBytes = Math.max(file.syncedBytes, bytes);
     }
     if (this.#createdSynced >= created) return;
-    await syncPath(this.#dir);
-    if (this.#createdSynced === 0) await syncPath(dirname(this.#dir));
+    await syncDir(this.#dir);
+    if (this.#createdSynced === 0) await syncDir(dirname(this.#dir));
     this.#createdSynced = Math.max(this.#createdSynced, created);
   }
 

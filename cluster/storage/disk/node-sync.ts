@@ -9,7 +9,7 @@ export function syncHandle(handle: number): Promise<void> {
   });
 }
 
-/** Syncs a file or a directory. */
+/** Syncs a file that is not open. */
 export async function syncPath(path: string): Promise<void> {
   const handle = await open(path, 'r');
   try {
@@ -19,12 +19,25 @@ export async function syncPath(path: string): Promise<void> {
   }
 }
 
-/** Blocking version of `syncPath`, for a directory. */
-export function syncDir(path: string): void {
+/** Syncs the entries of a directory, if its file system can. */
+export function syncDir(path: string): Promise<void> {
+  return syncPath(path).catch(ignoreUnsupported);
+}
+
+/** Blocking version of `syncDir`. */
+export function syncDirBlocking(path: string): void {
   const handle = openSync(path, 'r');
   try {
     fsyncSync(handle);
+  } catch (error) {
+    ignoreUnsupported(error);
   } finally {
     closeSync(handle);
   }
+}
+
+/** Some file systems, such as CIFS, cannot sync a directory. Valkey's `fsyncFileDir` ignores the same codes. */
+function ignoreUnsupported(error: unknown): void {
+  const { code } = error as NodeJS.ErrnoException;
+  if (code !== 'EINVAL' && code !== 'EBADF') throw error;
 }

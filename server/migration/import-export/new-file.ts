@@ -1,6 +1,6 @@
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { syncPath } from '../../../cluster/storage/disk/node-sync.js';
+import { syncDir } from '../../../cluster/storage/disk/node-sync.js';
 
 export type WriteBytes = (bytes: Buffer) => Promise<void>;
 
@@ -45,7 +45,7 @@ export async function writeNewFile<T>(path: string, fill: Fill<T>): Promise<T> {
     if (!(await isNamed(output, unfinished))) throw new Error(`${unfinished} was removed or replaced by another run`);
     await refuseExisting(path);
     await rename(unfinished, path);
-    await syncPath(dirname(path));
+    await syncDir(dirname(path));
     return result;
   } catch (error) {
     if (await isNamed(output, unfinished)) await rm(unfinished, { force: true });
