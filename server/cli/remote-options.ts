@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import type { NodeAddress } from '../client/connection-options.js';
 import { parseRedisUrl } from '../client/redis-url.js';
+import { serverNameOf } from '../client/server-name.js';
 import { readTlsFiles } from '../client/tls-files.js';
 
 type Role = 'source' | 'target';
@@ -67,8 +68,8 @@ class RemoteServer<R extends Role> {
     }
     const prefix = `${this.#role}-`;
     const [cacert, cert, key, name] = ['cacert', 'cert', 'key', 'sni'].map((end) => values[prefix + end]?.toString());
-    // RFC 6066 allows no IP address as the server name. Without a name, the certificate is checked against the host.
-    const sni = name ?? (isIP(host) === 0 ? host : undefined);
+    // Without a name, the certificate is checked against the host.
+    const sni = name ?? serverNameOf(host);
     if (sni !== undefined && isIP(sni) !== 0) return `--${prefix}sni: expected a host name, not an IP address`;
     const tls = readTlsFiles({ cacert, cert, key, sni, insecure: values[`${prefix}insecure`] === true }, prefix);
     return typeof tls === 'string' ? tls : { host, port, credentials, tls };

@@ -28,7 +28,7 @@ export const CONNECTION_USAGE = `  --port P   the node's client port (6379)
   --tls      connects over TLS, with the same options as redis-cli:
     --cacert F         the CA that signed the nodes' certificates
     --cert F --key F   the client certificate and its key
-    --sni H            the server name to request
+    --sni H            the server name to request (default: the host's name)
     --insecure         accepts any certificate\n`;
 
 const PASSWORD_HINT =

@@ -4,6 +4,7 @@ import { connect as connectSecurely } from 'node:tls';
 import RedisParser from 'redis-parser';
 import { encodeCommand } from '../protocol/resp/encode-command.js';
 import type { Credentials, NodeAddress } from './connection-options.js';
+import { serverNameOf } from './server-name.js';
 
 const TIMEOUT_TICKS = 10;
 
@@ -23,7 +24,10 @@ export class NotRespError extends Error {}
 
 /** Starts connecting, over TLS if `tls` is given. The socket buffers writes until it is connected. */
 export function openSocket(host: string, port: number, tls?: NodeAddress['tls']): Socket {
-  const socket = tls === undefined ? connect({ host, port }) : connectSecurely({ ...tls, host, port });
+  const socket =
+    tls === undefined
+      ? connect({ host, port })
+      : connectSecurely({ servername: serverNameOf(host), ...tls, host, port });
   // Disable Nagle's algorithm, so that the last packet of a pipeline does not wait for the earlier ones to be
   // acknowledged.
   return socket.setNoDelay();

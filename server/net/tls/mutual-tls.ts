@@ -5,6 +5,7 @@ import type { Link, LinkEvents, PeerAddress } from '../../../cluster/ports/trans
 import { TimedLookup } from '../../../cluster/wire/node-lookup.js';
 import { SocketLink } from '../../../cluster/wire/node-transport.js';
 import { LINK_REFUSED, type RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
+import { serverNameOf } from '../../client/server-name.js';
 import { describeDialError } from './handshake-error.js';
 
 const NOT_ACCEPTED = 'TLS: the other end closed the connection; it may not accept the certificate of this node';
@@ -16,7 +17,14 @@ export function dialSecure(
 ): Link {
   const lookup = new TimedLookup();
   // The other end proves its identity with the shared secret, not by its host name.
-  const socket = connect({ ...credentials, host, port, lookup: lookup.run, checkServerIdentity: () => undefined });
+  const socket = connect({
+    ...credentials,
+    host,
+    port,
+    servername: serverNameOf(host),
+    lookup: lookup.run,
+    checkServerIdentity: () => undefined,
+  });
   socket.setNoDelay(true);
   // In TLS 1.3, the dialler's handshake ends before the listener has checked its certificate.
   let awaitsAcceptance = false;
