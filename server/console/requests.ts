@@ -129,7 +129,7 @@ export class Requests {
 
   async #metrics(request: IncomingMessage): Promise<string> {
     const client = await this.#logIn(request, basicCredentials(request));
-    return metricsText((...words) => client.call(...words)).finally(() => client.close());
+    return metricsText((...words) => client.call(...words), this.server.startedMs).finally(() => client.close());
   }
 
   async #logIn({ socket, headers }: IncomingMessage, credentials: Credentials | undefined): Promise<InProcessClient> {

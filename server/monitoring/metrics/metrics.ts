@@ -1,12 +1,12 @@
 /** Builds the `/metrics` response from the replies to a few commands, none of which contacts another node. */
-import { type InfoFields, readInfo } from '../../client/info-text.js';
+import { readInfo } from '../../client/info-text.js';
 import { CARTWHEEL_ROWS, SITE_ROWS } from './cartwheel-metrics.js';
 import { Exposition, type Metric } from './exposition.js';
 import { addHistograms, addPercentiles, addSlowLog, addSpikes } from './latency-metrics.js';
 import { addRows } from './metric-row.js';
 import { FOLLOWER_ROWS, REDIS_ROWS } from './redis-metrics.js';
 
-const US_PER_S = 1_000_000;
+const MS_PER_S = 1000;
 const UP: Metric = { name: 'redis_up', type: 'gauge', help: 'Always 1: a node that is down serves no metrics.' };
 const START: Metric = { name: 'redis_start_time_seconds', type: 'gauge', help: 'When the node started, in UNIX time.' };
 
@@ -14,7 +14,7 @@ const START: Metric = { name: 'redis_start_time_seconds', type: 'gauge', help: '
  * Returns a node's metrics in the Prometheus text format. `run` executes a command on the node and resolves to its
  * RESP2 reply. Rejects if `INFO` fails. If another command fails, its metrics are omitted.
  */
-export async function metricsText(run: (...args: string[]) => Promise<unknown>): Promise<string> {
+export async function metricsText(run: (...args: string[]) => Promise<unknown>, startedMs: number): Promise<string> {
   const runIfAllowed = (...args: string[]) => run(...args).catch(() => undefined);
   // Avoids `INFO everything`, whose `members` and `latency` sections are slow in a large cluster.
   const infoText = await run('INFO', 'default', 'commandstats', 'latencystats', 'quorum', 'health');
@@ -29,7 +29,7 @@ export async function metricsText(run: (...args: string[]) => Promise<unknown>):
   const info = readInfo(`db0:keys=0,expires=0\r\n${infoText}\r\n${cluster ?? ''}`);
   const out = new Exposition();
   out.add(UP, {}, 1);
-  out.add(START, {}, startS(info));
+  out.add(START, {}, Math.floor(startedMs / MS_PER_S));
   addRows(out, REDIS_ROWS, info);
   addRows(out, FOLLOWER_ROWS, info, {
     master_host: info.get('master_host') ?? '',
@@ -42,8 +42,4 @@ export async function metricsText(run: (...args: string[]) => Promise<unknown>):
   addRows(out, CARTWHEEL_ROWS, info);
   addRows(out, SITE_ROWS, info);
   return out.text();
-}
-
-function startS(info: InfoFields): number {
-  return Math.floor(Number(info.get('server_time_usec')) / US_PER_S) - Number(info.get('uptime_in_seconds'));
 }

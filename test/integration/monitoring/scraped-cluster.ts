@@ -7,6 +7,7 @@ import { metricsText } from '../../../server/monitoring/metrics/metrics.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { readSamples, type Scraped } from './samples.js';
 
+const startedMs = Date.now();
 export const cluster = await TestCluster.start({ args: ['--keyspace', 'cart: reconcile=siblings'] });
 export const { port } = cluster.node(0);
 test.after.always(() => cluster.close());
@@ -18,7 +19,7 @@ export async function scrapeText(credentials?: Credentials): Promise<string> {
       const reply = await client.call(...words);
       if (reply instanceof Error) throw reply;
       return reply;
-    });
+    }, startedMs);
   } finally {
     client.close();
   }

@@ -44,7 +44,7 @@ const SITE = {
 
 async function reported(link: Partial<LinkStatus>, site = SITE) {
   const lines = siteFields(site, [{ ...LINK, ...link }]).map((field) => field.join(':'));
-  const text = await metricsText(async (command) => (command === 'INFO' ? lines.join('\r\n') : undefined));
+  const text = await metricsText(async (command) => (command === 'INFO' ? lines.join('\r\n') : undefined), 0);
   const status = statusOf('10.0.0.1:7001', responseFrom(1, lines), new Map(), new Date(0));
   return { info: lines.join('\n'), text, status, ...readSamples(text) };
 }
@@ -110,7 +110,7 @@ test('a node without links mentions sites only when asked', async (t) => {
   t.teardown(() => live.stop());
   const run = (...args: string[]): Promise<unknown> => sendCommand(live.port, ...args);
   t.notRegex(String(await run('INFO', 'everything')), /^# Sites|^site_|link=/m);
-  t.notRegex(await metricsText(run), /cartwheel_site/);
+  t.notRegex(await metricsText(run, 0), /cartwheel_site/);
   t.notRegex(JSON.stringify(await retryOnTimeout(() => gatherStatus('127.0.0.1', live.port))), /"site"|isLocal/);
   t.regex(String(await run('INFO', 'sites')), /^# Sites/);
 });
