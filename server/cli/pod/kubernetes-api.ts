@@ -15,21 +15,27 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** The API does not accept the service account, as after an uninstall. */
 export class AccessDenied extends Error {}
 
+/** The kubelet does not renew the token of a terminating pod (kubernetes#116481), so a long wait can outlast it. */
+export class TokenExpired extends Error {}
+
 /** Returns the object at `path`, or undefined if there is none. Rejects if several attempts fail. */
 export async function readObject(environment: Environment, path: string): Promise<unknown> {
   const accountDir = requiredVariable(environment, 'POD_SERVICE_ACCOUNT_DIR');
+  const token = readFileSync(join(accountDir, 'token'), 'utf8').trim();
   const options = {
     host: requiredVariable(environment, 'KUBERNETES_SERVICE_HOST'),
     port: requiredVariable(environment, 'KUBERNETES_SERVICE_PORT'),
     path,
     ca: readFileSync(join(accountDir, 'ca.crt')),
-    headers: { authorization: `Bearer ${readFileSync(join(accountDir, 'token'), 'utf8').trim()}` },
+    headers: { authorization: `Bearer ${token}` },
     agent: false,
   };
   for (let attempt = 1; ; attempt++) {
     try {
       return await request(options);
     } catch (error) {
+      if (error instanceof AccessDenied && hasExpired(token))
+        throw new TokenExpired("can't read from the Kubernetes API: the token of the pod has expired");
       const ErrorType = error instanceof AccessDenied ? AccessDenied : Error;
       if (attempt === ATTEMPTS_MAX)
         throw new ErrorType(`can't read ${path} from the Kubernetes API: ${messageOf(error)}`);
@@ -44,6 +50,16 @@ export function fieldOf(object: unknown, ...names: readonly string[]): unknown {
     (value, name) => (value instanceof Object ? Reflect.get(value, name) : undefined),
     object,
   );
+}
+
+/** RFC 7519 §4.1.4. A token that is not a JWT, or has no `exp`, does not expire. */
+function hasExpired(token: string): boolean {
+  try {
+    const expiryS = fieldOf(JSON.parse(Buffer.from(token.split('.')[1], 'base64url').toString()), 'exp');
+    return typeof expiryS === 'number' && expiryS * 1000 <= Date.now();
+  } catch {
+    return false;
+  }
 }
 
 async function request(options: RequestOptions): Promise<unknown> {

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Environment, messageOf } from '../../client/connection-options.js';
 import { Denial } from './denial.js';
-import { AccessDenied } from './kubernetes-api.js';
+import { AccessDenied, TokenExpired } from './kubernetes-api.js';
 import { Leave } from './leave.js';
 import { readReadiness, sendDynamo } from './local-node.js';
 import { readPod } from './pod.js';
@@ -36,10 +36,11 @@ export async function preStop(environment: Environment, report: (line: string) =
     }
     const [readiness, canStop] = await Promise.all([readReadiness(environment), sendDynamo(environment, 'CANSTOP')]);
     const workload = plan instanceof Error ? undefined : plan;
-    const decision = gate.decide({ nowMs: Date.now(), workload, readiness, canStop });
+    const isTokenExpired = plan instanceof TokenExpired;
+    const decision = gate.decide({ nowMs: Date.now(), workload, isTokenExpired, readiness, canStop });
     if (decision.action === 'abort') throw new Error(`the node stops, although ${decision.reason}`);
     if (decision.action === 'stop') {
-      if (plan instanceof Error) throw plan;
+      if (plan instanceof Error && !isTokenExpired) throw plan;
       return;
     }
     if (decision.reason !== reported) report(`waiting: ${decision.reason}`);

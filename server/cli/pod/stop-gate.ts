@@ -22,6 +22,8 @@ export interface Observation {
   readonly nowMs: number;
   /** Undefined if the API has failed. */
   readonly workload: Workload | undefined;
+  /** If so, the API will not respond again. */
+  readonly isTokenExpired?: boolean;
   /** The text of the node's `/readyz`, if it responds. */
   readonly readiness: string | undefined;
   /** The outcome of `DYNAMO CANSTOP`. */
@@ -36,6 +38,8 @@ const STOP: Decision = { action: 'stop' };
 export class StopGate {
   #deadlineMs: number;
   #servedMs: number;
+  /** The last time at which the token was valid or the node objected. */
+  #heldMs: number;
   #workload: Workload | undefined;
 
   constructor(
@@ -44,12 +48,14 @@ export class StopGate {
   ) {
     this.#deadlineMs = startMs + BLIND_WAIT_MS;
     this.#servedMs = startMs;
+    this.#heldMs = startMs;
   }
 
-  decide({ nowMs, workload = this.#workload, readiness, canStop }: Observation): Decision {
+  decide({ nowMs, workload = this.#workload, isTokenExpired, readiness, canStop }: Observation): Decision {
     // While the API fails, its last response stays in force, so that waiting pods do not all stop together.
     this.#workload = workload;
     let reason = objectionOf(canStop);
+    if (reason !== undefined || !isTokenExpired) this.#heldMs = nowMs;
     if (workload !== undefined) {
       const deletion = workload.pods.find(({ ordinal }) => ordinal === this.ordinal)?.deletion;
       // Either the kubelet restarts the container after a failed probe, or all pods go, as with their namespace.
@@ -57,7 +63,10 @@ export class StopGate {
       this.#deadlineMs = deletion.deadlineMs - SHUTDOWN_MS;
       // An unready pod does not queue, because the others are waiting for it.
       const isUnready = readiness !== undefined && !readiness.startsWith('ready');
-      if (!isUnready) reason ??= this.#awaitedPod(workload, deletion.atMs, nowMs);
+      if (!isUnready)
+        reason ??= isTokenExpired
+          ? this.#awaitedDelay(workload, deletion.atMs, nowMs)
+          : this.#awaitedPod(workload, deletion.atMs, nowMs);
     }
     if (readiness !== undefined && !readiness.startsWith('no quorum') && canStop !== 'unreachable')
       this.#servedMs = nowMs;
@@ -67,10 +76,21 @@ export class StopGate {
   }
 
   /** Deleted pods stop in the order of their deletion, because `DYNAMO CANSTOP` would allow each of them alone. */
-  #awaitedPod({ replicas, minReadyMs, pods }: Workload, deletedMs: number, nowMs: number): string | undefined {
-    const earlier = pods.find(
+  #earlierPods(pods: readonly PodStatus[], deletedMs: number): PodStatus[] {
+    return pods.filter(
       ({ ordinal, deletion }) => deletion !== undefined && (deletion.atMs - deletedMs || this.ordinal - ordinal) < 0,
     );
+  }
+
+  /** Replaces `#awaitedPod` when the list of pods can no longer change. Each earlier pod gets the time to stop. */
+  #awaitedDelay({ minReadyMs, pods }: Workload, deletedMs: number, nowMs: number): string | undefined {
+    const delayMs = minReadyMs + SHUTDOWN_MS * this.#earlierPods(pods, deletedMs).length;
+    if (nowMs >= this.#heldMs + delayMs) return undefined;
+    return `the token of the pod has expired, so a stop must be safe for ${delayMs / 1000} seconds`;
+  }
+
+  #awaitedPod({ replicas, minReadyMs, pods }: Workload, deletedMs: number, nowMs: number): string | undefined {
+    const earlier = this.#earlierPods(pods, deletedMs).at(0);
     if (earlier !== undefined) return `pod ${earlier.ordinal} stops first`;
     for (let ordinal = 0; ordinal < replicas; ordinal++) {
       const { deletion, readySinceMs } = pods.find((pod) => pod.ordinal === ordinal) ?? {};

@@ -1,8 +1,11 @@
 /** Runs the preStop hook against mocks of the Kubernetes API and of its node. */
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { join } from 'node:path';
 import test from 'ava';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import { AccessDenied, readObject, TokenExpired } from '../../../server/cli/pod/kubernetes-api.js';
 import { preStop } from '../../../server/cli/pod/pre-stop.js';
 import { mockApi } from './mock-api.js';
 
@@ -38,5 +41,17 @@ for (const [wait, replicas, reply] of [
     };
     await preStop({ ...api.variables, ...pod }, t.log);
     t.deepEqual(statuses, []);
+  });
+}
+
+for (const [token, leftS, instanceOf] of [
+  ['an expired', -1, TokenExpired],
+  ['a current', 3_600, AccessDenied],
+] as const) {
+  test(`the denial of ${token} token is reported as ${instanceOf.name}`, async (t) => {
+    const { variables } = await mockApi(t);
+    const claims = Buffer.from(JSON.stringify({ exp: Date.now() / 1000 + leftS })).toString('base64url');
+    writeFileSync(join(`${variables.POD_SERVICE_ACCOUNT_DIR}`, 'token'), `header.${claims}.signature`);
+    await t.throwsAsync(readObject(variables, STATEFUL_SET), { instanceOf });
   });
 }

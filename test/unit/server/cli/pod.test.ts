@@ -81,3 +81,14 @@ test("a pod's memory sizes its cache, but never overrides maxmemory or starts ev
   t.deepEqual(cacheOptions({ ...defaults, maxmemoryPolicy: 'allkeys-lru' }, memory(8192)), []);
   t.throws(() => cacheOptions(defaults, { POD_MEMORY_BYTES: '1Gi' }), { message: /not a number of bytes/ });
 });
+
+test('with expired tokens, pods stop one after the other once that is safe', (t) => {
+  const gates = [new StopGate(0, 0), new StopGate(1, 0)];
+  const blind = { workload: undefined, isTokenExpired: true };
+  const actions = (observation: Observation) => gates.map((gate) => gate.decide(observation).action);
+  t.deepEqual(actions(seen([DELETED, deletedAt(1000), UNREADY])), ['wait', 'wait']);
+  t.deepEqual(actions(seen([], { ...blind, nowMs: 600_000, canStop: UNSAFE })), ['wait', 'wait']);
+  t.deepEqual(actions(seen([], { ...blind, nowMs: 629_000 })), ['wait', 'wait']);
+  t.deepEqual(actions(seen([], { ...blind, nowMs: 630_000 })), ['stop', 'wait']);
+  t.deepEqual(actions(seen([], { ...blind, nowMs: 720_000 })), ['stop', 'stop']);
+});
