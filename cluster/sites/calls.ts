@@ -245,6 +245,8 @@ export function siteCalls(partitioner: Partitioner) {
     /** Responds with the function libraries that the caller lacks. */
     libraries: call(15, CONFIG_SUMMARY, CONFIG_PART),
     publish: call(16, listOf(fieldsOf({ isSharded: FLAG, channel: TEXT, message: BYTES })), NO_FIELDS),
+    /** Asks the site to compare a slot range with all its links now. Unknown to release 1.1.0. */
+    compare: call(23, fieldsOf({ first: SLOT, last: SLOT }), NO_FIELDS),
     // The remaining calls are used only within a site.
     mayAdopt: call(22, PATTERN_LIST, FLAG),
     addresses: call(17, NO_FIELDS, LINK_ADDRESSES),

@@ -1,6 +1,7 @@
 /** Runs a sender and an exchange for each link, sends markers, and keeps the node's `SiteView` up to date. */
 
 import { encodeTime } from '../membership/clocks/clock-message.js';
+import { partitionOf } from '../ring/slots.js';
 import type { SiteId } from '../versioning/actor.js';
 import { type ChangeLog, heldPartitions } from './change-log.js';
 import type { Greetings } from './greetings.js';
@@ -21,6 +22,8 @@ export class Replication {
   readonly #greeting = new Set<SiteId>();
   /** This node's position among the primaries of each partition, by N and partition. */
   #positions = new Map<string, number>();
+  /** Whether the links are still those that were loaded from disk. */
+  #isStarting = true;
 
   constructor(
     private readonly node: SiteNode,
@@ -44,6 +47,19 @@ export class Replication {
         libraries: libraries.digest,
         wallMs: Math.floor(node.world.clock.nowMs()),
       };
+    });
+    mesh.on(node.calls.compare, async (range) => {
+      // A node that misses the request still compares periodically.
+      const nodes = node.membership.nodes();
+      await Promise.all(nodes.map(({ id }) => node.rpc.call(id, node.calls.compare, range).catch(asLinkError)));
+      return null;
+    });
+    node.rpc.on(node.calls.compare, ({ first, last }) => {
+      const [from, to] = [first, last].map((slot) => partitionOf(slot, node.routes.partitionCount));
+      const partitions = heldPartitions(node).filter((partition) => partition >= from && partition <= to);
+      // The caller may have crashed before it sent a row to a third site.
+      for (const { due } of log.senders.values()) for (const partition of partitions) due.add(partition);
+      return null;
     });
   }
 
@@ -72,8 +88,12 @@ export class Replication {
       // A removed site may have sent rows here that it had not sent to the others.
       if (senders.has(site) && removed.length === 0) continue;
       const sender = senders.get(site) ?? this.#startLink(site);
-      for (const partition of heldPartitions(this.node)) sender.markDirty(partition, 0);
+      for (const partition of heldPartitions(this.node)) {
+        sender.markDirty(partition, 0);
+        if (this.#isStarting) sender.restarted.add(partition);
+      }
     }
+    this.#isStarting = false;
     this.node.site.homes = homeRules(registry.state, this.node.keyspaces);
     replica.onKeyWritten('sites', senders.size > 0 ? this.log.written : undefined);
     this.#updateView();

@@ -32,6 +32,12 @@ interface Route<From> {
 }
 
 const [OK, FAILED] = [0, 1];
+const UNKNOWN_CALL = 'unknown call';
+
+/** For `catch`: ignores the response of a release that does not know the call. */
+export function ignoreUnknownCall(error: unknown): void {
+  if (!asLinkError(error).message.startsWith(UNKNOWN_CALL)) throw error;
+}
 
 /** For `catch`: returns an expected failure, and rethrows a bug. */
 export function asLinkError(error: unknown): LinkError {
@@ -77,7 +83,7 @@ export class CallHandlers<From> {
 
   #routeOf(code: number): Route<From> {
     const route = this.#byCode.get(code);
-    if (route === undefined) throw new LinkError(`unknown call ${code}`);
+    if (route === undefined) throw new LinkError(`${UNKNOWN_CALL} ${code}`);
     return route;
   }
 

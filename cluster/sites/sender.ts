@@ -38,6 +38,10 @@ export class Sender {
   readonly stats: SenderStats = { logBytes: 0, rowsSent: 0, bytesSent: 0, rowsRefused: 0, rowsReceived: 0 };
   /** Partitions with changes that the log does not hold. An entry is replaced whenever it is marked again. */
   readonly dirty = new Map<Partition, { readonly since: number }>();
+  /** Partitions that await a routine comparison. */
+  readonly due = new Set<Partition>();
+  /** Partitions of which the other site may have rows that this node lost in its restart. */
+  readonly restarted = new Set<Partition>();
   /** The time of the last acknowledged marker. An empty log proves nothing about a silent link. */
   markedUpTo = 0;
   /** The start of the last exchange that has covered all of this node's partitions, or 0. */

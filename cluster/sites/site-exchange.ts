@@ -1,6 +1,6 @@
 /**
  * Finds the rows that another site lacks by comparing Merkle trees, and sends them. It only pushes, because the other
- * site does the same. Dirty partitions are compared at once, and all others periodically.
+ * site does the same. Dirty partitions are compared at once, and all others periodically or on request.
  */
 
 import { BULK_ROWS_PER_UNIT } from '../background/limits.js';
@@ -25,7 +25,7 @@ import {
 import type { Mesh } from './mesh.js';
 import { RowBatch } from './row-batch.js';
 import { type Deliver, newWindow, RowPipeline } from './row-pipeline.js';
-import { asLinkError, LinkError } from './rpc.js';
+import { asLinkError, ignoreUnknownCall, LinkError } from './rpc.js';
 import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
 import type { SiteTrees } from './site-trees.js';
@@ -52,9 +52,9 @@ export class SiteExchange {
 
   /** Runs until the link is removed or the node stops. */
   async run(): Promise<void> {
-    const { hybridClock, pause, world } = this.node;
+    const { pause, world } = this.node;
     const { sender } = this;
-    const due = new Set<Partition>();
+    const { dirty, due, restarted } = sender;
     let startedUs = world.clock.monotonicUs();
     let pauseMs = PROGRESS_POLL_MS;
     while ((await pause.sleep(pauseMs)) && !sender.isStopped) {
@@ -64,15 +64,10 @@ export class SiteExchange {
         startedUs = world.clock.monotonicUs();
         for (const partition of heldPartitions(this.node)) due.add(partition);
       }
-      if (sender.dirty.size + due.size === 0 && sender.verifiedAt > 0) continue;
+      if (dirty.size + due.size + restarted.size === 0 && sender.verifiedAt > 0) continue;
       await this.#repairAll();
-      await this.#forEach([...due], async (partition) => {
-        if (sender.dirty.size > 0) return;
-        const at = hybridClock.nowUs();
-        await this.verify(partition);
-        this.#comparedAt.set(partition, at);
-        due.delete(partition);
-      });
+      await this.#forEach([...restarted], (partition) => this.#requestComparison(partition));
+      await this.#forEach([...due], (partition) => this.#verifyDue(partition));
       // A partition that has just moved here was last compared by its previous holder.
       const times = heldPartitions(this.node).map((each) => this.#comparedAt.get(each) ?? sender.verifiedAt);
       sender.verifiedAt = Math.min(Number.MAX_SAFE_INTEGER, ...times);
@@ -85,6 +80,32 @@ export class SiteExchange {
     return this.#compare(partition, 'exchange', async (rows) => {
       for (const { address } of rows) sender.add(address, sender.progress.sent);
     });
+  }
+
+  async #verifyDue(partition: Partition): Promise<void> {
+    const { dirty, due } = this.sender;
+    if (dirty.size > 0) return;
+    const at = this.node.hybridClock.nowUs();
+    // A request that arrives during the comparison needs another one.
+    due.delete(partition);
+    await this.verify(partition).catch((error: unknown) => {
+      due.add(partition);
+      throw error;
+    });
+    this.#comparedAt.set(partition, at);
+  }
+
+  /** If the trees still differ after this node has sent its rows, the other site may have more. */
+  async #requestComparison(partition: Partition): Promise<void> {
+    const { dirty, restarted, site } = this.sender;
+    if (dirty.has(partition)) return;
+    const { calls } = this.node;
+    const range = this.#rangeOf(partition);
+    const root = { ...range, withLeaves: false };
+    const ourRoot = await this.trees.hashes(root);
+    if (!ourRoot.equals(await this.mesh.call(site, calls.tree, root)))
+      await this.mesh.call(site, calls.compare, range).catch(ignoreUnknownCall);
+    restarted.delete(partition);
   }
 
   /** First primaries go first. The other replicas then find few differences, and do not send the same rows again. */

@@ -98,6 +98,21 @@ testHistories({
     mutations: { 'standby logs are not replayed': (t) => stubMethod(t, ChangeLog.prototype, 'replay', ignore) },
   },
 
+  'a write that a site has sent to one other site and then lost reaches all sites': {
+    async run() {
+      const [area, a, b, c] = await linkedSites([{ ...SINGLE, ...LOGGED }, {}, SINGLE]);
+      await a.advance(5_000);
+      const disk = a.node(1).snapshotDisk();
+      area.cut(a, c, 2_000);
+      await send(a, 'set key value');
+      await a.advance(1_000);
+      await expectAt([b], 'get key', 'value');
+      await restartAll(a, (machine) => machine.replaceDisk(disk));
+      await a.advance(15_000);
+      await expectAt([a, c], 'get key', 'value');
+    },
+  },
+
   'a write that a running sender has missed is not counted as sent': {
     async run() {
       const [, a, b] = await linkedSites([{}, SINGLE]);
