@@ -48,6 +48,7 @@ export const QUERY_KIND = {
   fence: 46,
   patterns: 47,
   finalizedVersion: 48,
+  clients: 49,
 } as const;
 
 /**

@@ -26,11 +26,15 @@ import type { Statistics } from '../monitoring/node/statistics.js';
 import { ClientPause } from '../net/admission/client-pause.js';
 import { configureEviction } from '../net/admission/eviction.js';
 import { WriteBackpressure } from '../net/admission/write-backpressure.js';
+import { ClientIds } from '../net/cluster-clients/client-ids.js';
+import { PeerClients } from '../net/cluster-clients/peer-clients.js';
 import type { ClientRegistry } from '../net/connection/client-registry.js';
 import type { FaultInjection } from '../net/fault-injection/fault-injection.js';
 import type { TransportSecurity } from '../net/tls/transport-security.js';
 import { KeyspaceEvents } from '../notifications/keyspace-events/keyspace-events.js';
 import { Subscribers } from '../notifications/pubsub/subscribers.js';
+import { RedirectReceiver } from '../notifications/tracking/redirect-receiver.js';
+import { RedirectSender } from '../notifications/tracking/redirect-sender.js';
 import { TrackedClients } from '../notifications/tracking/tracked-clients.js';
 import type { CommandTable } from '../protocol/catalog/command-table.js';
 import { Scripting } from '../scripting/scripting.js';
@@ -99,9 +103,13 @@ export class Server {
   readonly waitingWrites: WriteBackpressure;
   readonly saves: Saves;
   readonly scripting: Scripting;
+  readonly clientIds: ClientIds;
+  readonly peerClients: PeerClients;
   readonly allNodes: ScatterGather;
   readonly insight: ClusterReports;
   readonly #loopWatch: EventLoopMonitor;
+  readonly #redirectSender: RedirectSender;
+  readonly #redirectReceiver: RedirectReceiver;
   /** 40 random hex digits, regenerated on every start. */
   readonly runId: string;
 
@@ -151,10 +159,15 @@ export class Server {
     this.subscribers = new Subscribers((topics) => deps.node.pubSub.changed(topics));
     deps.node.pubSub.serve(this.subscribers);
     this.events = new KeyspaceEvents(deps, this.subscribers);
+    this.clientIds = new ClientIds(deps.clock, deps.node.membership);
+    this.peerClients = new PeerClients(deps.node, deps.clients);
+    this.#redirectSender = new RedirectSender(deps.timers, this.peerClients, () => this.clientIds.next());
+    this.#redirectReceiver = new RedirectReceiver(deps.timers, deps.clients, this.peerClients, deps.node.peers);
     this.tracking = new TrackedClients({
       timers: deps.timers,
       writes: deps.node.tracking,
       clients: deps.clients,
+      redirects: this.#redirectSender,
       commands: deps.commands,
       keysMax: () => this.config.trackingTableMaxKeys,
       commitNow: () => deps.node.commitNow(),
@@ -165,6 +178,8 @@ export class Server {
   /** Stops the server's background work. The injected components must be stopped by their owner. */
   close(): void {
     this.#loopWatch.close();
+    this.#redirectSender.close();
+    this.#redirectReceiver.close();
     this.insight.close();
     this.disk.close();
     this.lostPeers.close();

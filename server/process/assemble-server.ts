@@ -3,7 +3,9 @@
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Clock } from '../../cluster/ports/clock.js';
 import { AccessControl } from '../acl/access-control.js';
+import { serveClientKills } from '../commands/connection/client-kill.js';
 import { serveClientLists } from '../commands/connection/client-list.js';
+import { serveUnblocks } from '../commands/connection/client-pause.js';
 import { Dispatcher } from '../commands/dispatch.js';
 import { registerCopiesHandler } from '../commands/dynamo/dynamo-can-stop.js';
 import { registerStatusHandler } from '../commands/dynamo/dynamo-status.js';
@@ -44,9 +46,11 @@ export function prepareServer(parts: ServerParts): (node: ClusterNode) => Assemb
     const server = new Server({ ...parts, node, clients, commands, access, statistics, clock: node.clock });
     registerStatusHandler(server);
     registerCopiesHandler(server);
-    const listener = new ClientListener(parts, clients, limits, new Dispatcher(server, commands));
+    const listener = new ClientListener(parts, clients, server.clientIds, limits, new Dispatcher(server, commands));
     receiveJobs(server, listener);
     serveClientLists(server);
+    serveClientKills(server);
+    serveUnblocks(server);
     return { server, listener };
   };
 }

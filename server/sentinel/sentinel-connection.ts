@@ -47,7 +47,7 @@ export class SentinelConnection implements SentinelClient {
     private readonly choice: Pick<MasterChoice, 'current'>,
     private readonly loginDelay: LoginDelay,
   ) {
-    this.id = server.clients.nextId();
+    this.id = server.clientIds.next();
     this.needsAuth = server.config.sentinelRequirepass !== '';
     this.#host = socket.remoteAddress ?? '';
     this.#reader = new RequestReader(REQUEST_LIMITS, {

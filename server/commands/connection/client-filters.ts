@@ -2,7 +2,8 @@
 import { flagsOf } from '../../net/connection/client-info.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
-import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { CommandError, caught, fail, SYNTAX_ERROR } from '../command-error.js';
+import { binary } from '../reply.js';
 import type { Server } from '../server.js';
 
 type Filter = (client: ClientConnection) => boolean;
@@ -95,15 +96,33 @@ const RULES = {
 } as const;
 type Rules = (typeof RULES)[keyof typeof RULES];
 
-/** Returns the clients that match all filters in `args`. `caller` is undefined if it is connected to another node. */
-export function filteredClients(
+interface Selection {
+  /** The clients of this node that match all filters. */
+  readonly local: readonly ClientConnection[];
+  /** The ids of an `ID` filter that may belong to other nodes. */
+  readonly remoteIds: readonly number[];
+}
+
+/** Applies the filters of another node's command. They match nothing if this node lacks the user that they name. */
+export function selectForPeer(
+  server: Server,
+  words: readonly string[],
+  command: keyof typeof RULES,
+): readonly ClientConnection[] {
+  const selection = caught(() => selectClients(server, undefined, words.map(binary), command));
+  return selection instanceof CommandError ? [] : selection.local;
+}
+
+/** Applies the filters in `args`. `caller` is undefined if it is connected to another node. */
+export function selectClients(
   server: Server,
   caller: ClientConnection | undefined,
   args: readonly Buffer[],
   command: keyof typeof RULES,
-): ClientConnection[] {
+): Selection {
   const rules = RULES[command];
   const filters: Filter[] = [];
+  let remoteIds: number[] = [];
   let skipsMe: boolean = rules.skipsMe;
   for (let at = 2; at < args.length; ) {
     const option = keyword(args[at]);
@@ -113,8 +132,8 @@ export function filteredClients(
     let filter: Filter;
     if (bare === 'ID') {
       const ids = idsFrom(args, at + 1, rules);
-      // The caller's ids name clients of its own node.
-      filter = ({ id }) => caller !== undefined && ids.includes(BigInt(id));
+      filter = ({ id }) => ids.includes(BigInt(id));
+      if (option === 'ID') remoteIds = ids.map(Number).filter((id) => server.peerClients.mayBeRemote(id));
       at += 1 + ids.length;
     } else {
       const maker = MAKERS.get(bare) ?? AGES.get(option);
@@ -125,9 +144,10 @@ export function filteredClients(
     }
     filters.push(bare === option ? filter : not(filter));
   }
-  return [...server.clients].filter(
+  const local = [...server.clients].filter(
     (client) => !(skipsMe && client === caller) && filters.every((matches) => matches(client)),
   );
+  return { local, remoteIds };
 }
 
 function not(filter: Filter): Filter {

@@ -1,9 +1,11 @@
 /** `CLIENT PAUSE`, `CLIENT UNPAUSE` and `CLIENT UNBLOCK`. */
 
+import { CLIENT_CALLS } from '../../net/cluster-clients/client-calls.js';
 import { integerOf, keyword, timeoutMsOf } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail } from '../command-error.js';
 import { OK, respond } from '../reply.js';
+import type { Server } from '../server.js';
 import { subcommandError } from '../subcommand-help.js';
 
 const MODE_REFUSED = 'ERR CLIENT PAUSE mode must be WRITE or ALL';
@@ -22,16 +24,31 @@ function unpause({ server, slot }: Call) {
   if (server.pause.isOn) server.pause.end();
 }
 
-function unblock({ server, args, slot }: Call) {
+function unblock({ server, connection, args, slot }: Call) {
   if (args.length > 4) fail(subcommandError(args), 'latin1');
   const reason = args[3] === undefined ? 'TIMEOUT' : keyword(args[3]);
   if (reason !== 'TIMEOUT' && reason !== 'ERROR') fail('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
-  const id = integerOf(args[2]);
-  const block = server.clients.byId(Number(id))?.block;
-  const ends = block?.canUnblock === true && block.end === undefined;
-  if (ends) block.end = reason === 'ERROR' ? 'error' : 'timeout';
-  respond(slot, ends ? 1 : 0);
-  if (ends) block.onUnblocked?.();
+  const [id, isError] = [Number(integerOf(args[2])), reason === 'ERROR'];
+  if (!server.peerClients.mayBeRemote(id)) return respond(slot, Number(unblockLocal(server, id, isError)));
+  connection.requests.runExclusive(slot, () => {
+    void server.peerClients
+      .callHolders([id], CLIENT_CALLS.unblock, { id, isError })
+      .then((responses) => respond(slot, Number(responses.includes(true))));
+  });
+}
+
+/** Returns whether the client was blocked. */
+function unblockLocal({ clients }: Server, id: number, isError: boolean): boolean {
+  const block = clients.byId(id)?.block;
+  if (block?.canUnblock !== true || block.end !== undefined) return false;
+  block.end = isError ? 'error' : 'timeout';
+  block.onUnblocked?.();
+  return true;
+}
+
+/** Serves the `CLIENT UNBLOCK` of other nodes. */
+export function serveUnblocks(server: Server): void {
+  server.peerClients.on(CLIENT_CALLS.unblock, ({ id, isError }) => unblockLocal(server, id, isError));
 }
 
 export const pauseSubcommands: readonly CommandRow[] = [

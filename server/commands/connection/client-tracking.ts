@@ -1,8 +1,9 @@
 /** `CLIENT TRACKING` and related subcommands: invalidation messages for client-side caching. */
+import type { Peer } from '../../../cluster/wire/peer.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { TrackerOptions } from '../../net/connection/tracker.js';
 import { integerOf, keyword } from '../arguments/words.js';
-import type { Call, CommandRow } from '../command.js';
+import { type Call, type CommandRow, catching } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { binary, OK, respond, setOf } from '../reply.js';
 
@@ -23,14 +24,17 @@ const NO_WITHOUT_OPTOUT = 'ERR CLIENT CACHING NO is only valid when tracking is 
 interface TrackingOptions {
   readonly choice: TrackerOptions;
   readonly prefixes: readonly string[];
+  /** The error at which parsing has stopped. As in Redis, a missing target before it is reported first. */
+  readonly error: string | undefined;
 }
 
 /** Parses the options after `ON` or `OFF`. */
-function optionsOf(args: readonly Buffer[], isClient: (id: number) => boolean): TrackingOptions {
+function optionsOf(args: readonly Buffer[]): TrackingOptions {
   const words = new Set<string>();
   const prefixes: string[] = [];
   let redirect = 0;
-  for (let at = 3; at < args.length; at++) {
+  let error: string | undefined;
+  for (let at = 3; at < args.length && error === undefined; at++) {
     const word = keyword(args[at]);
     const value = args[at + 1];
     if (['BCAST', 'OPTIN', 'OPTOUT', 'NOLOOP'].includes(word)) {
@@ -39,13 +43,12 @@ function optionsOf(args: readonly Buffer[], isClient: (id: number) => boolean): 
       prefixes.push(value.toString('latin1'));
       at++;
     } else if (word === 'REDIRECT' && value !== undefined) {
-      if (redirect !== 0) fail(ONE_REDIRECT);
-      const id = integerOf(value);
-      redirect = Number(id);
-      if (!isClient(redirect)) fail(NO_REDIRECT_TARGET);
+      if (redirect !== 0) error = ONE_REDIRECT;
+      else redirect = Number(integerOf(value));
+      if (redirect === 0) error = NO_REDIRECT_TARGET;
       at++;
     } else {
-      fail(SYNTAX_ERROR);
+      error = SYNTAX_ERROR;
     }
   }
   const choice = {
@@ -55,7 +58,7 @@ function optionsOf(args: readonly Buffer[], isClient: (id: number) => boolean): 
     isOptOut: words.has('OPTOUT'),
     isNoLoop: words.has('NOLOOP'),
   };
-  return { choice, prefixes };
+  return { choice, prefixes, error };
 }
 
 /** Returns an error if the options conflict with each other or with the current tracking mode. */
@@ -85,9 +88,27 @@ function overlaps(a: string, b: string): boolean {
   return a.startsWith(b) || b.startsWith(a);
 }
 
-function tracking({ server, connection, args, slot }: Call) {
-  const options = optionsOf(args, (id) => server.clients.byId(id) !== undefined);
-  const word = keyword(args[2]);
+function tracking(call: Call) {
+  const { server, connection, args, slot } = call;
+  const [word, options] = [keyword(args[2]), optionsOf(args)];
+  const { redirect } = options.choice;
+  if (!server.peerClients.mayBeRemote(redirect)) return setTracking(call, word, options, undefined);
+  connection.requests.runExclusive(slot, () => {
+    void server.peerClients
+      .locate([redirect])
+      .then(([targetNode]) => catching(() => setTracking(call, word, options, targetNode))(call));
+  });
+}
+
+function setTracking(
+  { server, connection, slot }: Call,
+  word: string,
+  options: TrackingOptions,
+  targetNode: Peer | undefined,
+) {
+  const { redirect } = options.choice;
+  if (redirect !== 0 && (targetNode ?? server.clients.byId(redirect)) === undefined) fail(NO_REDIRECT_TARGET);
+  if (options.error !== undefined) fail(options.error);
   if (word !== 'ON' && word !== 'OFF') fail(SYNTAX_ERROR);
   const error = word === 'ON' ? trackingError(connection, options) : undefined;
   if (error !== undefined) fail(error, 'latin1');
@@ -99,7 +120,7 @@ function tracking({ server, connection, args, slot }: Call) {
   // Hold later requests until tracking is active, so that no read misses its invalidation.
   connection.requests.runExclusive(slot, () => {
     if (connection.isDisconnected) return slot.complete();
-    void server.tracking.begin(connection, options.choice, options.prefixes).then(done);
+    void server.tracking.begin(connection, options.choice, options.prefixes, targetNode).then(done);
   });
 }
 

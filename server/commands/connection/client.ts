@@ -6,7 +6,7 @@ import { type Call, type CommandRow, type Handler, runSubcommand } from '../comm
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { OK, respond, verbatim } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { filteredClients } from './client-filters.js';
+import { killClients } from './client-kill.js';
 import { listClients } from './client-list.js';
 import { pauseSubcommands } from './client-pause.js';
 import { trackingSubcommands } from './client-tracking.js';
@@ -17,28 +17,6 @@ function id({ connection, slot }: Call) {
 
 function info({ server, connection, slot }: Call) {
   respond(slot, verbatim(`${formatClientInfo(connection, server.clock.monotonicUs())}\n`));
-}
-
-function kill(call: Call) {
-  const { server, connection, args, slot } = call;
-  if (args.length === 3) return killAt(call, args[2]?.toString());
-  const victims = filteredClients(server, connection, args, 'KILL');
-  respond(slot, victims.length);
-  for (const victim of victims) end(victim, connection);
-}
-
-/** The older form: `CLIENT KILL ip:port`. */
-function killAt({ server, connection, slot }: Call, address: string | undefined) {
-  const victim = [...server.clients].find((client) => client.address === address);
-  if (victim === undefined) fail('ERR No such client');
-  respond(slot, OK);
-  end(victim, connection);
-}
-
-/** A client that kills its own connection still gets the reply. */
-function end(victim: ClientConnection, killer: ClientConnection): void {
-  if (victim === killer) victim.closeAfterReplies();
-  else victim.close('it was killed by CLIENT KILL');
 }
 
 function getName({ connection, slot }: Call) {
@@ -107,10 +85,15 @@ const subcommands: readonly CommandRow[] = [
   {
     name: 'list',
     complexity: PER_CLIENT,
-    summary: 'Describes the connections of this node, or of all (`client-list-scope`)',
+    summary: 'Describes the connections of this node, or of others by id or `client-list-scope`',
     run: listClients,
   },
-  { name: 'kill', complexity: PER_CLIENT, summary: 'Closes connections of this node', run: kill },
+  {
+    name: 'kill',
+    complexity: PER_CLIENT,
+    summary: 'Closes connections of this node, or of any node by id',
+    run: killClients,
+  },
   { name: 'getname', summary: 'Returns the name of this connection', run: getName },
   { name: 'setname', summary: 'Names this connection', run: setName },
   { name: 'setinfo', summary: 'Sets the name or version of the client library', run: setInfo },

@@ -61,10 +61,10 @@ export class ScatterGather {
     return { responses, silent: peers.map(({ id }) => id).filter((id) => !responses.has(id)), unsupported };
   }
 
-  /** Returns the results of the peers that speak at least `version` of the protocol, and that respond. */
-  async queryPeers<Result>(name: string, request: unknown, version: number): Promise<Result[]> {
+  /** Returns the results of the peers that respond. */
+  async queryPeers<Result>(name: string, request: unknown): Promise<Result[]> {
     const body = Buffer.from(JSON.stringify([name, request, true]));
-    const peers = [...this.node.peers.values()].filter((peer) => (peer.version() ?? 0) >= version);
+    const peers = [...this.node.peers.values()];
     const replies = await Promise.all(peers.map((peer) => this.#queryPeer(peer, body)));
     return replies.flatMap((reply) => (reply?.length ? (JSON.parse(reply.toString()) as Result[]) : []));
   }

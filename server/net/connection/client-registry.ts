@@ -14,7 +14,6 @@ export class ClientRegistry implements Iterable<ClientConnection> {
   private readonly byIds = new Map<number, ClientConnection>();
   /** Connections that this node has half-closed, with the deadline for the client to close its side. */
   private readonly lingering = new Map<ClientConnection, number>();
-  private lastId = 0;
   private sweepTimer: Timer | undefined;
   private whenEmpty: (() => void)[] = [];
   /** Rate-limited, because many clients may stop reading at the same time. */
@@ -34,11 +33,6 @@ export class ClientRegistry implements Iterable<ClientConnection> {
 
   get isFull(): boolean {
     return this.byIds.size >= this.limits.clientsMax;
-  }
-
-  /** Ids increase and are never reused. */
-  nextId(): number {
-    return ++this.lastId;
   }
 
   byId(id: number): ClientConnection | undefined {

@@ -8,6 +8,7 @@ import { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
 import { readingShared } from '../../../cluster/wire/shared-reads.js';
 import { BufferPool } from '../../protocol/resp/reply-memory.js';
 import { RequestMemory } from '../../protocol/resp/request-bytes.js';
+import type { ClientIds } from '../cluster-clients/client-ids.js';
 import type { TlsAcceptor } from '../tls/tls-acceptor.js';
 import type { ClientRegistry } from './client-registry.js';
 import { ClientScheduler } from './client-scheduler.js';
@@ -38,6 +39,7 @@ export class ClientListener {
   constructor(
     private readonly world: { readonly clock: Clock; readonly timers: Timers; readonly log: Log },
     private readonly clients: ClientRegistry,
+    private readonly ids: Pick<ClientIds, 'next'>,
     private readonly limits: ClientLimits,
     handler: RequestHandler,
   ) {
@@ -95,7 +97,7 @@ export class ClientListener {
 
   /** Registers a connection that was not accepted on a listening port. */
   adopt(socket: ClientSocket): ClientConnection {
-    const connection = new ClientConnection(this.clients.nextId(), socket, this.context);
+    const connection = new ClientConnection(this.ids.next(), socket, this.context);
     this.clients.add(connection);
     return connection;
   }
@@ -165,7 +167,7 @@ export class ClientListener {
       return;
     }
     if (!(socket instanceof TLSSocket)) this.keepAlive(socket);
-    this.clients.add(new ClientConnection(this.clients.nextId(), socket, this.context, path));
+    this.clients.add(new ClientConnection(this.ids.next(), socket, this.context, path));
   }
 
   /** Returns the error reply if the client's address is not allowed. Unix socket clients are always allowed. */

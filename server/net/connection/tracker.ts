@@ -8,6 +8,7 @@ export interface CachingClient {
   /** Number of commands awaiting a reply. */
   readonly outstanding: number;
   readonly replies: { push(bytes: Buffer): void };
+  closeAfterReplies(): void;
 }
 
 /** The options of `CLIENT TRACKING`. */

@@ -1,4 +1,5 @@
-/** Encodes the invalidation messages of client-side caching. */
+/** The invalidation messages of client-side caching. */
+import type { ClientConnection } from '../../net/connection/connection.js';
 import type { RespVersion } from '../../protocol/resp/reply-buffer.js';
 
 const HEADERS = {
@@ -15,6 +16,11 @@ export function invalidation(resp: RespVersion, names: readonly string[] | undef
       ? NULLS[resp]
       : `*${names.length}\r\n${names.map((name) => `$${name.length}\r\n${name}\r\n`).join('')}`;
   return Buffer.from(HEADERS[resp] + keys, 'latin1');
+}
+
+/** A `REDIRECT` target that speaks RESP2 gets invalidations only while it is a subscriber. */
+export function pushToTarget(target: ClientConnection, names: readonly string[] | undefined): void {
+  if (target.resp === 3 || target.subscriptions !== undefined) target.replies.push(invalidation(target.resp, names));
 }
 
 /** Encodes the RESP3 notice that the client's `REDIRECT` target has disconnected. */

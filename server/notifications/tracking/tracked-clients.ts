@@ -1,11 +1,13 @@
 /** `CLIENT TRACKING`: sends invalidations to this node's clients when keys they may have cached change. */
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Tracking, WriteListener } from '../../../cluster/services/tracking/tracking.js';
+import type { Peer } from '../../../cluster/wire/peer.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import { Tracker, type TrackerOptions } from '../../net/connection/tracker.js';
 import type { Command, CommandTable } from '../../protocol/catalog/command-table.js';
 import { keyPositions } from '../../protocol/catalog/described-command.js';
-import { brokenRedirect, invalidation } from './invalidation.js';
+import { brokenRedirect, invalidation, pushToTarget } from './invalidation.js';
+import type { RedirectSender } from './redirect-sender.js';
 import { TrackedKeys } from './tracked-keys.js';
 
 /** Script commands count as reads of their declared keys, which are fetched before the script accesses them. */
@@ -18,6 +20,7 @@ interface TrackingParts {
   /** The feed of writes from all nodes. */
   readonly writes: Pick<Tracking, 'begin' | 'catchUp' | 'end'>;
   readonly clients: { byId(id: number): ClientConnection | undefined };
+  readonly redirects: Pick<RedirectSender, 'add' | 'flush' | 'onBroken' | 'send'>;
   readonly commands: CommandTable;
   /** Maximum tracked keys, or 0 for no limit. */
   readonly keysMax: () => number;
@@ -48,6 +51,14 @@ export class TrackedClients implements WriteListener {
 
   constructor(parts: TrackingParts) {
     this.#parts = parts;
+    parts.redirects.onBroken = (targets, cause) => {
+      for (const tracker of this.#trackers) {
+        if (!targets.has(tracker.options.redirect)) continue;
+        this.#reportBroken(tracker);
+        // The target may still be connected, and must not appear to work.
+        if (cause === 'failed') tracker.client?.closeAfterReplies();
+      }
+    };
   }
 
   /** Statistics for `INFO`. */
@@ -70,9 +81,14 @@ export class TrackedClients implements WriteListener {
   /**
    * Enables tracking and adds `prefixes`. Resolves once changes on every node will reach the client. For a client
    * already tracking with `BCAST`, this is a barrier: it resolves after all earlier writes have been collected from the
-   * other nodes.
+   * other nodes. `targetNode` is given if the `REDIRECT` target is connected to another node.
    */
-  begin(client: ClientConnection, options: TrackerOptions, prefixes: readonly string[]): Promise<unknown> {
+  async begin(
+    client: ClientConnection,
+    options: TrackerOptions,
+    prefixes: readonly string[],
+    targetNode?: Peer,
+  ): Promise<void> {
     const isBarrier = client.tracker !== undefined && options.isBroadcast;
     const tracker = client.tracker ?? this.#createTracker(client, options);
     client.tracker = tracker;
@@ -84,7 +100,12 @@ export class TrackedClients implements WriteListener {
       const trackers = this.#byPrefix.get(prefix) ?? new Set();
       this.#byPrefix.set(prefix, trackers.add(tracker));
     }
-    return isBarrier ? this.#parts.writes.catchUp() : this.#parts.writes.begin(this);
+    const { redirects, writes } = this.#parts;
+    if (targetNode !== undefined) redirects.add(options.redirect, targetNode);
+    await (isBarrier ? writes.catchUp() : writes.begin(this));
+    if (targetNode === undefined) return;
+    this.#flush(tracker);
+    await redirects.flush(options.redirect);
   }
 
   end(client: ClientConnection): void {
@@ -257,11 +278,13 @@ export class TrackedClients implements WriteListener {
       return;
     }
     const target = this.#parts.clients.byId(options.redirect);
-    if (target === undefined) {
-      tracker.isBroken = true;
-      if (client.resp === 3) client.replies.push(brokenRedirect(options.redirect));
-    } else if (target.resp === 3 || target.subscriptions !== undefined) {
-      target.replies.push(invalidation(target.resp, names));
-    }
+    if (target !== undefined) pushToTarget(target, names);
+    else if (!this.#parts.redirects.send(options.redirect, names)) this.#reportBroken(tracker);
+  }
+
+  #reportBroken(tracker: Tracker): void {
+    const { client, options } = tracker;
+    tracker.isBroken = true;
+    if (client?.resp === 3) client.replies.push(brokenRedirect(options.redirect));
   }
 }

@@ -68,7 +68,7 @@ export function caching(stage: Stage): Workload {
     const mode = random.pick(MODES);
     // `BCAST` would reveal the names of keys that the restricted user may not read.
     const client = await (mode.includes('BCAST') ? stage.connect() : stage.connectUser());
-    const cache = new Cache(client, random.chance(0.6) ? client : await stage.connect([client.machine]));
+    const cache = new Cache(client, random.chance(0.6) ? client : await stage.connect());
     await cache.track(mode);
     return cache;
   };

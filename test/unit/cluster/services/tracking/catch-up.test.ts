@@ -6,6 +6,7 @@ import { Tracking } from '../../../../../cluster/services/tracking/tracking.js';
 import { WrittenKeys } from '../../../../../cluster/services/tracking/written-keys.js';
 import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
 import type { ClientConnection } from '../../../../../server/net/connection/connection.js';
+import type { RedirectSender } from '../../../../../server/notifications/tracking/redirect-sender.js';
 import { TrackedClients } from '../../../../../server/notifications/tracking/tracked-clients.js';
 import type { CommandTable } from '../../../../../server/protocol/catalog/command-table.js';
 
@@ -22,6 +23,7 @@ test('a repeated CLIENT TRACKING ON BCAST waits for the notifications of a slow 
     timers,
     writes: new Tracking(timers, { onKeyWritten: () => undefined }, peers),
     clients: { byId: () => undefined },
+    redirects: {} as RedirectSender,
     commands: {} as CommandTable,
     keysMax: () => 0,
     commitNow: () => undefined,

@@ -15,6 +15,6 @@ for (const protocolVersionMax of [15, 14]) {
     t.deepEqual(await names(), ['worker0', 'worker1', 'worker2']);
     t.deepEqual(await names('SKIPME yes'), ['worker1', 'worker2']);
     t.deepEqual(await names(`ID ${(await client.ask('CLIENT ID')).slice(1, -2)}`), ['worker0']);
-    t.regex(await client.ask('CLIENT LIST NAME worker2'), /^\$\d+\r\nid=0 [^\n]*name=worker2[^\n]*\n\r\n$/);
+    t.regex(await client.ask('CLIENT LIST NAME worker2'), /^\$\d+\r\nid=[1-9]\d+ [^\n]*name=worker2[^\n]*\n\r\n$/);
   });
 }

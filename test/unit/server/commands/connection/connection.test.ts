@@ -10,8 +10,9 @@ test.afterEach.always((t) => t.context.stop());
 
 test('HELLO switches the protocol and returns server information', async (t) => {
   const client = await t.context.connect();
+  const id = await client.ask('CLIENT ID');
   const pairs = (proto: number) =>
-    `${bulk('server') + bulk('redis') + bulk('version') + bulk('8.8.0') + bulk('proto')}:${proto}\r\n${bulk('id')}:1\r\n` +
+    `${bulk('server') + bulk('redis') + bulk('version') + bulk('8.8.0') + bulk('proto')}:${proto}\r\n${bulk('id')}${id}` +
     `${bulk('mode') + bulk('standalone') + bulk('role') + bulk('master') + bulk('modules')}*1\r\n` +
     `${proto === 2 ? '*8' : '%4'}\r\n${bulk('name') + bulk('ReJSON') + bulk('ver')}:80800\r\n${bulk('path') + bulk('') + bulk('args')}*0\r\n`;
   t.is(await client.ask('HELLO'), `*14\r\n${pairs(2)}`);
@@ -69,12 +70,12 @@ test("CLIENT LIST and CLIENT INFO report Redis's fields, including library name 
   const list = await two.ask('CLIENT LIST');
   const lines = list.split('\r\n')[1]?.trim().split('\n') ?? [];
   t.is(lines.length, 2);
-  t.regex(lines[0] ?? '', /^id=1 addr=127\.0\.0\.1:\d+ laddr=127\.0\.0\.1:\d+ .* lib-name=ioredis lib-ver=6\.0\.0 /);
+  t.regex(lines[0] ?? '', /^id=\d+ addr=127\.0\.0\.1:\d+ laddr=127\.0\.0\.1:\d+ .* lib-name=ioredis lib-ver=6\.0\.0 /);
   t.regex(lines[1] ?? '', / cmd=client\|list user=default redir=-1 resp=2 /);
-  t.regex(await two.ask('CLIENT LIST ID 2 77'), /^\$\d+\r\nid=2 [^\n]*\n\r\n$/);
-  t.is(await two.ask('CLIENT ID'), ':2\r\n');
+  const id = (await two.ask('CLIENT ID')).slice(1, -2);
+  t.regex(await two.ask(`CLIENT LIST ID ${id} 77`), new RegExp(`^\\$\\d+\r\nid=${id} [^\n]*\n\r\n$`));
   await two.ask('HELLO 3');
-  t.regex(await two.ask('CLIENT INFO'), /^=\d+\r\ntxt:id=2 [^\n]*\n\r\n$/);
+  t.regex(await two.ask('CLIENT INFO'), new RegExp(`^=\\d+\r\ntxt:id=${id} [^\n]*\n\r\n$`));
 });
 
 test('CLIENT KILL closes clients that match all filters, and skips the caller by default', async (t) => {

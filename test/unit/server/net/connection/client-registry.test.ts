@@ -27,7 +27,7 @@ test('a client above maxclients is rejected, and a disconnect frees a slot', asy
   await loopback.stop();
 });
 
-test('client IDs increase and are never reused', async (t) => {
+test('a client is found by its id until it is closed', async (t) => {
   const loopback = await Loopback.start(pong);
   const first = await loopback.connect();
   await loopback.connect();

@@ -66,7 +66,8 @@ export class Loopback {
     this.clients = new ClientRegistry(world, limits);
     const login = new Login(new User('default', new CommandCatalogue(new CommandTable([])), true));
     login.needsAuth = false;
-    this.listener = new ClientListener(world, this.clients, limits, {
+    let lastId = 0;
+    this.listener = new ClientListener(world, this.clients, { next: () => ++lastId }, limits, {
       // A stub is enough, because these tests never access the cluster.
       openSession: () =>
         Object.create(Session.prototype, {

@@ -10,7 +10,12 @@ const DEFAULT: TrackerOptions = {
 };
 
 function trackerOf(options: Partial<TrackerOptions> = {}) {
-  const client = { resp: 3 as const, outstanding: 0, replies: { push: () => undefined } };
+  const client = {
+    resp: 3 as const,
+    outstanding: 0,
+    replies: { push: () => undefined },
+    closeAfterReplies: () => undefined,
+  };
   const tracker = new Tracker(
     client,
     { ...DEFAULT, ...options },

@@ -1,0 +1,28 @@
+import test from 'ava';
+import type { Timers } from '../../../../../cluster/ports/timers.js';
+import type { Peer } from '../../../../../cluster/wire/peer.js';
+import { QUEUED_BYTES_MAX } from '../../../../../server/net/cluster-clients/limits.js';
+import type { PeerClients } from '../../../../../server/net/cluster-clients/peer-clients.js';
+import { RedirectSender } from '../../../../../server/notifications/tracking/redirect-sender.js';
+
+test('too many queued invalidations become one for all keys', async (t) => {
+  const requests: unknown[] = [];
+  const timers = { every: () => ({ stop: () => undefined }) } as unknown as Timers;
+  const peerClients = { call: async (...args: unknown[]) => requests.push(args[2]) && [] } as unknown as PeerClients;
+  const sender = new RedirectSender(timers, peerClients, () => 9);
+  const peer = {} as Peer;
+  for (const target of [1, 2, 3]) sender.add(target, peer);
+  sender.send(1, ['short']);
+  sender.send(2, ['x'.repeat(QUEUED_BYTES_MAX)]);
+  await sender.flush(1);
+  t.deepEqual(requests, [
+    {
+      stream: 9,
+      byTarget: new Map([
+        [1, [undefined]],
+        [2, [undefined]],
+        [3, []],
+      ]),
+    },
+  ]);
+});
