@@ -195,7 +195,7 @@ export type UpgradeStage = (typeof UPGRADE_STAGES)[number];
 
 /** See `upgrade-stage.ts`. Release 1.1.0 knows only the first call, and earlier releases neither. */
 export const UPGRADE_STAGE = { code: 20, request: NO_FIELDS, response: enumOf<UpgradeStage>(UPGRADE_STAGES) };
-export const READS_ALL_ROWS = { code: 23, request: NO_FIELDS, response: NO_FIELDS };
+export const READS_ALL_ROWS = { code: 24, request: NO_FIELDS, response: NO_FIELDS };
 
 export type SiteCalls = ReturnType<typeof siteCalls>;
 

@@ -15,10 +15,10 @@ export function leadersAt(machine: Machine): LeaderView {
   return parts.quorum.leaders;
 }
 
-/** Whether the node sends batches, is eligible, and knows that no node has missed a write. */
+/** Whether the node is eligible, and knows that no node has missed a write. */
 export function isCaughtUp(machine: Machine): boolean {
   const parts = partsOf(machine);
-  if (parts === undefined || !Reflect.get(parts.openRequests, 'batches').isEnabled()) return false;
+  if (parts === undefined) return false;
   const { leaders } = parts.quorum;
   return leaders.isInEpoch(leaders.epoch) && leaders.areAllCaughtUp;
 }
