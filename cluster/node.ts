@@ -623,6 +623,7 @@ export class ClusterNode {
         keyspaces,
         routes,
         agreement: this.keyspaceAgreement,
+        relocations: () => gossip?.relocations() ?? 0,
         countsMachines: () => this.#upgrade.has('machines'),
       }),
       gossip: async ({ id }) => this.#hasGossiped() || (await gossip?.compareWith(id)) === undefined,

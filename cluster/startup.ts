@@ -91,7 +91,8 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
   };
   const membership = await membershipOf(machine, store, options, wireAs, contacted);
   const { self } = membership;
-  const peers = membership.nodes().filter(({ id }) => id !== self.id);
+  // A node that has just reached its seed need not wait for nodes that are down.
+  const peers = membership.nodes().filter(({ id }) => id !== self.id && (contacted.size === 0 || contacted.has(id)));
   await upgrade.makeCurrent((isNew) => refuseEarlyUpgrade(machine, wireAs(self.id), peers, isNew));
   const clock = new WallClock(machine.clock);
   const world = { ...machine, clock };

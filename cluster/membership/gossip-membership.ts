@@ -149,6 +149,12 @@ export class GossipMembership implements ElasticMembership {
     return Buffer.concat([history.digest, ownerships.digest]);
   }
 
+  /** How often nodes have announced another machine, zone or address. It never decreases. */
+  relocations(): number {
+    const { events } = this.own.view.history;
+    return events.filter(({ content }) => content?.kind === 'machine' || content?.kind === 'update').length;
+  }
+
   /** Runs a gossip exchange with the node. Resolves to an error message on failure. */
   compareWith(id: NodeId): Promise<string | undefined> {
     return this.#gossipWith(id);

@@ -20,7 +20,18 @@ export type SecondMachine = 'ignored' | 'awaited' | 'required';
 type Replicas = Pick<Placement, 'targets' | 'n' | 'written' | 'sharedMachines'>;
 type WriteRule = Pick<KeyspaceRow, 'w' | 'sloppy'>;
 
+/** A fallback keeps its copy only until the primary that it replaces has it. That primary's machine is the `destination`. */
+export interface Copy {
+  readonly machine: string;
+  readonly destination: string;
+}
+
 const MACHINES_TO_REQUIRE_TWO = 3;
+
+/** Whether the loss of any one machine leaves one of the copies, and the primary that it is meant for. */
+export function areIndependent(a: Copy, b: Copy): boolean {
+  return [a.machine, a.destination].every((machine) => machine !== b.machine && machine !== b.destination);
+}
 
 /** A target without a machine counts as one of its own. */
 export function machineOfTarget({ id, machine }: Target): string {

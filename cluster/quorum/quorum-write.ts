@@ -11,7 +11,7 @@
 
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
-import { machineIn, machineOfTarget, secondMachine } from '../placement/machines.js';
+import { machineIn, secondMachine } from '../placement/machines.js';
 import { type Placement, roleAt } from '../placement/placement.js';
 import { countReachable, isReachable } from '../placement/target.js';
 import { zoneOf } from '../placement/zones.js';
@@ -61,8 +61,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   #isFallback = false;
   /** Created when the first primary fails. */
   #fallbacks: Fallbacks | undefined;
-  /** A primary that has not stored the objects. */
-  #missedPrimary: NodeId | undefined;
+  /** The primaries that have not stored the objects, if the write lacks a machine. */
+  #missedPrimaries: readonly NodeId[] | undefined;
   #finished = false;
 
   /** All `rows` must have the same replicas and settings (see `replicate.ts`). */
@@ -116,7 +116,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   putReplied(peer: Peer, status: number): void {
     if (status === PUT_STORED && this.#needsZones) this.#countZone(peer.id, this.#fallbacks?.primaryOf.get(peer.id));
-    if (status === PUT_STORED && this.#tally.lacksMachine) this.#tally.countMachine(machineIn(this.placement, peer.id));
+    if (status === PUT_STORED && this.#tally.lacksMachine)
+      this.#countMachine(peer.id, this.#fallbacks?.primaryOf.get(peer.id));
     if (status === PUT_LEADER_INELIGIBLE) this.#rejectedAsLeader();
     else if (status !== PUT_STORED) this.#missed(peer.id, status === PUT_STORE_FAILED);
     else if (this.#isTransitional(peer.id)) this.#countTransitional();
@@ -273,7 +274,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     const { targets } = this.placement;
     const position = targets.findIndex((target) => target.id === primary);
     const role = roleAt(this.placement, position);
-    if (role === 'primary') this.#missedPrimary ??= primary;
+    if (role === 'primary' && this.#tally.lacksMachine)
+      this.#missedPrimaries = [...(this.#missedPrimaries ?? []), primary];
     if (primary !== this.#coveredPrimary && role !== 'receiver') {
       const needed = role !== 'retiring' && (failed || this.#needsZones || this.#tally.attainable - 1 < this.#w);
       if (needed && !this.#finished && this.keyspace.sloppy && this.#sendToFallback(primary)) return;
@@ -284,24 +286,27 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     this.#count(false);
   }
 
-  #sendToFallback(primary: NodeId, avoidedMachine?: string): boolean {
+  #sendToFallback(primary: NodeId): boolean {
     this.#fallbacks ??= new Fallbacks(this.placement, this.#needsZones);
-    const peer = this.#fallbacks.take(primary, avoidedMachine);
+    const peer = this.#fallbacks.take(primary);
     if (peer === undefined) return false;
     this.node.counters.stand_ins++;
     this.#objects.send(peer, this, this.#durabilityByte, primary);
     return true;
   }
 
-  /** If all nodes have responded and only one machine has the objects, sends them to a fallback on another. */
+  /** If all nodes have responded and the loss of one machine could lose the objects, sends them to a further fallback. */
   #trySecondMachine(): boolean {
-    const { lacksMachine, outstanding, successes, firstMachine } = this.#tally;
+    const { lacksMachine, outstanding, successes } = this.#tally;
     if (!lacksMachine || outstanding > 0 || successes < this.#w) return false;
-    if (this.#missedPrimary === undefined || !this.keyspace.sloppy) return false;
+    if (this.#missedPrimaries === undefined || !this.keyspace.sloppy) return false;
+    this.#fallbacks ??= new Fallbacks(this.placement, this.#needsZones);
+    const next = this.#fallbacks.takeForMachine(this.#missedPrimaries, this.#tally.copies);
+    if (next === undefined) return false;
     this.#tally.expect(1);
-    if (this.#sendToFallback(this.#missedPrimary, firstMachine)) return true;
-    this.#tally.discard();
-    return false;
+    this.node.counters.stand_ins++;
+    this.#objects.send(next.peer, this, this.#durabilityByte, next.primary);
+    return true;
   }
 
   /** Whether the node is receiving the partition, or is a former primary that still holds it. */
@@ -368,7 +373,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     if (this.#needsZones && ownPosition >= 0 && (isOwn || this.#isFallback))
       this.#countZone(targets[ownPosition].id, isOwn ? undefined : this.#coveredPrimary);
     if (this.#tally.lacksMachine && ownPosition >= 0 && (isOwn || this.#isFallback))
-      this.#tally.countMachine(machineOfTarget(targets[ownPosition]));
+      this.#countMachine(targets[ownPosition].id, isOwn ? undefined : this.#coveredPrimary);
     if (isOwn && !isPrimary) this.#countTransitional();
     else this.#count(isPrimary || this.#isFallback);
   }
@@ -377,6 +382,10 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   #countZone(id: NodeId, replaces: NodeId | undefined): void {
     const zone = zoneOf(this.placement, id);
     if (replaces === undefined || zone === zoneOf(this.placement, replaces)) this.#tally.countZone(zone);
+  }
+
+  #countMachine(id: NodeId, replaces = id): void {
+    this.#tally.countMachine(machineIn(this.placement, id), machineIn(this.placement, replaces));
   }
 
   #countTransitional(): void {

@@ -1,6 +1,6 @@
 /** HOT PATH. Counts the responses to one quorum read or write. It sends nothing, and does not know what is read or written. */
 
-import type { SecondMachine } from '../placement/machines.js';
+import { areIndependent, type Copy, type SecondMachine } from '../placement/machines.js';
 
 export const QUORUM_MET = 0;
 /** The outcome depends on responses that are still outstanding. */
@@ -21,7 +21,7 @@ export class Tally {
   #transitional = 0;
   #transitionalAwaited = 0;
   #zones: Set<string> | undefined;
-  #firstMachine: string | undefined;
+  #copies: Copy[] | undefined;
   #secondMachine: SecondMachine = 'ignored';
 
   /** `isSloppy`: transitional replicas count towards the quorum, as fallbacks do. */
@@ -40,9 +40,9 @@ export class Tally {
     return this.#secondMachine !== 'ignored';
   }
 
-  /** The machine of the first successful response, if machines are counted. */
-  get firstMachine(): string | undefined {
-    return this.#firstMachine;
+  /** The copies that were counted while the write lacked a machine. */
+  get copies(): readonly Copy[] {
+    return this.#copies ?? [];
   }
 
   /** Requests that have neither succeeded nor failed. */
@@ -75,10 +75,12 @@ export class Tally {
     this.#secondMachine = second;
   }
 
-  /** Records the machine of a successful response, in addition to counting the response. */
-  countMachine(machine: string): void {
-    this.#firstMachine ??= machine;
-    if (machine !== this.#firstMachine) this.#secondMachine = 'ignored';
+  /** Records the machines of a successful response (see `Copy`), in addition to counting the response. */
+  countMachine(machine: string, destination = machine): void {
+    const copy = { machine, destination };
+    this.#copies ??= [];
+    if (this.#copies.some((other) => areIndependent(copy, other))) this.#secondMachine = 'ignored';
+    else this.#copies.push(copy);
   }
 
   /** A primary, or a fallback in place of one, has responded successfully. */

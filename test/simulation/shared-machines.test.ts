@@ -237,3 +237,68 @@ test.serial('nodes that join spread the replicas over the machines, but not duri
     t.is((await cluster.spread())?.split(':')[0], protocolVersionMax && 'the upgrade is not finalized');
   }
 });
+
+/** A key whose primaries are the first three nodes. */
+function keyOfFirstThree({ scenario }: Layout): string {
+  const hostsOf = (key: string): string =>
+    `${scenario
+      .primariesOf(key)
+      .map(({ host }) => host)
+      .sort()}`;
+  const key = Array.from({ length: 1_000 }, (_, at) => `k${at}`).find((each) => hostsOf(each) === 'n1,n2,n3');
+  if (key === undefined) throw new Error('no key has these primaries');
+  return key;
+}
+
+/** Makes a node catch up after all nodes have announced their machines. */
+async function restart({ scenario }: Layout, node: Machine): Promise<void> {
+  node.crash('process');
+  await scenario.advance(DETECTED_MS);
+  node.start();
+  await scenario.advance(DETECTED_MS);
+}
+
+for (const isHandedOff of [true, false]) {
+  const when = isHandedOff ? 'after' : 'before';
+  test.serial(
+    `a write that a fallback has acknowledged survives the loss of a machine ${when} its handoff`,
+    async (t) => {
+      const cluster = await Layout.begin('aabbc');
+      const [{ scenario }, key] = [cluster, keyOfFirstThree(cluster)];
+      const [first, second, third] = scenario.machines;
+      await scenario.run(first, 'set', key, '1');
+      await scenario.advance(DETECTED_MS);
+      await restart(cluster, third);
+      second.crash('process');
+      for (const node of cluster.on('b')) scenario.cutOff(node);
+      await scenario.advance(DETECTED_MS);
+      t.is(await scenario.run(first, 'set', key, '100'), '+OK');
+      if (isHandedOff) second.start();
+      await scenario.advance(2 * DETECTED_MS);
+      for (const node of isHandedOff ? [first, second] : [first]) node.crash('power');
+      scenario.heal();
+      await scenario.advance(2 * DETECTED_MS);
+      t.deepEqual(await scenario.read(third, key), ['100']);
+    },
+  );
+}
+
+test.serial('a node waits for a lost machine if both nodes with a write have since moved to it', async (t) => {
+  const cluster = await Layout.begin('abcad');
+  const [{ scenario }, key] = [cluster, keyOfFirstThree(cluster)];
+  const [first, second, third, , fifth] = scenario.machines;
+  await restart(cluster, third);
+  fifth.crash('process');
+  scenario.cutOff(third);
+  await scenario.advance(DETECTED_MS);
+  t.is(await scenario.run(first, 'set', key, '100'), '+OK');
+  fifth.start();
+  second.crash('process');
+  cluster.layout[1] = 'a';
+  second.start();
+  await scenario.advance(2 * DETECTED_MS);
+  for (const node of cluster.on('a')) node.crash('power');
+  scenario.heal();
+  await scenario.advance(2 * DETECTED_MS);
+  t.true(third.node?.isCatchingUp);
+});

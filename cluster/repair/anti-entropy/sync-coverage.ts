@@ -18,6 +18,8 @@ interface CoverageDependencies {
   readonly agreement: Pick<KeyspaceAgreement, 'writeZonesMin' | 'writeZonesOf'>;
   /** Whether all nodes wait for a second machine. Those of release 1.1.0 do not. */
   readonly countsMachines: () => boolean;
+  /** See `GossipMembership.relocations`. */
+  readonly relocations: () => number;
 }
 
 /** The peers that a node has synced with, each with whether it was caught up throughout that sync. */
@@ -28,8 +30,8 @@ export class SyncCoverage {
   readonly needsAllPeers: boolean;
   /** Reads do not wait for keyspaces with W = 1. */
   readonly #rows: readonly KeyspaceRow[];
-  /** The rule that applied when this process last caught up. */
-  #caughtUpUnder: WriteRule | undefined;
+  /** The circumstances in which this process last caught up. */
+  #caughtUp: { readonly rule: WriteRule; readonly relocations: number } | undefined;
 
   constructor(private readonly deps: CoverageDependencies) {
     const rows = deps.keyspaces.rows();
@@ -38,7 +40,7 @@ export class SyncCoverage {
   }
 
   markCaughtUp(): void {
-    this.#caughtUpUnder = this.#currentRule();
+    this.#caughtUp = { rule: this.#currentRule(), relocations: this.deps.relocations() };
   }
 
   isEnough(synced: Synced): boolean {
@@ -53,9 +55,10 @@ export class SyncCoverage {
     // Earlier writes may be in one zone or on one machine. Only a replica that has been caught up has them all.
     if (this.#rows.every((row) => this.#placementsOf(row).every((placement) => hasSource(placement, synced))))
       return true;
-    if (this.#caughtUpUnder === undefined) return false;
+    // Nodes that have moved may now be together, although they were apart when they acknowledged a write.
+    if (this.#caughtUp?.relocations !== this.deps.relocations()) return false;
     const lowestSeen = { ...rule, writeZones: agreement.writeZonesMin };
-    return !canAcknowledge(absent, weakestRule([rule, this.#caughtUpUnder, lowestSeen]));
+    return !canAcknowledge(absent, weakestRule([rule, this.#caughtUp.rule, lowestSeen]));
   }
 
   /** What every new write to this node's partitions needs, whichever node coordinates it. */

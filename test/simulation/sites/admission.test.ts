@@ -131,8 +131,14 @@ testHistories({
         [{ keyspaces: [ROW, { ...ROW, prefix: 'tmp:', isLocal: true }] }, /"tmp:" link=no/],
         [{ link: { databaseCount: 4 } }, /databases 4/],
       ];
-      for (const [at, [setup, reason]] of cases.entries())
-        assert.match(`${await tryLink(await area.add(`x${at}`, { ...SINGLE, ...setup }), a)}`, reason);
+      for (const [at, [setup, reason]] of cases.entries()) {
+        const site = await area.add(`x${at}`, { ...SINGLE, ...setup });
+        let refusal = '';
+        // The network may lose the last bytes of a closed connection, and with them the reason.
+        for (let tries = 0; tries < 20 && /^$|ended by the other side/.test(refusal); tries++)
+          refusal = `${await tryLink(site, a)}`;
+        assert.match(refusal, reason);
+      }
       const b = await area.add('b', { ...SINGLE, link: { secrets: ['next', 'link secret'] } });
       a.node(3).crash('process');
       assert.match(`${await tryLink(b, a)}`, /n3\.a:\d+ does not answer/);
