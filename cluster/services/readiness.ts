@@ -27,7 +27,7 @@ export interface Unready {
 interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'routes'> {
   readonly leaders: Pick<
     LeaderSelection,
-    'isCaughtUp' | 'isKnownToLag' | 'isLinkExpected' | 'mayMissWrites' | 'yieldsForSpace'
+    'isCaughtUp' | 'isKnownToLag' | 'isLinkExpected' | 'mayMissWrites' | 'via' | 'yieldsForSpace'
   >;
   readonly membership: Membership;
   readonly peers: Pick<PeerSet, 'values'>;
@@ -114,10 +114,12 @@ export class Readiness {
     const { leaders, membership, peers } = this.deps;
     const unreachable = new Set([...peers.values()].flatMap((peer) => (peer.reachable() ? [] : peer.id)));
     if (!this.#hasBeenReady && [...unreachable].some((id) => leaders.isLinkExpected(id))) return false;
+    const nodes = membership.nodes();
+    // A relay proves that the others are up, and that this node's own links are at fault.
+    if (2 * [...unreachable].filter((id) => leaders.via(id) !== undefined).length >= nodes.length) return false;
     if (all.some(({ toRead, toWrite }) => toRead === undefined && toWrite === undefined)) return true;
     if (all.every(({ toRead, toWrite }) => toRead !== undefined && toWrite !== undefined)) return false;
     // This node can only read, or only write. It yields to what may be the larger side of a network partition.
-    const nodes = membership.nodes();
     const absent = nodes.filter(({ id }) => unreachable.has(id));
     const toServe = { ...keyspace, w: Math.max(keyspace.r, keyspace.w) };
     return 2 * absent.length <= nodes.length || !canAcknowledge(absent, toServe);

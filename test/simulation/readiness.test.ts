@@ -75,3 +75,13 @@ test.serial('a node drains until its slowest replica has its writes, or until a 
   await scenario.run(stopping, 'set', key, 'w');
   await scenario.waitFor(Promise.resolve(stopping.node?.drain()));
 });
+
+test.serial('a node that has lost most of its links is unready, and the others are ready', async (t) => {
+  const scenario = await Scenario.begin([{ ...ROW, sloppy: false }], 5);
+  const [isolated, , ...unreachable] = scenario.machines;
+  await scenario.advance(DETECTED_MS);
+  for (const other of unreachable) scenario.cut(isolated, other);
+  await scenario.advance(DETECTED_MS);
+  const states = scenario.machines.map(({ node }) => node?.readiness.check()?.state);
+  t.deepEqual(states, ['no quorum', undefined, undefined, undefined, undefined]);
+});
