@@ -97,11 +97,18 @@ async function exportThrough(client: NodeClient, options: FileOptions, output: O
     if (loss !== 'siblings' || version < RDB_VERSION.redis88) report.add(db, name, LOSS_TEXTS[loss][0]);
   };
   const watch = await DatabaseWatch.begin(client);
+  const cannotCheck = (text: string): void => {
+    if (!output.acceptsIncomplete) throw new Error(text);
+    warn(text);
+  };
   if (watch.refusal !== undefined) {
     await refuseOtherServer(client, options.address);
-    warn(`a flush or swap during this run would go unnoticed: ${watch.refusal}`);
+    cannotCheck(`a flush or swap during this run would go unnoticed: ${watch.refusal}`);
   }
-  const unseeded = await unseededFrom(client);
+  const sites = await client.call('INFO', 'sites');
+  if (sites instanceof Error)
+    cannotCheck(`keys that a linked site has yet to send would go unnoticed: ${sites.message}`);
+  const unseeded = unseededIn(String(sites));
   let ofOtherHomes = 0;
   let isComplete = false;
   const judge = async (): Promise<void> => {
@@ -156,8 +163,7 @@ function summaryOf(
 }
 
 /** The linked sites whose first copy to this site is not known to be complete. */
-async function unseededFrom(client: NodeClient): Promise<string[]> {
-  const info = String(await client.call('INFO', 'sites'));
+function unseededIn(info: string): string[] {
   return Array.from(info.matchAll(/^site_link\d+:name=([^,]+),.*lag_in_ms=unknown/gm), ([, name]) => name);
 }
 

@@ -57,7 +57,7 @@ const RESTRICTED = {
   backup: {
     allowed: ['SELECT 0', 'DBSIZE', 'SCAN 0', 'DUMP private', 'FUNCTION DUMP', 'DYNAMO DATABASES'],
     denied: ['DEL private', 'ACL LIST'],
-    dangerous: ['dynamo|backup'],
+    dangerous: ['dynamo|backup', 'info'],
   },
   viewer: {
     allowed: [

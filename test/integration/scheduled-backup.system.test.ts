@@ -109,6 +109,17 @@ test.serial('a user that may not report still gets a backup, with exit code 1', 
   t.deepEqual([code, filesIn(dir).length], [1, 1]);
 });
 
+for (const command of ['info', 'dynamo|databases']) {
+  test.serial(`a backup that cannot be checked without ${command} is not made`, async (t) => {
+    await sendCommand(port, 'ACL', 'SETUSER', 'backup', `-${command}`);
+    t.teardown(() => sendCommand(port, 'ACL', 'SETUSER', 'backup', `+${command}`));
+    const dir = newDir();
+    const { code, errorOutput } = await backUp(dir, 1);
+    t.regex(errorOutput, /would go unnoticed: NOPERM/);
+    t.deepEqual([code, filesIn(dir)], [1, []]);
+  });
+}
+
 test.serial('another node reports the last complete backup, also after all nodes were killed', async (t) => {
   const beforeS = Math.floor(Date.now() / 1000);
   t.like(await backUp(newDir(), 1), { code: 0 });
