@@ -38,6 +38,7 @@ import { QuorumServices } from './quorum-services.js';
 import type { AntiEntropy } from './repair/anti-entropy/anti-entropy.js';
 import { CatchUp } from './repair/anti-entropy/catch-up.js';
 import { SyncCoverage } from './repair/anti-entropy/sync-coverage.js';
+import { type SyncRecord, saveSyncRecord } from './repair/anti-entropy/sync-record.js';
 import type { HintedHandoff } from './repair/handoff/hinted-handoff.js';
 import type { TransferProgress } from './repair/rebalance/progress.js';
 import type { Rebalancer } from './repair/rebalance/rebalancer.js';
@@ -338,7 +339,7 @@ export class ClusterNode {
     this.pubSub = new ClusterPubSub(world.timers, this.peers, forwarding.process);
     this.sites = options.site && this.#createSites(startup, options, options.site, repair);
     repair.rounds.otherSites = this.sites?.reaping;
-    const catchUp = this.#createCatchUp();
+    const catchUp = this.#createCatchUp(stored.syncRecord);
     replica.onMissedWrite = (isInDoubt) => catchUp.missedWrite(isInDoubt);
     const view = { catchUp, keyspaces, routes, leaders: this.#leaders, membership };
     this.copies = new Copies({ ...view, replica, hints: this.hints, strict: this.strict });
@@ -611,21 +612,25 @@ export class ClusterNode {
     return this.#gossip?.hasGossiped ?? true;
   }
 
-  #createCatchUp(): CatchUp {
+  #createCatchUp(syncRecord: SyncRecord | undefined): CatchUp {
     const { keyspaces, membership, routes } = this;
     const [world, gossip] = [this.#world, this.#gossip];
     return new CatchUp({
       timers: world.timers,
       leaders: this.#leaders,
       others: this.peers,
-      coverage: new SyncCoverage({
-        membership,
-        keyspaces,
-        routes,
-        agreement: this.keyspaceAgreement,
-        relocations: () => gossip?.relocations() ?? 0,
-        countsMachines: () => this.#upgrade.has('machines'),
-      }),
+      coverage: new SyncCoverage(
+        {
+          membership,
+          keyspaces,
+          routes,
+          agreement: this.keyspaceAgreement,
+          isFinalized: () => this.#upgrade.has('machines'),
+          eventCount: () => gossip?.events().length ?? 0,
+          save: (record) => this.replica.flush().then(() => saveSyncRecord(this.#store, record)),
+        },
+        syncRecord,
+      ),
       gossip: async ({ id }) => this.#hasGossiped() || (await gossip?.compareWith(id)) === undefined,
       // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
       compare: (peer) => this.antiEntropy.compareAll(peer, (n) => !this.keyspaceAgreement.lacks(peer.id, n)),

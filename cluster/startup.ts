@@ -16,6 +16,7 @@ import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
 import { BUSY_QUERY } from './quorum/eligibility/eligibility-message.js';
 import { MerkleForest } from './repair/anti-entropy/merkle-forest.js';
+import { loadSyncRecord, type SyncRecord } from './repair/anti-entropy/sync-record.js';
 import { resetIncomingTransfers } from './repair/rebalance/transfer-rows.js';
 import { type DerivedKeys, loadClusterKeys } from './replicated-config/cluster-keys.js';
 import { loadConfigState } from './replicated-config/config-row.js';
@@ -61,6 +62,7 @@ export interface StartupState {
     readonly strict: StrictRows;
     readonly sites: SiteState;
     readonly keys: DerivedKeys | undefined;
+    readonly syncRecord: SyncRecord | undefined;
   } & Readonly<
     Record<'libraries' | 'users' | 'configuredUsers' | 'userHistory' | 'following' | 'strictRules', ConfigState>
   >;
@@ -133,6 +135,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     strict,
     strictRules,
     keys,
+    syncRecord: await loadSyncRecord(store),
     sites: options.site === undefined ? UNLINKED : await loadSiteState(store),
     databases: await loadDatabases(store, world.log),
     libraries: await loadConfigState(store, 'libraries'),
@@ -216,7 +219,9 @@ async function membershipOf(
     return membership;
   }
   const contact = contactBy(world, wireAs(membership.self.id));
-  return openMembership(world, store, membership, {
+  const zones = options.keyspaces.flatMap(({ w, writeZones = 1 }) => (w > 1 ? writeZones : []));
+  const plan = { ...membership, writeZones: zones.length === 0 ? 1 : Math.min(...zones) };
+  return openMembership(world, store, plan, {
     classes: options.keyspaces.map(({ n }) => n),
     contact: async (...target) => {
       const node = await contact(...target);

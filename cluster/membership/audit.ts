@@ -20,6 +20,7 @@ const MESSAGES: Record<EventKind, string> = {
   replace: 'a node takes the place of another one',
   update: 'a node has changed',
   machine: 'a node has announced its machine',
+  rule: 'a node has announced its write-zones',
   spread: 'the replicas are spread over the current machines',
 };
 

@@ -12,6 +12,7 @@
  *   found, join, update   56: port u16 | peer port u16 | weight u16 | host bytes u8 | host | zone bytes u8 | zone
  *   replace               the same, then the replaced node's id (20)
  *   machine               56: name bytes u8 | name, which is empty if the node no longer has the option
+ *   rule                  56: write-zones u8
  *   leave, forget, gone,  nothing
  *   spread
  * ```
@@ -35,6 +36,7 @@ export const EVENT_KIND = {
   update: 7,
   machine: 8,
   spread: 9,
+  rule: 10,
 } as const;
 
 export type EventKind = keyof typeof EVENT_KIND;
@@ -54,6 +56,7 @@ export type EventContent =
   | { readonly kind: 'found' | 'join' | 'update'; readonly node: NodeId; readonly member: Member }
   | { readonly kind: 'replace'; readonly node: NodeId; readonly member: Member; readonly replaced: NodeId }
   | { readonly kind: 'machine'; readonly node: NodeId; readonly machine: string }
+  | { readonly kind: 'rule'; readonly node: NodeId; readonly writeZones: number }
   | { readonly kind: 'leave' | 'forget' | 'gone' | 'spread'; readonly node: NodeId };
 
 export interface MembershipEvent {
@@ -112,6 +115,7 @@ export function makeEvent(dot: EventId, by: NodeId, content: EventContent): Memb
   const parts: Buffer[] = [header];
   if ('member' in content) parts.push(memberBytes(content.member));
   if ('machine' in content) parts.push(textBytes(content.machine));
+  if ('writeZones' in content) parts.push(Buffer.of(content.writeZones));
   if ('replaced' in content) parts.push(Buffer.from(content.replaced, 'hex'));
   return { dot, by, content, bytes: Buffer.concat(parts) };
 }
@@ -138,6 +142,7 @@ function readContent(kind: EventKind, node: NodeId, body: Buffer): EventContent 
   if (kind === 'leave' || kind === 'forget' || kind === 'gone' || kind === 'spread') {
     return body.length === 0 ? { kind, node } : `${kind} event is too long`;
   }
+  if (kind === 'rule') return body.length === 1 ? { kind, node, writeZones: body[0] } : 'rule event has a wrong length';
   if (kind === 'machine') {
     const name = readText(body, 0);
     return name?.end === body.length ? { kind, node, machine: name.text } : 'machine event has no valid name';

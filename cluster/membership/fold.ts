@@ -97,6 +97,7 @@ class Step {
     switch (content.kind) {
       // Founding events are valid only at the start of the log.
       case 'found':
+      case 'rule':
         return;
       case 'join':
         this.#join(content.member, counter);

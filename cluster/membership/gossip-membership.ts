@@ -149,12 +149,6 @@ export class GossipMembership implements ElasticMembership {
     return Buffer.concat([history.digest, ownerships.digest]);
   }
 
-  /** How often nodes have announced another machine, zone or address. It never decreases. */
-  relocations(): number {
-    const { events } = this.own.view.history;
-    return events.filter(({ content }) => content?.kind === 'machine' || content?.kind === 'update').length;
-  }
-
   /** Runs a gossip exchange with the node. Resolves to an error message on failure. */
   compareWith(id: NodeId): Promise<string | undefined> {
     return this.#gossipWith(id);
@@ -256,11 +250,15 @@ export class GossipMembership implements ElasticMembership {
   async #join(): Promise<void> {
     await this.own.announceJoin(this.#joinEvent());
     this.#owesSpread = this.plan.machine !== undefined;
-    await this.#announceMachine();
+    await this.#announceOptions();
   }
 
-  async #announceMachine(): Promise<void> {
-    const { machine } = this.plan;
+  async #announceOptions(): Promise<void> {
+    const { machine, writeZones = 1 } = this.plan;
+    const rules = this.events().flatMap(({ content }) =>
+      content?.kind === 'rule' && content.node === this.self.id ? content.writeZones : [],
+    );
+    if (writeZones !== (rules.at(-1) ?? 1)) await this.own.announce({ kind: 'rule', node: this.self.id, writeZones });
     if (machine !== this.self.machine)
       await this.own.announce({ kind: 'machine', node: this.self.id, machine: machine ?? '' });
     if (this.#owesSpread) this.#owesSpread = (await this.spread()) !== undefined;
@@ -276,7 +274,7 @@ export class GossipMembership implements ElasticMembership {
     const other = isMoved ? await processAt(this.contact, this.own.world.random, known) : undefined;
     if (other === undefined || this.#links.isSelf(other)) {
       await this.own.announceChanges();
-      return this.#announceMachine();
+      return this.#announceOptions();
     }
     this.own.audit.logChange('copy', known.id, `${known.host}:${known.peerPort}`, DUPLICATE_NODE);
     this.#onDuplicate();

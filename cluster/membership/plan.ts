@@ -19,6 +19,8 @@ export interface MembershipPlan {
   readonly partitionCount: number;
   /** The name of this node's machine, if its host does not identify it. */
   readonly machine?: string | undefined;
+  /** The lowest `write-zones` of this node's keyspaces with W > 1. */
+  readonly writeZones?: number;
 }
 
 /**

@@ -250,14 +250,6 @@ function keyOfFirstThree({ scenario }: Layout): string {
   return key;
 }
 
-/** Makes a node catch up after all nodes have announced their machines. */
-async function restart({ scenario }: Layout, node: Machine): Promise<void> {
-  node.crash('process');
-  await scenario.advance(DETECTED_MS);
-  node.start();
-  await scenario.advance(DETECTED_MS);
-}
-
 for (const isHandedOff of [true, false]) {
   const when = isHandedOff ? 'after' : 'before';
   test.serial(
@@ -268,7 +260,6 @@ for (const isHandedOff of [true, false]) {
       const [first, second, third] = scenario.machines;
       await scenario.run(first, 'set', key, '1');
       await scenario.advance(DETECTED_MS);
-      await restart(cluster, third);
       second.crash('process');
       for (const node of cluster.on('b')) scenario.cutOff(node);
       await scenario.advance(DETECTED_MS);
@@ -287,7 +278,6 @@ test.serial('a node waits for a lost machine if both nodes with a write have sin
   const cluster = await Layout.begin('abcad');
   const [{ scenario }, key] = [cluster, keyOfFirstThree(cluster)];
   const [first, second, third, , fifth] = scenario.machines;
-  await restart(cluster, third);
   fifth.crash('process');
   scenario.cutOff(third);
   await scenario.advance(DETECTED_MS);

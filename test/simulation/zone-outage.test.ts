@@ -106,3 +106,36 @@ test.serial('a zone that is cut off is unready, and the other zones are ready', 
   const statesOf = (machines: Machine[]) => new Set(machines.map(({ node }) => node?.readiness.check()?.state));
   t.deepEqual([statesOf([...a, ...b]), statesOf(c)], [new Set([undefined]), new Set(['no quorum'])]);
 });
+
+test.serial(
+  'nodes that restart together while a zone is lost catch up, also with a keyspace of two replicas',
+  async (t) => {
+    const scenario = await Scenario.begin([ZONED, { ...ZONED, prefix: 'two:', n: 2 }], 6, {
+      zones: 3,
+      isElastic: true,
+    });
+    await scenario.advance(2 * DETECTED_MS);
+    const survivors = [1, 2, 4, 5].map((number) => scenario.node(number));
+    await scenario.run(survivors[0], 'set', 'key', '1');
+    await crash(scenario, scenario.machines);
+    for (const machine of survivors) machine.start();
+    await scenario.advance(DETECTED_MS);
+    t.is(catchingUp(survivors), 0);
+    t.deepEqual(await scenario.read(survivors[0], 'key'), ['1']);
+  },
+);
+
+test.serial('a node that has missed a time with a lower write-zones waits for a lost zone', async (t) => {
+  const scenario = await Scenario.begin([ZONED], 6, { zones: 3, isElastic: true });
+  await scenario.advance(2 * DETECTED_MS);
+  const [away, ...others] = scenario.machines;
+  await crash(scenario, [away]);
+  for (const keyspace of [LOGGED, ZONED]) await restart(scenario, others, keyspace);
+  await crash(scenario, others);
+  await restart(
+    scenario,
+    [1, 2, 4, 5].map((number) => scenario.node(number)),
+    ZONED,
+  );
+  t.is(catchingUp([away]), 1);
+});

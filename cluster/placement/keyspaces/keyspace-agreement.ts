@@ -33,7 +33,6 @@ export class KeyspaceAgreement {
   readonly #differences = new Map<NodeId, string>();
   readonly #ns = new Map<NodeId, readonly number[]>();
   readonly #writeZones = new Map<NodeId, number>();
-  #writeZonesMin = Number.POSITIVE_INFINITY;
 
   constructor(log: Log, rows: readonly KeyspaceRow[]) {
     this.#log = log;
@@ -56,11 +55,6 @@ export class KeyspaceAgreement {
     return this.#writeZones.get(id);
   }
 
-  /** The lowest `writeZonesOf` any peer since this node started. */
-  get writeZonesMin(): number {
-    return this.#writeZonesMin;
-  }
-
   /** Handles `QUERY_KIND.keyspaces`. */
   readonly respond: QueryResponder = (_from, body, reply) => {
     if (body.equals(this.#digest)) reply(Buffer.of(SAME));
@@ -74,9 +68,7 @@ export class KeyspaceAgreement {
     if (typeof reply === 'string' || reply.length === 0) return;
     const text = reply.readUInt8(0) === SAME ? this.#text : reply.toString('latin1', 1, TEXT_BYTES_MAX);
     this.#ns.set(peer.id, replicationFactorsIn(text));
-    const writeZones = writeZonesIn(text);
-    this.#writeZones.set(peer.id, writeZones);
-    this.#writeZonesMin = Math.min(this.#writeZonesMin, writeZones);
+    this.#writeZones.set(peer.id, writeZonesIn(text));
     this.#record(peer, keyspaceDifference(this.#text, text));
   }
 

@@ -8,6 +8,7 @@
 
 import { Pause } from '../../background/pause.js';
 import type { BackgroundTask } from '../../background/task.js';
+import { StoreError } from '../../ports/store.js';
 import type { Timers } from '../../ports/timers.js';
 import { HINT_COUNT_QUERY } from '../../quorum/eligibility/eligibility-message.js';
 import type { LeaderSelection } from '../../quorum/eligibility/leader-selection.js';
@@ -15,14 +16,14 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { CATCH_UP_RETRY_MS, RESYNC_WAIT_MS_MAX, RESYNC_WAIT_MS_MIN } from './limits.js';
+import { CATCH_UP_RETRY_MS, RECORD_CHECK_MS, RESYNC_WAIT_MS_MAX, RESYNC_WAIT_MS_MIN } from './limits.js';
 import type { SyncCoverage, Synced } from './sync-coverage.js';
 
 interface CatchUpDependencies {
   readonly timers: Timers;
   readonly leaders: LeaderSelection;
   readonly others: { values(): Iterable<Peer> };
-  readonly coverage: Pick<SyncCoverage, 'isEnough' | 'markCaughtUp' | 'needsAllPeers'>;
+  readonly coverage: Pick<SyncCoverage, 'dueRecord' | 'isEnough' | 'keep' | 'needsAllPeers'>;
   /** Resolves to whether this node has compared its membership and ownership with a peer's. */
   readonly gossip: (peer: Peer) => Promise<boolean>;
   /** Compares all rows that this node and another one share, and repairs what differs. Resolves to whether they are the same now. */
@@ -32,6 +33,7 @@ interface CatchUpDependencies {
 export class CatchUp implements BackgroundTask {
   readonly #pause: Pause;
   #running: Promise<void> | undefined;
+  #recording: Promise<void> | undefined;
   #isStopped = false;
   /** The peers that were not synced yet when this node last counted as caught up. Empty without `needsAllPeers`. */
   #unsynced = new Set<NodeId>();
@@ -74,12 +76,13 @@ export class CatchUp implements BackgroundTask {
   start(): void {
     this.deps.leaders.onEligible(() => this.#begin());
     this.#begin();
+    this.#recording = this.#keepRecord();
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#pause.stop();
-    await Promise.all([this.#running, this.#resyncing]);
+    await Promise.all([this.#running, this.#resyncing, this.#recording]);
   }
 
   #begin(): void {
@@ -90,16 +93,34 @@ export class CatchUp implements BackgroundTask {
   }
 
   async #run(): Promise<void> {
-    const { coverage, leaders } = this.deps;
+    const { leaders } = this.deps;
     let caughtUp: number | undefined;
     // This node may be revoked meanwhile. Each new eligibility epoch needs a new catch-up.
     while (leaders.epoch !== caughtUp && !this.#isStopped) {
       const since = leaders.epoch;
       if (!(await this.#syncWithEnough(since))) continue;
       leaders.markCaughtUp(since);
-      coverage.markCaughtUp();
       caughtUp = since;
       await this.#syncWithRest(since);
+    }
+  }
+
+  /** After a change of the rule or the membership, syncs with all peers once, so that a later catch-up needs fewer. */
+  async #keepRecord(): Promise<void> {
+    const { coverage, leaders, others } = this.deps;
+    for (let waitMs = RECORD_CHECK_MS; await this.#pause.sleep(waitMs); ) {
+      const peers = [...others.values()];
+      const record = leaders.isCaughtUp && peers.every((peer) => peer.reachable()) ? coverage.dueRecord() : undefined;
+      if (record === undefined) continue;
+      let isKept = true;
+      for (const peer of peers) isKept &&= !this.#isStopped && (await this.#syncWith(peer));
+      try {
+        if (isKept) await coverage.keep(record);
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error;
+        isKept = false;
+      }
+      waitMs = isKept ? RECORD_CHECK_MS : Math.min(2 * waitMs, RESYNC_WAIT_MS_MAX);
     }
   }
 

@@ -8,7 +8,6 @@ import { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
 import { readingShared } from '../../../cluster/wire/shared-reads.js';
 import { BufferPool } from '../../protocol/resp/reply-memory.js';
 import { RequestMemory } from '../../protocol/resp/request-bytes.js';
-import type { ClientIds } from '../cluster-clients/client-ids.js';
 import type { TlsAcceptor } from '../tls/tls-acceptor.js';
 import type { ClientRegistry } from './client-registry.js';
 import { ClientScheduler } from './client-scheduler.js';
@@ -39,7 +38,7 @@ export class ClientListener {
   constructor(
     private readonly world: { readonly clock: Clock; readonly timers: Timers; readonly log: Log },
     private readonly clients: ClientRegistry,
-    private readonly ids: Pick<ClientIds, 'next'>,
+    private readonly ids: { next(): number },
     private readonly limits: ClientLimits,
     handler: RequestHandler,
   ) {

@@ -58,7 +58,7 @@ export async function loseDomain(stage: Stage, kind: FaultKind, burst: Burst): P
   await stage.sleep(SETTLE_US);
   await ledger.check(survivors);
   const during = burst(survivors);
-  // With two zones, a restarted node may have no caught-up replica to sync with.
+  // With two zones, a restarted node has no caught-up replica to sync with, and may have no record yet.
   if (writesWithoutDomain(configuration) && random.chance(0.6)) {
     await stage.within(SETTLE_US, during);
     for (const survivor of survivors) await restart(stage, survivor, () => ledger.write(survivors));

@@ -24,13 +24,18 @@ function open(): { readonly node: EligibilityNode; readonly differs: Set<number>
     timers: node.world.timers,
     leaders: node.leaders,
     others: node.others,
-    coverage: new SyncCoverage({
-      membership: node.membership,
-      keyspaces,
-      routes: new Routes(node.membership, node.others),
-      agreement: new KeyspaceAgreement(node.world.log, keyspaces.rows()),
-      countsMachines: () => true,
-    }),
+    coverage: new SyncCoverage(
+      {
+        membership: node.membership,
+        keyspaces,
+        routes: new Routes(node.membership, node.others),
+        agreement: new KeyspaceAgreement(node.world.log, keyspaces.rows()),
+        isFinalized: () => true,
+        eventCount: () => 0,
+        save: async () => undefined,
+      },
+      undefined,
+    ),
     gossip: async () => true,
     compare: async ({ id }) => {
       const position = node.peers.findIndex((peer) => peer.id === id);
