@@ -304,10 +304,8 @@ test('a forwarded request is coordinated locally and answered on completion', as
   transient(stamped({ ...KEYED, kind: 'modify', change, acceptedAt: 0, isRetry: false }), (body) =>
     requests.forward(replies, 3, body),
   );
-  for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
-  scripted.peer(0).puts[1]?.reply();
-  await scripted.advance(0);
+  await scripted.answerRecords();
   t.like(replyOf(replies, 2), { id: 3, failure: undefined, applied: true, previous: Buffer.from('forwarded') });
   t.is(scripted.node.counters.forwarded_here, 3);
 });
@@ -323,8 +321,8 @@ test('a forwarded write gets a counter above its acceptedAt, unless that is out 
       const { scripted, requests, replies } = await open();
       const acceptedAt = isPossible ? counterAt(scripted.world, 365 * 86_400_000) : COUNTER_MAX + 1;
       transient(stamped({ ...request, acceptedAt }), (body) => requests.forward(replies, 1, body));
-      for (const peer of scripted.peers) for (const get of peer.gets) get.replySame();
       await scripted.advance(0);
+      await scripted.answerRecords();
       const held = scripted.held('k');
       t.true(held !== null && held !== undefined, request.kind);
       t.is(held && highestCounter(held) > acceptedAt, isPossible, request.kind);
@@ -453,17 +451,14 @@ function sumsIn({ forwards }: Replies): string[] {
 }
 
 test('the requests of a frame are answered separately, and none waits for the lock of another key', async (t) => {
-  const { scripted, requests } = await open();
+  const { scripted, requests } = await open({ readsQuorum: true });
   const replies = new Replies(scripted.peer(0).id);
   const { name } = addressAt(PARTITION, 0, 'busy');
   const { table } = scripted.core.routing;
   const replyToAll = async (): Promise<void> => {
     for (let round = 0; round < 4; round++) {
-      for (const peer of scripted.peers) {
-        peer.replySameToReads();
-        for (const put of peer.puts) if (!put.isAnswered) put.reply();
-      }
-      await scripted.advance(0);
+      for (const peer of scripted.peers) peer.replySameToReads();
+      await scripted.answerRecords();
     }
   };
   t.true(table.tryLock(name));

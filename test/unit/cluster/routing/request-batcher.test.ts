@@ -34,7 +34,7 @@ function visibleValue(object: ObjectBytes | null | undefined): string | undefine
 
 /** A node that holds the counters `a`, `b` and `c`, each with the value 4. */
 async function open(slot: Slot) {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   const epoch = counterAt(scripted.world, -1_000);
   const client = scripted.openClient(slot);
   for (const key of ['a', 'b', 'c']) scripted.hold(key, counterObject(epoch, 4n), slot);
@@ -95,10 +95,11 @@ test('if the leader goes down, updates move to the next leader as retries after 
   const [leader, other] = scripted.peers;
   leader.up = false;
   for (const sent of leader.forwards) sent.fail('unreachable');
+  await scripted.loseReceipts();
   await scripted.advance(1);
-  t.deepEqual(other.order, []);
+  t.deepEqual(other.order, ['query', 'query'], 'only for the receipts');
   await scripted.advance(RETRY_AFTER_MS);
-  for (const get of other.gets) get.reply(undefined);
+  other.replySameToReads();
   await scripted.advance(0);
   t.deepEqual(repliesOf(client), ['modify a OutcomeUnknown', 'modify b OutcomeUnknown']);
   t.is(visibleValue(scripted.held('a', SLOT_OF_PEER)), '4');

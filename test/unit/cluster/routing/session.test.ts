@@ -72,16 +72,16 @@ test('operations wait for an earlier update of the same key and see it; other ke
   client.get('k', 'get');
   client.put('k', 'put', null, 'put');
   client.get('other', 'other');
-  const [first, second] = scripted.peers;
-  t.deepEqual([first?.gets.length, second?.gets.length], [1, 1], 'one read for the update and one for the other key');
-  second?.gets[0]?.replySame();
+  await scripted.advance(0);
+  const gets = scripted.peers.flatMap((peer) => peer.gets);
+  t.deepEqual(
+    gets.map(({ key }) => key),
+    ['other'],
+  );
+  gets[0].replySame();
   await scripted.advance(0);
   t.deepEqual(client.ended(), ['other']);
-  first?.gets[0]?.replySame();
-  await scripted.advance(0);
-  t.deepEqual(first?.order, ['get', 'put']);
-  first?.puts[0]?.reply();
-  await scripted.advance(0);
+  await scripted.answerRecords();
   t.deepEqual(client.ended(), ['other', 'change']);
   t.deepEqual(scripted.heldValues('k'), ['changed']);
   for (const peer of scripted.peers) for (const sent of peer.gets) if (!sent.isAnswered) sent.replySame();
@@ -318,9 +318,10 @@ test('an update runs on the first reachable primary, which may be the local node
   scripted.peer(0).forwards[0]?.reply(replyWith({ applied: false }));
   scripted.peer(0).up = false;
   client.modify('k', SET);
+  await scripted.advance(0);
   t.deepEqual(
     scripted.peers.map(({ order }) => order),
-    [['forward'], ['get']],
+    [['forward'], ['query']],
   );
 });
 
@@ -437,7 +438,7 @@ test('an operation issued from a completion callback goes to the back of the que
 });
 
 test('an abandoned session does not block other clients', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   scripted.openClient(SLOT_OF_OWN).modify('k', SET);
   await scripted.advance(0);
   // The first client is gone. Another client's update must still run.

@@ -20,18 +20,18 @@ const APPEND = appendUpdate(Buffer.from('!'), 100);
 const HELD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'held' });
 
 async function replyToGets(scripted: ScriptedNode): Promise<void> {
+  await scripted.advance(0);
   for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
 }
 
 test('concurrent updates of one key are serialized', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   scripted.hold('k', HELD);
   const clients = [scripted.openClient(), scripted.openClient(), scripted.openClient()];
   for (const client of clients) client.modify('k', APPEND);
-  for (const _ of clients) await replyToGets(scripted);
-  for (const peer of scripted.peers) for (const sent of peer.puts) sent.reply();
-  await scripted.advance(0);
+  await replyToGets(scripted);
+  await scripted.answerRecords();
   t.deepEqual(
     clients.map((client) => client.last().previous),
     ['5', '6', '7'],
@@ -57,22 +57,23 @@ test('a forwarded update returns the reply of the leader', async (t) => {
 
 for (const [name, change] of Object.entries({ APPEND, GETDEL: GETDEL_UPDATE })) {
   test(`${name} fails with OutcomeUnknown if its leader goes down after possibly applying it`, async (t) => {
-    const scripted = await ScriptedNode.open();
+    const scripted = await ScriptedNode.open({ readsQuorum: true });
     scripted.hold('k', HELD, SLOT_OF_PEER);
     const client = scripted.openClient(SLOT_OF_PEER);
     client.modify('k', change);
     await scripted.advance(0);
     scripted.peer(0).up = false;
     scripted.peer(0).forwards[0]?.fail('timeout');
+    await scripted.loseReceipts();
     await scripted.advance(RETRY_AFTER_MS);
     await replyToGets(scripted);
     t.is(client.last().failure?.code, 'OutcomeUnknown');
     t.deepEqual(scripted.heldValues('k', SLOT_OF_PEER), ['held']);
-    for (const peer of scripted.peers) t.is(peer.puts.length, 0);
+    t.deepEqual(scripted.records(), []);
   });
 
   test(`${name} runs on the next leader if the first declined it before going down`, async (t) => {
-    const scripted = await ScriptedNode.open();
+    const scripted = await ScriptedNode.open({ readsQuorum: true });
     scripted.hold('k', HELD, SLOT_OF_PEER);
     const client = scripted.openClient(SLOT_OF_PEER);
     client.modify('k', change);
@@ -81,8 +82,7 @@ for (const [name, change] of Object.entries({ APPEND, GETDEL: GETDEL_UPDATE })) 
     scripted.peer(0).up = false;
     await scripted.advance(LEADER_CHECK_MS);
     await replyToGets(scripted);
-    for (const peer of scripted.peers) for (const sent of peer.puts) sent.reply();
-    await scripted.advance(0);
+    await scripted.answerRecords();
     t.like(client.last(), { failure: undefined, applied: true, previous: name === 'APPEND' ? '5' : 'held' });
     t.deepEqual(scripted.heldValues('k', SLOT_OF_PEER), name === 'APPEND' ? ['held!'] : ['†']);
   });
@@ -105,7 +105,7 @@ test('APPEND is resent to its leader as a first attempt after a failed read quor
 });
 
 test('an update that exceeds the size limit is rejected with a reason and writes nothing', async (t) => {
-  const scripted = await ScriptedNode.open();
+  const scripted = await ScriptedNode.open({ readsQuorum: true });
   scripted.hold('k', HELD);
   const client = scripted.openClient();
   client.modify('k', appendUpdate(Buffer.from('!'), 4));
@@ -113,5 +113,5 @@ test('an update that exceeds the size limit is rejected with a reason and writes
   const reason = 'value would be 5 bytes long; at most 4 are allowed';
   t.deepEqual(client.last().failure, { code: 'NotApplicable', reason });
   t.deepEqual(scripted.heldValues('k'), ['held']);
-  for (const peer of scripted.peers) t.is(peer.puts.length, 0);
+  t.deepEqual(scripted.records(), []);
 });

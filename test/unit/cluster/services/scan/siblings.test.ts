@@ -6,7 +6,7 @@ import { FIRST_POSITION, type ScanPosition } from '../../../../../cluster/servic
 import { quorumClasses } from '../../../../../cluster/services/scan/scan-quorum.js';
 import { runWave } from '../../../../../cluster/services/scan/scan-wave.js';
 import { actorNamed, objectWith } from '../../../scripted-node.js';
-import { pageOf, replyPages, ScriptedScan } from './scripted-scan.js';
+import { ScriptedScan } from './scripted-scan.js';
 
 const A = { actor: actorNamed('a'), counter: 2000, value: 'a' };
 const B = { actor: actorNamed('b'), counter: 1000, value: 'b' };
@@ -29,15 +29,6 @@ test('a search for siblings reads a key whose replicas hold different writes, an
   other.scripted.hold('split', objectWith(B));
   const response = encodeScanResponse(await other.settled(other.responder.pages(QUERY)), true);
   t.deepEqual(await candidates(async ({ scripted }) => scripted.peer(0).queries[0].reply(response)), ['split']);
-});
-
-test('a search for siblings reads all keys of a peer that cannot report versions', async (t) => {
-  const keys = await candidates(async ({ scripted }) => {
-    scripted.peer(0).queries[0].reply(Buffer.alloc(0));
-    await scripted.advance(1);
-    replyPages(scripted.peer(0), pageOf('same split'));
-  });
-  t.deepEqual(keys, ['same', 'split']);
 });
 
 test('a search for siblings takes bounded steps, and ignores deleted and expired values', async (t) => {
