@@ -631,7 +631,7 @@ export class ClusterNode {
         },
         syncRecord,
       ),
-      gossip: async ({ id }) => this.#hasGossiped() || (await gossip?.compareWith(id)) === undefined,
+      gossip: async ({ id }) => (await gossip?.compareWith(id)) === undefined,
       // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
       compare: (peer) => this.antiEntropy.compareAll(peer, (n) => !this.keyspaceAgreement.lacks(peer.id, n)),
     });

@@ -139,3 +139,21 @@ test.serial('a node that has missed a time with a lower write-zones waits for a 
   );
   t.is(catchingUp([away]), 1);
 });
+
+test.serial(
+  'a node does not use its record before it has the events of each peer that it has synced with',
+  async (t) => {
+    for (let delayMs = 0; delayMs < 1_000; delayMs += 125) {
+      const scenario = await Scenario.begin([ZONED], 5, { zones: 3, isElastic: true });
+      await scenario.advance(2 * DETECTED_MS);
+      const [a, b, c] = [[1, 4], [3], [2, 5]].map((numbers) => numbers.map((number) => scenario.node(number)));
+      await crash(scenario, a);
+      await restart(scenario, c, LOGGED);
+      await crash(scenario, [...b, ...c]);
+      await restart(scenario, a, ZONED);
+      await scenario.advance(delayMs);
+      await restart(scenario, b, ZONED);
+      t.is(catchingUp(a), 2, `after ${delayMs} ms`);
+    }
+  },
+);

@@ -193,7 +193,8 @@ export class CatchUp implements BackgroundTask {
   }
 
   async #syncWith(peer: Peer): Promise<boolean> {
-    // A founder on an empty disk presumes that it holds its partitions, and would fetch them key by key.
+    // A founder on an empty disk presumes that it holds its partitions, and would fetch them key by key. The
+    // peer may also know of an event that voids this node's record.
     if (!(await this.deps.gossip(peer))) return false;
     const hintCount = await queryPeer(peer, QUERY_KIND.leaders, HINT_COUNT_QUERY);
     if (typeof hintCount === 'string' || hintCount.length !== 4 || hintCount.readUInt32LE(0) > 0) return false;
