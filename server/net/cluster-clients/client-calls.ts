@@ -40,6 +40,9 @@ export const CLIENT_CALLS = {
   kill: call(3, WORDS, U32),
   /** Responds with whether the client was blocked. */
   unblock: call(4, fieldsOf({ id: U64, isError: FLAG }), FLAG),
-  /** Carries invalidations by `REDIRECT` target, and renews the stream's lease. Responds with the targets that are gone. */
-  invalidate: call(5, fieldsOf({ stream: U64, byTarget: mapOf(U64, INVALIDATIONS) }), IDS),
+  /**
+   * Carries invalidations by `REDIRECT` target, and renews the stream's lease. Responds with the targets that are
+   * gone, or with nothing if the lease has ended.
+   */
+  invalidate: call(5, fieldsOf({ stream: U64, isFirst: FLAG, byTarget: mapOf(U64, INVALIDATIONS) }), maybe(IDS)),
 };

@@ -26,7 +26,8 @@ export class RedirectReceiver {
     peerClients: Pick<PeerClients, 'on'>,
     peers: Pick<PeerSet, 'onAdded'>,
   ) {
-    peerClients.on(CLIENT_CALLS.invalidate, ({ stream, byTarget }, from) => {
+    peerClients.on(CLIENT_CALLS.invalidate, ({ stream, isFirst, byTarget }, from) => {
+      if (!isFirst && !this.#leases.has(stream)) return undefined;
       const lease = this.#leases.get(stream) ?? this.#grant(stream, from);
       lease.missedHeartbeats = 0;
       for (const [id, invalidations] of byTarget) {

@@ -19,6 +19,8 @@ interface Stream {
   sent: Promise<void>;
   /** Whether that request has yet to take the queue. */
   isScheduled: boolean;
+  /** Whether the target's node holds no lease for the stream. */
+  isFirst: boolean;
 }
 
 export class RedirectSender {
@@ -80,6 +82,7 @@ export class RedirectSender {
       queuedBytes: 0,
       sent: Promise.resolve(),
       isScheduled: false,
+      isFirst: true,
     };
     this.#byPeer.set(peer, stream);
     return stream;
@@ -98,12 +101,13 @@ export class RedirectSender {
   }
 
   async #transmit(stream: Stream): Promise<void> {
-    const { id, peer, queued, targets } = stream;
+    const { id, peer, queued, targets, isFirst } = stream;
     stream.isScheduled = false;
     stream.queued = new Map();
     stream.queuedBytes = 0;
     if (targets.size === 0) return;
-    const gone = await this.peerClients.call(peer, CLIENT_CALLS.invalidate, { stream: id, byTarget: queued });
+    const gone = await this.peerClients.call(peer, CLIENT_CALLS.invalidate, { stream: id, isFirst, byTarget: queued });
+    stream.isFirst &&= gone?.length === queued.size;
     const broken = new Set(gone ?? targets);
     if (broken.size === 0) return;
     this.#remove(stream, broken);

@@ -35,6 +35,8 @@ const NOOP = (): void => undefined;
 
 export class TrackedClients implements WriteListener {
   readonly #parts: TrackingParts;
+  /** The execution of the transaction, if any, in which a client has last turned tracking on. */
+  readonly #begunInTransaction = new WeakMap<Tracker, object>();
   readonly #trackers = new Set<Tracker>();
   readonly #keys = new TrackedKeys<Tracker>(({ client }) => client === undefined);
   /** `BCAST` clients, by key prefix. */
@@ -91,6 +93,7 @@ export class TrackedClients implements WriteListener {
   ): Promise<void> {
     const isBarrier = client.tracker !== undefined && options.isBroadcast;
     const tracker = client.tracker ?? this.#createTracker(client, options);
+    if (client.execution !== undefined) this.#begunInTransaction.set(tracker, client.execution);
     client.tracker = tracker;
     tracker.options = options;
     tracker.isBroken = false;
@@ -150,7 +153,8 @@ export class TrackedClients implements WriteListener {
       else if (transaction?.isAborted === false) {
         for (const request of transaction.requests) this.trackReads(client, tracker, request);
       }
-    }
+    } else if (this.#begunInTransaction.get(tracker) === client.execution)
+      this.#invalidateReads(tracker, command, args);
     const before = this.#running;
     this.#running = tracker;
     run();
@@ -218,6 +222,13 @@ export class TrackedClients implements WriteListener {
     // message, so it still needs the key's next invalidation.
     if (cause === 'flush') this.#keys.clear();
     for (const tracker of this.#trackers) tracker.allChanged(change);
+  }
+
+  /** The transaction may have fetched these keys before it turned tracking on, so the client must not keep them. */
+  #invalidateReads(tracker: Tracker, { row }: Command, args: readonly Buffer[]): void {
+    if (!row.flags.includes('readonly') || tracker.options.isBroadcast) return;
+    for (const at of keyPositions(row, args) ?? [])
+      tracker.changed(args[at].toString('latin1'), '', ++this.#changes, true);
   }
 
   #stopIfUnused(): void {

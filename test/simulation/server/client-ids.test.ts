@@ -112,6 +112,13 @@ for (const [fault, inject] of Object.entries(FAULTS)) {
   });
 }
 
+story('both ends of a redirection are closed if the tracking node stalls', async (t, stage, here, there) => {
+  await redirect(here, there);
+  here.machine.freeze(7 * SECOND_US);
+  await stage.sleep(15 * SECOND_US);
+  t.deepEqual(await Promise.all([here, there].map(isClosed)), [true, true]);
+});
+
 story('a target is closed if its stream fails while the link stays up', async (t, stage, here, there) => {
   const { id, received } = await redirect(here, there);
   const peer = [...(here.machine.node?.peers.values() ?? [])].find(
@@ -128,4 +135,15 @@ story('a target is closed if its stream fails while the link stays up', async (t
   t.is(await ask(await stage.connect([here.machine]), `CLIENT TRACKING ON REDIRECT ${id}`), 'OK');
   await stage.sleep(6 * SECOND_US);
   t.deepEqual([received, await isClosed(there)], [[null], true]);
+});
+
+story('a key that is read in the transaction that turns tracking on is invalidated', async (t, stage, here, there) => {
+  const received: unknown[] = [];
+  const id = await idOf(there);
+  there.onPush = (push) => received.push(push.at(-1));
+  await ask(there, 'SUBSCRIBE __redis__:invalidate');
+  for (const line of ['MULTI', `CLIENT TRACKING ON REDIRECT ${id}`, 'GET key', 'EXEC', 'SET key 1'])
+    await ask(here, line);
+  await stage.sleep(SECOND_US);
+  t.true(received.flat().includes('key'));
 });

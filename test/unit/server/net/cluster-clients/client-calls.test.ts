@@ -14,7 +14,7 @@ test('the calls about clients keep their bytes', (t) => {
   t.is(bytesOf(kill, ['a'], 2), '03010000000100000061 02000000');
   t.is(bytesOf(unblock, { id: 7, isError: true }, false), '04070000000000000001 00');
   t.is(
-    bytesOf(invalidate, { stream: 9, byTarget: new Map([[7, [['a'], undefined]]]) }, []),
-    '050900000000000000010000000700000000000000020000000101000000010000006100 00000000',
+    bytesOf(invalidate, { stream: 9, isFirst: true, byTarget: new Map([[7, [['a'], undefined]]]) }, []),
+    '05090000000000000001010000000700000000000000020000000101000000010000006100 0100000000',
   );
 });
