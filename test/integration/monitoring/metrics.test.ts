@@ -85,7 +85,8 @@ test.serial('metrics show a dead node as unreachable, and its hints as pending u
   await until(reachable, (value) => value === 1);
   await dead.kill();
   await until(reachable, (value) => value === 0);
-  await sendCommand(port, 'SET', 'missed', 'value');
+  // A key's leader keeps its hint, so the scraped node must lead one of the keys.
+  for (let key = 0; key < 64; key++) await sendCommand(port, 'SET', `missed:${key}`, 'value');
   await until('cartwheel_hints_pending', (hints) => hints > 0);
   const { values } = await scrape();
   t.deepEqual([values.get('cartwheel_nodes_reachable'), values.get('cartwheel_slots_without_quorum')], [2, 0]);

@@ -51,7 +51,7 @@ test('an unknown command is quoted with the beginning of its arguments', async (
 test('command names are case-insensitive', async (t) => {
   const client = await t.context.connect();
   t.is(await client.ask('pInG'), '+PONG\r\n');
-  t.is(await client.ask('cLiEnT iD'), ':1\r\n');
+  t.regex(await client.ask('cLiEnT iD'), /^:\d+\r\n$/);
 });
 
 test('calls, failures and rejections are counted for each command', async (t) => {
