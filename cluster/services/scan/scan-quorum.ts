@@ -13,10 +13,13 @@ export interface QuorumClass {
   readonly sloppy: boolean;
   /** The highest R of these keyspaces. */
   readonly r: number;
+  /** The W of each of these keyspaces whose reads must see all acknowledged writes despite fallbacks. */
+  readonly freshWs: readonly number[];
 }
 
 /** The nodes to query for one class of keyspaces. */
-export interface ScanQuorum {
+export interface ScanQuorum extends Pick<QuorumClass, 'freshWs'> {
+  readonly placement: Placement;
   readonly primaries: readonly Target[];
   /** Fallback nodes, in preference order. */
   readonly fallbacks: readonly Target[];
@@ -29,7 +32,14 @@ export function quorumClasses(keyspaces: Keyspaces): readonly QuorumClass[] {
   const classes = new Map<string, QuorumClass>();
   for (const row of keyspaces.rows()) {
     const name = `${row.n} ${row.sloppy}`;
-    classes.set(name, { n: row.n, sloppy: row.sloppy, r: Math.max(row.r, classes.get(name)?.r ?? 1) });
+    const { r = 1, freshWs = [] } = classes.get(name) ?? {};
+    const isFresh = row.sloppy && row.r + row.w > row.n;
+    classes.set(name, {
+      n: row.n,
+      sloppy: row.sloppy,
+      r: Math.max(row.r, r),
+      freshWs: isFresh ? [...freshWs, row.w] : freshWs,
+    });
   }
   return [...classes.values()];
 }
@@ -41,8 +51,11 @@ export function quorumClassOf(classes: readonly QuorumClass[], keyspaces: Keyspa
   return classes.findIndex(({ n, sloppy }) => n === row.n && sloppy === row.sloppy);
 }
 
-export function scanQuorumOf({ r, sloppy }: QuorumClass, { targets, n }: Placement): ScanQuorum {
+export function scanQuorumOf({ r, sloppy, freshWs }: QuorumClass, placement: Placement): ScanQuorum {
+  const { targets, n } = placement;
   return {
+    placement,
+    freshWs,
     primaries: targets.slice(0, n),
     fallbacks: sloppy ? targets.slice(n) : [],
     needed: Math.min(r, n),

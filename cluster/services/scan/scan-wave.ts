@@ -106,20 +106,40 @@ class ScanWave {
   #advance(read: PartitionRead): void {
     if (read.outcome !== undefined) return;
     const { quorums, received, late, outstanding, position } = read;
-    if (quorums.every((quorum) => responseCount(quorum, received) >= quorum.needed)) {
+    if (quorums.every((quorum) => this.#missing(quorum, [...received.keys()], outstanding + late.size > 0) === 0)) {
       this.#finish(read, this.#merged(read));
-    } else if (outstanding === 0) {
-      const lacking = quorums.find(
-        (quorum) => responseCount(quorum, received) + responseCount(quorum, late) < quorum.needed,
-      );
-      if (lacking === undefined) this.#finish(read, { keys: [], examined: 0, upTo: position.after });
-      else if (fallbacksOf(read).length > 0) this.#send([read], fallbacksOf);
-      else {
-        this.node.counters.read_quorum_failures++;
-        const answered = responseCount(lacking, received) + responseCount(lacking, late);
-        this.#finish(read, { code: 'ReadQuorumNotMet', answered, needed: lacking.needed });
-      }
+      return;
     }
+    if (outstanding > 0) return;
+    const responders = [...received.keys(), ...late];
+    const missing = quorums.map((quorum) => this.#missing(quorum, responders, false));
+    const lacking = missing.findIndex((count) => count > 0);
+    const fallbacks = fallbacksOf(read, missing);
+    if (lacking < 0) this.#finish(read, { keys: [], examined: 0, upTo: position.after });
+    else if (fallbacks.length > 0) this.#send([read], () => fallbacks);
+    else {
+      this.node.counters.read_quorum_failures++;
+      const { needed } = quorums[lacking];
+      this.#finish(read, { code: 'ReadQuorumNotMet', answered: needed - missing[lacking], needed });
+    }
+  }
+
+  /**
+   * How many more responses the class needs at least. A primary of one class may be a fallback of another, so fallbacks
+   * do not count while other responses are `awaited`.
+   */
+  #missing(
+    { primaries, fallbacks, needed, placement, freshWs }: ScanQuorum,
+    responders: readonly Target[],
+    awaited: boolean,
+  ): number {
+    const holders = responders.filter((target) => primaries.includes(target));
+    // Fallbacks alone have only the keys that were written during the outage.
+    if (holders.length === 0) return needed;
+    const counted = awaited ? holders : [...holders, ...responders.filter((target) => fallbacks.includes(target))];
+    if (counted.length < needed) return needed - counted.length;
+    const { leaders } = this.node;
+    return Number(!leaders.areAllCaughtUp && freshWs.some((w) => leaders.mayMissWrites(placement, w, counted)));
   }
 
   #merged({ quorums, received }: PartitionRead): MergedPage {
@@ -144,20 +164,9 @@ function primariesOf({ quorums }: PartitionRead): readonly Target[] {
 }
 
 /** Picks one fallback for each missing response. */
-function fallbacksOf({ quorums, queried, received, late }: PartitionRead): readonly Target[] {
-  const chosen = new Set<Target>();
-  for (const quorum of quorums) {
-    const missing = quorum.needed - responseCount(quorum, received) - responseCount(quorum, late);
-    const others = quorum.fallbacks.filter((target) => isReachable(target) && !queried.has(target));
-    for (const target of others.slice(0, Math.max(0, missing))) chosen.add(target);
-  }
-  return [...chosen];
-}
-
-/** Number of responses that count towards the quorum. */
-function responseCount({ primaries, fallbacks }: ScanQuorum, answered: { has(target: Target): boolean }): number {
-  const count = (targets: readonly Target[]) => targets.filter((target) => answered.has(target)).length;
-  return count(primaries) + count(fallbacks);
+function fallbacksOf({ quorums, queried }: PartitionRead, missing: readonly number[]): readonly Target[] {
+  const isLeft = (target: Target): boolean => isReachable(target) && !queried.has(target);
+  return [...new Set(quorums.flatMap(({ fallbacks }, at) => fallbacks.filter(isLeft).slice(0, missing[at])))];
 }
 
 function roleOf({ primaries, fallbacks }: ScanQuorum, target: Target): HolderRole {

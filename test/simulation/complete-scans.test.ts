@@ -1,0 +1,45 @@
+/** A scan returns every key or fails, because backups rely on it. */
+import assert from 'node:assert/strict';
+import test from 'ava';
+import { FIRST_POSITION, type ScanPosition } from '../../cluster/services/scan/scan-position.js';
+import type { Machine } from './machine.js';
+import { DB } from './row-name.js';
+import { Scenario } from './scenario.js';
+import { ROW } from './small-cluster.js';
+
+const LOGGED = { ...ROW, durability: 'log' } as const;
+const KEY_COUNT = 60;
+
+async function countByScan({ node }: Machine): Promise<number | 'refused'> {
+  assert(node !== undefined);
+  let count = 0;
+  for (let position: ScanPosition | undefined = FIRST_POSITION; position !== undefined; ) {
+    const step: Awaited<ReturnType<typeof node.walk.step>> = await node.walk.step(DB, position, 100);
+    if ('code' in step) return 'refused';
+    count += step.keys.length;
+    position = step.next;
+  }
+  return count;
+}
+
+for (const [n, quorum] of [
+  [1, 1],
+  [2, 1],
+  [3, 2],
+]) {
+  test.serial(`a scan finds all keys with N = ${n} until all replicas of one are down, and then fails`, async (t) => {
+    const keyspaces = [LOGGED, { ...LOGGED, prefix: 'k', n, r: quorum, w: quorum }];
+    const scenario = await Scenario.begin(keyspaces, 5, { jitterUs: 2_000 });
+    for (let at = 0; at < KEY_COUNT; at++) await scenario.run(scenario.node(1), 'set', `k${at}`, '1');
+    const counts = async () => {
+      await scenario.advance(5_000);
+      const running = scenario.machines.filter(({ node }) => node !== undefined);
+      return [...new Set(await scenario.waitFor(Promise.all(running.map(countByScan))))];
+    };
+    for (const replica of scenario.small.cluster.primariesOf('k0', n)) {
+      t.deepEqual(await counts(), [KEY_COUNT]);
+      replica.crash('process');
+    }
+    t.deepEqual(await counts(), ['refused']);
+  });
+}
