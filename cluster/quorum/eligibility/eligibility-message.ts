@@ -14,6 +14,7 @@
  *   reach     u8 2 | node 20        can the receiver reach that node?
  *   response  u8: 1 if it can
  *   owed      u8 3                  how many hints does the receiver hold for the sender?
+ *             u8 8 | node 20        protocol 16: and how many for that node?
  *   response  u32
  *   busy      u8 6                  protocol 15: should a starting node take over its keys gradually?
  *   response  u8: 1 if it should
@@ -54,6 +55,7 @@ const MESSAGE = oneOf('kind', {
   shares: [5, { ...NOTE, eligibility: WITH_SHARES }],
   busy: [6, {}],
   clock: [7, { ...NOTE, eligibility: WITH_SHARES, counter: U64 }],
+  owedTo: [8, { node: NODE_ID }],
 });
 
 export type EligibilityMessage = ValueOf<typeof MESSAGE>;
@@ -78,6 +80,10 @@ export function encodeNote(
 
 export function encodeReach(node: NodeId): Buffer {
   return encode(MESSAGE, { kind: 'reach', node });
+}
+
+export function encodeOwedTo(node: NodeId): Buffer {
+  return encode(MESSAGE, { kind: 'owedTo', node });
 }
 
 /** Encodes the response to `owed`. An unknown count is sent as the maximum. */

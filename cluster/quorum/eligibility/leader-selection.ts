@@ -381,8 +381,8 @@ export class LeaderSelection implements LeaderView {
       answer(Buffer.of(Number(this.deps.allowsShares() && this.deps.hasClientTraffic())));
       return;
     }
-    if (message.kind === 'owed') {
-      answer(encodeHintCount(this.deps.hintCountFor(from)));
+    if (message.kind === 'owed' || message.kind === 'owedTo') {
+      answer(encodeHintCount(this.deps.hintCountFor(message.kind === 'owed' ? from : message.node)));
       return;
     }
     this.#merge(message.eligibility);

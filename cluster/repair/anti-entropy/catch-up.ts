@@ -10,7 +10,7 @@ import { Pause } from '../../background/pause.js';
 import type { BackgroundTask } from '../../background/task.js';
 import { StoreError } from '../../ports/store.js';
 import type { Timers } from '../../ports/timers.js';
-import { HINT_COUNT_QUERY } from '../../quorum/eligibility/eligibility-message.js';
+import { encodeOwedTo, HINT_COUNT_QUERY } from '../../quorum/eligibility/eligibility-message.js';
 import type { LeaderSelection } from '../../quorum/eligibility/leader-selection.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
@@ -23,7 +23,7 @@ interface CatchUpDependencies {
   readonly timers: Timers;
   readonly leaders: LeaderSelection;
   readonly others: { values(): Iterable<Peer> };
-  readonly coverage: Pick<SyncCoverage, 'dueRecord' | 'isEnough' | 'keep' | 'needsAllPeers'>;
+  readonly coverage: Pick<SyncCoverage, 'dueRecord' | 'hasSources' | 'isEnough' | 'keep' | 'needsAllPeers'>;
   /** Resolves to whether this node has compared its membership and ownership with a peer's. */
   readonly gossip: (peer: Peer) => Promise<boolean>;
   /** Compares all rows that this node and another one share, and repairs what differs. Resolves to whether they are the same now. */
@@ -133,7 +133,7 @@ export class CatchUp implements BackgroundTask {
         if (this.#isDue(synced, peer)) await this.#addTo(synced, peer);
         if (this.#isStopped || leaders.epoch !== since) return false;
       }
-      if (coverage.isEnough(synced)) {
+      if (await this.#isEnough(synced)) {
         if (coverage.needsAllPeers)
           this.#unsynced = new Set([...others.values()].flatMap(({ id }) => (synced.has(id) ? [] : id)));
         return true;
@@ -177,7 +177,25 @@ export class CatchUp implements BackgroundTask {
       if (this.#isDue(synced, peer)) await this.#addTo(synced, peer);
     }
     if (coverage.needsAllPeers || this.#isInDoubt) return [...others.values()].every(({ id }) => synced.has(id));
-    return coverage.isEnough(synced);
+    return this.#isEnough(synced);
+  }
+
+  /**
+   * This node's hints may be on an absent node. The write's only other copy may then be on a fallback, on its way to a peer
+   * that is catching up too. Such a peer counts only through a comparison after it has received its hints.
+   */
+  async #isEnough(synced: Synced): Promise<boolean> {
+    const { compare, coverage, others } = this.deps;
+    if (!coverage.isEnough(synced)) return false;
+    const all = [...others.values()];
+    const present = all.filter(({ id }) => synced.has(id));
+    if (present.length === all.length || present.length === 1 || coverage.hasSources(synced)) return true;
+    const confirmed = new Map(synced);
+    for (const peer of present.filter(({ id }) => synced.get(id) === false)) {
+      const owed = await Promise.all(present.map((holder) => holder !== peer && mayHoldHints(holder, peer.id)));
+      if (owed.includes(true) || !(await compare(peer))) confirmed.delete(peer.id);
+    }
+    return coverage.isEnough(confirmed);
   }
 
   /** Whether the peer is reachable, and was not synced or has caught up since. */
@@ -200,4 +218,10 @@ export class CatchUp implements BackgroundTask {
     if (typeof hintCount === 'string' || hintCount.length !== 4 || hintCount.readUInt32LE(0) > 0) return false;
     return this.deps.compare(peer);
   }
+}
+
+/** A node of release 1.1.0 responds with nothing, and is not waited for. */
+async function mayHoldHints(holder: Peer, target: NodeId): Promise<boolean> {
+  const count = await queryPeer(holder, QUERY_KIND.leaders, encodeOwedTo(target));
+  return typeof count === 'string' || count.some((byte) => byte !== 0);
 }

@@ -73,10 +73,14 @@ export class SyncCoverage {
     const rule = this.#currentRule();
     if (canAcknowledge(absent, rule)) return false;
     // Earlier writes may be in one zone or on one machine. A caught-up primary has them, as does a node with a valid record.
-    if (this.#rows.every((row) => this.#placementsOf(row).every((placement) => hasSource(placement, synced))))
-      return true;
+    if (this.hasSources(synced)) return true;
     const { record } = this;
     return record?.events === eventCount() && !canAcknowledge(absent, weakestRule([rule, { ...record, w: rule.w }]));
+  }
+
+  /** Whether each of this node's partitions was synced with a caught-up primary. */
+  hasSources(synced: Synced): boolean {
+    return this.#rows.every((row) => this.#placementsOf(row).every((placement) => hasSource(placement, synced)));
   }
 
   /** What every new write to this node's partitions needs, whichever node coordinates it. */
@@ -96,7 +100,6 @@ export class SyncCoverage {
   }
 }
 
-/** Whether the partition was synced with a caught-up primary. */
 function hasSource({ targets, n }: Placement, synced: Synced): boolean {
   return targets.slice(0, n).some(({ id }) => synced.get(id) === true);
 }

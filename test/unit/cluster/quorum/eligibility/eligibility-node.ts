@@ -151,7 +151,7 @@ export class EligibilityNode {
       if (pending.length === 0) return;
       for (const { peer, sent, message } of pending) {
         if ('members' in message) sent.reply(noteOf([{ node: peer.id, epoch: 1 }], message.members));
-        else sent.reply(message.kind === 'owed' ? encodeHintCount(0) : Buffer.of(1));
+        else sent.reply(message.kind.startsWith('owed') ? encodeHintCount(0) : Buffer.of(1));
       }
     }
   }

@@ -13,6 +13,8 @@ import { EligibilityNode, W } from '../../quorum/eligibility/eligibility-node.js
 const NODES = 5;
 /** Together with the local node, these are all nodes but W - 1. */
 const PEERS_NEEDED = NODES - W;
+/** No peer is caught up and one is absent, so each is compared again once it has its hints. */
+const COMPARED = [0, 1, 2, 0, 1, 2];
 
 /** Starts catch-up on a node. `differs` holds the indexes of peers whose rows still differ. */
 function open(): { readonly node: EligibilityNode; readonly differs: Set<number>; readonly compared: number[] } {
@@ -56,7 +58,7 @@ test('a node is caught up only after comparing with all but W - 1 peers', async 
     await node.acknowledge(...connected);
   }
   t.true(node.leaders.isCaughtUp);
-  t.deepEqual(compared, [0, 1, 2], 'each once');
+  t.deepEqual(compared, COMPARED);
 });
 
 test('a peer with pending hints or differing rows does not count towards catch-up', async (t) => {
@@ -68,7 +70,7 @@ test('a peer with pending hints or differing rows does not count towards catch-u
   const pass = async (owed: number): Promise<void> => {
     for (let ms = 0; ms < 3 * CATCH_UP_RETRY_MS; ms += 10) {
       for (const { sent, message } of node.pendingQueries(withHints))
-        if (message.kind === 'owed') sent.reply(encodeHintCount(owed));
+        if (message.kind.startsWith('owed')) sent.reply(encodeHintCount(owed));
       await node.acknowledge(differing, ...others);
       await node.world.timers.advance(10);
     }
@@ -97,7 +99,7 @@ test('catch-up restarts when a node becomes ineligible again', async (t) => {
   t.false(node.leaders.isCaughtUp);
   await node.acknowledge(...connected);
   t.true(node.leaders.isCaughtUp);
-  t.deepEqual(compared, [0, 1, 2, 0, 1, 2]);
+  t.deepEqual(compared, [...COMPARED, ...COMPARED]);
 });
 
 test('a node that caught up while ineligible does not compare again to become eligible', async (t) => {
@@ -109,7 +111,7 @@ test('a node that caught up while ineligible does not compare again to become el
   node.receive(first, { node: node.self, revoked: node.leaders.epoch });
   await node.world.timers.advance(CATCH_UP_RETRY_MS);
   await node.acknowledge(...connected);
-  t.deepEqual(compared, [0, 1, 2]);
+  t.deepEqual(compared, COMPARED);
   await node.world.timers.advance(ELIGIBLE_DELAY_MS);
   await node.acknowledge(...connected);
   t.true(node.leaders.isCaughtUp);
