@@ -39,7 +39,6 @@ export class RedirectReceiver {
         lease.targets.add(id);
         for (const names of invalidations) pushToTarget(target, names);
       }
-      if (lease.targets.size === 0) this.#end(stream, lease);
       return [...byTarget.keys()].filter((id) => !lease.targets.has(id));
     });
     peers.onAdded((peer) =>

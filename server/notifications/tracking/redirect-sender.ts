@@ -107,7 +107,7 @@ export class RedirectSender {
     stream.queuedBytes = 0;
     if (targets.size === 0) return;
     const gone = await this.peerClients.call(peer, CLIENT_CALLS.invalidate, { stream: id, isFirst, byTarget: queued });
-    stream.isFirst &&= gone?.length === queued.size;
+    stream.isFirst = false;
     const broken = new Set(gone ?? targets);
     if (broken.size === 0) return;
     this.#remove(stream, broken);

@@ -151,7 +151,11 @@ export class TrackedClients implements WriteListener {
       const { transaction } = client;
       if (command.fullName !== 'exec') this.trackReads(client, tracker, args, command);
       else if (transaction?.isAborted === false) {
-        for (const request of transaction.requests) this.trackReads(client, tracker, request);
+        for (const request of transaction.requests) {
+          const queued = this.#parts.commands.resolve(request);
+          if (queued?.fullName === 'client|caching' && tracker.options.isOptIn) tracker.hasCachingFlag = true;
+          this.trackReads(client, tracker, request, queued);
+        }
       }
     } else if (this.#begunInTransaction.get(tracker) === client.execution)
       this.#invalidateReads(tracker, command, args);

@@ -147,3 +147,27 @@ story('a key that is read in the transaction that turns tracking on is invalidat
   await stage.sleep(SECOND_US);
   t.true(received.flat().includes('key'));
 });
+
+story('CLIENT CACHING YES applies to the later reads of its transaction', async (t, stage, here, there) => {
+  const { received } = await redirect(here, there, ' OPTIN');
+  for (const line of ['MULTI', 'GET a', 'CLIENT CACHING YES', 'GET b', 'EXEC', 'MSET a 1 b 1']) await ask(here, line);
+  await stage.sleep(SECOND_US);
+  t.deepEqual([...new Set(received.flat())], ['b']);
+});
+
+story('a new redirection survives the end of the only other one', async (t, stage, here, there) => {
+  for (let delayUs = 0; delayUs < 4_000; delayUs += 200) {
+    const [reader, next] = [await stage.connect([here.machine]), await stage.connect([here.machine])];
+    const [gone, target] = [await stage.connect([there.machine]), await stage.connect([there.machine])];
+    await redirect(reader, gone, ' BCAST');
+    gone.close();
+    await Promise.all([
+      stage.sleep(delayUs).then(() => ask(here, 'SET key 1')),
+      stage.sleep(1_000).then(() => redirect(next, target)),
+    ]);
+    await stage.sleep(10_000);
+    t.false(await isClosed(next), `${delayUs} µs`);
+    for (const client of [reader, next, target]) client.close();
+    await stage.sleep(2 * SECOND_US);
+  }
+});
