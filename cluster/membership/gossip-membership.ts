@@ -54,6 +54,7 @@ export class GossipMembership implements ElasticMembership {
   #maySpread: () => boolean = () => false;
   /** Whether this node has joined with a `machine` that the ring does not use yet. */
   #owesSpread = false;
+  #hasNamedMachine = false;
   #roundCount = 0;
   #lastUs: number | undefined;
 
@@ -61,6 +62,8 @@ export class GossipMembership implements ElasticMembership {
     private readonly own: LocalMembership,
     private readonly plan: MembershipPlan,
     private readonly contact: Contact,
+    /** Whether this node has started as a member, with an empty data directory. */
+    private readonly isNewFounder = false,
   ) {
     this.#rounds = new GossipRounds(own.world, () => this.#round());
     this.#partners = new Partners(own.world.random);
@@ -259,9 +262,22 @@ export class GossipMembership implements ElasticMembership {
       content?.kind === 'rule' && content.node === this.self.id ? content.writeZones : [],
     );
     if (writeZones !== (rules.at(-1) ?? 1)) await this.own.announce({ kind: 'rule', node: this.self.id, writeZones });
-    if (machine !== this.self.machine)
+    if (machine !== this.self.machine) {
       await this.own.announce({ kind: 'machine', node: this.self.id, machine: machine ?? '' });
-    if (this.#owesSpread) this.#owesSpread = (await this.spread()) !== undefined;
+      this.#hasNamedMachine = true;
+    }
+    if (this.#owesSpread || this.#needsFirstSpread()) this.#owesSpread = (await this.spread()) !== undefined;
+  }
+
+  /** The first ring knows no machines. A new cluster spreads its replicas once all founders have named theirs. */
+  #needsFirstSpread(): boolean {
+    if (!this.isNewFounder || !this.#maySpread()) return false;
+    const machines = new Set(this.members().map(({ machine }) => machine));
+    if (machines.has(undefined) || machines.size === 1 || machines.size === this.members().length) return false;
+    const contents = this.events().flatMap(({ content }) => content ?? []);
+    // A node that has moved, or lost its disk, names its machine a second time. The cluster is then not new.
+    const isNew = contents.filter(({ kind }) => kind === 'machine').length === this.members().length;
+    return this.#hasNamedMachine && isNew && contents.every(({ kind }) => kind !== 'spread');
   }
 
   /**

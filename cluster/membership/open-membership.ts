@@ -61,7 +61,7 @@ export async function openMembership(
   await rejectDuplicate(world, contact, view.find(id), self);
   if (stored.node !== id) await rows.write({ node: id }, true);
   const own = new LocalMembership(world, rows, { self, view, isJoining, classes, createdMs });
-  return new GossipMembership(own, { ...plan, self }, contact);
+  return new GossipMembership(own, { ...plan, self }, contact, isEmpty && !isJoining);
 }
 
 /**

@@ -25,14 +25,19 @@ class Layout {
     readonly layout: string[],
   ) {}
 
+  /** The nodes name their machines only at a restart, so that the replicas are not spread. */
   static async begin(text: string, row: KeyspaceRow = LOGGED, options: Partial<SmallClusterOptions> = {}) {
-    const layout = [...text];
-    const scenario = await Scenario.begin([row], options.nodes ?? layout.length, {
+    const layout: string[] = [];
+    const scenario = await Scenario.begin([row], options.nodes ?? text.length, {
       isElastic: true,
       partitionCount: PARTITIONS,
       machineOption: (host) => layout[Number.parseInt(host.slice(1), 10) - 1],
       ...options,
     });
+    await scenario.advance(1_000);
+    layout.push(...text);
+    for (const node of scenario.machines) node.crash('process');
+    for (const node of scenario.machines) node.start();
     await scenario.advance(DETECTED_MS);
     return new Layout(scenario, layout);
   }

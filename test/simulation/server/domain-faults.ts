@@ -1,6 +1,4 @@
 /** Fails a zone or a machine as a whole, restarts the other nodes in turn, and checks the promises of `zones.md`. */
-import assert from 'node:assert/strict';
-import { isElastic } from '../../../cluster/membership/membership.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
@@ -47,7 +45,7 @@ export async function loseDomain(stage: Stage, kind: FaultKind, burst: Burst): P
   const lost = machines.filter((machine) => domainOf(machine) === domainOf(victim));
   const survivors = machines.filter((machine) => !lost.includes(machine));
   const ledger = new Ledger(stage);
-  if (kind === 'machine loss') await spreadReplicas(stage);
+  if (kind === 'machine loss') await whenSpread(stage);
   await ledger.write(machines);
   const first = Promise.all([burst(), ledger.write(machines)]);
   const [faults, end] = await atRandomMessage(stage, victim, async () => {
@@ -72,22 +70,18 @@ export async function loseDomain(stage: Stage, kind: FaultKind, burst: Burst): P
   await ledger.check(machines);
 }
 
-/** Like `DYNAMO SPREAD`. Resolves once the replicas of each key are on distinct machines. */
-async function spreadReplicas(stage: Stage): Promise<void> {
+/** Resolves once the new cluster has moved the replicas of each key to distinct machines. */
+async function whenSpread(stage: Stage): Promise<void> {
   const { cluster, configuration } = stage;
   const nodes = cluster.small.machines.flatMap(({ node }) => node ?? []);
-  const holdsForAll = (field: 'machine' | 'ringMachine'): boolean =>
-    nodes.every(({ membership }) => membership.nodes().every((member) => member[field] !== undefined));
+  const usesMachines = (): boolean =>
+    nodes.every(({ membership }) => membership.nodes().every((member) => member.ringMachine !== undefined));
   const isMoving = ({ routes }: ClusterNode): boolean =>
     Array.from({ length: routes.partitionCount }).some((_, at) =>
       routes.isMoving(at as Partition, [configuration.keyspace.n]),
     );
-  await stage.until(() => holdsForAll('machine'));
-  const [{ membership }] = nodes;
-  assert(isElastic(membership));
-  assert.equal(await membership.spread(), undefined);
   cluster.isThrottled = false;
-  await stage.until(() => holdsForAll('ringMachine') && !nodes.some(isMoving) && cluster.isHealthy);
+  await stage.until(() => usesMachines() && !nodes.some(isMoving) && cluster.isHealthy);
   cluster.isThrottled = true;
 }
 
