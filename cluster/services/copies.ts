@@ -22,7 +22,7 @@ interface CopiesDependencies {
   readonly keyspaces: Pick<Keyspaces, 'ns' | 'rows'>;
   readonly catchUp: Pick<CatchUp, 'awaits' | 'lacksRejectedWrites'>;
   readonly routes: Routes;
-  readonly leaders: Pick<LeaderSelection, 'isNodeCaughtUp' | 'via'>;
+  readonly leaders: Pick<LeaderSelection, 'isNodeCaughtUp' | 'termOf' | 'via'>;
   readonly hints: Pick<HintedHandoff, 'hintCountFor'>;
   readonly replica: Pick<Replica, 'isStoreFailing' | 'serves'>;
   readonly strict: Pick<Strict, 'voterState'>;
@@ -72,6 +72,17 @@ export class Copies {
       }
     }
     return { short: [...short], withoutCopy: [...withoutCopy], nodes: [...nodes] };
+  }
+
+  /**
+   * With weak quorums, a read can miss a key instead of failing. Returns undefined while that is likely, and otherwise a
+   * number that grows whenever a node returns. It is always 0 without such keyspaces.
+   */
+  readEpoch({ withoutCopy, nodes }: MissingCopies): number | undefined {
+    const { keyspaces, leaders, membership } = this.deps;
+    if (keyspaces.rows().every(({ n, r, w, sloppy, strict }) => strict || (r + w > n && (w > 1 || !sloppy)))) return 0;
+    if (withoutCopy.length > 0 || nodes.some((id) => leaders.termOf(id) > 0)) return undefined;
+    return Math.max(...membership.nodes().map(({ id }) => Math.abs(leaders.termOf(id))));
   }
 
   #isComplete(target: Target, group: ReplicationGroup): boolean {

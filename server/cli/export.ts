@@ -109,17 +109,21 @@ async function exportThrough(client: NodeClient, options: FileOptions, output: O
   if (sites instanceof Error)
     cannotCheck(`keys that a linked site has yet to send would go unnoticed: ${sites.message}`);
   const unseeded = unseededIn(String(sites));
+  const readEpoch = await readEpochOf(client);
   let ofOtherHomes = 0;
   let isComplete = false;
   const judge = async (): Promise<void> => {
     const change = await watch.change();
+    const mayLackKeys = readEpoch === 'incomplete' || readEpoch !== (await readEpochOf(client));
     progress.end();
     report.end();
+    if (mayLackKeys)
+      warn(`a node was down or catching up, so ${output.name} may lack keys of keyspaces with W = 1 or R + W <= N`);
     if (change !== undefined)
       warn(`${change} during this run, so ${output.name} may lack keys or have them in another database`);
     for (const site of unseeded)
       warn(`this site may not have received all keys of site ${site} yet, so ${output.name} may lack some`);
-    isComplete = report.count === 0 && change === undefined && unseeded.length === 0;
+    isComplete = report.count === 0 && change === undefined && unseeded.length === 0 && !mayLackKeys;
     if (!isComplete && !output.acceptsIncomplete)
       throw new Error(
         `${output.name} is incomplete, and was not finished. Only an export to a named file is kept in that case`,
@@ -160,6 +164,11 @@ function summaryOf(
     lines.push(`the file loads in Redis ${oldestRedis(keys.neededVersion)} or later`);
   add('keys written', keys.written);
   return `${lines.join('\n')}\n`;
+}
+
+/** Undefined for a node of release 1.1.0, or without the permission. */
+async function readEpochOf(client: NodeClient): Promise<string | undefined> {
+  return /^read_epoch:(\w+)/m.exec(String(await client.call('INFO', 'health')))?.[1];
 }
 
 /** The linked sites whose first copy to this site is not known to be complete. */

@@ -1,4 +1,4 @@
-/** A scan returns every key or fails, because backups rely on it. */
+/** A scan returns every key, or a backup can tell that it has not. */
 import assert from 'node:assert/strict';
 import test from 'ava';
 import { FIRST_POSITION, type ScanPosition } from '../../cluster/services/scan/scan-position.js';
@@ -27,7 +27,7 @@ for (const [n, quorum] of [
   [2, 1],
   [3, 2],
 ]) {
-  test.serial(`a scan finds all keys with N = ${n} until all replicas of one are down, and then fails`, async (t) => {
+  test.serial(`a scan finds all keys with N = ${n} until all replicas of one are down`, async (t) => {
     const keyspaces = [LOGGED, { ...LOGGED, prefix: 'k', n, r: quorum, w: quorum }];
     const scenario = await Scenario.begin(keyspaces, 5, { jitterUs: 2_000 });
     for (let at = 0; at < KEY_COUNT; at++) await scenario.run(scenario.node(1), 'set', `k${at}`, '1');
@@ -36,10 +36,21 @@ for (const [n, quorum] of [
       const running = scenario.machines.filter(({ node }) => node !== undefined);
       return [...new Set(await scenario.waitFor(Promise.all(running.map(countByScan))))];
     };
-    for (const replica of scenario.small.cluster.primariesOf('k0', n)) {
+    const replicas = scenario.small.cluster.primariesOf('k0', n);
+    const copies = scenario.another(...replicas).node?.copies;
+    const readEpoch = () => copies?.readEpoch(copies.missing());
+    await scenario.advance(5_000);
+    const first = readEpoch();
+    for (const replica of replicas) {
       t.deepEqual(await counts(), [KEY_COUNT]);
+      t.is(readEpoch(), first);
       replica.crash('process');
     }
-    t.deepEqual(await counts(), ['refused']);
+    const isWeak = quorum === 1;
+    t.is(`${await counts()}` === 'refused', !isWeak);
+    t.is(readEpoch(), isWeak ? undefined : 0);
+    for (const replica of replicas) replica.start();
+    t.deepEqual(await counts(), [KEY_COUNT]);
+    t.is(Number(readEpoch()) > Number(first), isWeak);
   });
 }

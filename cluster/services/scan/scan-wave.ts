@@ -134,12 +134,11 @@ class ScanWave {
     awaited: boolean,
   ): number {
     const holders = responders.filter((target) => primaries.includes(target));
-    // Fallbacks alone have only the keys that were written during the outage.
-    if (holders.length === 0) return needed;
     const counted = awaited ? holders : [...holders, ...responders.filter((target) => fallbacks.includes(target))];
     if (counted.length < needed) return needed - counted.length;
     const { leaders } = this.node;
-    return Number(!leaders.areAllCaughtUp && freshWs.some((w) => leaders.mayMissWrites(placement, w, counted)));
+    if (holders.length > 0 && leaders.areAllCaughtUp) return 0;
+    return Number(freshWs.some((w) => leaders.mayMissWrites(placement, w, counted)));
   }
 
   #merged({ quorums, received }: PartitionRead): MergedPage {

@@ -4,13 +4,15 @@ import type { InfoField } from './info-section.js';
 
 export function healthFields({ node }: Server): InfoField[] {
   const unready = node.readiness.check();
-  const { short, withoutCopy, nodes } = node.copies.missing();
+  const missing = node.copies.missing();
+  const { short, withoutCopy, nodes } = missing;
   return [
     ['readiness', unready?.state ?? 'ready'],
     ['readiness_reason', unready?.reason ?? ''],
     ['partitions_under_replicated', short.length],
     ['partitions_without_copy', withoutCopy.length],
     ['nodes_lacking_copies', nodes.join(',')],
+    ['read_epoch', node.copies.readEpoch(missing) ?? 'incomplete'],
     ['store_failing', Number(node.replica.isStoreFailing)],
   ];
 }
