@@ -328,6 +328,7 @@ export class ClusterNode {
       isReadyFor: (partition) => core.large.preloader.isReadyFor(partition),
       isCatchUpWith: (peer) => [membership.self.id, peer].some((id) => this.#leaders.isCatchingUp(id)),
     });
+    this.#leaders.mayHoldOrphansFor = (id) => repair.orphanSweep.mayHoldFor(id);
     this.reaper = repair.reaper;
     this.antiEntropy = repair.antiEntropy;
     this.validator = repair.validator;

@@ -44,6 +44,11 @@ export class Pause {
   stop(): void {
     this.#stopped = true;
     for (const end of this.#ends.splice(0)) end();
+    this.wake();
+  }
+
+  /** Ends the current sleeps early. */
+  wake(): void {
     for (const { timer, wake } of [...this.#sleeping]) {
       timer.stop();
       wake();

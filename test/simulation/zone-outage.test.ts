@@ -158,21 +158,38 @@ test.serial(
   },
 );
 
-test.serial('a node does not catch up while a fallback has the only reachable copy of a write', async (t) => {
+for (const hint of ['kept', 'dropped']) {
+  test.serial(
+    `no node catches up while a fallback has the only reachable copy of a write, with its hint ${hint}`,
+    async (t) => {
+      const scenario = await Scenario.begin([ZONED], 6, { zones: 3, isElastic: true });
+      const [a, [primary, fallback], c] = [1, 2, 3].map((first) => [scenario.node(first), scenario.node(first + 3)]);
+      await scenario.advance(2 * DETECTED_MS);
+      const key = scenario.keyLedBy(primary);
+      await crash(scenario, [...a, primary]);
+      await scenario.run(c[0], 'set', key, '1');
+      await crash(scenario, c);
+      if (hint === 'dropped') fallback.node?.hints.dropUnreachable();
+      scenario.cut(primary, fallback);
+      await restart(scenario, [...a, primary], ZONED);
+      await scenario.advance(2 * DETECTED_MS);
+      const replicas = a.filter((machine) => scenario.primariesOf(key).includes(machine));
+      t.is(catchingUp(replicas), 1);
+      scenario.heal();
+      await scenario.advance(3 * DETECTED_MS);
+      t.is(catchingUp(a), 0);
+      t.deepEqual(await scenario.read(a[0], key), ['1']);
+    },
+  );
+}
+
+test.serial('nodes catch up although a peer that they have synced with is lost with its zone', async (t) => {
   const scenario = await Scenario.begin([ZONED], 6, { zones: 3, isElastic: true });
-  const [a, [primary, fallback], c] = [1, 2, 3].map((first) => [scenario.node(first), scenario.node(first + 3)]);
+  const nodes = (...numbers: number[]) => numbers.map((number) => scenario.node(number));
   await scenario.advance(2 * DETECTED_MS);
-  const key = scenario.keyLedBy(primary);
-  await crash(scenario, [...a, primary]);
-  await scenario.run(c[0], 'set', key, '1');
-  await crash(scenario, c);
-  scenario.cut(primary, fallback);
-  await restart(scenario, [...a, primary], ZONED);
-  await scenario.advance(2 * DETECTED_MS);
-  const replicas = a.filter((machine) => scenario.primariesOf(key).includes(machine));
-  t.is(catchingUp(replicas), 1);
-  scenario.heal();
-  await scenario.advance(3 * DETECTED_MS);
-  t.is(catchingUp(a), 0);
-  t.deepEqual(await scenario.read(a[0], key), ['1']);
+  await crash(scenario, scenario.machines);
+  await restart(scenario, nodes(1, 2, 3, 4), ZONED);
+  await crash(scenario, nodes(3));
+  await restart(scenario, nodes(5), ZONED);
+  t.is(catchingUp(nodes(1, 2, 4, 5)), 0);
 });

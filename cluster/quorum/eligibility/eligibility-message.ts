@@ -14,7 +14,7 @@
  *   reach     u8 2 | node 20        can the receiver reach that node?
  *   response  u8: 1 if it can
  *   owed      u8 3                  how many hints does the receiver hold for the sender?
- *             u8 8 | node 20        protocol 16: and how many for that node?
+ *             u8 8 | node 20        protocol 16: and how many for that node? Orphans count as one
  *   response  u32
  *   busy      u8 6                  protocol 15: should a starting node take over its keys gradually?
  *   response  u8: 1 if it should

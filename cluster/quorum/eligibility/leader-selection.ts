@@ -81,6 +81,8 @@ export class LeaderSelection implements LeaderView {
   #checkedUs: number;
   isStopped = false;
   stalls = 0;
+  /** Whether this node may hold rows of that node whose hints were dropped. */
+  mayHoldOrphansFor: (id: NodeId) => boolean = () => false;
   #areAllCaughtUp = false;
   #caughtUpAt = 0;
 
@@ -381,8 +383,13 @@ export class LeaderSelection implements LeaderView {
       answer(Buffer.of(Number(this.deps.allowsShares() && this.deps.hasClientTraffic())));
       return;
     }
-    if (message.kind === 'owed' || message.kind === 'owedTo') {
-      answer(encodeHintCount(this.deps.hintCountFor(message.kind === 'owed' ? from : message.node)));
+    if (message.kind === 'owedTo') {
+      const count = this.deps.hintCountFor(message.node);
+      answer(encodeHintCount(count === 0 ? Number(this.mayHoldOrphansFor(message.node)) : count));
+      return;
+    }
+    if (message.kind === 'owed') {
+      answer(encodeHintCount(this.deps.hintCountFor(from)));
       return;
     }
     this.#merge(message.eligibility);

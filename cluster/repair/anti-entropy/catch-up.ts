@@ -188,9 +188,10 @@ export class CatchUp implements BackgroundTask {
     const { compare, coverage, others } = this.deps;
     if (!coverage.isEnough(synced)) return false;
     const all = [...others.values()];
-    const present = all.filter(({ id }) => synced.has(id));
-    if (present.length === all.length || present.length === 1 || coverage.hasSources(synced)) return true;
-    const confirmed = new Map(synced);
+    if (all.every(({ id }) => synced.has(id)) || synced.size === 1 || coverage.hasSources(synced)) return true;
+    const present = all.filter((peer) => synced.has(peer.id) && peer.reachable());
+    const confirmed = new Map(present.map(({ id }) => [id, synced.get(id) === true]));
+    if (!coverage.isEnough(confirmed)) return false;
     for (const peer of present.filter(({ id }) => synced.get(id) === false)) {
       const owed = await Promise.all(present.map((holder) => holder !== peer && mayHoldHints(holder, peer.id)));
       if (owed.includes(true) || !(await compare(peer))) confirmed.delete(peer.id);

@@ -7,17 +7,28 @@ import { BackgroundLoop } from '../../background/loop.js';
 import { chunksByBytes } from '../../bytes/chunks.js';
 import { StoreError } from '../../ports/store.js';
 import type { Address } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
 import type { Partition } from '../../ring/slots.js';
 import { FallbackCleanup } from './fallback-cleanup.js';
 import { type HandoffNode, ownsKey } from './handoff-node.js';
 import type { HintedHandoff } from './hinted-handoff.js';
-import { SWEEP_BYTES_MAX, SWEEP_IDLE_MS, SWEEP_ORPHANS, SWEEP_PAUSE_MS, SWEEP_PAUSE_PER_ROW_MS } from './limits.js';
+import {
+  AWAITED_SWEEP,
+  SWEEP_BYTES_MAX,
+  SWEEP_IDLE_MS,
+  SWEEP_ORPHANS,
+  SWEEP_PAUSE_MS,
+  SWEEP_PAUSE_PER_ROW_MS,
+} from './limits.js';
 import { OrphanHandoff } from './orphan-handoff.js';
 
 export class OrphanSweep extends BackgroundLoop {
   readonly #cleanup: FallbackCleanup;
   readonly #isCleared: (partition: Partition, n: number) => boolean;
   readonly #handoff: OrphanHandoff;
+  /** When the last complete sweep of each partition began. */
+  readonly #sweptUs = new Map<Partition, number>();
+  #awaitedUntilUs = 0;
   #next = 0;
 
   /**
@@ -46,9 +57,39 @@ export class OrphanSweep extends BackgroundLoop {
     return this.#handoff.isInFlight(address);
   }
 
+  /** Whether orphans may not have been offered to that node since it became reachable. The sweep then hurries. */
+  mayHoldFor(id: NodeId): boolean {
+    const { keyspaces, peers, replica, routes, world } = this.node;
+    const peer = peers.get(id);
+    const nowUs = world.clock.monotonicUs();
+    const sinceUs = peer?.reachable() === true ? nowUs - peer.view().forMs * 1000 : nowUs;
+    const belongsThere = (partition: Partition, n: number): boolean =>
+      !routes.isOwn(partition, n) &&
+      routes
+        .placement(partition, n)
+        .targets.slice(0, n)
+        .some((target) => target.id === id);
+    for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
+      if (replica.counts.isEmpty(partition) || (this.#sweptUs.get(partition) ?? 0) > sinceUs) continue;
+      if (!keyspaces.ns.some((n) => belongsThere(partition, n))) continue;
+      if (peer?.reachable() === true) this.#hurry(nowUs);
+      return true;
+    }
+    return false;
+  }
+
+  get #isAwaited(): boolean {
+    return this.node.world.clock.monotonicUs() < this.#awaitedUntilUs;
+  }
+
+  #hurry(nowUs: number): void {
+    if (!this.#isAwaited) this.pause.wake();
+    this.#awaitedUntilUs = nowUs + AWAITED_SWEEP.forMs * 1000;
+  }
+
   protected async run(): Promise<void> {
     let pauseMs = SWEEP_PAUSE_MS;
-    while (await this.pause.sleep(pauseMs)) {
+    while (await this.pause.sleep(this.#isAwaited ? AWAITED_SWEEP.pauseMs : pauseMs)) {
       pauseMs = SWEEP_PAUSE_MS;
       // Wait until hints are loaded, and do not compete with the warm-up after a start.
       if (!this.hints.loaded || !this.node.replica.warm) continue;
@@ -56,7 +97,9 @@ export class OrphanSweep extends BackgroundLoop {
       pauseMs = Math.min(SWEEP_IDLE_MS, SWEEP_PAUSE_MS * (skipped + 1));
       if (partition === undefined) continue;
       try {
+        const startUs = this.node.world.clock.monotonicUs();
         const rows = await this.#sweep(partition);
+        this.#sweptUs.set(partition, startUs);
         // Slow down in proportion to the rows read: during a long peer outage most have hints, and scanning them is
         // wasted work.
         pauseMs += rows * SWEEP_PAUSE_PER_ROW_MS;
@@ -90,7 +133,8 @@ export class OrphanSweep extends BackgroundLoop {
     let checked = 0;
     await replica.scans.scanPartition(partition, async (rows) => {
       checked += rows.length;
-      if (!(await throttle.admit('hints', rows.length))) return false;
+      const units = this.#isAwaited ? Math.ceil(rows.length / AWAITED_SWEEP.rowsPerUnit) : rows.length;
+      if (!(await throttle.admit('hints', units))) return false;
       const orphans = rows
         .filter(({ address }) => !ownsKey(this.node, address) && !this.hints.isHinted(address))
         .filter(({ address }) => !this.#isCleared(partition, keyspaces.ofRow(address).n));
