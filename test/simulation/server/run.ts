@@ -56,6 +56,8 @@ export function simulateServer({ seed, print }: Pick<LeadersOptions, 'seed' | 'p
   // With `durability buffer`, a crash may lose acknowledged writes.
   const configuration = faults.includes('crash') || seed % BUFFERED_SEED_PERIOD > 0 ? durable : buffered(durable);
   const workloads = drawWorkloads(random);
+  // Such runs are rare, and have a write path of their own for `SET`.
+  if (configuration !== durable && durable.keyspace.n === 1) workloads.push(registers);
   return runWorkloads({ random, configuration, faults, workloads, print }, async (stage, burst) => {
     if (stage.random.chance(0.5)) await burst();
     for (const kind of faults) await injectFault(stage, kind, burst);
