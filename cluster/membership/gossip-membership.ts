@@ -54,7 +54,6 @@ export class GossipMembership implements ElasticMembership {
   #maySpread: () => boolean = () => false;
   /** Whether this node has joined with a `machine` that the ring does not use yet. */
   #owesSpread = false;
-  #hasNamedMachine = false;
   #roundCount = 0;
   #lastUs: number | undefined;
 
@@ -63,7 +62,7 @@ export class GossipMembership implements ElasticMembership {
     private readonly plan: MembershipPlan,
     private readonly contact: Contact,
     /** Whether this node has started as a member, with an empty data directory. */
-    private readonly isNewFounder = false,
+    private isNewFounder = false,
   ) {
     this.#rounds = new GossipRounds(own.world, () => this.#round());
     this.#partners = new Partners(own.world.random);
@@ -264,7 +263,6 @@ export class GossipMembership implements ElasticMembership {
     if (writeZones !== (rules.at(-1) ?? 1)) await this.own.announce({ kind: 'rule', node: this.self.id, writeZones });
     if (machine !== this.self.machine) {
       await this.own.announce({ kind: 'machine', node: this.self.id, machine: machine ?? '' });
-      this.#hasNamedMachine = true;
     }
     if (this.#owesSpread || this.#needsFirstSpread()) this.#owesSpread = (await this.spread()) !== undefined;
   }
@@ -273,11 +271,13 @@ export class GossipMembership implements ElasticMembership {
   #needsFirstSpread(): boolean {
     if (!this.isNewFounder || !this.#maySpread()) return false;
     const machines = new Set(this.members().map(({ machine }) => machine));
-    if (machines.has(undefined) || machines.size === 1 || machines.size === this.members().length) return false;
-    const contents = this.events().flatMap(({ content }) => content ?? []);
-    // A node that has moved, or lost its disk, names its machine a second time. The cluster is then not new.
-    const isNew = contents.filter(({ kind }) => kind === 'machine').length === this.members().length;
-    return this.#hasNamedMachine && isNew && contents.every(({ kind }) => kind !== 'spread');
+    if (machines.has(undefined)) return false;
+    // The decision is made once, so that a later change of a machine moves no data.
+    this.isNewFounder = false;
+    if (machines.size === 1 || machines.size === this.members().length) return false;
+    // A founder that has lost its disk is no longer presumed to hold its partitions. Its cluster is not new.
+    const isNew = this.own.view.ownerships.get(this.self.id)?.kind === 'presumed';
+    return isNew && this.events().every(({ content }) => content?.kind !== 'spread');
   }
 
   /**

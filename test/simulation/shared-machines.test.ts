@@ -297,3 +297,17 @@ test.serial('a node waits for a lost machine if both nodes with a write have sin
   await scenario.advance(2 * DETECTED_MS);
   t.true(third.node?.isCatchingUp);
 });
+
+test.serial('a new cluster spreads its replicas, but not an old one in which a founder gets a new disk', async (t) => {
+  const isSpread = ({ machines }: Scenario) => machines[0].node?.membership.self.ringMachine !== undefined;
+  const fresh = await Scenario.begin([LOGGED], 5, {
+    isElastic: true,
+    machineOption: (host) => '-abcab'[Number(host[1])],
+  });
+  await fresh.advance(DETECTED_MS);
+  const { scenario, layout } = await Layout.begin('abca', LOGGED, { nodes: 5 });
+  layout.push('b');
+  await scenario.emptyDisk(scenario.node(5), 100);
+  await scenario.advance(2 * DETECTED_MS);
+  t.deepEqual([fresh, scenario].map(isSpread), [true, false]);
+});
