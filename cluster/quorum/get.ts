@@ -107,6 +107,10 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     this.#startedUs = node.world.clock.monotonicUs();
   }
 
+  get isDecided(): boolean {
+    return this.#finished;
+  }
+
   start(): void {
     this.node.counters.coordinated_gets++;
     const { replica } = this.node;

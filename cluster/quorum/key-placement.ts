@@ -80,3 +80,9 @@ export function noQuorum(node: PlacementNode, address: Address, onlyReads: boole
   if (onlyReads) return { code: 'ReadQuorumNotMet', answered: 0, needed: Math.min(r, n) };
   return { code: 'WriteQuorumNotMet', answered: 0, needed: Math.min(w, n), attempted: false };
 }
+
+/** By what factor the lag of the key's primaries lengthens timeouts. */
+export function stretchOf(node: PlacementDependencies, address: Address, nowUs: number): number {
+  const { targets, n } = placementOf(node, address);
+  return Math.max(1, ...targets.slice(0, n).map(({ peer }) => peer?.stretch(nowUs) ?? 1));
+}

@@ -80,6 +80,10 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     this.#startedUs = node.world.clock.monotonicUs();
   }
 
+  get isDecided(): boolean {
+    return this.#finished;
+  }
+
   /** Returns false, without side effects, if a key is not in memory. */
   start(): boolean {
     return this.#write(undefined);

@@ -11,7 +11,7 @@ import { sleep } from '../ports/timers.js';
 import { rejectsCounter } from '../quorum/counter-overflow.js';
 import { isPrimary } from '../quorum/key-placement.js';
 import { BUFFER } from '../storage/cache/waiters.js';
-import { encodeStamp } from '../wire/forward-stamp.js';
+import { encodeStamp, startWindowMs } from '../wire/forward-stamp.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
 import { callPeer } from '../wire/peer-calls.js';
@@ -62,7 +62,7 @@ async function offerOnce(
   });
   const writer = new FieldWriter(MEMORY)
     .u8(QUERY_KIND.programs)
-    .raw(encodeStamp({ process: forwarding.process, withinMs: forwarding.withinMs, sentUs }));
+    .raw(encodeStamp({ process: forwarding.process, withinMs: startWindowMs(forwarding, leader, sentUs), sentUs }));
   PROGRAMS.write(writer, { counter: quorum.hybridClock.next(), confirmed: tickets[0].confirmed, programs });
   const response = await callPeer(leader, 'query', writer.finish());
   const results = typeof response === 'string' ? [] : readResults(node, response);

@@ -15,7 +15,7 @@ import { type Hedgeable, LATE_MIN_US } from '../quorum/hedge.js';
 import { coordinatorOf, placementOf } from '../quorum/key-placement.js';
 import { nextPrimary } from '../quorum/replica-choice.js';
 import type { Address } from '../ring/address.js';
-import { encodeStamp } from '../wire/forward-stamp.js';
+import { encodeStamp, startWindowMs } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
 import type { RoutingDependencies } from './dependencies.js';
@@ -123,7 +123,8 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
     this.sendAhead(peer);
     const nowUs = world.clock.monotonicUs();
     this.sentUs = nowUs;
-    if (mayHedge && !this.onlyReads) {
+    this.withinMs = startWindowMs(forwarding, peer, nowUs);
+    if (mayHedge && !this.onlyReads && this.#rounds === 1) {
       // With a short deadline, another primary can soon take the put if this one dies.
       const delayMs = Math.ceil(hedges.delayUs(peer, nowUs) / 1000);
       this.withinMs = Math.min(Math.max(delayMs, PUT_DEADLINE_MS_MIN), forwarding.withinMs);

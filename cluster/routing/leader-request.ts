@@ -19,7 +19,14 @@ import { RETRY_MS } from '../executor/limits.js';
 import type { Failure } from '../failure.js';
 import { isReachable } from '../placement/target.js';
 import { rejectsCounter } from '../quorum/counter-overflow.js';
-import { isLeader, isPrimary, isTransientRefusal, leaderOf, unreachableQuorum } from '../quorum/key-placement.js';
+import {
+  isLeader,
+  isPrimary,
+  isTransientRefusal,
+  leaderOf,
+  stretchOf,
+  unreachableQuorum,
+} from '../quorum/key-placement.js';
 import { isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/cache/waiters.js';
@@ -57,6 +64,8 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
   protected repliedBy: Peer | undefined;
   /** Monotonic time at which the request began waiting for a leader to accept it. */
   #searchingSinceUs: number | undefined;
+  /** The highest factor by which lag has lengthened the timeouts during that wait. */
+  #stretch = 1;
   /** Monotonic deadline for resending. */
   #resentUntilUs: number | undefined;
 
@@ -193,8 +202,9 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     const nowUs = clock.monotonicUs();
     this.countInFlight(changeBytes(this.change));
     this.#searchingSinceUs ??= nowUs;
-    if (nowUs - this.#searchingSinceUs >= limitMs * 1000) this.fail(refusal);
-    else timers.after(refusal === undefined ? LEADER_CHECK_MS : RETRY_MS, () => this.start());
+    this.#stretch = Math.max(this.#stretch, stretchOf(this.node.quorum, this.address, nowUs));
+    if (nowUs - this.#searchingSinceUs >= this.#stretch * limitMs * 1000) this.fail(refusal);
+    else timers.after(this.#stretch * (refusal === undefined ? LEADER_CHECK_MS : RETRY_MS), () => this.start());
   }
 }
 

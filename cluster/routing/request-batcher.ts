@@ -8,7 +8,7 @@ import { requestBytes } from '../collections/key-command.js';
 import { forwardThrough, queryOrRelay } from '../quorum/eligibility/relay.js';
 import { isLeader } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
-import { encodeStamp } from '../wire/forward-stamp.js';
+import { encodeStamp, startWindowMs } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
@@ -33,6 +33,7 @@ interface CommandQueue {
 interface Frame {
   readonly leader: Peer;
   readonly sentUs: number;
+  readonly withinMs: number;
   readonly writer: FieldWriter;
   readonly requests: LeaderRequest[];
 }
@@ -82,7 +83,9 @@ export class RequestBatcher implements Transport {
     let frame = this.#frames.find(hasCapacity);
     if (frame === undefined) {
       const sentUs = world.clock.monotonicUs();
-      frame = { leader, sentUs, writer: new FieldWriter(FRAME_BYTES_EXPECTED).raw(this.#stamp(sentUs)), requests: [] };
+      const withinMs = startWindowMs(this.node.forwarding, leader, sentUs);
+      const writer = new FieldWriter(FRAME_BYTES_EXPECTED).raw(this.#stamp(sentUs, withinMs));
+      frame = { leader, sentUs, withinMs, writer, requests: [] };
       this.#frames.push(frame);
       this.#scheduleFlush();
     }
@@ -90,10 +93,12 @@ export class RequestBatcher implements Transport {
     appendRequest(frame.writer, request, routes.partitionCount);
     frame.requests.push(request);
     request.sentUs = frame.sentUs;
+    request.withinMs = frame.withinMs;
   }
 
   #sendAlone(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
     request.sentUs = this.node.quorum.world.clock.monotonicUs();
+    request.withinMs = startWindowMs(this.node.forwarding, leader, request.sentUs);
     request.track(leader, request.sentUs);
     if (via === undefined) leader.forward(request, this.#encode(request));
     else {
@@ -116,11 +121,15 @@ export class RequestBatcher implements Transport {
   }
 
   #encode(request: LeaderRequest): Buffer {
-    return encodeRequest(request, this.node.quorum.routes.partitionCount, this.#stamp(request.sentUs));
+    return encodeRequest(
+      request,
+      this.node.quorum.routes.partitionCount,
+      this.#stamp(request.sentUs, request.withinMs),
+    );
   }
 
-  #stamp(sentUs: number): Buffer {
-    const { process, withinMs } = this.node.forwarding;
+  #stamp(sentUs: number, withinMs: number): Buffer {
+    const { process } = this.node.forwarding;
     return encodeStamp({ process, sentUs, withinMs });
   }
 

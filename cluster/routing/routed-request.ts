@@ -17,7 +17,7 @@ import { RUNS_MAX } from './limits.js';
 export abstract class RoutedRequest implements QueryHandler {
   /** Monotonic time of the last send. The receiver may start the request until `withinMs` after it. */
   sentUs = 0;
-  protected withinMs: number;
+  withinMs: number;
   /** How many nodes may have run the request, and the most informative of their failures. */
   protected runs = 0;
   protected failure: Failure | undefined;

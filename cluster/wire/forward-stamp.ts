@@ -71,6 +71,11 @@ export function stampHandler(deadlines: DeadlineTracker): QueryResponder {
   };
 }
 
+/** HOT PATH. How long a peer may take to start a request. A lagging one gets longer, because a resend would add to its load. */
+export function startWindowMs({ withinMs }: Pick<Stamp, 'withinMs'>, peer: Peer, nowUs: number): number {
+  return Math.floor(withinMs * peer.stretch(nowUs));
+}
+
 /** A deadline that never expires. */
 export const NEVER_US = Number.POSITIVE_INFINITY;
 

@@ -58,6 +58,15 @@ export const PARTIAL_FRAME_BYTES_KEPT = 256 * 1024;
 export const OUTSTANDING_MAX = 262_144;
 export const OUTSTANDING_INITIAL = 16;
 
+/** While a link lags and its peer keeps responding, requests time out later. */
+export const PATIENCE = {
+  /** The lag is measured once a request has used this share of its timeout. */
+  probeShare: 0.25,
+  /** A request may take this multiple of the lag, because it passes through several queues. */
+  lags: 32,
+  timeoutsMax: 5,
+} as const;
+
 /** A PING is sent after the peer has been silent for this long. */
 export const PING_AFTER_MS = 500;
 /** Maximum interval between checks of an idle link. The interval grows with the number of links. */

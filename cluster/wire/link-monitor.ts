@@ -45,6 +45,8 @@ export class LinkMonitor {
   /** The current timer's delay, in ticks. */
   #ticks = 0;
   #scheduledUs = 0;
+  /** When the timer last fired. The check has all data that arrived before that, however long the tick has taken. */
+  #firedUs = 0;
   #skippedTick = false;
 
   constructor(world: Pick<World, 'clock' | 'timers'>, requestTimeoutMs: number) {
@@ -92,7 +94,10 @@ export class LinkMonitor {
   }
 
   /** Defer the check, so that data received during a stall is read first. */
-  readonly #onTimer = (): void => this.#world.timers.endOfTick(this.#check);
+  readonly #onTimer = (): void => {
+    this.#firedUs = this.#world.clock.monotonicUs();
+    this.#world.timers.endOfTick(this.#check);
+  };
 
   readonly #check = (): void => {
     // Another timer may have been set since this one fired.
@@ -112,8 +117,8 @@ export class LinkMonitor {
       this.resumedUs = nowUs;
       return;
     }
-    this.#checkActive(nowUs);
-    this.#checkIdle(nowUs);
+    this.#checkActive(this.#firedUs);
+    this.#checkIdle(this.#firedUs);
   }
 
   #checkActive(nowUs: number): void {

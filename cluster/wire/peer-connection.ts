@@ -14,6 +14,7 @@ import { BatchedWriter } from './batched-writer.js';
 import { FrameDecoder, type FrameHandler } from './frames.js';
 import { DiallingHandshake, greetingNodeId, NONCE_BYTES, type PeerIdentity } from './handshake.js';
 import { HANDSHAKE_FRAME_BYTES_MAX, HANDSHAKE_TIME_LIMIT_MS, PING_AFTER_MS, queuedBytesMax } from './limits.js';
+import { LinkLag, NO_PING } from './link-lag.js';
 import {
   appendClosing,
   appendFrame,
@@ -46,11 +47,13 @@ const REDIS_REPLY_BYTES = 16;
 const PORT_FOR_CLIENTS =
   'it speaks the Redis protocol: this looks like a port for clients, where the port for peers is needed';
 
-const NO_PING = Number.POSITIVE_INFINITY;
+/** One for TCP, and two for the peer protocol. */
+const HANDSHAKE_ROUND_TRIPS = 3;
 const NOT_AWAITED = Number.POSITIVE_INFINITY;
 
 export class PeerConnection implements LinkEvents, FrameHandler {
   readonly writer: BatchedWriter;
+  readonly lag = new LinkLag();
   /** When the last bytes arrived, or the link was dialled, in monotonic µs. */
   receivedUs: number;
   /** Whether the link closed because of incompatible configurations, which only an operator can fix. */
@@ -66,7 +69,6 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   private readonly queuedMax: number;
   private state: State = 'dialling';
   private pingId = 0;
-  private pingSentUs = NO_PING;
   /** When this node started waiting for any data from the peer. Request timeouts do not reset it. */
   private awaitedSinceUs = NOT_AWAITED;
 
@@ -91,7 +93,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
 
   /** Whether a response is outstanding or the handshake is unfinished. */
   get isWaiting(): boolean {
-    return this.state !== 'ready' || this.pingSentUs !== NO_PING || this.awaitedSinceUs !== NOT_AWAITED;
+    return this.state !== 'ready' || this.lag.pingSentUs !== NO_PING || this.awaitedSinceUs !== NOT_AWAITED;
   }
 
   /** Whether requests can be sent. */
@@ -154,20 +156,24 @@ export class PeerConnection implements LinkEvents, FrameHandler {
       }
       return;
     }
-    this.awaitedSinceUs = Math.min(this.awaitedSinceUs, waitingSinceUs, this.pingSentUs);
+    this.awaitedSinceUs = Math.min(this.awaitedSinceUs, waitingSinceUs, this.lag.pingSentUs);
     const { peerTimeoutMs } = this.options;
     const isSilent = nowUs - Math.max(this.receivedUs, this.awaitedSinceUs) >= peerTimeoutMs * 1000;
     // Require an unanswered PING, the only message that gets an immediate response. A request may be queued behind
     // others, or this node may have stalled since sending it.
-    const pingTimedOut = nowUs - this.pingSentUs >= (peerTimeoutMs - PING_AFTER_MS) * 1000;
+    const pingTimedOut = nowUs - this.lag.pingSentUs >= (peerTimeoutMs - PING_AFTER_MS) * 1000;
     if (isSilent && pingTimedOut) {
       this.close('late', `silent for ${peerTimeoutMs} ms`);
-    } else if (this.pingSentUs === NO_PING && nowUs - this.receivedUs >= PING_AFTER_MS * 1000) {
-      this.pingId = (this.pingId + 1) >>> 0;
-      this.pingSentUs = nowUs;
-      appendFrame(this.writer.out, PING, this.pingId, undefined);
-      this.writer.appended();
-    }
+    } else if (nowUs - this.receivedUs >= PING_AFTER_MS * 1000) this.ping();
+  }
+
+  /** Sends a PING unless one is open. It leaves at once, so that a long tick of this node is not blamed on the peer. */
+  ping(): void {
+    if (this.lag.pingSentUs !== NO_PING || this.state !== 'ready') return;
+    this.pingId = (this.pingId + 1) >>> 0;
+    appendFrame(this.writer.out, PING, this.pingId, undefined);
+    this.writer.flush();
+    this.lag.pingSentUs = this.world.clock.monotonicUs();
   }
 
   /** Sends the reason to the peer if possible, and closes the link. `closed` is called afterwards. */
@@ -197,6 +203,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
       else this.drop(step.text);
     } else {
       this.state = 'ready';
+      this.lag.bound(this.ageUs(this.receivedUs) / HANDSHAKE_ROUND_TRIPS);
       this.decoder.frameBytesMax = this.options.frameBytesMax;
       this.options.extension?.receive(step.extension);
       this.owner.connected(this, step.identity);
@@ -204,8 +211,8 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   }
 
   private onPong(requestId: number): string | undefined {
-    if (this.pingSentUs === NO_PING || requestId !== this.pingId) return `PONG ${requestId} has no matching PING`;
-    this.pingSentUs = NO_PING;
+    if (this.lag.pingSentUs === NO_PING || requestId !== this.pingId) return `PONG ${requestId} has no matching PING`;
+    this.lag.recordPong(this.receivedUs);
     return undefined;
   }
 

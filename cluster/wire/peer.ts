@@ -14,7 +14,8 @@ import { incarnationOf } from '../versioning/actor.js';
 import type { RowGroup } from '../versioning/row-group.js';
 import { FRAME_HEADER_BYTES } from './frames.js';
 import type { PeerIdentity } from './handshake.js';
-import { keyError, RECONNECT_DELAY_MAX_MS, TICK_BATCH_MAX } from './limits.js';
+import { keyError, OUTSTANDING_MAX, PATIENCE, RECONNECT_DELAY_MAX_MS, TICK_BATCH_MAX } from './limits.js';
+import type { LinkLag } from './link-lag.js';
 import { LinkMonitor, type MonitoredLink } from './link-monitor.js';
 import {
   appendForwardTogether,
@@ -62,9 +63,11 @@ export interface ReplyHandler {
   forwardReplied(peer: Peer, body: Buffer): void;
   /** `unreachable` and `timeout`: the request may have taken effect. `refused`: it has not. */
   failed(peer: Peer, reason: 'unreachable' | 'timeout' | 'refused'): void;
+  /** True if the operation no longer depends on the reply. A busy peer then gets no extra time. */
+  readonly isDecided?: boolean;
 }
 
-type FailureHandler = Pick<ReplyHandler, 'failed'>;
+type FailureHandler = Pick<ReplyHandler, 'failed' | 'isDecided'>;
 export type PutHandler = Pick<ReplyHandler, 'putReplied' | 'failed'>;
 export type GetHandler = Pick<ReplyHandler, 'getReplied' | 'failed'>;
 export type QueryHandler = Pick<ReplyHandler, 'forwardReplied' | 'failed'>;
@@ -191,6 +194,18 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   /** Returns the round-trip time of the latest reply of any kind, or 0 before the first. */
   roundTripUs(): number {
     return this.lastRoundTripUs;
+  }
+
+  /** By what factor the link's lag lengthens timeouts. It is 1 unless one of the two nodes is overloaded. */
+  stretch(nowUs: number): number {
+    return Math.max(1, this.patienceUs(nowUs) / this.timeoutUs);
+  }
+
+  /** Returns the link's lag and measures it again, unless the latest reply took at most `quickUs`. */
+  probe(quickUs: number): LinkLag | undefined {
+    if (this.lastRoundTripUs <= quickUs) return undefined;
+    this.ready?.ping();
+    return this.ready?.lag;
   }
 
   /** Returns the monotonic time of the last GET, or 0 if none was sent. */
@@ -464,13 +479,9 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   check(nowUs: number): boolean {
     const { table } = this;
     const waitingSinceUs = Math.max(table.oldestStartUs(), this.monitor.resumedUs);
-    // Bound the loop by the current count: a handler may retry, and the retry inherits its batch's start time, which
-    // may already be past the timeout.
-    for (let left = table.count; left > 0 && nowUs - table.oldestStartUs() >= this.timeoutUs; left--) {
-      const handler = table.takeOldest();
-      this.gets.record(this.timeoutUs, nowUs);
-      handler?.failed(this, 'timeout');
-    }
+    const oldestUs = this.unansweredUs(nowUs);
+    if (oldestUs >= this.timeoutUs) this.expire(nowUs);
+    if (oldestUs >= this.timeoutUs * PATIENCE.probeShare) this.ready?.ping();
     this.connection?.check(nowUs, waitingSinceUs);
     if (this.ready !== undefined) this.redial.recordUptime((nowUs - this.readyUs) / 1000);
     const awayMs = this.reachability.forMs;
@@ -478,6 +489,25 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     if (identity && ready && this.reachability.tryEndProbation(ready.receivedUs))
       this.becameReachable(identity, awayMs);
     return this.isDueSoon(nowUs);
+  }
+
+  private expire(nowUs: number): void {
+    const cutoffUs = nowUs - this.patienceUs(nowUs);
+    const isDue = (handler: FailureHandler, startUs: number): boolean =>
+      startUs <= cutoffUs || handler.isDecided === true;
+    for (const handler of this.table.takeOverdue(nowUs - this.timeoutUs, isDue)) {
+      this.gets.record(this.timeoutUs, nowUs);
+      handler.failed(this, 'timeout');
+    }
+  }
+
+  /** How long a request may take, if that is longer than the timeout: this node has stalled, or the peer is busy but responds. */
+  private patienceUs(nowUs: number): number {
+    const { monitor, ready, table, timeoutUs } = this;
+    const longestUs = PATIENCE.timeoutsMax * timeoutUs;
+    if (ready === undefined || !table.hasCapacityFor(OUTSTANDING_MAX / 2)) return 0;
+    if (nowUs - monitor.resumedUs < timeoutUs) return longestUs;
+    return nowUs - ready.receivedUs < timeoutUs ? Math.min(ready.lag.allowanceUs(nowUs), longestUs) : 0;
   }
 
   private isDueSoon(nowUs: number): boolean {

@@ -10,6 +10,9 @@
 import { OUTSTANDING_INITIAL, OUTSTANDING_MAX } from './limits.js';
 import { messageName } from './messages.js';
 
+/** Replaces the reply kind of a request whose reply may still arrive. */
+const TIMED_OUT = 0;
+
 export class RequestTable<Handler> {
   private handlers: (Handler | undefined)[] = new Array<Handler | undefined>(OUTSTANDING_INITIAL).fill(undefined);
   private startsUs = new Float64Array(OUTSTANDING_INITIAL);
@@ -71,6 +74,7 @@ export class RequestTable<Handler> {
   /** Returns the protocol error for a reply that has no handler, or undefined if its request merely timed out. */
   replyError(id: number, kind: number): string | undefined {
     if ((id - this.oldest) >>> 0 < this.window()) {
+      if (this.replyKinds[id & this.mask] === TIMED_OUT) return undefined;
       const awaited = this.handlers[id & this.mask] !== undefined;
       return awaited ? `${messageName(kind)} does not answer request ${id}` : `request ${id} is answered twice`;
     }
@@ -86,6 +90,19 @@ export class RequestTable<Handler> {
   /** Ends the oldest waiting request and returns its handler. Undefined if there is none. */
   takeOldest(): Handler | undefined {
     return this.waiting === 0 ? undefined : this.take(this.oldest, 0);
+  }
+
+  /** Ends the requests that began by `latestUs` and satisfy `isDue`, and returns their handlers, oldest first. */
+  takeOverdue(latestUs: number, isDue: (handler: Handler, startUs: number) => boolean): Handler[] {
+    const due: Handler[] = [];
+    for (let id = this.oldest; id !== this.next && this.startUs(id) <= latestUs; id = (id + 1) >>> 0) {
+      const handler = this.handlers[id & this.mask];
+      if (handler === undefined || !isDue(handler, this.startUs(id))) continue;
+      this.replyKinds[id & this.mask] = TIMED_OUT;
+      this.take(id, 0);
+      due.push(handler);
+    }
+    return due;
   }
 
   private window(): number {

@@ -343,7 +343,12 @@ export const OPTION_ROWS = [
     VERSION_MAX,
     "Highest peer protocol version to use. Set it to the previous release's version to keep a downgrade possible during a rolling upgrade, and remove it afterwards. Values below 15 mean 15. Has no effect once the upgrade is complete.",
   ),
-  row('request-timeout-ms', milliseconds(10, 600_000), 1000, 'How long a read or write waits for replicas.'),
+  row(
+    'request-timeout-ms',
+    milliseconds(10, 600_000),
+    1000,
+    'How long a read or write waits for replicas. Busy nodes that still respond get up to five times as long.',
+  ),
   row(
     'peer-timeout-ms',
     milliseconds(SILENT_MAX_MS, PEER_TIMEOUT_MS_MAX),

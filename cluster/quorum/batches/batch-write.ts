@@ -124,6 +124,10 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     this.#awaitedPeers = route.peers.length;
   }
 
+  get isDecided(): boolean {
+    return this.#state === 'ended';
+  }
+
   start(): void {
     const { hybridClock, identity, writes } = this.#node;
     identity.noteCounter(hybridClock.last);

@@ -2,6 +2,7 @@
 import type { Timer } from '../../ports/timers.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { QuorumDependencies } from '../dependencies.js';
+import { stretchOf } from '../key-placement.js';
 import type { FinalRow } from '../write-all.js';
 import { unpackSteps } from './batch-message.js';
 import { Completion } from './completion.js';
@@ -129,9 +130,12 @@ export class Tails {
   }
 
   #completeOverdue(): void {
+    const nowUs = this.node.world.clock.monotonicUs();
     for (const [sender, tails] of this.#tails) {
       for (const tail of tails.values()) {
-        if (tail.checksLeft-- <= 0 || tail.large?.isSenderGone() === true) void this.complete(tail);
+        if (tail.checksLeft <= 0 || tail.large?.isSenderGone() === true) void this.complete(tail);
+        // A busy sender confirms late, and completing its records would add to the load.
+        else tail.checksLeft -= tail.rows.length === 0 ? 1 : 1 / stretchOf(this.node, tail.rows[0].address, nowUs);
       }
       if (tails.size === 0) this.#tails.delete(sender);
     }

@@ -1,0 +1,43 @@
+/**
+ * How long a link's messages wait at its two ends, measured with PINGs. A PING needs no work, so whatever it takes beyond
+ * the link's shortest round trip is spent waiting for a CPU or behind other messages. Pure.
+ */
+import { PATIENCE } from './limits.js';
+
+export const NO_PING = Number.POSITIVE_INFINITY;
+
+export class LinkLag {
+  /** When the open PING was sent. */
+  pingSentUs = NO_PING;
+  /** The round trip of the last PING, or 0 before the first. */
+  roundTripUs = 0;
+  #shortestUs = Number.POSITIVE_INFINITY;
+  #patientUntilUs = 0;
+
+  /** The part of the last round trip that the link's length does not explain. */
+  get lastQueuedUs(): number {
+    return Math.max(0, this.roundTripUs - this.#shortestUs);
+  }
+
+  /** The same for the last or the open round trip, whichever is longer. */
+  queuedUs(nowUs: number): number {
+    return Math.max(this.lastQueuedUs, nowUs - this.pingSentUs - this.#shortestUs);
+  }
+
+  /** Records a round trip that only bounds the link's length, such as that of the handshake. */
+  bound(roundTripUs: number): void {
+    this.#shortestUs = Math.min(this.#shortestUs, roundTripUs);
+  }
+
+  recordPong(nowUs: number): void {
+    this.roundTripUs = nowUs - this.pingSentUs;
+    this.pingSentUs = NO_PING;
+    this.bound(this.roundTripUs);
+    this.#patientUntilUs = Math.max(this.#patientUntilUs, nowUs + PATIENCE.lags * this.lastQueuedUs);
+  }
+
+  /** How long a request may take at the recent lag. It declines as a peak ages. */
+  allowanceUs(nowUs: number): number {
+    return Math.max(this.#patientUntilUs - nowUs, PATIENCE.lags * (nowUs - this.pingSentUs - this.#shortestUs));
+  }
+}
