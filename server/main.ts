@@ -1,7 +1,7 @@
-#!/usr/bin/env -S GLIBC_TUNABLES=glibc.malloc.hugetlb=1 node --max-semi-space-size=16 --use-largepages=silent --v8-pool-size=1
+#!/usr/bin/env -S GLIBC_TUNABLES=glibc.malloc.hugetlb=1 node --max-semi-space-size=16 --use-largepages=silent --v8-pool-size=1 --no-memory-reducer
 // The shebang enables huge pages on Linux, because startup touches hundreds of megabytes and each new page costs a page
 // fault. It also limits V8 to one background thread for compilation and GC: on a small machine, four per node take CPU
-// from requests.
+// from requests. V8's memory reducer is off, because it makes an idle node lose its optimised code.
 import { setFlagsFromString } from 'node:v8';
 import { missingLibraryText } from './cli/missing-library.js';
 import { subcommandOf } from './config/load-config.js';
@@ -18,6 +18,8 @@ setFlagsFromString('--no-allocation-site-pretenuring');
 // Let the heap double between full collections. V8 otherwise often allows less growth than the size of the young
 // generation, and then starts marking again almost as soon as it has finished.
 setFlagsFromString('--heap-growing-percent=100');
+// Keep the hidden classes of short-lived objects, because V8 discards all optimised code that uses a collected one.
+setFlagsFromString('--retain-maps-for-n-gc=1000000');
 // Make V8 optimise functions earlier than by default. A script call passes through hundreds of small functions, which
 // would otherwise stay slow for thousands of requests. The threshold is in executed bytecode on Node 20, and in calls
 // on later versions.
