@@ -1,5 +1,8 @@
 import type { AdaptiveThrottle, ThrottleStats } from './background/adaptive-throttle.js';
 import { withTimeout } from './background/deadline.js';
+import type { DelayMeter } from './background/slowness/delay-meter.js';
+import { SampledStore } from './background/slowness/sampled-store.js';
+import type { SlowDetector } from './background/slowness/slow-detector.js';
 import type { BackgroundTask } from './background/task.js';
 import type { Throttle } from './background/throttle.js';
 import { SMALL_ELEMENTS_MAX } from './collections/limits.js';
@@ -158,6 +161,8 @@ export class ClusterNode {
   /** Replication to other sites. Undefined unless `NodeOptions.site` is set. */
   readonly sites: Sites | undefined;
   readonly readiness: Readiness;
+  readonly delays: DelayMeter;
+  readonly slowness: SlowDetector;
   /** Which nodes have a complete copy of each partition. */
   readonly copies: Copies;
   /** The partitions that this node reports as its own when a client queries every node. */
@@ -191,8 +196,9 @@ export class ClusterNode {
    * address can't be bound.
    */
   static async open(machine: World, disk: Store, options: NodeOptions): Promise<ClusterNode> {
-    const startup = await loadStartupState(machine, disk, options);
-    const node = new ClusterNode(startup, options);
+    const sampled = new SampledStore(disk, machine.clock);
+    const startup = await loadStartupState(machine, sampled, options);
+    const node = new ClusterNode(startup, sampled, options);
     await node.replica.restoreCounts();
     await node.#core.intentLog.load();
     const { preloader } = node.#core.large;
@@ -209,7 +215,7 @@ export class ClusterNode {
     return node;
   }
 
-  private constructor(startup: StartupState, options: NodeOptions) {
+  private constructor(startup: StartupState, sampled: SampledStore, options: NodeOptions) {
     const { store } = startup;
     const { world, hybridClock, membership, identity, keyspaces, forest, recovered, stored, upgrade, heldBack } =
       startup;
@@ -285,6 +291,7 @@ export class ClusterNode {
       peers: this.peers,
       replica: this.replica,
       counters: this.counters,
+      sampled,
       paths: this.paths,
       writes: this.writes,
       frameBytesMax: wire.frameBytesMax,
@@ -301,6 +308,8 @@ export class ClusterNode {
     this.patterns.attach({ peers: () => this.peers.values(), isEmpty: () => this.#isEmpty() });
     this.#leaders = services.leaders;
     this.#throttle = services.throttle;
+    this.delays = services.delays;
+    this.slowness = services.slowness;
     this.#quorum = quorum;
     const forwarding = {
       process: world.random.bytes(4).readUInt32LE(0),
@@ -667,6 +676,7 @@ export class ClusterNode {
         ? []
         : [new ElementSweep(quorum, core.large, { ...core.routing, reader: core.reader }, this.#throttle)]),
       catchUp,
+      this.delays,
       new DiskHeartbeat(world.timers, this.#identity, options.tombstoneGraceMs),
       new StampRounds(world, this.peers, forwarding),
       ...(this.rebalancer === undefined ? [] : [this.rebalancer]),
@@ -703,6 +713,7 @@ export class ClusterNode {
     queries.on(QUERY_KIND.makeSafe, this.#replicaFsync.answer);
     queries.on(QUERY_KIND.expired, this.#expiredKeys.answer);
     queries.on(QUERY_KIND.leaders, this.#leaders.answer);
+    queries.on(QUERY_KIND.delays, this.slowness.answer);
     queries.on(QUERY_KIND.onBehalf, serveOnBehalf(queries));
     const { process } = forwarding;
     queries.on(

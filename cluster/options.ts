@@ -33,6 +33,8 @@ export interface NodeOptions {
   readonly valueBytesMax: number;
   /** How much more memory a large transaction may take. The default is unlimited. */
   readonly freeHeapBytes?: () => number;
+  /** The CPU time of the process. Without it, the node never attributes its delays to its own work. */
+  readonly cpuUs?: () => number;
   readonly requestTimeoutMs: number;
   /** How long a peer may be silent before it counts as down. The default and minimum is `SILENT_MAX_MS`. */
   readonly peerTimeoutMs?: number;

@@ -1,6 +1,9 @@
 /** Wires up what quorum reads and writes depend on: routes, leader selection, hints and the background throttle. */
 
 import { AdaptiveThrottle } from './background/adaptive-throttle.js';
+import { DelayMeter } from './background/slowness/delay-meter.js';
+import type { SampledStore } from './background/slowness/sampled-store.js';
+import { SlowDetector } from './background/slowness/slow-detector.js';
 import type { Counters } from './counters.js';
 import { GossipMembership } from './membership/gossip-membership.js';
 import { PeerLoads } from './membership/peer-loads.js';
@@ -29,11 +32,13 @@ import type { Replica } from './storage/replica/replica.js';
 import type { Strict } from './strict/strict.js';
 import { THRESHOLDS } from './thresholds.js';
 import { type ActorId, incarnationOf } from './versioning/actor.js';
+import { SILENT_MAX_MS } from './wire/limits.js';
 
 const OBJECTS_PER_FRAME = 4;
 
 interface QuorumServicesDependencies {
   readonly store: Store;
+  readonly sampled: SampledStore;
   readonly peers: Peers;
   readonly replica: Replica;
   readonly counters: Counters;
@@ -51,6 +56,8 @@ interface QuorumServicesDependencies {
 export class QuorumServices {
   readonly leaders: LeaderSelection;
   readonly throttle: AdaptiveThrottle;
+  readonly delays: DelayMeter;
+  readonly slowness: SlowDetector;
   readonly handoff: HandoffNode;
   readonly hints: HintedHandoff;
   readonly quorum: QuorumDependencies;
@@ -98,6 +105,22 @@ export class QuorumServices {
       options.requestTimeoutMs,
       new PeerLoads(world.clock, peers),
       () => replica.stats().dirtyBytes / replica.memoryBytesMax,
+    );
+    this.delays = new DelayMeter({
+      world,
+      peers,
+      store: deps.sampled,
+      leads: ({ id }) => this.leaders.hasFullShare(id) && !this.leaders.isIneligible(id),
+      requestCount: () =>
+        counters.coordinated_gets +
+        counters.coordinated_puts +
+        counters.forwarded +
+        counters.forwarded_here +
+        counters.transactions_sent,
+      cpuUs: options.cpuUs ?? (() => 0),
+    });
+    this.slowness = new SlowDetector(world, this.delays, options.peerTimeoutMs ?? SILENT_MAX_MS, (isSlow) =>
+      this.leaders.setSlow(isSlow),
     );
     this.handoff = {
       world,

@@ -49,6 +49,7 @@ export const QUERY_KIND = {
   patterns: 47,
   finalizedVersion: 48,
   clients: 49,
+  delays: 50,
 } as const;
 
 /**

@@ -10,6 +10,7 @@ import {
   secondsBetween,
 } from '../monitoring/status/format.js';
 import { placementHints } from '../monitoring/status/placement-hints.js';
+import { slowWarnings } from '../monitoring/status/slow-warnings.js';
 import type {
   ClusterStatus,
   DifferingKeyspace,
@@ -74,7 +75,9 @@ export function screenLines(status: ClusterStatus): string[] {
 /** Returns the health summary, which shows whether the operator needs to act. */
 function verdictLines(status: ClusterStatus): string[] {
   const { stopped, atRisk, onOneMachine } = writeWarnings(status);
-  const warnings = [stopped, atRisk, onOneMachine].flatMap((text) => (text === undefined ? [] : `WARNING: ${text}`));
+  const warnings = [stopped, atRisk, onOneMachine, ...slowWarnings(status)].flatMap((text) =>
+    text === undefined ? [] : `WARNING: ${text}`,
+  );
   if (status.faults.length > 0) return [`UNHEALTHY: ${status.faults.join('; ')}`, ...warnings];
   return stopped === undefined ? ['healthy', ...warnings] : warnings;
 }

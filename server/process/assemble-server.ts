@@ -47,6 +47,8 @@ export function prepareServer(parts: ServerParts): (node: ClusterNode) => Assemb
     registerStatusHandler(server);
     registerCopiesHandler(server);
     const listener = new ClientListener(parts, clients, server.clientIds, limits, new Dispatcher(server, commands));
+    const timeoutUs = 1000 * Math.min(settings.config.requestTimeoutMs, settings.config.peerTimeoutMs);
+    node.delays.onLag = (lagUs) => clients.window.adjust(lagUs / timeoutUs);
     receiveJobs(server, listener);
     serveClientLists(server);
     serveClientKills(server);

@@ -67,7 +67,8 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const site = await siteOptionsOf(settings, new SiteTransport({ clock: nodeClock, log }, security), log);
   const diskStore = await opening.store;
   await checkEvictionAtStart(config, diskStore);
-  const options = { ...nodeOptionsOf(config, log), site, commands: commandSetOf(keyFunctions) };
+  const host = nodeHost(config.dir);
+  const options = { ...nodeOptionsOf(config, log), site, cpuUs: host.cpuUs, commands: commandSetOf(keyFunctions) };
   const isDebugEnabled = config.enableDebugCommand !== 'no';
   let opened: ClusterNode | undefined;
   const faults = isDebugEnabled ? new FaultInjection(timers, () => opened?.membership.nodes() ?? []) : undefined;
@@ -76,7 +77,6 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const clock = faults?.clock(nodeClock) ?? nodeClock;
   const world = { clock, timers, random: nodeRandom, transport, latencies: latency, log };
   const spikes = new LatencySpikes(nodeClock, () => settings.config.latencyMonitorThreshold);
-  const host = nodeHost(config.dir);
   const assemble = prepareServer({
     ...world,
     clock: nodeClock,

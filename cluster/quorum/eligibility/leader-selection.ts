@@ -64,9 +64,10 @@ export class LeaderSelection implements LeaderView {
   readonly #eligibility = new EligibilityTable();
   #claims = new ClaimIndex([]);
   readonly #policy: ClaimPolicy;
-  /** Set if this node has started under load. */
+  /** Set if this node has started under load, or has been slow. */
   #ramp: ShareRamp | undefined;
   #hasResigned = false;
+  #isSlow = false;
   /** Incremented to invalidate cached leadership decisions (see `Placement.ledAt`). */
   #stamp = 1;
   readonly #view: ViewConfirmation;
@@ -114,7 +115,7 @@ export class LeaderSelection implements LeaderView {
     if (isGradual) this.#ramp = new ShareRamp(world.clock.monotonicUs() / 1000);
     this.#timer = world.timers.every(STALL_CHECK_MS, () => {
       this.checkStall();
-      if (this.#hasResigned) return;
+      if (this.#hasResigned || this.#isSlow) return;
       if (this.#ramp?.advance(this.#checkedUs / 1000, this.isCaughtUp)) this.setClaims(this.claimed);
       this.#policy.review(this.#checkedUs / 1000);
     });
@@ -151,6 +152,14 @@ export class LeaderSelection implements LeaderView {
     this.setClaims([]);
     await this.#view.announceToAll();
     await whenTransferred(world.timers, this.work(), (key) => this.#leaderOfKey(key)?.peer !== undefined);
+  }
+
+  /** A slow node gives its keys to the other primaries. Once it has recovered, it takes them back step by step. */
+  setSlow(isSlow: boolean): void {
+    if (!this.deps.allowsShares() || this.isStopped) return;
+    this.#isSlow = isSlow;
+    if (isSlow) this.setClaims([]);
+    else this.#ramp = new ShareRamp(this.deps.world.clock.monotonicUs() / 1000);
   }
 
   /** Announces the full view to a peer that has reconnected. */
@@ -401,7 +410,7 @@ export class LeaderSelection implements LeaderView {
   };
 
   get #share(): number | undefined {
-    return this.#hasResigned ? 0 : this.#ramp?.share;
+    return this.#hasResigned || this.#isSlow ? 0 : this.#ramp?.share;
   }
 
   #refreshCaughtUp(): void {

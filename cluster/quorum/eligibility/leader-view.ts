@@ -41,7 +41,7 @@ export interface LeaderView {
   noteProgram(keys: readonly ProgramKey[]): void;
   /** HOT PATH. Whether node `id` is known to be ineligible for leadership. */
   isIneligible(id: NodeId): boolean;
-  /** False while node `id` is taking over its keys after a start, or is about to stop. */
+  /** False while node `id` is slow, is taking over its keys step by step, or is about to stop. */
   hasFullShare(id: NodeId): boolean;
   /** Adds a listener for each change of eligibility, claims, shares or membership. */
   onChange(listener: () => void): void;

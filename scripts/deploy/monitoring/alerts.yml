@@ -192,6 +192,14 @@ groups:
           summary: "The disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
           description: Give it a larger disk, or add nodes.
 
+      - alert: CartwheelNodeSlow
+        expr: avg_over_time(cartwheel_slow[5m]) > 0.5
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is much slower than its peers"
+          description: Run cartwheel status to see whether its CPU, its network or its disk is the cause.
+
       - alert: CartwheelLoopSlow
         expr: cartwheel_loop_delay_seconds > 0.1
         for: 5m

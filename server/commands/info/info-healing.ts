@@ -22,6 +22,8 @@ function healingFields({ node }: Server): InfoField[] {
     ['hints_pending_bytes', node.hints.bytes],
     ['hints_loaded', node.hints.loaded ? 1 : 0],
     ['catching_up', node.isCatchingUp || node.rebalancer?.refill() !== undefined ? 1 : 0],
+    ['slow', node.slowness.cause === undefined ? 0 : 1],
+    ['slow_cause', node.slowness.cause ?? ''],
     ['tombstones_pending', reaping.tombstonesPending],
     ['expired_pending', reaping.expiredPending],
     ['partitions_unsettled', node.validator.pendingCount],

@@ -123,6 +123,7 @@ function dynamoFields(server: Server): InfoField[] {
     ['refused_writes', replica.refusedWrites],
     ['writes_under_way_bytes', node.writes.bytes],
     ['writes_under_way_room', Math.round(node.writes.limitBytes)],
+    ['admission_limit', server.clients.window.limit ?? 0],
     ['waiting_writes', waitingWrites.count],
     ['waiting_writes_refused', waitingWrites.refused],
     ['warm', replica.warm ? 1 : 0],

@@ -46,6 +46,7 @@ function stateOf(node: NodeStatus): readonly [kind: string, text: string] {
   if (!node.answered) return ['bad', 'not responding'];
   if (node.troubles[0] !== undefined) return ['poor', node.troubles[0]];
   if (node.clock !== null && node.clock !== 'right') return ['poor', `clock ${node.clock}`];
+  if (node.slowCause) return ['poor', `slow (${node.slowCause})`];
   if (node.state === 'leaving') return ['busy', 'leaving'];
   if (node.readiness === 'refilling') return ['poor', `refilling, ${countOf(node.toReceive, 'partition')} left`];
   if (node.toReceive > 0) return ['busy', `receiving ${countOf(node.toReceive, 'partition')}`];

@@ -5,6 +5,7 @@ import type { StatusReport } from '../../monitoring/cluster/status-report.js';
 import { downFault } from '../../monitoring/status/faults.js';
 import { countText } from '../../monitoring/status/format.js';
 import { placementHints } from '../../monitoring/status/placement-hints.js';
+import { slowWarnings } from '../../monitoring/status/slow-warnings.js';
 import { writeWarnings } from '../../monitoring/status/write-warnings.js';
 import type { QueryState } from './api-client.js';
 import { Advice, countOf, sinceText, timeText } from './components.js';
@@ -30,9 +31,8 @@ export function HealthBanner({ status: { data, failure } }: { status: QueryState
 
 function Verdict({ status }: { status: StatusReport }) {
   const { stopped, atRisk, onOneMachine } = writeWarnings(status);
-  const warning = [...[atRisk, onOneMachine].flatMap((text) => text ?? []), ...placementHints(status)].map((text) => (
-    <p class="writes warn">{text}.</p>
-  ));
+  const texts = [atRisk ?? [], onOneMachine ?? [], slowWarnings(status), placementHints(status)].flat();
+  const warning = texts.map((text) => <p class="writes warn">{text}.</p>);
   const isWritable = stopped === undefined;
   if (isWritable && status.faults.length === 0) {
     return (

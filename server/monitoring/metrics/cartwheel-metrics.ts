@@ -101,6 +101,8 @@ const REPAIR: readonly MetricRow[] = [
     'Hints dropped. Anti-entropy repairs their keys.',
     fieldsBySuffix('hints_dropped_', 'full', 'old', 'stranger', 'gone', 'leaving'),
   ),
+  metric('slow', 'slow', '1 while the node is much slower than its peers.'),
+  metric('admission_limit', 'admission_limit', 'The limit on commands in flight while the cluster lags, otherwise 0.'),
   metric('catching_up', 'catching_up', '1 while the node is catching up through anti-entropy after downtime.'),
   metric('read_repairs_total', 'read_repairs', 'Stale replicas updated by read repair.'),
   metric('exchanges_total', 'exchanges', 'Anti-entropy exchanges started by this node.'),

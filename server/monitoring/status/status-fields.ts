@@ -76,6 +76,8 @@ export interface NodeStatus {
   readonly hints: number | null;
   /** Whether the node is catching up after downtime or refilling, and may still lack writes. */
   readonly catchesUp: boolean | null;
+  /** `cpu`, `network` or `disk` if the node is much slower than its peers. */
+  readonly slowCause: string | null;
   /**
    * p99.9 latency in µs of the operations it coordinated in the last minute. Null if there were none or they were not
    * measured.

@@ -2,6 +2,7 @@ import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Log } from '../../../cluster/ports/log.js';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
+import { AdmissionWindow } from '../admission/admission-window.js';
 import type { ClientConnection } from './connection.js';
 import { type ClientLimits, LINGER_US, OUTPUT_STALL_US, SWEEP_PERIOD_MS } from './limits.js';
 import { TrafficTotals } from './traffic-totals.js';
@@ -11,6 +12,7 @@ const US_PER_S = 1_000_000;
 /** Tracks this node's clients, and enforces `maxclients` and the idle timeout. */
 export class ClientRegistry implements Iterable<ClientConnection> {
   readonly totals = new TrafficTotals();
+  readonly window: AdmissionWindow;
   private readonly byIds = new Map<number, ClientConnection>();
   /** Connections that this node has half-closed, with the deadline for the client to close its side. */
   private readonly lingering = new Map<ClientConnection, number>();
@@ -23,6 +25,7 @@ export class ClientRegistry implements Iterable<ClientConnection> {
     private readonly world: { readonly clock: Clock; readonly timers: Timers; readonly log: Log },
     private readonly limits: ClientLimits,
   ) {
+    this.window = new AdmissionWindow(world.timers, this.totals);
     this.quietLog = new RateLimitedLog(world.clock, world.log);
   }
 

@@ -1,7 +1,7 @@
 /** HOT PATH. */
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
-import { CLIENT_SLICE_US, HEAVY_BUDGET_US, TICK_BUDGET_US } from './limits.js';
+import { CLIENT_SLICE_US, HEAVY_BUDGET_US, TICK_BUDGET_US, UNTIMED_REQUESTS_MAX } from './limits.js';
 
 /** A client whose requests can be deferred to a later tick. */
 export interface Schedulable {
@@ -11,7 +11,7 @@ export interface Schedulable {
 /**
  * Time-slices request processing, with a limit per client and a limit for all clients per tick. Single requests are
  * fast, but a client may pipeline thousands. Time is charged up to the last synchronous reply, whose timestamp is taken
- * anyway. Requests that wait for other nodes use little local CPU, and each connection has few in flight.
+ * anyway. Requests that wait for other nodes have no such reply, so the clock is also read after a few of them.
  */
 export class ClientScheduler {
   readonly #timers: Timers;
@@ -20,6 +20,7 @@ export class ClientScheduler {
   #spentUs = 0;
   #startUs = 0;
   #lastUs = 0;
+  #untimedRequests = 0;
   #isServing = false;
   /** Deferred clients. Light ones were stopped by the tick's budget, and heavy ones exhausted their own slice. */
   #light: Schedulable[] = [];
@@ -52,7 +53,13 @@ export class ClientScheduler {
 
   /** Charges the current slice up to the time of a reply. */
   recordReply(nowUs: number): void {
-    if (this.#isServing) this.#lastUs = nowUs;
+    if (!this.#isServing) return;
+    this.#lastUs = nowUs;
+    this.#untimedRequests = 0;
+  }
+
+  recordRequest(): void {
+    if (this.#isServing && ++this.#untimedRequests >= UNTIMED_REQUESTS_MAX) this.recordReply(this.#clock.monotonicUs());
   }
 
   /** Whether the current client should wait for the next tick. */

@@ -108,6 +108,8 @@ export const RACING_KEYS_MAX = 1024;
 export const CLIENT_SLICE_US = 2_500;
 
 export const TICK_BUDGET_US = 20_000;
+/** Maximum requests that start before their time is charged. */
+export const UNTIMED_REQUESTS_MAX = 8;
 
 /**
  * The per-tick budget shared by heavy clients, which exhausted their slice in an earlier tick and have more work.

@@ -52,6 +52,7 @@ export class ClientListener {
       clock: world.clock,
       flushes: new FlushQueue(world.timers, scheduler),
       scheduler,
+      window: clients.window,
       pool: new BufferPool(),
       requestMemory: new RequestMemory(),
       totals: clients.totals,

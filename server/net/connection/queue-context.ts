@@ -2,6 +2,7 @@ import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { BufferPool } from '../../protocol/resp/reply-memory.js';
 import type { RequestMemory } from '../../protocol/resp/request-bytes.js';
+import type { AdmissionWindow } from '../admission/admission-window.js';
 import type { ClientScheduler } from './client-scheduler.js';
 import type { ClientLimits } from './limits.js';
 import type { FlushQueue } from './socket-writer.js';
@@ -13,6 +14,7 @@ export interface QueueContext {
   readonly clock: Clock;
   /** Limits each client's time per tick. */
   readonly scheduler: ClientScheduler;
+  readonly window: AdmissionWindow;
   readonly pool: BufferPool;
   /** Storage for the bytes received from clients. */
   readonly requestMemory: RequestMemory;

@@ -263,6 +263,7 @@ export class ReplyQueue {
     this.#count++;
     // Slots can still be opened after a disconnect, because a started transaction runs to completion.
     if (!this.#isAbandoned) this.#context.totals.outstanding++;
+    this.#context.window.enter(slot);
     return slot;
   }
 

@@ -179,6 +179,7 @@ export class RequestQueue implements Schedulable {
     const connection = this.#connection;
     this.#isBlocked = false;
     if (this.#exclusive !== undefined || this.#isBeginning || this.#awaitsOrder) return;
+    this.#context.window.withdraw(this);
     this.#awaitsScripts = false;
     this.#isSuspended = false;
     if (this.#isDraining) return;
@@ -236,6 +237,7 @@ export class RequestQueue implements Schedulable {
    * and its reply queue only.
    */
   onReply(slot: ReplySlot): void {
+    this.#context.window.leave(slot);
     this.order.leave(slot);
     if (this.#scripts.size > 0) this.#scripts.delete(slot);
     // Resuming can reuse `slot` for another request, so compare it first.
@@ -255,6 +257,7 @@ export class RequestQueue implements Schedulable {
 
   /** Delayed writes still run after their client has disconnected. */
   onDiscarded(slot: ReplySlot): void {
+    this.#context.window.leave(slot);
     this.order.leave(slot);
     this.order.startReady();
   }
@@ -346,7 +349,7 @@ export class RequestQueue implements Schedulable {
     this.#awaitsReplies = false;
   }
 
-  /** Called only by the scheduler. */
+  /** Called only by the scheduler and the admission window. */
   resumeScheduled(): void {
     if (!this.#connection.isDisconnected) this.resume();
   }
@@ -396,7 +399,14 @@ export class RequestQueue implements Schedulable {
       this.suspend();
       return;
     }
+    // A command that waits for this request to join it must not start while the queue is suspended.
+    if (this.pipeline === undefined && this.#context.window.holds(this)) {
+      this.#waiting.unshift(args);
+      this.#pauseDispatch();
+      return;
+    }
     connection.dispatch(args);
+    this.#context.scheduler.recordRequest();
     if (connection.replies.isOverfull(1)) this.hold();
     if (this.#isSuspended || connection.isClosed) return;
     if (connection.replies.expectsTooMuch(1)) {

@@ -46,6 +46,8 @@ export interface Configuration {
   readonly stallUsMax: number;
   /** How long a reading of the clock takes. Unless it is 0, time passes during a script. */
   readonly clockReadUs: number;
+  /** See `InterruptibleProcess`. */
+  readonly cpuUsPerByte?: number;
   /** Keys per second of hinted handoff and other background work. */
   readonly backgroundRate: number;
   readonly smallElementsMax: number | undefined;

@@ -13,12 +13,18 @@ import type { Scheduler } from '../scheduler.js';
 /** Maximum lead of a busy process's clock. A script that took 20 ms could move to a real worker thread. */
 const LEAD_US_MAX = 8_000;
 
+/** A read costs as much as this many bytes. Larger reads than the maximum consist of values, which are only copied. */
+const READ_BYTES = { fixed: 50, max: 32_768 };
+
 export type MessageMoment = 'before sending' | 'between two sends' | 'before receiving' | 'after receiving';
 
 export class InterruptibleProcess {
   /** Called around each write to, and each read from, a link to another node. */
   onMessage: ((moment: MessageMoment) => void) | undefined;
+  /** The CPU time that a byte from another node takes. The tick's output, and all later events, wait for that time. */
+  cpuUsPerByte = 0;
   readonly world: World;
+  #owedUs = 0;
   #nowUs = 0;
   #lastSendingEvent = 0;
   #heldOutput: (() => void)[] = [];
@@ -56,6 +62,16 @@ export class InterruptibleProcess {
 
   get #eventUs(): number {
     return Math.max(this.scheduler.nowUs, this.incarnation.frozenUntilUs);
+  }
+
+  #charge(bytes: number): void {
+    if (this.#owedUs === 0) {
+      this.world.timers.endOfTick(() => {
+        this.incarnation.frozenUntilUs = this.#eventUs + this.#owedUs;
+        this.#owedUs = 0;
+      });
+    }
+    this.#owedUs += Math.ceil(this.cpuUsPerByte * (READ_BYTES.fixed + Math.min(bytes, READ_BYTES.max)));
   }
 
   #readClock(): number {
@@ -104,6 +120,7 @@ export class InterruptibleProcess {
       received: (chunk) => {
         this.onMessage?.('before receiving');
         if (!this.incarnation.alive) return;
+        if (this.cpuUsPerByte > 0) this.#charge(chunk.length);
         events.received(chunk);
         this.onMessage?.('after receiving');
       },

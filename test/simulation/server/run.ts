@@ -1,4 +1,4 @@
-/** One run of the whole server. The seed draws a configuration, a few workloads, and up to three successive faults, or the loss of a zone or a machine. */
+/** One run of the whole server. The seed draws a configuration, a few workloads, and up to three successive faults, a slow node, or the loss of a zone or a machine. */
 
 import type { LeadersOptions } from '../leaders.js';
 import { Prng } from '../prng.js';
@@ -6,6 +6,7 @@ import { buffered, drawConfiguration } from './configuration.js';
 import { drawDomains, loseDomain } from './domain-faults.js';
 import { drawFaults, injectFault } from './faults.js';
 import { type CreateWorkload, runWorkloads, type ServerResult } from './run-workloads.js';
+import { slowDownOneNode } from './slowdowns.js';
 import { blockedClients } from './workloads/blocked-clients.js';
 import { chains } from './workloads/chains.js';
 import { collections } from './workloads/collections.js';
@@ -39,6 +40,7 @@ const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
 const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));
 const BUFFERED_SEED_PERIOD = 3;
 const DOMAIN_SEED_PERIOD = 4;
+const SLOW_SEED_PERIOD = 23;
 
 function drawWorkloads(random: Prng): CreateWorkload[] {
   return [...new Set(Array.from({ length: random.pick([1, 1, 1, 2, 3]) }, () => random.pick(WORKLOADS)))];
@@ -50,6 +52,13 @@ export function simulateServer({ seed, print }: Pick<LeadersOptions, 'seed' | 'p
     const { configuration, kind } = drawDomains(random);
     const plan = { random, configuration, faults: [kind], workloads: drawWorkloads(random), print };
     return runWorkloads(plan, (stage, burst) => loseDomain(stage, kind, burst));
+  }
+  if (seed % SLOW_SEED_PERIOD === 0) {
+    const configuration = { ...drawConfiguration(random), cpuUsPerByte: random.pick([0.1, 1, 3]) };
+    return runWorkloads(
+      { random, configuration, faults: [], workloads: drawWorkloads(random), print },
+      slowDownOneNode,
+    );
   }
   const durable = drawConfiguration(random);
   const faults = drawFaults(random, durable);

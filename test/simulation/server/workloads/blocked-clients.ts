@@ -21,6 +21,11 @@ export const BLOCKING: readonly Blocking[] = [
   { wait: (key) => ['BZPOPMIN', key, 0], push: (key, element) => ['ZADD', key, element.slice(1), element] },
 ];
 
+/** In a run with a slow node, a single round trip can take longer than `REGISTERED_US`. */
+export function registeredUs({ configuration }: Stage): number {
+  return configuration.cpuUsPerByte === undefined ? REGISTERED_US : 10 * REGISTERED_US;
+}
+
 export function elementIn({ value }: Reply): string | undefined {
   return typeof value === 'string' ? value : stringsOf(value)[1];
 }
@@ -34,7 +39,7 @@ export function blockedClients(stage: Stage): Workload {
     const elements = [stage.unique('j'), stage.unique('j')];
     const startUs = stage.nowUs;
     const waits = [early.call(...wait(key))];
-    await stage.sleep(REGISTERED_US);
+    await stage.sleep(registeredUs(stage));
     const [late, pusher] = [await stage.connect(), await stage.connect()];
     const pushes: Reply[] = [];
     if (random.chance(0.5)) {
@@ -43,10 +48,10 @@ export function blockedClients(stage: Stage): Workload {
       pushes.push(await pushed);
     } else {
       waits.push(late.call(...wait(key)));
-      await stage.sleep(REGISTERED_US);
+      await stage.sleep(registeredUs(stage));
       pushes.push(await pusher.call(...push(key, elements[0])));
     }
-    await stage.within(REGISTERED_US, Promise.race(waits));
+    await stage.within(registeredUs(stage), Promise.race(waits));
     pushes.push(await pusher.call(...push(key, elements[1])));
     const isPushed = pushes.every(({ outcome }) => outcome === 'ok');
     const replies = isPushed ? await stage.within(SERVED_US_MAX, Promise.all(waits)) : [];

@@ -1,7 +1,7 @@
 /** A blocked client whose user loses access to the key receives nothing, until the access is restored. */
 import type { Client } from '../client.js';
 import type { Stage, Workload } from '../stage.js';
-import { BLOCKING, elementIn, REGISTERED_US, SERVED_US_MAX } from './blocked-clients.js';
+import { BLOCKING, elementIn, registeredUs, SERVED_US_MAX } from './blocked-clients.js';
 
 export function revokedAccess(stage: Stage): Workload {
   const { random } = stage;
@@ -15,7 +15,7 @@ export function revokedAccess(stage: Stage): Workload {
     if (!(await isDone('ACL', 'SETUSER', user, 'on', '>password', '+@all', `~${key}*`))) return;
     if ((await worker.call('AUTH', user, 'password')).outcome !== 'ok') return;
     const waiting = worker.call(...wait(key));
-    await stage.sleep(REGISTERED_US);
+    await stage.sleep(registeredUs(stage));
     if (!(await isDone('ACL', 'SETUSER', user, 'resetkeys'))) return;
     if (!(await isDone(...push(key, element).map(String)))) return;
     const denied = await stage.within(SERVED_US_MAX, waiting);

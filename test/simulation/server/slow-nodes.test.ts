@@ -1,0 +1,81 @@
+/** A cluster that lacks CPU time, or has one slow node. `Stage` reports every error reply as a violation. */
+import test from 'ava';
+import type { Machine } from '../machine.js';
+import { ROW } from '../small-cluster.js';
+import type { Command, Reply } from './client.js';
+import { onHealthyCluster } from './healthy-cluster.js';
+import { SLOWDOWNS } from './slowdowns.js';
+import type { Stage } from './stage.js';
+
+const SECOND_US = 1_000_000;
+const SYNCED = { ...ROW, durability: 'fsync-one' } as const;
+const COMMANDS = [
+  (id: number): Command => ['GET', `page:${id}`],
+  (id: number): Command => ['SET', `page:${id}`, 'value'],
+  (id: number): Command => ['INCR', `views:${id}`],
+  (id: number): Command => ['HSET', `user:${id}`, 'field', 'value'],
+  (id: number): Command => ['EVAL', "return redis.call('incr', KEYS[1])", 1, `rate:${id}`],
+];
+
+/** Sends commands at a fixed rate, without waiting for replies. Returns their latencies. */
+async function load(stage: Stage, machines: readonly Machine[], rate: number, seconds: number): Promise<number[]> {
+  const { random } = stage;
+  const clients = await Promise.all(Array.from({ length: rate / 4 }, () => stage.connect(machines)));
+  const replies: Promise<Reply>[] = [];
+  for (let left = rate * seconds; left > 0; left--) {
+    replies.push(random.pick(clients).call(...random.pick(COMMANDS)(random.below(20_000))));
+    await stage.sleep(SECOND_US / rate);
+  }
+  return (await Promise.all(replies)).map(({ sentUs, endedUs }) => endedUs - sentUs);
+}
+
+const causesOf = (machines: readonly Machine[]) => machines.map(({ node }) => node?.slowness.cause);
+
+for (const [cause, slowDown] of Object.entries(SLOWDOWNS)) {
+  test.serial(`a node with a slow ${cause} hands over its keys, and takes them back`, (t) => {
+    const play = async (stage: Stage) => {
+      const [slow, ...others] = stage.cluster.small.machines;
+      const forwarded = () => slow.node?.counters.forwarded_here ?? 0;
+      const slowdown = slowDown(stage, slow, 14 * SECOND_US);
+      t.true(Math.max(...(await load(stage, others, 40, 9))) > 50_000);
+      t.deepEqual(causesOf([slow, ...others]), [cause, undefined, undefined]);
+      const before = forwarded();
+      t.deepEqual(
+        (await load(stage, others, 40, 4)).filter((us) => us > 50_000),
+        [],
+      );
+      t.is(forwarded(), before);
+      t.regex(`${(await (await stage.connect([slow])).call('INFO', 'healing')).value}`, RegExp(`slow_cause:${cause}`));
+      await slowdown;
+      await stage.sleep(30 * SECOND_US);
+      await load(stage, others, 40, 2);
+      t.is(slow.node?.slowness.cause, undefined);
+      t.true(forwarded() > before + 8);
+    };
+    return onHealthyCluster(3, 1, play, SYNCED);
+  });
+
+  test.serial(`no keys move if every node has a slow ${cause}`, (t) => {
+    const play = async (stage: Stage) => {
+      const { machines } = stage.cluster.small;
+      for (const machine of machines) void slowDown(stage, machine, 14 * SECOND_US);
+      await load(stage, machines, 20, 10);
+      t.deepEqual(causesOf(machines), [undefined, undefined, undefined]);
+    };
+    return onHealthyCluster(3, 2, play, SYNCED);
+  });
+}
+
+for (const nodes of [3, 5]) {
+  test.serial(`${nodes} nodes that lack CPU time answer late, but without errors or lost links`, (t) =>
+    onHealthyCluster(nodes, 3, async (stage) => {
+      const { machines } = stage.cluster.small;
+      for (const { process } of machines.flatMap((machine) => stage.cluster.serverOn(machine) ?? []))
+        process.cpuUsPerByte = 50;
+      const latencies = await load(stage, machines, 600, 5);
+      t.true(Math.max(...latencies) > 3 * SECOND_US);
+      const links = machines.flatMap(({ node }) => [...(node?.peers.values() ?? [])]);
+      t.true(links.every((peer) => peer.view().forMs > 5_000));
+    }),
+  );
+}
