@@ -46,9 +46,10 @@ export async function compare(options: Options, progress: Progress): Promise<Out
   const ours: Outcome[] = [];
   const scenarios = SCENARIOS.filter(isChosen);
   for (const [at, scenario] of scenarios.entries()) {
-    // The previous scenario has restarted nodes.
+    // The previous scenario has restarted nodes, or moved their keys.
     if (scenarios[at - 1]?.trigger !== undefined) await generate({ ...closedLoop(traffic), fill: false });
-    const tally = await runScenario(scenario, cluster, trafficOf(scenario), progress);
+    const usual = trafficOf(scenario);
+    const tally = await runScenario(scenario, cluster, { ...usual, ...scenario.traffic?.(usual) }, progress);
     ours.push({ name: scenario.description, tally });
   }
   cluster.kill();
@@ -81,7 +82,7 @@ async function runScenario(
   traffic: Traffic,
   progress: Progress,
 ): Promise<Tally> {
-  await before?.(cluster);
+  await before?.(cluster, traffic.seconds);
   const runEvent = async (): Promise<void> => {
     if (trigger === undefined) return;
     await pause(at * traffic.seconds * 1000);

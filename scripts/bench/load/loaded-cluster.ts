@@ -12,10 +12,12 @@ const READY_MS = 600_000;
 /** Frequent polling would take CPU from the measured requests. */
 const READY_POLL_MS = 250;
 const STOP_MS = 20_000;
+const STARVED_MS = { running: 20, stopped: 180 };
 
 export class LoadedCluster {
   readonly #nodes: readonly NodeProcess[];
   readonly #joiner: NodeProcess;
+  #starving: NodeJS.Timeout | undefined;
 
   private constructor(
     private readonly dir: string,
@@ -56,9 +58,30 @@ export class LoadedCluster {
   }
 
   /** Kills the last node and deletes its data directory. */
-  async wipeLast(): Promise<void> {
-    await this.#last.kill();
-    rmSync(join(this.dir, String(this.#last.port)), { recursive: true, force: true });
+  wipeLast(): Promise<void> {
+    return this.#wipe(this.#last);
+  }
+
+  /** Replaces the cluster with an empty one. */
+  async recreate(): Promise<void> {
+    await Promise.all([...this.#nodes, this.#joiner].map((node) => this.#wipe(node)));
+    await this.start();
+  }
+
+  /** Lets the last node run for only a tenth of the time, as a CPU quota does. */
+  starveLast(): void {
+    this.#last.signal('SIGSTOP');
+    this.#starving = setTimeout(() => {
+      this.#last.signal('SIGCONT');
+      this.#starving = setTimeout(() => this.starveLast(), STARVED_MS.running);
+    }, STARVED_MS.stopped);
+  }
+
+  /** Resolves once the last node no longer counts as slow. */
+  relieveLast(): Promise<void> {
+    clearTimeout(this.#starving);
+    this.#last.signal('SIGCONT');
+    return waitForField(this.#last, 'healing', 'slow', '0');
   }
 
   startLast(): Promise<void> {
@@ -72,7 +95,13 @@ export class LoadedCluster {
   }
 
   kill(): void {
+    clearTimeout(this.#starving);
     for (const node of [...this.#nodes, this.#joiner]) node.signal('SIGKILL');
+  }
+
+  async #wipe(node: NodeProcess): Promise<void> {
+    await node.kill();
+    rmSync(join(this.dir, String(node.port)), { recursive: true, force: true });
   }
 
   get #last(): NodeProcess {

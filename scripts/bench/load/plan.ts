@@ -14,8 +14,8 @@ export const USAGE = `Usage: npm run load -- --target NAME=PORT,HOST:PORT… [--
   --target T       a named group of running servers; multiple targets are measured one after another
   --rate R         requests per second (open loop). Defaults to a closed loop, or with --compare to a third of
                    the cluster's capacity
-  --compare        measure Redis, Valkey, Kvrocks and three local nodes: healthy, and during a rolling restart,
-                   a failure, a refill and a join
+  --compare        measure Redis, Valkey, Kvrocks and three local nodes: healthy, after an idle spell, with a slow
+                   node, during a rolling restart, a failure, a refill and a join, and when new
   --only NAMES     with --compare, only some of ${RUN_NAMES.join()}
   --durability D   passed to the local nodes (log)
   --commands C     equally frequent commands, of ${COMMANDS.join()} (all with --compare)
