@@ -618,6 +618,12 @@ export class ClusterNode {
     return this.membership instanceof GossipMembership ? this.membership : undefined;
   }
 
+  /** A keyspace cannot become strict while partitions move. */
+  #servesStrictKeys(): boolean {
+    const served = this.strict.stats().keyspaces.filter(({ isServed }) => isServed);
+    return served.length >= this.keyspaces.rows().filter(({ strict }) => strict).length;
+  }
+
   #hasGossiped(): boolean {
     return this.#gossip?.hasGossiped ?? true;
   }
@@ -685,6 +691,7 @@ export class ClusterNode {
             gossip.gossipTask(
               gossipLinks(this.peers, () => this.#identity.actor, queryOrRelay.bind(undefined, this.#leaders)),
               () => this.#upgrade.has('machines'),
+              () => this.#servesStrictKeys(),
             ),
           ]
         : []),

@@ -52,6 +52,7 @@ export class GossipMembership implements ElasticMembership {
   #onDuplicate: () => void = () => undefined;
   #links: GossipLinks = NO_LINKS;
   #maySpread: () => boolean = () => false;
+  #isServing: () => boolean = () => true;
   /** Whether this node has joined with a `machine` that the ring does not use yet. */
   #owesSpread = false;
   #roundCount = 0;
@@ -116,13 +117,14 @@ export class GossipMembership implements ElasticMembership {
 
   /**
    * Returns the background task that gossips over these links and, if necessary, joins the cluster. `maySpread` says
-   * whether all nodes understand `spread` events.
+   * whether all nodes understand `spread` events. A new cluster's first spread waits for `isServing`.
    */
-  gossipTask(links: GossipLinks, maySpread = this.#maySpread): BackgroundTask {
+  gossipTask(links: GossipLinks, maySpread = this.#maySpread, isServing = this.#isServing): BackgroundTask {
     return {
       start: () => {
         this.#links = links;
         this.#maySpread = maySpread;
+        this.#isServing = isServing;
         this.#rounds.start();
       },
       stop: async () => {
@@ -269,7 +271,7 @@ export class GossipMembership implements ElasticMembership {
 
   /** The first ring knows no machines. A new cluster spreads its replicas once all founders have named theirs. */
   #needsFirstSpread(): boolean {
-    if (!this.isNewFounder || !this.#maySpread()) return false;
+    if (!this.isNewFounder || !this.#maySpread() || !this.#isServing()) return false;
     const machines = new Set(this.members().map(({ machine }) => machine));
     if (machines.has(undefined)) return false;
     // The decision is made once, so that a later change of a machine moves no data.

@@ -300,11 +300,12 @@ test.serial('a node waits for a lost machine if both nodes with a write have sin
 
 test.serial('a new cluster spreads its replicas, but not an old one in which a founder gets a new disk', async (t) => {
   const isSpread = ({ machines }: Scenario) => machines[0].node?.membership.self.ringMachine !== undefined;
-  const fresh = await Scenario.begin([LOGGED], 5, {
+  const fresh = await Scenario.begin([LOGGED, { ...LOGGED, prefix: 's:', sloppy: false, strict: true }], 5, {
     isElastic: true,
     machineOption: (host) => '-abcab'[Number(host[1])],
   });
-  await fresh.advance(DETECTED_MS);
+  await fresh.until('the replicas are spread', () => isSpread(fresh));
+  t.is(fresh.node(1).node?.strict.stats().keyspaces[0]?.isServed, true);
   const { scenario, layout } = await Layout.begin('abca', LOGGED, { nodes: 5 });
   layout.push('b');
   await scenario.emptyDisk(scenario.node(5), 100);
