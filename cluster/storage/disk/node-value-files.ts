@@ -27,10 +27,11 @@ const FILE_BYTES = 64 * 1024 * 1024;
 const OPEN_MAX = 256;
 /** An idle file of at least this size is rotated before it is full, so that it can be garbage collected. */
 const LARGE_FILE_BYTES = 4 * 1024 * 1024;
-/** Read size for scanning a file. The narrow size is used after a value larger than `WIDE_VALUE_BYTES`. */
+/** Read size for scanning a file. The narrow size is used after a wide value. */
 export const WINDOW_BYTES = 256 * 1024;
 const NARROW_WINDOW_BYTES = 4 * 1024;
-const WIDE_VALUE_BYTES = 32 * 1024;
+/** Values above this share of the read window are wide. They are skipped, at the cost of one read for each. */
+const WIDE_VALUE_SHARE = 1 / 8;
 
 export class ValueFile extends AppendedFile {
   /** True if corruption makes some rows impossible to locate. Such a file is never deleted. */
@@ -186,7 +187,7 @@ export class ValueFiles {
       at += next;
       if (file.isDamaged || at + needed > size) return;
       if (needed > window.length) window = Buffer.allocUnsafeSlow(needed);
-      const isWide = (rows.at(-1)?.location?.length ?? 0) > WIDE_VALUE_BYTES;
+      const isWide = (rows.at(-1)?.location?.length ?? 0) > windowBytes * WIDE_VALUE_SHARE;
       wanted = isWide ? Math.max(needed, Math.min(NARROW_WINDOW_BYTES, window.length)) : window.length;
     }
   }

@@ -3,7 +3,8 @@
  * referenced, so no collector state has to survive a crash. If at most half of a file is live, its live values are
  * appended again and the file is deleted.
  *
- * One byte is scanned for each byte written to value files, which keeps them at two to three times the live size. After
+ * Each byte written to value files pays for scanning one byte of a file that is kept, or two of a file that is deleted.
+ * The collector therefore gains on the writers, and the files stay at two to three times the live size. After
  * other writes, a timer scans one file at a time until each has been checked once.
  */
 import type { Log } from '../../ports/log.js';
@@ -17,6 +18,8 @@ import { isLargeValue, type ValueLog } from './value-log.js';
 
 /** Minimum budget charged per file, even if its scan stops early. */
 const SCAN_BYTES_MIN = 1024 * 1024;
+/** Share of its size that a deleted file costs. At the full size, a backlog would never shrink while writes go on. */
+const DELETED_COST_SHARE = 0.5;
 /**
  * Number of newest files skipped while large values are being written, since much of their data may soon be
  * overwritten.
@@ -144,7 +147,7 @@ export class ValueCollector {
     return next;
   }
 
-  /** Collects the file if at most half of it is live. Returns the bytes scanned. Rejects with `StoreError`. */
+  /** Collects the file if at most half of it is live. Returns its cost in bytes. Rejects with `StoreError`. */
   async #collect(file: ValueFile): Promise<number> {
     const { files } = this.#deps;
     const size = await files.sizeOf(file);
@@ -166,7 +169,7 @@ export class ValueCollector {
       this.#log.error({ file: file.path }, 'a value file is damaged; keeping it because parts may still be readable');
     else if (await this.#moveAll(needed)) await this.#remove(file);
     else this.hasChanged = true;
-    return size;
+    return file.isRemoved ? size * DELETED_COST_SHARE : size;
   }
 
   /** Returns the rows that RocksDB still references. */

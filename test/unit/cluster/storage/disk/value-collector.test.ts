@@ -6,6 +6,8 @@ import fc from 'fast-check';
 import { type Store, StoreError } from '../../../../../cluster/ports/store.js';
 import { kindRange, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
 import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
+import { ValueFiles } from '../../../../../cluster/storage/disk/node-value-files.js';
+import { pause } from '../../../../../scripts/harness/processes/wait.js';
 import { longTest } from '../../../../long-test.js';
 import { byMode } from '../../../../run-mode.js';
 import { ManualTimers } from './manual-world.js';
@@ -95,6 +97,38 @@ longTest('writes during the collection of one file trigger the collection of mor
   }
   t.true(bytesOf(dir) <= 40_000_000, `${bytesOf(dir)}`);
   await store.close();
+});
+
+test('writes pay for deleting more garbage than they add, so a backlog shrinks', async (t) => {
+  const fixture = await openValues(tempStoreDir(t), 2_000_000);
+  const { dir, store, timers } = fixture;
+  const writeFiles = async (count: number): Promise<void> => {
+    for (let i = 0; i < count; i++) await write(store, [long('k', `${i}`, 2_100_000)]);
+  };
+  await writeFiles(10);
+  await checkpoint(fixture);
+  const backlog = valueFilesOf(dir).slice(0, 6);
+  await writeFiles(3);
+  const left = (): string[] => valueFilesOf(dir).filter((name) => backlog.includes(name));
+  // Skip the collector's pauses with the clock stopped, so that its periodic round never adds to the budget.
+  const { after } = timers;
+  timers.after = (_delayMs, callback) => after.call(timers, 0, callback);
+  await timers.advance(CHECKPOINT_MS);
+  for (const endMs = Date.now() + 30_000; left().length > 0 && Date.now() < endMs; await pause(1))
+    await timers.advance(0);
+  t.deepEqual(left(), []);
+  await store.close();
+});
+
+test('the larger window for a backlog reads many wide values at once', async (t) => {
+  const { dir, store } = await openValues(tempStoreDir(t));
+  for (let i = 0; i < 80; i++) await write(store, [long('k', `${i}`, 100_000)]);
+  await store.close();
+  const files = new ValueFiles(join(dir, 'values'), 0);
+  const counts: number[] = [];
+  for await (const rows of files.rows(files.all[0], 0, 4_000_000)) counts.push(rows.length);
+  files.close();
+  t.deepEqual(counts, [40, 40]);
 });
 
 test('live values are moved out of a file that is mostly garbage', async (t) => {
