@@ -106,6 +106,8 @@ export class QuorumServices {
       new PeerLoads(world.clock, peers),
       () => replica.stats().dirtyBytes / replica.memoryBytesMax,
     );
+    this.throttle.creditWrites('reaping', () => replica.written.tombstones);
+    this.throttle.creditWrites('expiry', () => replica.written.expiring);
     this.delays = new DelayMeter({
       world,
       peers,

@@ -8,6 +8,8 @@
  *   gets and puts ──> ClientLatency ──(every TICK_MS)──> RateController <── load of peers
  * ```
  *
+ * Slices that a `WriteCredit` covers need no tokens, and do not wait for each other.
+ *
  * The timer stops after a tick with no gets, puts or background work. The skipped ticks are replayed when activity
  * resumes.
  */
@@ -21,6 +23,7 @@ import { RateController, type RateOptions } from './rate-controller.js';
 import { SliceQueue } from './slice-queue.js';
 import { SlidingHistogram } from './sliding-histogram.js';
 import { BACKGROUND_WORKS, type BackgroundWork, type Throttle } from './throttle.js';
+import { WriteCredit } from './write-credit.js';
 
 /** Statistics for INFO. */
 export interface ThrottleStats {
@@ -57,6 +60,7 @@ export class AdaptiveThrottle implements Throttle {
   readonly #foreground: ClientLatency;
   readonly #loopDelay = new SlidingHistogram(RECENT_TICKS);
   readonly #queue = new SliceQueue();
+  readonly #credits = new Map<BackgroundWork, WriteCredit>();
   readonly #admitted = new Map<BackgroundWork, number>(BACKGROUND_WORKS.map((work) => [work, 0]));
   /** Undefined while the timer is stopped for idleness. */
   #ticking: Timer | undefined;
@@ -99,6 +103,11 @@ export class AdaptiveThrottle implements Throttle {
     };
   }
 
+  /** Lets writes pay for this kind of work, in addition to the rate. For `written`, see `WriteCredit`. */
+  creditWrites(work: BackgroundWork, written: () => number): void {
+    this.#credits.set(work, new WriteCredit(written, () => this.world.clock.monotonicUs()));
+  }
+
   admit(work: BackgroundWork, units: number): Promise<boolean> {
     if (this.#stopped) return Promise.resolve(false);
     if (this.#ticking === undefined) this.#wake();
@@ -109,7 +118,7 @@ export class AdaptiveThrottle implements Throttle {
     }
     return new Promise((resolve) => {
       this.#queue.add({ work, units: Math.max(1, units), resolve });
-      if (this.#pause === undefined) this.#pumpLater();
+      if (this.#pause === undefined || this.#credits.has(work)) this.#pumpLater();
     });
   }
 
@@ -146,6 +155,10 @@ export class AdaptiveThrottle implements Throttle {
 
   #recordAdmitted(work: BackgroundWork, units: number): void {
     this.#admittedInTick += units;
+    this.#addToTotal(work, units);
+  }
+
+  #addToTotal(work: BackgroundWork, units: number): void {
     this.#admitted.set(work, (this.#admitted.get(work) ?? 0) + units);
   }
 
@@ -158,7 +171,8 @@ export class AdaptiveThrottle implements Throttle {
   /** Runs one slice. The next runs in a later event loop iteration, after any requests that arrive in between. */
   readonly #pump = (): void => {
     this.#pumping = false;
-    if (this.#stopped || this.#queue.isEmpty) return;
+    this.#runCredited();
+    if (this.#stopped || this.#queue.isEmpty || this.#pause !== undefined) return;
     this.#fill();
     if (this.#tokens <= 0) {
       this.#pauseFor(Math.max(1, Math.ceil((-this.#tokens / this.#controller.rate) * MS_PER_S)));
@@ -171,6 +185,16 @@ export class AdaptiveThrottle implements Throttle {
     slice.resolve(true);
     if (!this.#queue.isEmpty) this.#pumpLater();
   };
+
+  /** This work is part of the cost of the writes, so it does not count as use of the rate. */
+  #runCredited(): void {
+    for (const [work, credit] of this.#credits) {
+      for (const slice of this.#queue.takePaid(work, (units) => credit.spend(units))) {
+        this.#addToTotal(work, slice.units);
+        slice.resolve(true);
+      }
+    }
+  }
 
   #fill(): void {
     const nowUs = this.world.clock.monotonicUs();
@@ -195,6 +219,7 @@ export class AdaptiveThrottle implements Throttle {
     this.#tickedUs = nowUs;
     const isIdle = this.#admittedInTick === 0 && this.#queue.isEmpty;
     this.#adjustRate();
+    this.#runCredited();
     if (!isIdle || this.#foreground.wasBusy) return;
     this.#ticking?.stop();
     this.#ticking = undefined;

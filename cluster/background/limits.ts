@@ -66,6 +66,14 @@ export const BULK_ROWS_PER_UNIT = 8;
 /** Bytes that count as one unit in a refill, so that large rows lose that discount. */
 export const REFILL_BYTES_PER_UNIT = 16 * 1024;
 
+/** Expired values or tombstones whose removal counts as one unit. */
+export const CLEANED_PER_UNIT = 8;
+/** Removals that a write earns if it leaves a row to clean up. The surplus pays for scans, and shrinks a backlog. */
+export const CLEANED_PER_WRITE = 2;
+/** Unused credit amounts to the writes of about this long. */
+export const CREDIT_US = 5_000_000;
+
+assert(CLEANED_PER_WRITE > 1);
 assert(PULL_ROWS_MAX < PULL_SCANNED_MAX);
 assert(PRESSURE_LOW < PRESSURE_HIGH && PRESSURE_HIGH < 1);
 assert(SHRINK_FACTOR_MIN < PRESSURE_HIGH);

@@ -45,6 +45,15 @@ export class SliceQueue {
     return slice;
   }
 
+  /** Removes and returns the first slices of one kind, for as long as `pay` covers them. Their kind keeps its share. */
+  takePaid(work: BackgroundWork, pay: (units: number) => boolean): WaitingSlice[] {
+    const queue = this.#waiting.get(work) ?? [];
+    let count = 0;
+    while (count < queue.length && pay(queue[count].units)) count++;
+    this.#size -= count;
+    return queue.splice(0, count);
+  }
+
   #servedOf(work: BackgroundWork): number {
     return this.#served.get(work) ?? 0;
   }

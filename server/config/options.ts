@@ -406,7 +406,7 @@ export const OPTION_ROWS = [
     'background-rate-max',
     integer(1, 1_000_000),
     50_000,
-    'Maximum rate of background work on an idle node, in keys per second.',
+    'Maximum rate of background work on an idle node, in keys per second. Expiry and the removal of tombstones may exceed it to keep pace with writes.',
   ),
   row(
     'tombstone-grace-ms',

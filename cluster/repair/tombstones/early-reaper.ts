@@ -4,6 +4,7 @@
  * tombstones are only unloaded from memory.
  */
 
+import { CLEANED_PER_UNIT } from '../../background/limits.js';
 import { BackgroundLoop } from '../../background/loop.js';
 import type { Throttle } from '../../background/throttle.js';
 import { addTo } from '../../bytes/add-to.js';
@@ -15,14 +16,7 @@ import type { TombstoneVersion } from '../../storage/cache/cached-tombstones.js'
 import { ENTRY_OVERHEAD_BYTES } from '../../storage/cache/limits.js';
 import { isLiveRecord } from '../../storage/cache/record.js';
 import type { Replica } from '../../storage/replica/replica.js';
-import {
-  EARLY_IDLE_MS,
-  EARLY_ROUND_MS,
-  EARLY_SHARE_MAX,
-  EXPIRED_PER_UNIT,
-  STORED_DEAD_MIN,
-  STORED_DEAD_SHARE,
-} from './limits.js';
+import { EARLY_IDLE_MS, EARLY_ROUND_MS, EARLY_SHARE_MAX, STORED_DEAD_MIN, STORED_DEAD_SHARE } from './limits.js';
 import { splitIntoRequests } from './reap-request.js';
 import type { ReapingRounds } from './reaping-rounds.js';
 
@@ -126,7 +120,7 @@ export class EarlyReaper extends BackgroundLoop {
   #admit(versions: number): Promise<boolean> {
     const { memoryBytesMax, space } = this.replica;
     if (versions === 0 || space.bytes > memoryBytesMax) return this.pause.sleep(0);
-    return this.throttle.admit('reaping', Math.ceil(versions / EXPIRED_PER_UNIT));
+    return this.throttle.admit('reaping', Math.ceil(versions / CLEANED_PER_UNIT));
   }
 
   async #reap(partition: Partition, versions: readonly TombstoneVersion[]): Promise<void> {

@@ -1,11 +1,13 @@
 /** Removes expired values within seconds. Their tombstones remain until they are reaped. */
 
+import { CLEANED_PER_UNIT, CLEANED_PER_WRITE } from '../../background/limits.js';
 import { BackgroundLoop } from '../../background/loop.js';
 import type { Throttle } from '../../background/throttle.js';
 import { StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
+import { EXPIRED_BATCH_SIZE, EXPIRY_ROWS } from '../../storage/counts/limits.js';
 import type { Replica } from '../../storage/replica/replica.js';
-import { EXPIRED_PER_UNIT, EXPIRY_SWEEP_FAST_MS, EXPIRY_SWEEP_MS } from './limits.js';
+import { EXPIRY_BATCHES_MAX, EXPIRY_SWEEP_FAST_MS, EXPIRY_SWEEP_MS, STORED_EXPIRY_BATCHES_MAX } from './limits.js';
 
 export class ExpirySweep extends BackgroundLoop {
   constructor(
@@ -35,21 +37,34 @@ export class ExpirySweep extends BackgroundLoop {
   }
 
   async #sweepMemory(): Promise<void> {
-    const { expired } = this.replica;
-    for (let ids = expired.scanStep(); ids !== undefined; ids = expired.scanStep()) {
-      // Charge the throttle less per key, because the sweep must keep up even if every write has a TTL.
-      const units = Math.ceil(ids.length / EXPIRED_PER_UNIT);
-      if (!(await (units === 0 ? this.pause.sleep(0) : this.throttle.admit('expiry', units)))) return;
+    const { expired, written } = this.replica;
+    for (let batches = 1; ; ) {
+      const before = written.expiring;
+      const ids = expired.scanStep(batches);
+      if (ids === undefined || !(await this.#admit(ids.length))) return;
       expired.drop(ids);
+      batches = batchesFor(written.expiring - before, EXPIRED_BATCH_SIZE, EXPIRY_BATCHES_MAX);
     }
   }
 
   async #sweepStore(): Promise<void> {
-    const { expired } = this.replica;
-    for (;;) {
-      const due = await expired.stored.readExpired(this.world.clock.nowMs());
-      if (due.length === 0 || !(await this.throttle.admit('expiry', due.length))) return;
-      if (!(await expired.dropStored(due))) return;
+    const { expired, written } = this.replica;
+    // Keys that expire later wait for the next sweep, or a steady stream of them would keep the cache from being swept.
+    const nowMs = this.world.clock.nowMs();
+    for (let batches = 1; ; ) {
+      const before = written.expiring;
+      const due = await expired.stored.readExpired(nowMs, batches);
+      if (due.length === 0 || !(await this.#admit(due.length)) || !(await expired.dropStored(due))) return;
+      batches = batchesFor(written.expiring - before, EXPIRY_ROWS, STORED_EXPIRY_BATCHES_MAX);
     }
   }
+
+  #admit(keys: number): Promise<boolean> {
+    return keys === 0 ? this.pause.sleep(0) : this.throttle.admit('expiry', Math.ceil(keys / CLEANED_PER_UNIT));
+  }
+}
+
+/** Sizes a step to outpace the writes during the last one. A busy node accepts many in each event loop iteration. */
+function batchesFor(writes: number, batchSize: number, batchesMax: number): number {
+  return Math.min(batchesMax, 1 + Math.floor((writes * CLEANED_PER_WRITE) / batchSize));
 }

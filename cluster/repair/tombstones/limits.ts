@@ -4,6 +4,13 @@ import assert from 'node:assert/strict';
 export const REAP_KEYS_MAX = 128;
 export const REAP_KEY_BYTES_MAX = 64 * 1024;
 
+/** Partitions that the reaper scans at once, and its maximum batches of keys whose rounds are in flight. */
+export const REAP_SCANS_MAX = 4;
+export const REAP_BATCHES_MAX = 32;
+/** Scanned rows that count as one throttle unit, and the bytes that do, so that large rows lose that discount. */
+export const SCANNED_PER_UNIT = 64;
+export const SCANNED_BYTES_PER_UNIT = 16 * 1024;
+
 /** Reaper scans per tombstone grace period, and the bounds of the scan interval. */
 export const SCANS_PER_GRACE = 24;
 export const SCAN_PERIOD_MIN_MS = 1_000;
@@ -19,12 +26,12 @@ assert(HEARTBEAT_PERIOD_MIN_MS < HEARTBEAT_PERIOD_MAX_MS);
 
 /** Interval of the sweep for expired values. */
 export const EXPIRY_SWEEP_MS = 5_000;
-/**
- * The sweep interval while clients listen for expiries, and the number of expired values that count as one throttle
- * unit.
- */
+/** The sweep interval while clients listen for expiries. */
 export const EXPIRY_SWEEP_FAST_MS = 400;
-export const EXPIRED_PER_UNIT = 8;
+/** Maximum batches in one step of the sweep, when writes arrive faster than single batches would remove them. */
+export const EXPIRY_BATCHES_MAX = 16;
+/** The same for keys on disk. It is lower because a step loads all their values at once. */
+export const STORED_EXPIRY_BATCHES_MAX = 4;
 /** Maximum announced expiries remembered for deduplication, and maximum key bytes per report to another node. */
 export const EXPIRED_NOTIFIED_MAX = 50_000;
 export const EXPIRED_REPORT_BYTES = 64 * 1024;

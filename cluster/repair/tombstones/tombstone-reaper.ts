@@ -1,10 +1,13 @@
 /**
  * Tombstone garbage collection. Reaps deleted and expired keys once they are older than the grace period and all
- * primaries hold the same version (README.md). Slowly scans the partitions for which this node is the first primary.
+ * primaries hold the same version (README.md). Scans the partitions for which this node is the first primary.
  */
 
+import { CLEANED_PER_UNIT } from '../../background/limits.js';
 import { BackgroundLoop } from '../../background/loop.js';
+import { Semaphore } from '../../background/semaphore.js';
 import type { Throttle } from '../../background/throttle.js';
+import { addTo } from '../../bytes/add-to.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Routes } from '../../placement/routes.js';
 import { StoreError } from '../../ports/store.js';
@@ -15,7 +18,16 @@ import type { ScannedRow } from '../../storage/replica/partition-scan.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import { versionFingerprint } from '../../versioning/encoded.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
-import { partOfGrace, SCAN_PERIOD_MAX_MS, SCAN_PERIOD_MIN_MS, SCANS_PER_GRACE } from './limits.js';
+import {
+  partOfGrace,
+  REAP_BATCHES_MAX,
+  REAP_SCANS_MAX,
+  SCAN_PERIOD_MAX_MS,
+  SCAN_PERIOD_MIN_MS,
+  SCANNED_BYTES_PER_UNIT,
+  SCANNED_PER_UNIT,
+  SCANS_PER_GRACE,
+} from './limits.js';
 import { type Candidate, splitIntoRequests } from './reap-request.js';
 import { isReapable, livenessOf } from './reapable.js';
 import type { ReapingRounds } from './reaping-rounds.js';
@@ -41,15 +53,15 @@ export interface ReapingStats {
   readonly lastScanMs: number;
 }
 
-/** A key that is to be reaped, with the N of its keyspace. */
-interface Dead extends Candidate {
-  readonly n: number;
-}
+/** Keys that are to be reaped, by the N of their keyspace. */
+type DeadKeys = Map<number, Candidate[]>;
 
 export class TombstoneReaper extends BackgroundLoop {
   readonly #deps: ReaperDependencies;
   readonly #ageMs: number;
   readonly #periodMs: number;
+  readonly #scans = new Semaphore(REAP_SCANS_MAX);
+  readonly #batches = new Semaphore(REAP_BATCHES_MAX);
   #expired = 0;
   #expiredPending = 0;
   #retainedBytes = 0;
@@ -75,15 +87,15 @@ export class TombstoneReaper extends BackgroundLoop {
 
   /** One scan. Rejects with `StoreError`. */
   async scan(): Promise<void> {
-    const { keyspaces, replica, rounds, routes, world } = this.#deps;
+    const { keyspaces, routes, world } = this.#deps;
     const [minN = 1] = keyspaces.ns;
     this.#expired = 0;
     this.#retainedBytes = 0;
-    for (const partition of routes.own(minN)) {
-      if (this.pause.isStopped) return;
-      if (!replica.serves(partition) || !rounds.isFirstPrimary(partition)) continue;
-      await replica.scans.scanPartition(partition, (rows) => this.#reapPage(partition, rows));
-    }
+    const results = await Promise.allSettled(
+      routes.own(minN).map((partition) => this.#scans.run(1, () => this.#scanPartition(partition))),
+    );
+    await this.#batches.drained();
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
     if (this.pause.isStopped) return;
     this.#expiredPending = this.#expired;
     this.#deps.site.retained.tombstoneBytes = this.#retainedBytes;
@@ -105,11 +117,21 @@ export class TombstoneReaper extends BackgroundLoop {
     }
   }
 
-  async #reapPage(partition: Partition, rows: readonly ScannedRow[]): Promise<boolean> {
-    const { throttle, hybridClock, keyspaces, rounds, routes, site, world } = this.#deps;
-    if (!(await throttle.admit('reaping', rows.length)) || this.pause.isStopped) return false;
+  async #scanPartition(partition: Partition): Promise<void> {
+    const { replica, rounds } = this.#deps;
+    if (this.pause.isStopped || !replica.serves(partition) || !rounds.isFirstPrimary(partition)) return;
+    const dead: DeadKeys = new Map();
+    await replica.scans.scanPartition(partition, async (rows) => {
+      if (!(await this.#admit(scanUnits(rows)))) return false;
+      this.#findDead(partition, rows, dead);
+      return this.#startRounds(partition, dead, false);
+    });
+    await this.#startRounds(partition, dead, true);
+  }
+
+  #findDead(partition: Partition, rows: readonly ScannedRow[], dead: DeadKeys): void {
+    const { hybridClock, keyspaces, routes, site, world } = this.#deps;
     const nowMs = world.clock.nowMs();
-    const dead: Dead[] = [];
     for (const { address, record } of rows) {
       const liveness = livenessOf(record, nowMs);
       if (liveness === 'expired') this.#expired++;
@@ -123,14 +145,35 @@ export class TombstoneReaper extends BackgroundLoop {
           this.#retainedBytes += routes.placement(partition, n).n * (address.key.length + record.length);
         if (!diedBefore(site.reapableBefore)) continue;
       }
-      dead.push({ address, fingerprint: versionFingerprint(record), n });
+      addTo(dead, n, { address, fingerprint: versionFingerprint(record) });
     }
-    for (const n of new Set(dead.map((each) => each.n))) {
-      for (const candidates of splitIntoRequests(dead.filter((each) => each.n === n))) {
-        if (!(await throttle.admit('reaping', candidates.length)) || this.pause.isStopped) return false;
-        await rounds.reap(partition, n, candidates);
+  }
+
+  /**
+   * Starts reaping the keys without waiting for the responses. Until `isLast`, the final batch stays in `dead` for
+   * later pages to fill. Returns false if the node is stopping.
+   */
+  async #startRounds(partition: Partition, dead: DeadKeys, isLast: boolean): Promise<boolean> {
+    for (const [n, candidates] of dead) {
+      const batches = splitIntoRequests(candidates);
+      if (!isLast) dead.set(n, batches.pop() ?? []);
+      const keys = batches.reduce((sum, batch) => sum + batch.length, 0);
+      if (keys > 0 && !(await this.#admit(Math.ceil(keys / CLEANED_PER_UNIT)))) return false;
+      for (const batch of batches) {
+        await this.#batches.acquire();
+        void this.#deps.rounds.reap(partition, n, batch).finally(() => this.#batches.release());
       }
     }
     return true;
   }
+
+  async #admit(units: number): Promise<boolean> {
+    return (await this.#deps.throttle.admit('reaping', units)) && !this.pause.isStopped;
+  }
+}
+
+/** The throttle's charge for a page: at most one unit per row. */
+function scanUnits(rows: readonly ScannedRow[]): number {
+  const bytes = rows.reduce((sum, { record }) => sum + record.length, 0);
+  return Math.min(rows.length, Math.ceil(Math.max(rows.length / SCANNED_PER_UNIT, bytes / SCANNED_BYTES_PER_UNIT)));
 }

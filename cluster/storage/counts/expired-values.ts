@@ -63,9 +63,9 @@ export class ExpiredValues {
 
   /**
    * Advances the cache scan and returns the ids of expired entries. Returns undefined at the end of a pass, or
-   * immediately if nothing can have expired.
+   * immediately if nothing can have expired. `batches` multiplies the size of the step.
    */
-  scanStep(): readonly number[] | undefined {
+  scanStep(batches = 1): readonly number[] | undefined {
     const { table } = this.#cache;
     const nowMs = this.#clock.nowMs();
     if (this.#next === 0) {
@@ -75,8 +75,8 @@ export class ExpiredValues {
     }
     const found: number[] = [];
     const entry = table.walker();
-    const end = Math.min(table.end, this.#next + EXPIRED_SCAN_STEPS);
-    while (this.#next < end && found.length < EXPIRED_BATCH_SIZE) {
+    const end = Math.min(table.end, this.#next + batches * EXPIRED_SCAN_STEPS);
+    while (this.#next < end && found.length < batches * EXPIRED_BATCH_SIZE) {
       const id = this.#next++;
       if (!table.isUsed(id)) continue;
       const { expiresMs } = table.moveTo(id, entry);

@@ -34,15 +34,15 @@ export class ExpiryIndex {
     else this.#timer ??= this.#timers.after(EXPIRIES_WRITTEN_AFTER_MS, () => this.#write());
   }
 
-  /** Returns up to EXPIRY_ROWS rows whose time has passed. Rejects with `StoreError`. */
-  async readExpired(nowMs: number): Promise<ExpiryKey[]> {
+  /** Returns up to `pages` times EXPIRY_ROWS rows whose time has passed. Rejects with `StoreError`. */
+  async readExpired(nowMs: number, pages = 1): Promise<ExpiryKey[]> {
     const nowS = Math.floor(nowMs / 1000);
     if (this.#lowestWrittenS <= this.#from.seconds) this.#from = { seconds: this.#lowestWrittenS, address: NO_ADDRESS };
     this.#lowestWrittenS = SECONDS_MAX;
     if (nowS <= this.#from.seconds) return [];
     const scan = this.#store.scan(expiryKey(this.#from), expiryKey({ seconds: nowS, address: NO_ADDRESS }));
     try {
-      const expiries = (await scan.next(EXPIRY_ROWS)).flatMap(({ key }) => readExpiryKey(key) ?? []);
+      const expiries = (await scan.next(pages * EXPIRY_ROWS)).flatMap(({ key }) => readExpiryKey(key) ?? []);
       this.#from = expiries.at(0) ?? this.#from;
       return expiries;
     } finally {

@@ -34,6 +34,7 @@ import {
   EXPIRING,
   fillTrailer,
   isLiveRecord,
+  type Liveness,
   livenessOf,
   RECORD_TRAILER_BYTES,
   resetTrailer,
@@ -96,6 +97,8 @@ export class RecordWriter {
   readonly #expiry: ExpiryStats;
   readonly #journal: Journal;
   readonly #queue: WriteQueue;
+  /** Totals of the written records that will need cleanup. */
+  readonly written = { tombstones: 0, expiring: 0 };
   /** Called synchronously when a key that was absent or deleted is written. */
   keyAdded: KeyAdded = () => undefined;
   /** Called synchronously for each written row. Undefined if there are no listeners. */
@@ -215,7 +218,7 @@ export class RecordWriter {
       if (!this.#watermarks.isFlushed(db, replaced)) this.#counts.add(partition, db, livenessOf(replaced), -1);
       this.#countElement(address, replaced, -1, 0);
     }
-    this.#counts.add(partition, db, livenessOf(record), 1);
+    this.#countWritten(address, livenessOf(record));
     this.#countElement(address, record, 1, bytes);
     this.#size.changed(partition, replaced === undefined ? bytes : record.length - replaced.length);
     this.#keyWritten?.(row, fingerprint === row.fingerprint, record);
@@ -352,6 +355,12 @@ export class RecordWriter {
     this.#queue.remove(entry, waiter);
   }
 
+  #countWritten({ partition, db }: Pick<Address, 'partition' | 'db'>, liveness: Liveness): void {
+    this.#counts.add(partition, db, liveness, 1);
+    if (liveness === DEAD) this.written.tombstones++;
+    else if (liveness === EXPIRING) this.written.expiring++;
+  }
+
   /** Removes the old record from the counts. `isHeld` is true if one exists and was not flushed. */
   #beforeReplace(entry: Entry, isHeld: boolean): void {
     if (isHeld) this.#counts.add(entry.partition, entry.db, entry.liveness, -1);
@@ -365,7 +374,7 @@ export class RecordWriter {
     this.#observer.changed(entry, fingerprint, entry.fingerprint);
     this.#cache.wrote(entry, record, bytesBefore);
     this.#queue.changed(entry, bytesBefore);
-    this.#counts.add(entry.partition, entry.db, entry.liveness, 1);
+    this.#countWritten(entry, entry.liveness);
     if (isElement(entry)) this.#countElement(entry.address, record, 1, entry.bytes, entry.fingerprint);
     else if (entry.liveness === DEAD) this.#hideElements(entry, record);
     else if (siblingCount(record) === 1 && hasKind(record, LARGE))

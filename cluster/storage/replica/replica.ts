@@ -595,6 +595,11 @@ export class Replica {
     this.#writer.setListener(purpose, written);
   }
 
+  /** See `RecordWriter.written`. */
+  get written(): Readonly<RecordWriter['written']> {
+    return this.#writer.written;
+  }
+
   /** Whether writes are being tracked for client-side caching. */
   get isTracked(): boolean {
     return this.#writer.hasListener('tracking');

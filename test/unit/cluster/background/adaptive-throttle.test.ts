@@ -277,3 +277,26 @@ test('the automatic target falls with client latency even if background work nev
   bench.throttle.stop();
   await work;
 });
+
+test('writes pay for twice their cleanup, which leaves the rate to other work', async (t) => {
+  const bench = new Bench({ rateMax: 500 });
+  const writesPerMs = 40;
+  bench.throttle.creditWrites('reaping', () => writesPerMs * bench.world.timers.elapsedMs);
+  void bench.work('reaping');
+  void bench.work('hints');
+  const rate = await bench.run(10, 'reaping');
+  t.true(rate > 9_000 && rate <= 10_500, `${rate}`);
+  t.true((await bench.run(10, 'hints')) >= 240);
+  bench.throttle.stop();
+});
+
+test('an hour of writes leaves only a few seconds of credit', async (t) => {
+  const bench = new Bench({ rateMin: 1, rateMax: 1 });
+  const unitsPerSecond = 250;
+  bench.throttle.creditWrites('reaping', () => bench.world.timers.elapsedMs);
+  await bench.world.timers.advance(3_600_000);
+  void bench.work('reaping');
+  const seconds = (await bench.run(1, 'reaping')) / unitsPerSecond;
+  t.true(seconds > 4 && seconds < 7, `${seconds}`);
+  bench.throttle.stop();
+});

@@ -103,3 +103,32 @@ for (const crashes of [false, true]) {
     t.true((await opened.get('k1'))?.includes(VALUE));
   });
 }
+
+for (const [where, options, expected] of [
+  ['in memory', { memoryBytesMax: 2 ** 26 }, [64, 192]],
+  ['on disk', { memoryBytesMax: 500_000 }, [32, 128]],
+] as const) {
+  test(`a step of the sweep ${where} grows with the writes during the previous step`, async (t) => {
+    const world = new ManualWorld();
+    const opened = await OpenedReplica.openWarm(world, options);
+    const startMs = world.clock.nowMs();
+    // The later keys push the earlier ones out of a small cache.
+    for (let i = 0; i < 4_500; i++) {
+      opened.merge(`k${i}`, valueUntil(i < 2_100 ? startMs + 60_000 : 0));
+      if (i % 100 === 0) await world.timers.advance(200);
+      if (i === 2_100) await world.timers.until(opened.replica.flush());
+    }
+    await world.timers.until(opened.replica.flush());
+    await world.timers.advance(60_000);
+    const charges: number[] = [];
+    const admit = async (_work: string, units: number): Promise<boolean> => {
+      if (charges.push(units) > 1) return true;
+      for (let i = 0; i < 600; i++) opened.merge(`new${i}`, valueUntil(startMs + 3_600_000));
+      return true;
+    };
+    new ExpirySweep(world, opened.replica, { admit }).start();
+    await world.timers.advance(SWEPT_MS);
+    t.deepEqual(charges.slice(0, 2), [...expected]);
+    t.is(opened.countDead(), 2_100);
+  });
+}

@@ -255,7 +255,7 @@ test('a reaper scan is throttled and ends when the node stops', async (t) => {
   const reaper = cluster.reapers();
   const { throttle } = cluster.node(0);
   await cluster.world.timers.until(reaper.scan());
-  t.is(throttle.units, 40);
+  t.is(throttle.units, 8, 'a page and a batch in each of four partitions');
   throttle.refuse = true;
   await cluster.world.timers.until(reaper.scan());
   t.is(cluster.node(0).opened.countDead(), 20);
