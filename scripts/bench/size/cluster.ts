@@ -1,6 +1,6 @@
 /** Three local nodes with a small `maxmemory`, and what the size benchmarks read from them. */
 
-import { mkdtempSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
@@ -28,13 +28,14 @@ export class SizedCluster {
     private readonly consolePorts: readonly number[],
   ) {}
 
-  static async start(): Promise<SizedCluster> {
+  /** `args` are further options for every node. */
+  static async start(args: readonly string[] = []): Promise<SizedCluster> {
     const dir = mkdtempSync(join(tmpdir(), 'cartwheel-size-'));
     const free = await freePorts(3 * NODES);
     const ports = free
       .splice(0, NODES)
       .map((port, at) => ({ port, peerPort: free[2 * at], consolePort: free[2 * at + 1] }));
-    const nodes = localNodes(dir, ports, ['--maxmemory', `${MAXMEMORY_MB}mb`]);
+    const nodes = localNodes(dir, ports, ['--maxmemory', `${MAXMEMORY_MB}mb`, ...args]);
     onExit(() => {
       for (const node of nodes) node.signal('SIGKILL');
       removeDir(dir);
@@ -82,6 +83,15 @@ export class SizedCluster {
       }
     };
     await Promise.all(Array.from({ length: COMMANDS_IN_FLIGHT }, write));
+  }
+
+  /** The size of the files in the node's data directory, in MiB. */
+  diskMb({ port }: NodeProcess): number {
+    const dir = join(this.dir, `${port}`);
+    const sizes = readdirSync(dir, { recursive: true, encoding: 'utf8' }).map(
+      (name) => statSync(join(dir, name), { throwIfNoEntry: false })?.size ?? 0,
+    );
+    return sizes.reduce((sum, bytes) => sum + bytes, 0) / 2 ** 20;
   }
 
   async stop(): Promise<void> {
