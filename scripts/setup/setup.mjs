@@ -26,8 +26,9 @@ const require = createRequire(import.meta.url);
 export const ROOT = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
 const DIST = join(ROOT, 'dist');
 const MAIN = join(DIST, 'server', 'main.js');
-/** The worker thread needs its own entry point, next to the file that spawns it. */
+/** Each worker thread needs its own entry point, next to the file that spawns it. */
 const SCRIPT_WORKER = join(DIST, 'server', 'scripting', 'script-worker.js');
+const SCAN_WORKER = join(DIST, 'cluster', 'storage', 'disk', 'rocks-scan-worker.js');
 const PROGRAM_DIR = join(DIST, 'program');
 /** `cartwheel/ioredis`: its source, the compiler configuration for its declarations, and its output. */
 const HELPER = join(ROOT, 'server', 'client', 'ioredis.ts');
@@ -246,7 +247,7 @@ function writeHelper() {
 function bundle() {
   const bundler = require('esbuild');
   const { outputFiles } = bundler.buildSync({
-    entryPoints: { main: MAIN, 'script-worker': SCRIPT_WORKER },
+    entryPoints: { main: MAIN, 'script-worker': SCRIPT_WORKER, 'rocks-scan-worker': SCAN_WORKER },
     outdir: PROGRAM_DIR,
     inject: [BUNDLED_GLOBALS],
     alias: {

@@ -1,6 +1,6 @@
 /**
  * Range scans over RocksDB. A forward scan continues past a corrupt table block, so that repair can find out which rows
- * are missing.
+ * are missing. These scans block on the disk, so only the scan thread runs them.
  */
 import type { RocksDatabase } from '@harperfast/rocksdb-js';
 import type { StoreRow } from '../../ports/store.js';
@@ -33,19 +33,14 @@ export class RocksScan {
     this.#areBoundsExact = from.length <= BOUND_BYTES_MAX && to.length <= BOUND_BYTES_MAX;
   }
 
-  /**
-   * Returns up to `count` rows. A corrupt block yields one row with an empty value. Other RocksDB errors are thrown.
-   */
-  take(count: number): StoreRow[] {
-    const taken: StoreRow[] = [];
-    while (taken.length < count) {
-      const row = this.#next();
-      if (row === undefined) break;
-      const isWithin = this.#areBoundsExact || row.value === DAMAGED;
-      if (!isWithin && row.key.compare(this.#to) >= 0) break;
-      if (isWithin || this.#from.compare(row.key) <= 0) taken.push(row);
+  /** Returns the next row, if any. A corrupt block yields one row with an empty value. Other RocksDB errors are thrown. */
+  take(): StoreRow | undefined {
+    for (let row = this.#next(); row !== undefined; row = this.#next()) {
+      if (this.#areBoundsExact || row.value === DAMAGED) return row;
+      if (row.key.compare(this.#to) >= 0) break;
+      if (this.#from.compare(row.key) <= 0) return row;
     }
-    return taken;
+    return undefined;
   }
 
   close(): void {
@@ -119,16 +114,13 @@ export class RocksReverseScan {
       [Symbol.iterator]();
   }
 
-  /** Returns up to `count` rows. Throws on any RocksDB error, including corruption. */
-  take(count: number): StoreRow[] {
-    const taken: StoreRow[] = [];
-    while (taken.length < count) {
-      const { done, value } = this.#rows.next();
-      if (done === true) break;
-      const row = value as StoreRow;
-      if (this.#from.compare(row.key) <= 0 && this.#to.compare(row.key) > 0) taken.push(row);
+  /** Returns the next row, if any. Throws on any RocksDB error, including corruption. */
+  take(): StoreRow | undefined {
+    for (let step = this.#rows.next(); step.done !== true; step = this.#rows.next()) {
+      const row = step.value as StoreRow;
+      if (this.#from.compare(row.key) <= 0 && this.#to.compare(row.key) > 0) return row;
     }
-    return taken;
+    return undefined;
   }
 
   close(): void {

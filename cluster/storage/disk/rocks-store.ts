@@ -1,32 +1,18 @@
 import { readFileSync } from 'node:fs';
 import { resolve as absolute, join } from 'node:path';
-import { RocksDatabase, Store as RocksKeys, Transaction } from '@harperfast/rocksdb-js';
-import { copyOf } from '../../bytes/short-bytes.js';
+import { RocksDatabase, Transaction } from '@harperfast/rocksdb-js';
 import type { Log } from '../../ports/log.js';
 import { atEndOfTick } from '../../ports/node-timers.js';
 import { type Store, StoreError, type StoreScan, type StoreWrite } from '../../ports/store.js';
 import { reasonOf } from './node-appended-files.js';
 import { DiskReserve } from './node-disk-reserve.js';
+import { openHandle } from './rocks-handle.js';
 import { recover } from './rocks-recovery.js';
-import { RocksReverseScan, RocksScan } from './rocks-scan.js';
+import { SnapshotScans } from './rocks-snapshots.js';
 
 const MIB = 1024 * 1024;
-/** Level of RocksDB's own `LOG` file: warnings. */
-const LOG_LEVEL = 2;
 /** The message that RocksDB logs at startup when it drops the corrupt tail of a write-ahead log. */
 const LOSS = /\.log: dropping \d+ bytes; .*/;
-const OPTIONS = {
-  encoding: 'binary',
-  keyEncoding: 'binary',
-  writeBufferSize: 8 * MIB,
-  // One memtable takes writes while the other is flushed.
-  maxWriteBufferNumber: 2,
-  // RocksDB retains flushed memtables to detect transaction conflicts. That is unnecessary with one transaction at a
-  // time.
-  maxWriteBufferSizeToMaintain: 1,
-  infoLogLevel: LOG_LEVEL,
-  maxLogFileSize: MIB,
-} as const;
 /** RocksDB options shared by all stores in the process. */
 const PROCESS_OPTIONS = {
   // Kept small, because the object cache serves most reads.
@@ -44,33 +30,6 @@ const SHORT_KEY_BYTES_MAX = 2_000;
 /** Directories open in this process. The binding does not prevent opening one twice. */
 const OPEN_DIRS = new Set<string>();
 
-/** Passes keys to RocksDB unchanged. By default the binding copies them into a buffer that is too small for some. */
-class PlainKeys extends RocksKeys {
-  override encodeKey(key: Parameters<RocksKeys['encodeKey']>[0]): ReturnType<RocksKeys['encodeKey']> {
-    return key as ReturnType<RocksKeys['encodeKey']>;
-  }
-
-  /**
-   * Makes scans copy rows out of the binding's shared buffer. A native allocation for each key and value would dominate
-   * the scan time.
-   */
-  override getRange(...args: Parameters<RocksKeys['getRange']>): ReturnType<RocksKeys['getRange']> {
-    this.decoderCopies = true;
-    try {
-      return super.getRange(...args);
-    } finally {
-      this.decoderCopies = false;
-    }
-  }
-
-  override readKey: RocksKeys['readKey'] = (source, start, end = source.length) => copyOf(source, start, end);
-
-  /** A value without `end` was too large for the shared buffer and needs no copy. */
-  override decodeValue(value: Buffer & { readonly end?: number }): Buffer {
-    return value.end === undefined ? value : copyOf(value, 0, value.end);
-  }
-}
-
 /**
  * Opens or creates the RocksDB in `dir`, whose parent must exist. At most `tablesMax` table files stay open. Rejects
  * with `StoreError`, for example if another process has it open.
@@ -84,9 +43,10 @@ export async function openRocksStore(
   if (OPEN_DIRS.has(path)) throw new StoreError(`the data folder ${dir} is in use by another process: this one`);
   try {
     RocksDatabase.config(PROCESS_OPTIONS);
-    const db = RocksDatabase.open(new PlainKeys(path, { ...OPTIONS, maxOpenFiles: tablesMax }));
+    const db = openHandle(path, tablesMax);
     OPEN_DIRS.add(path);
-    return new RocksStore(path, db, LOSS.exec(readFileSync(join(path, 'LOG'), 'latin1'))?.[0], onSpaceChange);
+    const loss = LOSS.exec(readFileSync(join(path, 'LOG'), 'latin1'))?.[0];
+    return new RocksStore(path, db, new SnapshotScans(db, path, tablesMax), loss, onSpaceChange);
   } catch (error) {
     const isLocked = (error as NodeJS.ErrnoException).code === 'ERR_DATABASE_LOCKED';
     const what = isLocked ? 'is in use by another process' : "can't be opened";
@@ -116,6 +76,7 @@ export class RocksStore implements Store {
   /** RocksDB's message if it dropped the corrupt tail of a write-ahead log at startup. */
   readonly loss: string | undefined;
   readonly #db: RocksDatabase;
+  readonly #scans: SnapshotScans;
   readonly diskSpace: DiskReserve;
   /** Batches are committed one at a time, because concurrent transactions on the same key would conflict. */
   #writing = false;
@@ -127,12 +88,19 @@ export class RocksStore implements Store {
   /** Once set, all writes fail with this error. */
   #fatalError: StoreError | undefined;
 
-  constructor(dir: string, db: RocksDatabase, loss: string | undefined, onSpaceChange: SpaceListener) {
+  constructor(
+    dir: string,
+    db: RocksDatabase,
+    scans: SnapshotScans,
+    loss: string | undefined,
+    onSpaceChange: SpaceListener,
+  ) {
     this.dir = dir;
     this.loss = loss;
     const tableBytes = () => (db.isOpen() ? (db.getDBIntProperty('rocksdb.total-sst-files-size') ?? 0) : 0);
     this.diskSpace = new DiskReserve(dir, tableBytes, onSpaceChange);
     this.#db = db;
+    this.#scans = scans;
   }
 
   /** Enables automatic recovery from background errors. `lost` is called when recovery needs a process restart. */
@@ -164,28 +132,8 @@ export class RocksStore implements Store {
   scan(from: Buffer, to: Buffer, isReverse = false): StoreScan {
     if (this.#closed) return { next: () => Promise.reject(closedError()), close: () => Promise.resolve() };
     this.#begin();
-    const rows = isReverse ? new RocksReverseScan(this.#db, from, to) : new RocksScan(this.#db, from, to);
-    let hasEnded = false;
-    return {
-      next: (count) =>
-        new Promise((resolve, reject) => {
-          if (hasEnded) return resolve([]);
-          // The binding scans on the main thread, so yield to the event loop between pages.
-          setImmediate(() => {
-            try {
-              const page = rows.take(count);
-              hasEnded = page.length < count;
-              resolve(page);
-            } catch (error) {
-              reject(new StoreError(reasonOf(error)));
-            }
-          });
-        }),
-      close: async () => {
-        rows.close();
-        this.#end();
-      },
-    };
+    const scan = this.#scans.open(from, to, isReverse);
+    return { next: (count) => scan.next(count), close: () => scan.close().finally(() => this.#end()) };
   }
 
   /**
@@ -224,6 +172,7 @@ export class RocksStore implements Store {
         this.#whenIdle = resolve;
       });
     }
+    await this.#scans.stop();
     OPEN_DIRS.delete(this.dir);
     try {
       this.#db.close();
@@ -293,7 +242,12 @@ export class RocksStore implements Store {
       if (value === undefined) transaction.removeSync(key);
       else transaction.putSync(key, value);
     }
-    await transaction.commit();
+    try {
+      this.#scans.beforeCommit(writes);
+      await transaction.commit();
+    } finally {
+      this.#scans.afterCommit();
+    }
   }
 
   #begin(): void {
