@@ -8,8 +8,8 @@ import { ConfigError } from '../config/config-lines.js';
 import { SOCKETS_MAX } from '../console/limits.js';
 import { refusedMax } from '../net/connection/limits.js';
 
-/** Descriptors for the process itself, its logs, the journal and short-lived files. */
-const RESERVED = 48;
+/** Descriptors for the process itself, the scan thread, the logs, the journal and short-lived files. */
+const RESERVED = 52;
 /** Stands in for an unknown limit when the store gets its share. */
 const ASSUMED_OPEN_MAX = 8_192;
 /** Descriptors for two links per peer, plus pending handshakes. */
