@@ -21,8 +21,8 @@ type Figure = keyof typeof GROWTH_MAX;
 /** The peaks of any node during one grace period, and the CPU time of all nodes per operation. */
 type Period = Record<Figure, number>;
 
-/** Returns whether the cluster sustained `percent` of its capacity, no operation failed and every cost levelled off. */
-export async function runSoak(minutes: number, percent: number): Promise<boolean> {
+/** Returns whether the cluster sustained the rate, no operation failed and every cost levelled off. */
+export async function runSoak(minutes: number, rateFor: (capacity: number) => number): Promise<boolean> {
   const graceMs = (minutes * 60_000) / PERIODS;
   const cluster = await SizedCluster.start(
     ['--tombstone-grace-ms', graceMs, '--hint-window-ms', graceMs / 2, '--clock-drift-max-ms', graceMs / 10].map(
@@ -31,7 +31,7 @@ export async function runSoak(minutes: number, percent: number): Promise<boolean
   );
   const churn = new Churn(cluster, graceMs / 2);
   const capacity = await measureCapacity(churn, Math.min(graceMs, CAPACITY_MS_MAX));
-  const rate = (capacity * percent) / 100;
+  const rate = rateFor(capacity);
   console.log(
     `capacity ${capacity.toFixed(0)} rounds/s; running ${rate.toFixed(0)} for ${PERIODS} grace periods of ${graceMs / 1000} s`,
   );
