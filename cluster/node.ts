@@ -30,7 +30,7 @@ import type { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement
 import type { Keyspaces } from './placement/keyspaces/keyspaces.js';
 import type { PlacementPatterns } from './placement/placement-patterns.js';
 import type { Routes } from './placement/routes.js';
-import type { Store } from './ports/store.js';
+import type { Store, StoreRow } from './ports/store.js';
 import type { World } from './ports/world.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
 import type { LeaderSelection } from './quorum/eligibility/leader-selection.js';
@@ -479,6 +479,12 @@ export class ClusterNode {
   /** The current rate limit for background work, and the measurements behind it. */
   background(): ThrottleStats {
     return this.#throttle.stats();
+  }
+
+  /** Describes the derived state that disagrees with the node's rows. See `storage/replica/verify.ts`. */
+  verify(stored: Iterable<StoreRow>): string[] {
+    const found = this.replica.verify(stored);
+    return found === undefined ? [] : [...found.errors, ...this.#forest.verify(found.rows)];
   }
 
   /** Progress of the partitions moving to or from this node, per peer. */

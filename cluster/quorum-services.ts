@@ -187,7 +187,7 @@ export class QuorumServices {
 function hasHeavyKeys({ elements }: Replica, prefix: string): boolean {
   const isHeavy = (owner: Address): boolean =>
     (elements.knownSummary(owner)?.count ?? CLAIM.heavyRows) >= CLAIM.heavyRows;
-  return elements.owners().some((owner) => owner.key.startsWith(prefix) && isHeavy(owner));
+  return elements.owners(CLAIM.heavyRows).some((owner) => owner.key.startsWith(prefix) && isHeavy(owner));
 }
 
 function isActorOfMember(actor: ActorId, identity: Identity, peers: Peers): boolean {

@@ -101,6 +101,22 @@ export class MerkleForest implements RecordObserver {
     return keys;
   }
 
+  /** Describes each tree whose leaves differ from those built from `rows`. All partitions must be built. */
+  verify(rows: Iterable<{ readonly address: Address; readonly record: Buffer }>): string[] {
+    const rebuilt = new MerkleForest(this.partitionCount, this.keyspaces);
+    for (const { address, record } of rows) rebuilt.found(address, record);
+    const bytesOf = (tree = EMPTY): Buffer => {
+      const to = new FieldWriter();
+      tree.save(to);
+      return to.finish();
+    };
+    return this.#trees.flatMap((tree, index) => {
+      const actual = rebuilt.#trees[index];
+      if (tree === actual || bytesOf(tree).equals(bytesOf(actual))) return [];
+      return `Merkle tree of partition ${index % this.partitionCount}: the leaves differ from the rows`;
+    });
+  }
+
   begin(partition: Partition): void {
     if (this.#states[partition] === BUILT) return;
     this.#clear(partition);

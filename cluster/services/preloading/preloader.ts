@@ -205,7 +205,9 @@ export class Preloader implements Preloading {
     const { replica, routes } = this.#node;
     const isLarge = (owner: Address): boolean =>
       (replica.elements.knownSummary(owner)?.count ?? 0) >= this.#elementsMin;
-    this.#ledLarge = replica.elements.owners().filter((owner) => routes.isFirst(owner.partition) && isLarge(owner));
+    this.#ledLarge = replica.elements
+      .owners(this.#elementsMin)
+      .filter((owner) => routes.isFirst(owner.partition) && isLarge(owner));
     this.#updateList();
   }
 

@@ -16,6 +16,7 @@ export class ExpiryIndex {
   readonly #store: Store;
   readonly #timers: Timers;
   #queued: ExpiryKey[] = [];
+  readonly #writing = new Set<readonly ExpiryKey[]>();
   #timer: Timer | undefined;
   /** The first row of the last page. Reads start there, because the store skips deleted rows one by one. */
   #from: ExpiryKey = { seconds: 0, address: NO_ADDRESS };
@@ -25,6 +26,11 @@ export class ExpiryIndex {
   constructor(store: Store, timers: Timers) {
     this.#store = store;
     this.#timers = timers;
+  }
+
+  /** The rows that the store may not have yet. */
+  get pending(): ExpiryKey[] {
+    return [this.#queued, ...this.#writing].flat();
   }
 
   /** HOT PATH when the cache is full. */
@@ -74,7 +80,9 @@ export class ExpiryIndex {
       seconds: Math.max(this.#from.seconds + 1, seconds),
     }));
     const rows = placed.map((expiry): StoreWrite => ({ key: expiryKey(expiry), value: VALUE }));
+    this.#writing.add(expiries);
     this.#store.write(rows, false, (error) => {
+      this.#writing.delete(expiries);
       for (const { seconds } of placed) this.#lowestWrittenS = Math.min(this.#lowestWrittenS, seconds);
       if (error === undefined) return;
       this.#queued = [...expiries, ...this.#queued];

@@ -123,6 +123,23 @@ export class KeyCounts {
     this.#isInexact.fill(1, from, from + KINDS * this.#partitionCount);
   }
 
+  /** Describes each exact tally that differs from a recount of `keys`. All partitions must be counted. */
+  verify(keys: Iterable<{ partition: Partition; db: number; liveness: Liveness }>): string[] {
+    const found = new Tallies(this.#partitionCount);
+    let { dbEnd } = this;
+    for (const { partition, db, liveness } of keys) {
+      found.add(this.#at(partition, db), liveness, 1);
+      dbEnd = Math.max(dbEnd, (db % DB_COUNT) + 1);
+    }
+    const errors: string[] = [];
+    for (let at = 0; at < KINDS * dbEnd * this.#partitionCount; at++) {
+      const [kept, actual] = [this.#counted, found].map((tallies) => JSON.stringify(tallies.tally(at)));
+      if (this.#isInexact[at] === 0 && kept !== actual)
+        errors.push(`key counts of partition ${at % this.#partitionCount}: ${kept} instead of ${actual}`);
+    }
+    return errors;
+  }
+
   /** Returns the current raw counts, to pass to `correct` later. */
   tally(partition: Partition, db: number): KeyTally {
     return this.#counted.tally(this.#at(partition, db));

@@ -23,3 +23,8 @@ export const SAVED_ROWS_MIN = 1_024;
 
 /** Maximum rows with siblings that are remembered by name. With more, a list or stream can only be loaded completely. */
 export const IRREGULAR_ROWS_MAX = 1_024;
+
+/** Maximum size of a partition's packed counts. Further collections stay on the heap. */
+export const PACKED_BYTES_MAX = 2 ** 30;
+/** Collections that are packed before other work may run. */
+export const PACKED_PER_STEP = 256;

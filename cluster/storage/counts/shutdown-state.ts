@@ -19,7 +19,7 @@ import { ACTOR_BYTES, type ActorId } from '../../versioning/actor.js';
 import type { VersionVector } from '../../versioning/object.js';
 import type { Counted } from './tally.js';
 
-/** The fields are described in `collection-counts.ts` and `runs.ts`. */
+/** The fields are described in `collection.ts` and `runs.ts`. */
 export interface SavedCollectionCount {
   readonly owner: Address;
   readonly flushedUpTo: number;

@@ -11,6 +11,8 @@ export interface Counted extends Summary {
   readonly extra?: number;
 }
 
+export const EMPTY: Summary = { count: 0, sum: 0 };
+
 /** Counts live elements as a snapshot total plus the changes since. */
 export class Tally {
   /** Net number of elements added since this tally was created. */
@@ -25,6 +27,13 @@ export class Tally {
   #extraBefore = 0;
   /** The database's flush count when the initial values were determined. */
   #flushes = 0;
+
+  /** Returns a tally that starts from `counted`, or from an unknown total. */
+  static of(counted: Counted | undefined, flushes: number): Tally {
+    const tally = new Tally();
+    if (counted !== undefined) tally.snapshot()(counted, flushes);
+    return tally;
+  }
 
   /** `term` is the element's contribution to the checksum. */
   add(change: 1 | -1, term: number, extra: number): void {
@@ -59,4 +68,10 @@ export class Tally {
   count(flushes: number): number | undefined {
     return this.#before === undefined || this.#flushes !== flushes ? undefined : this.#before + this.#changes;
   }
+}
+
+export function countIn(counted: { count: number; sum: number; extra: number }, term: number, extra: number): void {
+  counted.count++;
+  counted.sum ^= term;
+  counted.extra += extra;
 }

@@ -52,6 +52,11 @@ export class BulkWriteStore implements Store {
     return this.#inFlight.size === 0;
   }
 
+  /** The rows that the inner store may not have yet. */
+  get pendingWrites(): StoreWrite[] {
+    return [...this.#inFlight].flatMap(({ writes }) => writes);
+  }
+
   /** False while the store is failing or backlogged. Writes then use the write queue, which handles both cases. */
   get hasCapacity(): boolean {
     return this.#bytes < BULK_BYTES_MAX && !this.isFailing;

@@ -24,9 +24,10 @@ import { isLiveRecord, recordError } from '../cache/record.js';
 import type { RecordObserver } from '../cache/record-observer.js';
 import type { ChangedRows } from '../counts/changed-rows.js';
 import { type CollectionCounts, checksumTerm, type Extent, type HiddenRows } from '../counts/collection-counts.js';
+import type { CollectionUpkeep } from '../counts/collection-table.js';
 import { countedDot } from '../counts/counted-dot.js';
 import { extraElementsIn, isPlain } from '../counts/runs.js';
-import type { Summary } from '../counts/tally.js';
+import { countIn, type Summary } from '../counts/tally.js';
 import type { Watermarks } from '../counts/watermarks.js';
 import { dataKey, STORAGE_KIND, storageKey, storedAddress, storedDb } from '../disk/layout.js';
 import { withOverlay } from '../disk/merged-scans.js';
@@ -170,9 +171,19 @@ export class Elements {
     await this.#walk(owner, { limit: Number.POSITIVE_INFINITY }, NEVER_MS, stubOf, () => true);
   }
 
-  /** The collections that have elements here. */
-  owners(): Address[] {
-    return this.#deps.collections.owners();
+  /** The collections that may have at least `rowsMin` live rows here. */
+  owners(rowsMin = 1): Address[] {
+    return this.#deps.collections.owners(rowsMin);
+  }
+
+  /** Packs counts, and tracks which collections the sweep must visit. */
+  get upkeep(): CollectionUpkeep {
+    return this.#deps.collections.table;
+  }
+
+  /** Returns the number of live rows, including hidden ones, or undefined if it is not known yet. */
+  knownRows(owner: Address): number | undefined {
+    return this.#deps.collections.count(owner);
   }
 
   /** The collections that have lost their last element here since the last call. */
@@ -471,12 +482,6 @@ function checkedRecord(key: Buffer, record: Buffer): Buffer {
 /** A concurrent version, or a deletion of the key, may have removed the TTL that is in a field's history. */
 function mayBeUnexpired(record: Buffer, nowMs: number): boolean {
   return newestLiveSibling(record, nowMs) >= 0 || hasHistory(record);
-}
-
-function countIn(counted: { count: number; sum: number; extra: number }, term: number, extra: number): void {
-  counted.count++;
-  counted.sum ^= term;
-  counted.extra += extra;
 }
 
 function stubOf(record: Buffer): Buffer {

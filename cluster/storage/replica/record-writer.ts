@@ -238,7 +238,7 @@ export class RecordWriter {
     if (isHeld && entry.liveness === EXPIRING) this.#expiry.recordRemoval(entry, replaced, object);
     const fingerprint = fingerprintOf(entry, replaced);
     const bytesBefore = entry.bytes;
-    this.#beforeReplace(entry, isHeld);
+    this.#beforeReplace(entry, isHeld ? replaced : undefined);
     const record = entry.replaceRecord(length + RECORD_TRAILER_BYTES);
     this.#fill(record, replaced, object);
     this.#afterReplace(entry, record, fingerprint, bytesBefore);
@@ -260,7 +260,7 @@ export class RecordWriter {
     // Encode directly into the cache's memory to avoid a copy.
     const fingerprint = fingerprintOf(entry, replaced);
     const bytesBefore = entry.bytes;
-    this.#beforeReplace(entry, replaced !== undefined);
+    this.#beforeReplace(entry, replaced);
     const record = entry.replaceRecord(replacingBytes(replaced, actor, written) + RECORD_TRAILER_BYTES);
     fillTrailer(record, replaced, this.#identity.actorBytes);
     writeReplacing(record, replaced, actor, counter, written);
@@ -351,6 +351,7 @@ export class RecordWriter {
     this.#recordRemoval(entry, record);
     this.#counts.add(entry.partition, entry.db, entry.liveness, -1);
     if (isElement(entry)) this.#countElement(entry.address, entry.record, -1, 0, entry.fingerprint);
+    else if (hasKind(record, LARGE)) this.#collections.headerChanged(entry.address);
     if (entry.liveness === EXPIRING) this.#expiry.recordRemoval(entry, record, undefined);
     this.#queue.remove(entry, waiter);
   }
@@ -361,10 +362,12 @@ export class RecordWriter {
     else if (liveness === EXPIRING) this.written.expiring++;
   }
 
-  /** Removes the old record from the counts. `isHeld` is true if one exists and was not flushed. */
-  #beforeReplace(entry: Entry, isHeld: boolean): void {
+  /** Removes the old record from the counts. `held` is that record, unless it was flushed. */
+  #beforeReplace(entry: Entry, held: Buffer | undefined): void {
+    const isHeld = held !== undefined;
     if (isHeld) this.#counts.add(entry.partition, entry.db, entry.liveness, -1);
     if (isElement(entry)) this.#countElement(entry.address, entry.record, -1, 0, entry.fingerprint);
+    else if (isHeld && hasKind(held, LARGE)) this.#collections.headerChanged(entry.address);
     if (!isHeld || entry.liveness === DEAD) this.keyAdded(entry.address);
   }
 

@@ -7,7 +7,7 @@
 
 import type { Failure } from '../../failure.js';
 import type { Clock } from '../../ports/clock.js';
-import { type Store, StoreError } from '../../ports/store.js';
+import { type Store, StoreError, type StoreRow } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
@@ -78,6 +78,7 @@ import { KeyLoader } from './key-loader.js';
 import { DIRTY_SHARE_MAX, JOURNAL_EXCESS_BYTES_MAX, PINNED_SHARE_MAX, SOON_MS } from './limits.js';
 import { type KeyAdded, type KeyWritten, RecordWriter } from './record-writer.js';
 import { ReplicaScans } from './replica-scans.js';
+import { type Verification, verify } from './verify.js';
 import { WarmUp } from './warm-up.js';
 
 export type { Durability, LoadWaiter, StoreResult, WriteWaiter } from '../cache/waiters.js';
@@ -193,7 +194,7 @@ export class Replica {
     this.prefetcher = new KeyPrefetcher(this.#cache.table, this.#cache.index, this.#cache.next, observer);
     this.#counts = new KeyCounts(partitionCount);
     this.counts = this.#counts;
-    this.#collections = new CollectionCounts(partitionCount);
+    this.#collections = new CollectionCounts(partitionCount, secret);
     this.#size = new DataSize(partitionCount);
     this.space = new Space(this.#cache, this.#size, world.random);
     this.#savedCounts = new SavedCounts(world, store, this.#counts, this.#watermarks, partitionCount);
@@ -717,6 +718,20 @@ export class Replica {
     if (this.#queue.dirtyEntries > 0 || !this.#store.isEmpty) return undefined;
     const collections = this.#collections.toSaved((db) => this.flushedUpTo(db));
     return encodeShutdownState({ collections, trees: this.isDiskShort ? Buffer.alloc(0) : saveTrees() });
+  }
+
+  /** See `verify.ts`. Returns undefined until the replica is warm, and once it is closed. */
+  verify(stored: Iterable<StoreRow>): Verification | undefined {
+    if (!this.warm || this.#closed) return undefined;
+    return verify(stored, {
+      cache: this.#cache,
+      collections: this.#collections.table,
+      counts: this.#counts,
+      expiries: this.expired.stored,
+      size: this.#size,
+      store: this.#store,
+      watermarks: this.#watermarks,
+    });
   }
 
   stats(): ReplicaStats {

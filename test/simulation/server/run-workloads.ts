@@ -3,6 +3,7 @@ import type { LeadersOptions, LeadersResult } from '../leaders.js';
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import { type Configuration, describeConfiguration } from './configuration.js';
+import { derivedStateChecker, derivedStateErrors } from './derived-state.js';
 import { type Burst, stallLink } from './faults.js';
 import type { FaultKind } from './reply-checker.js';
 import { ServerCluster } from './server-cluster.js';
@@ -51,7 +52,13 @@ export async function runWorkloads(plan: Plan, schedule: Schedule): Promise<Serv
   }, crashed);
   // In a real process, an unhandled rejection is a crash.
   process.on('unhandledRejection', crashed);
-  await scheduler.run(RUN_US_MAX, () => isOver).catch(crashed);
+  const check = derivedStateChecker(machines, random.fork(), (error) => stage.report(error));
+  const betweenEvents = (): boolean => {
+    check();
+    return isOver;
+  };
+  await scheduler.run(RUN_US_MAX, betweenEvents).catch(crashed);
+  for (const error of machines.flatMap(derivedStateErrors)) stage.report(error);
   process.off('unhandledRejection', crashed);
   if (!isOver) stage.report(`stuck: ${stage.awaited.join('; ') || 'the cluster has not recovered'}`);
   return {

@@ -40,7 +40,7 @@ test(`a known summary equals a recount after any rows and headers (seed ${SEED})
   let known = 0;
   for (let seed = SEED; seed < SEED + HISTORIES; seed++) {
     const random = new Prng(seed);
-    const counts = new CollectionCounts(1);
+    const counts = new CollectionCounts(1, 'secret');
     counts.begin(PARTITION);
     counts.complete(PARTITION);
     const rows = new Map<string, ObjectBytes>();

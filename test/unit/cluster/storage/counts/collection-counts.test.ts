@@ -10,7 +10,7 @@ const PARTITION = 0 as Partition;
 const ACTOR = 'a'.repeat(16) as ActorId;
 
 test('an emptied collection is reported once, and its counts are then dropped', (t) => {
-  const collections = new CollectionCounts(1);
+  const collections = new CollectionCounts(1, 'secret');
   collections.begin(PARTITION);
   collections.complete(PARTITION);
   const owner = new Address(PARTITION, 0, 'queue');
@@ -34,7 +34,7 @@ test('an emptied collection is reported once, and its counts are then dropped', 
 });
 
 test('elements hidden by the header are excluded from the summary but still counted', (t) => {
-  const collections = new CollectionCounts(1);
+  const collections = new CollectionCounts(1, 'secret');
   collections.begin(PARTITION);
   collections.complete(PARTITION);
   const owner = new Address(PARTITION, 0, 'set');
@@ -66,7 +66,7 @@ test('elements hidden by the header are excluded from the summary but still coun
 });
 
 test('staged rows count once their header arrives, without a rescan', (t) => {
-  const collections = new CollectionCounts(1);
+  const collections = new CollectionCounts(1, 'secret');
   collections.begin(PARTITION);
   collections.complete(PARTITION);
   const owner = new Address(PARTITION, 0, 'set');
@@ -101,7 +101,7 @@ test('staged rows count once their header arrives, without a rescan', (t) => {
 test('the startup count of elements is valid after an earlier flush, but not after a concurrent one', (t) => {
   const owner = new Address(PARTITION, 0, 'set');
   for (const isFlushedMeanwhile of [false, true]) {
-    const collections = new CollectionCounts(1);
+    const collections = new CollectionCounts(1, 'secret');
     collections.flushed(0);
     collections.begin(PARTITION);
     collections.found(owner.element('a'), 7);
