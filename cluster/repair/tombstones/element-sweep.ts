@@ -32,7 +32,8 @@ import { normalizedValue } from '../../updates/strict-value.js';
 import { clockIn, decodeObject, type ObjectBytes } from '../../versioning/codec.js';
 import { decodeCollection, decodeSeen } from '../../versioning/collection.js';
 import { isDeleted } from '../../versioning/deletion-floor.js';
-import { hasKind, someHistory } from '../../versioning/encoded.js';
+import { hasKind, siblingCount, someHistory } from '../../versioning/encoded.js';
+import { firstExpiryMs } from '../../versioning/expired.js';
 import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import { decodeHeader } from '../../versioning/large-collection.js';
@@ -43,24 +44,28 @@ import { type Dot, isLive, type VersionVector } from '../../versioning/object.js
 import { awaitsHeader, EVERY_ACTOR, withoutCutoff } from '../../versioning/staged-rows.js';
 import { HashDeadlines } from './hash-deadlines.js';
 import {
+  BASE_RECHECK_MS,
   DELETED_POLL_MS,
   LOW_MEMORY_SHARE,
+  RECOUNTED_ROWS_MAX,
   STOP_MS_MAX,
   SWEEP_FULL_PERIOD_MS,
   SWEEP_PAUSE_MS,
   SWEEP_PERIOD_MS,
 } from './limits.js';
 import { SettledKeys } from './settled-keys.js';
+import { SweepPace, SweepPool } from './sweep-pace.js';
 
 const NOTHING: VersionVector = new Map();
 
-/** The element at which the sweep resumes, and whether the last step deleted rows. */
+/** The rows that a step has examined and deleted, and the element at which the sweep resumes, unless it has ended. */
 interface Step {
-  readonly from: string;
-  readonly hasDeleted: boolean;
+  readonly examined: number;
+  readonly deleted: number;
+  readonly next: string | undefined;
 }
 
-const FIRST_STEP: Step = { from: '', hasDeleted: false };
+const ENDED: Step = { examined: 0, deleted: 0, next: undefined };
 
 /** A no-op command that loads the collection. Its job deletes the key if the collection is empty. */
 const OPEN_ONLY: KeyCommand = {
@@ -83,7 +88,8 @@ interface SweepLocks extends Pick<LockDependencies, 'reader' | 'strict' | 'table
 
 export class ElementSweep extends BackgroundLoop {
   /** The header with which each large collection was last swept. An unchanged header needs no new sweep. */
-  #sweptHeaders = new Map<string, Buffer>();
+  readonly #sweptHeaders = new Map<string, { readonly owner: Address; readonly header: Buffer }>();
+  readonly #pace: SweepPace;
   readonly #settled: SettledKeys;
   readonly #deadlines = new HashDeadlines();
   /** Empty collections whose headers stay until the earlier writes of other sites have arrived. */
@@ -93,25 +99,50 @@ export class ElementSweep extends BackgroundLoop {
     private readonly node: QuorumDependencies,
     private readonly large: LargeCollections,
     private readonly locks: SweepLocks,
-    private readonly throttle: Throttle,
+    throttle: Throttle,
   ) {
     super(node.world.timers);
+    this.#pace = new SweepPace(throttle, node.world.timers, node.replica.elements);
     this.#settled = new SettledKeys(node);
     node.replica.expired.onExpiringField = (owner, ms) => this.#deadlines.note(owner, ms, node.world.clock.nowMs());
   }
 
   protected async run(): Promise<void> {
     await this.node.replica.whenWarm();
-    const sweeps = Promise.all([this.#sweepAll(), this.#sweepDeleted(), this.#sweepExpired(), this.#sweepDueHashes()]);
+    const sweeps = Promise.all([
+      this.#withPool((pool) => this.#sweepAll(pool)),
+      this.#withPool((pool) => this.#sweepDeleted(pool)),
+      this.#withPool((pool) => this.#sweepExpired(pool)),
+      this.#withPool((pool) => this.#sweepEmptied(pool)),
+      this.#sweepDueHashes(),
+      this.#packCounts(),
+    ]);
     // Bound the wait at shutdown: a transaction may never release a lock that the sweep is waiting for.
     await Promise.race([sweeps, this.pause.whenStoppedFor(STOP_MS_MAX)]);
+  }
+
+  /** Resolves once `loop` and its tasks have ended, and rejects as soon as one of them throws. */
+  #withPool(loop: (pool: SweepPool) => Promise<void>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const pool = new SweepPool(this.pause, reject);
+      loop(pool)
+        .then(() => pool.whenBelow(1))
+        .then(resolve, reject);
+    });
+  }
+
+  async #packCounts(): Promise<void> {
+    while (await this.pause.sleep(SWEEP_PERIOD_MS)) {
+      for (const _step of this.node.replica.elements.upkeep.packAll())
+        if (!(await this.pause.sleep(SWEEP_PAUSE_MS))) return;
+    }
   }
 
   /**
    * Deletes expired elements through the leader. If each replica dropped them independently, replicas would disagree on
    * the collection's contents.
    */
-  async #sweepExpired(): Promise<void> {
+  async #sweepExpired(pool: SweepPool): Promise<void> {
     const { expired } = this.node.replica;
     while (await this.pause.sleep(DELETED_POLL_MS)) {
       const byOwner = new Map<string, Address[]>();
@@ -119,17 +150,19 @@ export class ElementSweep extends BackgroundLoop {
         const { owner } = element;
         addTo(byOwner, owner.name, element);
       }
-      for (const elements of byOwner.values()) {
-        const [{ owner }] = elements;
-        for (let at = 0; at < elements.length && this.#isLeader(owner); at += GROWTH_ROWS_PER_STEP) {
-          const batch = elements.slice(at, at + GROWTH_ROWS_PER_STEP);
-          if (!(await this.throttle.admit('expiry', batch.length))) return;
-          await this.#withLock(owner, () => this.#deleteExpired(batch));
-        }
-        const isEmptied = this.node.replica.elements.knownSummary(owner)?.count === 0;
-        if (isEmptied && this.#isLeader(owner)) await this.#deleteIfEmpty(owner);
-      }
+      for (const [name, elements] of byOwner) await pool.add(name, () => this.#sweepFields(elements));
     }
+  }
+
+  async #sweepFields(elements: readonly Address[]): Promise<void> {
+    const [{ owner }] = elements;
+    for (let at = 0; at < elements.length && this.#isLeader(owner); at += GROWTH_ROWS_PER_STEP) {
+      const batch = elements.slice(at, at + GROWTH_ROWS_PER_STEP);
+      const deleted = await this.#step(owner, batch.length, () => this.#deleteExpired(batch));
+      if (this.pause.isStopped || !(await this.#pace.pay('expiry', batch.length, deleted ?? 0))) return;
+    }
+    const isEmptied = this.node.replica.elements.knownSummary(owner)?.count === 0;
+    if (isEmptied && this.#isLeader(owner)) await this.#deleteIfEmpty(owner);
   }
 
   /** Deletes the hashes whose last field has expired. Deleting their rows first would take long, because it is throttled. */
@@ -145,7 +178,8 @@ export class ElementSweep extends BackgroundLoop {
     }
   }
 
-  async #deleteExpired(elements: readonly Address[]): Promise<void> {
+  /** Returns the number of deleted rows. */
+  async #deleteExpired(elements: readonly Address[]): Promise<number> {
     const { replica, world } = this.node;
     const [{ owner }] = elements;
     // The TTL of a field also ends its versions in a small sibling, so it must be kept for as long as that is.
@@ -159,104 +193,168 @@ export class ElementSweep extends BackgroundLoop {
       // The context covers only the expired version, so concurrent writes survive.
       return object && written ? [{ address, context: decodeObject(object).clock, written: [written] }] : [];
     });
-    if (rows.length > 0) await new Promise((resolve) => replicate(this.node, rows, {}, resolve));
+    if (rows.length === 0) return 0;
+    const failure = await new Promise((resolve) => replicate(this.node, rows, {}, resolve));
+    return failure === undefined ? rows.length : 0;
   }
 
   /** Deletes the rows of collections that were just deleted. */
-  async #sweepDeleted(): Promise<void> {
+  async #sweepDeleted(pool: SweepPool): Promise<void> {
     const { pendingSweeps } = this.large;
     while (await this.pause.sleep(DELETED_POLL_MS)) {
       for (const [name, owner] of pendingSweeps) {
         if (this.pause.isStopped) return;
         // A key that is deleted again during its sweep rejoins the queue.
+        if (pool.has(name)) continue;
         pendingSweeps.delete(name);
-        if (this.#isLeader(owner)) await this.#sweep(owner);
+        if (this.#isLeader(owner)) await pool.add(name, () => this.#sweep(owner));
       }
     }
   }
 
-  async #sweepAll(): Promise<void> {
-    const { horizon, hybridClock, replica } = this.node;
+  async #sweepAll(pool: SweepPool): Promise<void> {
+    const { replica, world } = this.node;
     const { elements, space } = replica;
     for (let waitedMs = 0; await this.pause.sleep(SWEEP_FULL_PERIOD_MS); ) {
       waitedMs += SWEEP_FULL_PERIOD_MS;
       const isDue = waitedMs >= SWEEP_PERIOD_MS;
       if (!isDue && space.bytes < space.bytesMax) continue;
       this.large.prune();
-      const owners = elements.owners();
-      const names = new Set(owners.map(({ name }) => name));
-      this.#sweptHeaders = new Map([...this.#sweptHeaders].filter(([name]) => names.has(name)));
-      this.#settled.retain(names);
-      for (const owner of owners) {
-        const { settled } = horizon.settling(owner, hybridClock.nowUs());
-        replica.shrink(owner, (header) => withoutSettledBase(header, settled));
-        if (this.#isLeader(owner) && !(await this.#isCleanLocally(owner))) await this.#sweep(owner);
+      const nowMs = world.clock.nowMs();
+      const isKept = (owner: Address): boolean => elements.upkeep.isDue(owner, nowMs);
+      for (const [name, { owner }] of this.#sweptHeaders) if (!isKept(owner)) this.#sweptHeaders.delete(name);
+      this.#settled.retain(isKept);
+      for (const owner of elements.upkeep.due(nowMs)) {
+        await pool.add(owner.name, () => this.#visit(owner));
         if (this.pause.isStopped) return;
       }
-      if (!isDue) continue;
-      waitedMs = 0;
-      await this.#sweepEmptied();
+      if (isDue) waitedMs = 0;
     }
   }
 
   /** A large collection whose elements have all expired, or were removed at several sites, still has a header. */
-  async #sweepEmptied(): Promise<void> {
+  async #sweepEmptied(pool: SweepPool): Promise<void> {
     const { hybridClock, replica, site } = this.node;
-    for (const owner of replica.elements.takeEmptied())
-      this.#emptied.set(owner.name, { owner, at: hybridClock.nowUs() });
-    for (const [name, { owner, at }] of this.#emptied) {
-      if (at >= site.horizonOf(owner)) continue;
-      this.#emptied.delete(name);
-      if (this.#isLeader(owner)) await this.#deleteIfEmpty(owner);
+    while (await this.pause.sleep(SWEEP_PERIOD_MS)) {
+      for (const owner of replica.elements.takeEmptied())
+        this.#emptied.set(owner.name, { owner, at: hybridClock.nowUs() });
+      for (const [name, { owner, at }] of this.#emptied) {
+        if (at >= site.horizonOf(owner)) continue;
+        this.#emptied.delete(name);
+        if (this.#isLeader(owner)) await pool.add(name, () => this.#deleteIfEmpty(owner));
+      }
+      // `takeEmptied` forgets the clocks that these tasks need.
+      await pool.whenBelow(1);
     }
+  }
+
+  /** Every replica checks its own rows, so that it need not visit a clean collection again. Only the leader sweeps. */
+  async #visit(owner: Address): Promise<void> {
+    const { replica } = this.node;
+    const { elements } = replica;
+    replica.shrink(owner, (header) => withoutSettledBase(header, this.#settledUpTo(owner)));
+    if (!(await this.#isCleanLocally(owner))) {
+      if (this.#isLeader(owner)) await this.#sweep(owner);
+      await this.#recount(owner);
+    }
+    elements.upkeep.pack(owner);
+  }
+
+  /** After a start or a flush, only a count can show that a collection is clean or gone. */
+  async #recount(owner: Address): Promise<void> {
+    const { elements } = this.node.replica;
+    const rows = elements.knownRows(owner) ?? GROWTH_ROWS_PER_STEP;
+    if (this.pause.isStopped || elements.knownSummary(owner) !== undefined || rows > RECOUNTED_ROWS_MAX) return;
+    await this.#pace.run(rows, async () => this.pause.isStopped || elements.summary(owner).catch(storeFailure));
+    await this.#pace.pay('flushing', Math.min(rows, elements.knownRows(owner) ?? rows), 0);
+  }
+
+  #settledUpTo(owner: Address): number {
+    return this.node.horizon.settling(owner, this.node.hybridClock.nowUs()).settled;
   }
 
   /**
    * Whether the local replica has a live collection header and no element rows that the header has logically deleted.
    * The check does not count as an access for eviction.
    */
-  async #isCleanLocally(owner: Address): Promise<boolean> {
-    const { replica, world } = this.node;
-    const sweptHeader = this.#sweptHeaders.get(owner.name);
-
+  #isCleanLocally(owner: Address): Promise<boolean> {
     return new Promise((resolve) => {
-      replica.readWithoutCaching(owner, {
-        loaded: (_failure, header) => {
-          const nowMs = world.clock.nowMs();
-          const newest = this.#valueOwningRows(owner, header ?? null, nowMs);
-          if (newest?.kind !== LARGE || !isLive(newest, nowMs)) return resolve(false);
-          const { elements } = replica;
-          elements.hide(owner, decodeHeader(newest.value).hidden);
-          // If no row has siblings or is partly deleted, the counts prove that there is nothing to sweep.
-          const isClean = isRegular(elements.extent(owner, replica.flushedUpTo(owner.db)));
-          resolve(!elements.hasHidden(owner) && (isClean || sweptHeader?.equals(newest.value) === true));
-        },
+      this.node.replica.readWithoutCaching(owner, {
+        loaded: (_failure, header) => resolve(header !== undefined && this.#checkClean(owner, header)),
       });
     });
   }
 
+  #checkClean(owner: Address, header: ObjectBytes): boolean {
+    const { replica, world } = this.node;
+    const { elements } = replica;
+    const nowMs = world.clock.nowMs();
+    const newest = this.#valueOwningRows(owner, header, nowMs);
+    if (newest?.kind !== LARGE || !isLive(newest, nowMs)) return false;
+    elements.hide(owner, decodeHeader(newest.value).hidden);
+    if (elements.hasHidden(owner)) return false;
+    // If no row has siblings or is partly deleted, the counts prove that there is nothing to sweep.
+    if (!isRegular(elements.extent(owner, replica.flushedUpTo(owner.db)))) return this.#wasSwept(owner, newest.value);
+    elements.upkeep.markClean(owner, this.#nextVisitMs(owner, header, nowMs));
+    return true;
+  }
+
+  /** When time alone can give the sweep work in a clean collection. Concurrent headers are checked in every pass. */
+  #nextVisitMs(owner: Address, header: ObjectBytes, nowMs: number): number {
+    if (siblingCount(header) > 1) return 0;
+    const expiryMs = firstExpiryMs(header) || Number.POSITIVE_INFINITY;
+    if (withoutSettledBase(header, Number.POSITIVE_INFINITY) === header) return expiryMs;
+    const isSettled = withoutSettledBase(header, this.#settledUpTo(owner)) !== header;
+    return isSettled ? Math.min(expiryMs, nowMs + BASE_RECHECK_MS) : 0;
+  }
+
+  #wasSwept(owner: Address, header: Buffer): boolean {
+    return this.#sweptHeaders.get(owner.name)?.header.equals(header) === true;
+  }
+
   /** Only scanning is throttled. Deleting rows is not, because it completes a client's command and frees memory. */
   async #sweep(owner: Address): Promise<void> {
-    const { replica, world } = this.node;
-    const { space } = replica;
     // Opening the key restores the header of rows that have arrived after a deletion, or deletes it if it is empty.
     if (await this.#needsOpening(owner)) await this.#deleteIfEmpty(owner);
-    let pauseMs = SWEEP_PAUSE_MS;
-    for (let step: Step | undefined = FIRST_STEP; step !== undefined; ) {
-      const isMemoryLow = space.bytes > space.bytesMax * LOW_MEMORY_SHARE;
-      if (isMemoryLow || step.hasDeleted) await this.pause.sleep(isMemoryLow ? SWEEP_PAUSE_MS : pauseMs);
-      else if (!(await this.throttle.admit('flushing', GROWTH_ROWS_PER_STEP))) return;
-      if (this.pause.isStopped) return;
-      const from: string = step.from;
-      step = await this.#withLock(owner, async () => {
-        const beganUs = world.clock.monotonicUs();
-        const next = await this.#deletePage(owner, from);
-        // If the key was recreated and commands are waiting, leave them the lock at least half of the time.
-        const tookMs = this.locks.table.isAwaited(owner.name) ? (world.clock.monotonicUs() - beganUs) / 1000 : 0;
-        pauseMs = Math.max(SWEEP_PAUSE_MS, tookMs);
-        return next;
-      });
+    for (let next: string | undefined = ''; next !== undefined; ) {
+      const from: string = next;
+      const wanted = this.node.replica.elements.knownRows(owner) ?? GROWTH_ROWS_PER_STEP;
+      const step: Step = (await this.#step(owner, wanted, (rows) => this.#deletePages(owner, from, rows))) ?? ENDED;
+      if (!this.#isMemoryLow && !(await this.#pace.pay('flushing', step.examined, step.deleted))) return;
+      next = step.next;
     }
+  }
+
+  get #isMemoryLow(): boolean {
+    const { space } = this.node.replica;
+    return space.bytes > space.bytesMax * LOW_MEMORY_SHARE;
+  }
+
+  /** Runs `use` at the sweep's pace with the key locked, and then pauses. Returns undefined if it could not run. */
+  #step<T>(owner: Address, wanted: number, use: (rows: number) => Promise<T>): Promise<T | undefined> {
+    const { clock } = this.node.world;
+    return this.#pace.run(wanted, async (rows) => {
+      if (this.pause.isStopped) return undefined;
+      let blockedMs = 0;
+      const result = await this.#withLock(owner, async () => {
+        const beganUs = clock.monotonicUs();
+        const used = await use(rows);
+        if (this.locks.table.isAwaited(owner.name)) blockedMs = (clock.monotonicUs() - beganUs) / 1000;
+        return used;
+      });
+      // If commands are waiting, leave them the lock at least half of the time.
+      await this.pause.sleep(Math.max(SWEEP_PAUSE_MS, this.#isMemoryLow ? 0 : blockedMs));
+      return result;
+    });
+  }
+
+  /** Sweeps enough pages for `rows` rows, but stops after one that had nothing to delete. */
+  async #deletePages(owner: Address, from: string, rows: number): Promise<Step> {
+    const page = (await this.#deletePage(owner, from)) ?? ENDED;
+    if (rows <= GROWTH_ROWS_PER_STEP || page.deleted === 0 || page.next === undefined || this.pause.isStopped)
+      return page;
+    const rest = await this.#deletePages(owner, page.next, rows - GROWTH_ROWS_PER_STEP);
+    return { examined: page.examined + rest.examined, deleted: page.deleted + rest.deleted, next: rest.next };
   }
 
   /** Whether a deletion awaits rows, or a concurrent TTL may have hidden all of them. */
@@ -315,8 +413,8 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   /**
-   * Deletes the obsolete rows of one page, starting at element `from`. Returns the next step, or undefined if the sweep
-   * has ended.
+   * Deletes the obsolete rows of one page, starting at element `from`. Returns undefined if there is nothing to
+   * sweep, or if the sweep was aborted.
    */
   async #deletePage(owner: Address, from: string): Promise<Step | undefined> {
     const node = this.node;
@@ -344,7 +442,7 @@ export class ElementSweep extends BackgroundLoop {
     }
     const failure = await new Promise((resolve) => replicate(node, rows, { merges: true }, resolve));
     if (failure !== undefined) return this.#abort(owner);
-    return page.next === undefined ? undefined : { from: page.next, hasDeleted: rows.length > 0 };
+    return { examined: page.elements.length, deleted: rows.length, next: page.next };
   }
 
   /** Under a full clock, the rows of unknown actors count as obsolete. Their header may still be on a fallback, though. */
@@ -411,11 +509,10 @@ export class ElementSweep extends BackgroundLoop {
       const { elements } = replica;
       const areLate = [...elements.clock(owner)].some(([actor, counter]) => isLate({ actor, counter }));
       // An unchanged header does not hide rows that were written after the last sweep.
-      const isTidy =
-        this.#sweptHeaders.get(owner.name)?.equals(value) === true && !(areLate && elements.hasHidden(owner));
+      const isTidy = this.#wasSwept(owner, value) && !(areLate && elements.hasHidden(owner));
       if (isFirst && isTidy) return undefined;
       // Record the header only in the first step: one that arrives mid-sweep may hide rows that were already scanned.
-      if (isFirst) this.#sweptHeaders.set(owner.name, Buffer.from(value));
+      if (isFirst) this.#sweptHeaders.set(owner.name, { owner, header: Buffer.from(value) });
       return (written) => isDeleted(hidden, written) || isLate(written);
     }
     if (header === null || kind !== COLLECTION) return (written) => written.counter < dot.counter || isLate(written);

@@ -115,6 +115,20 @@ export const LOW_MEMORY_SHARE = 0.8;
 export const SWEEP_FULL_PERIOD_MS = 500;
 /** The sweep's minimum pause after a step that deleted rows. */
 export const SWEEP_PAUSE_MS = 1;
+/** Keys that each of the sweep's queues works on at once. */
+export const SWEPT_KEYS_MAX = 128;
+/** Rows that the sweep may add to its steps for each row that was written during the last step, and the most in all. */
+export const SWEPT_ROWS_PER_WRITE = 2;
+export const SWEPT_ROWS_MAX = 16_384;
+/** A step that takes longer no longer counts against that limit. */
+export const SWEEP_STEP_MS_MAX = 500;
+/** Throttle units that deleting a row earns, and the most that can be saved. */
+export const SWEEP_CREDIT_PER_ROW = 4;
+export const SWEEP_CREDIT_MAX = 65_536;
+/** The sweep counts the visible rows of a collection up to this size, if that is needed to prove it clean. */
+export const RECOUNTED_ROWS_MAX = 1_024;
+/** How long the sweep leaves a header whose settled base it cannot drop, because the header is not cached. */
+export const BASE_RECHECK_MS = 600_000;
 /** Maximum large hashes with a scheduled check for their last field, and how far ahead such a check may be. */
 export const HASH_DEADLINES_MAX = 50_000;
 export const HASH_DEADLINE_MS_MAX = 86_400_000;

@@ -36,9 +36,9 @@ export class SettledKeys {
     return false;
   }
 
-  /** Forgets all keys except those with these address names, and reports the size of those that still wait. */
-  retain(names: ReadonlySet<string>): void {
-    for (const name of this.#observed.keys()) if (!names.has(name)) this.#observed.delete(name);
+  /** Forgets all keys except those that `isKept` accepts, and reports the size of those that still wait. */
+  retain(isKept: (owner: Address) => boolean): void {
+    for (const [name, { owner }] of this.#observed) if (!isKept(owner)) this.#observed.delete(name);
     const { replica, site } = this.node;
     let bytes = 0;
     for (const { at, owner } of this.#observed.values())

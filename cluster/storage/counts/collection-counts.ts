@@ -65,6 +65,8 @@ const COUNTED = 2;
 
 export class CollectionCounts {
   readonly table: CollectionTable;
+  /** The number of live rows written since startup. */
+  writtenRows = 0;
   readonly #states: Uint8Array;
   /** Collections that have lost their last element, by the owner's address name. */
   #emptied = new Map<string, Address>();
@@ -213,7 +215,9 @@ export class CollectionCounts {
 
   /** Returns the known bounds on the names of live elements. */
   span(owner: Address): Readonly<Span> | undefined {
-    return this.table.get(owner);
+    const span = this.table.get(owner);
+    // A flush during a scan can leave crossed bounds. A recount would then scan nothing, and be retried forever.
+    return span?.first !== undefined && span.last !== undefined && span.first > span.last ? undefined : span;
   }
 
   /** Starts recording changed rows in `names`, replacing any earlier tracker with the same `isPreload`. */
@@ -239,6 +243,7 @@ export class CollectionCounts {
     const collection = this.#collectionOf(owner);
     const flushes = this.table.flushesOf(owner);
     const { visible } = collection;
+    if (change === 1) this.writtenRows++;
     collection.add(element, change, checksumTerm(element, fingerprint), dot, extra, flushes);
     if (change === -1 && visible.count(flushes) === 0) {
       this.#emptied.set(owner.name, owner);

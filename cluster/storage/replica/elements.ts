@@ -181,6 +181,11 @@ export class Elements {
     return this.#deps.collections.table;
   }
 
+  /** The number of live rows written since startup. */
+  get writtenRows(): number {
+    return this.#deps.collections.writtenRows;
+  }
+
   /** Returns the number of live rows, including hidden ones, or undefined if it is not known yet. */
   knownRows(owner: Address): number | undefined {
     return this.#deps.collections.count(owner);

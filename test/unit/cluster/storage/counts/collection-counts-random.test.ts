@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import test from 'ava';
 import { Address } from '../../../../../cluster/ring/address.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
@@ -36,7 +37,7 @@ function countOf(rows: readonly (readonly [string, ObjectBytes])[]): { count: nu
   return { count: rows.length, sum: terms.reduce((sum, term) => sum ^ term, 0) >>> 0 };
 }
 
-test(`a known summary equals a recount after any rows and headers (seed ${SEED})`, (t) => {
+test(`a known summary equals a recount after any rows, headers and packing (seed ${SEED})`, (t) => {
   let known = 0;
   for (let seed = SEED; seed < SEED + HISTORIES; seed++) {
     const random = new Prng(seed);
@@ -62,6 +63,9 @@ test(`a known summary equals a recount after any rows and headers (seed ${SEED})
         for (const actor of ACTORS)
           if (random.chance(0.4)) hidden = new Map(hidden).set(actor, (hidden.get(actor) ?? 0) + random.between(1, 2));
       }
+      const before = counts.table.get(OWNER);
+      if (seed % 2 === 0) counts.table.pack(OWNER);
+      assert.deepEqual(counts.table.get(OWNER), before);
       counts.hideByHeader(OWNER, hidden);
       const visible = countOf([...rows].filter(([, row]) => !isHidden(hidden, countedDot(row, hidden))));
       const summary = counts.summary(OWNER);

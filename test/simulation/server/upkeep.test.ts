@@ -1,0 +1,114 @@
+/** Tests the checks of derived state, the packing of counts, and the pace of the element sweep, in simulated time. */
+import assert from 'node:assert/strict';
+import test from 'ava';
+import { MerkleForest } from '../../../cluster/repair/anti-entropy/merkle-forest.js';
+import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
+import { DataSize } from '../../../cluster/storage/cache/data-size.js';
+import { ExpiryIndex } from '../../../cluster/storage/counts/expiry-index.js';
+import { KeyCounts } from '../../../cluster/storage/counts/key-counts.js';
+import { Tally } from '../../../cluster/storage/counts/tally.js';
+import type { Replica } from '../../../cluster/storage/replica/replica.js';
+import { ROW } from '../small-cluster.js';
+import { stubMethod } from '../stub-method.js';
+import { derivedStateErrors } from './derived-state.js';
+import { onHealthyCluster } from './healthy-cluster.js';
+import type { Stage } from './stage.js';
+
+const SINGLE = { ...ROW, n: 1, r: 1, w: 1 };
+/** One such field makes a hash large. */
+const BODY = 'x'.repeat(17_000);
+const PASS_US = SWEEP_PERIOD_MS * 1_000;
+
+function replicasOf(stage: Stage): Replica[] {
+  return stage.origins.flatMap(({ node }) => node?.replica ?? []);
+}
+
+function errorsAfterWrites(): Promise<string[]> {
+  const play = async (stage: Stage): Promise<string[]> => {
+    const [replica] = replicasOf(stage);
+    const client = await stage.connect();
+    await client.call('HSET', 'hash', 'body', BODY);
+    await client.call('SET', 'session', 'v', 'EX', 1_000);
+    await replica.flush();
+    replica.setMemoryLimit(1);
+    await stage.until(() => replica.stats().entries === 0);
+    return derivedStateErrors(stage.origins[0]);
+  };
+  return onHealthyCluster(1, 1, play, SINGLE);
+}
+
+test.serial('the derived state of uncached rows is correct', async (t) => {
+  t.deepEqual(await errorsAfterWrites(), []);
+});
+
+test.serial('verification finds each kind of derived state that has missed a write', async (t) => {
+  const ignore = (): void => undefined;
+  stubMethod(t, KeyCounts.prototype, 'add', ignore);
+  stubMethod(t, Tally.prototype, 'add', ignore);
+  stubMethod(t, DataSize.prototype, 'changed', ignore);
+  stubMethod(t, ExpiryIndex.prototype, 'add', ignore);
+  stubMethod(t, MerkleForest.prototype, 'changed', ignore);
+  const errors = (await errorsAfterWrites()).join('\n');
+  for (const kind of [/key counts/, /collection .*hash/, /data size/, /expiry .*session/, /Merkle/])
+    t.regex(errors, kind);
+});
+
+test.serial('an idle collection stays packed and unvisited until it expires, is replaced or is flushed', async (t) => {
+  await onHealthyCluster(3, 1, async (stage) => {
+    const replicas = replicasOf(stage);
+    const client = await stage.connect();
+    const expectKeys = (keys: readonly string[]): void => {
+      for (const { elements } of replicas)
+        t.deepEqual(
+          elements
+            .owners()
+            .map(({ key }) => key)
+            .sort(),
+          keys,
+        );
+    };
+    for (const key of ['expiring', 'idle', 'replaced', 'shortened']) await client.call('HSET', key, 'body', BODY);
+    await client.call('PEXPIRE', 'expiring', 9.5 * SWEEP_PERIOD_MS);
+    // A new header is visited until its base has settled.
+    await stage.sleep(8.5 * PASS_US);
+    for (const { node } of stage.origins) {
+      assert(node !== undefined);
+      const { upkeep } = node.replica.elements;
+      t.deepEqual([upkeep.unpackedCount, [...upkeep.due(node.clock.nowMs())]], [0, []]);
+    }
+    await client.call('SET', 'replaced', 'v');
+    await client.call('PEXPIRE', 'shortened', 1_000);
+    await stage.sleep(3 * PASS_US);
+    expectKeys(['idle']);
+    t.is((await client.call('HLEN', 'idle')).value, 1);
+    t.deepEqual(stage.origins.flatMap(derivedStateErrors), []);
+    await client.call('FLUSHALL');
+    await stage.sleep(1.5 * PASS_US);
+    expectKeys([]);
+  });
+});
+
+for (const [name, clients, rounds, fields, keyOf] of [
+  ['many keys', 16, 20, 1, (id: string) => id],
+  ['one key', 1, 30, 600, () => 'key'],
+] as const) {
+  test.serial(`the sweep keeps up with deletions of ${name} at the minimum background rate`, async (t) => {
+    const play = async (stage: Stage): Promise<void> => {
+      const [{ elements }] = replicasOf(stage);
+      const churn = async (): Promise<void> => {
+        const client = await stage.connect();
+        for (let round = 0; round < rounds; round++) {
+          const id = stage.unique('k');
+          const rest = Array.from({ length: fields }, (_, at) => [`${id}:${at}`, 'v']).flat();
+          await client.call('HSET', keyOf(id), 'body', BODY, ...rest);
+          await client.call('DEL', keyOf(id));
+          await stage.sleep(30_000);
+        }
+      };
+      await Promise.all(Array.from({ length: clients }, churn));
+      const left = elements.owners().reduce((sum, owner) => sum + (elements.knownRows(owner) ?? 0), 0);
+      t.true(left < elements.writtenRows / 3, `${left} of ${elements.writtenRows} rows are left`);
+    };
+    await onHealthyCluster(1, 1, play, SINGLE);
+  });
+}
