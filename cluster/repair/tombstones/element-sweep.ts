@@ -40,7 +40,7 @@ import { decodeHeader } from '../../versioning/large-collection.js';
 import { withoutSettledBase } from '../../versioning/merging/base.js';
 import { historyOf, refersToRows } from '../../versioning/merging/history.js';
 import type { Sibling } from '../../versioning/object.js';
-import { type Dot, isLive, type VersionVector } from '../../versioning/object.js';
+import { covers, type Dot, isLive, type VersionVector } from '../../versioning/object.js';
 import { awaitsHeader, EVERY_ACTOR, withoutCutoff } from '../../versioning/staged-rows.js';
 import { HashDeadlines } from './hash-deadlines.js';
 import {
@@ -291,7 +291,11 @@ export class ElementSweep extends BackgroundLoop {
     const nowMs = world.clock.nowMs();
     const newest = this.#valueOwningRows(owner, header, nowMs);
     if (newest?.kind !== LARGE || !isLive(newest, nowMs)) return false;
-    elements.hide(owner, decodeHeader(newest.value).hidden);
+    const { hidden } = decodeHeader(newest.value);
+    // On another replica, a command may be counting the rows under a newer header that it has from the leader.
+    const isCurrent = siblingCount(header) === 1 && covers(hidden, elements.upkeep.peek(owner)?.hidden ?? NOTHING);
+    if (!isCurrent && !this.#isLeader(owner)) return false;
+    elements.hide(owner, hidden);
     if (elements.hasHidden(owner)) return false;
     // If no row has siblings or is partly deleted, the counts prove that there is nothing to sweep.
     if (!isRegular(elements.extent(owner, replica.flushedUpTo(owner.db)))) return this.#wasSwept(owner, newest.value);

@@ -13,7 +13,7 @@ import { PackedCounts } from './packed-counts.js';
 
 export type CollectionUpkeep = Pick<
   CollectionTable,
-  'due' | 'isDue' | 'markClean' | 'pack' | 'packAll' | 'unpackedCount'
+  'due' | 'isDue' | 'markClean' | 'pack' | 'packAll' | 'peek' | 'unpackedCount'
 >;
 
 type Owner = Pick<Address, 'partition' | 'db' | 'name'>;

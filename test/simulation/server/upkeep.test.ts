@@ -68,9 +68,9 @@ test.serial('an idle collection stays packed and unvisited until it expires, is 
         );
     };
     for (const key of ['expiring', 'idle', 'replaced', 'shortened']) await client.call('HSET', key, 'body', BODY);
-    await client.call('PEXPIRE', 'expiring', 9.5 * SWEEP_PERIOD_MS);
+    await client.call('PEXPIRE', 'expiring', 5.5 * SWEEP_PERIOD_MS);
     // A new header is visited until its base has settled.
-    await stage.sleep(8.5 * PASS_US);
+    await stage.sleep(4.5 * PASS_US);
     for (const { node } of stage.origins) {
       assert(node !== undefined);
       const { upkeep } = node.replica.elements;
