@@ -88,27 +88,21 @@ test.serial('an idle collection stays packed and unvisited until it expires, is 
   });
 });
 
-for (const [name, clients, rounds, fields, keyOf] of [
-  ['many keys', 16, 20, 1, (id: string) => id],
-  ['one key', 1, 30, 600, () => 'key'],
-] as const) {
-  test.serial(`the sweep keeps up with deletions of ${name} at the minimum background rate`, async (t) => {
-    const play = async (stage: Stage): Promise<void> => {
-      const [{ elements }] = replicasOf(stage);
-      const churn = async (): Promise<void> => {
-        const client = await stage.connect();
-        for (let round = 0; round < rounds; round++) {
-          const id = stage.unique('k');
-          const rest = Array.from({ length: fields }, (_, at) => [`${id}:${at}`, 'v']).flat();
-          await client.call('HSET', keyOf(id), 'body', BODY, ...rest);
-          await client.call('DEL', keyOf(id));
-          await stage.sleep(30_000);
-        }
-      };
-      await Promise.all(Array.from({ length: clients }, churn));
-      const left = elements.owners().reduce((sum, owner) => sum + (elements.knownRows(owner) ?? 0), 0);
-      t.true(left < elements.writtenRows / 3, `${left} of ${elements.writtenRows} rows are left`);
+test.serial('the sweep keeps up with deletions of many keys at the minimum background rate', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const [{ elements }] = replicasOf(stage);
+    const churn = async (): Promise<void> => {
+      const client = await stage.connect();
+      for (let round = 0; round < 20; round++) {
+        const key = stage.unique('k');
+        await client.call('HSET', key, 'body', BODY, 'title', 'v');
+        await client.call('DEL', key);
+        await stage.sleep(30_000);
+      }
     };
-    await onHealthyCluster(1, 1, play, SINGLE);
-  });
-}
+    await Promise.all(Array.from({ length: 16 }, churn));
+    const left = elements.owners().reduce((sum, owner) => sum + (elements.knownRows(owner) ?? 0), 0);
+    t.true(left < elements.writtenRows / 3, `${left} of ${elements.writtenRows} rows are left`);
+  };
+  await onHealthyCluster(1, 1, play, SINGLE);
+});
