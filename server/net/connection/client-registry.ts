@@ -2,7 +2,7 @@ import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Log } from '../../../cluster/ports/log.js';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
-import { AdmissionWindow } from '../admission/admission-window.js';
+import { AdmissionWindow } from './admission-window.js';
 import type { ClientConnection } from './connection.js';
 import { type ClientLimits, LINGER_US, OUTPUT_STALL_US, SWEEP_PERIOD_MS } from './limits.js';
 import { TrafficTotals } from './traffic-totals.js';

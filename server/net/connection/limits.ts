@@ -140,3 +140,20 @@ export const VALUE_BYTES_ESTIMATE_MIN = 32 * 1024;
 export const JOINED_COMMANDS_MAX = 64;
 /** A command with more keys holds back the connection's later requests while it waits for earlier ones. */
 export const DELAYED_KEYS_MAX = 128;
+
+/** The admission window. */
+export const WINDOW = {
+  /** The limit shrinks above `longLag` and grows up to `shortLag`, both as shares of the timeout. */
+  longLag: 0.125,
+  shortLag: 0.08,
+  /** A long lag sets the limit to at most half of the commands in flight plus `headroom`, but not below `min`. */
+  headroom: 32,
+  min: 16,
+  growth: 1.5,
+  /** Growth waits until the last peak has decayed, by this factor at each sample, because a single sample can be low by chance. */
+  lagDecay: 0.8,
+  /** A command stops counting after this many samples. It probably waits for a lock or an element, and costs nothing. */
+  countedAge: 6,
+  /** The limit is lifted after this many samples in which it was not needed. */
+  unneededAge: 24,
+} as const;

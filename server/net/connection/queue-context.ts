@@ -2,7 +2,7 @@ import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { BufferPool } from '../../protocol/resp/reply-memory.js';
 import type { RequestMemory } from '../../protocol/resp/request-bytes.js';
-import type { AdmissionWindow } from '../admission/admission-window.js';
+import type { AdmissionWindow } from './admission-window.js';
 import type { ClientScheduler } from './client-scheduler.js';
 import type { ClientLimits } from './limits.js';
 import type { FlushQueue } from './socket-writer.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { AdmissionWindow } from '../../../../../server/net/admission/admission-window.js';
-import { WINDOW } from '../../../../../server/net/admission/limits.js';
+import { AdmissionWindow } from '../../../../../server/net/connection/admission-window.js';
+import { WINDOW } from '../../../../../server/net/connection/limits.js';
 
 /** Each of `count` clients sends one command to a window at its lowest limit. */
 function crowd(count: number) {
