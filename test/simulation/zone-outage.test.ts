@@ -193,3 +193,19 @@ test.serial('nodes catch up although a peer that they have synced with is lost w
   await restart(scenario, nodes(5), ZONED);
   t.is(catchingUp(nodes(1, 2, 4, 5)), 0);
 });
+
+test.serial('an orphan is delivered before the catch-up of replicas that return one after the other', async (t) => {
+  const scenario = await Scenario.begin([ZONED], 6, { zones: 3, isElastic: true });
+  const [a, [first, fallback], c] = [1, 2, 3].map((number) => [scenario.node(number), scenario.node(number + 3)]);
+  await scenario.advance(2 * DETECTED_MS);
+  const key = scenario.keyLedBy(first);
+  await crash(scenario, [...a, first]);
+  await scenario.run(c[0], 'set', key, '1');
+  await crash(scenario, c);
+  fallback.node?.hints.dropUnreachable();
+  await restart(scenario, [first], ZONED);
+  for (const machine of a) machine.start();
+  const [second] = a.filter((machine) => scenario.primariesOf(key).includes(machine));
+  await scenario.until('the second replica has caught up', () => catchingUp([second]) === 0);
+  t.true(scenario.holds(second, key));
+});

@@ -37,14 +37,18 @@ export class OrphanHandoff {
     return this.#inFlight.has(name);
   }
 
-  /** Never rejects. An orphan that cannot be handed off now is kept for a later attempt. */
-  async handOff(row: ScannedRow): Promise<void> {
+  /**
+   * With `isAwaited`, the orphan is sent even to fewer than W primaries.
+   * Resolves to false if a reachable primary still needs the orphan, which is then kept for a later attempt. Never rejects.
+   */
+  async handOff(row: ScannedRow, isAwaited = false): Promise<boolean> {
     const { name } = row.address;
     this.#inFlight.add(name);
     // The scanned row may be outdated. If the object has since been removed here, the key may have been deleted and
     // reaped everywhere.
-    if (await this.#isHeld(row)) await this.#deliver(row);
+    const isOffered = (await this.#isHeld(row)) && (await this.#deliver(row, isAwaited));
     this.#inFlight.delete(name);
+    return isOffered;
   }
 
   async #isHeld({ address, record }: ScannedRow): Promise<boolean> {
@@ -52,7 +56,7 @@ export class OrphanHandoff {
     return typeof held === 'object' && held !== null && versionFingerprint(held) === versionFingerprint(record);
   }
 
-  async #deliver({ address, record }: ScannedRow): Promise<void> {
+  async #deliver({ address, record }: ScannedRow, isAwaited: boolean): Promise<boolean> {
     const { routes, keyspaces, counters } = this.node;
     const keyspace = keyspaces.ofRow(address);
     const placement = routes.placement(address.partition, keyspace.n);
@@ -61,25 +65,28 @@ export class OrphanHandoff {
     const transitional = reachablePeers(targets.slice(n, written));
     // While the partition moves, require the same extra acknowledgements as a put.
     const needed = Math.min(keyspace.w, n) + transitional.length;
-    if (primaries.length + transitional.length < needed) return;
+    if (primaries.length + transitional.length < (isAwaited ? 1 : needed)) return false;
     if (this.#isOld(record)) {
       const known = await this.#isKnown(address, record, primaries);
-      if (known === 'perhaps' || (known === 'no' && primaries.length < n)) return;
+      if (known === 'perhaps' || (known === 'no' && primaries.length < n)) return known === 'no';
       if (known === 'no' || known === 'deleted') {
         counters.orphans_forgotten++;
         this.cleanup.remove(address, versionFingerprint(record));
-        return;
+        return true;
       }
     }
     const durability = handoffDurability(this.node, address);
     const stored = await Promise.all(
       [...primaries, ...transitional].map((peer) => putTo(peer, address, record, durability)),
     );
-    if (stored.filter((isStored) => isStored).length < needed) return;
+    const isOffered = stored.every(Boolean);
+    if (stored.filter(Boolean).length < needed) return isOffered;
     const holders = primaries.filter((_, at) => stored[at]);
-    if (!spanWriteZones(placement, keyspace, holders) || !keepsSecondMachine(placement, keyspace, holders)) return;
+    if (!spanWriteZones(placement, keyspace, holders) || !keepsSecondMachine(placement, keyspace, holders))
+      return isOffered;
     counters.orphans_handed_over++;
     this.cleanup.remove(address, versionFingerprint(record));
+    return isOffered;
   }
 
   #isOld(record: Buffer): boolean {

@@ -26,8 +26,10 @@ export class OrphanSweep extends BackgroundLoop {
   readonly #cleanup: FallbackCleanup;
   readonly #isCleared: (partition: Partition, n: number) => boolean;
   readonly #handoff: OrphanHandoff;
-  /** When the last complete sweep of each partition began. */
+  /** When the last sweep began that gave a partition's orphans to all reachable primaries. */
   readonly #sweptUs = new Map<Partition, number>();
+  /** The first call of `mayHoldFor` since each node became reachable. Earlier sweeps skipped its hinted rows. */
+  readonly #askedUs = new Map<NodeId, number>();
   #awaitedUntilUs = 0;
   #next = 0;
 
@@ -57,12 +59,14 @@ export class OrphanSweep extends BackgroundLoop {
     return this.#handoff.isInFlight(address);
   }
 
-  /** Whether orphans may not have been offered to that node since it became reachable. The sweep then hurries. */
+  /** Call once a node has no hints here. Returns whether it may still lack orphans. The sweep then hurries. */
   mayHoldFor(id: NodeId): boolean {
     const { keyspaces, peers, replica, routes, world } = this.node;
     const peer = peers.get(id);
     const nowUs = world.clock.monotonicUs();
-    const sinceUs = peer?.reachable() === true ? nowUs - peer.view().forMs * 1000 : nowUs;
+    const askedUs = this.#askedUs.get(id) ?? nowUs;
+    const sinceUs = peer?.reachable() === true && askedUs >= nowUs - peer.view().forMs * 1000 ? askedUs : nowUs;
+    if (peer !== undefined) this.#askedUs.set(id, sinceUs);
     const belongsThere = (partition: Partition, n: number): boolean =>
       !routes.isOwn(partition, n) &&
       routes
@@ -97,9 +101,7 @@ export class OrphanSweep extends BackgroundLoop {
       pauseMs = Math.min(SWEEP_IDLE_MS, SWEEP_PAUSE_MS * (skipped + 1));
       if (partition === undefined) continue;
       try {
-        const startUs = this.node.world.clock.monotonicUs();
         const rows = await this.#sweep(partition);
-        this.#sweptUs.set(partition, startUs);
         // Slow down in proportion to the rows read: during a long peer outage most have hints, and scanning them is
         // wasted work.
         pauseMs += rows * SWEEP_PAUSE_PER_ROW_MS;
@@ -130,7 +132,9 @@ export class OrphanSweep extends BackgroundLoop {
   /** Returns how many rows it has read. */
   async #sweep(partition: Partition): Promise<number> {
     const { throttle, keyspaces, replica } = this.node;
+    const startUs = this.node.world.clock.monotonicUs();
     let checked = 0;
+    let isComplete = true;
     await replica.scans.scanPartition(partition, async (rows) => {
       checked += rows.length;
       const units = this.#isAwaited ? Math.ceil(rows.length / AWAITED_SWEEP.rowsPerUnit) : rows.length;
@@ -140,10 +144,12 @@ export class OrphanSweep extends BackgroundLoop {
         .filter(({ address }) => !this.#isCleared(partition, keyspaces.ofRow(address).n));
       for (const batch of chunksByBytes(orphans, ({ record }) => record.length, SWEEP_BYTES_MAX, SWEEP_ORPHANS)) {
         if (!(await throttle.admit('hints', batch.length)) || this.pause.isStopped) return false;
-        await Promise.all(batch.map((orphan) => this.#handoff.handOff(orphan)));
+        const offered = await Promise.all(batch.map((orphan) => this.#handoff.handOff(orphan, this.#isAwaited)));
+        isComplete &&= offered.every(Boolean);
       }
       return !this.pause.isStopped;
     });
+    if (isComplete) this.#sweptUs.set(partition, startUs);
     return checked;
   }
 }
