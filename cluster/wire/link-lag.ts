@@ -4,6 +4,8 @@
  */
 import { PATIENCE } from './limits.js';
 
+/** The shortest round trip is forgotten at 2 ms a second, because a route can become longer. */
+const LENGTH_DRIFT = 0.002;
 export const NO_PING = Number.POSITIVE_INFINITY;
 
 export class LinkLag {
@@ -12,6 +14,7 @@ export class LinkLag {
   /** The round trip of the last PING, or 0 before the first. */
   roundTripUs = 0;
   #shortestUs = Number.POSITIVE_INFINITY;
+  #pongUs: number | undefined;
   #patientUntilUs = 0;
 
   /** The part of the last round trip that the link's length does not explain. */
@@ -32,6 +35,8 @@ export class LinkLag {
   recordPong(nowUs: number): void {
     this.roundTripUs = nowUs - this.pingSentUs;
     this.pingSentUs = NO_PING;
+    this.#shortestUs += (nowUs - (this.#pongUs ?? nowUs)) * LENGTH_DRIFT;
+    this.#pongUs = nowUs;
     this.bound(this.roundTripUs);
     this.#patientUntilUs = Math.max(this.#patientUntilUs, nowUs + PATIENCE.lags * this.lastQueuedUs);
   }

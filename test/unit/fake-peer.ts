@@ -275,6 +275,10 @@ export class FakePeer {
     return this.getUs;
   }
 
+  stretch(): number {
+    return 1;
+  }
+
   roundTripUs(): number {
     return this.tripUs;
   }
