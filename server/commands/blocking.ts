@@ -185,7 +185,12 @@ class BlockingCommand {
    */
   #hasLeft(): boolean {
     const connection = this.#connection;
-    if (connection.requests.hasInputEnded && this.#server.clock.monotonicUs() - this.#arrivedUs > PROMPT_MS_MAX * 1000)
+    const { hasInputEnded, inputEndedUs } = connection.requests;
+    // A request that was held back arrived before it was parsed.
+    if (
+      hasInputEnded &&
+      this.#server.clock.monotonicUs() - Math.min(this.#arrivedUs, inputEndedUs) > PROMPT_MS_MAX * 1000
+    )
       connection.close('it closed the connection');
     return connection.isDisconnected;
   }

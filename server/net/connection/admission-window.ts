@@ -10,6 +10,8 @@ interface WaitingClient {
 }
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
+/** Health checks, logins and operators never wait. */
+const LOCAL_COMMANDS = /^(ping|auth|hello|select|info|client|config|cluster|script|shutdown|quit)$/i;
 
 export class AdmissionWindow {
   #limit = UNLIMITED;
@@ -40,9 +42,10 @@ export class AdmissionWindow {
   }
 
   /** Returns true if the client's next command must wait. The client is then resumed later, unless it calls `withdraw`. */
-  holds(client: WaitingClient): boolean {
+  holds(client: WaitingClient, name?: Buffer): boolean {
     if (this.#limit === UNLIMITED) return false;
     if (!this.#isFull && (this.#waiting.size === 0 || client === this.#admitted)) return false;
+    if (name !== undefined && LOCAL_COMMANDS.test(name.toString('latin1'))) return false;
     this.#waiting.add(client);
     this.#wasFull = true;
     return true;
@@ -60,6 +63,17 @@ export class AdmissionWindow {
     if (this.#limit === UNLIMITED) return;
     if (!this.#inFlight.delete(command) && this.#earlierCount > 0) this.#earlierCount--;
     this.#admitSoon();
+  }
+
+  /** Stops counting a command that has begun to wait for another client. */
+  exempt(command: object | undefined): void {
+    if (command !== undefined && this.#inFlight.delete(command)) this.#admitSoon();
+  }
+
+  /** Resumes all waiting clients now. Used at shutdown. */
+  lift(): void {
+    this.#limit = UNLIMITED;
+    this.#admit();
   }
 
   /** Call at each sample of the lag, which is given as a share of the timeout. */

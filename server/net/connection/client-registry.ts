@@ -69,6 +69,7 @@ export class ClientRegistry implements Iterable<ClientConnection> {
   /** Closes all clients after their pending replies, and force-closes any that remain after `deadlineMs`. */
   async endAll(deadlineMs: number): Promise<void> {
     const emptied = new Promise<void>((resolve) => this.whenEmpty.push(resolve));
+    this.window.lift();
     for (const connection of this) connection.closeAfterReplies();
     const timer = this.world.timers.after(deadlineMs, () => {
       for (const connection of [...this, ...this.lingering.keys()]) connection.close('the server is shutting down');

@@ -44,6 +44,8 @@ export class RequestQueue implements Schedulable {
   pipeline: { run(): void } | undefined;
   /** The command that was admitted last. */
   lastRun: unknown;
+  /** When the client closed its side of the connection, in monotonic µs. */
+  inputEndedUs = Number.POSITIVE_INFINITY;
   readonly order = new CommandOrder();
   readonly #connection: RequestingClient;
   readonly #socket: Duplex;
@@ -70,7 +72,6 @@ export class RequestQueue implements Schedulable {
   #isBlocked = false;
   /** Whether dispatch is paused until fewer replies are in flight. */
   #awaitsReplies = false;
-  #inputEnded = false;
   #outlivesSocket = false;
   /** Bytes received in consecutive full-size socket reads. Used to limit how much is read per tick. */
   #burstBytes = 0;
@@ -122,7 +123,7 @@ export class RequestQueue implements Schedulable {
 
   /** Whether the client has closed its side of the connection. */
   get hasInputEnded(): boolean {
-    return this.#inputEnded;
+    return this.inputEndedUs !== Number.POSITIVE_INFINITY;
   }
 
   /** Whether requests are still running although the socket has closed. */
@@ -156,6 +157,7 @@ export class RequestQueue implements Schedulable {
    * a half-close counts as a disconnect.
    */
   suspendBlocked(): void {
+    this.#context.window.exempt(this.#connection.replies.last);
     this.#isSuspended = true;
     this.#reader.hold();
     this.#isBlocked = true;
@@ -170,7 +172,7 @@ export class RequestQueue implements Schedulable {
   /** Switches from `suspendAttempt` to the behavior of `suspendBlocked`, when the command starts a possibly unbounded wait. */
   markBlocked(): void {
     this.#isBlocked = true;
-    if (this.#inputEnded) this.ended();
+    if (this.hasInputEnded) this.ended();
     else this.watchDisconnect();
   }
 
@@ -287,7 +289,7 @@ export class RequestQueue implements Schedulable {
 
   /** Handles the end of the client's input. */
   ended(): void {
-    this.#inputEnded = true;
+    this.#endInput();
     const { isClosed, block } = this.#connection;
     if (this.#isBlocked) this.#connection.close('it closed the connection');
     else if (!isClosed && (!this.#reader.holding || block !== undefined)) this.#connection.closeAfterReplies();
@@ -301,7 +303,8 @@ export class RequestQueue implements Schedulable {
     if (this.#outlivesSocket) return true;
     const { block, isClosed, replica } = this.#connection;
     if (!this.#reader.holding || isClosed || block !== undefined || replica !== undefined) return false;
-    this.#outlivesSocket = this.#inputEnded = true;
+    this.#outlivesSocket = true;
+    this.#endInput();
     this.#connection.replies.discardOutput();
     return true;
   }
@@ -320,6 +323,7 @@ export class RequestQueue implements Schedulable {
    * blocks.
    */
   watchDisconnect(): void {
+    this.#context.window.exempt(this.#connection.replies.last);
     if (this.#outlivesSocket) this.#connection.close('it closed the connection');
     else if (this.#reader.holding && this.#reader.bufferedBytes <= BLOCKED_INPUT_BYTES_MAX) this.#socket.resume();
   }
@@ -335,7 +339,7 @@ export class RequestQueue implements Schedulable {
     const isDrained = this.#reader.release();
     if (isFirst) scheduler.end();
     if (!isDrained || connection.isClosed) return;
-    if (this.#inputEnded) connection.closeAfterReplies();
+    if (this.hasInputEnded) connection.closeAfterReplies();
     else this.#socket.resume();
   }
 
@@ -364,6 +368,10 @@ export class RequestQueue implements Schedulable {
     exclusive.begin();
     this.#isBeginning = false;
     if (this.#exclusive === undefined) this.resume();
+  }
+
+  #endInput(): void {
+    if (!this.hasInputEnded) this.inputEndedUs = this.#context.clock.monotonicUs();
   }
 
   #canResumeReading(): boolean {
@@ -400,7 +408,7 @@ export class RequestQueue implements Schedulable {
       return;
     }
     // A command that waits for this request to join it must not start while the queue is suspended.
-    if (this.pipeline === undefined && this.#context.window.holds(this)) {
+    if (this.pipeline === undefined && this.#context.window.holds(this, args[0])) {
       this.#waiting.unshift(args);
       this.#pauseDispatch();
       return;
