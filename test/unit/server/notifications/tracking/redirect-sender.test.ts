@@ -18,6 +18,7 @@ test('too many queued invalidations become one for all keys', async (t) => {
   t.deepEqual(requests, [
     {
       stream: 9,
+      isFirst: true,
       byTarget: new Map([
         [1, [undefined]],
         [2, [undefined]],
