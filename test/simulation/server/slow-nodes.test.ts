@@ -1,5 +1,6 @@
 /** A cluster that lacks CPU time, or has one slow node. `Stage` reports every error reply as a violation. */
 import test from 'ava';
+import { slowWarnings } from '../../../server/monitoring/status/slow-warnings.js';
 import type { Machine } from '../machine.js';
 import { ROW } from '../small-cluster.js';
 import type { Command, Reply } from './client.js';
@@ -46,6 +47,8 @@ for (const [cause, slowDown] of Object.entries(SLOWDOWNS)) {
       );
       t.is(forwarded(), before);
       t.regex(`${(await (await stage.connect([slow])).call('INFO', 'healing')).value}`, RegExp(`slow_cause:${cause}`));
+      const report = await (await stage.connect(others)).call('DYNAMO', 'STATUS');
+      t.regex(`${slowWarnings(JSON.parse(`${report.value}`))}`, RegExp(`^${slow.host}:[^,]+ its ${cause}$`, 'i'));
       await slowdown;
       await stage.sleep(30 * SECOND_US);
       await load(stage, others, 40, 2);
