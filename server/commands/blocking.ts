@@ -185,12 +185,8 @@ class BlockingCommand {
    */
   #hasLeft(): boolean {
     const connection = this.#connection;
-    const { hasInputEnded, inputEndedUs } = connection.requests;
-    // A request that was held back arrived before it was parsed.
-    if (
-      hasInputEnded &&
-      this.#server.clock.monotonicUs() - Math.min(this.#arrivedUs, inputEndedUs) > PROMPT_MS_MAX * 1000
-    )
+    const { hasInputEnded, wasHeldBack } = connection.requests;
+    if (hasInputEnded && (wasHeldBack || this.#server.clock.monotonicUs() - this.#arrivedUs > PROMPT_MS_MAX * 1000))
       connection.close('it closed the connection');
     return connection.isDisconnected;
   }

@@ -10,8 +10,8 @@ interface WaitingClient {
 }
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
-/** Health checks, logins and operators never wait. */
-const LOCAL_COMMANDS = /^(ping|auth|hello|select|info|client|config|cluster|script|shutdown|quit)$/i;
+/** Health checks, logins and these administrative commands never wait. */
+const LOCAL_COMMANDS = /^(ping|auth|hello|select|info|role|acl|client|config|cluster|script|shutdown|quit)$/i;
 
 export class AdmissionWindow {
   #limit = UNLIMITED;

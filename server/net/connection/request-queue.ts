@@ -44,8 +44,8 @@ export class RequestQueue implements Schedulable {
   pipeline: { run(): void } | undefined;
   /** The command that was admitted last. */
   lastRun: unknown;
-  /** When the client closed its side of the connection, in monotonic µs. */
-  inputEndedUs = Number.POSITIVE_INFINITY;
+  /** Whether the admission window has held back the input that is being run, which may therefore be old. */
+  wasHeldBack = false;
   readonly order = new CommandOrder();
   readonly #connection: RequestingClient;
   readonly #socket: Duplex;
@@ -72,6 +72,7 @@ export class RequestQueue implements Schedulable {
   #isBlocked = false;
   /** Whether dispatch is paused until fewer replies are in flight. */
   #awaitsReplies = false;
+  #inputEnded = false;
   #outlivesSocket = false;
   /** Bytes received in consecutive full-size socket reads. Used to limit how much is read per tick. */
   #burstBytes = 0;
@@ -123,7 +124,7 @@ export class RequestQueue implements Schedulable {
 
   /** Whether the client has closed its side of the connection. */
   get hasInputEnded(): boolean {
-    return this.inputEndedUs !== Number.POSITIVE_INFINITY;
+    return this.#inputEnded;
   }
 
   /** Whether requests are still running although the socket has closed. */
@@ -172,7 +173,7 @@ export class RequestQueue implements Schedulable {
   /** Switches from `suspendAttempt` to the behavior of `suspendBlocked`, when the command starts a possibly unbounded wait. */
   markBlocked(): void {
     this.#isBlocked = true;
-    if (this.hasInputEnded) this.ended();
+    if (this.#inputEnded) this.ended();
     else this.watchDisconnect();
   }
 
@@ -274,6 +275,7 @@ export class RequestQueue implements Schedulable {
     if (connection.isClosed) return;
     const nowUs = clock.monotonicUs();
     connection.lastInteractionUs = nowUs;
+    this.wasHeldBack &&= this.#reader.holding;
     if (connection.replica !== undefined) {
       connection.replica.receive(chunk);
       return;
@@ -289,7 +291,7 @@ export class RequestQueue implements Schedulable {
 
   /** Handles the end of the client's input. */
   ended(): void {
-    this.#endInput();
+    this.#inputEnded = true;
     const { isClosed, block } = this.#connection;
     if (this.#isBlocked) this.#connection.close('it closed the connection');
     else if (!isClosed && (!this.#reader.holding || block !== undefined)) this.#connection.closeAfterReplies();
@@ -303,8 +305,7 @@ export class RequestQueue implements Schedulable {
     if (this.#outlivesSocket) return true;
     const { block, isClosed, replica } = this.#connection;
     if (!this.#reader.holding || isClosed || block !== undefined || replica !== undefined) return false;
-    this.#outlivesSocket = true;
-    this.#endInput();
+    this.#outlivesSocket = this.#inputEnded = true;
     this.#connection.replies.discardOutput();
     return true;
   }
@@ -339,7 +340,7 @@ export class RequestQueue implements Schedulable {
     const isDrained = this.#reader.release();
     if (isFirst) scheduler.end();
     if (!isDrained || connection.isClosed) return;
-    if (this.hasInputEnded) connection.closeAfterReplies();
+    if (this.#inputEnded) connection.closeAfterReplies();
     else this.#socket.resume();
   }
 
@@ -368,10 +369,6 @@ export class RequestQueue implements Schedulable {
     exclusive.begin();
     this.#isBeginning = false;
     if (this.#exclusive === undefined) this.resume();
-  }
-
-  #endInput(): void {
-    if (!this.hasInputEnded) this.inputEndedUs = this.#context.clock.monotonicUs();
   }
 
   #canResumeReading(): boolean {
@@ -409,6 +406,7 @@ export class RequestQueue implements Schedulable {
     }
     // A command that waits for this request to join it must not start while the queue is suspended.
     if (this.pipeline === undefined && this.#context.window.holds(this, args[0])) {
+      this.wasHeldBack = true;
       this.#waiting.unshift(args);
       this.#pauseDispatch();
       return;

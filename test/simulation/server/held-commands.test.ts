@@ -58,3 +58,12 @@ story('a held pop of a closed client takes no later element', async (t, stage, h
   await stage.sleep(2 * HELD_US);
   t.is((await producer.call('LLEN', key)).value, 1);
 });
+
+story('a half-closed pipeline of pops runs to its end if it is not held', async (t, stage, _here, there) => {
+  const client = await stage.connect([there]);
+  const jobs = Array.from({ length: 200 }, (_, at) => `job${at}`);
+  await client.call('RPUSH', 'queue', ...jobs);
+  const replies = client.pipeline(jobs.map(() => ['BLPOP', 'queue', 1]));
+  client.end();
+  t.deepEqual((await replies).at(-1)?.value, ['queue', jobs.at(-1)]);
+});
