@@ -193,7 +193,7 @@ groups:
           description: Give it a larger disk, or add nodes.
 
       - alert: CartwheelNodeSlow
-        expr: avg_over_time(cartwheel_slow[5m]) > 0.5
+        expr: cartwheel_slow == 1
         for: 2m
         labels: { severity: warning }
         annotations:
