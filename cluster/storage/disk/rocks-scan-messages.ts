@@ -7,7 +7,7 @@ import { copyOf } from '../../bytes/short-bytes.js';
 import type { StoreRow } from '../../ports/store.js';
 
 const HEADER_BYTES = 8;
-/** A page ends once it has this size, so that other scans get their turn. */
+/** A page ends once it has this size, so that other scans can run. */
 const PAGE_BYTES = 128 * 1024;
 
 export interface ScanWorkerData {

@@ -150,7 +150,7 @@ export const WINDOW = {
   headroom: 32,
   min: 16,
   growth: 1.5,
-  /** Growth waits until the last peak has decayed, by this factor at each sample, because a single sample can be low by chance. */
+  /** Growth waits until the last peak has decayed, by this factor at each sample, because single samples are noisy. */
   lagDecay: 0.8,
   /** A command stops counting after this many samples. It probably waits for a lock or an element, and costs nothing. */
   countedAge: 6,
