@@ -638,6 +638,7 @@ export class ClusterNode {
     const { keyspaces, membership, routes } = this;
     const [world, gossip] = [this.#world, this.#gossip];
     return new CatchUp({
+      selfId: membership.self.id,
       timers: world.timers,
       leaders: this.#leaders,
       others: this.peers,

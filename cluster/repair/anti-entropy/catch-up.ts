@@ -20,10 +20,11 @@ import { CATCH_UP_RETRY_MS, RECORD_CHECK_MS, RESYNC_WAIT_MS_MAX, RESYNC_WAIT_MS_
 import type { SyncCoverage, Synced } from './sync-coverage.js';
 
 interface CatchUpDependencies {
+  readonly selfId: NodeId;
   readonly timers: Timers;
   readonly leaders: LeaderSelection;
   readonly others: { values(): Iterable<Peer> };
-  readonly coverage: Pick<SyncCoverage, 'dueRecord' | 'hasSources' | 'isEnough' | 'keep' | 'needsAllPeers'>;
+  readonly coverage: Pick<SyncCoverage, 'dueRecord' | 'isEnough' | 'keep' | 'needsAllPeers' | 'needsFallbacks'>;
   /** Resolves to whether this node has compared its membership and ownership with a peer's. */
   readonly gossip: (peer: Peer) => Promise<boolean>;
   /** Compares all rows that this node and another one share, and repairs what differs. Resolves to whether they are the same now. */
@@ -181,18 +182,19 @@ export class CatchUp implements BackgroundTask {
   }
 
   /**
-   * This node's hints may be on an absent node. The write's only other copy may then be on a fallback, on its way to a peer
-   * that is catching up too. Such a peer counts only through a comparison after it has received its hints.
+   * Without a caught-up primary, a write's only reachable copies may be on fallbacks: as orphans, or on their way to a peer
+   * that is catching up too. A fallback counts only once it has delivered this node's orphans, and such a peer only through
+   * a comparison after it has received its own.
    */
   async #isEnough(synced: Synced): Promise<boolean> {
-    const { compare, coverage, others } = this.deps;
+    const { compare, coverage, others, selfId } = this.deps;
     if (!coverage.isEnough(synced)) return false;
-    const all = [...others.values()];
-    if (all.every(({ id }) => synced.has(id)) || synced.size === 1 || coverage.hasSources(synced)) return true;
-    const present = all.filter((peer) => synced.has(peer.id) && peer.reachable());
-    const confirmed = new Map(present.map(({ id }) => [id, synced.get(id) === true]));
+    if (!coverage.needsFallbacks(synced)) return true;
+    const present = [...others.values()].filter((peer) => synced.has(peer.id) && peer.reachable());
+    const owes = await Promise.all(present.map((holder) => mayHoldHints(holder, selfId)));
+    const confirmed = new Map(present.filter((_, at) => !owes[at]).map(({ id }) => [id, synced.get(id) === true]));
     if (!coverage.isEnough(confirmed)) return false;
-    for (const peer of present.filter(({ id }) => synced.get(id) === false)) {
+    for (const peer of present.filter(({ id }) => confirmed.get(id) === false)) {
       const owed = await Promise.all(present.map((holder) => holder !== peer && mayHoldHints(holder, peer.id)));
       if (owed.includes(true) || !(await compare(peer))) confirmed.delete(peer.id);
     }

@@ -73,13 +73,19 @@ export class SyncCoverage {
     const rule = this.#currentRule();
     if (canAcknowledge(absent, rule)) return false;
     // Earlier writes may be in one zone or on one machine. A caught-up primary has them, as does a node with a valid record.
-    if (this.hasSources(synced)) return true;
+    if (this.#hasSources(synced)) return true;
     const { record } = this;
     return record?.events === eventCount() && !canAcknowledge(absent, weakestRule([rule, { ...record, w: rule.w }]));
   }
 
+  /** Whether fallbacks may have acknowledged writes that none of these peers had as a primary. */
+  needsFallbacks(synced: Synced): boolean {
+    const nodeCount = this.deps.membership.nodes().length;
+    return this.#rows.some(({ n }) => n < nodeCount) && !this.#hasSources(synced);
+  }
+
   /** Whether each of this node's partitions was synced with a caught-up primary. */
-  hasSources(synced: Synced): boolean {
+  #hasSources(synced: Synced): boolean {
     return this.#rows.every((row) => this.#placementsOf(row).every((placement) => hasSource(placement, synced)));
   }
 

@@ -12,6 +12,7 @@ import { keepsSecondMachine } from '../../placement/machines.js';
 import type { Target } from '../../placement/target.js';
 import { spanWriteZones } from '../../placement/zones.js';
 import type { Address } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
 import type { ScannedRow } from '../../storage/replica/partition-scan.js';
 import { decodeObject } from '../../versioning/codec.js';
 import { highestCounter, newestLiveSibling, versionFingerprint } from '../../versioning/encoded.js';
@@ -39,16 +40,17 @@ export class OrphanHandoff {
 
   /**
    * With `isAwaited`, the orphan is sent even to fewer than W primaries.
-   * Resolves to false if a reachable primary still needs the orphan, which is then kept for a later attempt. Never rejects.
+   * Resolves to the nodes that may still need it. Never rejects.
    */
-  async handOff(row: ScannedRow, isAwaited = false): Promise<boolean> {
+  async handOff(row: ScannedRow, isAwaited = false): Promise<NodeId[]> {
     const { name } = row.address;
     this.#inFlight.add(name);
     // The scanned row may be outdated. If the object has since been removed here, the key may have been deleted and
     // reaped everywhere.
-    const isOffered = (await this.#isHeld(row)) && (await this.#deliver(row, isAwaited));
+    const served = (await this.#isHeld(row)) ? await this.#deliver(row, isAwaited) : [];
     this.#inFlight.delete(name);
-    return isOffered;
+    const { targets, n } = this.node.routes.placement(row.address.partition, this.node.keyspaces.ofRow(row.address).n);
+    return targets.slice(0, n).flatMap(({ id }) => (served.some((peer) => peer.id === id) ? [] : id));
   }
 
   async #isHeld({ address, record }: ScannedRow): Promise<boolean> {
@@ -56,7 +58,8 @@ export class OrphanHandoff {
     return typeof held === 'object' && held !== null && versionFingerprint(held) === versionFingerprint(record);
   }
 
-  async #deliver({ address, record }: ScannedRow, isAwaited: boolean): Promise<boolean> {
+  /** Resolves to the primaries that have the orphan now, or must not get it. */
+  async #deliver({ address, record }: ScannedRow, isAwaited: boolean): Promise<readonly Peer[]> {
     const { routes, keyspaces, counters } = this.node;
     const keyspace = keyspaces.ofRow(address);
     const placement = routes.placement(address.partition, keyspace.n);
@@ -65,28 +68,28 @@ export class OrphanHandoff {
     const transitional = reachablePeers(targets.slice(n, written));
     // While the partition moves, require the same extra acknowledgements as a put.
     const needed = Math.min(keyspace.w, n) + transitional.length;
-    if (primaries.length + transitional.length < (isAwaited ? 1 : needed)) return false;
+    if (primaries.length + transitional.length < (isAwaited ? 1 : needed)) return [];
     if (this.#isOld(record)) {
       const known = await this.#isKnown(address, record, primaries);
-      if (known === 'perhaps' || (known === 'no' && primaries.length < n)) return known === 'no';
+      if (known === 'perhaps') return [];
+      if (known === 'no' && primaries.length < n) return primaries;
       if (known === 'no' || known === 'deleted') {
         counters.orphans_forgotten++;
         this.cleanup.remove(address, versionFingerprint(record));
-        return true;
+        return primaries;
       }
     }
     const durability = handoffDurability(this.node, address);
     const stored = await Promise.all(
       [...primaries, ...transitional].map((peer) => putTo(peer, address, record, durability)),
     );
-    const isOffered = stored.every(Boolean);
-    if (stored.filter(Boolean).length < needed) return isOffered;
     const holders = primaries.filter((_, at) => stored[at]);
+    if (stored.filter(Boolean).length < needed) return holders;
     if (!spanWriteZones(placement, keyspace, holders) || !keepsSecondMachine(placement, keyspace, holders))
-      return isOffered;
+      return holders;
     counters.orphans_handed_over++;
     this.cleanup.remove(address, versionFingerprint(record));
-    return isOffered;
+    return holders;
   }
 
   #isOld(record: Buffer): boolean {

@@ -22,14 +22,19 @@ import {
 } from './limits.js';
 import { OrphanHandoff } from './orphan-handoff.js';
 
+/** What the sweep has done for a node since it became reachable. */
+interface Progress {
+  /** The first call of `mayHoldFor`. Earlier sweeps skipped the node's hinted rows. */
+  readonly askedUs: number;
+  /** The partitions whose orphans the node has. */
+  readonly delivered: Set<Partition>;
+}
+
 export class OrphanSweep extends BackgroundLoop {
   readonly #cleanup: FallbackCleanup;
   readonly #isCleared: (partition: Partition, n: number) => boolean;
   readonly #handoff: OrphanHandoff;
-  /** When the last sweep began that gave a partition's orphans to all reachable primaries. */
-  readonly #sweptUs = new Map<Partition, number>();
-  /** The first call of `mayHoldFor` since each node became reachable. Earlier sweeps skipped its hinted rows. */
-  readonly #askedUs = new Map<NodeId, number>();
+  readonly #progress = new Map<NodeId, Progress>();
   #awaitedUntilUs = 0;
   #next = 0;
 
@@ -64,9 +69,10 @@ export class OrphanSweep extends BackgroundLoop {
     const { keyspaces, peers, replica, routes, world } = this.node;
     const peer = peers.get(id);
     const nowUs = world.clock.monotonicUs();
-    const askedUs = this.#askedUs.get(id) ?? nowUs;
-    const sinceUs = peer?.reachable() === true && askedUs >= nowUs - peer.view().forMs * 1000 ? askedUs : nowUs;
-    if (peer !== undefined) this.#askedUs.set(id, sinceUs);
+    let progress = this.#progress.get(id);
+    if (progress === undefined || peer?.reachable() !== true || progress.askedUs < nowUs - peer.view().forMs * 1000)
+      progress = { askedUs: nowUs, delivered: new Set() };
+    if (peer !== undefined) this.#progress.set(id, progress);
     const belongsThere = (partition: Partition, n: number): boolean =>
       !routes.isOwn(partition, n) &&
       routes
@@ -74,7 +80,7 @@ export class OrphanSweep extends BackgroundLoop {
         .targets.slice(0, n)
         .some((target) => target.id === id);
     for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
-      if (replica.counts.isEmpty(partition) || (this.#sweptUs.get(partition) ?? 0) > sinceUs) continue;
+      if (replica.counts.isEmpty(partition) || progress.delivered.has(partition)) continue;
       if (!keyspaces.ns.some((n) => belongsThere(partition, n))) continue;
       if (peer?.reachable() === true) this.#hurry(nowUs);
       return true;
@@ -95,8 +101,8 @@ export class OrphanSweep extends BackgroundLoop {
     let pauseMs = SWEEP_PAUSE_MS;
     while (await this.pause.sleep(this.#isAwaited ? AWAITED_SWEEP.pauseMs : pauseMs)) {
       pauseMs = SWEEP_PAUSE_MS;
-      // Wait until hints are loaded, and do not compete with the warm-up after a start.
-      if (!this.hints.loaded || !this.node.replica.warm) continue;
+      // Wait until hints are loaded, and do not compete with the warm-up after a start unless a catch-up waits.
+      if (!this.hints.loaded || !(this.node.replica.warm || this.#isAwaited)) continue;
       const { partition, skipped } = this.#nextForeign();
       pauseMs = Math.min(SWEEP_IDLE_MS, SWEEP_PAUSE_MS * (skipped + 1));
       if (partition === undefined) continue;
@@ -132,9 +138,8 @@ export class OrphanSweep extends BackgroundLoop {
   /** Returns how many rows it has read. */
   async #sweep(partition: Partition): Promise<number> {
     const { throttle, keyspaces, replica } = this.node;
-    const startUs = this.node.world.clock.monotonicUs();
+    const served = new Map(this.#progress);
     let checked = 0;
-    let isComplete = true;
     await replica.scans.scanPartition(partition, async (rows) => {
       checked += rows.length;
       const units = this.#isAwaited ? Math.ceil(rows.length / AWAITED_SWEEP.rowsPerUnit) : rows.length;
@@ -144,12 +149,12 @@ export class OrphanSweep extends BackgroundLoop {
         .filter(({ address }) => !this.#isCleared(partition, keyspaces.ofRow(address).n));
       for (const batch of chunksByBytes(orphans, ({ record }) => record.length, SWEEP_BYTES_MAX, SWEEP_ORPHANS)) {
         if (!(await throttle.admit('hints', batch.length)) || this.pause.isStopped) return false;
-        const offered = await Promise.all(batch.map((orphan) => this.#handoff.handOff(orphan, this.#isAwaited)));
-        isComplete &&= offered.every(Boolean);
+        const lacking = await Promise.all(batch.map((orphan) => this.#handoff.handOff(orphan, this.#isAwaited)));
+        for (const id of lacking.flat()) served.delete(id);
       }
       return !this.pause.isStopped;
     });
-    if (isComplete) this.#sweptUs.set(partition, startUs);
+    if (!this.pause.isStopped) for (const { delivered } of served.values()) delivered.add(partition);
     return checked;
   }
 }

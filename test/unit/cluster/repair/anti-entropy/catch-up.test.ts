@@ -13,7 +13,7 @@ import { EligibilityNode, W } from '../../quorum/eligibility/eligibility-node.js
 const NODES = 5;
 /** Together with the local node, these are all nodes but W - 1. */
 const PEERS_NEEDED = NODES - W;
-/** No peer is caught up and one is absent, so each is compared again once it has its hints. */
+/** No peer is caught up, so each is compared again once it has its hints. */
 const COMPARED = [0, 1, 2, 0, 1, 2];
 
 /** Starts catch-up on a node. `differs` holds the indexes of peers whose rows still differ. */
@@ -23,6 +23,7 @@ function open(): { readonly node: EligibilityNode; readonly differs: Set<number>
   const compared: number[] = [];
   const keyspaces = new Keyspaces([{ ...ROW, w: W }]);
   new CatchUp({
+    selfId: node.membership.self.id,
     timers: node.world.timers,
     leaders: node.leaders,
     others: node.others,
