@@ -15,21 +15,21 @@ import { clockIn } from '../versioning/codec.js';
 import type { Element } from '../versioning/collection.js';
 import { collectionTypeOf } from '../versioning/collection.js';
 import { siblingCount, someHistory } from '../versioning/encoded.js';
-import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import { LARGE } from '../versioning/kinds.js';
 import { BaseVersions } from '../versioning/merging/base.js';
 import { MergedCollection } from '../versioning/merging/collection-parts.js';
-import { withAwaitedHeader, writeHeader } from '../versioning/merging/header-write.js';
+import { writeHeader } from '../versioning/merging/header-write.js';
 import { refersToRows } from '../versioning/merging/history.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
 import { asPart } from '../versioning/merging/parts.js';
 import type { Revision } from '../versioning/merging/revision.js';
-import { hasSeen, isLive, joinClocks } from '../versioning/object.js';
+import { hasSeen, joinClocks } from '../versioning/object.js';
 import { isStagingActor } from '../versioning/staged-rows.js';
 import type { KeyState } from './data-type.js';
 import { elementsIn } from './element-rows.js';
 import { Growth } from './growth.js';
 import { joinedRows, withRemovedEntries } from './joined-rows.js';
-import { hideByHeader, keyStateOf, mayHaveRows } from './key-state.js';
+import { awaitingIn, hideByHeader, keyStateOf, mayHaveRows } from './key-state.js';
 import type { LargeCollections } from './large-collections.js';
 import { SAMPLE_ROWS, SYNCED_MAX } from './limits.js';
 import { isInFlight } from './row-removal.js';
@@ -204,14 +204,4 @@ function largeIn({ newest, stored, nowMs }: KeyState): MergedCollection | undefi
   return newest?.kind === LARGE
     ? new MergedCollection(collectionTypeOf(newest.value), stored.map(asPart), nowMs)
     : undefined;
-}
-
-/** The large collection that the key holds if rows have arrived since its deletion. A newer value of another type wins. */
-function awaitingIn({ values: [newest], stored, nowMs }: KeyState): MergedCollection | undefined {
-  const merged = withAwaitedHeader(stored.map(asPart), nowMs);
-  if (merged === undefined || !isLive(merged.fold(), nowMs)) return undefined;
-  const isSame = newest.tombstone
-    ? newest.value.length > 0
-    : newest.kind === COLLECTION && collectionTypeOf(newest.value) === merged.type;
-  return isSame ? merged : undefined;
 }

@@ -5,12 +5,15 @@ import type { Address } from '../ring/address.js';
 import type { Elements } from '../storage/replica/elements.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { siblingsIn } from '../versioning/codec.js';
-import { tombstoneClock } from '../versioning/collection.js';
+import { collectionTypeOf, tombstoneClock } from '../versioning/collection.js';
 import { hasKind, siblingCount, someHistory } from '../versioning/encoded.js';
 import { foldSiblings } from '../versioning/folded.js';
-import { LARGE } from '../versioning/kinds.js';
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { decodeHeader } from '../versioning/large-collection.js';
+import type { MergedCollection } from '../versioning/merging/collection-parts.js';
+import { withAwaitedHeader } from '../versioning/merging/header-write.js';
 import { keepsHeader } from '../versioning/merging/history.js';
+import { asPart } from '../versioning/merging/parts.js';
 import type { Sibling, VersionVector } from '../versioning/object.js';
 import { isLive } from '../versioning/object.js';
 import type { KeyState } from './data-type.js';
@@ -47,4 +50,14 @@ export function hideByHeader(elements: Elements, address: Address, { newest }: K
 /** Whether any sibling is the header of a large collection, visible or not. Another sibling can renew an expired one. */
 export function mayHaveRows(object: ObjectBytes): boolean {
   return hasKind(object, LARGE) || (siblingCount(object) > 1 && someHistory(object, keepsHeader));
+}
+
+/** The large collection that the key holds if rows have arrived since its deletion. A newer value of another type wins. */
+export function awaitingIn({ values: [newest], stored, nowMs }: KeyState): MergedCollection | undefined {
+  const merged = withAwaitedHeader(stored.map(asPart), nowMs);
+  if (merged === undefined || !isLive(merged.fold(), nowMs)) return undefined;
+  const isSame = newest.tombstone
+    ? newest.value.length > 0
+    : newest.kind === COLLECTION && collectionTypeOf(newest.value) === merged.type;
+  return isSame ? merged : undefined;
 }

@@ -2,6 +2,7 @@
 
 import { mergeRow } from '../background/replica-calls.js';
 import { chunksOf } from '../bytes/chunks.js';
+import { isReachable } from '../placement/target.js';
 import type { ReadDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { canAcknowledge } from '../quorum/write-rule.js';
@@ -14,7 +15,7 @@ import { hasSeen, type VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { type CallError, getFrom, type ReplicaResult } from '../wire/peer-calls.js';
 import { MISSED_KEYS_CONCURRENCY } from './limits.js';
-import { MISSED, queryCollection } from './summary-message.js';
+import { HELD, MISSED, queryCollection } from './summary-message.js';
 
 /** The reachable primaries of a key, and the fallbacks that may have accepted writes for them. */
 export function possibleHolders(node: ReadDependencies, address: Address): Peer[] {
@@ -52,6 +53,31 @@ export async function fetchHintedRows(
     if (next === 0) return;
     from = next;
   }
+}
+
+/** Whether no reachable primary is caught up, so that acknowledged rows may be only on fallbacks, even without hints. */
+export function mayBeOnlyOnFallbacks(node: ReadDependencies, address: Address): boolean {
+  const { targets, n } = placementOf(node, address);
+  if (targets.length <= n || !node.keyspaces.ofRow(address).sloppy) return false;
+  return !targets.slice(0, n).some((target) => isReachable(target) && node.leaders.isNodeCaughtUp(target));
+}
+
+/** Merges all element rows of the reachable fallbacks. Resolves to false after a timeout, or if a row was not stored. */
+export async function fetchFallbackRows(node: ReadDependencies, owner: Address): Promise<boolean> {
+  const { targets, n } = placementOf(node, owner);
+  const primaries = targets.slice(0, n).map(({ peer }) => peer);
+  for (const peer of possibleHolders(node, owner).filter((holder) => !primaries.includes(holder))) {
+    for (let from = ''; ; ) {
+      const rows = await queryCollection(peer, node, { kind: 'held', owner, from }, HELD);
+      if (rows === 'timeout') return false;
+      // Release 1.1.0 refuses the query, as does a node whose rows may predate purged deletions.
+      if (typeof rows === 'string' || rows.length === 0) break;
+      const merges = rows.map(({ name, object }) => mergeRow(node.replica, owner.element(name), object, BUFFER));
+      if ((await Promise.all(merges)).includes(false)) return false;
+      from = `${rows[rows.length - 1].name}\0`;
+    }
+  }
+  return true;
 }
 
 /** Whether an acknowledged write can be on none of the R replicas that a read asks. */

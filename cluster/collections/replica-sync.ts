@@ -21,7 +21,7 @@ import type { Peer } from '../wire/peer.js';
 import { getFrom, putTo, queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { hiddenBy } from './element-rows.js';
-import { mayHaveRows } from './key-state.js';
+import { awaitingIn, keyStateOf, mayHaveRows } from './key-state.js';
 import {
   EXCHANGE_CONCURRENCY,
   EXCHANGE_FROM_TRY,
@@ -33,10 +33,12 @@ import {
 } from './limits.js';
 import {
   canReadMissWrites,
+  fetchFallbackRows,
   fetchFromAll,
   fetchHintedRows,
   type HintedRows,
   mayBeAnywhere,
+  mayBeOnlyOnFallbacks,
   possibleHolders,
 } from './missed-rows.js';
 import { loadRows, storeFailure } from './row-source.js';
@@ -132,6 +134,7 @@ export class ReplicaSync {
     const { ledSinceUs } = placementOf(this.#node, address);
     const { peers, needed } = this.#peersOf(address);
     const reachedAllWrites = this.#reachesAllWrites(address);
+    if (mayBeOnlyOnFallbacks(this.#node, address) && !(await fetchFallbackRows(this.#node, address))) return false;
     // The peers may have to count their rows too, so let them start in parallel.
     if (replica.elements.knownSummary(address) === undefined) {
       for (const peer of peers.slice(0, needed)) void summaryAt(this.#node, { peer }, address);
@@ -192,7 +195,7 @@ export class ReplicaSync {
   async syncRows(owner: Address, rows: readonly Address[]): Promise<boolean> {
     const { replica } = this.#node;
     const { peers, needed } = this.#peersOf(owner);
-    if (this.#missed.has(owner.name)) await fetchFromAll(this.#node, rows);
+    if (this.#missed.has(owner.name) || mayBeOnlyOnFallbacks(this.#node, owner)) await fetchFromAll(this.#node, rows);
     let agreed = 0;
     for (const peer of peers) {
       if (agreed >= needed) break;
@@ -312,8 +315,11 @@ export class ReplicaSync {
 }
 
 /** Hides the rows left by deleted collections under this key. The key's header row must be in memory. */
-export function hideByLocalHeader({ replica, world }: ReadDependencies, owner: Address): void {
-  const hidden = hiddenBy(replica.peek(owner) ?? null, world.clock.nowMs());
+export function hideByLocalHeader(node: ReadDependencies, owner: Address): void {
+  const { replica, world } = node;
+  const [object, nowMs] = [replica.peek(owner) ?? null, world.clock.nowMs()];
+  // The leader reveals rows that arrive after a deletion (`absorber.ts`), and the replicas must count the same rows.
+  const hidden = hiddenBy(object, nowMs) ?? awaitingIn(keyStateOf(node, owner, object, nowMs))?.header().hidden;
   if (hidden !== undefined) replica.elements.hide(owner, hidden);
 }
 

@@ -10,6 +10,7 @@
  *   missed    u8 4 | owner | from u32     next u32 (0 on the last page) | rows whose writes the requester missed
  *   ahead     u8 5 | owner                empty. The receiver would be the key's next leader, and preloads it (`preloader.ts`)
  *   clock     u8 6 | owner                u8 1 | the joined vector clock of the rows
+ *   held      u8 7 | owner | from         u8 1 | the next rows, also hidden ones and tombstones; none at the end
  *
  *   owner            db u8 | slot u16 | key
  *   row              name | length u32 | object
@@ -44,6 +45,7 @@ export const SUMMARY = fieldsOf<Summary>({ count: U32, sum: U32 });
 export const ELEMENT_ROW = fieldsOf({ name: TEXT, object: OBJECT });
 export const NAMES = prefixed(1, restOf(fieldsOf({ name: TEXT, fingerprint: U32 })));
 export const JOINED_CLOCK = prefixed(1, CLOCK);
+export const HELD = prefixed(1, restOf(ELEMENT_ROW));
 export const MISSED = fieldsOf({ next: U32, rows: restOf(ELEMENT_ROW) });
 
 const rest = [3, { id: U64, from: U64 }] as const;
@@ -58,6 +60,7 @@ export const collectionQuery = withAddresses((address) => {
     missed: [4, { owner, from: U32 }],
     ahead: [5, { owner }],
     clock: [6, { owner }],
+    held: [7, { owner, from: TEXT }],
   });
 });
 

@@ -13,7 +13,15 @@ import { MISSED_BYTES, MISSED_ROWS, NAMES_PER_PAGE } from './limits.js';
 import type { Preloading } from './preloading.js';
 import { hideByLocalHeader } from './replica-sync.js';
 import { storeFailure } from './row-source.js';
-import { type CollectionQuery, collectionQuery, JOINED_CLOCK, MISSED, NAMES, SUMMARY } from './summary-message.js';
+import {
+  type CollectionQuery,
+  collectionQuery,
+  HELD,
+  JOINED_CLOCK,
+  MISSED,
+  NAMES,
+  SUMMARY,
+} from './summary-message.js';
 
 const EMPTY = Buffer.alloc(0);
 
@@ -28,6 +36,7 @@ export function collectionQueryHandler(
       case 'summary':
       case 'names':
       case 'clock':
+      case 'held':
         return serveRows(node, query, respond);
       case 'missed':
         return serveMissed(node, from, query, respond);
@@ -70,7 +79,7 @@ function serveMissed(
 
 function serveRows(
   node: ReadDependencies,
-  query: Extract<CollectionQuery, { kind: 'summary' | 'names' | 'clock' }>,
+  query: Extract<CollectionQuery, { kind: 'summary' | 'names' | 'clock' | 'held' }>,
   respond: (reply: Buffer) => void,
 ): void {
   const { replica } = node;
@@ -80,6 +89,10 @@ function serveRows(
     if (query.kind === 'clock') {
       await replica.elements.summary(owner);
       return encode(JOINED_CLOCK, replica.elements.clock(owner));
+    }
+    if (query.kind === 'held') {
+      const page = { from: query.from, withAbsent: true, limit: MISSED_ROWS, bytesMax: MISSED_BYTES };
+      return encode(HELD, await replica.elements.read(owner, page));
     }
     const range = { from: query.from, visibleOnly: true, limit: NAMES_PER_PAGE };
     return encode(NAMES, await replica.elements.fingerprints(owner, range));
