@@ -335,6 +335,7 @@ export class ClusterNode {
       votesOn: this.strict.votesOn,
       awaitsVote: (group) => this.strict.voterState(group) === 'pending',
       isReadyFor: (partition) => core.large.preloader.isReadyFor(partition),
+      isCatchingUp: () => this.isCatchingUp,
       isCatchUpWith: (peer) => [membership.self.id, peer].some((id) => this.#leaders.isCatchingUp(id)),
     });
     this.#leaders.mayHoldOrphansFor = (id) => repair.orphanSweep.mayHoldFor(id);

@@ -33,6 +33,7 @@ interface RepairDependencies {
   readonly votesOn: (group: ReplicationGroup) => boolean;
   readonly awaitsVote: (group: ReplicationGroup) => boolean;
   readonly isReadyFor: (partition: Partition) => boolean;
+  readonly isCatchingUp: () => boolean;
   readonly isCatchUpWith: (peer: NodeId) => boolean;
 }
 
@@ -50,7 +51,7 @@ export class RepairServices {
     { forest, heldBack, hybridClock, identity, membership, world }: StartupState,
     options: NodeOptions,
     private readonly handoff: HandoffNode,
-    { awaitsVote, hints, isCatchUpWith, isReadyFor, site, sync, votesOn }: RepairDependencies,
+    { awaitsVote, hints, isCatchingUp, isCatchUpWith, isReadyFor, site, sync, votesOn }: RepairDependencies,
   ) {
     const { counters, keyspaces, peers, replica, routes, store, throttle } = handoff;
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
@@ -70,6 +71,7 @@ export class RepairServices {
         isHandingOff: (address) => this.orphanSweep.isHandingOff(address),
         sync,
       },
+      isCatchingUp,
     );
     const rounds = new ReapingRounds(routes, keyspaces, this.localReaping);
     this.rounds = rounds;

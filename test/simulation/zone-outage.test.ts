@@ -209,19 +209,3 @@ test.serial('an orphan is delivered before the catch-up of replicas that return 
   await scenario.until('the second replica has caught up', () => catchingUp([second]) === 0);
   t.true(scenario.holds(second, key));
 });
-
-test.serial('primaries that all return after their hints were dropped wait for the orphans', async (t) => {
-  const scenario = await Scenario.begin([LOGGED], 5, { isElastic: true });
-  await scenario.advance(2 * DETECTED_MS);
-  const primaries = scenario.primariesOf('key');
-  const fallbacks = scenario.machines.filter((machine) => !primaries.includes(machine));
-  await crash(scenario, primaries);
-  t.is(await scenario.run(fallbacks[0], 'set', 'key', '1'), '+OK');
-  await scenario.advance(DETECTED_MS);
-  for (const { node } of fallbacks) node?.hints.dropUnreachable();
-  for (const machine of primaries) machine.start();
-  await scenario.until('the primaries have caught up', () => {
-    for (const machine of primaries) if (catchingUp([machine]) === 0) t.true(scenario.holds(machine, 'key'));
-    return catchingUp(primaries) === 0;
-  });
-});

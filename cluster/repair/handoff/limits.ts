@@ -53,5 +53,5 @@ export const DROPPED_LOG_PERIOD_US = 60_000_000;
 assert(RETRY_MIN_MS < RETRY_MAX_MS);
 assert(BACK_OFF_MIN_MS < BACK_OFF_MAX_MS);
 assert(EXPIRY_PERIOD_MIN_MS < EXPIRY_PERIOD_MAX_MS);
-/** While a node's catch-up waits for the sweep, it pauses less, and scanned rows cost less of the throttle. */
-export const AWAITED_SWEEP = { forMs: 3_000, pauseMs: 5, rowsPerUnit: 64 } as const;
+/** While a node's catch-up waits for the sweep, it pauses less, and only deliveries are throttled. */
+export const AWAITED_SWEEP = { forMs: 3_000, pauseMs: 5 } as const;

@@ -3,8 +3,8 @@
  * once a write quorum has it.
  *
  * An orphan older than the tombstone grace period could resurrect a deleted key. It is dropped unsent if no primary's
- * version history reaches back to it. It is also dropped if a primary has a tombstone for it, which might be reaped
- * before the orphan arrives.
+ * version history reaches back to it, and a later tombstone may have been reaped. It is also dropped if a primary has a
+ * tombstone for it, which might be reaped before the orphan arrives.
  */
 
 import { readLocal } from '../../background/replica-calls.js';
@@ -16,9 +16,13 @@ import type { NodeId } from '../../ring/ring.js';
 import type { ScannedRow } from '../../storage/replica/partition-scan.js';
 import { decodeObject } from '../../versioning/codec.js';
 import { highestCounter, newestLiveSibling, versionFingerprint } from '../../versioning/encoded.js';
+import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import { hasSeen } from '../../versioning/object.js';
 import type { Peer } from '../../wire/peer.js';
-import { getFrom, putTo } from '../../wire/peer-calls.js';
+import { getFrom, putTo, queryPeer } from '../../wire/peer-calls.js';
+import { QUERY_KIND } from '../../wire/queries.js';
+import { reapTimeResolutionMs } from '../tombstones/limits.js';
+import { readNodeState } from '../tombstones/node-state.js';
 import type { FallbackCleanup } from './fallback-cleanup.js';
 import { type HandoffNode, handoffDurability } from './handoff-node.js';
 
@@ -97,7 +101,7 @@ export class OrphanHandoff {
   }
 
   /**
-   * Whether a primary has held the key continuously since the orphan was written. Returns `deleted` if a primary has a
+   * Whether the primaries would know of any deletion since the orphan was written. Returns `deleted` if a primary has a
    * deletion that supersedes the orphan, and `perhaps` if a missing response leaves it open.
    */
   async #isKnown(
@@ -115,7 +119,26 @@ export class OrphanHandoff {
     }
     if (copies.some((copy) => copy === 'same' || (typeof copy === 'object' && hasHeldSince(copy, record))))
       return 'yes';
-    return copies.every((copy) => copy === 'nothing' || typeof copy === 'object') ? 'no' : 'perhaps';
+    if (!copies.every((copy) => copy === 'nothing' || typeof copy === 'object')) return 'perhaps';
+    return this.#keepLaterTombstones(address, record, peers);
+  }
+
+  /** Whether the primaries still have every tombstone that is newer than the orphan, as when they were all down since. */
+  async #keepLaterTombstones(
+    { partition }: Address,
+    record: Buffer,
+    peers: readonly Peer[],
+  ): Promise<'yes' | 'no' | 'perhaps'> {
+    const { routes } = this.node;
+    const responses = await Promise.all(peers.map((peer) => queryPeer(peer, QUERY_KIND.nodeState, Buffer.alloc(0))));
+    if (responses.includes('timeout') || responses.includes('unreachable')) return 'perhaps';
+    const reapableMs = highestCounter(record) / COUNTERS_PER_MS + this.graceMs - reapTimeResolutionMs(this.graceMs);
+    const keeps = (response: Buffer | string): boolean => {
+      const state =
+        typeof response === 'string' ? undefined : readNodeState(response, partition, routes.partitionCount);
+      return state !== undefined && Math.max(state.bornMs, state.reapedMs) < reapableMs;
+    };
+    return peers.length > 0 && responses.every(keeps) ? 'yes' : 'no';
   }
 }
 

@@ -35,6 +35,8 @@ export class OrphanSweep extends BackgroundLoop {
   readonly #isCleared: (partition: Partition, n: number) => boolean;
   readonly #handoff: OrphanHandoff;
   readonly #progress = new Map<NodeId, Progress>();
+  /** The Ns of the keyspaces that a catch-up waits for. Without fallbacks, or with W = 1, it does not. */
+  readonly #awaitedNs: readonly number[];
   #awaitedUntilUs = 0;
   #next = 0;
 
@@ -50,6 +52,7 @@ export class OrphanSweep extends BackgroundLoop {
   ) {
     super(node.world.timers);
     this.#isCleared = isCleared;
+    this.#awaitedNs = node.keyspaces.rows().flatMap(({ n, w, sloppy }) => (sloppy && w > 1 ? n : []));
     this.#cleanup = new FallbackCleanup(node, (address) => hints.isHinted(address));
     this.#handoff = new OrphanHandoff(node, this.#cleanup, graceMs);
   }
@@ -66,7 +69,7 @@ export class OrphanSweep extends BackgroundLoop {
 
   /** Call once a node has no hints here. Returns whether it may still lack orphans. The sweep then hurries. */
   mayHoldFor(id: NodeId): boolean {
-    const { keyspaces, peers, replica, routes, world } = this.node;
+    const { peers, replica, routes, world } = this.node;
     const peer = peers.get(id);
     const nowUs = world.clock.monotonicUs();
     let progress = this.#progress.get(id);
@@ -81,7 +84,7 @@ export class OrphanSweep extends BackgroundLoop {
         .some((target) => target.id === id);
     for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
       if (replica.counts.isEmpty(partition) || progress.delivered.has(partition)) continue;
-      if (!keyspaces.ns.some((n) => belongsThere(partition, n))) continue;
+      if (!this.#awaitedNs.some((n) => belongsThere(partition, n))) continue;
       if (peer?.reachable() === true) this.#hurry(nowUs);
       return true;
     }
@@ -128,7 +131,7 @@ export class OrphanSweep extends BackgroundLoop {
     for (let checked = 0; checked < routes.partitionCount; checked++) {
       const partition = this.#next as Partition;
       this.#next = (this.#next + 1) % routes.partitionCount;
-      if (keyspaces.ns.every((n) => routes.isOwn(partition, n))) continue;
+      if ((this.#isAwaited ? this.#awaitedNs : keyspaces.ns).every((n) => routes.isOwn(partition, n))) continue;
       if (!replica.counts.isEmpty(partition)) return { partition, skipped };
       skipped++;
     }
@@ -142,8 +145,7 @@ export class OrphanSweep extends BackgroundLoop {
     let checked = 0;
     await replica.scans.scanPartition(partition, async (rows) => {
       checked += rows.length;
-      const units = this.#isAwaited ? Math.ceil(rows.length / AWAITED_SWEEP.rowsPerUnit) : rows.length;
-      if (!(await throttle.admit('hints', units))) return false;
+      if (!this.#isAwaited && !(await throttle.admit('hints', rows.length))) return false;
       const orphans = rows
         .filter(({ address }) => !ownsKey(this.node, address) && !this.hints.isHinted(address))
         .filter(({ address }) => !this.#isCleared(partition, keyspaces.ofRow(address).n));

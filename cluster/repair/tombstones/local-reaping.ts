@@ -47,6 +47,7 @@ export class LocalReaping {
     private readonly reapTimes: ReapTimes,
     private readonly ageMs: number,
     private readonly early?: EarlyReaping,
+    private readonly isCatchingUp: () => boolean = () => false,
   ) {}
 
   /**
@@ -55,7 +56,9 @@ export class LocalReaping {
    */
   async runRound(round: number, partition: Partition, candidates: readonly Candidate[]): Promise<boolean[]> {
     const isOld = round === ROUND_HELD || round === ROUND_DROP;
-    const isRefused = !this.#mayReap(partition) || !(isOld || this.early?.areLinksStable() === true);
+    // Reaping would make fallbacks drop the old orphans that a catch-up waits for.
+    const isRefused =
+      !this.#mayReap(partition) || this.isCatchingUp() || !(isOld || this.early?.areLinksStable() === true);
     const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
     if (isRefused || (drops && !(await this.#recordReapTime(partition)))) return candidates.map(() => false);
     const answers = await this.#handleAll(round, candidates);

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { serveNodeState } from '../../../../../cluster/repair/tombstones/node-state.js';
 import { decodeObject, encodeObject } from '../../../../../cluster/versioning/codec.js';
 import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js';
 import { addressAt } from '../../../address-at.js';
@@ -134,10 +135,20 @@ test('orphans of an earlier run are found in the store', async (t) => {
   t.true(bench.scripted.opened.store.disk.rows.size < 20);
 });
 
+function reportRecentReaping({ scripted }: HandoffBench): void {
+  const state = { bornMs: 1, downSinceMs: 1, servesSinceMs: 1, reapedMs: scripted.world.clock.nowMs() };
+  for (const peer of scripted.peers) {
+    serveNodeState(scripted.node.routes.partitionCount, () => state)(peer.id, Buffer.alloc(0), (response) => {
+      peer.autoReply = () => response;
+    });
+  }
+}
+
 test('an old orphan unknown to all primaries is dropped, because its tombstone may have been reaped', async (t) => {
   const bench = await openSweeping();
   bench.scripted.hold('cart', bench.objectOf('milk'), SLOT_OF_OTHERS);
   bench.scripted.world.timers.skip(GRACE_MS + 60_000);
+  reportRecentReaping(bench);
   bench.peer(0).up = true;
   bench.peer(1).up = true;
   await bench.advance(3_000);
@@ -170,6 +181,7 @@ test('an old orphan is handed off if a primary has an older version, and dropped
   bench.scripted.hold('cart', bench.objectOf('milk'), SLOT_OF_OTHERS);
   bench.scripted.hold('list', bench.objectOf('eggs'), SLOT_OF_OTHERS);
   bench.scripted.world.timers.skip(GRACE_MS + 60_000);
+  reportRecentReaping(bench);
   const dot = { actor: actorNamed('b'), counter: counterAt(bench.scripted.world) };
   const newer = objectWith({ ...dot, value: 'since it was forgotten' });
   for (const peer of bench.scripted.peers) peer.up = true;
