@@ -55,13 +55,19 @@ export function blockedClients(stage: Stage): Workload {
     pushes.push(await pusher.call(...push(key, elements[1])));
     const isPushed = pushes.every(({ outcome }) => outcome === 'ok');
     const replies = isPushed ? await stage.within(SERVED_US_MAX, Promise.all(waits)) : [];
-    if (replies === undefined) await reportIfAsleep(key, startUs);
+    if (replies === undefined) await reportIfAsleep(key, startUs, [early, late]);
     else if (replies.length > 0) checkOrder(key, replies.map(elementIn), elements, startUs);
     for (const client of [late, pusher]) client.close();
   };
 
   /** A client may also be waiting because its element went to a client whose reply was lost. */
-  const reportIfAsleep = async (key: string, startUs: number): Promise<void> => {
+  const reportIfAsleep = async (key: string, startUs: number, clients: Client[]): Promise<void> => {
+    // A zone or machine that is cut off has no quorum. The clients of all other nodes must still be served.
+    const lost = stage.faults.filter(
+      ({ kind, recoveredUs }) => /^(zone|machine) loss/.test(kind) && recoveredUs > startUs,
+    );
+    const asleep = clients.filter(({ awaited }) => awaited !== undefined);
+    if (asleep.every(({ machine }) => lost.some(({ victim }) => victim === machine))) return;
     const witness = await stage.connect();
     const { value } = await witness.multi([['EXISTS', key]]);
     witness.close();
