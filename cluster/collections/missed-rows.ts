@@ -4,6 +4,7 @@ import { mergeRow } from '../background/replica-calls.js';
 import { chunksOf } from '../bytes/chunks.js';
 import { isReachable } from '../placement/target.js';
 import type { ReadDependencies } from '../quorum/dependencies.js';
+import { mayBeReaped } from '../quorum/fallbacks.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { canAcknowledge } from '../quorum/write-rule.js';
 import type { Address } from '../ring/address.js';
@@ -62,7 +63,7 @@ export function mayBeOnlyOnFallbacks(node: ReadDependencies, address: Address): 
   return !targets.slice(0, n).some((target) => isReachable(target) && node.leaders.isNodeCaughtUp(target));
 }
 
-/** Merges all element rows of the reachable fallbacks. Resolves to false after a timeout, or if a row was not stored. */
+/** Merges the element rows of the reachable fallbacks. Resolves to false after a timeout, or if a row was not stored. */
 export async function fetchFallbackRows(node: ReadDependencies, owner: Address): Promise<boolean> {
   const { targets, n } = placementOf(node, owner);
   const primaries = targets.slice(0, n).map(({ peer }) => peer);
@@ -72,7 +73,9 @@ export async function fetchFallbackRows(node: ReadDependencies, owner: Address):
       if (rows === 'timeout') return false;
       // Release 1.1.0 refuses the query, as does a node whose rows may predate purged deletions.
       if (typeof rows === 'string' || rows.length === 0) break;
-      const merges = rows.map(({ name, object }) => mergeRow(node.replica, owner.element(name), object, BUFFER));
+      const merges = rows
+        .filter(({ object }) => !mayBeReaped(node, object))
+        .map(({ name, object }) => mergeRow(node.replica, owner.element(name), object, BUFFER));
       if ((await Promise.all(merges)).includes(false)) return false;
       from = `${rows[rows.length - 1].name}\0`;
     }

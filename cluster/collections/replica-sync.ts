@@ -54,6 +54,8 @@ export class ReplicaSync {
    * all writes go through this node.
    */
   readonly #comparedIn = new Map<string, number>();
+  /** Likewise, the period in which the rows of its fallbacks were fetched. */
+  readonly #fetchedIn = new Map<string, number>();
   /** Address names of the collections that were synced without some nodes that may hold acknowledged rows. */
   readonly #partial = new Set<string>();
   /** Address names of the collections whose latest rows may be on none of the R - 1 primaries that are compared first. */
@@ -134,7 +136,7 @@ export class ReplicaSync {
     const { ledSinceUs } = placementOf(this.#node, address);
     const { peers, needed } = this.#peersOf(address);
     const reachedAllWrites = this.#reachesAllWrites(address);
-    if (mayBeOnlyOnFallbacks(this.#node, address) && !(await fetchFallbackRows(this.#node, address))) return false;
+    if (mayBeOnlyOnFallbacks(this.#node, address) && !(await this.#fetchOrphans(address))) return false;
     // The peers may have to count their rows too, so let them start in parallel.
     if (replica.elements.knownSummary(address) === undefined) {
       for (const peer of peers.slice(0, needed)) void summaryAt(this.#node, { peer }, address);
@@ -195,7 +197,9 @@ export class ReplicaSync {
   async syncRows(owner: Address, rows: readonly Address[]): Promise<boolean> {
     const { replica } = this.#node;
     const { peers, needed } = this.#peersOf(owner);
-    if (this.#missed.has(owner.name) || mayBeOnlyOnFallbacks(this.#node, owner)) await fetchFromAll(this.#node, rows);
+    const hasOrphans = this.#fetchedIn.get(owner.name) === placementOf(this.#node, owner).ledSinceUs;
+    if (!hasOrphans && mayBeOnlyOnFallbacks(this.#node, owner) && !(await this.#fetchOrphans(owner))) return false;
+    if (this.#missed.has(owner.name)) await fetchFromAll(this.#node, rows);
     let agreed = 0;
     for (const peer of peers) {
       if (agreed >= needed) break;
@@ -210,6 +214,14 @@ export class ReplicaSync {
       if (!(await Promise.all(differing.map((row) => this.#exchangeRow(peer, row)))).includes('failed')) agreed++;
     }
     return agreed >= needed;
+  }
+
+  async #fetchOrphans(owner: Address): Promise<boolean> {
+    const { ledSinceUs } = placementOf(this.#node, owner);
+    if (!(await fetchFallbackRows(this.#node, owner))) return false;
+    if (this.#fetchedIn.size >= SYNCED_MAX) this.#fetchedIn.clear();
+    this.#fetchedIn.set(owner.name, ledSinceUs);
+    return true;
   }
 
   /** Returns the reachable primaries, caught-up ones first, and how many of them must match. */

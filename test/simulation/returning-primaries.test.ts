@@ -70,3 +70,18 @@ test.serial('a collection that was deleted as empty returns with its late rows',
   await scenario.advance(2 * DETECTED_MS);
   t.is(await scenario.run(fallbacks[0], 'scard', 'key'), `:${MEMBERS.length}`);
 });
+
+test.serial('old orphans do not bring back elements whose tombstones were reaped', async (t) => {
+  const { scenario, primaries, fallbacks } = await writeOrphan(['sadd', 'key', ...MEMBERS]);
+  // This fallback keeps its orphans, as if it were frozen.
+  for (const { scans } of replicasOf([fallbacks[0]])) scans.scanPartition = async () => undefined;
+  await scenario.advance(2 * DETECTED_MS);
+  t.is(await scenario.run(primaries[0], 'srem', 'key', 'm1', 'm2'), ':2');
+  await scenario.advance(4 * GRACE_MS);
+  delaySweeps(scenario, fallbacks, GRACE_MS);
+  for (const machine of primaries) machine.crash('process');
+  await scenario.advance(DETECTED_MS);
+  for (const machine of primaries.slice(0, 2)) machine.start();
+  await scenario.advance(DETECTED_MS);
+  t.is(await scenario.run(primaries[0], 'scard', 'key'), `:${MEMBERS.length - 2}`);
+});

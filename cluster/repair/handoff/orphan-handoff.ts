@@ -16,26 +16,26 @@ import type { NodeId } from '../../ring/ring.js';
 import type { ScannedRow } from '../../storage/replica/partition-scan.js';
 import { decodeObject } from '../../versioning/codec.js';
 import { highestCounter, newestLiveSibling, versionFingerprint } from '../../versioning/encoded.js';
-import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import { hasSeen } from '../../versioning/object.js';
 import type { Peer } from '../../wire/peer.js';
-import { getFrom, putTo, queryPeer } from '../../wire/peer-calls.js';
-import { QUERY_KIND } from '../../wire/queries.js';
-import { reapTimeResolutionMs } from '../tombstones/limits.js';
-import { readNodeState } from '../tombstones/node-state.js';
+import { getFrom, putTo } from '../../wire/peer-calls.js';
 import type { FallbackCleanup } from './fallback-cleanup.js';
 import { type HandoffNode, handoffDurability } from './handoff-node.js';
+import { ReapHistory } from './reap-history.js';
 
 export class OrphanHandoff {
   /** Address names of the orphans being handed off. */
   readonly #inFlight = new Set<string>();
+  readonly #history: ReapHistory;
 
   /** `graceMs` is the tombstone grace period. */
   constructor(
     private readonly node: HandoffNode,
     private readonly cleanup: FallbackCleanup,
     private readonly graceMs: number,
-  ) {}
+  ) {
+    this.#history = new ReapHistory(node, graceMs);
+  }
 
   /** Whether a copy of the key may be on its way to the primaries. */
   isInFlight({ name }: Address): boolean {
@@ -120,25 +120,9 @@ export class OrphanHandoff {
     if (copies.some((copy) => copy === 'same' || (typeof copy === 'object' && hasHeldSince(copy, record))))
       return 'yes';
     if (!copies.every((copy) => copy === 'nothing' || typeof copy === 'object')) return 'perhaps';
-    return this.#keepLaterTombstones(address, record, peers);
-  }
-
-  /** Whether the primaries still have every tombstone that is newer than the orphan, as when they were all down since. */
-  async #keepLaterTombstones(
-    { partition }: Address,
-    record: Buffer,
-    peers: readonly Peer[],
-  ): Promise<'yes' | 'no' | 'perhaps'> {
-    const { routes } = this.node;
-    const responses = await Promise.all(peers.map((peer) => queryPeer(peer, QUERY_KIND.nodeState, Buffer.alloc(0))));
-    if (responses.includes('timeout') || responses.includes('unreachable')) return 'perhaps';
-    const reapableMs = highestCounter(record) / COUNTERS_PER_MS + this.graceMs - reapTimeResolutionMs(this.graceMs);
-    const keeps = (response: Buffer | string): boolean => {
-      const state =
-        typeof response === 'string' ? undefined : readNodeState(response, partition, routes.partitionCount);
-      return state !== undefined && Math.max(state.bornMs, state.reapedMs) < reapableMs;
-    };
-    return peers.length > 0 && responses.every(keeps) ? 'yes' : 'no';
+    const reapedUpTo = await this.#history.reapedUpTo(address.partition, peers);
+    if (reapedUpTo === undefined) return 'perhaps';
+    return highestCounter(record) > reapedUpTo ? 'yes' : 'no';
   }
 }
 

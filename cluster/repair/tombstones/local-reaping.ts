@@ -58,7 +58,9 @@ export class LocalReaping {
     const isOld = round === ROUND_HELD || round === ROUND_DROP;
     // Reaping would make fallbacks drop the old orphans that a catch-up waits for.
     const isRefused =
-      !this.#mayReap(partition) || this.isCatchingUp() || !(isOld || this.early?.areLinksStable() === true);
+      !this.#mayReap(partition) ||
+      (round !== ROUND_ABSENT && this.isCatchingUp()) ||
+      !(isOld || this.early?.areLinksStable() === true);
     const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
     if (isRefused || (drops && !(await this.#recordReapTime(partition)))) return candidates.map(() => false);
     const answers = await this.#handleAll(round, candidates);
