@@ -256,7 +256,10 @@ export class ElementSweep extends BackgroundLoop {
     if (!(await this.#isCleanLocally(owner))) {
       if (this.#isLeader(owner)) await this.#sweep(owner);
       await this.#recount(owner);
+      // The first pass after a start sweeps every collection, and must not keep all their headers until it ends.
+      if (this.#sweptHeaders.has(owner.name) && !this.pause.isStopped) await this.#isCleanLocally(owner);
     }
+    if (!elements.upkeep.isDue(owner, this.node.world.clock.nowMs())) this.#sweptHeaders.delete(owner.name);
     elements.upkeep.pack(owner);
   }
 
