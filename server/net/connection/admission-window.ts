@@ -11,7 +11,8 @@ interface WaitingClient {
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
 /** Health checks, logins and these administrative commands never wait. */
-const LOCAL_COMMANDS = /^(ping|auth|hello|select|info|role|acl|client|config|cluster|script|shutdown|quit)$/i;
+const LOCAL_COMMANDS =
+  /^(ping|auth|hello|select|info|role|acl|client|config|cluster|script|slowlog|latency|shutdown|quit)$/i;
 
 export class AdmissionWindow {
   #limit = UNLIMITED;
@@ -96,7 +97,8 @@ export class AdmissionWindow {
   }
 
   get #isFull(): boolean {
-    return this.#inFlight.size + this.#earlierCount >= this.#limit;
+    // Earlier commands must not close the window, because they may be blocked clients that never leave.
+    return this.#inFlight.size >= Math.max(WINDOW.min, this.#limit - this.#earlierCount);
   }
 
   #shrink(): void {

@@ -42,3 +42,9 @@ for (const lag of [0, 0.1, 1]) {
     t.is(window.limit, lag === 0 ? undefined : WINDOW.min);
   });
 }
+
+test('clients that were blocked before a lag do not close the admission window', (t) => {
+  const window = new AdmissionWindow({ endOfTick: () => undefined }, { outstanding: 300 });
+  window.adjust(1);
+  t.false(window.holds({ resumeScheduled: () => undefined }));
+});
