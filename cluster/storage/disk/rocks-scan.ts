@@ -16,6 +16,7 @@ const DAMAGED = Buffer.alloc(0);
 export class RocksScan {
   readonly #db: RocksDatabase;
   readonly #to: Buffer;
+  #hasRead = false;
   /** Lower bound of the rows still to return. */
   #from: Buffer;
   #rows: Iterator<unknown>;
@@ -52,6 +53,7 @@ export class RocksScan {
       const { done, value } = this.#rows.next();
       if (done === true) return undefined;
       const row = value as StoreRow;
+      this.#hasRead = true;
       if (this.#areBoundsExact || row.key.compare(this.#from) > 0) this.#from = row.key;
       return row;
     } catch (error) {
@@ -60,7 +62,8 @@ export class RocksScan {
       this.#areBoundsExact = false;
       this.#from = this.#firstReadableAfter(key);
       this.#rows = this.#rowsFrom(this.#from);
-      return { key, value: DAMAGED };
+      // An overlay may have the lower bound's key, and would replace the marker. After a row, it replaces that row instead.
+      return { key: this.#hasRead ? key : Buffer.concat([key, Buffer.of(0)]), value: DAMAGED };
     }
   }
 

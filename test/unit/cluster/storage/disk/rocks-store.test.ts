@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { StoreError } from '../../../../../cluster/ports/store.js';
+import { withOverlay } from '../../../../../cluster/storage/disk/merged-scans.js';
 import { openRocksStore } from '../../../../../cluster/storage/disk/rocks-store.js';
 import { assertStoreContract, read, write } from './store-contract.js';
 
@@ -83,7 +84,8 @@ test('a scan reports a corrupt SST block and continues after it', async (t) => {
     damaged.writeUInt8(damaged.readUInt8(at) ^ 1, at);
     writeFileSync(join(dir, table), damaged);
     const reopened = await openRocksStore(dir);
-    const scan = reopened.scan(Buffer.from('a'), Buffer.from('z'));
+    // A newer row at the lower bound must not hide the damage.
+    const scan = withOverlay(reopened.scan(rows[0].key, Buffer.from('z')), [rows[0]]);
     const found = await scan.next(10_000);
     await scan.close();
     await reopened.close();
