@@ -74,6 +74,14 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     this.transport = transport;
   }
 
+  /**
+   * Whether a lagging leader gets longer to start the request. Without a ticket, a retry must wait for that time if the
+   * leader dies, so a plain write gets it only after it was declined.
+   */
+  get mayStartLate(): boolean {
+    return this.#searchingSinceUs !== undefined || !isPlainSet(this.change);
+  }
+
   /** Opens a ticket, so that a lost reply can be recovered. Call before sending. A plain write leaves no receipt. */
   track(leader: Peer, sentUs: number): void {
     if (!this.isRetry && !this.onlyReads && !isPlainSet(this.change))
