@@ -271,13 +271,23 @@ export class Growth {
    * written", since readers cannot see a difference.
    */
   async #put(rows: readonly RowPut[], bulkDurability: Policy['bulkDurability']): Promise<Failure | undefined> {
-    let failure = await this.target.put(rows, bulkDurability);
+    let failure = await this.#putInTurn(rows, bulkDurability);
     for (let tries = 1; failure !== undefined && tries < GROWTH_TRIES_MAX; tries++) {
       await sleep(this.quorum.world.timers, GROWTH_RETRY_MS);
-      failure = await this.target.put(rows, bulkDurability);
+      failure = await this.#putInTurn(rows, bulkDurability);
     }
     if (failure?.code === 'WriteQuorumNotMet') return { ...failure, attempted: false };
     return failure?.code === 'OutcomeUnknown' ? WRITE_TIMEOUT : failure && beforeWriting(failure);
+  }
+
+  async #putInTurn(rows: readonly RowPut[], bulkDurability: Policy['bulkDurability']): Promise<Failure | undefined> {
+    const { world, writes } = this.quorum;
+    const renewal = world.timers.every(GROWTH_RETRY_MS, this.keepAlive);
+    try {
+      return await writes.largeRows.run(rows.length, () => this.target.put(rows, bulkDurability));
+    } finally {
+      renewal.stop();
+    }
   }
 
   #pause(): Promise<void> {

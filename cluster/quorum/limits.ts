@@ -62,3 +62,6 @@ export const WRITE_RETRY_MS = 100;
 export const WRITE_MS_MAX = 120_000;
 /** After retrying for this long, reply to the client that the outcome is in doubt. */
 export const IN_DOUBT_AFTER_MS = 3_000;
+
+/** The rows of large writes that a node has in flight, over all keys. */
+export const LARGE_ROWS_MAX = 512;

@@ -6,8 +6,10 @@
  * The limit adapts: it shrinks while writes that use most of it are acknowledged slowly, and otherwise grows slowly. A write that waits
  * here has no timeout, whereas one that waits for its replicas fails after the request timeout.
  */
+import { Semaphore } from '../background/semaphore.js';
 import type { Replica } from '../storage/replica/replica.js';
 import {
+  LARGE_ROWS_MAX,
   WRITE_BYTES_IN_FLIGHT_MAX,
   WRITE_BYTES_IN_FLIGHT_MIN,
   WRITE_LIMIT_BACKOFF,
@@ -28,6 +30,8 @@ export interface WriteGeneration {
 export class WritesInFlight {
   /** Value bytes in flight, plus a fixed overhead per write. */
   bytes = 0;
+  /** Admits the steps of large writes. Too many at once would stall the replicas for longer than the peer timeout. */
+  readonly largeRows = new Semaphore(LARGE_ROWS_MAX);
   readonly #latencyMaxUs: number;
   readonly #replica: Pick<Replica, 'isBacklogged' | 'memoryBytesMax'>;
   #limitBytes = WRITE_BYTES_IN_FLIGHT_MAX;

@@ -82,3 +82,37 @@ for (const nodes of [3, 5]) {
     }),
   );
 }
+
+test.serial('fifty large writes take turns, so that no node stalls', (t) =>
+  onHealthyCluster(3, 4, async (stage) => {
+    const clients = await Promise.all(Array.from({ length: 50 }, () => stage.connect()));
+    const rowsPerTick = new Map<string, number>();
+    for (const { replica, membership } of stage.cluster.small.machines.flatMap(({ node }) => node ?? [])) {
+      const write = replica.writeTogether.bind(replica);
+      replica.writeTogether = (rows, ...rest) => {
+        const tick = `${membership.self.id} ${stage.nowUs}`;
+        rowsPerTick.set(tick, (rowsPerTick.get(tick) ?? 0) + rows.addresses.length);
+        return write(rows, ...rest);
+      };
+    }
+    const members = Array.from({ length: 650 }, (_, at) => at);
+    for (const { value } of await Promise.all(clients.map((client, at) => client.call('SADD', `set${at}`, ...members))))
+      t.is(value, members.length);
+    const most = Math.max(...rowsPerTick.values());
+    t.true(most > 0 && most < 1_600, `${most} rows in one tick`);
+  }),
+);
+
+test.serial('the lag of a frozen leader does not delay the retry of a plain write', (t) =>
+  onHealthyCluster(3, 5, async (stage) => {
+    const [frozen, ...others] = stage.cluster.small.machines;
+    const latencies = load(stage, others, 200, 2);
+    await stage.sleep(SECOND_US / 2);
+    for (const { host } of others) stage.cluster.small.cluster.network.stall(host, frozen.host, 5 * SECOND_US);
+    for (const { host } of others) stage.cluster.small.cluster.network.stall(frozen.host, host, 5 * SECOND_US);
+    t.deepEqual(
+      (await latencies).filter((us) => us > 2 * SECOND_US),
+      [],
+    );
+  }),
+);
