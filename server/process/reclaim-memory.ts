@@ -3,13 +3,13 @@
  * release the memory of deleted records, and a busy one lets 64 MB of dead buffers pile up.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { measureMemory, runInNewContext } from 'node:vm';
 import type { Timer, Timers } from '../../cluster/ports/timers.js';
 import { usageNow } from '../monitoring/node/memory-meter.js';
 
 const POLL_PERIOD_MS = 2_000;
 /**
- * Garbage collection stalls all clients, so it runs only if usage has dropped by both this many bytes and this fraction
+ * Garbage collection marks the whole heap, so it runs only if usage has dropped by both this many bytes and this fraction
  * of its peak.
  */
 const FREED_BYTES_MIN = 8 * 1024 * 1024;
@@ -18,6 +18,10 @@ const FREED_SHARE_MIN = 0.5;
 const FALLING_SHARE = 0.05;
 const BUFFERS_POLL_MS = 100;
 const PILED_BYTES_MIN = 24 * 1024 * 1024;
+/** A node is idle once it has used at most `cpuShare` of a core for `periodMs`. */
+const IDLE = { periodMs: 20_000, cpuShare: 0.05 };
+/** More than the young generation, which any load fills. */
+const GROWN_BYTES_MIN = 48 * 1024 * 1024;
 /** The formula of `server/docs/sizing.md`. */
 const SIZING = { factor: 1.725, baseBytes: 200 * 1024 * 1024 };
 
@@ -28,7 +32,7 @@ const SIZING = { factor: 1.725, baseBytes: 200 * 1024 * 1024 };
 export function startMemoryReclaimer(
   timers: Pick<Timers, 'every'>,
   heldBytes: () => number,
-  collect = collectGarbage,
+  collect: () => unknown = collectGradually,
 ): Timer {
   let peak = 0;
   let before = 0;
@@ -71,6 +75,43 @@ export function startBufferLimiter(
     collect();
     lowest = use().bufferBytes;
   });
+}
+
+/**
+ * Calls `collect` when a node falls idle after its heap or buffers have grown, as in a burst of clients. It replaces V8's
+ * memory reducer, which also discards optimised code.
+ */
+export function startIdleCollector(
+  timers: Pick<Timers, 'every'>,
+  cpuUs: () => number,
+  use = memoryUse,
+  collect = collectGradually,
+): Timer {
+  const usedBytes = (): number => use().heapBytes + use().bufferBytes;
+  let lowest = usedBytes();
+  let beforeUs = cpuUs();
+  return timers.every(IDLE.periodMs, () => {
+    const isIdle = cpuUs() - beforeUs <= IDLE.cpuShare * IDLE.periodMs * 1000;
+    beforeUs = cpuUs();
+    lowest = Math.min(lowest, usedBytes());
+    if (!isIdle || usedBytes() - lowest < Math.max(GROWN_BYTES_MIN, use().heapBytes / 3)) return;
+    lowest = usedBytes();
+    void collect().then(() => {
+      lowest = usedBytes();
+    });
+  });
+}
+
+/** Starts an incremental collection, as a side effect of a measurement. Unlike `gc()`, it keeps optimised code. */
+function collectGradually(): Promise<unknown> {
+  const { emitWarning } = process;
+  // Node.js would print that the function is experimental, in the middle of the JSON log.
+  process.emitWarning = () => undefined;
+  try {
+    return measureMemory({ execution: 'eager' });
+  } finally {
+    process.emitWarning = emitWarning;
+  }
 }
 
 let gc: (() => void) | undefined;

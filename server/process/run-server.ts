@@ -26,13 +26,14 @@ import { FaultInjection } from '../net/fault-injection/fault-injection.js';
 import { PeerTransport } from '../net/tls/peer-transport.js';
 import { SiteTransport } from '../net/tls/site-transport.js';
 import { TransportSecurity } from '../net/tls/transport-security.js';
+import { warmUpLua } from '../scripting/warm-up.js';
 import type { SentinelServer } from '../sentinel/sentinel-server.js';
 import { prepareServer } from './assemble-server.js';
 import { checkEvictionAtStart, evictionGuard } from './eviction-guards.js';
 import type { FileBudget } from './file-budget.js';
 import { nodeOptionsOf } from './node-options.js';
 import type { OpeningStore } from './open-store.js';
-import { startBufferLimiter, startMemoryReclaimer } from './reclaim-memory.js';
+import { startBufferLimiter, startIdleCollector, startMemoryReclaimer } from './reclaim-memory.js';
 import { reloadFiles } from './reload-files.js';
 import { siteOptionsOf } from './site-options.js';
 
@@ -100,6 +101,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     node.replica.setMemoryLimit(cacheBytes(changed.maxmemory));
   });
   const { server, listener } = assemble(node);
+  warmUpLua(server.scripting.engine);
   await node.whenClusterKnown();
   // Sync the ACL users first, so that a user deleted while this node was down cannot log in.
   await node.whenUsersSynced();
@@ -117,6 +119,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const follower = new FollowerProcess(server, (socket) => server.access.trust(listener.adopt(socket).login));
   const reclaimer = startMemoryReclaimer(timers, () => node.takeHeldBytes());
   const limiter = startBufferLimiter(timers, () => node.replica.memoryBytesMax);
+  const collector = startIdleCollector(timers, host.cpuUs);
   // Handshakes are rare, and an operator needs the result of a reload in the log before the next step.
   const secretCheck = timers.every(SECRET_CHECK_MS, () => void options.secrets());
   let stopping: Promise<void> | undefined;
@@ -128,6 +131,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     follower.stop();
     reclaimer.stop();
     limiter.stop();
+    collector.stop();
     secretCheck.stop();
     webConsole?.stopServing();
     await listener.close(CLIENT_GRACE_MS);

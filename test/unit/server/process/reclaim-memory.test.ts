@@ -1,6 +1,12 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import test from 'ava';
 import type { Timers } from '../../../../cluster/ports/timers.js';
-import { startBufferLimiter, startMemoryReclaimer } from '../../../../server/process/reclaim-memory.js';
+import {
+  startBufferLimiter,
+  startIdleCollector,
+  startMemoryReclaimer,
+} from '../../../../server/process/reclaim-memory.js';
 
 const MIB = 1024 * 1024;
 
@@ -58,4 +64,63 @@ test('dead buffers are collected only if they pile up in a process that exceeds 
     return count;
   };
   t.deepEqual([collectionsOf(320, 30), collectionsOf(300, 30), collectionsOf(320, 200)], [2, 0, 0]);
+});
+
+test('a heap that has grown is collected once, when the node falls idle', async (t) => {
+  let [cpuUs, heapMib, count, poll] = [0, 30, 0, (): void => undefined];
+  const every: Timers['every'] = (_ms, run) => {
+    poll = run;
+    return { stop: () => undefined };
+  };
+  const use = () => ({ heapBytes: heapMib * MIB, bufferBytes: 0, residentBytes: () => 0 });
+  startIdleCollector(
+    { every },
+    () => cpuUs,
+    use,
+    async () => count++,
+  );
+  const counts: number[] = [];
+  for (const [busySeconds, mib] of [
+    [0, 50],
+    [10, 200],
+    [0, 200],
+    [0, 200],
+  ]) {
+    [cpuUs, heapMib] = [cpuUs + busySeconds * 1e6, mib];
+    poll();
+    counts.push(await Promise.resolve(count));
+  }
+  t.deepEqual(counts, [0, 0, 1, 1]);
+});
+
+test('the collection of an idle node frees memory silently, and keeps optimised code', async (t) => {
+  const program = `
+    import { startIdleCollector } from '${new URL('../../../../server/process/reclaim-memory.js', import.meta.url)}';
+    let poll;
+    startIdleCollector({ every: (_ms, run) => (poll = run) }, () => 0);
+    globalThis.last = null;
+    globalThis.last = 0;
+    class Request { constructor(size) { this.size = size; } }
+    const sizeOf = (request) => request.size;
+    globalThis.serve = function serve(size) { globalThis.last = new Request(size); return sizeOf(last); };
+    for (let size = 0; size < 1e6; size++) serve(size);
+    (() => { globalThis.burst = new Array(2e7).fill(0); })();
+    const timer = setInterval(() => {
+      if (process.memoryUsage().heapUsed < 5e7) return clearInterval(timer);
+      globalThis.last = globalThis.burst = undefined;
+      poll();
+    }, 50);`;
+  const flags = [
+    '--no-memory-reducer',
+    '--retain-maps-for-n-gc=1000000',
+    '--no-concurrent-recompilation',
+    '--trace-deopt',
+  ];
+  const { stdout, stderr } = await promisify(execFile)(
+    process.execPath,
+    [...flags, '--input-type=module', '-e', program],
+    { timeout: 120_000 },
+  );
+  t.is(stderr, '');
+  t.notRegex(stdout, /weak objects/);
 });
