@@ -71,7 +71,8 @@ export class RepairServices {
         isHandingOff: (address) => this.orphanSweep.isHandingOff(address),
         sync,
       },
-      isCatchingUp,
+      // Orphans are older than the grace period only after such a downtime.
+      identity.quarantine === undefined ? undefined : isCatchingUp,
     );
     const rounds = new ReapingRounds(routes, keyspaces, this.localReaping);
     this.rounds = rounds;
