@@ -71,7 +71,7 @@ export class RepairServices {
         isHandingOff: (address) => this.orphanSweep.isHandingOff(address),
         sync,
       },
-      // Orphans are older than the grace period only after such a downtime.
+      // Only a node that was down for longer than the grace period waits for old orphans.
       identity.quarantine === undefined ? undefined : isCatchingUp,
     );
     const rounds = new ReapingRounds(routes, keyspaces, this.localReaping);
