@@ -43,3 +43,8 @@ test('CI repeats the failures of both suites before its last line', (t) => {
     '6 passed, 4 failed',
   ]);
 });
+
+test('CI repeats the diagnostics of the first suite after the second', (t) => {
+  const { lines } = runCi(t, `echo '  ─'; echo the reason; ${FAILS}`, PASSES);
+  t.true(lines.lastIndexOf('the reason') > lines.indexOf('5 passed, 0 failed'));
+});
