@@ -22,6 +22,8 @@ const PILED_BYTES_MIN = 24 * 1024 * 1024;
 const IDLE = { periodMs: 20_000, cpuShare: 0.05 };
 /** More than the young generation, which any load fills. */
 const GROWN_BYTES_MIN = 48 * 1024 * 1024;
+/** Freed heap that is worth the loss of optimised code, if V8 does not return it otherwise. */
+const POOLED_BYTES_MIN = 96 * 1024 * 1024;
 /** The formula of `server/docs/sizing.md`. */
 const SIZING = { factor: 1.725, baseBytes: 200 * 1024 * 1024 };
 
@@ -79,24 +81,32 @@ export function startBufferLimiter(
 
 /**
  * Calls `collect` when a node falls idle after its heap or buffers have grown, as in a burst of clients. It replaces V8's
- * memory reducer, which also discards optimised code.
+ * memory reducer, which also discards optimised code. Node.js 22 and 24 keep freed pages in a pool, so `release` follows if
+ * much was freed and the process has not shrunk.
  */
 export function startIdleCollector(
   timers: Pick<Timers, 'every'>,
   cpuUs: () => number,
   use = memoryUse,
   collect = collectGradually,
+  release = (): void => collectGarbage({ type: 'major', execution: 'sync', flavor: 'last-resort' }),
 ): Timer {
   const usedBytes = (): number => use().heapBytes + use().bufferBytes;
   let lowest = usedBytes();
   let beforeUs = cpuUs();
+  let expectedBytesMax: number | undefined;
   return timers.every(IDLE.periodMs, () => {
     const isIdle = cpuUs() - beforeUs <= IDLE.cpuShare * IDLE.periodMs * 1000;
     beforeUs = cpuUs();
+    if (isIdle && expectedBytesMax !== undefined && use().residentBytes() > expectedBytesMax) release();
+    expectedBytesMax = undefined;
     lowest = Math.min(lowest, usedBytes());
     if (!isIdle || usedBytes() - lowest < Math.max(GROWN_BYTES_MIN, use().heapBytes / 3)) return;
     lowest = usedBytes();
+    const [heapBytes, residentBytes] = [use().heapBytes, use().residentBytes()];
     void collect().then(() => {
+      const freedBytes = heapBytes - use().heapBytes;
+      if (freedBytes >= POOLED_BYTES_MIN) expectedBytesMax = residentBytes - freedBytes / 2;
       lowest = usedBytes();
     });
   });
@@ -114,12 +124,12 @@ function collectGradually(): Promise<unknown> {
   }
 }
 
-let gc: (() => void) | undefined;
+let gc: ((...options: object[]) => void) | undefined;
 
-function collectGarbage(): void {
+function collectGarbage(...options: object[]): void {
   // `gc` exists only in contexts created while the flag is set.
   if (gc === undefined) setFlagsFromString('--expose-gc');
   gc ??= runInNewContext('gc');
   setFlagsFromString('--no-expose-gc');
-  gc?.();
+  gc?.(...options);
 }

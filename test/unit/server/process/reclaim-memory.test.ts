@@ -124,3 +124,28 @@ test('the collection of an idle node frees memory silently, and keeps optimised 
   t.is(stderr, '');
   t.notRegex(stdout, /weak objects/);
 });
+
+test('pooled pages are released once, and only if much was freed without shrinking the process', async (t) => {
+  const releases = async (freedMib: number, returnedMib: number) => {
+    let [heapMib, residentMib, count, poll] = [50, 400, 0, (): void => undefined];
+    const every = (_ms: number, run: () => void) => {
+      poll = run;
+      return { stop: () => undefined };
+    };
+    const use = () => ({ bufferBytes: 0, heapBytes: heapMib * 2 ** 20, residentBytes: () => residentMib * 2 ** 20 });
+    const collect = async () => {
+      [heapMib, residentMib] = [heapMib - freedMib, residentMib - returnedMib];
+    };
+    startIdleCollector(
+      { every },
+      () => 0,
+      use,
+      collect,
+      () => count++,
+    );
+    heapMib += freedMib;
+    for (let polls = 0; polls < 4; polls++) await Promise.resolve(poll());
+    return count;
+  };
+  t.deepEqual([await releases(200, 20), await releases(200, 180), await releases(60, 0)], [1, 0, 0]);
+});
