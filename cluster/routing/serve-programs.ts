@@ -15,6 +15,7 @@ import type { Failure } from '../failure.js';
 import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
+import type { NodeId } from '../ring/ring.js';
 import { hasKind } from '../versioning/encoded.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import { decodeStamp, isPast, STAMP_BYTES } from '../wire/forward-stamp.js';
@@ -120,6 +121,8 @@ class ReceivedJob extends Job implements ProgramResult {
 /** Serves `QUERY_KIND.programs`. */
 export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramDecoder): QueryResponder {
   const { executor, forwarding, quorum, receipts, table } = node;
+  /** The origins whose jobs have waited in vain. Their next ones bypass the queued programs, or they could starve. */
+  const delayed = new Set<NodeId>();
   return (origin, body, respond) => {
     const stamp = decodeStamp(body);
     const message = stamp && tryDecode(() => decode(PROGRAMS, copyOf(body, STAMP_BYTES)));
@@ -129,10 +132,15 @@ export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramD
     quorum.hybridClock.observe(counter);
     const peersKnown = quorum.leaders.peersKnownTo(origin);
     const jobs: ReceivedJob[] = [];
-    // A job that waits for a lock delays the replies of all others.
+    // A job that is sent back loses its place in the queue. It stays unless it delays a reply or would miss its deadline.
     const timer = quorum.world.timers.every(BUSY_MS, () => {
-      for (const job of jobs) if (job.state === 'waiting') job.endAsBusy();
+      if (left === jobs.length && !isPast(notAfterUs - BUSY_MS * 1000, quorum)) return;
+      for (const job of jobs.filter(({ state }) => state === 'waiting')) {
+        delayed.add(origin);
+        job.endAsBusy();
+      }
     });
+    let front: QueuePosition | undefined;
     let left = programs.length;
     const done = (): void => {
       if (--left > 0) return;
@@ -152,8 +160,10 @@ export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramD
       const leader = executor.soleLeader(job.keys);
       const isHere = leader === undefined ? executor.mayHost(job.keys) : leader.peer === undefined;
       if (isHere && job.keys.some(({ address }) => table.isBusy(address.name))) job.endAsBusy();
-      else if (isHere && receipts.begin(tracked)) client.position = executor.submitProgram(job, client.position);
-      else job.end(NOT_LEADER);
+      else if (isHere && receipts.begin(tracked)) {
+        if (delayed.delete(origin)) front = executor.newPosition();
+        client.position = executor.submitProgram(job, client.position ?? front);
+      } else job.end(NOT_LEADER);
     }
   };
 }

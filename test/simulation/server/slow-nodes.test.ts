@@ -3,7 +3,7 @@ import test from 'ava';
 import { slowWarnings } from '../../../server/monitoring/status/slow-warnings.js';
 import type { Machine } from '../machine.js';
 import { ROW } from '../small-cluster.js';
-import type { Command, Reply } from './client.js';
+import type { Client, Command, Reply } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { SLOWDOWNS } from './slowdowns.js';
 import type { Stage } from './stage.js';
@@ -115,4 +115,29 @@ test.serial('the lag of a frozen leader does not delay the retry of a plain writ
       [],
     );
   }),
+);
+
+test.serial("a backlog of scripts at their leader does not starve other nodes' clients", (t) =>
+  onHealthyCluster(
+    3,
+    6,
+    async (stage) => {
+      const { machines } = stage.cluster.small;
+      const increment = (client: Client) => client.call(...COMMANDS[4](0));
+      const remote = await Promise.all(machines.map((machine) => stage.connect([machine])));
+      await Promise.all(remote.map(increment));
+      const leader = machines.filter(({ node }) => node?.counters.transactions_sent === 0);
+      const [local, other] = [await stage.connect(leader), remote[machines.findIndex((it) => it !== leader[0])]];
+      for (const machine of machines) machine.diskFactor = 60;
+      const endUs = stage.nowUs + 12 * SECOND_US;
+      const backlog = Array.from({ length: 60 }, async () => {
+        while (stage.nowUs < endUs) await increment(local);
+      });
+      await stage.sleep(SECOND_US);
+      t.true((await increment(other)).endedUs < endUs - 6 * SECOND_US);
+      await Promise.all(backlog);
+    },
+    SYNCED,
+    { programJobsMax: 2 },
+  ),
 );
