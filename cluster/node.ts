@@ -722,7 +722,7 @@ export class ClusterNode {
 
   #registerQueries(scanResponder: ScanResponder, clockRounds: ClockSync, forwarding: Forwarding): void {
     const { queries } = this;
-    const [world, gossip] = [this.#world, this.#gossip];
+    const gossip = this.#gossip;
     queries.on(QUERY_KIND.scan, scanResponder.answer);
     if (gossip) queries.on(QUERY_KIND.gossip, gossip.respond);
     queries.on(QUERY_KIND.makeSafe, this.#replicaFsync.answer);
@@ -730,11 +730,7 @@ export class ClusterNode {
     queries.on(QUERY_KIND.leaders, this.#leaders.answer);
     queries.on(QUERY_KIND.delays, this.slowness.answer);
     queries.on(QUERY_KIND.onBehalf, serveOnBehalf(queries));
-    const { process } = forwarding;
-    queries.on(
-      QUERY_KIND.relay,
-      serveRelay(this.peers, (withinMs) => ({ process, withinMs, sentUs: world.clock.monotonicUs() })),
-    );
+    queries.on(QUERY_KIND.relay, serveRelay(this.peers));
     queries.on(QUERY_KIND.stamp, stampHandler(forwarding.lateness));
     queries.on(QUERY_KIND.clusterKeys, this.#keys.answer);
     queries.on(QUERY_KIND.finalizedVersion, this.#upgrade.answer);

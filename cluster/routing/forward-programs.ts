@@ -64,7 +64,7 @@ async function offerOnce(
     .u8(QUERY_KIND.programs)
     .raw(encodeStamp({ process: forwarding.process, withinMs: startWindowMs(forwarding, leader, sentUs), sentUs }));
   PROGRAMS.write(writer, { counter: quorum.hybridClock.next(), confirmed: tickets[0].confirmed, programs });
-  const response = await callPeer(leader, 'query', writer.finish());
+  const response = await callPeer(leader, writer.finish());
   const results = typeof response === 'string' ? [] : readResults(node, response);
   let outcomes = jobs.map((job, at): RequestOutcome => {
     const { status, reply } = results.at(at) ?? { status: 'unknown' };

@@ -5,7 +5,7 @@
 
 import { FieldWriter } from '../bytes/byte-fields.js';
 import { requestBytes } from '../collections/key-command.js';
-import { forwardThrough, queryOrRelay } from '../quorum/eligibility/relay.js';
+import { queryOrRelay } from '../quorum/eligibility/relay.js';
 import { isLeader } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import { encodeStamp, startWindowMs } from '../wire/forward-stamp.js';
@@ -111,22 +111,18 @@ export class RequestBatcher implements Transport {
     request.track(leader, request.sentUs);
     if (via === undefined) leader.forward(request, this.#encode(request));
     else {
-      void this.#relay(request, leader, via).then((reply) => {
+      void this.#relay(request, leader).then((reply) => {
         if (typeof reply === 'string') request.failed(leader, reply);
         else request.forwardReplied(leader, reply);
       });
     }
   }
 
-  async #relay(request: LeaderRequest, leader: Peer, via: Peer): Promise<Buffer | CallError> {
-    const { leaders, world } = this.node.quorum;
+  async #relay(request: LeaderRequest, leader: Peer): Promise<Buffer | CallError> {
+    const { leaders } = this.node.quorum;
     const response = await queryOrRelay(leaders, leader, QUERY_KIND.relayedUpdate, this.#encode(request));
     if (typeof response === 'string') return response;
-    if (response.length > 0) return response[0] === 0 ? 'refused' : response.subarray(1);
-    // An older leader does not know the query. It gets no ticket, because it would mistake the relay for the origin.
-    request.closeTicket();
-    request.sentUs = world.clock.monotonicUs();
-    return forwardThrough(via, leader.id, this.#encode(request));
+    return response[0] === 1 ? response.subarray(1) : 'refused';
   }
 
   #encode(request: LeaderRequest): Buffer {

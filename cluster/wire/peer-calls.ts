@@ -37,16 +37,16 @@ export function getFrom(peer: Peer, address: Address, fingerprint: number): Prom
 
 /** Sends a query of the given `QUERY_KIND`. Resolves to a copy of the response, or to the failure reason. */
 export function queryPeer(peer: Peer, kind: number, body: Buffer): Promise<Buffer | CallError> {
-  return callPeer(peer, 'query', Buffer.concat([Buffer.of(kind), body]));
+  return callPeer(peer, Buffer.concat([Buffer.of(kind), body]));
 }
 
-/** Like `queryPeer`, for a fully encoded query or forwarded request. */
-export function callPeer(peer: Peer, method: 'query' | 'forward', body: Buffer): Promise<Buffer | CallError> {
+/** Like `queryPeer`, for a fully encoded query. */
+export function callPeer(peer: Peer, body: Buffer): Promise<Buffer | CallError> {
   return new Promise((resolve) => {
     const handler: QueryHandler = {
       forwardReplied: (_peer, reply) => resolve(Buffer.from(reply)),
       failed: (_peer, reason) => resolve(reason),
     };
-    peer[method](handler, body);
+    peer.query(handler, body);
   });
 }

@@ -1,7 +1,6 @@
 /** Scripted histories of a leader's commit to one replica set. */
 
 import assert from 'node:assert/strict';
-import { QUERY_KIND } from '../../cluster/wire/queries.js';
 import { history } from './commit-history.js';
 import { COMMIT_MS, type CommitStage, call, LARGE, SMALL, X, Y, Z } from './commit-stage.js';
 import { add } from './scenario.js';
@@ -389,14 +388,6 @@ history('a leader dies after committing a relayed increment: the client gets its
   const pending = await s.acceptedOnlyBy(s.second, s.third, 'incrby', X, '1');
   s.leader.crash('power');
   assert.equal(await s.reply(pending), '2');
-  await s.endsWith({ [X]: '2' });
-});
-
-history('an update is relayed to a leader that does not know relayed tickets', {}, async (s) => {
-  s.leader.node?.queries.on(QUERY_KIND.relayedUpdate, (_from, _body, respond) => respond(Buffer.alloc(0)));
-  s.scenario.cut(s.leader, s.third);
-  await s.scenario.advance(FAILOVER_MS);
-  assert.equal(await s.run(s.third, 'incrby', X, '1'), '2');
   await s.endsWith({ [X]: '2' });
 });
 

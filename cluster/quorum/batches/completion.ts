@@ -63,7 +63,7 @@ export class Completion {
    */
   #awaitReplicas(rows: readonly FinalRow[]): Promise<unknown> {
     const { peers } = routeOf(this.node, addReplicaSets(this.node, [], rows), () => true);
-    const responses = Promise.all(peers.map((peer) => callPeer(peer, 'query', encodeSameVersions([]))));
+    const responses = Promise.all(peers.map((peer) => callPeer(peer, encodeSameVersions([]))));
     return withTimeout(this.node.world.timers, LAGGING_REPLICA_MS_MAX, responses);
   }
 

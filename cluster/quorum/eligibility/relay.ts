@@ -3,7 +3,7 @@
  * Little-endian; append-only.
  *
  * ```
- *   request   node 20 | type u8 | body     type 0: query; 1: forwarded operation
+ *   request   node 20 | type u8 | body     type 0: query; 1: retired
  *   response  outcome u8 | reply           outcome 0: the target replied; 1: unreachable; 2: timed out; 3: declined
  *             empty: this node cannot relay the request
  *   The relay sends a query on as `QUERY_KIND.onBehalf`: origin node 20 | query
@@ -12,14 +12,12 @@
 
 import { FieldWriter } from '../../bytes/byte-fields.js';
 import type { NodeId } from '../../ring/ring.js';
-import { decodeStamp, encodeStamp, STAMP_BYTES, type Stamp } from '../../wire/forward-stamp.js';
 import type { Peer } from '../../wire/peer.js';
-import { type CallError, callPeer, queryPeer } from '../../wire/peer-calls.js';
+import { type CallError, queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type Queries, type QueryResponder } from '../../wire/queries.js';
 
 const NODE_ID_BYTES = 20;
 const QUERY = 0;
-const OPERATION = 1;
 const HEADER_BYTES = NODE_ID_BYTES + 1;
 const OUTCOMES = ['answered', 'unreachable', 'timeout', 'refused'] as const;
 
@@ -33,44 +31,27 @@ export function queryOrRelay(relays: Relays, peer: Peer, kind: number, body: Buf
   const via = relays.via(peer.id);
   return via === undefined
     ? queryPeer(peer, kind, body)
-    : sendThrough(via, peer.id, QUERY, Buffer.concat([Buffer.of(kind), body]));
+    : sendThrough(via, peer.id, Buffer.concat([Buffer.of(kind), body]));
 }
 
-/** Forwards an operation to a node that only `via` can reach. */
-export function forwardThrough(via: Peer, to: NodeId, body: Buffer): Promise<Buffer | CallError> {
-  return sendThrough(via, to, OPERATION, body);
-}
-
-async function sendThrough(via: Peer, to: NodeId, type: number, body: Buffer): Promise<Buffer | CallError> {
-  const request = new FieldWriter(HEADER_BYTES + body.length).hex(to, NODE_ID_BYTES).u8(type).raw(body).finish();
+async function sendThrough(via: Peer, to: NodeId, body: Buffer): Promise<Buffer | CallError> {
+  const request = new FieldWriter(HEADER_BYTES + body.length).hex(to, NODE_ID_BYTES).u8(QUERY).raw(body).finish();
   const answer = await queryPeer(via, QUERY_KIND.relay, request);
   if (typeof answer === 'string') return answer;
   const outcome = answer.length === 0 ? 'refused' : (OUTCOMES[answer[0] ?? 0] ?? 'refused');
   return outcome === 'answered' ? answer.subarray(1) : outcome;
 }
 
-/**
- * Serves `QUERY_KIND.relay`. Operations are restamped with `stampNow`, because the target checks deadlines against the
- * clock of the direct sender.
- */
-export function serveRelay(
-  others: { get(id: NodeId): Peer | undefined },
-  stampNow: (withinMs: number) => Stamp,
-): QueryResponder {
+/** Serves `QUERY_KIND.relay`. */
+export function serveRelay(others: { get(id: NodeId): Peer | undefined }): QueryResponder {
   return (from, body, answer) => {
     const to = others.get(body.toString('hex', 0, NODE_ID_BYTES) as NodeId);
-    if (body.length < HEADER_BYTES || to === undefined) {
+    if (body[NODE_ID_BYTES] !== QUERY || to === undefined) {
       answer(Buffer.alloc(0));
       return;
     }
-    const sent = Buffer.from(body.subarray(HEADER_BYTES));
-    const isOperation = body[NODE_ID_BYTES] === OPERATION;
-    const stamp = isOperation ? decodeStamp(sent) : undefined;
-    const passed =
-      stamp === undefined
-        ? Buffer.concat([Buffer.of(QUERY_KIND.onBehalf), Buffer.from(from, 'hex'), sent])
-        : Buffer.concat([encodeStamp(stampNow(stamp.withinMs)), sent.subarray(STAMP_BYTES)]);
-    void callPeer(to, isOperation ? 'forward' : 'query', passed).then((reply) => {
+    const query = Buffer.concat([Buffer.from(from, 'hex'), body.subarray(HEADER_BYTES)]);
+    void queryPeer(to, QUERY_KIND.onBehalf, query).then((reply) => {
       if (typeof reply === 'string') answer(Buffer.of(OUTCOMES.indexOf(reply)));
       else answer(Buffer.concat([Buffer.of(0), reply]));
     });
