@@ -52,12 +52,14 @@ export function startMemoryReclaimer(
 export interface MemoryUse {
   readonly bufferBytes: number;
   readonly heapBytes: number;
+  /** The heap's pages, including their free space. */
+  readonly pageBytes: number;
   residentBytes(): number;
 }
 
 function memoryUse(): MemoryUse {
-  const { external_memory: bufferBytes, used_heap_size: heapBytes } = getHeapStatistics();
-  return { bufferBytes, heapBytes, residentBytes: () => usageNow().rss };
+  const { external_memory: bufferBytes, used_heap_size: heapBytes, total_heap_size: pageBytes } = getHeapStatistics();
+  return { bufferBytes, heapBytes, pageBytes, residentBytes: () => usageNow().rss };
 }
 
 /** Calls `collect` whenever buffers pile up in a process that already takes more than the sizing guide gives for `maxmemory`. */
@@ -103,9 +105,9 @@ export function startIdleCollector(
     lowest = Math.min(lowest, usedBytes());
     if (!isIdle || usedBytes() - lowest < Math.max(GROWN_BYTES_MIN, use().heapBytes / 3)) return;
     lowest = usedBytes();
-    const [heapBytes, residentBytes] = [use().heapBytes, use().residentBytes()];
+    const [pageBytes, residentBytes] = [use().pageBytes, use().residentBytes()];
     void collect().then(() => {
-      const freedBytes = heapBytes - use().heapBytes;
+      const freedBytes = pageBytes - use().pageBytes;
       if (freedBytes >= POOLED_BYTES_MIN) expectedBytesMax = residentBytes - freedBytes / 2;
       lowest = usedBytes();
     });

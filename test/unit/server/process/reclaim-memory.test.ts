@@ -50,6 +50,7 @@ test('dead buffers are collected only if they pile up in a process that exceeds 
     const use = () => ({
       bufferBytes: bufferMib * MIB,
       heapBytes: heapMib * MIB,
+      pageBytes: heapMib * MIB,
       residentBytes: () => residentMib * MIB,
     });
     startBufferLimiter(
@@ -72,7 +73,7 @@ test('a heap that has grown is collected once, when the node falls idle', async 
     poll = run;
     return { stop: () => undefined };
   };
-  const use = () => ({ heapBytes: heapMib * MIB, bufferBytes: 0, residentBytes: () => 0 });
+  const use = () => ({ heapBytes: heapMib * MIB, pageBytes: heapMib * MIB, bufferBytes: 0, residentBytes: () => 0 });
   startIdleCollector(
     { every },
     () => cpuUs,
@@ -132,7 +133,12 @@ test('pooled pages are released once, and only if much was freed without shrinki
       poll = run;
       return { stop: () => undefined };
     };
-    const use = () => ({ bufferBytes: 0, heapBytes: heapMib * 2 ** 20, residentBytes: () => residentMib * 2 ** 20 });
+    const use = () => ({
+      bufferBytes: 0,
+      heapBytes: heapMib * 2 ** 20,
+      pageBytes: heapMib * 2 ** 20,
+      residentBytes: () => residentMib * 2 ** 20,
+    });
     const collect = async () => {
       [heapMib, residentMib] = [heapMib - freedMib, residentMib - returnedMib];
     };
