@@ -20,6 +20,8 @@ export function newPathCounts() {
     'job run at a host': 0,
     'job returned to its origin': 0,
     'commands on one key run as one job': 0,
+    'row rebuilt from a patch': 0,
+    'record resent without patches': 0,
     'record refused': 0,
     'record sent to further witnesses': 0,
     'record completed with puts': 0,

@@ -34,6 +34,8 @@ export interface Thresholds {
   readonly dumpRowsMax: number;
   /** Maximum size of a key's object that is sent back to the origin node with the reply to a forwarded command. */
   readonly replyObjectBytesMax: number;
+  /** A record carries a patch in place of a row if that saves this many bytes. */
+  readonly patchSavesBytesMin: number;
 }
 
 export const THRESHOLDS: Thresholds = {
@@ -55,4 +57,5 @@ export const THRESHOLDS: Thresholds = {
   loadedShare: 0.5,
   dumpRowsMax: 8_192,
   replyObjectBytesMax: 4 * 1024,
+  patchSavesBytesMin: 1_024,
 };

@@ -131,7 +131,7 @@ export class CommitRows {
     )
       return 'slow';
     slot.object = object;
-    this.rows.push({ address: slot.address, object, leader: slot.leader });
+    this.rows.push({ address: slot.address, object, leader: slot.leader, base: (value && key.object) ?? undefined });
     for (const row of slot.removedRows) this.rows.push({ ...row, leader: slot.leader });
     this.#hasConversion ||= slot.removedRows.length > 0;
     return undefined;

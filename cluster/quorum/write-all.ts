@@ -23,6 +23,8 @@ import { finalRow, type Policy, type RowPut } from './row-put.js';
 export interface FinalRow {
   readonly address: Address;
   readonly object: ObjectBytes;
+  /** The version from which `object` was derived, and which the replicas probably hold. */
+  readonly base?: ObjectBytes | undefined;
 }
 
 /**

@@ -187,8 +187,11 @@ function commandsJob(
       return reply(bareReply(failure?.code === 'NotLeader' && reply !== respond ? KEY_BUSY : failure));
     const previous = deferredReplies.inlineOrHandle(encodeReplies(quorum.hybridClock.last, replies, REPLY_BUFFER));
     if (previous === undefined) return reply(bareReply({ code: 'OutcomeUnknown', reason: TOO_MANY_LARGE_REPLIES }));
+    const { patchSavesBytesMin, replyObjectBytesMax } = quorum.thresholds;
     const isShort =
-      object !== undefined && object.length <= quorum.thresholds.replyObjectBytesMax && !mayHaveRows(object);
+      object !== undefined &&
+      object.length <= Math.min(replyObjectBytesMax, patchSavesBytesMin) &&
+      !mayHaveRows(object);
     reply({ failure, applied: false, previous, object: isShort ? object : undefined });
   });
   job.onSlow = () => {

@@ -154,7 +154,7 @@ export function queriesOf(partitionCount: number) {
   const group = where(U32 as Codec<StrictGroup>, exists, 'there is no such replication group');
   const [groups, ids] = [listOf(group), listOf(TEXT)];
   const address = addressIn(partitionCount);
-  const rows = listOf(fieldsOf<FinalRow>({ address, object: OBJECT }));
+  const rows = listOf(fieldsOf<Omit<FinalRow, 'base'>>({ address, object: OBJECT }));
   const config = fieldsOf<EpochConfig>({ epoch: U64, voters: votersCodec() });
   const epochs = mapOf(group, U64);
   const prepare = fieldsOf<PreparedWrite>({ id: TEXT, epochs, rows });

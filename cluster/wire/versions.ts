@@ -13,6 +13,8 @@ export const FEATURE_VERSIONS = {
   machines: 16,
   /** A node answers for the ids of its clients. Each link can use this as soon as both ends have it. */
   clientIds: 16,
+  /** A commit record may carry a patch in place of a row. */
+  patches: 16,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -9,9 +9,10 @@ import type { NodeId } from '../../ring/ring.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../storage/cache/waiters.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
 import { siblingsOffset } from '../../versioning/encoded.js';
+import { isPatch } from '../../versioning/patch.js';
 import { keyError } from '../../wire/limits.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { OBJECT, readAddress, writeAddress } from '../../wire/row-fields.js';
+import { checked, OBJECT, readAddress, writeAddress } from '../../wire/row-fields.js';
 import type { FinalRow } from '../write-all.js';
 
 /** A key that a batch has read without a quorum, and has not written. */
@@ -73,7 +74,16 @@ export interface BatchMessage extends BatchContent {
  * A replica's response to a batch, sent as an index into this list. After `stored`, and even after `store failed`, the
  * replica has accepted the batch and finishes replicating it if the leader fails. The other responses reject the batch.
  */
-export const VERDICTS = ['stored', 'store failed', 'stale', 'ineligible', 'fenced', 'declined', 'disk full'] as const;
+export const VERDICTS = [
+  'stored',
+  'store failed',
+  'stale',
+  'ineligible',
+  'fenced',
+  'declined',
+  'disk full',
+  'no base',
+] as const;
 export type BatchVerdict = (typeof VERDICTS)[number];
 
 const CHECKED = 1;
@@ -118,7 +128,7 @@ export function batchEncoder(
   };
 }
 
-/** The result references `body` without copying. Throws `MalformedFields`. */
+/** The result references `body` without copying, and its rows may hold patches. Throws `MalformedFields`. */
 export function decodeBatch(body: Buffer, partitionCount: number): BatchMessage {
   const reader = new FieldReader(body);
   const id = reader.u64();
@@ -131,7 +141,7 @@ export function decodeBatch(body: Buffer, partitionCount: number): BatchMessage 
     keepsLocks: (flags & KEEPS_LOCKS) !== 0,
     durability: DURABILITY.read(reader),
     storage: STORAGE.read(reader),
-    rows: readRows(reader, partitionCount),
+    rows: readEach(reader, () => ({ address: readKey(reader, partitionCount), object: objectOrPatch(reader.bytes()) })),
     reads: readEach(reader, () => ({ address: readKey(reader, partitionCount), object: readClock(reader) })),
     receipts: RECEIPTS.read(reader),
     committed: IDS.read(reader),
@@ -185,6 +195,10 @@ function writeRows(writer: FieldWriter, rows: readonly FinalRow[], partitionCoun
 
 function readRows(reader: FieldReader, partitionCount: number): FinalRow[] {
   return readEach(reader, () => ({ address: readKey(reader, partitionCount), object: OBJECT.read(reader) }));
+}
+
+function objectOrPatch(bytes: Buffer): Buffer {
+  return isPatch(bytes) ? bytes : checked(bytes);
 }
 
 function readKey(reader: FieldReader, partitionCount: number): Address {

@@ -7,6 +7,7 @@ import type { NodeId } from '../../ring/ring.js';
 import { STORED, type WriteWaiter } from '../../storage/cache/waiters.js';
 import { mergeTogether, whenKnown } from '../../storage/replica/when-known.js';
 import { hasSeenSiblings, highestCounter } from '../../versioning/encoded.js';
+import { isPatch } from '../../versioning/patch.js';
 import { rowGroupOf } from '../../versioning/row-group.js';
 import type { QueryResponder } from '../../wire/queries.js';
 import { rejectsCounter } from '../counter-overflow.js';
@@ -23,6 +24,7 @@ import {
   VERDICTS,
 } from './batch-message.js';
 import { PARTIAL_RECORD_MS_MAX, RECEIPT_MS } from './limits.js';
+import { applyPatches } from './patched-rows.js';
 import type { Receipts } from './receipts.js';
 import { type Tail, Tails } from './tails.js';
 
@@ -62,14 +64,23 @@ export class BatchReplica {
 
   /** Serves `QUERY_KIND.batch`. */
   readonly answer: QueryResponder = (sender, body, answer) => {
-    const { replica, routes } = this.node;
+    const { routes } = this.node;
     const respond: Respond = (verdict) => answer(RESPONSES[VERDICTS.indexOf(verdict)]);
     const batch = tryDecode(() => decodeBatch(copyOf(body), routes.partitionCount));
     if (batch === undefined) return respond('declined');
     for (const id of batch.committed) this.tails.committed(sender, id);
     const { portion, rows } = batch;
     if (portion?.kind === 'step') return respond(this.#addStep(sender, batch, portion));
-    const own = portion?.rows.map((at) => rows[at]) ?? rows;
+    if (!rows.some(({ object }) => isPatch(object))) return this.#check(sender, batch, respond);
+    applyPatches(this.node, rows, (whole) =>
+      whole ? this.#check(sender, { ...batch, rows: whole }, respond) : respond('no base'),
+    );
+  };
+
+  #check(sender: NodeId, batch: BatchMessage, respond: Respond): void {
+    const { replica } = this.node;
+    const { portion, rows } = batch;
+    const own = portion?.kind === 'share' ? portion.rows.map((at) => rows[at]) : rows;
     for (const { address } of own) replica.prefetcher.expectRow(address);
     replica.prefetcher.fetch();
     // As in a quorum read, a many-row collection is represented by its header.
@@ -80,10 +91,13 @@ export class BatchReplica {
       else this.#accept(sender, batch, own, respond);
     };
     const refusal = replica.isDiskShort ? 'unloaded' : this.refusal(sender, batch, checks);
-    if (refusal !== 'unloaded') return decide(refusal);
+    if (refusal !== 'unloaded') {
+      decide(refusal);
+      return;
+    }
     const needed = (replica.isDiskShort ? [...checks, ...own] : checks).map(({ address }) => address);
     whenKnown(replica, needed, () => decide(this.refusal(sender, batch, checks)));
-  };
+  }
 
   /** Why the record cannot be accepted now. */
   refusal(

@@ -12,6 +12,7 @@ import { queryOrRelay } from '../eligibility/relay.js';
 import { type BatchContent, batchEncoder, EMPTY_BATCH, type Portion } from './batch-message.js';
 import type { IntentLog } from './intent-log.js';
 import { COMMIT_NOTICE_MS } from './limits.js';
+import { Patcher } from './patched-rows.js';
 
 const NO_IDS: readonly number[] = [];
 const IGNORE_RESPONSE: QueryHandler = { forwardReplied: () => undefined, failed: () => undefined };
@@ -28,6 +29,7 @@ export class BatchSender {
   /** By id. Omits the single messages of a leader while they are in flight, which `WritesInFlight` tracks. */
   readonly unfinished = new Map<number, OwnRecord>();
   readonly #committed = new Map<Peer, number[]>();
+  readonly patcher: Patcher;
   #timer: Timer | undefined;
 
   constructor(
@@ -35,7 +37,9 @@ export class BatchSender {
     readonly self: NodeId,
     readonly features: Features,
     readonly log: IntentLog,
-  ) {}
+  ) {
+    this.patcher = new Patcher(node, features);
+  }
 
   /** `handler` is never called synchronously. */
   send(

@@ -39,7 +39,7 @@ import { BATCH_RESENDS_MAX } from './limits.js';
 import { reachesTransitional, TransitionalPuts } from './transitional-puts.js';
 
 /** Why no witness accepted a record. `declined` means that none objected to it. */
-export type BatchRefusal = Exclude<BatchVerdict, 'stored' | 'store failed'>;
+export type BatchRefusal = Exclude<BatchVerdict, 'stored' | 'store failed' | 'no base'>;
 
 /** Callbacks for a commit. A rejected record gets only `refused`, and an accepted one the other calls. */
 export interface BatchListener {
@@ -84,6 +84,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   #refusal: BatchRefusal = 'declined';
   #mayBeApplied = false;
   #isMerged = false;
+  #isCommitted = false;
   #hasMissedPrimary = false;
   #isStoredLocally = false;
   #resends = 0;
@@ -133,12 +134,14 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     identity.noteCounter(hybridClock.last);
     if (this.#bytes > 0) writes.begin(this.#bytes);
     if (this.record.hasRemoteLocks) this.#register();
-    if (this.#awaitedPeers > 0) this.#send(this.route.peers);
+    if (this.#awaitedPeers > 0) this.#sendFirst();
     else this.#unaccepted();
   }
 
   forwardReplied(peer: Peer, body: Buffer): void {
-    this.#responded(peer, VERDICTS[body[0]] ?? 'declined');
+    const verdict = VERDICTS[body[0]] ?? 'declined';
+    if (verdict === 'no base') this.#resendWhole(peer);
+    else this.#responded(peer, verdict);
   }
 
   failed(peer: Peer, fault: CallError): void {
@@ -159,9 +162,32 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     return this.#state === 'sent' || this.#state === 'sent further';
   }
 
-  #send(peers: readonly Peer[]): void {
+  /** A witness needs every row to complete the record, so it gets patches only for those that it stores. */
+  #sendFirst(): void {
+    const { content, route } = this;
+    const patched = this.sender.patcher.patch(content.rows);
+    if (patched === undefined) this.#send(route.peers);
+    else if (route.peers.every((peer) => this.#shareOf(peer) === undefined))
+      this.#send(route.peers, { ...content, rows: patched });
+    else
+      for (const peer of route.peers) {
+        const rows = [...content.rows];
+        for (const at of this.#shareOf(peer) ?? rows.keys()) rows[at] = patched[at];
+        this.#send([peer], { ...content, rows });
+      }
+  }
+
+  #resendWhole(peer: Peer): void {
+    this.#node.paths['record resent without patches']++;
+    this.sender.patcher.noteMissedBase(this.content.rows);
+    this.#send([peer]);
+    // The witness has ignored a notice that came before the record.
+    if (this.#isCommitted) this.sender.noteCommitted([peer], this.record.id);
+  }
+
+  #send(peers: readonly Peer[], content = this.content): void {
     const { id, epoch } = this.record;
-    this.sender.send(peers, this.content, id, epoch, this.#remoteDurability, this, this.#portionOf);
+    this.sender.send(peers, content, id, epoch, this.#remoteDurability, this, this.#portionOf);
   }
 
   readonly #portionOf = (peer: Peer): Portion | undefined => {
@@ -178,7 +204,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     return this.#shareOf(peer)?.map((at) => rows[at]) ?? rows;
   }
 
-  #responded(peer: Peer, verdict: BatchVerdict): void {
+  #responded(peer: Peer, verdict: Exclude<BatchVerdict, 'no base'>): void {
     this.#awaitedPeers--;
     if (this.#witnesses === this.route.peers) {
       this.#count(peer, peer.id, verdict === 'stored');
@@ -392,6 +418,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     this.#state = 'ended';
     (this.#bytes > 0 ? putLatency : getLatency).record(nowUs - this.#startedUs);
     if (this.#bytes > 0 && failure === undefined) {
+      this.#isCommitted = true;
       counters.batches_committed++;
       writes.recordLatency(nowUs - this.#startedUs, nowUs);
       this.sender.noteCommitted(this.#witnesses, this.record.id);

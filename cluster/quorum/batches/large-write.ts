@@ -113,7 +113,7 @@ export class LargeWrite implements OwnRecord {
       if (isFull && !route.peers.includes(peer) && (replica.isDiskShort || !isOwn)) break;
       const verdict = await this.#sendTo(peer);
       isFull ||= verdict === 'disk full';
-      if (verdict === 'declined' || verdict === 'disk full') continue;
+      if (verdict === 'declined' || verdict === 'disk full' || verdict === 'no base') continue;
       if (verdict === 'ineligible') leaders.writeRejected();
       if (verdict !== 'stored' && verdict !== 'store failed') return verdict;
       paths['large record']++;

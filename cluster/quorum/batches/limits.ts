@@ -1,5 +1,7 @@
 /** Maximum resends of an undecided batch to replicas that timed out but are still reachable. */
 export const BATCH_RESENDS_MAX = 8;
+/** How many rows a sender remembers whose patch a witness could not apply. */
+export const MISSED_BASES_MAX = 4_096;
 /** Replicas learn of a commit with the next batch, or after this time. */
 export const COMMIT_NOTICE_MS = 100;
 /** How long a replica waits for a commit notice before it finishes replicating the batch itself. */

@@ -6,7 +6,7 @@ import type { Prng } from '../prng.js';
 import { ROW } from '../small-cluster.js';
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 5, 6, 7];
-const SMALL_THRESHOLDS: Readonly<Record<keyof Thresholds, readonly number[]>> = {
+const SMALL_THRESHOLDS: Readonly<Record<Exclude<keyof Thresholds, 'patchSavesBytesMin'>, readonly number[]>> = {
   keyJobsMax: [1, 2, 5],
   programJobsMax: [1, 2, 5],
   sharedWritesMax: [1, 3, 8],
@@ -65,6 +65,8 @@ export function drawConfiguration(random: Prng, nodes = random.pick(NODE_COUNTS)
   const thresholds = Object.entries(SMALL_THRESHOLDS)
     .filter(() => random.chance(smallShare))
     .map(([name, values]) => [name, random.pick(values)]);
+  // Even a patch that is longer than its row.
+  if (smallShare > 0) thresholds.push(['patchSavesBytesMin', -1_000]);
   return {
     nodes,
     keyspace: { ...ROW, n, r, w, durability: random.chance(0.2) ? 'fsync' : 'log', sloppy: random.chance(0.85) },
