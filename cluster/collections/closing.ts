@@ -1,6 +1,7 @@
 /** HOT PATH. Encodes a decoded value that commands have changed. */
 import type { Written } from '../versioning/codec.js';
-import type { CollectionType, Element } from '../versioning/collection.js';
+import type { CollectionType } from '../versioning/collection.js';
+import type { Elements } from '../versioning/element-list.js';
 import { type CollectionWrite, writeCollection } from '../versioning/merging/collection-write.js';
 import { writeString } from '../versioning/merging/string-write.js';
 import type { KeyState } from './data-type.js';
@@ -9,7 +10,7 @@ import type { RollbackLog } from './rollback-log.js';
 /** `replacement` is given if the elements replace the key's value, with its expiry. */
 export function closeCollection(
   type: CollectionType,
-  elements: readonly Element[],
+  elements: Elements,
   held: KeyState,
   log: RollbackLog,
   replacement?: { readonly expiryMs: number },

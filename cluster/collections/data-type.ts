@@ -74,6 +74,8 @@ export interface DataType<T = unknown> {
   readonly name?: CollectionType;
   /** Whether this type's commands overwrite a value of any type. */
   readonly replaces?: boolean;
+  /** Whether `open` decodes every element, so that the value is worth caching between batches. */
+  readonly isCostlyToOpen?: boolean;
   /** Decodes the value. A many-row collection starts empty. Returns undefined if the key holds another type. */
   open(held: KeyState, log: RollbackLog): T | undefined;
   /** Encodes a changed value as one row. */

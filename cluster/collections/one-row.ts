@@ -1,4 +1,4 @@
-/** HOT PATH. A value that is stored in the key's own row, and the cache that keeps such values decoded between commands. */
+/** HOT PATH. A value that is stored in the key's own row, and the cache that keeps streams, arrays and documents decoded between commands. */
 
 import { chunksOf } from '../bytes/chunks.js';
 import { copyOf, hasSameBytes } from '../bytes/short-bytes.js';
@@ -38,10 +38,7 @@ export class OneRow extends LiveValue {
   static open(type: DataType, held: KeyState, dots: DotSource, isCached = false): OneRow | undefined {
     const log = new RollbackLog(dots, isCached);
     const value = type.open(held, log);
-    if (value === undefined) return undefined;
-    const live = new OneRow(type, value, log, held);
-    if (isCached) for (const { expiryMs } of live.each()) log.hasExpiries ||= expiryMs !== 0;
-    return live;
+    return value === undefined ? undefined : new OneRow(type, value, log, held);
   }
 
   get isChanged(): boolean {

@@ -447,7 +447,8 @@ export class Tx implements Keys {
     const stored = large.options.commands?.types.get(collectionTypeOf(newest.value));
     if (stored === undefined || (type !== undefined && type !== stored)) return undefined;
     // Always cache for programs, which tend to reuse the same few keys.
-    const isCached = !this.#isSingleKey || newest.value.length >= CACHED_ROW_BYTES_MIN;
+    const isCached =
+      stored.isCostlyToOpen === true && (!this.#isSingleKey || newest.value.length >= CACHED_ROW_BYTES_MIN);
     return (
       (isCached ? oneRows.checkOut(address, object, held, slot) : undefined) ??
       OneRow.open(stored, held, slot, isCached)

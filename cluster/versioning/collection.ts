@@ -19,7 +19,7 @@
  * elements.
  */
 
-import { allocBytes, binaryText, copyBytes, copyOf, partOf, textOf, writeText } from '../bytes/short-bytes.js';
+import { allocBytes, binaryText, copyBytes, partOf, textOf, writeText } from '../bytes/short-bytes.js';
 import { readU32, readU64, writeU32, writeU64 } from '../bytes/words.js';
 import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { decodeSums, type Sums, sumsBytes, writeSums } from './format-10/sums.js';
@@ -70,8 +70,10 @@ export interface Collection {
   readonly hasRows?: boolean;
 }
 
-const HEADER_BYTES = 3;
-const CLOCK_ENTRY_BYTES = ACTOR_BYTES + 8;
+export const HEADER_BYTES = 3;
+/** The offset of the flags in an element. */
+export const FLAGS_AT = 9;
+export const CLOCK_ENTRY_BYTES = ACTOR_BYTES + 8;
 const ACTORS_MAX = 255;
 const HAS_EXPIRY = 1;
 const HAS_SUMS = 2;
@@ -79,25 +81,16 @@ const HAS_ROW = 4;
 const FLAGS_MAX = HAS_EXPIRY + HAS_SUMS + HAS_ROW;
 const EXPIRY_BYTES = 8;
 const HAS_ROWS = 128;
-/** Actor index, counter, flags, expiry and two lengths. */
-const ELEMENT_HEADER_BYTES_MAX = 1 + 8 + 1 + 8 + 5 + 5;
 const LENGTH_BYTES_MAX = 5;
 const TRUNCATED = 'collection is truncated';
 const EMPTY = Buffer.alloc(0);
-/** Scratch buffer for encoding small collections, whose exact length is not known in advance. */
-const scratch = Buffer.allocUnsafeSlow(4096);
 
 export function encodeCollection(collection: Collection): Buffer {
   const { type, clock, elements, keyExpiryMs, hasRows = false } = pruneActors(collection);
   const actors = sortedEntries(clock);
-  let size = HEADER_BYTES + actors.length * CLOCK_ENTRY_BYTES + 4 + EXPIRY_BYTES;
-  for (let index = 0; index < elements.length; index++) {
-    const { name, value, sums, row } = elements[index];
-    size += ELEMENT_HEADER_BYTES_MAX + name.length + value.length;
-    if (sums !== undefined) size += LENGTH_BYTES_MAX + sumsBytes(sums);
-    if (hasRows && row !== undefined) size += LENGTH_BYTES_MAX + row.length;
-  }
-  const bytes = size <= scratch.length ? scratch : Buffer.allocUnsafe(size);
+  let size = HEADER_BYTES + actors.length * CLOCK_ENTRY_BYTES + 4 + (keyExpiryMs === undefined ? 0 : EXPIRY_BYTES);
+  for (let index = 0; index < elements.length; index++) size += elementBytes(elements[index], hasRows);
+  const bytes = allocBytes(size);
   bytes[0] = 0;
   bytes[1] = TYPES.indexOf(type) + (hasRows ? HAS_ROWS : 0);
   let at = writeClock(bytes, 2, actors);
@@ -105,44 +98,55 @@ export function encodeCollection(collection: Collection): Buffer {
   at += 4;
   const actorIndexes = actors.length > 1 ? new Map(actors.map(([actor], position) => [actor, position])) : undefined;
   for (let index = 0; index < elements.length; index++) {
-    const { name, value, dot, expiryMs, sums: added, row } = elements[index];
-    const shared = hasRows ? row : undefined;
-    bytes[at] = actorIndexes?.get(dot.actor) ?? 0;
-    writeU64(bytes, at + 1, dot.counter);
-    at += 9;
-    bytes[at++] =
-      (expiryMs === 0 ? 0 : HAS_EXPIRY) + (added === undefined ? 0 : HAS_SUMS) + (shared === undefined ? 0 : HAS_ROW);
-    if (expiryMs !== 0) {
-      writeU64(bytes, at, expiryMs);
-      at += 8;
-    }
-    at = writeLength(bytes, at, name.length);
-    at = writeText(name, bytes, at);
-    at = writeLength(bytes, at, value.length);
-    at = copyBytes(value, 0, value.length, bytes, at);
-    if (added !== undefined) at = writeSums(added, bytes, writeLength(bytes, at, sumsBytes(added)));
-    if (shared === undefined) continue;
-    at = writeLength(bytes, at, shared.length);
-    at += bytes.write(shared, at, 'latin1');
+    const element = elements[index];
+    at = writeElement(element, actorIndexes?.get(element.dot.actor) ?? 0, bytes, at, hasRows);
   }
-  if (keyExpiryMs !== undefined) {
-    writeU64(bytes, at, keyExpiryMs);
+  if (keyExpiryMs !== undefined) writeU64(bytes, at, keyExpiryMs);
+  return bytes;
+}
+
+/** The number of bytes that `writeElement` writes. */
+export function elementBytes({ name, value, expiryMs, sums, row }: Element, hasRows = false): number {
+  const size = FLAGS_AT + 1 + (expiryMs === 0 ? 0 : EXPIRY_BYTES) + withLength(name.length) + withLength(value.length);
+  return (
+    size +
+    (sums === undefined ? 0 : withLength(sumsBytes(sums))) +
+    (hasRows && row !== undefined ? withLength(row.length) : 0)
+  );
+}
+
+/** Returns the offset after the element. */
+export function writeElement(
+  element: Element,
+  actorIndex: number,
+  bytes: Buffer,
+  start: number,
+  hasRows = false,
+): number {
+  const { name, value, dot, expiryMs, sums } = element;
+  const row = hasRows ? element.row : undefined;
+  bytes[start] = actorIndex;
+  writeU64(bytes, start + 1, dot.counter);
+  let at = start + FLAGS_AT;
+  bytes[at++] =
+    (expiryMs === 0 ? 0 : HAS_EXPIRY) + (sums === undefined ? 0 : HAS_SUMS) + (row === undefined ? 0 : HAS_ROW);
+  if (expiryMs !== 0) {
+    writeU64(bytes, at, expiryMs);
     at += EXPIRY_BYTES;
   }
-  return bytes === scratch ? copyOf(scratch, 0, at) : partOf(bytes, 0, at);
+  at = writeText(name, bytes, writeLength(bytes, at, name.length));
+  at = copyBytes(value, 0, value.length, bytes, writeLength(bytes, at, value.length));
+  if (sums !== undefined) at = writeSums(sums, bytes, writeLength(bytes, at, sumsBytes(sums)));
+  return row === undefined ? at : writeText(row, bytes, writeLength(bytes, at, row.length));
 }
 
 /** Decodes a value validated by `collectionError`. Element values are slices of the input. Throws if it is truncated. */
 export function decodeCollection(value: Buffer): Collection {
-  const reader = new Reader(value);
+  const reader = new CollectionReader(value);
   const type = collectionTypeOf(value);
-  reader.at = 2;
-  const actors = reader.clock();
   const elements: Element[] = [];
-  const count = readU32(value, reader.at);
-  reader.at += 4;
-  for (let i = 0; i < count; i++) elements.push(reader.element(actors));
-  if (reader.at > value.length) throw new RangeError(TRUNCATED);
+  for (let left = elementCount(value); left > 0; left--) elements.push(reader.element());
+  if (!(reader.at <= value.length)) throw new RangeError(TRUNCATED);
   const collection = { type, clock: collectionClock(value), elements };
   if (reader.at === value.length && !hasRows(value)) return collection;
   const rest = reader.at < value.length ? { keyExpiryMs: readU64(value, reader.at) } : {};
@@ -162,13 +166,20 @@ export function elementCount(value: Uint8Array): number {
   return readU32(value, HEADER_BYTES + value[2] * CLOCK_ENTRY_BYTES);
 }
 
+export function elementsOffset(value: Uint8Array): number {
+  return HEADER_BYTES + clockBytes(value) + 4;
+}
+
+/** False if the collection has no `keyExpiryMs`, which its first element usually shows. */
+export function mayHaveKeyExpiry(value: Uint8Array): boolean {
+  return elementCount(value) === 0 || (value[elementsOffset(value) + FLAGS_AT] & HAS_EXPIRY) !== 0;
+}
+
 /** Returns the greatest element name and each actor's oldest element write. Much faster than `decodeCollection`. */
 export function outlineOf(value: Buffer): { readonly last: string; readonly oldest: readonly Dot[] } {
-  const reader = new Reader(value);
-  reader.at = 2;
-  const oldest = reader.clock().map(([actor]) => ({ actor, counter: Number.POSITIVE_INFINITY }));
+  const reader = new CollectionReader(value);
+  const oldest = reader.actors.map(([actor]) => ({ actor, counter: Number.POSITIVE_INFINITY }));
   let [lastAt, lastEnd] = [0, 0];
-  reader.at += 4;
   for (let left = elementCount(value); left > 0; left--) {
     const { at } = reader;
     const [dot, flags] = [oldest[value[at]], value[at + 9]];
@@ -184,7 +195,7 @@ export function outlineOf(value: Buffer): { readonly last: string; readonly olde
 }
 
 /** Whether the first byte range sorts before the second. */
-function isBefore(bytes: Buffer, from: number, end: number, otherFrom: number, otherEnd: number): boolean {
+export function isBefore(bytes: Buffer, from: number, end: number, otherFrom: number, otherEnd: number): boolean {
   let [at, other] = [from, otherFrom];
   for (; at < end && other < otherEnd; at++, other++) if (bytes[at] !== bytes[other]) return bytes[at] < bytes[other];
   return other < otherEnd;
@@ -196,7 +207,7 @@ export function clockBytes(value: Uint8Array): number {
 }
 
 /** See `Collection.hasRows`. */
-function hasRows(value: Uint8Array): boolean {
+export function hasRows(value: Uint8Array): boolean {
   return value[1] >= HAS_ROWS;
 }
 
@@ -242,7 +253,7 @@ export function encodeSeen(clock: VersionVector): Buffer {
 /** Decodes the clock in a collection's tombstone. Returns an empty clock for other tombstones. */
 export function decodeSeen(value: Buffer): VersionVector {
   if (value.length === 0 || value.length !== 1 + value[0] * CLOCK_ENTRY_BYTES) return new Map();
-  return new Map(new Reader(value).clock());
+  return new Map(readClock(value, 0));
 }
 
 /** Concurrent deletions can leave an array with only its cursor, or a document without its root. Both count as empty. */
@@ -251,7 +262,7 @@ export function isEmptyCollection({ type, elements }: Pick<Collection, 'type' | 
   return elements.every(({ name }) => type === 'array' && name === ARRAY_CURSOR);
 }
 
-export function documentRoot(elements: readonly Element[]): Element | undefined {
+export function documentRoot(elements: Iterable<Element>): Element | undefined {
   let root: Element | undefined;
   for (const element of elements)
     if (element.name[0] === JSON_ROOT && element.name > (root?.name ?? '')) root = element;
@@ -267,23 +278,18 @@ export function tombstoneClock(values: readonly Sibling[]): VersionVector {
   return seen;
 }
 
-class Reader {
-  at = 0;
+/** Decodes the elements of a collection, starting with the first. */
+export class CollectionReader {
+  at: number;
+  readonly actors: readonly [ActorId, number][];
 
-  constructor(readonly bytes: Buffer) {}
-
-  clock(): [ActorId, number][] {
-    const { bytes } = this;
-    const actors: [ActorId, number][] = [];
-    for (let left = bytes[this.at++]; left > 0; left--) {
-      actors.push([readActor(bytes, this.at), readU64(bytes, this.at + ACTOR_BYTES)]);
-      this.at += CLOCK_ENTRY_BYTES;
-    }
-    return actors;
+  constructor(readonly bytes: Buffer) {
+    this.actors = readClock(bytes, 2);
+    this.at = elementsOffset(bytes);
   }
 
-  element(actors: readonly [ActorId, number][]): Element {
-    const { bytes, at } = this;
+  element(): Element {
+    const { actors, bytes, at } = this;
     const actor = actors[bytes[at]]?.[0] as ActorId;
     const counter = readU64(bytes, at + 1);
     const flags = bytes[at + 9];
@@ -327,6 +333,13 @@ class Reader {
   }
 }
 
+function readClock(bytes: Buffer, start: number): [ActorId, number][] {
+  const actors: [ActorId, number][] = [];
+  for (let left = bytes[start], at = start + 1; left > 0; left--, at += CLOCK_ENTRY_BYTES)
+    actors.push([readActor(bytes, at), readU64(bytes, at + ACTOR_BYTES)]);
+  return actors;
+}
+
 function writeClock(bytes: Buffer, start: number, actors: readonly (readonly [ActorId, number])[]): number {
   bytes[start] = actors.length;
   let at = start + 1;
@@ -336,6 +349,12 @@ function writeClock(bytes: Buffer, start: number, actors: readonly (readonly [Ac
     at += CLOCK_ENTRY_BYTES;
   }
   return at;
+}
+
+function withLength(length: number): number {
+  let size = length + 1;
+  for (let rest = length; rest >= 128; rest >>>= 7) size++;
+  return size;
 }
 
 function writeLength(bytes: Buffer, start: number, length: number): number {

@@ -12,6 +12,7 @@ import { foldFormat10 } from './format-10/fold.js';
 import { isSketch, startsLikeSketch, uniteSketches } from './hyperloglog/sketch.js';
 import { COLLECTION, LARGE } from './kinds.js';
 import { foldHistories } from './merging/fold.js';
+import { isBare } from './merging/history.js';
 import { isLive, type Sibling } from './object.js';
 
 /**
@@ -25,6 +26,11 @@ export function foldSiblings(siblings: readonly Sibling[], nowMs: number): reado
   // Nearly all collections have one sibling, so there is nothing to merge.
   const kind = siblings.length === 1 ? siblings[0].kind : undefined;
   if ((kind === COLLECTION || kind === LARGE) && isLive(siblings[0], nowMs)) return siblings;
+  if (siblings.length === 1) {
+    const [{ dot, tombstone, expiryMs, value, history }] = siblings;
+    // A deleted collection, such as an empty queue.
+    if (tombstone && value.length > 0 && history && isBare(history)) return [{ dot, tombstone, expiryMs, value }];
+  }
   if (siblings.some(({ history }) => history !== undefined))
     return withUnitedSketches(foldHistories(siblings, nowMs), nowMs);
   return withUnitedSketches(

@@ -7,12 +7,8 @@ import type { PackedElements } from '../../cluster/collections/packed/packed-ele
 import type { MayTake } from '../../cluster/collections/pop-turn.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Random } from '../../cluster/ports/random.js';
-import {
-  type CollectionType,
-  collectionTypeOf,
-  decodeCollection,
-  type Element,
-} from '../../cluster/versioning/collection.js';
+import { type CollectionType, collectionTypeOf, type Element } from '../../cluster/versioning/collection.js';
+import { ElementList, type Elements } from '../../cluster/versioning/element-list.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
 import { decodeHeader } from '../../cluster/versioning/large-collection.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
@@ -59,7 +55,7 @@ export interface LoadedCollection {
   /** See `DataType.fixedBytes`. */
   readonly fixedBytes?: number;
   /** Returns all elements in the type's natural order. */
-  elements(): readonly Element[];
+  elements(): Elements;
   /** Iterates in the same order as `elements`. */
   each(): Iterable<Element>;
   /** Adds the elements of another key as new writes. */
@@ -76,21 +72,25 @@ export interface LoadedCollection {
   namedForAppend?(elements: Iterable<Element>): Iterable<Element>;
 }
 
+const EDITED_AS_BYTES: readonly CollectionType[] = ['hash', 'set', 'zset', 'list'];
+
 /** Defines a collection type. `make` receives the elements in order. */
 export function collectionType<T extends LoadedCollection>(
   name: CollectionType,
-  make: (elements: readonly Element[], log: RollbackLog) => T,
+  make: (elements: ElementList, log: RollbackLog) => T,
   canDecode?: DataType['canDecode'],
 ): DataType<T> {
   return {
     name,
     canDecode,
+    isCostlyToOpen: !EDITED_AS_BYTES.includes(name),
     open(held, log) {
       const { newest } = held;
-      if (newest === undefined) return make([], log);
-      if (newest.kind === LARGE) return decodeHeader(newest.value).type === name ? make([], log) : undefined;
+      if (newest === undefined) return make(ElementList.of([]), log);
+      if (newest.kind === LARGE)
+        return decodeHeader(newest.value).type === name ? make(ElementList.of([]), log) : undefined;
       if (newest.kind !== COLLECTION || collectionTypeOf(newest.value) !== name) return undefined;
-      return make(liveElements(decodeCollection(newest.value).elements, held, log), log);
+      return make(liveElements(newest.value, held, log), log);
     },
     isMissing: ({ size }) => size === 0,
     size: ({ size }) => size,
@@ -108,16 +108,18 @@ export function collectionType<T extends LoadedCollection>(
 }
 
 /** Filters out expired elements, and flushed elements that survived on a node that missed the flush. */
-function liveElements(
-  elements: readonly Element[],
-  { nowMs, flushedUpTo }: KeyState,
-  log: RollbackLog,
-): readonly Element[] {
-  const isLive = ({ expiryMs, dot }: Element): boolean =>
-    (expiryMs === 0 || expiryMs > nowMs) && dot.counter > flushedUpTo;
-  if (elements.every(isLive)) return elements;
-  log.lapsed = elements.filter((element) => !isLive(element));
-  return elements.filter(isLive);
+function liveElements(stored: Buffer, { nowMs, flushedUpTo }: KeyState, log: RollbackLog): ElementList {
+  let lapsed: Element[] | undefined;
+  return ElementList.open(stored, flushedUpTo, (element) => {
+    const { expiryMs, dot } = element;
+    const isLive = (expiryMs === 0 || expiryMs > nowMs) && dot.counter > flushedUpTo;
+    if (isLive) log.hasExpiries ||= expiryMs !== 0;
+    else {
+      log.lapsed = lapsed ??= [];
+      lapsed.push(element);
+    }
+    return isLive;
+  });
 }
 
 /** A string value, for read-modify-write commands. */

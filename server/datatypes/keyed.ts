@@ -4,6 +4,7 @@ import type { Gap } from '../../cluster/collections/data-type.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
+import type { Elements } from '../../cluster/versioning/element-list.js';
 import type { Intent } from '../../cluster/versioning/merging/element-entries.js';
 import { ElementMap } from './element-map.js';
 import { collectionType, type LoadedCollection } from './key-type.js';
@@ -22,7 +23,7 @@ export class Keyed implements LoadedCollection {
   readonly #log: RollbackLog;
   #unloadedCount = 0;
 
-  constructor(elements: readonly Element[], log: RollbackLog) {
+  constructor(elements: Elements, log: RollbackLog) {
     this.byName = new ElementMap(elements);
     this.#log = log;
   }
@@ -102,8 +103,8 @@ export class Keyed implements LoadedCollection {
     return this.byName.names();
   }
 
-  elements(): readonly Element[] {
-    return [...this.byName.each()];
+  elements(): Elements {
+    return this.byName.packed === undefined ? this.byName.unpacked : [...this.each()];
   }
 
   each(): Iterable<Element> {

@@ -2,6 +2,7 @@ import type { Gap } from '../../cluster/collections/data-type.js';
 import type { Work } from '../../cluster/collections/key-command.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
+import type { Elements } from '../../cluster/versioning/element-list.js';
 import { collectionType, type LoadedCollection } from './key-type.js';
 import {
   firstPosition,
@@ -22,7 +23,7 @@ export class List implements LoadedCollection {
   readonly #elements: PartialElements;
   readonly #log: RollbackLog;
 
-  constructor(elements: readonly Element[], log: RollbackLog) {
+  constructor(elements: Elements, log: RollbackLog) {
     this.#elements = new PartialElements(elements);
     this.#log = log;
   }
@@ -117,7 +118,7 @@ export class List implements LoadedCollection {
     return removed?.value;
   }
 
-  elements(): readonly Element[] {
+  elements(): Elements {
     return this.#elements.all();
   }
 

@@ -1,20 +1,20 @@
 /**
- * The elements of a list, stream or array, sorted by name and accessible by name or rank. Small collections hold
- * objects; large ones are packed into buffers.
+ * The elements of a list, stream or array, sorted by name and accessible by name or rank. Large collections
+ * are packed into buffers.
  */
+
 import { binarySearch } from '../../cluster/bytes/binary-search.js';
 import { PackedElements, UNPACKED_MAX, unpackedBytes } from '../../cluster/collections/packed/packed-elements.js';
 import type { Element } from '../../cluster/versioning/collection.js';
+import { ElementList, type Elements } from '../../cluster/versioning/element-list.js';
 
 export class OrderedElements {
-  #unpacked: Element[];
-  #unpackedBytes = 0;
+  #unpacked: ElementList;
   #packed: PackedElements | undefined;
 
   /** `elements` must be sorted by name. */
-  constructor(elements: readonly Element[]) {
-    this.#unpacked = [...elements];
-    for (const element of elements) this.#unpackedBytes += unpackedBytes(element);
+  constructor(elements: Elements) {
+    this.#unpacked = ElementList.of(elements);
     this.#packIfLarge();
   }
 
@@ -23,27 +23,27 @@ export class OrderedElements {
   }
 
   get bytes(): number {
-    return this.#packed?.bytes ?? this.#unpackedBytes;
+    return this.#packed?.bytes ?? unpackedBytes(this.#unpacked);
   }
 
   /** Returns the element at a zero-based rank. */
   at(rank: number): Element | undefined {
     const packed = this.#packed;
     if (rank < 0 || rank >= this.size) return undefined;
-    if (packed === undefined) return this.#unpacked[rank];
+    if (packed === undefined) return this.#unpacked.at(rank);
     packed.order.seekRank(rank);
     return packed.records.element(packed.order.pointer);
   }
 
   get(name: string): Element | undefined {
     if (this.#packed !== undefined) return this.#packed.get(name);
-    const element = this.#unpacked[this.countBefore(name)];
+    const element = this.at(this.countBefore(name));
     return element?.name === name ? element : undefined;
   }
 
   countBefore(name: string): number {
     const unpacked = this.#unpacked;
-    if (this.#packed === undefined) return binarySearch(unpacked.length, (rank) => unpacked[rank].name < name);
+    if (this.#packed === undefined) return binarySearch(unpacked.length, (rank) => unpacked.nameAt(rank) < name);
     this.#packed.has(name);
     return this.#packed.order.rank;
   }
@@ -56,9 +56,7 @@ export class OrderedElements {
       packed.order.insert(0, packed.records.add(element));
       return;
     }
-    this.#unpackedBytes += unpackedBytes(element);
-    if (rank === this.#unpacked.length) this.#unpacked.push(element);
-    else this.#unpacked.splice(rank, 0, element);
+    this.#unpacked.insert(rank, element);
     this.#packIfLarge();
   }
 
@@ -69,19 +67,15 @@ export class OrderedElements {
       return;
     }
     const rank = this.countBefore(element.name);
-    if (this.#unpacked[rank]?.name === element.name) {
-      this.#unpackedBytes += unpackedBytes(element) - unpackedBytes(this.#unpacked[rank]);
-      this.#unpacked[rank] = element;
-    } else this.insert(rank, element);
+    if (rank < this.size && this.#unpacked.nameAt(rank) === element.name) this.#unpacked.replace(rank, element);
+    else this.insert(rank, element);
   }
 
   remove(rank: number): Element | undefined {
     const element = this.at(rank);
     if (element === undefined) return undefined;
-    this.#unpackedBytes -= unpackedBytes(element);
     if (this.#packed !== undefined) this.#packed.deleteAtCursor(element.name);
-    else if (rank === 0) this.#unpacked.shift();
-    else this.#unpacked.splice(rank, 1);
+    else this.#unpacked.remove(rank);
     return element;
   }
 
@@ -102,24 +96,24 @@ export class OrderedElements {
   /** Returns `count` values starting at `rank`. The range must exist. */
   values(rank: number, count: number): readonly Buffer[] {
     const packed = this.#packed;
-    if (packed === undefined) return this.#unpacked.slice(rank, rank + count).map(({ value }) => value);
+    if (packed === undefined) return this.#unpacked.values(rank, count);
     packed.order.seekRank(rank);
     return packed.order.values(count);
   }
 
-  all(): readonly Element[] {
-    return [...(this.#packed?.from(0) ?? this.#unpacked)];
+  all(): Elements {
+    return this.#packed === undefined ? this.#unpacked : [...this.#packed.from(0)];
   }
 
   #packIfLarge(): void {
     if (this.#unpacked.length <= UNPACKED_MAX) return;
     const unpacked = this.#unpacked;
     this.#packed = new PackedElements();
-    this.#unpacked = [];
+    this.#unpacked = ElementList.of([]);
     for (const element of unpacked) this.insert(this.size, element);
   }
 }
 
-function* walk(elements: readonly Element[], rank: number, isReverse: boolean): Generator<Element, void> {
-  for (let at = rank; at >= 0 && at < elements.length; at += isReverse ? -1 : 1) yield elements[at];
+function* walk(elements: ElementList, rank: number, isReverse: boolean): Generator<Element, void> {
+  for (let at = rank; at >= 0 && at < elements.length; at += isReverse ? -1 : 1) yield elements.at(at);
 }

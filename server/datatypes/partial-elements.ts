@@ -2,9 +2,11 @@
  * The ordered elements of a list or stream of which some ranges, the gap, may not be loaded. Ranks include the unloaded
  * elements. Any access that depends on them throws `NotLoaded`, so commands need not handle the gap themselves.
  */
+
 import { binarySearch } from '../../cluster/bytes/binary-search.js';
 import { AFTER_ALL, type Gap, type GapRange, NotLoaded } from '../../cluster/collections/data-type.js';
 import type { Element } from '../../cluster/versioning/collection.js';
+import type { Elements } from '../../cluster/versioning/element-list.js';
 import { OrderedElements } from './ordered-elements.js';
 
 /** Loaded names in [from, to) whose ranks are known, because `unloaded` elements come before them. */
@@ -24,7 +26,7 @@ export class PartialElements {
   #ranked = EVERYTHING;
   #unloaded = 0;
 
-  constructor(elements: readonly Element[]) {
+  constructor(elements: Elements) {
     this.#loaded = new OrderedElements(elements);
   }
 
@@ -119,7 +121,7 @@ export class PartialElements {
     return this.#loaded.values(rank - unloaded, count);
   }
 
-  all(): readonly Element[] {
+  all(): Elements {
     if (!this.isComplete) throw gapAt(this.#ranges[0].from, false);
     return this.#loaded.all();
   }

@@ -44,7 +44,7 @@ class Replaceable {
       elements.map(({ value }) => value),
       false,
     );
-    return list.elements();
+    return [...list.elements()];
   }
 }
 

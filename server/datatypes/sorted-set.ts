@@ -8,6 +8,7 @@ import type { Work } from '../../cluster/collections/key-command.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
+import type { Elements } from '../../cluster/versioning/element-list.js';
 import { ElementMap } from './element-map.js';
 import { collectionType, type LoadedCollection } from './key-type.js';
 import { ITEMS_PER_STEP } from './work.js';
@@ -23,14 +24,12 @@ export interface Member {
 }
 
 export class SortedSet implements LoadedCollection {
-  /** Callers must not modify this map. Once packed, it also maintains the score order. */
+  /** Callers must not modify this map. It also maintains the score order. */
   readonly byName: ElementMap;
   readonly #log: RollbackLog;
   #unloadedCount = 0;
-  /** The members in score order, while the set is small. Built lazily. */
-  #unpacked: Member[] | undefined;
 
-  constructor(elements: readonly Element[], log: RollbackLog) {
+  constructor(elements: Elements, log: RollbackLog) {
     this.byName = new ElementMap(elements, scoreOf);
     this.#log = log;
   }
@@ -56,18 +55,18 @@ export class SortedSet implements LoadedCollection {
 
   /** Adds a member or updates its score. -0 is stored as 0. */
   set(name: string, given: number): void {
-    this.#put(this.#log.element(name, bytesOf(given + 0), this.byName.get(name)));
+    this.byName.put(this.#log.element(name, bytesOf(given + 0), this.byName.get(name)));
   }
 
   /** Call when a command gives a member the score that it has. */
   reassign(name: string): void {
     const existing = this.#log.source.rewritesUnchanged === true ? this.byName.get(name) : undefined;
-    if (existing !== undefined) this.#put(this.#log.reassigned(existing));
+    if (existing !== undefined) this.byName.put(this.#log.reassigned(existing));
   }
 
   /** Stores `score`, the result of incrementing the member by `by`. */
   increase(name: string, score: number, by: number): void {
-    this.#put(this.#log.incremented(name, bytesOf(score + 0), this.byName.get(name), String(by)));
+    this.byName.put(this.#log.incremented(name, bytesOf(score + 0), this.byName.get(name), String(by)));
   }
 
   /** Returns whether the member existed. */
@@ -75,7 +74,7 @@ export class SortedSet implements LoadedCollection {
     const element = this.byName.get(name);
     if (element === undefined) return false;
     this.#log.deleted(element);
-    this.#remove(name);
+    this.byName.delete(name);
     return true;
   }
 
@@ -84,14 +83,13 @@ export class SortedSet implements LoadedCollection {
   }
 
   packed(): PackedElements {
-    this.#unpacked = undefined;
     return this.byName.pack();
   }
 
   applyChanges(changes: ElementChanges): void {
     for (const [name, element] of changes) {
-      if (element !== undefined) this.#put(element);
-      else this.#remove(name);
+      if (element !== undefined) this.byName.put(element);
+      else this.byName.delete(name);
     }
   }
 
@@ -110,7 +108,7 @@ export class SortedSet implements LoadedCollection {
     const score = this.score(name);
     if (score === undefined) return undefined;
     const order = this.byName.packed?.byValue;
-    if (order === undefined) return this.#countBefore({ name, score });
+    if (order === undefined) return this.byName.unpacked.indexOf(name);
     order.seek(score, name);
     return order.rank;
   }
@@ -119,18 +117,15 @@ export class SortedSet implements LoadedCollection {
   countBefore(isFirst: (member: Member) => boolean): number {
     if (this.byName.size === 0) return 0;
     const { packed } = this.byName;
-    if (packed === undefined) {
-      const unpacked = this.#inOrder();
-      return binarySearch(unpacked.length, (rank) => isFirst(unpacked[rank]));
-    }
+    if (packed === undefined) return binarySearch(this.byName.size, (rank) => isFirst(this.#unpackedAt(rank)));
     packed.byValue.seekBy((score, offset) => isFirst({ name: packed.records.name(offset), score }));
     return packed.byValue.rank;
   }
 
   at(rank: number): Member | undefined {
     const { packed } = this.byName;
-    if (packed === undefined) return this.#inOrder()[rank];
-    if (rank < 0 || rank >= packed.size) return undefined;
+    if (rank < 0 || rank >= this.byName.size) return undefined;
+    if (packed === undefined) return this.#unpackedAt(rank);
     const { byValue, records } = packed;
     byValue.seekRank(rank);
     return { name: records.name(byValue.pointer), score: byValue.key };
@@ -143,8 +138,7 @@ export class SortedSet implements LoadedCollection {
       yield* packed.byValue.from(rank, isReverse, (offset, score) => ({ name: packed.records.name(offset), score }));
       return;
     }
-    const unpacked = this.#inOrder();
-    for (let at = rank; at >= 0 && at < unpacked.length; at += isReverse ? -1 : 1) yield unpacked[at];
+    for (let at = rank; at >= 0 && at < this.byName.size; at += isReverse ? -1 : 1) yield this.#unpackedAt(at);
   }
 
   /** Yields the member names in score order. */
@@ -152,51 +146,25 @@ export class SortedSet implements LoadedCollection {
     for (const { name } of this.from(0)) yield name;
   }
 
-  elements(): readonly Element[] {
-    return [...this.each()];
+  elements(): Elements {
+    return this.byName.packed === undefined ? this.byName.unpacked : [...this.each()];
   }
 
-  /** Yields elements in score order if that order is already built, which makes sorting cheap on the next load. */
+  /** Yields the elements in score order. */
   each(): Iterable<Element> {
     const { byName } = this;
     const { packed } = byName;
     if (packed !== undefined) return packed.byValue.from(0, false, (offset) => packed.records.element(offset));
-    return this.#unpacked?.flatMap(({ name }) => byName.get(name) ?? []) ?? byName.each();
+    return byName.each();
   }
 
   copy(elements: readonly Element[]): void {
     for (const { name, value } of elements) this.set(name, scoreOf(value));
   }
 
-  #put(element: Element): void {
-    const { name, value } = element;
-    this.#removeFromOrder(name);
-    this.byName.put(element);
-    if (this.byName.packed !== undefined) this.#unpacked = undefined;
-    if (this.#unpacked === undefined) return;
-    const member = { name, score: scoreOf(value) };
-    this.#unpacked.splice(this.#countBefore(member), 0, member);
-  }
-
-  #remove(name: string): void {
-    this.#removeFromOrder(name);
-    this.byName.delete(name);
-  }
-
-  #removeFromOrder(name: string): void {
-    const rank = this.#unpacked && this.rank(name);
-    if (rank !== undefined) this.#unpacked?.splice(rank, 1);
-  }
-
-  #countBefore(member: Member): number {
-    return this.countBefore((other) => compareMembers(other, member) < 0);
-  }
-
-  #inOrder(): readonly Member[] {
-    this.#unpacked ??= Array.from(this.byName.each(), ({ name, value }) => ({ name, score: scoreOf(value) })).sort(
-      compareMembers,
-    );
-    return this.#unpacked;
+  #unpackedAt(rank: number): Member {
+    const { unpacked } = this.byName;
+    return { name: unpacked.nameAt(rank), score: unpacked.scoreAt(rank) };
   }
 }
 

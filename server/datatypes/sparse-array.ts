@@ -121,4 +121,4 @@ export class SparseArray implements LoadedCollection {
   }
 }
 
-export const ARRAY = collectionType('array', (...given) => new SparseArray(...given), isArrayElement);
+export const ARRAY = collectionType('array', (elements, log) => new SparseArray(elements.all(), log), isArrayElement);

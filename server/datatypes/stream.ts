@@ -1,9 +1,11 @@
 /** The stream type: entries ordered by ID, and their consumer groups. */
+
 import type { Gap, Search } from '../../cluster/collections/data-type.js';
 import { NotLoaded } from '../../cluster/collections/data-type.js';
 import { runToCompletion, type Work } from '../../cluster/collections/key-command.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
+import { ElementList } from '../../cluster/versioning/element-list.js';
 import { QUIET, TRIMMED } from './key-facts.js';
 import { collectionType, type LoadedCollection } from './key-type.js';
 import { PartialElements } from './partial-elements.js';
@@ -308,7 +310,7 @@ export class Stream implements LoadedCollection {
   }
 
   elements(): readonly Element[] {
-    return [...this.#parts.all(), ...this.#entries.all()];
+    return [...this.#parts.all(), ...ElementList.of(this.#entries.all()).all()];
   }
 
   *each(): Generator<Element, void> {
@@ -440,4 +442,4 @@ function ifLoaded<T>(read: () => T): T | undefined {
   }
 }
 
-export const STREAM = collectionType('stream', (elements, log) => new Stream(elements, log), isStreamElement);
+export const STREAM = collectionType('stream', (elements, log) => new Stream(elements.all(), log), isStreamElement);

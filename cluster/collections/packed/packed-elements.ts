@@ -2,6 +2,7 @@
 
 import { FieldReader, FieldWriter, MalformedFields } from '../../bytes/byte-fields.js';
 import type { Element } from '../../versioning/collection.js';
+import type { ElementList } from '../../versioning/element-list.js';
 import { LOADED_ELEMENT_BYTES } from '../limits.js';
 import { Records } from './records.js';
 import { SortedIndex } from './sorted-index.js';
@@ -12,9 +13,9 @@ import { SortedIndex } from './sorted-index.js';
  */
 export const UNPACKED_MAX = 1024;
 
-/** The approximate memory of an element as a plain object, or 0 for none. */
-export function unpackedBytes(element: Element | undefined): number {
-  return element === undefined ? 0 : LOADED_ELEMENT_BYTES + element.name.length + element.value.length;
+/** The approximate memory of the elements as plain objects. */
+export function unpackedBytes({ length, contentBytes }: ElementList): number {
+  return length * LOADED_ELEMENT_BYTES + contentBytes;
 }
 
 /**

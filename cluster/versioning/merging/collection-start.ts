@@ -2,39 +2,50 @@
 
 import { type CollectionType, collectionClock, decodeSeen } from '../collection.js';
 import { withFloor } from '../deletion-floor.js';
+import { COLLECTION } from '../kinds.js';
 import { decodeHeader, deletionClock } from '../large-collection.js';
 import { joinClocks, type Sibling } from '../object.js';
 import { isStagingActor } from '../staged-rows.js';
 import { decodeSet } from './base.js';
 import { isCollectionPart, isHeader, MergedCollection } from './collection-parts.js';
 import { entriesOf, historyFor, NO_HISTORIES } from './element-sets.js';
-import type { Entry } from './entries.js';
-import type { ElementHistories, ElementHistory, Replaced } from './history.js';
+import { type Entry, RANK } from './entries.js';
+import {
+  type ElementHistories,
+  type ElementHistory,
+  type History,
+  historyOf,
+  holdsOnlyElements,
+  isBare,
+  type Named,
+  type Replaced,
+} from './history.js';
 import { joinMarks, type MarkedClock, type MarkedEntries, NO_MARKED_ENTRIES, NO_MARKS } from './idle-actors.js';
 import type { Lifetime } from './lifetime.js';
-import { asPart, mergeOwnEntries, type Part } from './parts.js';
+import { asPart, keyLifetime, mergeOwnEntries, type Part } from './parts.js';
 import type { Revision } from './revision.js';
 import { keepOnly, withoutSpentMarkers } from './subtotals.js';
 
 export interface CollectionStart extends MarkedClock {
   readonly histories: ElementHistories;
+  readonly untouched?: History['untouched'];
   readonly own: MarkedEntries;
   /** Undefined if the write creates the key. */
   readonly lifetime: Lifetime | undefined;
   readonly replaced: Replaced | undefined;
 }
 
-const NOTHING: CollectionStart = {
-  clock: NO_MARKS,
-  idleSince: NO_MARKS,
-  histories: NO_HISTORIES,
-  own: NO_MARKED_ENTRIES,
-  lifetime: undefined,
-  replaced: undefined,
-};
+const NOTHING = startWith(NO_MARKS);
 
 /** Continues the live collection of this type. What a passed deadline hides is removed (rule 4). */
-export function continued(type: CollectionType, siblings: readonly Sibling[], revision: Revision): CollectionStart {
+export function continued(
+  type: CollectionType,
+  siblings: readonly Sibling[],
+  revision: Revision,
+  touched?: readonly Named[],
+): CollectionStart {
+  const sole = siblings.length === 1 ? continuedAlone(siblings[0], revision, touched) : undefined;
+  if (sole !== undefined) return sole;
   const merged = new MergedCollection(type, siblings.map(asPart), revision.nowMs);
   const { smallParts: parts, own, lifetime } = merged;
   const common = {
@@ -60,6 +71,8 @@ export function continued(type: CollectionType, siblings: readonly Sibling[], re
 
 /** Rule 1: removes all that the collections among the siblings hold, whether live or expired. Their clocks stay. */
 export function emptied(siblings: readonly Sibling[], revision: Revision): CollectionStart {
+  const sole = siblings.length === 1 ? emptiedAlone(siblings[0], revision) : undefined;
+  if (sole !== undefined) return sole;
   const parts = siblings.map(asPart).filter(isCollectionPart);
   if (parts.length === 0) return NOTHING;
   const small = parts.filter((part) => !isHeader(part));
@@ -79,6 +92,44 @@ export function emptied(siblings: readonly Sibling[], revision: Revision): Colle
     histories,
     own: mergeOwnEntries(parts),
     replaced: isSettled ? undefined : replaced,
+  };
+}
+
+/** HOT PATH. `continued`, for a key that has nothing to merge or to purge. */
+function continuedAlone(
+  sibling: Sibling,
+  { nowMs }: Revision,
+  touched?: readonly Named[],
+): CollectionStart | undefined {
+  const history = sibling.kind === COLLECTION ? historyOf(sibling, touched) : undefined;
+  if (history === undefined || history.replaced !== undefined) return undefined;
+  const { own, idleSince = NO_MARKS, elements: histories = NO_HISTORIES, untouched } = history;
+  const lifetime = keyLifetime(
+    [{ sibling, history, form: 'stored', hasEnded: false, rank: RANK.inherited }],
+    own,
+    nowMs,
+  );
+  if (lifetime.cutoff !== 0) return undefined;
+  return { clock: collectionClock(sibling.value), idleSince, histories, untouched, own, lifetime, replaced: undefined };
+}
+
+/** HOT PATH. `emptied`, for a key of which only the clock stays. An actor needs no markers for its own increments. */
+function emptiedAlone({ kind, tombstone, value, history }: Sibling, { dot }: Revision): CollectionStart | undefined {
+  if (history === undefined || !holdsOnlyElements(history) || (tombstone ? value.length === 0 : kind !== COLLECTION))
+    return undefined;
+  const clock = tombstone ? decodeSeen(value) : collectionClock(value);
+  return isBare(history) || (clock.size === 1 && clock.has(dot.actor)) ? startWith(clock) : undefined;
+}
+
+function startWith(clock: MarkedClock['clock']): CollectionStart {
+  return {
+    clock,
+    idleSince: NO_MARKS,
+    histories: NO_HISTORIES,
+    untouched: undefined,
+    own: NO_MARKED_ENTRIES,
+    lifetime: undefined,
+    replaced: undefined,
   };
 }
 

@@ -3,15 +3,18 @@
 import type { ActorId } from '../actor.js';
 import type { Written } from '../codec.js';
 import {
+  CLOCK_ENTRY_BYTES,
   type CollectionType,
+  clockBytes,
   collectionClock,
-  decodeCollection,
+  collectionTypeOf,
   documentRoot,
   type Element,
   encodeSeen,
 } from '../collection.js';
 import { encodeWithExpiry, keyExpiryOf } from '../collection-expiry.js';
 import { FLOOR } from '../deletion-floor.js';
+import { ElementList, type Elements } from '../element-list.js';
 import { JSON_TYPE } from '../json-type.js';
 import { COLLECTION } from '../kinds.js';
 import type { Dot } from '../object.js';
@@ -22,7 +25,7 @@ import { continued, emptied } from './collection-start.js';
 import { applyWrites, type ElementWrite } from './element-entries.js';
 import { entriesOf, historyFor, NO_HISTORIES } from './element-sets.js';
 import { type Entry, isMarker, isTtl } from './entries.js';
-import { type ElementHistories, encodeHistory, type History, holdsOnlyTtls } from './history.js';
+import { type ElementHistories, encodeHistory, type History, originOf, ttlsOnly } from './history.js';
 import { type MarkedClock, NO_MARKS, pruneClock, withEntries } from './idle-actors.js';
 import { endOf, storedExpiryMs, ttlsAfterWrite } from './lifetime.js';
 import { asPart } from './parts.js';
@@ -31,6 +34,8 @@ import { keepOnly, MARKERS_MAX, withoutSpentMarkers } from './subtotals.js';
 
 /** A clock of up to this many actors is not worth pruning. */
 const UNPRUNED_ACTORS_MAX = 4;
+/** For more writes, decoding all histories is cheaper than searching them. */
+const SEARCHED_WRITES_MAX = 16;
 
 export interface CollectionWrite {
   readonly type: CollectionType;
@@ -56,7 +61,7 @@ export interface RevisedCollection {
 export function writeCollection(
   siblings: readonly Sibling[],
   write: CollectionWrite,
-  elements: readonly Element[],
+  elements: Elements,
   revision: Revision,
 ): Written {
   if (elements.length === 0) return deleteCollections(siblings, revision);
@@ -65,12 +70,13 @@ export function writeCollection(
   // A change to a document is flushed with its root, and is ordered among concurrent values by it.
   const origin = type === JSON_TYPE ? documentRoot(elements)?.dot : undefined;
   if (origin !== undefined && !isSameDot(origin, revision.dot))
-    return encodeRevised(type, elements, withOrigin(reviseCollection(siblings, write, revision), origin), revision);
-  if (siblings.length === 1 && first.history !== undefined && holdsOnlyTtls(first.history) && isPlain(write)) {
+    return encodeRevised(siblings, write, elements, revision, origin);
+  const kept = siblings.length === 1 && isPlain(write) && first.history ? ttlsOnly(first.history) : undefined;
+  if (kept !== undefined) {
     const clock = collectionClock(first.value).set(revision.dot.actor, revision.dot.counter);
-    if (clock.size <= UNPRUNED_ACTORS_MAX) return written({ type, clock, elements }, keyExpiryOf(first), first.history);
+    if (clock.size <= UNPRUNED_ACTORS_MAX) return written({ type, clock, elements }, keyExpiryOf(first), kept);
   }
-  return encodeRevised(type, elements, reviseCollection(siblings, write, revision), revision);
+  return encodeRevised(siblings, write, elements, revision, undefined);
 }
 
 /** Sets the TTL of `merged`, the key's live small collection. The result keeps its place among other values. */
@@ -80,10 +86,13 @@ export function expireCollection(
   expiryMs: number,
   revision: Revision,
 ): Written {
-  const { type, elements } = decodeCollection(merged.value);
-  const revised = reviseCollection(siblings, { type, isNew: false, writes: [], lapsed: [], expiryMs }, revision);
-  const { dot: origin } = new MergedCollection(type, siblings.map(asPart), revision.nowMs);
-  return encodeRevised(type, elements, withOrigin(revised, origin), revision);
+  const type = collectionTypeOf(merged.value);
+  const origin =
+    siblings.length === 1
+      ? originOf(siblings[0])
+      : new MergedCollection(type, siblings.map(asPart), revision.nowMs).dot;
+  const write = { type, isNew: false, writes: [], lapsed: [], seen: undefined, expiryMs };
+  return encodeRevised(siblings, write, ElementList.open(merged.value), revision, origin);
 }
 
 /** Returns the tombstone that removes all collections among the siblings. */
@@ -93,7 +102,7 @@ export function deleteCollections(siblings: readonly Sibling[], revision: Revisi
   const elements = withoutSettledAbsent('hash', start.histories, revision);
   const { clock, idleSince } = pruned(
     'hash',
-    { ...start, clock: new Map(start.clock).set(dot.actor, dot.counter) },
+    { idleSince: start.idleSince, clock: new Map(start.clock).set(dot.actor, dot.counter) },
     [],
     elements,
     revision,
@@ -103,15 +112,16 @@ export function deleteCollections(siblings: readonly Sibling[], revision: Revisi
   return { tombstone: true, expiryMs: 0, value: encodeSeen(clock), history };
 }
 
-/** Computes everything but the visible elements. */
+/** Computes everything but the visible elements. See `historyOf` for `touched`. */
 export function reviseCollection(
   siblings: readonly Sibling[],
   write: CollectionWrite,
   revision: Revision,
+  touched?: readonly ElementWrite[],
 ): RevisedCollection {
   const { type, isNew, seen = NO_MARKS } = write;
   const { dot } = revision;
-  const start = isNew ? emptied(siblings, revision) : continued(type, siblings, revision);
+  const start = isNew ? emptied(siblings, revision) : continued(type, siblings, revision, touched);
   const { inherited, set } = ttlsAfterWrite(start.lifetime, dot, revision.aheadMs, write.expiryMs);
   const { replaced } = start;
   return {
@@ -124,13 +134,20 @@ export function reviseCollection(
       own: withEntries(start.own, set, revision),
       idleSince: start.idleSince,
       elements: withoutSettledAbsent(type, historiesAfter(start.histories, write, revision), revision),
+      untouched: start.untouched,
       replaced: replaced && { ...replaced, isAwaiting: replaced.isAwaiting && replaced.header.type === type },
     },
   };
 }
 
-function withOrigin(revised: RevisedCollection, origin: Dot): RevisedCollection {
-  return { ...revised, history: { ...revised.history, origin } };
+/** The writes whose histories are enough to revise the key, or undefined if all must be decoded. */
+function soleWrites(
+  siblings: readonly Sibling[],
+  { writes, lapsed }: CollectionWrite,
+): readonly ElementWrite[] | undefined {
+  if (siblings.length !== 1 || lapsed.length > 0 || writes.length > SEARCHED_WRITES_MAX) return undefined;
+  // Pruning reads every history, and the write may add an actor.
+  return clockBytes(siblings[0].value) < UNPRUNED_ACTORS_MAX * CLOCK_ENTRY_BYTES ? writes : undefined;
 }
 
 function isPlain({ isNew, writes, lapsed, expiryMs }: CollectionWrite): boolean {
@@ -143,15 +160,19 @@ function written(collection: Parameters<typeof encodeWithExpiry>[0], keyExpiryMs
 }
 
 function encodeRevised(
-  type: CollectionType,
-  elements: readonly Element[],
-  revised: RevisedCollection,
+  siblings: readonly Sibling[],
+  write: CollectionWrite,
+  elements: Elements,
   revision: Revision,
+  origin: Dot | undefined,
 ): Written {
-  const { history, expiryMs } = revised;
-  const marked = { clock: revised.clock, idleSince: history.idleSince ?? NO_MARKS };
-  const { clock, idleSince } = pruned(type, marked, elements, history.elements ?? NO_HISTORIES, revision);
-  return written({ type, clock, elements }, expiryMs, encodeHistory({ ...history, idleSince }, revision.dot));
+  const { type } = write;
+  const revised = reviseCollection(siblings, write, revision, write.isNew ? undefined : soleWrites(siblings, write));
+  const { born, aheadMs, own, elements: histories = NO_HISTORIES, untouched, replaced } = revised.history;
+  const marked = { clock: revised.clock, idleSince: revised.history.idleSince ?? NO_MARKS };
+  const { clock, idleSince } = pruned(type, marked, elements, histories, revision);
+  const history = { origin, born, aheadMs, own, idleSince, elements: histories, untouched, replaced };
+  return written({ type, clock, elements }, revised.expiryMs, encodeHistory(history, revision.dot));
 }
 
 function historiesAfter(
@@ -159,6 +180,7 @@ function historiesAfter(
   { type, writes, lapsed }: CollectionWrite,
   revision: Revision,
 ): ElementHistories {
+  if (before.size === 0 && lapsed.length === 0 && writes.every(({ intent }) => intent === undefined)) return before;
   const touched = new Map<string, { readonly entries: readonly Entry[]; readonly element: Element | undefined }>();
   for (const element of lapsed) {
     const hasExpired = element.expiryMs !== 0 && element.expiryMs <= revision.nowMs;
@@ -215,7 +237,7 @@ function mayBeRenewed(entries: readonly Entry[], { nowMs, renewable }: Revision)
 function pruned(
   type: CollectionType,
   marked: MarkedClock,
-  elements: readonly Element[],
+  elements: Elements,
   histories: ElementHistories,
   revision: Revision,
 ): MarkedClock {

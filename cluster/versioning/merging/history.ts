@@ -17,8 +17,8 @@
 
 import assert from 'node:assert/strict';
 import { FieldReader, FieldWriter, MalformedFields, tryDecode } from '../../bytes/byte-fields.js';
-import { copyOf } from '../../bytes/short-bytes.js';
-import { readU16, readU32, readU64 } from '../../bytes/words.js';
+import { copyOf, isTextOf, partOf } from '../../bytes/short-bytes.js';
+import { readU16, readU32, readU64, writeU16 } from '../../bytes/words.js';
 import type { ActorId } from '../actor.js';
 import { ACTOR_BYTES } from '../actor.js';
 import { valueError } from '../codec.js';
@@ -48,6 +48,16 @@ export interface ElementHistory {
 }
 
 export type ElementHistories = ReadonlyMap<string, ElementHistory>;
+
+export interface Named {
+  readonly name: string;
+}
+
+/** Histories of elements that stay encoded, because a write does not concern them. */
+interface Untouched {
+  readonly count: number;
+  readonly stretches: readonly Buffer[];
+}
 
 /** The small collection from which a large one has grown (`base.ts`). Dropped once `at` is settled. */
 export interface Base {
@@ -83,6 +93,8 @@ export interface History {
   /** For the clock in a collection's value. */
   readonly idleSince?: VersionVector | undefined;
   readonly elements?: ElementHistories | undefined;
+  /** Further histories, which precede `elements`. See `historyOf`. */
+  readonly untouched?: Untouched | undefined;
   readonly base?: Base | undefined;
   readonly replaced?: Replaced | undefined;
   /** The header of a collection whose last element was removed, and which could not be deleted. It has no TTL to pass on. */
@@ -116,6 +128,7 @@ const IS_VACANT = 4096;
 /** The tombstone of a row has only the clock of its expired field. */
 const IS_FREED = 8192;
 const FLAGS_BYTES = 2;
+const DOT_BYTES = ACTOR_BYTES + 8;
 const EXPIRED_BYTES = 4 + 1 + 1 + 8;
 const EXPECTED_BYTES = 128;
 
@@ -123,7 +136,8 @@ export const NO_HISTORY: History = { born: 0, aheadMs: 0, own: NO_MARKED_ENTRIES
 
 /** `visible` is the value of a string. `dot` must not be above the sibling's dot, nor below any other of its actor. */
 export function encodeHistory(history: History, dot: Dot, visible?: Buffer): Buffer {
-  const { origin, born, aheadMs, reapedBefore, idleSince, elements, base, replaced } = history;
+  const { origin, born, aheadMs, reapedBefore, idleSince, elements, untouched, base, replaced } = history;
+  const hasElements = elements !== undefined && elements.size + (untouched?.count ?? 0) > 0;
   const subtotal = history.own.entries
     .filter(isSubtotal)
     .find((each) => isSameDot(each.dot, dot) && isShort(each.total));
@@ -134,12 +148,14 @@ export function encodeHistory(history: History, dot: Dot, visible?: Buffer): Buf
     (reapedBefore ? HAS.reapedBefore : 0) |
     (own.clock.size > 0 || own.entries.length > 0 ? HAS.entries : 0) |
     (idleSince?.size ? HAS.idleSince : 0) |
-    (elements?.size ? HAS.elements : 0) |
+    (hasElements ? HAS.elements : 0) |
     (base ? HAS.base : 0) |
     (replaced ? HAS.replaced : 0) |
     (subtotal ? HAS.ownSubtotal : 0) |
     (history.isVacant ? IS_VACANT : 0);
-  const to = new FieldWriter(EXPECTED_BYTES).u16(flags);
+  const to = new FieldWriter(
+    untouched?.stretches.reduce((sum, { length }) => sum + length, 2 * EXPECTED_BYTES) ?? EXPECTED_BYTES,
+  ).u16(flags);
   if (origin) writeDot(to, origin);
   to.u64(born);
   if (aheadMs !== 0) writeDouble(to, aheadMs);
@@ -147,7 +163,7 @@ export function encodeHistory(history: History, dot: Dot, visible?: Buffer): Buf
   // `addToOwnSubtotal` changes the visible value, so no assignment may refer to it.
   if ((flags & HAS.entries) !== 0) writeMarkedEntries(to, own, subtotal ? undefined : visible);
   if (idleSince?.size) writeClock(to, idleSince);
-  if (elements?.size) writeElementHistories(to, elements);
+  if (hasElements) writeElementHistories(to, elements, untouched);
   if (base)
     to.u64(base.at)
       .u8(Number(base.isPartial === true))
@@ -161,8 +177,8 @@ export function encodeHistory(history: History, dot: Dot, visible?: Buffer): Buf
   return to.finish();
 }
 
-/** Undefined if the sibling has no valid history of a key. */
-export function historyOf({ dot, value, history }: Sibling): History | undefined {
+/** Undefined if the sibling has no valid history of a key. With `touched`, the other elements may be left `untouched`. */
+export function historyOf({ dot, value, history }: Sibling, touched?: readonly Named[]): History | undefined {
   if (history === undefined || isRowHistory(history)) return undefined;
   return tryDecode(() => {
     const from = new FieldReader(history);
@@ -173,7 +189,9 @@ export function historyOf({ dot, value, history }: Sibling): History | undefined
     const reapedBefore = (flags & HAS.reapedBefore) === 0 ? undefined : from.u64();
     const stored = (flags & HAS.entries) === 0 ? NO_MARKED_ENTRIES : readMarkedEntries(from, value);
     const idleSince = (flags & HAS.idleSince) === 0 ? undefined : readClock(from);
-    const elements = (flags & HAS.elements) === 0 ? undefined : readElementHistories(from);
+    const areElementsLast = flags >= HAS.elements && flags < HAS.base;
+    const split = touched && areElementsLast ? splitElementHistories(from.rest(), touched) : undefined;
+    const elements = (flags & HAS.elements) === 0 ? undefined : (split?.elements ?? readElementHistories(from));
     const base =
       (flags & HAS.base) === 0 ? undefined : { at: from.u64(), isPartial: from.u8() === 1, bytes: from.bytes() };
     const replaced = (flags & HAS.replaced) === 0 ? undefined : readReplaced(from);
@@ -187,6 +205,7 @@ export function historyOf({ dot, value, history }: Sibling): History | undefined
       own,
       idleSince,
       elements,
+      untouched: split?.untouched,
       base,
       replaced,
       isVacant: isVacant(history),
@@ -207,8 +226,9 @@ export function rowHistoryOf({ value, history }: Sibling): MarkedEntries | undef
   return tryDecode(() => readMarkedEntries(new FieldReader(history, FLAGS_BYTES), value));
 }
 
-export function writeElementHistories(to: FieldWriter, elements: ElementHistories): FieldWriter {
-  to.u32(elements.size);
+export function writeElementHistories(to: FieldWriter, elements: ElementHistories, untouched?: Untouched): FieldWriter {
+  to.u32(elements.size + (untouched?.count ?? 0));
+  for (const stretch of untouched?.stretches ?? []) to.raw(stretch);
   for (const [name, { entries, isAbsent }] of elements) to.text(name).u8(Number(isAbsent)).bytes(entries);
   return to;
 }
@@ -218,6 +238,31 @@ export function readElementHistories(from: FieldReader): ElementHistories {
   for (let left = from.u32(); left > 0; left--)
     elements.set(from.text(), { isAbsent: from.u8() === 1, entries: from.bytes() });
   return elements;
+}
+
+/** Decodes only the touched histories, unless an element is absent: any write may drop those. Throws `MalformedFields`. */
+function splitElementHistories(bytes: Buffer, touched: readonly Named[]): Pick<History, 'elements' | 'untouched'> {
+  const elements = new Map<string, ElementHistory>();
+  const stretches: Buffer[] = [];
+  const count = new FieldReader(bytes).u32();
+  let [start, at] = [4, 4];
+  for (let left = count; left > 0; left--) {
+    const nameEnd = at + 4 + readU32(bytes, at);
+    const end = nameEnd + 5 + readU32(bytes, nameEnd + 1);
+    if (end > bytes.length || bytes[nameEnd] !== 0) return { elements: readElementHistories(new FieldReader(bytes)) };
+    for (let index = 0; index < touched.length; index++) {
+      const { name } = touched[index];
+      if (!isTextOf(name, bytes, at + 4, nameEnd)) continue;
+      elements.set(name, { isAbsent: false, entries: partOf(bytes, nameEnd + 5, end) });
+      stretches.push(partOf(bytes, start, at));
+      start = end;
+      break;
+    }
+    at = end;
+  }
+  if (at !== bytes.length) throw new MalformedFields('trailing bytes after the histories');
+  stretches.push(partOf(bytes, start, at));
+  return { elements, untouched: { count: count + 1 - stretches.length, stretches } };
 }
 
 export function isRowHistory(history: Buffer): boolean {
@@ -244,6 +289,32 @@ export function refersToRows(history: Buffer): boolean {
 /** Whether the history holds only a creation time and set TTLs, so that a write to the elements can keep it as it is. */
 export function holdsOnlyTtls(history: Buffer): boolean {
   return (flagsIn(history) & ~(HAS.ahead | HAS.entries)) === 0;
+}
+
+/** Returns the history without its origin, if the rest `holdsOnlyTtls`. */
+export function ttlsOnly(history: Buffer): Buffer | undefined {
+  const flags = flagsIn(history);
+  if ((flags & ~(HAS.origin | HAS.ahead | HAS.entries)) !== 0) return undefined;
+  if ((flags & HAS.origin) === 0) return history;
+  if (history.length < FLAGS_BYTES + DOT_BYTES) return undefined;
+  const rest = copyOf(history, DOT_BYTES);
+  writeU16(rest, 0, flags & ~HAS.origin);
+  return rest;
+}
+
+/** Whether the history holds only a creation time. */
+export function isBare(history: Buffer): boolean {
+  return (flagsIn(history) & ~HAS.ahead) === 0;
+}
+
+/** Whether it holds at most the histories of elements besides that. */
+export function holdsOnlyElements(history: Buffer): boolean {
+  return (flagsIn(history) & ~(HAS.ahead | HAS.elements)) === 0;
+}
+
+/** The write by which a collection's sibling is ordered among others. */
+export function originOf({ dot, history }: Sibling): Dot {
+  return history && Number.isFinite(originCounterIn(history)) ? readDot(new FieldReader(history, FLAGS_BYTES)) : dot;
 }
 
 /** The counter of the origin, or Infinity if there is none. */

@@ -147,7 +147,7 @@ export class JsonDocument implements LoadedCollection {
 }
 
 export const JSON_DOCUMENT: DataType<JsonDocument> = {
-  ...collectionType(JSON_TYPE, (elements, log) => new JsonDocument(elements, log)),
+  ...collectionType(JSON_TYPE, (elements, log) => new JsonDocument(elements.all(), log)),
   wasCostlyToRead: ({ top }) => top !== undefined,
 };
 

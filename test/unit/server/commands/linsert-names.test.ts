@@ -49,7 +49,7 @@ for (const isSoleWriter of [true, false]) {
       log.beginCommand();
       list.insert(1 + (at >> 1), Buffer.from(`${at}`));
     }
-    const longest = Math.max(...list.elements().map(({ name }) => name.length));
+    const longest = Math.max(...[...list.elements()].map(({ name }) => name.length));
     t.true(longest <= (isSoleWriter ? 177 : inserts / 2), `${longest} bytes`);
     t.true(log.length - 2 <= (isSoleWriter ? 30 : 1) * inserts, `${log.length} writes`);
   });

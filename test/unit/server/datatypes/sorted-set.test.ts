@@ -66,11 +66,11 @@ test('a sorted set that has built its rank index is serialised in rank order', (
   const members = filled();
   const names = [...members.names()];
   t.deepEqual(
-    members.elements().map(({ name }) => name),
+    [...members.elements()].map(({ name }) => name),
     names,
   );
   t.deepEqual(
-    [...new SortedSet(members.elements(), new RollbackLog({ ...NO_DOTS, nextDot: () => DOT })).names()],
+    [...new SortedSet([...members.elements()], new RollbackLog({ ...NO_DOTS, nextDot: () => DOT })).names()],
     names,
   );
 });
