@@ -42,6 +42,8 @@ import { Saves } from './saves.js';
 
 /** The components that a `Server` is built from. */
 export interface ServerDeps {
+  /** Given if it was warmed up before the node opened. */
+  readonly scripting?: Scripting;
   readonly settings: Settings;
   readonly node: ClusterNode;
   readonly latency: LatencyRegistry;
@@ -147,7 +149,7 @@ export class Server {
     this.disk = new DiskMeter(deps.host, deps.timers);
     this.lostPeers = new LostPeers(deps.node, deps.host, deps.log);
     this.saves = new Saves(deps.node, deps.clock);
-    this.scripting = new Scripting(deps.timers, deps.host.cpuUs);
+    this.scripting = deps.scripting ?? new Scripting(deps.timers, deps.host.cpuUs);
     deps.node.scripts.onFlush = () => this.scripting.engine.reset();
     this.allNodes = new ScatterGather(deps.node, deps.timers, deps.log);
     this.slowLog = new SlowLog(deps.clock, () => this.config.slowlogMaxLen);

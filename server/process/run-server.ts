@@ -26,6 +26,7 @@ import { FaultInjection } from '../net/fault-injection/fault-injection.js';
 import { PeerTransport } from '../net/tls/peer-transport.js';
 import { SiteTransport } from '../net/tls/site-transport.js';
 import { TransportSecurity } from '../net/tls/transport-security.js';
+import { Scripting } from '../scripting/scripting.js';
 import { warmUpLua } from '../scripting/warm-up.js';
 import type { SentinelServer } from '../sentinel/sentinel-server.js';
 import { prepareServer } from './assemble-server.js';
@@ -78,8 +79,12 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const clock = faults?.clock(nodeClock) ?? nodeClock;
   const world = { clock, timers, random: nodeRandom, transport, latencies: latency, log };
   const spikes = new LatencySpikes(nodeClock, () => settings.config.latencyMonitorThreshold);
+  const scripting = new Scripting(timers, host.cpuUs);
+  // This blocks, so it must end before peers send requests.
+  warmUpLua(scripting.engine);
   const assemble = prepareServer({
     ...world,
+    scripting,
     clock: nodeClock,
     host,
     settings,
@@ -101,7 +106,6 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     node.replica.setMemoryLimit(cacheBytes(changed.maxmemory));
   });
   const { server, listener } = assemble(node);
-  warmUpLua(server.scripting.engine);
   await node.whenClusterKnown();
   // Sync the ACL users first, so that a user deleted while this node was down cannot log in.
   await node.whenUsersSynced();
