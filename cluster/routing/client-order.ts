@@ -71,18 +71,18 @@ export class ClientOrder extends KeyOrder {
   }
 
   /**
-   * Resolves when earlier operations on these keys have ended, and blocks later ones. `all` comes from `orderingKeys`.
+   * Resolves to the distinct keys once their earlier operations have ended, and blocks later ones. `all` comes from `orderingKeys`.
    */
-  holdAll(all: readonly string[]): Promise<void> {
+  holdAll(all: readonly string[]): Promise<ReadonlySet<string>> {
     return new Promise((resolve) => {
       // Deduplicate, or a repeated ordering key would wait for itself.
       const each = new Set(all);
       let missing = each.size;
-      if (missing === 0) resolve();
+      if (missing === 0) resolve(each);
       const enter = (held: string): void => {
         if (this.waits(held, () => enter(held))) return;
         this.hold(held);
-        if (--missing === 0) resolve();
+        if (--missing === 0) resolve(each);
       };
       for (const held of each) enter(held);
     });

@@ -327,14 +327,13 @@ export class Session implements Keys, JobClient {
       submit(position === 'anywhere' ? undefined : position);
       return;
     }
-    void order.holdAll(held).then(async () => {
+    void order.holdAll(held).then(async (distinct) => {
       if (unloaded.length > 0) await Promise.all(unloaded.map(({ address }) => this.#loaded(address)));
       const ranLate = retries ? executor.runNow(job, wanted[0].address) : 'no';
       if (ranLate === 'no') return submit(undefined);
-      order.beginTransaction(held, undefined);
-      if (ranLate === 'paused') return;
+      if (ranLate === 'paused') return order.beginTransaction(held, undefined);
       release = undefined;
-      order.endTransaction(held);
+      for (const key of distinct) order.release(key);
     });
   }
 

@@ -25,6 +25,7 @@ const KINDS: { readonly [K in Update['kind']]: UpdateKind<Extract<Update, { kind
   increment: INCREMENT,
 };
 
+const MISSING: UpdatedKey = { siblings: [], values: [], live: [] };
 const ALL_KINDS = Object.values(KINDS);
 
 export function kindOf(update: Update): UpdateKind<Update> {
@@ -67,7 +68,8 @@ function keyStateOf(
   object: ObjectBytes | null,
   { nowMs, newestDecides }: Pick<UpdateEnv, 'nowMs' | 'newestDecides'>,
 ): UpdatedKey {
-  const siblings = object === null ? [] : siblingsIn(object);
+  if (object === null) return MISSING;
+  const siblings = siblingsIn(object);
   const values = foldSiblings(siblings, nowMs);
   const live = (newestDecides ? values.slice(0, 1) : values).filter((value) => isLive(value, nowMs));
   return { siblings, values, live };

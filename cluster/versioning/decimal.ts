@@ -35,7 +35,7 @@ const TEXT_BYTES_MAX = 5119;
  */
 export function parseInteger(text: Buffer): bigint | undefined {
   if (text.length === 0 || text.length > 20) return undefined;
-  const short = text[0] > DIGIT_ZERO || text.length === 1 ? safeInteger(text) : undefined;
+  const short = text[text[0] === MINUS ? 1 : 0] > DIGIT_ZERO || text.length === 1 ? safeInteger(text) : undefined;
   if (short !== undefined) return BigInt(short);
   const digits = binaryText(text);
   if (!/^(?:0|-?[1-9]\d*)$/.test(digits)) return undefined;

@@ -5,9 +5,11 @@
  * Errors propagate as in C: `lua_error` throws, and the nearest `pcall` catches. Host functions must let these
  * exceptions pass through.
  */
-import { copyBytes, copyOf, sharedCopyOf, writeText } from '../../cluster/bytes/short-bytes.js';
+
+import { copyBytes, copyOf, writeText } from '../../cluster/bytes/short-bytes.js';
 import { readU16 } from '../../cluster/bytes/words.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
+import { sharedString } from './lua-strings.js';
 
 /** A pointer to a `lua_State`. */
 export type State = number;
@@ -90,13 +92,14 @@ const C_CALLS_AT = 52;
 const BASE_C_CALLS_AT = 54;
 /**
  * Memory layout: the offsets of `base` and `top` in `lua_State`, the size of a stack value and the offset of its type
- * tag, and the offsets of a string's length and data.
+ * tag, and the offsets of a string's hash, length and data.
  */
 const BASE_AT = 12;
 const TOP_AT = 8;
 
 const VALUE_BYTES = 16;
 const TYPE_AT = 8;
+const HASH_AT = 8;
 const LENGTH_AT = 12;
 const TEXT_AT = 16;
 /** Offsets of the current call frame in `lua_State`, and of the expected result count in that frame. */
@@ -284,7 +287,7 @@ export class LuaMachine {
     const value = this.#word(this.L + BASE_AT) + (index - 1) * VALUE_BYTES;
     if (bytes[value + TYPE_AT] !== TYPE.string) return undefined;
     const text = this.#word(value);
-    return sharedCopyOf(bytes, text + TEXT_AT, text + TEXT_AT + this.#word(text + LENGTH_AT));
+    return sharedString(bytes, this.#view, text + TEXT_AT, this.#word(text + LENGTH_AT), this.#word(text + HASH_AT));
   }
 
   textAt(index: number): string | undefined {

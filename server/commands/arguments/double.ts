@@ -29,6 +29,7 @@ export function parseBound(argument: Buffer): number | undefined {
   if (integer !== undefined) return integer;
   const whole = binaryText(argument);
   if (DECIMAL.test(whole)) return Number(whole);
+  if (INFINITE.test(whole)) return whole[0] === '-' ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
   // A C string ends at the first NUL byte.
   const [text = ''] = whole.split('\0', 1);
   return text === '' ? 0 : parseNumber(text.replace(BLANKS, ''));

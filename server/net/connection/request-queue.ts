@@ -1,5 +1,7 @@
 /** HOT PATH: every request passes through this queue. */
+
 import type { Duplex } from 'node:stream';
+import { binaryText } from '../../../cluster/bytes/short-bytes.js';
 import { ownCopy } from '../../protocol/resp/request-bytes.js';
 import { RequestReader } from '../../protocol/resp/request-reader.js';
 import type { Schedulable } from './client-scheduler.js';
@@ -398,7 +400,7 @@ export class RequestQueue implements Schedulable {
 
   #dispatch(args: Buffer[]): void {
     const connection = this.#connection;
-    if (this.#scripts.size > 0 && !SCRIPTS.test(args[0]?.toString('latin1') ?? '')) {
+    if (this.#scripts.size > 0 && !(args.length > 0 && SCRIPTS.test(binaryText(args[0])))) {
       this.#waiting.unshift(args);
       this.#awaitsScripts = true;
       this.suspend();
