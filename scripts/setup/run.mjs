@@ -21,7 +21,8 @@ function selectedApplications() {
 }
 
 await runScript(async () => {
-  if (process.argv[2] === 'bench/throughput/main' && process.argv[3] === 'apps') process.argv.splice(2, 2, APPS);
+  if (process.argv[2] === 'bench/throughput/main' && ['apps', 'collections'].includes(process.argv[3]))
+    process.argv.splice(2, 2, `bench/${process.argv[3]}/main`);
   const name = process.argv[2] ?? '';
   if (!/^[a-z/-]+$/.test(name) || !existsSync(join(ROOT, 'scripts', `${name}.ts`))) {
     throw new SetupError(`There is no script '${name}' in scripts/.`);

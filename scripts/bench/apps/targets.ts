@@ -109,7 +109,7 @@ export class ClusterTarget extends Target {
     for (const node of this.#nodes) node.signal('SIGKILL');
   }
 
-  protected async start(): Promise<Servers> {
+  async start(): Promise<Servers> {
     const config = { name: 'apps', nodeCount: this.nodeCount, nodeArgs: this.build.nodeArgs };
     const cluster = await makeCluster(this.name, config, mkdtempSync(join(this.dir, 'cluster-')), this.build.program);
     this.#nodes = cluster.nodes;

@@ -8,6 +8,7 @@ import type { RunLength } from './rounds.js';
 export const USAGE = `Usage: npm run bench -- [--quick] [--only buffer3,log3,single] [--loads NAMES] [--tests NAMES] [--rounds N]
                        [--seconds S] [--cluster] [--strict] [--systems] [--compare REV] [--json FILE]
        npm run bench -- apps [--help]    runs unmodified libraries instead of single commands
+       npm run bench -- collections [--help]    measures the cost of small collections
   --quick        smoke test: one round of short runs, about two minutes
   --only         clusters to measure (all): three nodes with durability buffer or log, or a single node
   --loads        loads to run, e.g. plain,'-P 16' (all except large values, collections and queues); plain: 50 connections
