@@ -112,6 +112,14 @@ history(
   },
 );
 
+history('an origin that has accepted a batch does not reply while it has the only copy', {}, async (s) => {
+  const pending = await s.acceptedOnlyBy(s.third, s.third, 'incrby', X, '1');
+  assert(!s.hasSame(s.third, s.leader, X) && !s.hasSame(s.third, s.second, X));
+  assert.equal(pending.answer, undefined);
+  assert.equal(await s.reply(pending), '2');
+  assert(s.hasSame(s.third, s.leader, X));
+});
+
 for (const [list, rest] of [
   [SMALL, 'b'],
   [LARGE, 'b c d e f'],
