@@ -8,17 +8,26 @@ import { ConfigError } from '../config/config-lines.js';
  * names `option`. Avoids `recursive`, with which Node loops forever if the system reports an existing parent as missing
  * (/proc).
  */
-export function makeDirectory(path: string, option: string): void {
+export function makeDirectory(path: string, option: string, exists: (dir: string) => boolean = existsSync): void {
   const missing: string[] = [];
-  for (let dir = resolve(path); !existsSync(dir); dir = dirname(dir)) missing.unshift(dir);
+  for (let dir = resolve(path); !exists(dir); dir = dirname(dir)) missing.unshift(dir);
   try {
     for (const dir of missing) {
-      mkdirSync(dir);
+      makeUnlessPresent(dir);
       syncDirBlocking(dirname(dir));
     }
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new ConfigError(`bad value '${path}' for option '${option}': ${reason}`);
+  }
+}
+
+/** Nodes that start together may both find their common parent missing. */
+function makeUnlessPresent(dir: string): void {
+  try {
+    mkdirSync(dir);
+  } catch (error) {
+    if (!existsSync(dir)) throw error;
   }
 }
 

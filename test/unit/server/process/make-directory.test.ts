@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { assertWritable } from '../../../../server/process/make-directory.js';
+import { assertWritable, makeDirectory } from '../../../../server/process/make-directory.js';
 
 test('a data directory owned by another user is reported with both users and a fix', (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-owner-'));
@@ -15,4 +15,11 @@ test('a data directory owned by another user is reported with both users and a f
   const error = t.throws(() => assertWritable(paths, (path) => path === dir));
   t.true(error?.message.startsWith(`${lock} belongs to user ${process.getuid?.()}, `), error?.message);
   t.regex(error?.message ?? '', /runs as user \d+.*chown -R/);
+});
+
+test('another node may create the parent of the data directory at the same moment', (t) => {
+  const parent = mkdtempSync(join(tmpdir(), 'cartwheel-parent-'));
+  t.teardown(() => rmSync(parent, { recursive: true }));
+  makeDirectory(join(parent, 'data'), 'dir', (dir) => dir !== parent && existsSync(dir));
+  t.true(existsSync(join(parent, 'data')));
 });
