@@ -16,6 +16,7 @@ export function newPathCounts() {
     'locks taken in steps': 0,
     'script waited for a key': 0,
     conversion: 0,
+    'score index built': 0,
     'job run at its leader': 0,
     'job run at a host': 0,
     'job returned to its origin': 0,

@@ -8,6 +8,8 @@ import type { CollectionType, Element } from '../versioning/collection.js';
 import type { Sibling, VersionVector } from '../versioning/object.js';
 import type { PackedElements } from './packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from './rollback-log.js';
+import type { LoadedBlocks } from './scores/loaded-blocks.js';
+import type { BlockQuery } from './scores/score-keys.js';
 
 /** The stored state of a key, from which its `LiveValue` is decoded. */
 export interface KeyState {
@@ -40,6 +42,8 @@ export interface GapRange {
 export interface Gap {
   readonly count: number;
   readonly ranges: readonly GapRange[];
+  /** Set if a sorted set is read through its score index. */
+  readonly blocks?: LoadedBlocks | undefined;
 }
 
 /** Reads the entries of a stream backwards, and keeps only its conclusion. */
@@ -59,12 +63,19 @@ export type GapNeed =
   /** A search of the elements before `name`. `begin` is called after the rollback, and returns undefined if none is needed. */
   | { readonly kind: 'search'; readonly name: string; begin(): Search | undefined };
 
+/** What a command needs of a sorted set: its order, these members and these blocks of the score index. */
+export interface OrderNeed {
+  readonly kind: 'order';
+  readonly names: readonly string[];
+  readonly blocks?: BlockQuery;
+}
+
 /**
- * Thrown when a command accesses unloaded elements of a list or stream. The command is rolled back, and rerun after
+ * Thrown when a command accesses unloaded elements of a collection. The command is rolled back, and rerun after
  * they are loaded.
  */
 export class NotLoaded extends Error {
-  constructor(readonly need: GapNeed) {
+  constructor(readonly need: GapNeed | OrderNeed | { readonly kind: 'all' }) {
     super('elements of a collection are not loaded');
   }
 }
@@ -102,7 +113,7 @@ export interface DataType<T = unknown> {
   /** Sets elements without logging them. Unless `areNew`, they are being loaded, or restored by a rollback. */
   applyChanges?(value: T, changes: ElementChanges, areNew: boolean): void;
   /**
-   * Sets the unloaded part. Lists and streams throw `NotLoaded` on access to it; other types only add its count to
+   * Sets the unloaded part. Lists, streams and indexed sorted sets throw `NotLoaded` on access to it; other types only add its count to
    * their size.
    */
   setGap?(value: T, gap: Gap | undefined): void;

@@ -36,10 +36,9 @@ import {
 } from '../versioning/object.js';
 import { isHidden, isObsolete, withoutCutoff } from '../versioning/staged-rows.js';
 import { rowOfElement } from './conversion.js';
-import { KEEPS_CHANGING } from './large-collections.js';
 import { LOAD_BATCH_SIZE } from './limits.js';
 import type { RowSource } from './row-source.js';
-import { forEachVisibleRow } from './row-source.js';
+import { forEachVisibleRow, KEEPS_CHANGING } from './row-source.js';
 
 const EMPTY = Buffer.alloc(0);
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import type { Random } from '../ports/random.js';
 import type { CollectionType, Element } from '../versioning/collection.js';
-import type { DataType, GapNeed } from './data-type.js';
+import type { DataType, GapNeed, OrderNeed } from './data-type.js';
 import type { LiveValue } from './live-value.js';
 import type { MayTake, PopTurn } from './pop-turn.js';
 import type { DotSource } from './rollback-log.js';
@@ -55,6 +55,7 @@ export type Need =
   /** The command may access any element. A list or stream may still have an unloaded middle (the gap). */
   | { readonly kind: 'any' }
   | GapNeed
+  | OrderNeed
   | DumpNeed
   | { readonly kind: 'all' };
 

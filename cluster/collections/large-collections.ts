@@ -1,7 +1,9 @@
 /** Provides many-row collections to batches, either from the cache or by loading the parts that their commands need. */
 
 import assert from 'node:assert/strict';
-import { conflict, type Failure } from '../failure.js';
+import { chunksOf } from '../bytes/chunks.js';
+import type { Failure } from '../failure.js';
+import type { Store } from '../ports/store.js';
 import { endOfTick } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
@@ -13,6 +15,7 @@ import { collectionTypeOf } from '../versioning/collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
 import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
+import { loadBlocks } from './block-loader.js';
 import { CollectionDumps } from './collection-dumps.js';
 import type { KeyState } from './data-type.js';
 import type { Need } from './key-command.js';
@@ -23,6 +26,7 @@ import {
   BY_NAME_FACTOR,
   GROWN_KEPT_MAX,
   HUGE_SHARE,
+  INDEXED_LOADS_MAX,
   LOAD_BATCH_BYTES,
   LOAD_BATCH_SIZE,
   LOADS_BY_NAME_MAX,
@@ -30,7 +34,7 @@ import {
   SAMPLE_ROWS,
   SYNC_TRIES_MAX,
 } from './limits.js';
-import { LoadPolicy } from './load-policy.js';
+import { isMostOf, LoadPolicy } from './load-policy.js';
 import type { CollectionOptions } from './many-rows.js';
 import { ManyRows } from './many-rows.js';
 import { ManyRowsCache } from './many-rows-cache.js';
@@ -42,14 +46,9 @@ import { NO_DOTS } from './rollback-log.js';
 import { isCounted } from './row-loader.js';
 import { type LoaderOptions, TOO_MANY } from './row-reader.js';
 import type { RowSource } from './row-source.js';
-import { LocalRows, loadRows, storeFailure } from './row-source.js';
+import { KEEPS_CHANGING, LocalRows, loadRows, storeFailure } from './row-source.js';
 import { ScansByName } from './scans-by-name.js';
-
-/**
- * Other nodes changed the collection's rows while this node was loading or using them. Nothing was written, and the
- * batch can be retried.
- */
-export const KEEPS_CHANGING: Failure = conflict('RowsChanged');
+import { ScoreIndexes } from './score-indexes.js';
 
 /** A locked key that holds a many-row collection. */
 export interface LargeKey {
@@ -77,6 +76,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
   readonly options: CollectionOptions;
   readonly sync: ReplicaSync;
   readonly cache: ManyRowsCache;
+  readonly scores: ScoreIndexes;
   readonly preloader: P;
   readonly dumps: CollectionDumps;
   /** Deleted collections whose rows the sweep removes first, by address name and oldest first. */
@@ -97,12 +97,17 @@ export class LargeCollections<P extends Preloading = Preloading> {
   /** Huge collections are loaded one after the other, because together they might not fit in memory. */
   #hugeLoads: Promise<unknown> = Promise.resolve();
 
-  constructor(quorum: QuorumDependencies, options: CollectionOptions, makePreloader: (large: LargeCollections) => P) {
+  constructor(
+    quorum: QuorumDependencies,
+    options: CollectionOptions & { readonly store: Store },
+    makePreloader: (large: LargeCollections) => P,
+  ) {
     const { replica, world } = quorum;
     this.#quorum = quorum;
     this.options = options;
     this.sync = new ReplicaSync(quorum);
     this.cache = new ManyRowsCache(quorum, options);
+    this.scores = new ScoreIndexes(quorum, options, this.cache);
     this.#policy = new LoadPolicy(replica, this.cache);
     this.dumps = new CollectionDumps(quorum, options);
     this.preloader = makePreloader(this);
@@ -110,7 +115,13 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 
   localRows(address: Address): LocalRows {
-    return new LocalRows(this.#quorum, address, this.options.oneRowElementsMax, () => this.#clockAtPeers(address));
+    return new LocalRows(
+      this.#quorum,
+      address,
+      this.options.oneRowElementsMax,
+      () => this.#clockAtPeers(address),
+      (header, query) => this.scores.read(address, header, query),
+    );
   }
 
   /** Creates the in-memory form of a many-row collection, with no elements loaded yet. */
@@ -189,6 +200,8 @@ export class LargeCollections<P extends Preloading = Preloading> {
   /** Called periodically. */
   prune(): void {
     this.cache.prune();
+    this.scores.prune();
+    this.#policy.prune();
     this.dumps.prune();
     this.#findings.clear();
     this.preloader.note();
@@ -350,7 +363,12 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return (await this.catchUp(rows, held)) === true ? rows : KEEPS_CHANGING;
   }
 
-  #canLoadByName({ address, remoteLeader }: LargeKey, need: Need, { count }: Summary): boolean {
+  #canLoadByName({ address, leaderRows, remoteLeader }: LargeKey, need: Need, { count }: Summary): boolean {
+    if (need.kind === 'order')
+      return (
+        !isMostOf(need, count, this.options.loadedElementsMax) &&
+        (leaderRows !== undefined || this.#policy.usesIndex(address, count))
+      );
     if (need.kind !== 'scan') return need.kind === 'names' && need.names.length * BY_NAME_FACTOR < count;
     if (!this.#fits(address, count)) return true;
     const isHuge = this.#quorum.replica.elements.bytesOf(address) > this.cache.collectionBytesMax;
@@ -388,32 +406,55 @@ export class LargeCollections<P extends Preloading = Preloading> {
 
   /** Loads more elements into a collection, preserving its uncommitted writes. */
   async #extend(key: LargeKey, rows: ManyRows, needs: readonly Need[]): Promise<Failure | undefined> {
-    const { address, loader, source } = rows;
+    const { loader } = rows;
     if (rows.isComplete) return undefined;
     if (!loader.isByName) return this.#narrowGap(rows, needs);
-    const summary = { count: loader.unloadedCount, sum: 0 };
-    const isByName = (need: Need): boolean =>
-      rows.onlyServes === undefined
-        ? this.#canLoadByName(key, need, summary) && (need.kind === 'names' || source.isLocal)
-        : need.kind === 'names' && need.names.length > 0;
-    // A script is rerun after each load, so one that loops over the elements is better off with all of them.
-    const loads = ++rows.loadsByName;
-    const hasPaid = this.#quorum.replica.elements.bytesOf(address) <= loads * LOAD_BATCH_BYTES;
-    const isLooping =
-      loads > LOADS_BY_NAME_MAX && hasPaid && (rows.scans !== undefined || summary.count <= loads * LOAD_BATCH_SIZE);
-    if (needs.every(isByName) && !(isLooping && rows.onlyServes === undefined && this.#fits(address, summary.count))) {
-      const scans = needs.filter((need) => need.kind === 'scan');
-      const scanned = await this.#scans.read(address, scans).catch(storeFailure);
-      if ('code' in scanned) return scanned;
-      if (scans.length > 0) rows.scans = new Map([...(rows.scans ?? []), ...scanned.steps]);
-      return this.#loadNamed(rows, [...namesIn(needs), ...scanned.names]);
-    }
+    rows.loadsByName++;
+    const isLoaded = this.#staysPartial(key, rows, needs) && (await this.#loadParts(rows, needs));
+    if (isLoaded !== false) return isLoaded === true ? undefined : isLoaded;
     // A rerun must not begin a scan in one order and continue it in the other.
     rows.scans = undefined;
     if (rows.onlyServes === undefined) return this.#loadAll(rows, loader.unloadedCount);
     // Syncing may change the count that the batch relied on, so the batch must be retried.
     const verified = await this.verify(key);
     return 'code' in verified ? verified : KEEPS_CHANGING;
+  }
+
+  #staysPartial(key: LargeKey, rows: ManyRows, needs: readonly Need[]): boolean {
+    const { address, loader, loadsByName: loads, source } = rows;
+    if (rows.onlyServes !== undefined) return needs.every((need) => need.kind === 'names' && need.names.length > 0);
+    const count = loader.blocks?.size ?? loader.unloadedCount;
+    const isPart = (need: Need): boolean =>
+      this.#canLoadByName(key, need, { count, sum: 0 }) && (need.kind !== 'scan' || source.isLocal);
+    // A script is rerun after each load, so one that loops over the elements is better off with all of them.
+    const hasPaid = this.#quorum.replica.elements.bytesOf(address) <= loads * LOAD_BATCH_BYTES;
+    const isLooping =
+      (loads > LOADS_BY_NAME_MAX && hasPaid && (rows.scans !== undefined || count <= loads * LOAD_BATCH_SIZE)) ||
+      (loads > INDEXED_LOADS_MAX && loader.blocks !== undefined);
+    return needs.every(isPart) && !(isLooping && this.#fits(address, count));
+  }
+
+  /** Resolves to false if the collection must be loaded completely. */
+  async #loadParts(rows: ManyRows, needs: readonly Need[]): Promise<boolean | Failure> {
+    const { address, changed, loader, source } = rows;
+    const scans = needs.filter((need) => need.kind === 'scan');
+    const scanned = await this.#scans.read(address, scans).catch(storeFailure);
+    if ('code' in scanned) return scanned;
+    if (scans.length > 0) rows.scans = new Map([...(rows.scans ?? []), ...scanned.steps]);
+    const names = [...namesIn(needs), ...scanned.names];
+    const ordered = needs.filter((need) => need.kind === 'order');
+    if (ordered.length === 0 && loader.blocks === undefined) return (await this.#loadNamed(rows, names)) ?? true;
+    if (loader.blocks === undefined) this.#policy.noteIndexed(address);
+    for (const part of chunksOf(names, LOAD_BATCH_SIZE)) {
+      const failure = await this.#loadNamed(rows, part);
+      if (failure !== undefined) return failure;
+    }
+    const queries = ordered.flatMap(({ blocks }) => blocks ?? []);
+    const isLoaded = await loadBlocks(rows, queries, this.options.loadedBytesMax);
+    // All blocks and named rows of a batch must show the same state. A remote leader checks that itself.
+    const isExact =
+      !source.isLocal || (changed.size === 0 && this.#quorum.replica.elements.isFollowed(address, changed));
+    return isExact || isLoaded === false ? isLoaded : KEEPS_CHANGING;
   }
 
   async #loadNamed(rows: ManyRows, names: readonly string[]): Promise<Failure | undefined> {
@@ -448,6 +489,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
       this.cache.evictFor(count, bytes, rows);
       const failure = await rows.loader.loadAll();
       rows.noteNeed(rows.bytes);
+      if (rows.header.type === 'zset' && this.cache.isTooLarge(rows.address)) rows.noteTraversal();
       this.#policy.noteLoaded(rows);
       return failure;
     };
@@ -514,14 +556,14 @@ export class LargeCollections<P extends Preloading = Preloading> {
  * Whether to load more into this collection instead of starting over. That is required if it has uncommitted writes.
  * Otherwise a fresh load may be better, because it can use the cache or verify the rows first.
  */
-function isWorthExtending({ log, onlyServes, runs, scans }: ManyRows, needs: readonly Need[]): boolean {
+function isWorthExtending({ loader, log, onlyServes, runs, scans }: ManyRows, needs: readonly Need[]): boolean {
   const isServed = (need: Need): boolean =>
-    need.kind === 'scan'
+    need.kind === 'scan' || need.kind === 'order'
       ? onlyServes === undefined && scans !== undefined
       : need.kind === 'names' && need.names.length > 0 && (need.isLookup || onlyServes !== 'lookups');
-  return log.length > 0 || runs !== undefined || needs.every(isServed);
+  return log.length > 0 || runs !== undefined || loader.blocks !== undefined || needs.every(isServed);
 }
 
 function namesIn(needs: readonly Need[]): string[] {
-  return needs.flatMap((need) => (need.kind === 'names' ? need.names : []));
+  return needs.flatMap((need) => (need.kind === 'names' || need.kind === 'order' ? need.names : []));
 }

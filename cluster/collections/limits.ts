@@ -41,6 +41,13 @@ export const SEARCH_ROWS_MIN = 4;
 export const SAMPLE_ROWS = 32;
 /** After this many loads by name in one batch, the rest of the collection may be loaded too. */
 export const LOADS_BY_NAME_MAX = 32;
+/** After this many, even a sorted set that exceeds `maxmemory` is loaded, because its job would run out of reruns. */
+export const INDEXED_LOADS_MAX = 800;
+/** A batch that reads a score index is taken to cost as much as loading this many members. */
+export const INDEXED_COST_ELEMENTS = 32;
+/** The approximate memory by which a packed member of a sorted set is smaller than its cached row, and its least size. */
+export const PACKING_SAVES_BYTES = 128;
+export const PACKED_MEMBER_BYTES_MIN = 64;
 /** Collections above this fraction of `loadedElementsMax` are loaded one at a time. */
 export const HUGE_SHARE = 0.25;
 /** Maximum attempts to compare a collection with a replica, and the delay between attempts. */

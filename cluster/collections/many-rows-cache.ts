@@ -7,7 +7,15 @@
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
 import { mayHaveRows } from './key-state.js';
-import { CHEAP_ELEMENTS_MAX, IDLE_SHARE_MAX, LOADED_IDLE_MS, QUEUE_SHARE_MAX, RELOADED } from './limits.js';
+import {
+  CHEAP_ELEMENTS_MAX,
+  IDLE_SHARE_MAX,
+  LOADED_IDLE_MS,
+  PACKED_MEMBER_BYTES_MIN,
+  PACKING_SAVES_BYTES,
+  QUEUE_SHARE_MAX,
+  RELOADED,
+} from './limits.js';
 import type { CollectionOptions, ManyRows } from './many-rows.js';
 
 export class ManyRowsCache {
@@ -51,6 +59,14 @@ export class ManyRowsCache {
     return bytes <= Math.min(this.collectionBytesMax, this.#budget - this.#budgetedBytes);
   }
 
+  /** Whether a sorted set would take more than two budgets, so that it is read through its score index. */
+  isTooLarge(address: Address): boolean {
+    const { elements } = this.node.replica;
+    const [count, bytes] = [elements.knownSummary(address)?.count ?? 0, elements.bytesOf(address)];
+    if (count > this.limits.loadedElementsMax || bytes > this.limits.loadedBytesMax) return true;
+    return Math.max(bytes - count * PACKING_SAVES_BYTES, count * PACKED_MEMBER_BYTES_MIN) > 2 * this.#budget;
+  }
+
   /** HOT PATH. Whether the collection has accumulated so much more than its commands need that it should be loaded afresh. */
   isOversized({ chargedBytes, neededBytes, runs }: ManyRows, factor = 1): boolean {
     const unneededMax = runs === undefined ? this.collectionBytesMax : this.#budget * QUEUE_SHARE_MAX;
@@ -75,8 +91,11 @@ export class ManyRowsCache {
   charge(rows: ManyRows): void {
     const { bytes, header, runs } = rows;
     const count = runs?.size ?? rows.size;
+    if (header.type === 'zset' && bytes > this.collectionBytesMax && this.#belongsOnDisk(rows)) {
+      if (!rows.isFullyUsed) rows.neededBytes = 0;
+    }
     // Most commands on these types need all elements.
-    if (header.type === 'zset' || header.type === 'array') rows.noteNeed(bytes);
+    else if (header.type === 'zset' || header.type === 'array') rows.noteNeed(bytes);
     // A stream's groups and pending entries are always loaded.
     else if (runs !== undefined) rows.noteNeed(rows.type.fixedBytes?.(rows.value) ?? 0);
     rows.neededBytes = Math.min(rows.neededBytes, bytes);
@@ -142,6 +161,10 @@ export class ManyRowsCache {
 
   get #budgetedBytes(): number {
     return this.#bytes - this.#sparedBytes;
+  }
+
+  #belongsOnDisk({ address, header }: ManyRows): boolean {
+    return header.isMixed !== true && !this.node.replica.isDiskShort && this.isTooLarge(address);
   }
 
   #noteEvicted({ address }: ManyRows): void {

@@ -132,8 +132,15 @@ export class ManyRows extends LiveValue {
     if (this.estimatedSize !== undefined) return need.kind === 'sample' ? 'yes' : 'no';
     if (!loader.isByName) return need.kind === 'all' && !loader.isComplete ? 'no' : 'yes';
     if (need.kind === 'scan') return this.scans?.has(need.cursor) === true ? 'yes' : 'no';
-    if (need.kind !== 'names') return 'no';
-    const { names, isLookup } = need;
+    if (need.kind !== 'names' && need.kind !== 'order') return 'no';
+    if (loader.blocks === undefined) return need.kind === 'names' ? this.#coversNames(need.names, need.isLookup) : 'no';
+    // A row that has changed would contradict the loaded blocks.
+    if (this.changed.size > 0) return 'no';
+    return loader.loadNamed(need.names).length === 0 ? 'yes' : 'guess';
+  }
+
+  #coversNames(names: readonly string[], isLookup: boolean): Coverage {
+    const { loader } = this;
     if (this.onlyServes === undefined) {
       if (names.length * BY_NAME_FACTOR >= loader.unloadedCount) return 'no';
       return loader.loadNamed(names).length === 0 ? 'yes' : 'guess';

@@ -17,11 +17,17 @@ import { elementsIn } from './element-rows.js';
 import { GapLoader } from './gap-loader.js';
 import { END_BYTES, SAMPLE_ROWS } from './limits.js';
 import { type LoaderOptions, type LoadTarget, RowReader } from './row-reader.js';
+import type { LoadedBlocks } from './scores/loaded-blocks.js';
+import { keyOfElement } from './scores/score-keys.js';
 
 /** If a load fails, the target collection must be discarded. */
 export class RowLoader {
   /** How many elements are not loaded. */
   unloadedCount = 0;
+  /** Set while a sorted set is read through its score index. */
+  blocks: LoadedBlocks | undefined;
+  /** The rows of a sorted set that were loaded by name, until they override `blocks`. */
+  #found: StoredRow[] = [];
   readonly #reader: RowReader;
   /** Set while a list or stream is partly loaded. */
   #gaps: GapLoader | undefined;
@@ -106,8 +112,25 @@ export class RowLoader {
       found.push({ name, object: Buffer.from(object) });
     }
     this.#reader.add(found);
-    this.rows.setGap({ count: this.unloadedCount, ranges: [] });
+    if (header.type === 'zset') for (const row of found) this.#found.push(row);
+    this.#updateGap();
     return absent;
+  }
+
+  beginBlocks(blocks: LoadedBlocks): LoadedBlocks {
+    this.blocks = blocks;
+    this.#updateGap();
+    return blocks;
+  }
+
+  #updateGap(): void {
+    const { blocks } = this;
+    if (blocks !== undefined) {
+      for (const { name, object } of this.#found.splice(0))
+        for (const element of this.#reader.elementsIn(name, object)) blocks.override(keyOfElement(element));
+      this.unloadedCount = blocks.size - blocks.overridden.length;
+    }
+    this.rows.setGap({ count: this.unloadedCount, ranges: [], blocks });
   }
 
   async loadAll(): Promise<Failure | undefined> {
@@ -115,7 +138,8 @@ export class RowLoader {
     const read = await this.#reader.read({ limit: Number.POSITIVE_INFINITY }, this.#named);
     if ('code' in read) return read;
     if (this.#named !== undefined) this.rows.setGap(undefined);
-    this.#named = undefined;
+    this.#named = this.blocks = undefined;
+    this.#found = [];
     this.unloadedCount = 0;
     return undefined;
   }

@@ -1,6 +1,6 @@
 /** Access to a collection's element rows: on the local replica, or through the leader if this node is not a replica. */
 
-import type { Failure } from '../failure.js';
+import { conflict, type Failure } from '../failure.js';
 import { StoreError } from '../ports/store.js';
 import type { WriteDependencies } from '../quorum/dependencies.js';
 import { replicate } from '../quorum/replicate.js';
@@ -13,6 +13,13 @@ import { whenKnown } from '../storage/replica/when-known.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { joinClocks, type VersionVector } from '../versioning/object.js';
 import { END_SHARE, LOAD_BATCH_BYTES, LOAD_BATCH_SIZE, PARTIAL_LOAD_FACTOR } from './limits.js';
+import type { BlockPage, BlockQuery } from './scores/score-keys.js';
+
+/**
+ * Other nodes changed the collection's rows while this node was loading or using them. Nothing was written, and the
+ * batch can be retried.
+ */
+export const KEEPS_CHANGING: Failure = conflict('RowsChanged');
 
 /** Methods return failures and never reject. */
 export interface RowSource extends RowsToWrite {
@@ -23,6 +30,8 @@ export interface RowSource extends RowsToWrite {
   /** How many elements are loaded first at each end of a longer list or stream. */
   readonly elementsPerEnd: number;
   read(range: ElementRange): Promise<StoredRow[] | Failure>;
+  /** Reads the score index of the sorted set with this header. Resolves to undefined if there can be none. */
+  blocks(header: Buffer, query: BlockQuery): Promise<BlockPage | Failure | undefined>;
   /** Same contract as `Replica.peek`. */
   peek(row: Address): ObjectBytes | null | undefined;
   /** Loads the rows, so that `peek` can return them. */
@@ -45,6 +54,7 @@ export class LocalRows implements RowSource {
     owner: Address,
     oneRowElementsMax: number,
     private readonly atPeers: () => Promise<VersionVector | Failure>,
+    readonly blocks: RowSource['blocks'],
   ) {
     this.#quorum = quorum;
     this.#owner = owner;

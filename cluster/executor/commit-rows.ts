@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { chunksByBytes, chunksOf } from '../bytes/chunks.js';
 import { mayHaveRows } from '../collections/key-state.js';
-import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { HEADER_REFRESH_MS } from '../collections/limits.js';
 import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
 import { listExpired } from '../collections/row-removal.js';
+import { KEEPS_CHANGING } from '../collections/row-source.js';
 import { writtenOver } from '../collections/row-writes.js';
 import type { Failure } from '../failure.js';
 import { sleep } from '../ports/timers.js';

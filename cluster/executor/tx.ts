@@ -12,12 +12,12 @@ import type { DataType } from '../collections/data-type.js';
 import { NotLoaded } from '../collections/data-type.js';
 import type { CommandRequest, KeyCommand, Need, Work } from '../collections/key-command.js';
 import { runToCompletion } from '../collections/key-command.js';
-import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { CACHED_ROW_BYTES_MIN } from '../collections/limits.js';
 import type { LiveValue } from '../collections/live-value.js';
 import { ManyRows } from '../collections/many-rows.js';
 import { OneRow } from '../collections/one-row.js';
 import { removalByClock } from '../collections/row-removal.js';
+import { KEEPS_CHANGING } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
@@ -387,6 +387,9 @@ export class Tx implements Keys {
   #finishCommand(slot: Slot, live: LiveValue | undefined, length: number, reply: Buffer): Buffer | undefined {
     if (live === undefined) return reply;
     const batch = this.#batch;
+    if (live instanceof ManyRows && live.loader.blocks !== undefined)
+      for (const blocks of live.loader.blocks.missed.splice(0))
+        this.#recordNeed(slot, { kind: 'order', names: [], blocks }, false);
     const staysLive = live.type.name !== undefined && !live.isMissing;
     if (live.log.length > length) {
       batch.logWrite(slot, live, length);

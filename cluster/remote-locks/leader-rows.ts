@@ -10,9 +10,11 @@ import { decode, encode } from '../bytes/codecs.js';
 import { LOAD_BATCH_SIZE } from '../collections/limits.js';
 import { isSameSummary, summaryAt } from '../collections/replica-sync.js';
 import type { LocalRows, RowSource } from '../collections/row-source.js';
+import type { BlockPage, BlockQuery } from '../collections/scores/score-keys.js';
 import type { LockDependencies } from '../executor/lock-set.js';
 import { LEADER_GONE, type LockedKey, type RowsAtLeader } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
+import type { Timers } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { queryOrRelay } from '../quorum/eligibility/relay.js';
 import { finalRow, type Policy, type RowPut } from '../quorum/row-put.js';
@@ -26,10 +28,20 @@ import { objectLength } from '../versioning/encoded.js';
 import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
-import { FETCH_CACHED_MAX, FETCH_PER_END, FETCH_TRIES_MAX } from './limits.js';
+import type { Features } from '../wire/versions.js';
+import { BUILD_WAIT_MS, FETCH_CACHED_MAX, FETCH_PER_END, FETCH_TRIES_MAX } from './limits.js';
 import { isBeyondEnds, readEnds, rowsIn } from './list-ends.js';
 import { failureIn } from './lock-messages.js';
-import { CHANGED, NAMED_ROWS, RANGE_ROWS, ROWS_CLOCK, type RowsQuery, rowsQuery, WRITTEN } from './rows-message.js';
+import {
+  BLOCKS,
+  CHANGED,
+  NAMED_ROWS,
+  RANGE_ROWS,
+  ROWS_CLOCK,
+  type RowsQuery,
+  rowsQuery,
+  WRITTEN,
+} from './rows-message.js';
 
 export class LeaderRows implements RowSource {
   readonly isLocal = false;
@@ -46,6 +58,7 @@ export class LeaderRows implements RowSource {
     private readonly node: QuorumDependencies,
     private readonly leader: Peer,
     { address, atLeader, summary }: LockedKey,
+    private readonly features: Features,
   ) {
     this.#owner = address;
     this.#rows = atLeader;
@@ -75,6 +88,17 @@ export class LeaderRows implements RowSource {
         limit: fullRange.limit - all.length,
         ...(fullRange.isReverse ? { to: last } : { from: `${last}\0` }),
       };
+    }
+  }
+
+  async blocks(header: Buffer, blocks: BlockQuery): Promise<BlockPage | Failure | undefined> {
+    if (!this.features.has('scoreBlocks')) return undefined;
+    const [owner, summary] = [this.#owner, await this.#summaryNow()];
+    if (summary === undefined) return LEADER_GONE;
+    for (;;) {
+      const reply = await this.#query({ kind: 'blocks', owner, summary, header, blocks }, BLOCKS.read);
+      if ('code' in reply) return reply;
+      if (!reply.isBuilding) return reply.page;
     }
   }
 
@@ -171,7 +195,9 @@ async function serveQuery(node: QuorumDependencies, own: LocalRows, query: RowsQ
   const { fetchBytes } = node.thresholds;
   const reply = await (query.kind === 'range'
     ? range(own, query.range, fetchBytes)
-    : named(own, owner, query.names, fetchBytes));
+    : query.kind === 'named'
+      ? named(own, owner, query.names, fetchBytes)
+      : blocks(own, query, node.world.timers));
   const isUnchanged = isSameSummary(query.summary, node.replica.elements.knownSummary(owner));
   return isUnchanged ? reply : CHANGED;
 }
@@ -198,6 +224,20 @@ async function named(
   const objects = rows.map((row) => own.peek(row) ?? undefined);
   const first = fitting(objects, (object) => (object === undefined ? 0 : objectLength(object)), bytesMax);
   return encode(NAMED_ROWS, first);
+}
+
+function blocks(own: LocalRows, query: Extract<RowsQuery, { kind: 'blocks' }>, timers: Timers): Promise<Buffer> {
+  return new Promise((resolve) => {
+    // Only the request for the size normally meets a build. Any other would start again each time on a slow disk.
+    const timer =
+      query.blocks.by === 'size'
+        ? timers.after(BUILD_WAIT_MS, () => resolve(encode(BLOCKS, { isBuilding: true, page: undefined })))
+        : undefined;
+    void own.blocks(query.header, query.blocks).then((page) => {
+      timer?.stop();
+      resolve(page !== undefined && 'code' in page ? CHANGED : encode(BLOCKS, { isBuilding: false, page }));
+    });
+  });
 }
 
 function bytesOf({ name, object }: Element): number {

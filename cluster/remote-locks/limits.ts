@@ -18,6 +18,8 @@ export const ENDS_BYTES_MAX = 48 * 1024;
 /** Maximum fetched rows to cache, and maximum attempts for a fetch that times out. */
 export const FETCH_CACHED_MAX = 4_096;
 export const FETCH_TRIES_MAX = 4;
+/** A request for blocks waits this long for the build of a score index, and is then repeated. */
+export const BUILD_WAIT_MS = 200;
 
 assert(COMMIT_MS_MAX + FAILED_CHECKS_MAX * GRANTS_CHECK_MS < GRANT_MS_MAX);
 assert(2 * LOCK_LEASE_MS <= (FAILED_CHECKS_MAX - 1) * GRANTS_CHECK_MS);

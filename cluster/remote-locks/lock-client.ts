@@ -132,7 +132,7 @@ class BatchLocks implements RemoteLocks {
   }
 
   rowsAt(leader: Peer, key: LockedKey): RowSource {
-    return new LeaderRows(this.client.quorum, leader, key);
+    return new LeaderRows(this.client.quorum, leader, key, this.client.features);
   }
 
   async areHeld(): Promise<boolean> {

@@ -1,4 +1,5 @@
 import {
+  BYTES,
   type Codec,
   enumOf,
   FLAG,
@@ -8,11 +9,15 @@ import {
   oneOf,
   prefixed,
   TEXT,
+  U32,
+  UTF8,
   type ValueOf,
   where,
 } from '../bytes/codecs.js';
+import type { Block, BlockPage, BlockQuery } from '../collections/scores/score-keys.js';
 import { ELEMENT_ROW, SUMMARY } from '../collections/summary-message.js';
 import type { ElementRange } from '../storage/replica/elements.js';
+import { decodeHeader, headerError } from '../versioning/large-collection.js';
 import { CLOCK, OBJECT, withAddresses } from '../wire/row-fields.js';
 
 const IS_REVERSE = 1;
@@ -44,6 +49,19 @@ const RANGE: Codec<ElementRange> = {
   },
 };
 
+/** Bounds are UTF-8, because they may end in `AFTER_ALL`. */
+const BLOCK_QUERY: Codec<BlockQuery> = oneOf('by', {
+  size: [0, {}],
+  key: [1, { key: UTF8 }],
+  rank: [2, { first: U32, last: U32, from: UTF8 }],
+});
+const BLOCK = fieldsOf<Block>({ from: UTF8, to: UTF8, rank: U32, keys: listOf(TEXT) });
+const SORTED_SET_HEADER = where(
+  BYTES,
+  (header) => headerError(header) === undefined && decodeHeader(header).type === 'zset',
+  'the header is not that of a sorted set',
+);
+
 export const rowsQuery = withAddresses((owner) =>
   oneOf('kind', {
     range: [
@@ -53,6 +71,7 @@ export const rowsQuery = withAddresses((owner) =>
     named: [2, { owner, summary: SUMMARY, names: listOf(TEXT) }],
     seen: [3, { owner }],
     put: [4, { owner, loose: enumOf([undefined, 'log', 'fsync']), rows: listOf(ELEMENT_ROW) }],
+    blocks: [5, { owner, summary: SUMMARY, header: SORTED_SET_HEADER, blocks: BLOCK_QUERY }],
   }),
 );
 
@@ -65,3 +84,8 @@ export const NAMED_ROWS = where(
   'the response has no rows',
 );
 export const ROWS_CLOCK = prefixed(0, CLOCK);
+/** With `isBuilding`, the request must be repeated. Otherwise a missing page means that there is no index. */
+export const BLOCKS = prefixed(
+  0,
+  fieldsOf({ isBuilding: FLAG, page: maybe(fieldsOf<BlockPage>({ size: U32, blocks: listOf(BLOCK), hasMore: FLAG })) }),
+);

@@ -11,6 +11,8 @@ export const FEATURE_VERSIONS = {
   ordering: 16,
   /** Writes wait for a second machine, and a `spread` event places the replicas by machine. */
   machines: 16,
+  /** A leader serves blocks of a sorted set's score index. */
+  scoreBlocks: 16,
   /** A node answers for the ids of its clients. Each link can use this as soon as both ends have it. */
   clientIds: 16,
   /** A commit record may carry a patch in place of a row. */

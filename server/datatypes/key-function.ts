@@ -35,7 +35,7 @@ import {
   WAS_MISSING,
 } from './key-facts.js';
 import { type KeyFunction, NOT_NEXT } from './key-type.js';
-import { accessesByName, elementsNeeded, onlyAdds } from './needed-elements.js';
+import { elementsNeeded, onlyAdds, selectsElements } from './needed-elements.js';
 import { CHECKSUM, encodeSample, MOMENT, SAMPLE } from './sample.js';
 import { eachOf, joined } from './work.js';
 
@@ -97,7 +97,7 @@ export interface NamedFunction extends KeyFunction {
 
 export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
   const { type, run, scanIn, wrongType } = fn;
-  return { type, run, scanIn, wrongType, name, visitsAll: scanIn === undefined && !accessesByName(name) };
+  return { type, run, scanIn, wrongType, name, visitsAll: scanIn === undefined && !selectsElements(name) };
 }
 
 /** One invocation of a command. `requested` selects what the response includes from `key-facts.ts`. */

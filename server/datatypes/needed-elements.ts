@@ -19,6 +19,20 @@ const BY_NAME: ReadonlySet<string> = new Set([
 ]);
 /** Commands with name-value pairs. The values may be large and are skipped. */
 const PAIRS: ReadonlySet<string> = new Set(['hset', 'hmset']);
+/** Commands that select members of a sorted set by score or rank. */
+const RANGES: ReadonlySet<string> = new Set([
+  ...['zrange', 'zrevrange', 'zrangebyscore', 'zrevrangebyscore', 'zrangebylex', 'zrevrangebylex'],
+  ...['zcount', 'zlexcount', 'zremrangebyrank', 'zremrangebyscore', 'zremrangebylex', 'zpopmin', 'zpopmax', 'zmpop'],
+  ...['georadius', 'georadius_ro'],
+]);
+/** Like `RANGES`, but their arguments also name members. */
+const RANKS: ReadonlySet<string> = new Set([
+  'zrank',
+  'zrevrank',
+  'geosearch',
+  'georadiusbymember',
+  'georadiusbymember_ro',
+]);
 
 const indexesIn = (words: readonly Buffer[]): bigint[] => words.flatMap((word) => parseIndex(word) ?? []);
 
@@ -38,6 +52,7 @@ const BY_INDEX = new Map<string, (words: readonly Buffer[]) => readonly bigint[]
 ]);
 
 const ANY: Need = { kind: 'any' };
+const ORDER: Need = { kind: 'order', names: [] };
 
 /** Which elements a command needs. `command` is its name in lower case, and `args` start with the name and the key. */
 export function elementsNeeded(command: string, args: readonly Buffer[]): Need {
@@ -47,6 +62,8 @@ export function elementsNeeded(command: string, args: readonly Buffer[]): Need {
     const names = [ARRAY_CURSOR, ...indexes.filter((index) => index <= INDEX_MAX).map(nameOfIndex)];
     return { kind: 'names', names, isLookup: false };
   }
+  if (RANGES.has(command)) return ORDER;
+  if (RANKS.has(command)) return { kind: 'order', names: args.slice(2).map((word) => binaryText(word)) };
   const step = PAIRS.has(command) ? 2 : 1;
   if (step === 1 && !BY_NAME.has(command)) return ANY;
   const names: string[] = [];
@@ -54,9 +71,9 @@ export function elementsNeeded(command: string, args: readonly Buffer[]): Need {
   return { kind: 'names', names, isLookup: LOOKUPS.has(command) };
 }
 
-/** Whether a command accesses only the elements named in its arguments. */
-export function accessesByName(command: string): boolean {
-  return BY_NAME.has(command) || PAIRS.has(command) || BY_INDEX.has(command);
+/** Whether a command needs only the elements that its arguments select. */
+export function selectsElements(command: string): boolean {
+  return [BY_NAME, PAIRS, BY_INDEX, RANGES, RANKS].some((commands) => commands.has(command));
 }
 
 const ADDS: ReadonlySet<string> = new Set(['sadd', 'lpush', 'rpush', 'arset', 'armset', ...PAIRS]);

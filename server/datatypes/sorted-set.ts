@@ -1,37 +1,36 @@
 /** The sorted set type. Members are ordered by score, then bytewise by name. */
 
-import { binarySearch } from '../../cluster/bytes/binary-search.js';
 import { copyOf } from '../../cluster/bytes/short-bytes.js';
 import { copyShort } from '../../cluster/bytes/words.js';
-import type { Gap } from '../../cluster/collections/data-type.js';
+import { type Gap, NotLoaded } from '../../cluster/collections/data-type.js';
 import type { Work } from '../../cluster/collections/key-command.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
+import { type Member, SCORE_BYTES } from '../../cluster/collections/scores/score-keys.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import type { Elements } from '../../cluster/versioning/element-list.js';
 import { ElementMap } from './element-map.js';
 import { collectionType, type LoadedCollection } from './key-type.js';
+import { IndexedOrder, LoadedOrder, type MemberOrder } from './member-order.js';
 import { ITEMS_PER_STEP } from './work.js';
 
-const SCORE_BYTES = 8;
+export type { Member };
+
+const NEIGHBOURS_MAX = 1_024;
 const scoreBytes = Buffer.allocUnsafeSlow(SCORE_BYTES);
 const scoreView = new DataView(scoreBytes.buffer);
-
-export interface Member {
-  /** Binary string. */
-  readonly name: string;
-  readonly score: number;
-}
 
 export class SortedSet implements LoadedCollection {
   /** Callers must not modify this map. It also maintains the score order. */
   readonly byName: ElementMap;
   readonly #log: RollbackLog;
+  #order: MemberOrder;
   #unloadedCount = 0;
 
   constructor(elements: Elements, log: RollbackLog) {
     this.byName = new ElementMap(elements, scoreOf);
     this.#log = log;
+    this.#order = new LoadedOrder(this.byName);
   }
 
   get bytes(): number {
@@ -80,6 +79,8 @@ export class SortedSet implements LoadedCollection {
 
   setGap(gap: Gap | undefined): void {
     this.#unloadedCount = gap?.count ?? 0;
+    const loaded = new LoadedOrder(this.byName);
+    this.#order = gap?.blocks === undefined ? loaded : new IndexedOrder(loaded, gap.blocks);
   }
 
   packed(): PackedElements {
@@ -95,50 +96,50 @@ export class SortedSet implements LoadedCollection {
 
   /** Removes up to `count` members starting at `rank`, and returns them in order. */
   *removeAt(rank: number, count: number): Work<readonly Member[]> {
-    const removed: Member[] = [];
-    for (let member = this.at(rank); member !== undefined && removed.length < count; member = this.at(rank)) {
-      this.delete(member.name);
-      if (removed.push(member) % ITEMS_PER_STEP === 0) yield;
+    const removed = yield* this.range(rank, count, false);
+    if (this.#order instanceof IndexedOrder && !removed.every(({ name }) => this.byName.has(name))) {
+      // The neighbours save reruns of a job that keeps popping.
+      const extra = Math.min(this.#order.touched, NEIGHBOURS_MAX);
+      const first = Math.max(0, rank - extra);
+      const members = yield* this.range(first, rank - first + count + extra, false);
+      throw new NotLoaded({ kind: 'order', names: members.map(({ name }) => name) });
+    }
+    for (let at = 0; at < removed.length; ) {
+      this.delete(removed[at].name);
+      if (++at % ITEMS_PER_STEP === 0) yield;
     }
     return removed;
+  }
+
+  /** Returns up to `count` members, forwards or backwards from `rank`. */
+  *range(rank: number, count: number, isReverse: boolean): Work<readonly Member[]> {
+    const found: Member[] = [];
+    if (count === 0) return found;
+    for (const member of this.#order.from(rank, isReverse, count)) {
+      if (found.push(member) === count) break;
+      if (found.length % ITEMS_PER_STEP === 0) yield;
+    }
+    return found;
   }
 
   /** Returns a member's zero-based rank, or undefined if it is missing. */
   rank(name: string): number | undefined {
     const score = this.score(name);
-    if (score === undefined) return undefined;
-    const order = this.byName.packed?.byValue;
-    if (order === undefined) return this.byName.unpacked.indexOf(name);
-    order.seek(score, name);
-    return order.rank;
+    return score === undefined ? undefined : this.#order.rank({ name, score });
   }
 
-  /** Counts the members that satisfy `isFirst`. They must form a prefix of the score order. */
-  countBefore(isFirst: (member: Member) => boolean): number {
-    if (this.byName.size === 0) return 0;
-    const { packed } = this.byName;
-    if (packed === undefined) return binarySearch(this.byName.size, (rank) => isFirst(this.#unpackedAt(rank)));
-    packed.byValue.seekBy((score, offset) => isFirst({ name: packed.records.name(offset), score }));
-    return packed.byValue.rank;
+  /** Counts the members that sort before `place`, which need not be a member. */
+  countBefore(place: Member): number {
+    return this.#order.countBefore(place);
   }
 
   at(rank: number): Member | undefined {
-    const { packed } = this.byName;
-    if (rank < 0 || rank >= this.byName.size) return undefined;
-    if (packed === undefined) return this.#unpackedAt(rank);
-    const { byValue, records } = packed;
-    byValue.seekRank(rank);
-    return { name: records.name(byValue.pointer), score: byValue.key };
+    return this.#order.at(rank);
   }
 
   /** Iterates forwards or backwards from `rank`. The set must not be modified during iteration. */
-  *from(rank: number, isReverse = false): Generator<Member, void> {
-    const { packed } = this.byName;
-    if (packed !== undefined) {
-      yield* packed.byValue.from(rank, isReverse, (offset, score) => ({ name: packed.records.name(offset), score }));
-      return;
-    }
-    for (let at = rank; at >= 0 && at < this.byName.size; at += isReverse ? -1 : 1) yield this.#unpackedAt(at);
+  from(rank: number, isReverse = false): Generator<Member, void> {
+    return this.#order.from(rank, isReverse, 1);
   }
 
   /** Yields the member names in score order. */
@@ -160,11 +161,6 @@ export class SortedSet implements LoadedCollection {
 
   copy(elements: readonly Element[]): void {
     for (const { name, value } of elements) this.set(name, scoreOf(value));
-  }
-
-  #unpackedAt(rank: number): Member {
-    const { unpacked } = this.byName;
-    return { name: unpacked.nameAt(rank), score: unpacked.scoreAt(rank) };
   }
 }
 

@@ -12,6 +12,8 @@ import { LOADED_IDLE_MS } from '../../collections/limits.js';
 import type { ManyRows } from '../../collections/many-rows.js';
 import type { Preloading } from '../../collections/preloading.js';
 import { isSameSummary } from '../../collections/replica-sync.js';
+import type { IndexedSet } from '../../collections/score-indexes.js';
+import { isSavedIndex } from '../../collections/scores/score-index.js';
 import { collectionQuery } from '../../collections/summary-message.js';
 import type { Failure } from '../../failure.js';
 import type { Store } from '../../ports/store.js';
@@ -25,6 +27,7 @@ import type { Partition } from '../../ring/slots.js';
 import { CHANGED_MAX, ChangedRows } from '../../storage/counts/changed-rows.js';
 import type { Summary } from '../../storage/counts/tally.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
+import { collectionTypeOf } from '../../versioning/collection.js';
 import { LARGE } from '../../versioning/kinds.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
@@ -36,9 +39,20 @@ import {
   REFRESH_MS,
   REFRESHES_PER_ANNOUNCEMENT,
   RELOAD_CHANGED_SHARE,
+  SAVED_ROW_BYTES,
 } from './limits.js';
 import type { SavedCollection, Saving } from './saved-collections.js';
-import { readList, readPieces, removeAll, SAVED_MAX, saveAll, unsaved, writeList } from './saved-collections.js';
+import {
+  deletePiece,
+  readList,
+  readPiece,
+  readPieces,
+  removeAll,
+  SAVED_MAX,
+  saveAll,
+  unsaved,
+  writeList,
+} from './saved-collections.js';
 
 const STOPPING: Failure = { code: 'Overloaded', reason: 'the node is stopping' };
 
@@ -122,8 +136,10 @@ export class Preloader implements Preloading {
     const { name, partition } = address;
     const cached = this.#large.cache.get(address);
     if (cached !== undefined) cached.idleSinceMs = undefined;
-    cached?.noteTraversal();
-    if (cached !== undefined || this.#loads.has(name)) return;
+    const isOutgrown = cached?.header.type === 'zset' && !cached.isInUse && this.#large.cache.isTooLarge(address);
+    if (isOutgrown) this.#large.cache.remove(address);
+    else cached?.noteTraversal();
+    if ((cached !== undefined && !isOutgrown) || this.#loads.has(name)) return;
     if (isPrimary(this.#node, address)) this.#enqueue(address, false, (load) => this.#loadRows(address, load));
     else if (this.#node.routes.isFirst(partition) && !this.#prepared.has(partition)) {
       this.#due.set(partition, (this.#due.get(partition) ?? new Map()).set(name, address));
@@ -160,6 +176,7 @@ export class Preloader implements Preloading {
         identity.shutdownState !== undefined &&
         isSameSummary(summary, replica.elements.knownSummary(address))
       ) {
+        if (await this.#restoreIndex(store, saved)) continue;
         const changed = this.#follow(address, summary);
         this.#enqueue(address, true, () => this.#restore(store, saved, changed));
       } else if (routes.isFirst(address.partition)) {
@@ -179,15 +196,15 @@ export class Preloader implements Preloading {
     this.#isStopped = true;
     this.#timer?.stop();
     this.#abandonCount?.();
-    await Promise.all([this.#queue, this.#refreshing]);
-    const saving: Saving[] = [];
-    for (const { rows } of [...this.#preloaded.values()].slice(0, SAVED_MAX)) {
+    const [indexed] = await Promise.all([this.#large.scores.stop(this.#elementsMin), this.#queue, this.#refreshing]);
+    const saving = indexed.map(({ directory, ...set }): Saving => ({ ...set, pieces: directory && [directory] }));
+    for (const { rows } of [...this.#preloaded.values()].slice(0, SAVED_MAX - saving.length)) {
       const { address, expiries, headerValue, type, value } = rows;
       const summary = (await this.#refresh(rows)) ? this.#node.replica.elements.knownSummary(address) : undefined;
       // Field expiries are not saved.
       if (summary === undefined || Number.isFinite(expiries.firstMs) || rows.changed.size > 0) continue;
       this.#large.cache.remove(address);
-      saving.push({ address, header: headerValue, summary, packed: type.packed?.(value) });
+      saving.push({ address, header: headerValue, summary, pieces: type.packed?.(value)?.pieces(SAVED_ROW_BYTES) });
     }
     return async () => {
       const store = this.#store;
@@ -209,16 +226,23 @@ export class Preloader implements Preloading {
       .owners(this.#elementsMin)
       .filter((owner) => routes.isFirst(owner.partition) && isLarge(owner));
     this.#updateList();
+    for (const { address, usedMs } of this.#indexed()) this.#announce(address, usedMs);
+  }
+
+  /** The sorted sets whose score index takes the place of preloading. */
+  #indexed(): IndexedSet[] {
+    return this.#large.scores.largest(this.#elementsMin).filter(({ address }) => !this.#preloaded.has(address.name));
   }
 
   #updateList(): void {
     const store = this.#store;
     if (store?.diskSpace.isLow !== false || this.#isStopped) return;
+    const indexed = new Map(this.#indexed().map(({ address, header }) => [address.name, header]));
     const all = [
       ...Array.from(this.#preloaded.values(), ({ rows }) => ({ address: rows.address, header: rows.headerValue })),
       ...this.#ledLarge
         .filter(({ name }) => !this.#preloaded.has(name))
-        .map((address) => ({ address, header: Buffer.alloc(0) })),
+        .map((address) => ({ address, header: indexed.get(address.name) ?? Buffer.alloc(0) })),
     ];
     if (all.every(({ address, header }) => this.#listed.get(address.name)?.equals(header) === true)) return;
     this.#listed = new Map(all.map(({ address, header }) => [address.name, header]));
@@ -264,6 +288,10 @@ export class Preloader implements Preloading {
     const held = this.#isStopped ? undefined : await this.#header(address);
     const own = replica.elements.knownSummary(address);
     if (held === undefined || own === undefined || own.count < this.#elementsMin) return undefined;
+    if (held.newest && collectionTypeOf(held.newest.value) === 'zset' && this.#large.cache.isTooLarge(address)) {
+      await this.#large.scores.prepare(address, held.newest.value);
+      return undefined;
+    }
     const { loadedElementsMax, loadedBytesMax } = this.#large.options;
     if (this.#large.cache.elements + own.count > loadedElementsMax * PRELOAD_SHARE_MAX) return undefined;
     if (replica.elements.bytesOf(address) > loadedBytesMax * PRELOAD_SHARE_MAX) return undefined;
@@ -274,6 +302,15 @@ export class Preloader implements Preloading {
     };
     const rows = this.#large.create({ address, held }, pause, this.#follow(address, own));
     return rows.runs === undefined && (await rows.loader.loadAll()) === undefined ? rows : undefined;
+  }
+
+  async #restoreIndex(store: Store, saved: SavedCollection): Promise<boolean> {
+    if (saved.pieces !== 1 || collectionTypeOf(saved.header) !== 'zset') return false;
+    const piece = await this.#logStoreError(readPiece(store, saved, 0));
+    if (piece === undefined || !isSavedIndex(piece)) return false;
+    // The blocks are about to change, so no later start may find this directory.
+    const isTaken = await this.#logStoreError(deletePiece(store, saved, 0).then(() => true));
+    return isTaken === true && this.#large.scores.restore(saved.address, saved.header, piece);
   }
 
   async #restore(store: Store, saved: SavedCollection, changed: ChangedRows): Promise<ManyRows | undefined> {
@@ -312,7 +349,7 @@ export class Preloader implements Preloading {
       if (this.#large.cache.get(rows.address) !== rows) this.#preloaded.delete(name);
     if (++this.#ticks % REFRESHES_PER_ANNOUNCEMENT === 0) {
       this.#updateList();
-      for (const preloaded of this.#preloaded.values()) this.#announce(preloaded);
+      for (const preloaded of this.#preloaded.values()) this.#announceLoaded(preloaded);
     }
     this.#refreshing ??= this.#refreshAll().then(() => {
       this.#refreshing = undefined;
@@ -344,15 +381,19 @@ export class Preloader implements Preloading {
     return isCurrent === true;
   }
 
-  /** Asks the next leader, and any nodes receiving the partition, to preload the collection. */
-  #announce(preloaded: Preloaded): void {
-    const node = this.#node;
+  #announceLoaded(preloaded: Preloaded): void {
     const { address, charged, idleSinceMs } = preloaded.rows;
     // Other nodes could not keep up with a collection that is growing fast.
     const isFilling = charged - preloaded.size > ANNOUNCE_GROWTH_MAX;
     preloaded.size = charged;
+    if (!isFilling) this.#announce(address, idleSinceMs);
+  }
+
+  /** Asks the next leader, and any nodes receiving the partition, to preload the collection. */
+  #announce(address: Address, idleSinceMs: number | undefined): void {
+    const node = this.#node;
     const nowMs = node.world.clock.nowMs();
-    if (isFilling || nowMs - (idleSinceMs ?? nowMs) > LOADED_IDLE_MS || !isLeader(node, address)) return;
+    if (nowMs - (idleSinceMs ?? nowMs) > LOADED_IDLE_MS || !isLeader(node, address)) return;
     const { targets, n, receivers } = placementOf(node, address);
     const others = targets.slice(0, n).filter(({ peer }) => peer?.reachable() === true);
     // A node without its full share may be passed over.

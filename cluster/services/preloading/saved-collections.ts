@@ -5,7 +5,8 @@
  * ```
  *   meta `packed`:  format u8 | count u32 | count × (partition u16 | db u8 | key | header | rows u32 | checksum u32 | pieces u32)
  *                   0 pieces: the key is listed, but no elements are saved. Empty header: the collection was not loaded
- *   kind `packed`:  partition = index in that list, key = piece number, value = one of `PackedElements.pieces`
+ *   kind `packed`:  partition = index in that list, key = piece number, value = one of `PackedElements.pieces`,
+ *                   or the directory of a score index as the only piece
  * ```
  */
 
@@ -19,7 +20,7 @@ import type { Partition } from '../../ring/slots.js';
 import type { Summary } from '../../storage/counts/tally.js';
 import { kindRange, STORAGE_KIND, storageKey } from '../../storage/disk/layout.js';
 import { readRow, writeRows } from '../../storage/disk/store-calls.js';
-import { SAVED_ROW_BYTES, SAVING_MS_MAX } from './limits.js';
+import { SAVING_MS_MAX } from './limits.js';
 
 /** The list index must fit in the 16-bit partition field of a storage key. */
 export const SAVED_MAX = 2 ** 16;
@@ -36,7 +37,7 @@ export interface SavedCollection {
 }
 
 export interface Saving extends Pick<SavedCollection, 'address' | 'header' | 'summary'> {
-  readonly packed: PackedElements | undefined;
+  readonly pieces: Iterable<Buffer> | undefined;
 }
 
 /** Returns a list entry for a collection with no saved elements. */
@@ -57,9 +58,9 @@ export async function saveAll(store: Store, clock: Clock, all: readonly Saving[]
   const list = all.map(unsaved);
   await removeAll(store);
   await writeList(store, list);
-  for (const [index, { packed, summary }] of all.entries()) {
+  for (const [index, { pieces: values = [], summary }] of all.entries()) {
     let pieces = 0;
-    for (const value of packed?.pieces(SAVED_ROW_BYTES) ?? []) {
+    for (const value of values) {
       if (clock.monotonicUs() > untilUs || store.diskSpace.isLow) return;
       await writeRows(store, [{ key: pieceKey(index, pieces++), value }], false);
     }
@@ -93,10 +94,18 @@ export async function readList(store: Store): Promise<readonly SavedCollection[]
   return tryDecode(() => readEach(from, readOne)) ?? [];
 }
 
+export function readPiece(store: Store, { index }: SavedCollection, number: number): Promise<Buffer | undefined> {
+  return readRow(store, pieceKey(index, number));
+}
+
+export function deletePiece(store: Store, { index }: SavedCollection, number: number): Promise<void> {
+  return writeRows(store, [{ key: pieceKey(index, number), value: undefined }], true);
+}
+
 /** Fills the empty `packed` from the store. Resolves to whether all elements were restored. */
 export async function readPieces(store: Store, saved: SavedCollection, packed: PackedElements): Promise<boolean> {
   for (let number = 0; number < saved.pieces; number++) {
-    const piece = await readRow(store, pieceKey(saved.index, number));
+    const piece = await readPiece(store, saved, number);
     const restore = (bytes: Buffer): true => {
       packed.restore(bytes);
       return true;

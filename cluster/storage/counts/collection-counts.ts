@@ -59,6 +59,9 @@ export interface HiddenRows {
   readonly bytes: number;
 }
 
+/** Called for each live row that is added (1) or removed (-1), even a hidden one. `row` is valid only during the call. */
+export type RowWatcher = (name: string, row: ObjectBytes, change: 1 | -1) => void;
+
 const UNCOUNTED = 0;
 const COUNTING = 1;
 const COUNTED = 2;
@@ -67,6 +70,8 @@ export class CollectionCounts {
   readonly table: CollectionTable;
   /** The number of live rows written since startup. */
   writtenRows = 0;
+  /** By the owner's address name. */
+  readonly watchers = new Map<string, RowWatcher>();
   readonly #states: Uint8Array;
   /** Collections that have lost their last element, by the owner's address name. */
   #emptied = new Map<string, Address>();
@@ -249,6 +254,11 @@ export class CollectionCounts {
       this.#emptied.set(owner.name, owner);
     }
     this.#dropIfEmpty(owner, collection);
+  }
+
+  /** HOT PATH. Calls the collection's `RowWatcher`. */
+  notify(element: RowCursor, row: ObjectBytes, change: 1 | -1): void {
+    if (this.watchers.size > 0) this.watchers.get(this.#ownerOf(element).name)?.(elementName(element), row, change);
   }
 
   /** A tombstone is a change even if the row was absent, because it may have overtaken a batch's own write of the row. */

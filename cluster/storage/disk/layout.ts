@@ -59,6 +59,7 @@ export const STORAGE_KIND = {
   packed: 10,
   intent: 11,
   tombstone: 12,
+  scores: 13,
 } as const;
 
 export type StorageKind = (typeof STORAGE_KIND)[keyof typeof STORAGE_KIND];

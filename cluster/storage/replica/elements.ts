@@ -23,7 +23,13 @@ import type { ObjectCache } from '../cache/object-cache.js';
 import { isLiveRecord, recordError } from '../cache/record.js';
 import type { RecordObserver } from '../cache/record-observer.js';
 import type { ChangedRows } from '../counts/changed-rows.js';
-import { type CollectionCounts, checksumTerm, type Extent, type HiddenRows } from '../counts/collection-counts.js';
+import {
+  type CollectionCounts,
+  checksumTerm,
+  type Extent,
+  type HiddenRows,
+  type RowWatcher,
+} from '../counts/collection-counts.js';
 import type { CollectionUpkeep } from '../counts/collection-table.js';
 import { countedDot } from '../counts/counted-dot.js';
 import { extraElementsIn, isPlain } from '../counts/runs.js';
@@ -230,6 +236,13 @@ export class Elements {
    */
   follow(owner: Address, names: ChangedRows, isPreload = false): void {
     this.#deps.collections.follow(owner, names, isPreload);
+  }
+
+  /** Sets or removes the collection's only watcher. */
+  watch({ name }: Address, watcher: RowWatcher | undefined): void {
+    const { watchers } = this.#deps.collections;
+    if (watcher === undefined) watchers.delete(name);
+    else watchers.set(name, watcher);
   }
 
   /** Whether `names` has all rows that have changed since `follow`. */

@@ -394,6 +394,7 @@ export class RecordWriter {
     if (change === 1) this.#collections.wroteRow(row, left, isLive, bytes);
     if (!isLive && change === 1) this.#collections.addTombstone(row);
     if (!isLive) return;
+    this.#collections.notify(row, left, change);
     const dot = this.#collections.dotOf(row, left);
     if (change === 1) this.#collections.noteRun(row, dot, left);
     this.#collections.add(

@@ -26,7 +26,7 @@ export function findMatches(members: SortedSet, search: Search): readonly GeoMat
   const enough = takesAny ? countMax : Number.POSITIVE_INFINITY;
   for (const cell of cellsAround(shape)) {
     const [from, to] = scoresOf(cell);
-    for (const { name, score } of members.from(members.countBefore((member) => member.score < from))) {
+    for (const { name, score } of members.from(members.countBefore({ score: from, name: '' }))) {
       if (score >= to || found.length >= enough) break;
       const position = positionOf(score);
       const distance = distanceWithin(shape, position);

@@ -1,4 +1,5 @@
 /** Parses sorted set ranges: by rank, by score or lexicographic. */
+import { AFTER_ALL } from '../../../cluster/collections/data-type.js';
 import type { SortedSet } from '../../datatypes/sorted-set.js';
 import { parseBound } from '../arguments/double.js';
 import { integerOf, keyword } from '../arguments/words.js';
@@ -75,37 +76,21 @@ export function parseScoreBounds(min: Buffer, max: Buffer): Bounds {
   const [low, high] = [min, max].map((bound) => parseBound(bound[0] === OPEN ? bound.subarray(1) : bound));
   if (low === undefined || high === undefined) fail('ERR min or max is not a float');
   return {
-    isBelow: min[0] === OPEN ? ({ score }) => score <= low : ({ score }) => score < low,
-    isAbove: max[0] === OPEN ? ({ score }) => score >= high : ({ score }) => score > high,
+    from: { score: low, name: min[0] === OPEN ? AFTER_ALL : '' },
+    to: { score: high, name: max[0] === OPEN ? '' : AFTER_ALL },
     isLex: false,
   };
 }
 
 /** Parses lexicographic bounds such as `[a`, `(a` (exclusive), `-` and `+`. */
 export function parseLexBounds(min: Buffer, max: Buffer): Bounds {
-  const [low, high] = [readName(min), readName(max)];
-  if (low === undefined || high === undefined) fail('ERR min or max not valid string range item');
-  return {
-    isBelow: ({ name }) => low.end === 'last' || (low.end === undefined && isOutside(name < low.name, name, low)),
-    isAbove: ({ name }) => high.end === 'first' || (high.end === undefined && isOutside(name > high.name, name, high)),
-    isLex: true,
-  };
+  return { from: { score: 0, name: readName(min, OPEN) }, to: { score: 0, name: readName(max, CLOSED) }, isLex: true };
 }
 
-interface NameBound {
-  readonly name: string;
-  readonly isOpen: boolean;
-  /** Set for `-` and `+`, which sort before and after all members. */
-  readonly end?: 'first' | 'last';
-}
-
-function readName(bound: Buffer): NameBound | undefined {
+/** A bound that starts with the byte `after` lies just after its name. */
+function readName(bound: Buffer, after: number): string {
   const text = bound.toString('latin1');
-  if (text === '-' || text === '+') return { name: '', isOpen: false, end: text === '-' ? 'first' : 'last' };
-  if (bound[0] !== OPEN && bound[0] !== CLOSED) return undefined;
-  return { name: text.slice(1), isOpen: bound[0] === OPEN };
-}
-
-function isOutside(isBeyond: boolean, name: string, bound: NameBound): boolean {
-  return isBeyond || (bound.isOpen && name === bound.name);
+  if (text === '-' || text === '+') return text === '-' ? '' : AFTER_ALL;
+  if (bound[0] !== OPEN && bound[0] !== CLOSED) fail('ERR min or max not valid string range item');
+  return bound[0] === after ? `${text.slice(1)}\0` : text.slice(1);
 }

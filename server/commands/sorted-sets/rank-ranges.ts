@@ -2,7 +2,6 @@
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Member, SortedSet } from '../../datatypes/sorted-set.js';
-import { ITEMS_PER_STEP } from '../../datatypes/work.js';
 
 export interface RankRange {
   /** Rank of the first member. */
@@ -11,10 +10,10 @@ export interface RankRange {
   readonly isReverse: boolean;
 }
 
-/** The bounds of a range, as predicates. No member is both below and above. */
+/** The places in [from, to). Lexicographic bounds use only the names. */
 export interface Bounds {
-  isBelow(member: Member): boolean;
-  isAbove(member: Member): boolean;
+  readonly from: Member;
+  readonly to: Member;
   /** Whether the bounds are lexicographic. Members are in lexicographic order only if all scores are equal. */
   readonly isLex: boolean;
 }
@@ -38,8 +37,9 @@ export function rangeWithin(members: SortedSet, bounds: Bounds, isReverse = fals
   const { offset, count: countMax } = limit;
   if (offset < 0) return { rank: 0, count: 0, isReverse };
   if (bounds.isLex && !members.hasOneScore) return scanLexRange(members, bounds, isReverse, limit);
-  const low = members.countBefore((member) => bounds.isBelow(member));
-  const high = members.countBefore((member) => !bounds.isAbove(member));
+  const score = bounds.isLex ? members.at(0)?.score : undefined;
+  const low = members.countBefore(score === undefined ? bounds.from : { name: bounds.from.name, score });
+  const high = members.countBefore(score === undefined ? bounds.to : { name: bounds.to.name, score });
   const left = Math.max(0, high - low - offset);
   const count = countMax < 0 ? left : Math.min(left, countMax);
   return { rank: isReverse ? high - 1 - offset : low + offset, count, isReverse };
@@ -50,8 +50,9 @@ function scanLexRange(members: SortedSet, bounds: Bounds, isReverse: boolean, { 
   const { size } = members;
   const none = { rank: 0, count: 0, isReverse };
   const all = [...members.from(isReverse ? size - 1 : 0, isReverse)];
-  const isBefore = (member: Member): boolean => (isReverse ? bounds.isAbove(member) : bounds.isBelow(member));
-  const isAfter = (member: Member): boolean => (isReverse ? bounds.isBelow(member) : bounds.isAbove(member));
+  const isBelow = ({ name }: Member): boolean => name < bounds.from.name;
+  const isAbove = ({ name }: Member): boolean => name >= bounds.to.name;
+  const [isBefore, isAfter] = isReverse ? [isAbove, isBelow] : [isBelow, isAbove];
   const [start, end] = [all[0], all[size - 1]];
   if (start === undefined || end === undefined || isAfter(start) || isBefore(end)) return none;
   const first = all.findIndex((member) => !isBefore(member));
@@ -61,13 +62,6 @@ function scanLexRange(members: SortedSet, bounds: Bounds, isReverse: boolean, { 
   return { rank: isReverse ? size - 1 - from : from, count: Math.max(0, (to < 0 ? size : to) - from), isReverse };
 }
 
-export function* membersOf(members: SortedSet, { rank, count, isReverse }: RankRange): Work<readonly Member[]> {
-  const found: Member[] = [];
-  if (count === 0) return found;
-  for (const member of members.from(rank, isReverse)) {
-    found.push(member);
-    if (found.length === count) break;
-    if (found.length % ITEMS_PER_STEP === 0) yield;
-  }
-  return found;
+export function membersOf(members: SortedSet, { rank, count, isReverse }: RankRange): Work<readonly Member[]> {
+  return members.range(rank, count, isReverse);
 }

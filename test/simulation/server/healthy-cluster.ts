@@ -27,9 +27,10 @@ export async function onHealthyCluster<T>(
   play: (stage: Stage) => Promise<T>,
   keyspace = DEFAULTS.keyspace,
   thresholds = DEFAULTS.thresholds,
+  others: Partial<Configuration> = {},
 ): Promise<T> {
   const random = new Prng(seed);
-  const configuration = { ...DEFAULTS, keyspace, thresholds, nodes, origins: nodes };
+  const configuration = { ...DEFAULTS, keyspace, thresholds, nodes, origins: nodes, ...others };
   const cluster = new ServerCluster(configuration, random.fork(), undefined);
   const stage = new Stage(cluster, configuration, random.fork(), []);
   const { machines, scheduler, violations } = cluster.small;

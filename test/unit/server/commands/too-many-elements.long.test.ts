@@ -15,9 +15,10 @@ for (const [at, live] of cluster.entries()) {
     const key = `scores:${at}`;
     for (let i = 0; i < MANY; i++) await client.ask(`ZADD ${key} ${i} m${i}`);
     t.is(await client.ask(`ZCARD ${key}`), `:${MANY}\r\n`);
-    t.regex(await client.ask(`ZRANGE ${key} 0 1`), TOO_MANY);
+    t.is(await client.ask(`ZRANGE ${key} 0 1`), `*2\r\n${bulk('m0')}${bulk('m1')}`);
+    t.regex(await client.ask(`ZRANGE ${key} 0 -1`), TOO_MANY);
     const clients = await Promise.all(Array.from({ length: 20 }, () => live.connect()));
-    const replies = clients.map((each, i) => each.ask(i % 2 === 0 ? `ZINCRBY ${key} 1 m${i}` : `ZRANGE ${key} 0 1`));
+    const replies = clients.map((each, i) => each.ask(i % 2 === 0 ? `ZINCRBY ${key} 1 m${i}` : `ZRANGE ${key} 0 -1`));
     for (const [i, reply] of (await Promise.all(replies)).entries()) {
       if (i % 2 === 0) t.is(reply, bulk(String(i + 1)));
       else t.regex(reply, TOO_MANY);

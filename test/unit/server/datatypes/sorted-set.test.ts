@@ -54,10 +54,7 @@ test('ranks, scores and members agree after any changes', (t) => {
       t.is(members.at(rank)?.name, member?.name);
       t.is(members.rank(member?.name ?? ''), rank);
     }
-    t.is(
-      members.countBefore(({ score }) => score < 10),
-      expected.filter(({ score }) => score < 10).length,
-    );
+    t.is(members.countBefore({ score: 10, name: '' }), expected.filter(({ score }) => score < 10).length);
   });
   t.notThrows(() => fc.assert(run, { numRuns: byMode(5, 20) }));
 });

@@ -1,0 +1,194 @@
+/** Tests sorted sets that are read through their score index, against a model. */
+import assert from 'node:assert/strict';
+import test from 'ava';
+import { STORAGE_KIND } from '../../../cluster/storage/disk/layout.js';
+import { VERSION_MIN } from '../../../cluster/wire/versions.js';
+import { byMode, SEED } from '../../run-mode.js';
+import { recordReads } from '../element-reads.js';
+import type { Machine } from '../machine.js';
+import { ROW } from '../small-cluster.js';
+import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import type { Configuration } from './configuration.js';
+import { onHealthyCluster } from './healthy-cluster.js';
+import { SortedSetModel, type Step } from './sorted-set-model.js';
+import type { Stage } from './stage.js';
+
+const SECOND_US = 1_000_000;
+const NO_MEMORY = { loadedBytesMin: 1, loadedShare: 0, fetchBytes: 256 };
+const SCRIPT = `local replies = {}
+  for at, words in ipairs(cjson.decode(ARGV[1])) do replies[at] = redis.call(unpack(words)) end
+  return replies`;
+
+function withoutMemory(
+  nodes: number,
+  seed: number,
+  play: (stage: Stage) => Promise<void>,
+  others?: Partial<Configuration>,
+) {
+  return onHealthyCluster(nodes, seed, play, ROW, NO_MEMORY, { smallElementsMax: 8, partitionCount: 16, ...others });
+}
+
+/** A job is rolled back whenever it lacks a block, while the earlier writes of its batch remain. */
+async function check(stage: Stage, steps: readonly Step[], form = 'pipeline', through?: Machine[]): Promise<void> {
+  const client = await stage.connect(through);
+  const commands = steps.map(([command]) => command);
+  const words = JSON.stringify(commands.map((command) => command.map(String)));
+  const replies =
+    form === 'pipeline'
+      ? (await client.pipeline(commands)).map(({ raw }) => raw)
+      : [(await (form === 'multi' ? client.multi(commands) : client.call('EVAL', SCRIPT, 0, words))).raw].flat();
+  for (const [at, [, expected]] of steps.entries())
+    assert.equal(`${replies[at] ?? ''}`, expected, `command ${at} of the ${form} ${words}: ${replies}`);
+  client.close();
+}
+
+/** Returns keys that no node replicates all of. */
+function keysApart({ cluster: { small } }: Stage): string[] {
+  for (let at = 0; ; at++) {
+    const keys = ['day', 'week', 'total'].map((period, more) => `${period}${3 * at + more}`);
+    if (!small.machines.some((one) => keys.every((key) => small.cluster.primariesOf(key, 3).includes(one))))
+      return keys;
+  }
+}
+
+/** Returns a function that counts the rows that all running nodes have scanned since this call. */
+function rowsScanned({ cluster }: Stage): () => number {
+  const reads = cluster.small.machines.flatMap(({ node }) => (node ? [recordReads(node.replica.elements)] : []));
+  return () => reads.flat().reduce((sum, rows) => sum + rows, 0);
+}
+
+function blockNames({ disk }: Machine): string[] {
+  return [...(disk?.rows.keys() ?? [])].filter((name) => name.charCodeAt(0) === STORAGE_KIND.scores);
+}
+
+async function start(stage: Stage, machine: Machine): Promise<void> {
+  machine.start();
+  await stage.until(() => stage.cluster.isHealthy);
+}
+
+async function indexedBoard(stage: Stage, members: number): Promise<SortedSetModel> {
+  const board = new SortedSetModel('board', stage.random, 100 * members, 1_000);
+  await check(stage, [board.add(members)]);
+  await check(stage, [board.readAll()]);
+  await check(stage, [board.readAll()]);
+  return board;
+}
+
+for (let seed = SEED; seed < SEED + byMode(2, 20); seed++) {
+  test.serial(`indexed sets match a model through restarts, partitions and deletions (seed ${seed})`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    await withoutMemory(5, seed, async (stage) => {
+      const { cluster, random } = stage;
+      const sets = keysApart(stage).map((key, at) => new SortedSetModel(key, random, 300, [0, 5, 500][at]));
+      const work = async (): Promise<void> => {
+        for (let left = 8; left > 0; left--) {
+          const used = stage.someOf(sets);
+          const steps = Array.from({ length: random.pick([1, 4, 12]) }, () => random.pick(used).step());
+          await check(stage, steps, random.pick(['pipeline', 'multi', 'script']));
+        }
+        for (const set of sets) await check(stage, [set.readAll()]);
+      };
+      const restart = async (machine: Machine, isClean: boolean): Promise<void> => {
+        await (isClean ? cluster.stop(machine) : cluster.crash(machine, 'process'));
+        await stage.sleep(3 * SECOND_US);
+        await work();
+        await start(stage, machine);
+      };
+      const replace = async (set: SortedSetModel, isFlush: boolean): Promise<void> => {
+        await (await stage.connect()).call(...(isFlush ? ['FLUSHALL'] : ['DEL', set.key]));
+        for (const each of isFlush ? sets : [set]) {
+          each.scores.clear();
+          await check(stage, [each.add(150)]);
+        }
+      };
+      for (const set of sets) await check(stage, [set.add(200)]);
+      for (let round = 0; round < 5; round++) {
+        await work();
+        const [set, event] = [random.pick(sets), (seed + round) % 5];
+        if (event < 2) await restart(stage.leaderOf(set.key), event === 0);
+        else await (event === 2 ? incrementOnBothSides(stage, set) : replace(set, event === 3));
+      }
+      await work();
+      t.true(cluster.paths['score index built'] >= sets.length);
+    });
+  });
+}
+
+/** Increments commute, so the model knows the result of the merge. */
+async function incrementOnBothSides(stage: Stage, set: SortedSetModel): Promise<void> {
+  const { cluster, machines } = stage.cluster.small;
+  const primaries = cluster.primariesOf(set.key, 3);
+  const minority = [primaries[0], machines.filter((machine) => !primaries.includes(machine))[0]];
+  const majority = machines.filter((machine) => !minority.includes(machine));
+  for (const { host: one } of minority) {
+    for (const { host: other } of majority) {
+      cluster.network.stall(one, other, 100 * SECOND_US);
+      cluster.network.stall(other, one, 100 * SECOND_US);
+    }
+  }
+  await stage.sleep(10 * SECOND_US);
+  for (const side of [minority, majority]) {
+    const client = await stage.connect(side);
+    await client.call('ZRANGE', set.key, 0, 0);
+    for (let left = 40; left > 0; left--) assert.equal((await client.call(...set.increment()[0])).error, undefined);
+  }
+  cluster.network.heal();
+  await stage.sleep(5 * SECOND_US);
+  await stage.until(() => stage.cluster.isHealthy);
+}
+
+for (const isUpgraded of [true, false]) {
+  const title = isUpgraded ? 'asks a remote leader for blocks' : 'copies a remote set until all nodes are upgraded';
+  test.serial(`a transaction ${title}`, async (t) => {
+    const play = async (stage: Stage): Promise<void> => {
+      const sets = keysApart(stage).map((key) => new SortedSetModel(key, stage.random, 10_000, 500));
+      const transact = () =>
+        check(
+          stage,
+          sets.flatMap((set) => [set.increment(), set.readAll()]),
+          'multi',
+          [stage.focus],
+        );
+      for (const set of sets) await check(stage, [set.add(200)]);
+      for (let left = 3; left > 0; left--) await transact();
+      const scanned = rowsScanned(stage);
+      await transact();
+      t.is(scanned() === 0, isUpgraded);
+    };
+    await withoutMemory(5, SEED, play, isUpgraded ? {} : { protocolVersionMax: VERSION_MIN });
+  });
+}
+
+test.serial('the next leader has the index of a large set before it takes over', async (t) => {
+  await withoutMemory(3, SEED, async (stage) => {
+    const board = await indexedBoard(stage, 1_000);
+    await stage.sleep(15 * SECOND_US);
+    for (let left = 30; left > 0; left--) await check(stage, [board.step()]);
+    const scanned = rowsScanned(stage);
+    stage.cluster.crash(stage.leaderOf(board.key), 'process');
+    await stage.sleep(2 * SECOND_US);
+    await check(stage, [board.readAll()]);
+    t.is(scanned(), 0);
+  });
+});
+
+test.serial('an index survives a clean restart, is rebuilt after a crash, and is deleted with its set', async (t) => {
+  await withoutMemory(3, SEED, async (stage) => {
+    const { cluster } = stage;
+    const board = await indexedBoard(stage, 1_200);
+    const leader = stage.leaderOf(board.key);
+    for (const isClean of [true, true, false]) {
+      for (let left = 20; left > 0; left--) await check(stage, [board.step()]);
+      await (isClean ? cluster.stop(leader) : cluster.crash(leader, 'process'));
+      await stage.sleep(3 * SECOND_US);
+      for (let left = 20; left > 0; left--) await check(stage, [board.step()]);
+      await start(stage, leader);
+      await stage.sleep(30 * SECOND_US);
+      await check(stage, [board.readAll()]);
+      t.is(leader.node?.paths['score index built'], Number(!isClean));
+    }
+    await check(stage, [[['DEL', board.key], '1']]);
+    await stage.sleep(60 * SECOND_US);
+    t.deepEqual(cluster.small.machines.flatMap(blockNames), []);
+  });
+});
