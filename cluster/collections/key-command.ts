@@ -105,6 +105,8 @@ export interface KeyCommand {
   readonly merges: boolean;
   /** Whether the command may visit every element. */
   readonly visitsAll: boolean;
+  /** Whether its need is an `OrderNeed`. */
+  readonly readsOrder?: boolean | undefined;
   /** Set for the pop of a blocking command. The key's leader then passes `mayTake` to `run`. */
   readonly turn?: PopTurn | undefined;
   need(): Need;

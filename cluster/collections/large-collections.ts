@@ -244,6 +244,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     if (isIntact && fits && rows.isCacheable && this.#quorum.replica.elements.isFollowed(address, rows.changed)) {
       this.cache.put(rows);
       if (rows.charged > 0) this.preloader.consider(rows);
+      if (rows.index === 'wanted' && this.cache.isOutgrown(rows, rows.chargedBytes)) void this.#buildIndex(rows);
     } else if (this.cache.get(address) === rows) this.cache.remove(address);
   }
 
@@ -383,6 +384,11 @@ export class LargeCollections<P extends Preloading = Preloading> {
   #fits(address: Address, count: number): boolean {
     const { loadedElementsMax, loadedBytesMax } = this.options;
     return count <= loadedElementsMax && this.#quorum.replica.elements.bytesOf(address) <= loadedBytesMax;
+  }
+
+  async #buildIndex(rows: ManyRows): Promise<void> {
+    rows.index = 'building';
+    rows.index = (await this.scores.prepare(rows.address, rows.headerValue)) ? 'built' : 'wanted';
   }
 
   #keepFindings({ address, changed, headerValue, type, value }: ManyRows): void {

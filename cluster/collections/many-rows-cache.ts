@@ -67,6 +67,12 @@ export class ManyRowsCache {
     return Math.max(bytes - count * PACKING_SAVES_BYTES, count * PACKED_MEMBER_BYTES_MIN) > 2 * this.#budget;
   }
 
+  /** HOT PATH. Whether a loaded sorted set should give way to its score index. */
+  isOutgrown({ address, header }: ManyRows, bytes: number): boolean {
+    if (header.type !== 'zset' || bytes <= this.collectionBytesMax || header.isMixed === true) return false;
+    return !this.node.replica.isDiskShort && this.isTooLarge(address);
+  }
+
   /** HOT PATH. Whether the collection has accumulated so much more than its commands need that it should be loaded afresh. */
   isOversized({ chargedBytes, neededBytes, runs }: ManyRows, factor = 1): boolean {
     const unneededMax = runs === undefined ? this.collectionBytesMax : this.#budget * QUEUE_SHARE_MAX;
@@ -91,7 +97,7 @@ export class ManyRowsCache {
   charge(rows: ManyRows): void {
     const { bytes, header, runs } = rows;
     const count = runs?.size ?? rows.size;
-    if (header.type === 'zset' && bytes > this.collectionBytesMax && this.#belongsOnDisk(rows)) {
+    if (this.isOutgrown(rows, bytes) && rows.index !== 'wanted' && rows.index !== 'building') {
       if (!rows.isFullyUsed) rows.neededBytes = 0;
     }
     // Most commands on these types need all elements.
@@ -161,10 +167,6 @@ export class ManyRowsCache {
 
   get #budgetedBytes(): number {
     return this.#bytes - this.#sparedBytes;
-  }
-
-  #belongsOnDisk({ address, header }: ManyRows): boolean {
-    return header.isMixed !== true && !this.node.replica.isDiskShort && this.isTooLarge(address);
   }
 
   #noteEvicted({ address }: ManyRows): void {

@@ -73,9 +73,10 @@ export class ScoreIndexes {
     return page !== undefined && this.#isValid(set) ? page : KEEPS_CHANGING;
   }
 
-  /** Builds an index that no command needs yet. */
-  async prepare(address: Address, header: Buffer): Promise<void> {
-    if (this.#nowMs >= this.#pausedUntilMs) await this.read(address, header, { by: 'size' });
+  /** Builds an index that no command waits for. Resolves to whether it is ready. */
+  async prepare(address: Address, header: Buffer): Promise<boolean> {
+    const page = this.#nowMs < this.#pausedUntilMs ? undefined : await this.read(address, header, { by: 'size' });
+    return page !== undefined && !('code' in page);
   }
 
   /** Called periodically. Drops the indexes of deleted and of loaded sets, and the least recently used. */

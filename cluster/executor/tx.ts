@@ -426,6 +426,7 @@ export class Tx implements Keys {
       return slot.pieces?.get(need.id)?.number === need.number ? undefined : this.#recordNeed(slot, need, true);
     const rows = this.#manyRows(slot, command);
     if (rows !== undefined && command.visitsAll && rows.runs === undefined) rows.noteTraversal();
+    if (rows !== undefined && command.readsOrder === true) rows.index ??= 'wanted';
     return rows;
   }
 

@@ -81,6 +81,7 @@ class GatedPop implements KeyCommand, Pop {
   readonly argumentCount: number;
   readonly type: KeyCommand['type'];
   readonly visitsAll: boolean;
+  readonly readsOrder: boolean | undefined;
 
   constructor(
     readonly queues: WaitQueues,
@@ -91,6 +92,7 @@ class GatedPop implements KeyCommand, Pop {
     this.argumentCount = command.argumentCount;
     this.type = command.type;
     this.visitsAll = command.visitsAll;
+    this.readsOrder = command.readsOrder;
   }
 
   get hasTaken(): boolean {

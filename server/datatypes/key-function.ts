@@ -35,7 +35,7 @@ import {
   WAS_MISSING,
 } from './key-facts.js';
 import { type KeyFunction, NOT_NEXT } from './key-type.js';
-import { elementsNeeded, onlyAdds, selectsElements } from './needed-elements.js';
+import { accessesByName, accessesByOrder, elementsNeeded, onlyAdds } from './needed-elements.js';
 import { CHECKSUM, encodeSample, MOMENT, SAMPLE } from './sample.js';
 import { eachOf, joined } from './work.js';
 
@@ -93,11 +93,14 @@ export interface NamedFunction extends KeyFunction {
   /** The lower-case command name. */
   readonly name: string;
   readonly visitsAll: boolean;
+  readonly readsOrder: boolean;
 }
 
 export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
   const { type, run, scanIn, wrongType } = fn;
-  return { type, run, scanIn, wrongType, name, visitsAll: scanIn === undefined && !selectsElements(name) };
+  const readsOrder = accessesByOrder(name);
+  const visitsAll = scanIn === undefined && !readsOrder && !accessesByName(name);
+  return { type, run, scanIn, wrongType, name, visitsAll, readsOrder };
 }
 
 /** One invocation of a command. `requested` selects what the response includes from `key-facts.ts`. */
@@ -129,6 +132,10 @@ export class KeyRequest implements KeyCommand {
 
   get visitsAll(): boolean {
     return this.fn.visitsAll;
+  }
+
+  get readsOrder(): boolean {
+    return this.fn.readsOrder;
   }
 
   requesting(requested: number): KeyRequest {

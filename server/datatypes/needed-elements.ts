@@ -71,9 +71,13 @@ export function elementsNeeded(command: string, args: readonly Buffer[]): Need {
   return { kind: 'names', names, isLookup: LOOKUPS.has(command) };
 }
 
-/** Whether a command needs only the elements that its arguments select. */
-export function selectsElements(command: string): boolean {
-  return [BY_NAME, PAIRS, BY_INDEX, RANGES, RANKS].some((commands) => commands.has(command));
+/** Whether a command accesses only the elements named in its arguments. */
+export function accessesByName(command: string): boolean {
+  return BY_NAME.has(command) || PAIRS.has(command) || BY_INDEX.has(command);
+}
+
+export function accessesByOrder(command: string): boolean {
+  return RANGES.has(command) || RANKS.has(command);
 }
 
 const ADDS: ReadonlySet<string> = new Set(['sadd', 'lpush', 'rpush', 'arset', 'armset', ...PAIRS]);

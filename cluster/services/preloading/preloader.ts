@@ -135,11 +135,12 @@ export class Preloader implements Preloading {
   preload(address: Address): void {
     const { name, partition } = address;
     const cached = this.#large.cache.get(address);
-    if (cached !== undefined) cached.idleSinceMs = undefined;
-    const isOutgrown = cached?.header.type === 'zset' && !cached.isInUse && this.#large.cache.isTooLarge(address);
-    if (isOutgrown) this.#large.cache.remove(address);
-    else cached?.noteTraversal();
-    if ((cached !== undefined && !isOutgrown) || this.#loads.has(name)) return;
+    if (cached !== undefined && !this.#large.cache.isOutgrown(cached, cached.chargedBytes)) {
+      cached.idleSinceMs = undefined;
+      cached.noteTraversal();
+      return;
+    }
+    if (this.#loads.has(name)) return;
     if (isPrimary(this.#node, address)) this.#enqueue(address, false, (load) => this.#loadRows(address, load));
     else if (this.#node.routes.isFirst(partition) && !this.#prepared.has(partition)) {
       this.#due.set(partition, (this.#due.get(partition) ?? new Map()).set(name, address));

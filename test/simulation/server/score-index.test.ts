@@ -70,6 +70,7 @@ async function indexedBoard(stage: Stage, members: number): Promise<SortedSetMod
   const board = new SortedSetModel('board', stage.random, 100 * members, 1_000);
   await check(stage, [board.add(members)]);
   await check(stage, [board.readAll()]);
+  await stage.sleep(3 * SECOND_US);
   await check(stage, [board.readAll()]);
   return board;
 }
@@ -85,6 +86,8 @@ for (let seed = SEED; seed < SEED + byMode(2, 20); seed++) {
           const used = stage.someOf(sets);
           const steps = Array.from({ length: random.pick([1, 4, 12]) }, () => random.pick(used).step());
           await check(stage, steps, random.pick(['pipeline', 'multi', 'script']));
+          // A new set stays loaded until its index is built.
+          await stage.sleep(SECOND_US / 10);
         }
         for (const set of sets) await check(stage, [set.readAll()]);
       };

@@ -3,11 +3,13 @@
 import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
+import { ScoreIndex } from '../../../../cluster/collections/scores/score-index.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { actorBytes } from '../../../../cluster/versioning/actor.js';
 import { encodeReplacing } from '../../../../cluster/versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../../../../cluster/versioning/hybrid-clock.js';
 import { stagingActor } from '../../../../cluster/versioning/staged-rows.js';
+import { stubMethod } from '../../../simulation/stub-method.js';
 import { LiveServer } from './live-server.js';
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
@@ -54,12 +56,69 @@ test('sorted sets that would keep evicting each other stay loaded, up to a secon
       await client.zadd(`z${key}`, ...numbers(200).flatMap((at) => [at, `${at}`.padEnd(1_000)]));
     for (const _round of numbers(4)) {
       counted.rows = 0;
-      for (const key of numbers(keys)) await client.zrange(`z${key}`, '0', '0');
+      for (const key of numbers(keys)) await client.zrandmember(`z${key}`);
     }
     return counted.rows;
   };
   t.is(await rowsPerRound(7), 0);
   t.true((await rowsPerRound(30)) > 0);
+});
+
+/** Calls `before` ahead of each read of a score index. */
+function onIndexRead(t: ExecutionContext, before: (by: string) => unknown): void {
+  const { read } = ScoreIndex.prototype;
+  stubMethod(t, ScoreIndex.prototype, 'read', async function (this: ScoreIndex, query, bytesMax) {
+    await before(query.by);
+    return read.call(this, query, bytesMax);
+  });
+}
+
+const scored = (count: number, from = 0) => numbers(count).flatMap((at) => [from + at, `m${from + at}`]);
+
+test.serial('sorted sets that do not fit in the cache are indexed, and loaded once they are busy', async (t) => {
+  const { client, counted } = await start(t, 200_000);
+  let reads = 0;
+  onIndexRead(t, () => reads++);
+  for (const key of numbers(10)) await client.zadd(`z${key}`, ...scored(300));
+  for (const _round of numbers(3)) {
+    counted.rows = 0;
+    for (const key of numbers(10)) t.deepEqual(await client.zrevrange(`z${key}`, 0, 1), ['m299', 'm298']);
+  }
+  t.true(counted.rows === 0 && reads > 0);
+  for (const _use of numbers(25)) {
+    reads = 0;
+    await client.zrevrange('z0', 0, 1);
+  }
+  t.is(reads, 0);
+});
+
+test.serial('a sorted set that outgrows the cache answers from memory until its index is built', async (t) => {
+  const { client } = await start(t, 50_000);
+  let [finish, blockReads] = [(): void => undefined, 0];
+  const built = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
+  onIndexRead(t, (by) => (by === 'size' ? built : blockReads++));
+  for (const part of numbers(30)) {
+    await client.zadd('z', ...scored(100, 100 * part));
+    t.is(await client.zrank('z', `m${100 * part}`), 100 * part);
+  }
+  finish();
+  while (blockReads === 0) t.is(await client.zrank('z', 'm2500'), 2_500);
+});
+
+test.serial('a row that arrives between two reads of a score index does not falsify a rank', async (t) => {
+  const { client, node } = await start(t, 1);
+  await client.zadd('z', ...scored(300, 1));
+  await client.zcard('z');
+  const keys = node.openSession();
+  const address = keys.addressOf(keys.storedDatabase(0), Buffer.from('z')).element('lowest');
+  const written = { tombstone: false, expiryMs: 0, value: Buffer.alloc(8) };
+  const row = encodeReplacing(undefined, actorBytes('1'.repeat(16) as ActorId), Date.now() * COUNTERS_PER_MS, written);
+  onIndexRead(t, (by) => by === 'key' && node.replica.merge(address, row, 0, { stored: () => undefined }));
+  await client.zscore('z', 'lowest');
+  t.is(await client.zrevrank('z', 'm290'), 10);
+  t.is(await client.zrank('z', 'm1'), 1);
 });
 
 test('LINDEX in the middle of a list of long pushes passes each row once', async (t) => {

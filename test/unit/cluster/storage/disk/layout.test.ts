@@ -29,6 +29,7 @@ test('on-disk kinds keep their numbers', (t) => {
     packed: 10,
     intent: 11,
     tombstone: 12,
+    scores: 13,
   });
 });
 
