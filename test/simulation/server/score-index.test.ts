@@ -51,9 +51,9 @@ function keysApart({ cluster: { small } }: Stage): string[] {
   }
 }
 
-/** Returns a function that counts the rows that all running nodes have scanned since this call. */
-function rowsScanned({ cluster }: Stage): () => number {
-  const reads = cluster.small.machines.flatMap(({ node }) => (node ? [recordReads(node.replica.elements)] : []));
+/** Returns a function that counts the rows that the nodes have scanned since this call. */
+function rowsScanned(machines: readonly Machine[]): () => number {
+  const reads = machines.flatMap(({ node }) => (node ? [recordReads(node.replica.elements)] : []));
   return () => reads.flat().reduce((sum, rows) => sum + rows, 0);
 }
 
@@ -154,7 +154,7 @@ for (const isUpgraded of [true, false]) {
         );
       for (const set of sets) await check(stage, [set.add(200)]);
       for (let left = 3; left > 0; left--) await transact();
-      const scanned = rowsScanned(stage);
+      const scanned = rowsScanned(stage.cluster.small.machines);
       await transact();
       t.is(scanned() === 0, isUpgraded);
     };
@@ -167,7 +167,7 @@ test.serial('the next leader has the index of a large set before it takes over',
     const board = await indexedBoard(stage, 1_000);
     await stage.sleep(15 * SECOND_US);
     for (let left = 30; left > 0; left--) await check(stage, [board.step()]);
-    const scanned = rowsScanned(stage);
+    const scanned = rowsScanned(stage.cluster.small.cluster.primariesOf(board.key, 2));
     stage.cluster.crash(stage.leaderOf(board.key), 'process');
     await stage.sleep(2 * SECOND_US);
     await check(stage, [board.readAll()]);
