@@ -24,6 +24,7 @@ import { hideByHeader } from './key-state.js';
 import {
   APPLIED_PER_STEP,
   BY_NAME_FACTOR,
+  CHEAP_ELEMENTS_MAX,
   GROWN_KEPT_MAX,
   HUGE_SHARE,
   INDEXED_LOADS_MAX,
@@ -52,6 +53,8 @@ import { ScoreIndexes } from './score-indexes.js';
 
 /** A locked key that holds a many-row collection. */
 export interface LargeKey {
+  /** How often the key's batch has lacked the order of any sorted set. */
+  readonly orderLoads?: number;
   readonly address: Address;
   /** The key's state, whose newest value is the collection header. */
   readonly held: KeyState;
@@ -364,9 +367,14 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return (await this.catchUp(rows, held)) === true ? rows : KEEPS_CHANGING;
   }
 
-  #canLoadByName({ address, leaderRows, remoteLeader }: LargeKey, need: Need, { count }: Summary): boolean {
+  #canLoadByName(
+    { address, leaderRows, orderLoads = 0, remoteLeader }: LargeKey,
+    need: Need,
+    { count }: Summary,
+  ): boolean {
     if (need.kind === 'order')
       return (
+        !this.#costsTooManyRuns(address, count, orderLoads) &&
         !isMostOf(need, count, this.options.loadedElementsMax) &&
         (leaderRows !== undefined || this.#policy.usesIndex(address, count))
       );
@@ -384,6 +392,12 @@ export class LargeCollections<P extends Preloading = Preloading> {
   #fits(address: Address, count: number): boolean {
     const { loadedElementsMax, loadedBytesMax } = this.options;
     return count <= loadedElementsMax && this.#quorum.replica.elements.bytesOf(address) <= loadedBytesMax;
+  }
+
+  /** One rerun can load all sorted sets of a job, whereas each that is read through its index costs several. */
+  #costsTooManyRuns(address: Address, count: number, orderLoads: number): boolean {
+    const isCheap = count < CHEAP_ELEMENTS_MAX && !this.cache.isTooLarge(address);
+    return orderLoads > (isCheap ? LOADS_BY_NAME_MAX : INDEXED_LOADS_MAX) && this.#fits(address, count);
   }
 
   async #buildIndex(rows: ManyRows): Promise<void> {
@@ -447,7 +461,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const scanned = await this.#scans.read(address, scans).catch(storeFailure);
     if ('code' in scanned) return scanned;
     if (scans.length > 0) rows.scans = new Map([...(rows.scans ?? []), ...scanned.steps]);
-    const names = [...namesIn(needs), ...scanned.names];
+    const names = [...namesIn(needs), ...scanned.names, ...(loader.blocks?.neighbours.splice(0) ?? [])];
     const ordered = needs.filter((need) => need.kind === 'order');
     if (ordered.length === 0 && loader.blocks === undefined) return (await this.#loadNamed(rows, names)) ?? true;
     if (loader.blocks === undefined) this.#policy.noteIndexed(address);

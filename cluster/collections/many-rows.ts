@@ -138,7 +138,9 @@ export class ManyRows extends LiveValue {
     if (loader.blocks === undefined) return need.kind === 'names' ? this.#coversNames(need.names, need.isLookup) : 'no';
     // A row that has changed would contradict the loaded blocks.
     if (this.changed.size > 0) return 'no';
-    return loader.loadNamed(need.names).length === 0 ? 'yes' : 'guess';
+    if (loader.loadNamed(need.names).length === 0) return 'yes';
+    const { blocks } = loader;
+    return need.names.every((name) => loader.hasNamed(name) || blocks.mayGuess(name)) ? 'guess' : 'no';
   }
 
   #coversNames(names: readonly string[], isLookup: boolean): Coverage {

@@ -54,6 +54,7 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
    * true.
    */
   manyRows: ManyRows | undefined;
+  orderLoads = 0;
   summary: Summary | undefined;
   leaderRows: RowSource | undefined;
   clockAtPeers: VersionVector | undefined;

@@ -5,6 +5,8 @@ export const BLOCK_SHARE = 0.5;
 export const BLOCK_BYTES = 8 * 1024;
 /** Blocks that are read or rewritten at once. */
 export const BLOCKS_PER_STEP = 16;
+/** A run stops at this use of an unloaded member. */
+export const GUESSES_MAX = 4;
 /** Ids of unused blocks that are deleted at once. */
 export const DELETED_PER_STEP = 256;
 /** A build sorts about this many bytes of keys at a time in memory. */

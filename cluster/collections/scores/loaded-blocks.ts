@@ -1,7 +1,8 @@
 /** What one batch has loaded of a sorted set's committed order. Writes and rollbacks do not change it. Pure. */
 
 import { binarySearch } from '../../bytes/binary-search.js';
-import { type Block, type BlockQuery, countBelow } from './score-keys.js';
+import { GUESSES_MAX } from './limits.js';
+import { type Block, type BlockQuery, countBelow, SCORE_BYTES } from './score-keys.js';
 
 export class LoadedBlocks {
   /** Sorted by both bounds. Blocks may overlap, because the index can divide its keys differently between two reads. */
@@ -10,6 +11,9 @@ export class LoadedBlocks {
   readonly overridden: string[] = [];
   /** The blocks without which the running command has guessed its reply. */
   readonly missed: BlockQuery[] = [];
+  /** Names to load with the next missing one. */
+  readonly neighbours: string[] = [];
+  readonly #guesses = new Map<string, number>();
   bytes = 0;
 
   /** `size` is the committed size of the set. */
@@ -27,6 +31,20 @@ export class LoadedBlocks {
     const { all } = this;
     const after = binarySearch(all.length, (at) => all[at].from <= key);
     return after > 0 && key < all[after - 1].to ? all[after - 1] : undefined;
+  }
+
+  /**
+   * Whether a command may treat an unloaded member as absent. A script that removes what a block lists would otherwise
+   * find the same member forever. It will probably go on with the member's neighbours.
+   */
+  mayGuess(name: string): boolean {
+    const guesses = (this.#guesses.get(name) ?? 0) + 1;
+    this.#guesses.set(name, guesses);
+    if (guesses === GUESSES_MAX) {
+      const block = this.all.find(({ keys }) => keys.some((key) => key.slice(SCORE_BYTES) === name));
+      for (const key of block?.keys ?? []) this.neighbours.push(key.slice(SCORE_BYTES));
+    }
+    return guesses < GUESSES_MAX;
   }
 
   override(key: string): void {

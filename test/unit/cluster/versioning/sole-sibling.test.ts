@@ -52,9 +52,7 @@ function writeTwice(random: Prng, side: Side, type: keyof typeof TEMPLATES): Wri
   if (newest !== undefined && random.chance(0.15)) {
     const [revision, expiryMs] = [side.revision(side.nextDot()), random.pick([0, 5_000, 500_000, -1])];
     return both.map((siblings) =>
-      expiryMs < 0
-        ? deleteCollections(siblings, revision)
-        : expireCollection(siblings, newest, expiryMs, revision),
+      expiryMs < 0 ? deleteCollections(siblings, revision) : expireCollection(siblings, newest, expiryMs, revision),
     );
   }
   const live = OneRow.open(COMMANDS.types.get(type) ?? assert.fail(), held, side) ?? assert.fail();

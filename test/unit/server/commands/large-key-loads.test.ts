@@ -3,12 +3,14 @@
 import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
+import { LocalRows } from '../../../../cluster/collections/row-source.js';
 import { ScoreIndex } from '../../../../cluster/collections/scores/score-index.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { actorBytes } from '../../../../cluster/versioning/actor.js';
 import { encodeReplacing } from '../../../../cluster/versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../../../../cluster/versioning/hybrid-clock.js';
 import { stagingActor } from '../../../../cluster/versioning/staged-rows.js';
+import { SortedSet } from '../../../../server/datatypes/sorted-set.js';
 import { stubMethod } from '../../../simulation/stub-method.js';
 import { LiveServer } from './live-server.js';
 
@@ -73,6 +75,19 @@ function onIndexRead(t: ExecutionContext, before: (by: string) => unknown): void
   });
 }
 
+/** Makes each element row seem to be on disk until it is loaded. */
+function unloadRows(t: ExecutionContext): void {
+  const { load, peek } = LocalRows.prototype;
+  const loaded = new Set<string>();
+  stubMethod(t, LocalRows.prototype, 'peek', function (this: LocalRows, address) {
+    return loaded.has(address.name) ? peek.call(this, address) : undefined;
+  });
+  stubMethod(t, LocalRows.prototype, 'load', function (this: LocalRows, addresses) {
+    for (const { name } of addresses) loaded.add(name);
+    return load.call(this, addresses);
+  });
+}
+
 const scored = (count: number, from = 0) => numbers(count).flatMap((at) => [from + at, `m${from + at}`]);
 
 test.serial('sorted sets that do not fit in the cache are indexed, and loaded once they are busy', async (t) => {
@@ -90,6 +105,37 @@ test.serial('sorted sets that do not fit in the cache are indexed, and loaded on
     await client.zrevrange('z0', 0, 1);
   }
   t.is(reads, 0);
+});
+
+test.serial('a transaction on many uncached sorted sets is not rerun for each', async (t) => {
+  const { client, node } = await start(t, 30_000);
+  for (const key of numbers(100)) await client.zadd(`z${key}`, ...scored(60));
+  for (const key of numbers(100)) await client.zrange(`z${key}`, '0', '0');
+  unloadRows(t);
+  const replies = await client.multi(numbers(100).map((key) => ['zpopmin', `z${key}`])).exec();
+  t.deepEqual(
+    replies,
+    numbers(100).map(() => [null, ['m0', '0']]),
+  );
+  const reruns = node.counters.transactions_run_again;
+  t.true(reruns < 10, `${reruns} reruns`);
+});
+
+test.serial('a script that removes what it has read from a score index does not spin', async (t) => {
+  const { client } = await start(t, 1);
+  await client.zadd('z', ...scored(300));
+  await client.zcard('z');
+  unloadRows(t);
+  let removals = 0;
+  const { delete: remove } = SortedSet.prototype;
+  stubMethod(t, SortedSet.prototype, 'delete', function (this: SortedSet, name) {
+    removals++;
+    return remove.call(this, name);
+  });
+  const due = "redis.call('zrangebyscore', KEYS[1], 0, 4, 'limit', 0, 1)[1]";
+  await client.eval(`while ${due} do redis.call('zrem', KEYS[1], ${due}) end`, 1, 'z');
+  t.is(await client.zcard('z'), 295);
+  t.true(removals < 60, `${removals} removals`);
 });
 
 test.serial('a sorted set that outgrows the cache answers from memory until its index is built', async (t) => {
