@@ -64,7 +64,7 @@ export class LoadPolicy {
   }
 }
 
-/** Whether a command needs so many of `count` members that they must be packed, or are more than `elementsMax`. */
+/** Whether a command reads so many of the `count` members that the whole set should be loaded. */
 export function isMostOf({ blocks }: OrderNeed, count: number, elementsMax: number): boolean {
   const needed = blocks?.by === 'rank' ? blocks.last - blocks.first : 0;
   return needed > Math.min(elementsMax, Math.max(CHEAP_ELEMENTS_MAX, count / BY_NAME_FACTOR));

@@ -142,7 +142,7 @@ export class ScoreIndex {
     });
   }
 
-  /** Encodes the directory of a built index. All writes of blocks must have ended for good. */
+  /** Encodes the directory of a built index. No block may be written afterwards. */
   save(): Buffer {
     return encode(SAVED, this.#entries);
   }

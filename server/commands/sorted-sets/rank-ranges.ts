@@ -10,7 +10,7 @@ export interface RankRange {
   readonly isReverse: boolean;
 }
 
-/** The places in [from, to). Lexicographic bounds use only the names. */
+/** The members in [from, to). Lexicographic bounds use only the names. */
 export interface Bounds {
   readonly from: Member;
   readonly to: Member;
