@@ -5,7 +5,7 @@ export const BLOCK_SHARE = 0.5;
 export const BLOCK_BYTES = 8 * 1024;
 /** Blocks that are read or rewritten at once. */
 export const BLOCKS_PER_STEP = 16;
-/** A run stops at this use of an unloaded member. */
+/** A run stops once it has used the same unloaded member this many times. */
 export const GUESSES_MAX = 4;
 /** Ids of unused blocks that are deleted at once. */
 export const DELETED_PER_STEP = 256;
