@@ -5,6 +5,9 @@
 import { BufferView } from './buffer-view.js';
 
 const LOOP_BYTES_MAX = 64;
+const COPY_LOOP_MAX = 32;
+/** Copying a whole buffer needs no view. */
+const WHOLE_COPY_LOOP_MAX = 7;
 /** The same size as Node's Buffer pool. Any live slice keeps this much memory allocated. */
 const POOL_BYTES = 8 * 1024;
 let pool = new ArrayBuffer(0);
@@ -24,8 +27,9 @@ export function allocBytes(length: number): Buffer {
 /** Copies `from[start .. end)` to `to`, which must be long enough. Returns the offset after the copy. */
 export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): number {
   const length = end - start;
-  if (length <= LOOP_BYTES_MAX / 2) for (let i = 0; i < length; i++) to[at + i] = from[start + i];
-  else to.set(length === from.length ? from : partOf(from, start, end), at);
+  if (length > WHOLE_COPY_LOOP_MAX && length === from.length) to.set(from, at);
+  else if (length > COPY_LOOP_MAX) to.set(partOf(from, start, end), at);
+  else for (let i = 0; i < length; i++) to[at + i] = from[start + i];
   return at + length;
 }
 
@@ -97,7 +101,7 @@ export function isTextOf(text: string, bytes: Uint8Array, start: number, end: nu
 /** Writes a binary string to `to`, which must be long enough. Returns the offset after it. */
 export function writeText(text: string, to: Buffer, at: number): number {
   const { length } = text;
-  if (length > LOOP_BYTES_MAX) to.write(text, at, 'latin1');
+  if (length > COPY_LOOP_MAX) to.write(text, at, 'latin1');
   else for (let i = 0; i < length; i++) to[at + i] = text.charCodeAt(i);
   return at + length;
 }

@@ -2,7 +2,8 @@
  * HOT PATH. An editable sequence of elements. Those of a stored collection stay encoded: a command decodes only the ones
  * that it touches, and a write copies the others as bytes.
  */
-import { allocBytes, binaryText, copyBytes, isTextOf, partOf } from '../bytes/short-bytes.js';
+import { allocWithMargins } from '../bytes/margins.js';
+import { binaryText, copyBytes, isTextOf, partOf } from '../bytes/short-bytes.js';
 import { readU64, writeU32, writeU64 } from '../bytes/words.js';
 import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
 import {
@@ -46,6 +47,9 @@ export class ElementList implements Iterable<Element> {
   #foundAt = 0;
   #missingName: string | undefined;
   #contentBytes: number | undefined;
+  /** This many items at each end are adjacent in `#stored`, so a write copies them without visiting them. */
+  #intactHead = 0;
+  #intactTail = 0;
 
   private constructor(stored: Buffer, items: Item[]) {
     this.#stored = stored;
@@ -79,7 +83,9 @@ export class ElementList implements Iterable<Element> {
       at = reader.at;
     }
     if (count < items.length) items.length = count;
-    return new ElementList(stored, items);
+    const list = new ElementList(stored, items);
+    if (reader === undefined) list.#intactHead = list.#intactTail = count;
+    return list;
   }
 
   get length(): number {
@@ -133,6 +139,7 @@ export class ElementList implements Iterable<Element> {
 
   /** The name must be new. */
   insert(index: number, element: Element): void {
+    this.#touch(index, index);
     if (index === this.length) this.#items.push(element);
     else this.#items.splice(index, 0, element);
     this.#missingName = undefined;
@@ -144,6 +151,7 @@ export class ElementList implements Iterable<Element> {
   replace(index: number, element: Element): void {
     if (this.#contentBytes !== undefined)
       this.#contentBytes += contentBytesOf(element) - contentBytesOf(this.#items[index]);
+    this.#touch(index, index + 1);
     this.#items[index] = element;
     this.#byName?.set(element.name, element);
   }
@@ -151,6 +159,7 @@ export class ElementList implements Iterable<Element> {
   remove(index: number): void {
     if (this.#contentBytes !== undefined) this.#contentBytes -= contentBytesOf(this.#items[index]);
     this.#byName?.delete(this.nameAt(index));
+    this.#touch(index, index + 1);
     if (index === 0) this.#items.shift();
     else if (index === this.length - 1) this.#items.pop();
     else this.#items.splice(index, 1);
@@ -161,6 +170,7 @@ export class ElementList implements Iterable<Element> {
     const items = this.#items;
     for (let at = 1; at < items.length; at++) {
       if (this.#ranksBefore(items[at - 1], items[at])) continue;
+      this.#touch(0, items.length);
       this.#items = items.toSorted((a, b) => (this.#ranksBefore(a, b) ? -1 : 1));
       return;
     }
@@ -194,12 +204,10 @@ export class ElementList implements Iterable<Element> {
     if (stored.length === 0 || hasRows(stored) || clockBytes(stored) !== clock.size * CLOCK_ENTRY_BYTES)
       return undefined;
     const start = elementsOffset(stored);
+    const pieces = this.#pieces();
     let size = start;
-    for (let index = 0; index < items.length; index++) {
-      const item = items[index];
-      size += typeof item === 'number' ? endOf(item) - startOf(item) : elementBytes(item);
-    }
-    const bytes = allocBytes(size);
+    for (const piece of pieces) size += typeof piece === 'number' ? endOf(piece) - startOf(piece) : elementBytes(piece);
+    const bytes = allocWithMargins(size);
     const actors: ActorId[] = [];
     copyBytes(stored, 0, start, bytes, 0);
     for (let at = HEADER_BYTES; actors.length < clock.size; at += CLOCK_ENTRY_BYTES) {
@@ -210,26 +218,43 @@ export class ElementList implements Iterable<Element> {
       actors.push(actor);
     }
     writeU32(bytes, start - 4, items.length);
-    this.#writeItems(bytes, start, actors);
+    let at = start;
+    for (const piece of pieces) {
+      at =
+        typeof piece === 'number'
+          ? copyBytes(stored, startOf(piece), endOf(piece), bytes, at)
+          : writeElement(piece, Math.max(0, actors.indexOf(piece.dot.actor)), bytes, at);
+    }
     return bytes;
   }
 
-  #writeItems(bytes: Buffer, start: number, actors: readonly ActorId[]): void {
+  /** Must be called before the items from `from` up to `to` are replaced. */
+  #touch(from: number, to: number): void {
+    this.#intactHead = Math.min(this.#intactHead, from);
+    this.#intactTail = Math.min(this.#intactTail, this.#items.length - to);
+  }
+
+  /** The items, with those that are adjacent in `#stored` joined into one. */
+  #pieces(): Item[] {
     const items = this.#items;
-    for (let index = 0, at = start; index < items.length; ) {
-      const item = items[index++];
-      if (typeof item !== 'number') {
-        at = writeElement(item, Math.max(0, actors.indexOf(item.dot.actor)), bytes, at);
+    const pieces: Item[] = [];
+    const tailAt = items.length - this.#intactTail;
+    for (let index = 0; index < items.length; index++) {
+      const first = items[index];
+      if (typeof first !== 'number') {
+        pieces.push(first);
         continue;
       }
-      let end = endOf(item);
-      for (; index < items.length; index++) {
-        const next = items[index];
+      index = index >= tailAt ? items.length - 1 : Math.max(index, this.#intactHead - 1);
+      let end = endOf(items[index] as number);
+      for (; index + 1 < tailAt; index++) {
+        const next = items[index + 1];
         if (typeof next !== 'number' || startOf(next) !== end) break;
         end = endOf(next);
       }
-      at = copyBytes(this.#stored, startOf(item), end, bytes, at);
+      pieces.push(startOf(first) | (end << OFFSET_BITS));
     }
+    return pieces;
   }
 
   #find(name: string): Item | undefined {
@@ -244,8 +269,14 @@ export class ElementList implements Iterable<Element> {
       for (const item of items) this.#byName.set(this.#nameOf(item), item);
       return this.#byName.get(name);
     }
+    const stored = this.#stored;
+    // Names tend to differ in their last byte. For the empty name, that byte is its length.
+    const lastAt = NAME_AT + name.length - 1;
+    const last = name.length === 0 ? 0 : name.charCodeAt(name.length - 1);
     for (let at = 0; at < items.length; at++) {
-      if (!this.#hasName(items[at], name)) continue;
+      const item = items[at];
+      if (typeof item === 'number' ? stored[(item & OFFSET_MAX) + lastAt] !== last : item.name !== name) continue;
+      if (!this.#hasName(item, name)) continue;
       this.#foundAt = at;
       return items[at];
     }

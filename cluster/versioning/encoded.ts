@@ -3,7 +3,8 @@
  * clock entries) allocate at most the result. Other cases use the model in `object.ts`.
  */
 
-import { allocBytes, partOf } from '../bytes/short-bytes.js';
+import { surround } from '../bytes/margins.js';
+import { partOf } from '../bytes/short-bytes.js';
 import { copyShort, readU64, readWord, writeU64 } from '../bytes/words.js';
 import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
 import type { Written } from './codec.js';
@@ -178,9 +179,17 @@ export function encodeReplacing(
   written: Written,
   memory?: Buffer,
 ): ObjectBytes {
-  const length = replacingBytes(current, actor, written);
-  const bytes = memory === undefined ? allocBytes(length) : memory.subarray(0, length);
-  writeReplacing(bytes, current, actor, counter, written);
+  if (memory !== undefined) {
+    const bytes = memory.subarray(0, replacingBytes(current, actor, written));
+    writeReplacing(bytes, current, actor, counter, written);
+    return bytes;
+  }
+  const actorAt = current === undefined ? -1 : findActor(current, actor);
+  const siblingAt = newSiblingOffset(current, actorAt);
+  const valueAt = siblingAt + SIBLING_HEADER_BYTES;
+  const bytes = surround(written.value, valueAt, valueAt + contentBytes(written));
+  writeAdvancedClock(bytes, current, actor, actorAt, counter);
+  writeSiblingFields(bytes, siblingAt, actor, counter, written);
   return bytes;
 }
 
@@ -199,6 +208,19 @@ export function writeReplacing(
   const { value } = written;
   // Copy the value first, because it may alias the bytes being overwritten.
   bytes.set(value, siblingAt + SIBLING_HEADER_BYTES);
+  writeAdvancedClock(bytes, current, actor, actorAt, counter);
+  writeSiblingFields(bytes, siblingAt, actor, counter, written);
+}
+
+/** Writes the header and the clock of the object that replaces `current`. See `newSiblingOffset` for `actorAt`. */
+function writeAdvancedClock(
+  bytes: Buffer,
+  current: ObjectBytes | undefined,
+  actor: Buffer,
+  actorAt: number,
+  counter: number,
+): void {
+  const siblingAt = newSiblingOffset(current, actorAt);
   bytes[0] = FORMAT;
   bytes[1] = (siblingAt - OBJECT_HEADER_BYTES) / CLOCK_ENTRY_BYTES;
   bytes[2] = 1;
@@ -217,7 +239,6 @@ export function writeReplacing(
     writeU64(bytes, at + ACTOR_BYTES, counter);
     copyShort(current, at, bytes, at + CLOCK_ENTRY_BYTES, siblingAt - CLOCK_ENTRY_BYTES - at);
   }
-  writeSiblingFields(bytes, siblingAt, actor, counter, written);
 }
 
 /**
