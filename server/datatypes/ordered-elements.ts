@@ -11,6 +11,8 @@ import { ElementList, type Elements } from '../../cluster/versioning/element-lis
 export class OrderedElements {
   #unpacked: ElementList;
   #packed: PackedElements | undefined;
+  /** The first packed element, if it is decoded. Every capped `XADD` reads it. */
+  #first: Element | undefined;
 
   /** `elements` must be sorted by name. */
   constructor(elements: Elements) {
@@ -31,8 +33,9 @@ export class OrderedElements {
     const packed = this.#packed;
     if (rank < 0 || rank >= this.size) return undefined;
     if (packed === undefined) return this.#unpacked.at(rank);
-    packed.order.seekRank(rank);
-    return packed.records.element(packed.order.pointer);
+    if (rank > 0) return seekElement(packed, rank);
+    this.#first ??= seekElement(packed, 0);
+    return this.#first;
   }
 
   get(name: string): Element | undefined {
@@ -52,6 +55,7 @@ export class OrderedElements {
   insert(rank: number, element: Element): void {
     const packed = this.#packed;
     if (packed !== undefined) {
+      if (rank === 0) this.#first = undefined;
       packed.order.seekRank(rank);
       packed.order.insert(0, packed.records.add(element));
       return;
@@ -63,6 +67,7 @@ export class OrderedElements {
   /** Inserts an element, or replaces the one with the same name. */
   put(element: Element): void {
     if (this.#packed !== undefined) {
+      this.#first = undefined;
       this.#packed.put(element);
       return;
     }
@@ -72,8 +77,9 @@ export class OrderedElements {
   }
 
   remove(rank: number): Element | undefined {
-    const element = this.at(rank);
-    if (element === undefined) return undefined;
+    if (rank < 0 || rank >= this.size) return undefined;
+    const element = this.#packed === undefined ? this.#unpacked.at(rank) : seekElement(this.#packed, rank);
+    this.#first = undefined;
     if (this.#packed !== undefined) this.#packed.deleteAtCursor(element.name);
     else this.#unpacked.remove(rank);
     return element;
@@ -81,6 +87,7 @@ export class OrderedElements {
 
   /** Applies changes by name. An undefined element is a deletion. */
   applyChanges(changes: Iterable<readonly [string, Element | undefined]>): void {
+    this.#first = undefined;
     for (const [name, element] of changes) {
       if (element !== undefined) this.put(element);
       else if (this.#packed !== undefined) this.#packed.delete(name);
@@ -116,4 +123,10 @@ export class OrderedElements {
 
 function* walk(elements: ElementList, rank: number, isReverse: boolean): Generator<Element, void> {
   for (let at = rank; at >= 0 && at < elements.length; at += isReverse ? -1 : 1) yield elements.at(at);
+}
+
+/** Leaves the cursor at the element. */
+function seekElement({ order, records }: PackedElements, rank: number): Element {
+  order.seekRank(rank);
+  return records.element(order.pointer);
 }

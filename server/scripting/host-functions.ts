@@ -1,11 +1,10 @@
 /** The host functions exposed to Lua, which implement `redis.call` and related APIs. */
 import { createHash } from 'node:crypto';
-import { bytesOfText } from '../../cluster/bytes/short-bytes.js';
 import { REDIS_VERSION } from '../protocol/redis-version.js';
-import { doubleText } from '../protocol/resp/number-text.js';
 import functions from './functions.lua.js';
 import { LUA_LIBRARIES } from './lua-libraries.js';
 import { LUA_REGISTRY, type LuaMachine, STATUS, type State, TYPE } from './lua-machine.js';
+import { sharedNumber } from './lua-strings.js';
 import { pushReply } from './lua-values.js';
 import { MsgpackReader } from './msgpack-reader.js';
 import { type LibraryFunction, noRun, type Run, type Stop } from './script-host.js';
@@ -157,12 +156,11 @@ export class HostFunctions {
 
   /** Reads a command's arguments from the stack. Returns undefined if any is neither a string nor a number. */
   #arguments(count: number): Buffer[] | undefined {
-    const { L, lua: api } = this.lua;
     const args = new Array<Buffer>(count);
     for (let at = 1; at <= count; at++) {
-      const text = this.lua.stringArgument(at);
-      if (text === undefined && api.lua_type(L, at) !== TYPE.number) return undefined;
-      args[at - 1] = text ?? bytesOfText(doubleText(api.lua_tonumber(L, at) + 0));
+      const value = this.lua.stringArgument(at) ?? this.lua.numberArgument(at);
+      if (value === undefined) return undefined;
+      args[at - 1] = typeof value === 'number' ? sharedNumber(value) : value;
     }
     return args;
   }

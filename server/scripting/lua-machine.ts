@@ -290,6 +290,12 @@ export class LuaMachine {
     return sharedString(bytes, this.#view, text + TEXT_AT, this.#word(text + LENGTH_AT), this.#word(text + HASH_AT));
   }
 
+  /** Like `stringArgument`, for a number. */
+  numberArgument(index: number): number | undefined {
+    const value = this.#word(this.L + BASE_AT) + (index - 1) * VALUE_BYTES;
+    return this.bytes[value + TYPE_AT] === TYPE.number ? this.#view.getFloat64(value, true) : undefined;
+  }
+
   textAt(index: number): string | undefined {
     return this.bytesAt(index)?.toString('latin1');
   }

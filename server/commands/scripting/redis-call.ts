@@ -40,6 +40,7 @@ export interface ScriptRights {
 
 /** Cached command properties that are checked on every call from a script. */
 interface Traits {
+  readonly command: Command;
   readonly run: Handler;
   readonly isAllowed: boolean;
   readonly listsKeys: boolean;
@@ -47,8 +48,6 @@ interface Traits {
   readonly publishes: boolean;
   readonly needsMemory: boolean;
 }
-
-const TRAITS = new WeakMap<Command, Traits>();
 
 /** Captures the replies of a script's commands. */
 class ScriptSlot extends ReplySlot {
@@ -65,12 +64,19 @@ class ScriptSlot extends ReplySlot {
   }
 }
 
-/** Commands run one at a time, so all scripts on a server share one reply slot. */
-const SLOTS = new WeakMap<Server, ScriptSlot>();
+/** What all scripts on a server share. Their commands run one at a time. */
+interface Shared {
+  slot: ScriptSlot;
+  /** By the command's name. Lua passes the same buffer each time (`lua-strings.ts`). */
+  readonly traits: WeakMap<Buffer, Traits>;
+}
+
+const SHARED = new WeakMap<Server, Shared>();
 
 export class ScriptCalls extends Caller implements ScriptHost {
   isWaiting = false;
   #hasWritten = false;
+  readonly #shared: Shared;
 
   constructor(
     private readonly server: Server,
@@ -80,15 +86,17 @@ export class ScriptCalls extends Caller implements ScriptHost {
     private readonly budget: TimeBudget,
   ) {
     super(job);
+    this.#shared = SHARED.get(server) ?? { slot: this.#newSlot(), traits: new WeakMap() };
+    SHARED.set(server, this.#shared);
   }
 
   call(args: Buffer[], resp: 2 | 3, canPause = false): Buffer | Stop {
     const { server, connection, job } = this;
     this.budget.calls++;
     this.isWaiting = false;
-    const command = server.commands.resolve(args);
-    if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
-    const traits = TRAITS.get(command) ?? this.#traits(command, args);
+    const traits = this.#shared.traits.get(args[0]) ?? this.#traits(args);
+    if (traits === undefined) return this.#reject(undefined, 'ERR Unknown Redis command called from script');
+    const { command } = traits;
     const refusal = this.#refusal(command, traits, args) ?? unconfirmedPatternError(server, command.row, args);
     if (job.keys.isStuck) return 'again';
     if (refusal !== undefined) return this.#reject(command, refusal);
@@ -99,7 +107,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
       return 'again';
     }
     this.#hasWritten ||= traits.writes;
-    const slot = SLOTS.get(server) ?? this.#newSlot();
+    const { slot } = this.#shared;
     const { out } = slot;
     slot.resp = out.resp = resp;
     out.isOverfull = false;
@@ -122,7 +130,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
     }
     if (!slot.isComplete) {
       // Abandon the slot, so that the command's late reply is discarded.
-      this.#newSlot();
+      this.#shared.slot = this.#newSlot();
       server.log.error({ command: command.fullName }, 'a command called from a script did not reply synchronously');
       return this.#reject(command, NOT_ALLOWED);
     }
@@ -169,9 +177,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
   }
 
   #newSlot(): ScriptSlot {
-    const slot = new ScriptSlot(this.connection.replies.newBuffer());
-    SLOTS.set(this.server, slot);
-    return slot;
+    return new ScriptSlot(this.connection.replies.newBuffer());
   }
 
   #reject(command: Command | undefined, error: string): Buffer {
@@ -179,11 +185,14 @@ export class ScriptCalls extends Caller implements ScriptHost {
     return Buffer.from(`-${error.replace(/[\r\n]/g, ' ')}\r\n`, 'latin1');
   }
 
-  #traits(command: Command, args: readonly Buffer[]): Traits {
+  #traits(args: readonly Buffer[]): Traits | undefined {
+    const command = this.server.commands.resolve(args);
+    if (command === undefined) return undefined;
     const { flags, name } = command.row;
     const container = this.server.commands.find(args[0]);
     const listsKeys = KEY_LISTINGS.includes(command.fullName);
     const traits = {
+      command,
       run: command.row.run as Handler,
       listsKeys,
       isAllowed: listsKeys || [command, container].some((each) => each && repliesSynchronously(each.row)),
@@ -191,7 +200,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
       publishes: PUBLISHING.includes(name),
       needsMemory: flags.includes('denyoom'),
     };
-    TRAITS.set(command, traits);
+    if (container?.subcommands === undefined) this.#shared.traits.set(args[0], traits);
     return traits;
   }
 
