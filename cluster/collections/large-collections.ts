@@ -1,7 +1,6 @@
 /** Provides many-row collections to batches, either from the cache or by loading the parts that their commands need. */
 
 import assert from 'node:assert/strict';
-import { chunksOf } from '../bytes/chunks.js';
 import type { Failure } from '../failure.js';
 import type { Store } from '../ports/store.js';
 import { endOfTick } from '../ports/timers.js';
@@ -14,61 +13,28 @@ import { DISK_FULL } from '../storage/replica/replica.js';
 import { collectionTypeOf } from '../versioning/collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
 import type { VersionVector } from '../versioning/object.js';
-import type { Peer } from '../wire/peer.js';
-import { loadBlocks } from './block-loader.js';
 import { CollectionDumps } from './collection-dumps.js';
 import type { KeyState } from './data-type.js';
 import type { Need } from './key-command.js';
-import { dataTypeOf, isNameCursor } from './key-command.js';
+import { dataTypeOf } from './key-command.js';
 import { hideByHeader } from './key-state.js';
-import {
-  APPLIED_PER_STEP,
-  BY_NAME_FACTOR,
-  CHEAP_ELEMENTS_MAX,
-  GROWN_KEPT_MAX,
-  HUGE_SHARE,
-  INDEXED_LOADS_MAX,
-  LOAD_BATCH_BYTES,
-  LOAD_BATCH_SIZE,
-  LOADS_BY_NAME_MAX,
-  PARTIAL_LOAD_FACTOR,
-  SAMPLE_ROWS,
-  SYNC_TRIES_MAX,
-} from './limits.js';
-import { isMostOf, LoadPolicy } from './load-policy.js';
+import type { LargeKey } from './large-key.js';
+import { APPLIED_PER_STEP, GROWN_KEPT_MAX, SYNC_TRIES_MAX } from './limits.js';
+import { isWorthExtending, LoadPolicy } from './load-policy.js';
 import type { CollectionOptions } from './many-rows.js';
 import { ManyRows } from './many-rows.js';
 import { ManyRowsCache } from './many-rows-cache.js';
+import { NeedLoader, namesIn } from './need-loader.js';
 import { OneRow } from './one-row.js';
 import type { Preloading } from './preloading.js';
 import { isSameSummary, ReplicaSync } from './replica-sync.js';
 import type { DotSource } from './rollback-log.js';
 import { NO_DOTS } from './rollback-log.js';
 import { isCounted } from './row-loader.js';
-import { type LoaderOptions, TOO_MANY } from './row-reader.js';
-import type { RowSource } from './row-source.js';
+import type { LoaderOptions } from './row-reader.js';
 import { KEEPS_CHANGING, LocalRows, loadRows, storeFailure } from './row-source.js';
 import { ScansByName } from './scans-by-name.js';
 import { ScoreIndexes } from './score-indexes.js';
-
-/** A locked key that holds a many-row collection. */
-export interface LargeKey {
-  /** How often the key's batch has lacked the order of any sorted set. */
-  readonly orderLoads?: number;
-  readonly address: Address;
-  /** The key's state, whose newest value is the collection header. */
-  readonly held: KeyState;
-  /** The state before a batch's writes, if it has any. The replica counts the rows under that header. */
-  readonly committed?: KeyState;
-  /** The leader, if that is another node. */
-  readonly remoteLeader: Peer | undefined;
-  /** Reads rows from the leader. Set if this node is not a replica of the key. */
-  readonly leaderRows: RowSource | undefined;
-  /**
-   * The count and checksum verified by the leader. Undefined if this node is the leader and has not verified them yet.
-   */
-  summary: Summary | undefined;
-}
 
 export interface ClockAtPeers {
   /** The clock of the element rows on other nodes, if this node could not fetch the rows themselves. */
@@ -85,7 +51,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
   /** Deleted collections whose rows the sweep removes first, by address name and oldest first. */
   readonly pendingSweeps = new Map<string, Address>();
   readonly #quorum: QuorumDependencies;
-  readonly #scans: ScansByName;
+  readonly #loader: NeedLoader;
   readonly #policy: LoadPolicy;
   /** What is kept of a collection that was unloaded for its size, until its next load. */
   readonly #findings = new Map<
@@ -97,8 +63,6 @@ export class LargeCollections<P extends Preloading = Preloading> {
    * deleted collections.
    */
   readonly #grown = new Map<string, readonly string[]>();
-  /** Huge collections are loaded one after the other, because together they might not fit in memory. */
-  #hugeLoads: Promise<unknown> = Promise.resolve();
 
   constructor(
     quorum: QuorumDependencies,
@@ -111,10 +75,11 @@ export class LargeCollections<P extends Preloading = Preloading> {
     this.sync = new ReplicaSync(quorum);
     this.cache = new ManyRowsCache(quorum, options);
     this.scores = new ScoreIndexes(quorum, options, this.cache);
-    this.#policy = new LoadPolicy(replica, this.cache);
     this.dumps = new CollectionDumps(quorum, options);
     this.preloader = makePreloader(this);
-    this.#scans = new ScansByName(replica, world.random);
+    const scans = new ScansByName(replica, world.random);
+    this.#policy = new LoadPolicy(replica, this.cache, scans, options);
+    this.#loader = new NeedLoader(replica, this, this.#policy, scans);
   }
 
   localRows(address: Address): LocalRows {
@@ -326,7 +291,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
       return undefined;
     if (!rows.loader.beginByName(own?.count ?? Number.MAX_SAFE_INTEGER)) return undefined;
     rows.onlyServes = own === undefined ? 'lookups' : 'names';
-    const failure = await this.#loadNamed(rows, namesIn(needs));
+    const failure = await this.#loader.loadNamed(rows, namesIn(needs));
     return failure?.code === 'RowsChanged' ? undefined : (failure ?? this.#trackChanges(rows));
   }
 
@@ -334,7 +299,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const { address, held } = key;
     const summary = await this.verify(key);
     if ('code' in summary) return summary;
-    const isPartial = needs.every((need) => need.kind === 'sample' || this.#canLoadByName(key, need, summary));
+    const isPartial = this.#policy.isPartial(key, needs, summary.count);
     if (!isPartial) await this.preloader.whenLoaded(address);
     const cached = key.leaderRows === undefined ? this.cache.get(address) : undefined;
     if (cached !== undefined && !cached.isInUse) {
@@ -346,9 +311,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const passFindings = this.#takeFindings(rows);
     const { loader } = this.#trackChanges(rows);
     if (this.#loadGrown(rows, summary)) return rows;
-    // Small collections are not sampled, because `OBJECT ENCODING` needs the exact count near its thresholds.
-    const isSampled = summary.count > Math.max(2 * this.options.oneRowElementsMax, SAMPLE_ROWS);
-    if (isSampled && needs.every(({ kind }) => kind === 'sample')) {
+    if (this.#policy.isSampled(needs, summary.count)) {
       const hasSample = await loader.loadSample(summary.count);
       if (hasSample !== false) return hasSample === true ? rows : hasSample;
     }
@@ -359,45 +322,12 @@ export class LargeCollections<P extends Preloading = Preloading> {
     if (isPartial && rows.runs === undefined && this.#policy.beginByName(rows, summary.count))
       return this.#extended(key, rows, needs);
     const ends = needs.some(({ kind }) => kind === 'all') ? undefined : loader.loadEnds();
-    const failure = await (ends ?? this.#loadAll(rows, summary.count));
+    const failure = await (ends ?? this.#loader.loadAll(rows, summary.count));
     if (failure !== undefined || !rows.source.isLocal) return failure ?? rows;
     if (ends !== undefined && rows.changed.size > 0) return KEEPS_CHANGING;
     if (ends !== undefined) passFindings?.(rows.value);
     if (ends !== undefined) rows.noteNeed(rows.bytes);
     return (await this.catchUp(rows, held)) === true ? rows : KEEPS_CHANGING;
-  }
-
-  #canLoadByName(
-    { address, leaderRows, orderLoads = 0, remoteLeader }: LargeKey,
-    need: Need,
-    { count }: Summary,
-  ): boolean {
-    if (need.kind === 'order')
-      return (
-        !this.#costsTooManyRuns(address, count, orderLoads) &&
-        !isMostOf(need, count, this.options.loadedElementsMax) &&
-        (leaderRows !== undefined || this.#policy.usesIndex(address, count))
-      );
-    if (need.kind !== 'scan') return need.kind === 'names' && need.names.length * BY_NAME_FACTOR < count;
-    if (!this.#fits(address, count)) return true;
-    const isHuge = this.#quorum.replica.elements.bytesOf(address) > this.cache.collectionBytesMax;
-    if (!isHuge)
-      return count >= this.options.oneRowElementsMax * PARTIAL_LOAD_FACTOR && this.#scans.canServe(address, need);
-    // Any node can continue a scan in the stateless order. If other nodes restarted it by name too, it might never end.
-    return remoteLeader === undefined
-      ? need.cursor === 0 || isNameCursor(need.cursor)
-      : this.#scans.canServe(address, need);
-  }
-
-  #fits(address: Address, count: number): boolean {
-    const { loadedElementsMax, loadedBytesMax } = this.options;
-    return count <= loadedElementsMax && this.#quorum.replica.elements.bytesOf(address) <= loadedBytesMax;
-  }
-
-  /** One rerun can load all sorted sets of a job, whereas each that is read through its index costs several. */
-  #costsTooManyRuns(address: Address, count: number, orderLoads: number): boolean {
-    const isCheap = count < CHEAP_ELEMENTS_MAX && !this.cache.isTooLarge(address);
-    return orderLoads > (isCheap ? LOADS_BY_NAME_MAX : INDEXED_LOADS_MAX) && this.#fits(address, count);
   }
 
   async #buildIndex(rows: ManyRows): Promise<void> {
@@ -428,95 +358,16 @@ export class LargeCollections<P extends Preloading = Preloading> {
   async #extend(key: LargeKey, rows: ManyRows, needs: readonly Need[]): Promise<Failure | undefined> {
     const { loader } = rows;
     if (rows.isComplete) return undefined;
-    if (!loader.isByName) return this.#narrowGap(rows, needs);
+    if (!loader.isByName) return this.#loader.narrowGap(rows, needs);
     rows.loadsByName++;
-    const isLoaded = this.#staysPartial(key, rows, needs) && (await this.#loadParts(rows, needs));
+    const isLoaded = this.#policy.staysPartial(key, rows, needs) && (await this.#loader.loadParts(rows, needs));
     if (isLoaded !== false) return isLoaded === true ? undefined : isLoaded;
     // A rerun must not begin a scan in one order and continue it in the other.
     rows.scans = undefined;
-    if (rows.onlyServes === undefined) return this.#loadAll(rows, loader.unloadedCount);
+    if (rows.onlyServes === undefined) return this.#loader.loadAll(rows, loader.unloadedCount);
     // Syncing may change the count that the batch relied on, so the batch must be retried.
     const verified = await this.verify(key);
     return 'code' in verified ? verified : KEEPS_CHANGING;
-  }
-
-  #staysPartial(key: LargeKey, rows: ManyRows, needs: readonly Need[]): boolean {
-    const { address, loader, loadsByName: loads, source } = rows;
-    if (rows.onlyServes !== undefined) return needs.every((need) => need.kind === 'names' && need.names.length > 0);
-    const count = loader.blocks?.size ?? loader.unloadedCount;
-    const isPart = (need: Need): boolean =>
-      this.#canLoadByName(key, need, { count, sum: 0 }) && (need.kind !== 'scan' || source.isLocal);
-    // A script is rerun after each load, so one that loops over the elements is better off with all of them.
-    const hasPaid = this.#quorum.replica.elements.bytesOf(address) <= loads * LOAD_BATCH_BYTES;
-    const isLooping =
-      (loads > LOADS_BY_NAME_MAX && hasPaid && (rows.scans !== undefined || count <= loads * LOAD_BATCH_SIZE)) ||
-      (loads > INDEXED_LOADS_MAX && loader.blocks !== undefined);
-    return needs.every(isPart) && !(isLooping && this.#fits(address, count));
-  }
-
-  /** Resolves to false if the collection must be loaded completely. */
-  async #loadParts(rows: ManyRows, needs: readonly Need[]): Promise<boolean | Failure> {
-    const { address, changed, loader, source } = rows;
-    const scans = needs.filter((need) => need.kind === 'scan');
-    const scanned = await this.#scans.read(address, scans).catch(storeFailure);
-    if ('code' in scanned) return scanned;
-    if (scans.length > 0) rows.scans = new Map([...(rows.scans ?? []), ...scanned.steps]);
-    const names = [...namesIn(needs), ...scanned.names, ...(loader.blocks?.neighbours.splice(0) ?? [])];
-    const ordered = needs.filter((need) => need.kind === 'order');
-    if (ordered.length === 0 && loader.blocks === undefined) return (await this.#loadNamed(rows, names)) ?? true;
-    if (loader.blocks === undefined) this.#policy.noteIndexed(address);
-    for (const part of chunksOf(names, LOAD_BATCH_SIZE)) {
-      const failure = await this.#loadNamed(rows, part);
-      if (failure !== undefined) return failure;
-    }
-    const queries = ordered.flatMap(({ blocks }) => blocks ?? []);
-    const isLoaded = await loadBlocks(rows, queries, this.options.loadedBytesMax);
-    // All blocks and named rows of a batch must show the same state. A remote leader checks that itself.
-    const isExact =
-      !source.isLocal || (changed.size === 0 && this.#quorum.replica.elements.isFollowed(address, changed));
-    return isExact || isLoaded === false ? isLoaded : KEEPS_CHANGING;
-  }
-
-  async #loadNamed(rows: ManyRows, names: readonly string[]): Promise<Failure | undefined> {
-    const { address, loader, source } = rows;
-    const addresses = names.map((name) => address.element(name));
-    if (rows.onlyServes !== undefined && !(await this.sync.syncRows(address, addresses))) return KEEPS_CHANGING;
-    const failure = await source.load(addresses);
-    if (failure === undefined) loader.loadNamed(names);
-    return failure;
-  }
-
-  async #narrowGap(rows: ManyRows, needs: readonly Need[]): Promise<Failure | undefined> {
-    const { address, changed, loader, source } = rows;
-    const wasUnloaded = loader.unloadedPredicate();
-    for (const need of needs) {
-      const isPart = need.kind === 'gap' || need.kind === 'entries' || need.kind === 'search';
-      if (rows.isComplete || !(isPart || need.kind === 'all')) continue;
-      const failure = await (isPart ? loader.loadMore(need) : this.#loadAll(rows, loader.unloadedCount));
-      if (failure !== undefined) return failure;
-    }
-    rows.noteNeed(rows.bytes - rows.chargedBytes);
-    if (!source.isLocal) return undefined;
-    const isExact = this.#quorum.replica.elements.isFollowed(address, changed) && ![...changed.names].some(wasUnloaded);
-    return isExact ? undefined : KEEPS_CHANGING;
-  }
-
-  async #loadAll(rows: ManyRows, count: number): Promise<Failure | undefined> {
-    const { loadedElementsMax, loadedBytesMax } = this.options;
-    const bytes = this.#quorum.replica.elements.bytesOf(rows.address);
-    if (!this.#fits(rows.address, count)) return TOO_MANY;
-    const load = async (): Promise<Failure | undefined> => {
-      this.cache.evictFor(count, bytes, rows);
-      const failure = await rows.loader.loadAll();
-      rows.noteNeed(rows.bytes);
-      if (rows.header.type === 'zset' && this.cache.isTooLarge(rows.address)) rows.noteTraversal();
-      this.#policy.noteLoaded(rows);
-      return failure;
-    };
-    if (count <= loadedElementsMax * HUGE_SHARE && bytes <= loadedBytesMax * HUGE_SHARE) return load();
-    const loading = this.#hugeLoads.then(load);
-    this.#hugeLoads = loading.catch(() => undefined);
-    return loading;
   }
 
   /**
@@ -570,20 +421,4 @@ export class LargeCollections<P extends Preloading = Preloading> {
     rows.log.source = key;
     return rows;
   }
-}
-
-/**
- * Whether to load more into this collection instead of starting over. That is required if it has uncommitted writes.
- * Otherwise a fresh load may be better, because it can use the cache or verify the rows first.
- */
-function isWorthExtending({ loader, log, onlyServes, runs, scans }: ManyRows, needs: readonly Need[]): boolean {
-  const isServed = (need: Need): boolean =>
-    need.kind === 'scan' || need.kind === 'order'
-      ? onlyServes === undefined && scans !== undefined
-      : need.kind === 'names' && need.names.length > 0 && (need.isLookup || onlyServes !== 'lookups');
-  return log.length > 0 || runs !== undefined || loader.blocks !== undefined || needs.every(isServed);
-}
-
-function namesIn(needs: readonly Need[]): string[] {
-  return needs.flatMap((need) => (need.kind === 'names' || need.kind === 'order' ? need.names : []));
 }

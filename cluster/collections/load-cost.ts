@@ -2,7 +2,7 @@
 
 import { decodeHeader } from '../versioning/large-collection.js';
 import type { Need } from './key-command.js';
-import type { LargeKey } from './large-collections.js';
+import type { LargeKey } from './large-key.js';
 import { PARTIAL_LOAD_FACTOR } from './limits.js';
 
 const BOUNDED: readonly Need['kind'][] = ['clock', 'removal', 'names', 'sample', 'dump', 'entries'];

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import type { KeyState } from '../collections/data-type.js';
 import type { DumpPiece, KeyContext } from '../collections/key-command.js';
 import { keyStateOf, mayHaveRows } from '../collections/key-state.js';
-import type { LargeKey } from '../collections/large-collections.js';
+import type { LargeKey } from '../collections/large-key.js';
 import type { ManyRows } from '../collections/many-rows.js';
 import type { OneRow } from '../collections/one-row.js';
 import type { Removal, RemovedKey } from '../collections/row-removal.js';
