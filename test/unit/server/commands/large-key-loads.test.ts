@@ -4,7 +4,10 @@ import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { LocalRows } from '../../../../cluster/collections/row-source.js';
+import { BlockStore } from '../../../../cluster/collections/scores/block-store.js';
+import { CHANGE_BYTES } from '../../../../cluster/collections/scores/limits.js';
 import { ScoreIndex } from '../../../../cluster/collections/scores/score-index.js';
+import { StoreError } from '../../../../cluster/ports/store.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { actorBytes } from '../../../../cluster/versioning/actor.js';
 import { encodeReplacing } from '../../../../cluster/versioning/encoded.js';
@@ -166,6 +169,66 @@ test.serial('a row that arrives between two reads of a score index does not fals
   t.is(await client.zrevrank('z', 'm290'), 10);
   t.is(await client.zrank('z', 'm1'), 1);
 });
+
+test.serial('the score index with the most unwritten changes is dropped at their bound, and rebuilt', async (t) => {
+  const { client, node } = await start(t, 1);
+  for (const key of ['quiet', 'busy']) {
+    await client.zadd(key, ...scored(300));
+    await client.zcard(key);
+    t.is(await client.zrank(key, 'm7'), 7);
+  }
+  let [resume, peakBytes] = [(): void => undefined, 0];
+  const stall = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  const { change, writeChanges } = ScoreIndex.prototype;
+  stubMethod(t, ScoreIndex.prototype, 'writeChanges', function (this: ScoreIndex) {
+    return stall.then(() => writeChanges.call(this));
+  });
+  stubMethod(t, ScoreIndex.prototype, 'change', function (this: ScoreIndex, key, isPresent) {
+    change.call(this, key, isPresent);
+    peakBytes = Math.max(peakBytes, this.changeBytes);
+  });
+  const nameBytes = 16 * 1024;
+  const names = numbers(32).map((at) => `${at}`.padEnd(nameBytes));
+  await client.zadd('quiet', -1, 'lowest');
+  // Each new score of a member is another change.
+  for (const round of numbers(CHANGE_BYTES.max / nameBytes / names.length + 2))
+    await client.zadd('busy', ...names.flatMap((name, at) => [-1 - round - at, name]));
+  resume();
+  t.true(Math.abs(peakBytes - CHANGE_BYTES.max) < 2 * nameBytes, `${peakBytes} bytes of changes`);
+  t.is(await client.zrank('quiet', 'm7'), 8);
+  t.is(node.paths['score index built'], 2);
+  t.is(await client.zrank('busy', 'm7'), names.length + 7);
+  t.deepEqual((await client.zrange('busy', '0', '31')).map(Number), numbers(32).reverse());
+  t.is(node.paths['score index built'], 3);
+});
+
+for (const isKnown of [true, false]) {
+  const disk = isKnown ? 'is nearly full' : 'rejects its blocks';
+  test.serial(`a sorted set is loaded instead of indexed while the disk ${disk}`, async (t) => {
+    const { client, node } = await start(t, 1);
+    for (const key of ['z', 'later']) {
+      await client.zadd(key, ...scored(300));
+      await client.zcard(key);
+    }
+    let [isFull, rejected] = [true, 0];
+    Object.defineProperty(node.replica, 'isDiskShort', { get: () => isFull && isKnown });
+    const { write } = BlockStore.prototype;
+    stubMethod(t, BlockStore.prototype, 'write', function (this: BlockStore, blocks) {
+      if (!isFull) return write.call(this, blocks);
+      rejected++;
+      return Promise.reject(new StoreError('No space left on device'));
+    });
+    t.deepEqual(await client.zrevrange('z', 0, 1), ['m299', 'm298']);
+    t.is(await client.zrank('z', 'm150'), 150);
+    t.is(rejected === 0, isKnown);
+    isFull = false;
+    const built = node.paths['score index built'];
+    t.is(await client.zrank('later', 'm150'), 150);
+    t.is(node.paths['score index built'], built + 1);
+  });
+}
 
 test('LINDEX in the middle of a list of long pushes passes each row once', async (t) => {
   const { client, counted } = await start(t, 100_000);
