@@ -25,9 +25,6 @@ setFlagsFromString('--retain-maps-for-n-gc=1000000');
 // on later versions.
 const isNode20 = process.versions.node.startsWith('20.');
 setFlagsFromString(isNode20 ? '--interrupt-budget=40000' : '--invocation-count-for-turbofan=2000');
-// Inline less than the default of 920 bytes per function. A failure or a join takes requests down new paths, which makes V8
-// discard hundreds of functions. With less inlining, V8 recompiles them sooner, but they run about 5 % slower.
-setFlagsFromString('--max-inlined-bytecode-size-cumulative=350');
 
 const argv = process.argv.slice(2);
 const action = subcommandOf(argv);

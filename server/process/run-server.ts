@@ -32,6 +32,7 @@ import type { SentinelServer } from '../sentinel/sentinel-server.js';
 import { prepareServer } from './assemble-server.js';
 import { checkEvictionAtStart, evictionGuard } from './eviction-guards.js';
 import type { FileBudget } from './file-budget.js';
+import { limitInliningInCluster } from './inlining.js';
 import { nodeOptionsOf } from './node-options.js';
 import type { OpeningStore } from './open-store.js';
 import { startBufferLimiter, startIdleCollector, startMemoryReclaimer } from './reclaim-memory.js';
@@ -100,6 +101,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   node.rebalancer?.onGone(shutDown);
   if (isElastic(node.membership)) node.membership.onDuplicate(shutDown);
   opened = node;
+  limitInliningInCluster(node.membership);
   settings.addGuard(evictionGuard(node));
   settings.onChange((changed) => {
     log.setLogLevel(changed.loglevel);
