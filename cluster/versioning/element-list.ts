@@ -200,7 +200,7 @@ export class ElementList implements Iterable<Element> {
 
   /** Gives the bytes of `encodeCollection`. Undefined unless `clock` has the actors of the stored collection. */
   reencode(clock: VersionVector): Buffer | undefined {
-    const [stored, items] = [this.#stored, this.#items];
+    const stored = this.#stored;
     if (stored.length === 0 || hasRows(stored) || clockBytes(stored) !== clock.size * CLOCK_ENTRY_BYTES)
       return undefined;
     const start = elementsOffset(stored);
@@ -217,7 +217,7 @@ export class ElementList implements Iterable<Element> {
       writeU64(bytes, at + ACTOR_BYTES, counter);
       actors.push(actor);
     }
-    writeU32(bytes, start - 4, items.length);
+    writeU32(bytes, start - 4, this.length);
     let at = start;
     for (const piece of pieces) {
       at =
@@ -324,7 +324,8 @@ export class ElementList implements Iterable<Element> {
 
   #elementOf(item: Item, name?: string): Element {
     if (typeof item !== 'number') return item;
-    const [stored, at] = [this.#stored, startOf(item)];
+    const stored = this.#stored;
+    const at = startOf(item);
     const actor = readActor(stored, HEADER_BYTES + stored[at] * CLOCK_ENTRY_BYTES);
     const dot = { actor, counter: readU64(stored, at + 1) };
     return { name: name ?? this.#nameOf(item), value: this.#valueOf(item), dot, expiryMs: 0 };

@@ -74,7 +74,8 @@ export class ElementMap {
     }
     const { unpacked } = this;
     const { name, value } = element;
-    const [index, score] = [unpacked.indexOf(name), this.scoreOf?.(value)];
+    const index = unpacked.indexOf(name);
+    const score = this.scoreOf?.(value);
     if (index >= 0 && (score === undefined || score === unpacked.scoreAt(index))) {
       unpacked.replace(index, element);
       return;

@@ -366,7 +366,8 @@ export class Entry implements ObservedKey {
     const { row, from, memory } = this;
     const at = memory.allocate(this.id, bytes);
     const { slab } = memory;
-    const [slabBefore, atBefore] = [row[from + SLAB], row[from + AT]];
+    const slabBefore = row[from + SLAB];
+    const atBefore = row[from + AT];
     copyBytes(memory.bytesOf(slabBefore), atBefore, atBefore + this.keyBytes, memory.bytesOf(slab), at);
     row[from + SLAB] = slab;
     row[from + AT] = at;

@@ -23,7 +23,8 @@ function endOf(argument: Buffer | undefined): End | undefined {
 
 /** Builds the attempt that pops from the list `args[1]` and pushes to `args[2]`. */
 function moveAttempt({ job, args }: Call, from: End, to: End): Attempt {
-  const [source, target] = [job.addressOf(args[1]), job.addressOf(args[2])];
+  const source = job.addressOf(args[1]);
+  const target = job.addressOf(args[2]);
   const isSame = source.key === target.key;
   const run = (tx: Keys, isWaiting: boolean, turnAt?: TurnAt): Buffer | undefined => {
     const popped = caught(() =>

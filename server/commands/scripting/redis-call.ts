@@ -40,7 +40,6 @@ export interface ScriptRights {
 
 /** Cached command properties that are checked on every call from a script. */
 interface Traits {
-  readonly command: Command;
   readonly run: Handler;
   readonly isAllowed: boolean;
   readonly listsKeys: boolean;
@@ -48,6 +47,8 @@ interface Traits {
   readonly publishes: boolean;
   readonly needsMemory: boolean;
 }
+
+const TRAITS = new WeakMap<Command, Traits>();
 
 /** Captures the replies of a script's commands. */
 class ScriptSlot extends ReplySlot {
@@ -64,19 +65,12 @@ class ScriptSlot extends ReplySlot {
   }
 }
 
-/** What all scripts on a server share. Their commands run one at a time. */
-interface Shared {
-  slot: ScriptSlot;
-  /** By the command's name. Lua passes the same buffer each time (`lua-strings.ts`). */
-  readonly traits: WeakMap<Buffer, Traits>;
-}
-
-const SHARED = new WeakMap<Server, Shared>();
+/** Commands run one at a time, so all scripts on a server share one reply slot. */
+const SLOTS = new WeakMap<Server, ScriptSlot>();
 
 export class ScriptCalls extends Caller implements ScriptHost {
   isWaiting = false;
   #hasWritten = false;
-  readonly #shared: Shared;
 
   constructor(
     private readonly server: Server,
@@ -86,17 +80,15 @@ export class ScriptCalls extends Caller implements ScriptHost {
     private readonly budget: TimeBudget,
   ) {
     super(job);
-    this.#shared = SHARED.get(server) ?? { slot: this.#newSlot(), traits: new WeakMap() };
-    SHARED.set(server, this.#shared);
   }
 
   call(args: Buffer[], resp: 2 | 3, canPause = false): Buffer | Stop {
     const { server, connection, job } = this;
     this.budget.calls++;
     this.isWaiting = false;
-    const traits = this.#shared.traits.get(args[0]) ?? this.#traits(args);
-    if (traits === undefined) return this.#reject(undefined, 'ERR Unknown Redis command called from script');
-    const { command } = traits;
+    const command = server.commands.resolve(args);
+    if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
+    const traits = TRAITS.get(command) ?? this.#traits(command, args);
     const refusal = this.#refusal(command, traits, args) ?? unconfirmedPatternError(server, command.row, args);
     if (job.keys.isStuck) return 'again';
     if (refusal !== undefined) return this.#reject(command, refusal);
@@ -107,7 +99,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
       return 'again';
     }
     this.#hasWritten ||= traits.writes;
-    const { slot } = this.#shared;
+    const slot = SLOTS.get(server) ?? this.#newSlot();
     const { out } = slot;
     slot.resp = out.resp = resp;
     out.isOverfull = false;
@@ -130,7 +122,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
     }
     if (!slot.isComplete) {
       // Abandon the slot, so that the command's late reply is discarded.
-      this.#shared.slot = this.#newSlot();
+      this.#newSlot();
       server.log.error({ command: command.fullName }, 'a command called from a script did not reply synchronously');
       return this.#reject(command, NOT_ALLOWED);
     }
@@ -177,7 +169,9 @@ export class ScriptCalls extends Caller implements ScriptHost {
   }
 
   #newSlot(): ScriptSlot {
-    return new ScriptSlot(this.connection.replies.newBuffer());
+    const slot = new ScriptSlot(this.connection.replies.newBuffer());
+    SLOTS.set(this.server, slot);
+    return slot;
   }
 
   #reject(command: Command | undefined, error: string): Buffer {
@@ -185,14 +179,11 @@ export class ScriptCalls extends Caller implements ScriptHost {
     return Buffer.from(`-${error.replace(/[\r\n]/g, ' ')}\r\n`, 'latin1');
   }
 
-  #traits(args: readonly Buffer[]): Traits | undefined {
-    const command = this.server.commands.resolve(args);
-    if (command === undefined) return undefined;
+  #traits(command: Command, args: readonly Buffer[]): Traits {
     const { flags, name } = command.row;
     const container = this.server.commands.find(args[0]);
     const listsKeys = KEY_LISTINGS.includes(command.fullName);
     const traits = {
-      command,
       run: command.row.run as Handler,
       listsKeys,
       isAllowed: listsKeys || [command, container].some((each) => each && repliesSynchronously(each.row)),
@@ -200,7 +191,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
       publishes: PUBLISHING.includes(name),
       needsMemory: flags.includes('denyoom'),
     };
-    if (container?.subcommands === undefined) this.#shared.traits.set(args[0], traits);
+    TRAITS.set(command, traits);
     return traits;
   }
 

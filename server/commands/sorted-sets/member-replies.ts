@@ -17,7 +17,7 @@ export function* writeMembers(
   out.array(hasScores && !arePairs ? members.length * 2 : members.length);
   yield* eachOf(members, ({ name, score }) => {
     if (arePairs) out.array(2);
-    out.bulk(Buffer.from(name, 'latin1'));
+    out.bulkBinary(name);
     if (hasScores) out.double(score);
   });
 }

@@ -73,7 +73,8 @@ export function readRanks(first: Buffer, last: Buffer): readonly [first: number,
 
 /** Parses score bounds such as `5`, `(5` (exclusive) and `-inf`. */
 export function parseScoreBounds(min: Buffer, max: Buffer): Bounds {
-  const [low, high] = [min, max].map((bound) => parseBound(bound[0] === OPEN ? bound.subarray(1) : bound));
+  const low = parseBound(min[0] === OPEN ? min.subarray(1) : min);
+  const high = parseBound(max[0] === OPEN ? max.subarray(1) : max);
   if (low === undefined || high === undefined) fail('ERR min or max is not a float');
   return {
     from: { score: low, name: min[0] === OPEN ? AFTER_ALL : '' },

@@ -62,7 +62,9 @@ export function zaddRow(
     complexity: COST,
     parse: read,
     *run(members, { options, members: given }, { out }) {
-      let [added, changed, last] = [0, 0, undefined as number | undefined];
+      let added = 0;
+      let changed = 0;
+      let last: number | undefined;
       for (let at = 0; at < given.length; at++) {
         const { name, score } = given[at];
         if (at % ITEMS_PER_STEP === ITEMS_PER_STEP - 1) yield;

@@ -132,7 +132,7 @@ function hash(name: Buffer): number {
   const first = (name[0] ?? 0) | TO_LOWER;
   const middle = (name[length >> 1] ?? 0) | TO_LOWER;
   const last = (name[length - 1] ?? 0) | TO_LOWER;
-  return first * 7 + middle * 61 + last * 13 + length * 97;
+  return Math.imul(first | (middle << 8) | (last << 16) | (length << 24), 0x9e3779b1) >>> 20;
 }
 
 function sameName(name: Buffer, known: Buffer): boolean {
