@@ -25,6 +25,9 @@ const UNLOCKED_ROUNDS_MAX = 3;
 /** After this many, it waits to be woken. */
 const ROUNDS_MAX = 8;
 
+/** The connections whose last pop found elements in its first key without blocking. The next probably will too. */
+const servedFromFirst = new WeakSet<Call['connection']>();
+
 export interface AttemptSpec {
   /** The data type that the keys must have. */
   readonly type: CollectionType;
@@ -105,6 +108,15 @@ export class BlockingAttempts {
     if (round > UNLOCKED_ROUNDS_MAX || (!skipsTransaction && !hasMany)) return this.#try(all);
     // An element that is older than this was there when the earlier keys were found empty.
     const began = this.call.server.node.hybridClock.next();
+    const { connection } = this.call;
+    const popFrom = async (address: Address): Promise<Tried> => {
+      const attempt = { ...this.spec.attempt(new Set([address.key])), skipsTransaction };
+      const counterMax = hasMany && !promising.has(address.key) ? began - COMMITTED_MS * COUNTERS_PER_MS : began;
+      const tried = await this.#try(attempt, address === addresses[0] ? undefined : counterMax);
+      if (address === addresses[0] && Buffer.isBuffer(tried.result) && !this.isWaiting) servedFromFirst.add(connection);
+      else servedFromFirst.delete(connection);
+      return tried;
+    };
     let candidates = addresses;
     if (hasMany) {
       // A leader responds only after the transactions on its key have committed, so the plain read sees all of them.
@@ -113,12 +125,17 @@ export class BlockingAttempts {
         size,
       );
       candidates = await this.#existing(addresses);
-    } else if (candidates.length > POP_WITHOUT_READ_MAX) candidates = await this.#nonEmpty(candidates, size);
+    } else if (addresses.length > POP_WITHOUT_READ_MAX) {
+      if (round === 1 && !this.isWaiting && servedFromFirst.has(connection)) {
+        const first = await popFrom(addresses[0]);
+        if (first.result !== undefined) return first;
+        candidates = addresses.slice(1);
+      }
+      candidates = await this.#nonEmpty(candidates, size);
+    }
     let tried: Tried = { attempt: all, result: undefined };
     for (const address of candidates) {
-      const attempt = { ...this.spec.attempt(new Set([address.key])), skipsTransaction };
-      const counterMax = hasMany && !promising.has(address.key) ? began - COMMITTED_MS * COUNTERS_PER_MS : began;
-      tried = await this.#try(attempt, address === addresses[0] ? undefined : counterMax);
+      tried = await popFrom(address);
       if (tried.result !== undefined) break;
     }
     return tried;
