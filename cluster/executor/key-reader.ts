@@ -4,7 +4,6 @@
  */
 
 import { chunksOf } from '../bytes/chunks.js';
-import { copyOf } from '../bytes/short-bytes.js';
 import { Absorber } from '../collections/absorber.js';
 import { oneRowSibling } from '../collections/conversion.js';
 import { Growth } from '../collections/growth.js';
@@ -30,7 +29,6 @@ import {
   hasHistory,
   highestCounter,
   joinBytes,
-  objectLength,
   siblingCount,
   someHistory,
   withoutTrailer,
@@ -175,7 +173,7 @@ export class KeyReader {
     const minting = replica.mintingActor(hasRows ? null : local);
     // Copy the bytes, because later writes reuse the replica's memory.
     const actor = minting === identity.actorBytes ? minting : Buffer.from(minting);
-    const object = joined === undefined ? null : copyOf(joined, 0, objectLength(joined));
+    const object = joined === undefined ? null : replica.retain(address, joined);
     if (object !== null) hybridClock.observe(highestCounter(object));
     const isBlind = local === null && read === undefined && (failure !== undefined || this.#hasNoPrimary(address));
     const absentOrigin = isBlind ? undefined : originAfterFlush(replica.flushedUpTo(address.db));

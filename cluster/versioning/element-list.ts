@@ -337,8 +337,9 @@ function plainEnd(stored: Buffer, start: number): number {
   const nameBytes = stored[start + NAME_AT - 1];
   if (stored[start + FLAGS_AT] !== 0 || nameBytes > SHORT_MAX) return OFFSET_MAX + 1;
   const at = start + NAME_AT + nameBytes;
-  if (stored[at] <= SHORT_MAX) return at + 1 + stored[at];
-  return stored[at + 1] > SHORT_MAX ? OFFSET_MAX + 1 : at + 2 + (stored[at] & SHORT_MAX) + (stored[at + 1] << 7);
+  const first = stored[at];
+  if (first <= SHORT_MAX) return at + 1 + first;
+  return stored[at + 1] > SHORT_MAX ? OFFSET_MAX + 1 : at + 2 + (first & SHORT_MAX) + (stored[at + 1] << 7);
 }
 
 function startOf(item: number): number {

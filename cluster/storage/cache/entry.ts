@@ -58,6 +58,7 @@ export const IN_USE = 1 << 9;
 const EXPIRES = 1 << 10;
 const WAS_DEAD = 1 << 11;
 const IN_PENDING = 1 << 12;
+const FROZEN = 1 << 13;
 /** The LRU/LFU value is stored in the bits above the flags. */
 const USAGE_SHIFT = 16;
 const FLAGS_MASK = (1 << USAGE_SHIFT) - 1;
@@ -335,14 +336,15 @@ export class Entry implements ObservedKey {
 
   /**
    * Returns the buffer for a new record, which the caller must fill immediately. A record of the same length is
-   * overwritten in place to avoid garbage, so records must not be used after the tick in which they were read.
+   * overwritten in place to avoid garbage, so a view that outlives its tick may show a later record, but always a whole one.
    */
   replaceRecord(bytes: number): Buffer {
     const { row, from, memory } = this;
     this.row[this.from + VERSION] = (this.version + 1) & VERSION_MASK;
     const before = row[from + RECORD_BYTES];
     const keyBytes = row[from + KEY_BYTES];
-    if (before !== bytes) {
+    if (before !== bytes || this.hasFlag(FROZEN)) {
+      this.setFlag(FROZEN, false);
       // A new key is usually the latest allocation, so its chunk can be extended in place.
       if (before !== NO_RECORD || !memory.extend(row[from + SLAB], row[from + AT], keyBytes + bytes)) {
         this.moveKey(keyBytes + bytes);
@@ -350,6 +352,11 @@ export class Entry implements ObservedKey {
       row[from + RECORD_BYTES] = bytes;
     }
     return this.recordView(bytes);
+  }
+
+  /** Keeps the current record from being overwritten in place. */
+  freeze(): void {
+    this.setFlag(FROZEN, true);
   }
 
   /** Marks the key as absent and frees its record. */

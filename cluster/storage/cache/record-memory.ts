@@ -14,7 +14,7 @@ import { SLAB_BYTES, SLAB_LIVE_SHARE_MIN, SLABS_COMPACTED_MAX } from './limits.j
 
 const HEADER_BYTES = 8;
 /** Larger chunks get a dedicated slab. */
-const SHARED_CHUNK_BYTES_MAX = 4096;
+export const SHARED_CHUNK_BYTES_MAX = 4096;
 
 const NOTHING: Buffer = Buffer.alloc(0);
 

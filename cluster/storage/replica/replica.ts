@@ -5,6 +5,7 @@
  * memory immediately, then waits for the store if its durability level requires it.
  */
 
+import { copyOf, partOf } from '../../bytes/short-bytes.js';
 import type { Failure } from '../../failure.js';
 import type { Clock } from '../../ports/clock.js';
 import { type Store, StoreError, type StoreRow } from '../../ports/store.js';
@@ -39,6 +40,7 @@ import {
   trailerIsActor,
   trailerOf,
 } from '../cache/record.js';
+import { SHARED_CHUNK_BYTES_MAX } from '../cache/record-memory.js';
 import { type RecordObserver, UNOBSERVED } from '../cache/record-observer.js';
 import { resizeCache } from '../cache/resize-cache.js';
 import { Space } from '../cache/space.js';
@@ -361,6 +363,16 @@ export class Replica {
     const { clock } = this.#world;
     this.#cache.usage.nowUs = clock.monotonicUs();
     this.#soonMs = clock.nowMs() + SOON_MS;
+  }
+
+  /** Returns an object without its trailer, in memory that no write changes. It may have just been returned by `peek`. */
+  retain(address: Address, object: ObjectBytes): ObjectBytes {
+    const length = objectLength(object);
+    // A view of a smaller record would keep a whole shared slab alive.
+    const entry = length > SHARED_CHUNK_BYTES_MAX ? this.#cache.peek(address) : undefined;
+    if (entry === undefined || !entry.isRecord(object)) return copyOf(object, 0, length);
+    entry.freeze();
+    return partOf(object, 0, length);
   }
 
   /** Returns the `versionFingerprint` of an object just returned by `peek`. Cached per record. */

@@ -41,3 +41,17 @@ test('replacing an expired key counts as an expiration', async (t) => {
   replace(opened, 'k', 3, 'v');
   t.is(opened.replica.expiry.expired, 1);
 });
+
+test('a retained object outlasts writes of the same length, and a large one is not copied', async (t) => {
+  const opened = await OpenedReplica.openWarm(new ManualWorld());
+  for (const length of [10, 10_000]) {
+    const key = `k${length}`;
+    const record = replace(opened, key, 1, 'a'.repeat(length));
+    const expected = Buffer.from(objectOf(record));
+    const retained = opened.replica.retain(addressAt(partitionOfKey(key), 0, key), record);
+    t.is(retained.buffer === record.buffer, length === 10_000);
+    for (const counter of [2, 3]) replace(opened, key, counter, 'b'.repeat(length));
+    t.deepEqual(retained, expected);
+    t.true(opened.peek(key)?.includes('b'.repeat(length)));
+  }
+});
