@@ -198,7 +198,6 @@ export class LeaderSelection implements LeaderView {
     const list = prefixes.map(
       (prefix) => claims?.list.find((old) => old.prefix === prefix) ?? { prefix, number: version },
     );
-    this.#view.requireNextVersion();
     this.#publish({ node: self, epoch: last, claims: { version, list, share: this.#share } });
   }
 
@@ -475,7 +474,7 @@ export class LeaderSelection implements LeaderView {
   /** Applies an eligibility update and announces it to all peers. */
   #publish(update: EligibilityUpdate): void {
     this.#merge([update]);
-    void this.#view.announceToAll();
+    this.#view.announceChange();
   }
 
   #merge(eligibility: readonly EligibilityUpdate[]): void {

@@ -111,11 +111,12 @@ export class ViewConfirmation {
   }
 
   /**
-   * Call before this node changes its claims or its share. Until a release is announced, this node and the next leader
-   * forward requests to each other, and neither waits for confirmation.
+   * Announces a change that this node has made, also if an earlier announcement is in flight. Until then, a node that has
+   * given up keys and their next leader refer requests to each other, and neither waits for confirmation.
    */
-  requireNextVersion(): void {
-    this.#dueVersion = this.version + 1;
+  announceChange(): void {
+    this.#dueVersion = this.version;
+    void this.announceToAll();
   }
 
   /** Holds a request until the view is confirmed or has changed, for `WAIT_TO_LEAD_MS` at most. */
@@ -144,6 +145,7 @@ export class ViewConfirmation {
       limit.stop();
       this.#announcing = undefined;
       this.retryWaiters();
+      if (this.#writtenAt < this.#dueVersion && !this.leader.isStopped()) void this.announceToAll();
     });
     return this.#announcing;
   }

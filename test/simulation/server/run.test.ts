@@ -9,7 +9,8 @@ import { simulateServer } from './run.js';
 const SEEDS = byMode(12, 1_000);
 const REPEATED_SEEDS = byMode(3, 60);
 /** One of the few seeds that kill a sender between two messages of a record. */
-const PARTIAL_COMMIT_SEED = 187;
+const PARTIAL_COMMIT_SEED = 251;
+const STEP_DOWN_SEED = 1_100_063;
 
 test.serial(`the server keeps its guarantees under the faults of ${SEEDS} seeds`, async (t) => {
   for (let seed = 1; seed <= SEEDS; seed++) {
@@ -31,6 +32,11 @@ test.serial(`each of ${REPEATED_SEEDS} seeds determines its whole run of the ser
   // In another order, so that state which leaks from one run into the next changes a trace.
   t.deepEqual((await hashes(seeds.toReversed())).toReversed(), first);
   t.is(new Set(first).size, REPEATED_SEEDS);
+});
+
+test.serial('a node that steps down while it announces its view announces that too', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  t.deepEqual((await simulateServer({ seed: STEP_DOWN_SEED })).violations, []);
 });
 
 longTest('the checkers detect witnesses that do not complete a record', async (t) => {
