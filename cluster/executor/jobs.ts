@@ -58,6 +58,8 @@ export type CommandsDone = (
   object: ObjectBytes | undefined,
 ) => void;
 
+/** Never reaches a client, because a job that has skipped a command is rerun. */
+const SKIPPED = Buffer.alloc(0);
 const NO_REPLIES: readonly Buffer[] = [];
 
 /** Runs commands on one key in order. A long-running command yields between its steps. */
@@ -90,6 +92,7 @@ export class CommandsJob extends Job {
       const reply = tx.execute(this.address, this.requests[this.replies.length]);
       if (Buffer.isBuffer(reply)) this.replies.push(reply);
       else if (reply !== undefined && !this.#step(tx, reply)) return;
+      if (tx.isStuck && this.replies.length + 1 < this.requests.length && tx.skipCommand()) this.replies.push(SKIPPED);
     }
     this.#slot = tx.lastSlot;
     tx.end();

@@ -52,7 +52,7 @@ import type {
   WriteDone,
   WrittenKey,
 } from './keys.js';
-import { GRACE_MS_PER_KEY } from './limits.js';
+import { GRACE_MS_PER_KEY, GUESSED_RANKS_MAX } from './limits.js';
 import { lockKeys } from './lock-steps.js';
 import { toRead, type WantedKey } from './locked-key.js';
 import type { Slot } from './slot.js';
@@ -101,6 +101,9 @@ export class Tx implements Keys {
   readonly #nowMs: number;
   readonly #storedDatabases: readonly number[];
   #missed: Map<string, Address> | undefined;
+  /** Identifies the blocks of a score index on which the run is stuck, and those of the commands that it has skipped. */
+  #lackedBlocks: string | undefined;
+  #skipped: Set<string> | undefined;
 
   /** `isAlone` is true if no job on other keys is waiting for this job. */
   constructor(batch: Batch, job: { readonly address: Address | undefined }, isAlone: boolean) {
@@ -135,6 +138,18 @@ export class Tx implements Keys {
     if (this.isStuck) return;
     this.fetch = fetch;
     this.isStuck = this.needsOwnBatch = true;
+  }
+
+  /**
+   * Lets a stuck run continue if its command only lacks blocks of a score index, so that one rerun serves the later
+   * commands too. The run stays invalid. A repeated need ends it, because its blocks would be read again and again.
+   */
+  skipCommand(): boolean {
+    const blocks = this.#lackedBlocks;
+    if (blocks === undefined || this.#skipped?.has(blocks) === true) return false;
+    this.#skipped = (this.#skipped ?? new Set<string>()).add(blocks);
+    this.isStuck = false;
+    return true;
   }
 
   get mayWait(): boolean {
@@ -377,6 +392,11 @@ export class Tx implements Keys {
   #handleGap(slot: Slot, live: LiveValue | undefined, length: number, thrown: unknown): undefined {
     if (!(thrown instanceof NotLoaded)) throw thrown;
     live?.rollback(length);
+    const blocks = thrown.need.kind === 'order' ? thrown.need.blocks : undefined;
+    // A wide range may result from an earlier guess, and could make the batch load the whole set.
+    if (this.needs !== undefined && blocks?.by === 'rank' && blocks.last - blocks.first > GUESSED_RANKS_MAX)
+      return this.#fail(undefined);
+    this.#lackedBlocks = blocks && JSON.stringify(blocks);
     return this.#recordNeed(slot, thrown.need, true);
   }
 

@@ -141,6 +141,33 @@ test.serial('a script that removes what it has read from a score index does not 
   t.true(removals < 60, `${removals} removals`);
 });
 
+test.serial('a range that follows from a guessed rank is not read from the score index', async (t) => {
+  const { client } = await start(t, 1);
+  await client.zadd('z', ...scored(3_000));
+  await client.zcard('z');
+  await client.zrange('z', '0', '0');
+  let reads = 0;
+  onIndexRead(t, () => reads++);
+  const script = "return redis.call('zrevrange', KEYS[1], 0, redis.call('zrevrank', KEYS[1], 'm2998'))";
+  t.deepEqual(await client.eval(script, 1, 'z'), ['m2999', 'm2998']);
+  t.true(reads > 0 && reads < 10, `${reads} reads`);
+});
+
+test.serial('a pipeline of scattered ranges does not load an indexed sorted set', async (t) => {
+  const { client, counted } = await start(t, 1);
+  await client.zadd('z', ...scored(3_000));
+  await client.zcard('z');
+  await client.zrange('z', '0', '0');
+  counted.rows = 0;
+  const places = numbers(200).map((at) => 15 * at);
+  for (const command of ['zrange', 'zrangebyscore'])
+    t.deepEqual(
+      await client.pipeline(places.map((at) => [command, 'z', at, at + 1])).exec(),
+      places.map((at) => [null, [`m${at}`, `m${at + 1}`]]),
+    );
+  t.is(counted.rows, 0);
+});
+
 test.serial('a sorted set that outgrows the cache answers from memory until its index is built', async (t) => {
   const { client } = await start(t, 50_000);
   let [finish, blockReads] = [(): void => undefined, 0];
