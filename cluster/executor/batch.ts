@@ -87,7 +87,8 @@ export class Batch {
   sample: LeaderSample | undefined;
   readonly guard: SizeGuard;
   readonly #undo: Undo[] = [];
-  #orderLoads = 0;
+  /** How often jobs have lacked the order of a sorted set. */
+  orderLoads = 0;
   #assumptions: Assumptions | undefined;
   /** The keyspace of the first key that was locked without waiting. */
   #keyspace: KeyspaceRow | undefined;
@@ -205,10 +206,10 @@ export class Batch {
 
   async #load(needs: ReadonlyMap<Slot, readonly Need[]>): Promise<Failure | undefined> {
     const { large, quorum } = this.deps;
-    for (const all of needs.values()) if (all.some(({ kind }) => kind === 'order')) this.#orderLoads++;
+    for (const all of needs.values()) if (all.some(({ kind }) => kind === 'order')) this.orderLoads++;
     for (const [slot, all] of needs) {
       if (!slot.isManyRows) continue;
-      slot.orderLoads = this.#orderLoads;
+      slot.orderLoads = this.orderLoads;
       const ofElements = all.filter(({ kind }) => kind !== 'clock' && kind !== 'removal' && kind !== 'dump');
       const loaded = await (ofElements.length === 0
         ? large.completeRowClock(slot)

@@ -4,6 +4,8 @@ import { GROUP_ROWS_MAX } from '../quorum/limits.js';
  * Time slice of a batch. When it runs out, the batch starts no more jobs and commits, so that other requests can run.
  */
 export const BATCH_MS_MAX = 20;
+/** After this many loads from score indexes, a batch starts no more jobs. With twice as many, it may load the whole sets. */
+export const SHARED_ORDER_LOADS_MAX = 16;
 /**
  * The current tick's batch accepts no more jobs once it has this many writes. It also rejects commands with more
  * arguments than this.

@@ -13,7 +13,13 @@ import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import type { Job } from './job.js';
 import type { JobHosts } from './job-hosts.js';
-import { BATCH_MS_MAX, TRANSACTION_RUNS_MAX, WAITS_GROWTH, WRONG_ASSUMPTIONS_MAX } from './limits.js';
+import {
+  BATCH_MS_MAX,
+  SHARED_ORDER_LOADS_MAX,
+  TRANSACTION_RUNS_MAX,
+  WAITS_GROWTH,
+  WRONG_ASSUMPTIONS_MAX,
+} from './limits.js';
 import { lockKeys } from './lock-steps.js';
 import { dedupeKeys, NOT_LEADER, toRead } from './locked-key.js';
 import type { Slot } from './slot.js';
@@ -29,7 +35,7 @@ interface SpeculativeRun {
 export interface Progress {
   /** The first `count` jobs have run or ended. The others need another batch. */
   readonly count: number;
-  /** Whether the batch ran out of time and stopped to let other requests run. */
+  /** Whether the batch ran out of time or loads, and stopped to let other requests run. */
   readonly isLate: boolean;
   /** Why the job at `count` could not run. After that the batch must be aborted. */
   readonly failure?: Failure | undefined;
@@ -42,7 +48,8 @@ export async function runJobs(batch: Batch, jobs: readonly Job[], hosts: JobHost
   let [at, end, started, wrongGuesses, isLate] = [0, jobs.length, 1, 0, false];
   while (at < end || speculative.length > 0) {
     // A job that has run once is not postponed, which would waste that work.
-    if (at >= started && at < end && clock.monotonicUs() > lateUs) [end, isLate] = [at, true];
+    if (at >= started && at < end && (clock.monotonicUs() > lateUs || batch.orderLoads >= SHARED_ORDER_LOADS_MAX))
+      [end, isLate] = [at, true];
     const job = at < end ? jobs[at] : undefined;
     // Only jobs that expect reruns may run on top of other jobs' speculative writes.
     const maySpeculate =

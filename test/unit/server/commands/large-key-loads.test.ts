@@ -7,6 +7,7 @@ import { LocalRows } from '../../../../cluster/collections/row-source.js';
 import { BlockStore } from '../../../../cluster/collections/scores/block-store.js';
 import { CHANGE_BYTES } from '../../../../cluster/collections/scores/limits.js';
 import { ScoreIndex } from '../../../../cluster/collections/scores/score-index.js';
+import { nodeClock } from '../../../../cluster/ports/node-clock.js';
 import { StoreError } from '../../../../cluster/ports/store.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { actorBytes } from '../../../../cluster/versioning/actor.js';
@@ -165,6 +166,27 @@ test.serial('a pipeline of scattered ranges does not load an indexed sorted set'
       await client.pipeline(places.map((at) => [command, 'z', at, at + 1])).exec(),
       places.map((at) => [null, [`m${at}`, `m${at + 1}`]]),
     );
+  t.is(counted.rows, 0);
+});
+
+test.serial('the ranges of many clients do not load an indexed sorted set', async (t) => {
+  const { client, counted } = await start(t, 1);
+  await client.zadd('z', ...scored(3_000));
+  await client.zcard('z');
+  await client.zrange('z', '0', '0');
+  const others = numbers(100).map(() => client.duplicate());
+  t.teardown(() => {
+    for (const other of others) other.disconnect();
+  });
+  await Promise.all(others.map((other) => other.ping()));
+  counted.rows = 0;
+  // As on a fast machine, no batch runs out of time.
+  const nowUs = nodeClock.monotonicUs();
+  stubMethod(t, nodeClock, 'monotonicUs', () => nowUs);
+  t.deepEqual(
+    await Promise.all(others.map((other, at) => other.zrangebyscore('z', 30 * at, 30 * at))),
+    numbers(100).map((at) => [`m${30 * at}`]),
+  );
   t.is(counted.rows, 0);
 });
 
