@@ -6,6 +6,7 @@ import { setFlagsFromString } from 'node:v8';
 import { missingLibraryText } from './cli/missing-library.js';
 import { subcommandOf } from './config/load-config.js';
 import { helpText } from './config/option-table.js';
+import { EMBEDDED } from './embedded/messages.js';
 import { printError } from './process/print-error.js';
 import { versionText } from './protocol/product-version.js';
 
@@ -30,6 +31,7 @@ const argv = process.argv.slice(2);
 const action = subcommandOf(argv);
 if (action === 'help') process.stdout.write(helpText());
 else if (action === 'version') process.stdout.write(`cartwheel ${versionText()}\n`);
+else if (argv[0] === EMBEDDED && process.send) (await import('./embedded/controlled-node.js')).obeyParent();
 else if (action === undefined) await serveNode();
 else if (action === 'pod') await (await import('./cli/pod/run-pod.js')).runPod(argv.slice(1));
 else await runClient(action);

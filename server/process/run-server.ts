@@ -43,7 +43,10 @@ const CLIENT_GRACE_MS = 2_000;
 const SECRET_CHECK_MS = 1_000;
 const STARTING: Unready = { state: 'starting', reason: 'this node is loading its data or waiting for its seeds' };
 
+export type TakeFaults = (faults: FaultInjection) => void;
+
 export interface RunningServer {
+  readonly node: ClusterNode;
   /** Port for clients. */
   readonly port: number;
   /** Reloads the TLS files and the ACL file, if any, and logs the result. */
@@ -58,8 +61,14 @@ export interface RunningServer {
 /**
  * Waits for the store, joins the peers and serves clients. Rejects with `StoreError`, `ListenError`, `TlsError` or
  * `ConfigError`, whose messages are user-facing. `shutDown` is called when a client asks the process to stop.
+ * `takeFaults` receives the fault injection before any peer is connected, even if `DEBUG` is disabled.
  */
-export async function runServer(config: Config, opening: OpeningStore, shutDown: () => void): Promise<RunningServer> {
+export async function runServer(
+  config: Config,
+  opening: OpeningStore,
+  shutDown: () => void,
+  takeFaults?: TakeFaults,
+): Promise<RunningServer> {
   const { log, timers, files } = opening;
   const settings = capMaxClients(new Settings(config), files, log);
   const security = new TransportSecurity({ clock: nodeClock, timers, log }, settings);
@@ -74,7 +83,9 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const options = { ...nodeOptionsOf(config, log), site, cpuUs: host.cpuUs, commands: commandSetOf(keyFunctions) };
   const isDebugEnabled = config.enableDebugCommand !== 'no';
   let opened: ClusterNode | undefined;
-  const faults = isDebugEnabled ? new FaultInjection(timers, () => opened?.membership.nodes() ?? []) : undefined;
+  const faults =
+    isDebugEnabled || takeFaults ? new FaultInjection(timers, () => opened?.membership.nodes() ?? []) : undefined;
+  if (faults !== undefined) takeFaults?.(faults);
   const peerTransport = new PeerTransport({ clock: nodeClock, timers, log }, security);
   const transport = faults?.transport(peerTransport) ?? peerTransport;
   const clock = faults?.clock(nodeClock) ?? nodeClock;
@@ -92,7 +103,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     latency,
     spikes,
     security,
-    faults,
+    faults: isDebugEnabled ? faults : undefined,
     shutDown,
   });
   const store = new TimedStore(faults?.store(diskStore) ?? diskStore, spikes, nodeClock);
@@ -152,6 +163,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     log.info({}, 'stopped; everything is in the store');
   };
   return {
+    node,
     port,
     reload: () => reloadFiles(server),
     stop: (drainMs = server.config.shutdownDrainMs) => {

@@ -10,7 +10,7 @@ import { lowerBackgroundPriority } from './background-priority.js';
 import { enableBatchScheduling } from './batch-scheduling.js';
 import { openStore } from './open-store.js';
 import { printError } from './print-error.js';
-import type { RunningServer } from './run-server.js';
+import type { RunningServer, TakeFaults } from './run-server.js';
 
 const EXIT_FAILED = 1;
 /** If a stop is requested during startup, startup gets this long to finish, so that the shutdown can be graceful. */
@@ -18,8 +18,15 @@ const START_GRACE_MS = 3_000;
 /** Time for in-flight requests to finish before restarting after a fatal store failure. */
 const RESTART_GRACE_MS = 10_000;
 
-/** Serves until a shutdown is requested. The process exits with 0, or with 1 after a fatal error. */
-export async function serve(argv: readonly string[]): Promise<void> {
+/**
+ * Serves until a shutdown is requested. The process exits with 0, or with 1 after a fatal error. See `runServer` for
+ * `takeFaults`.
+ */
+export async function serve(
+  argv: readonly string[],
+  environment = process.env,
+  takeFaults?: TakeFaults,
+): Promise<RunningServer> {
   let server: RunningServer | undefined;
   let isStopRequested = false;
   const shutDown = (): void => {
@@ -41,16 +48,17 @@ export async function serve(argv: readonly string[]): Promise<void> {
   // As for redis-server, SIGHUP from a closing terminal does not end the process.
   process.on('SIGHUP', () => server?.reload());
   try {
-    const config = loadConfig({ argv, environment: process.env, files: filesOnDisk });
+    const config = loadConfig({ argv, environment, files: filesOnDisk });
     enableBatchScheduling();
     const opening = openStore(config, storeLost);
     const { runServer } = await import('./run-server.js');
-    server = await runServer(config, opening, shutDown);
+    server = await runServer(config, opening, shutDown, takeFaults);
     lowerBackgroundPriority();
   } catch (error) {
     fail(error);
   }
   if (isStopRequested) shutDown();
+  return server;
 }
 
 /**

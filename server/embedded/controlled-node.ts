@@ -1,0 +1,95 @@
+/** The node's side of `start()`: a server that obeys its parent process, and ends with it. */
+import assert from 'node:assert/strict';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { ClusterNode } from '../../cluster/node.js';
+import type { NodeId } from '../../cluster/ring/ring.js';
+import type { Config } from '../config/config.js';
+import { filesOnDisk } from '../config/config-files.js';
+import { ConfigError } from '../config/config-lines.js';
+import { loadConfig } from '../config/load-config.js';
+import { endpointText } from '../net/endpoint.js';
+import type { FaultInjection } from '../net/fault-injection/fault-injection.js';
+import { serve } from '../process/serve.js';
+import { type NodeAddress, type NodeControl, type Request, type Response, STOP } from './messages.js';
+
+const POLL_MS = 10;
+/** `settle` fails after this long without progress. */
+const STUCK_MS_MAX = 60_000;
+/** The longest delay of a timer. */
+const FOREVER_MS = 2 ** 31 - 1;
+
+export function obeyParent(): void {
+  const node = new ControlledNode();
+  // Until the node serves, nothing handles the signal.
+  const stop = (): unknown => process.emit('SIGTERM', 'SIGTERM') || process.exit(0);
+  // The callback takes the error if the parent has gone.
+  const respond = (response: Response): unknown => process.send?.(response, () => undefined);
+  process.on('disconnect', stop);
+  if (!process.connected) stop();
+  process.on('message', (request: Request | typeof STOP) => {
+    if (request === STOP) return void stop();
+    const { id, method, args } = request;
+    const running: Promise<unknown> = Reflect.apply(node[method], node, args);
+    running.then(
+      (result) => respond({ id, result }),
+      (error: Error) => respond({ id, error: error.message }),
+    );
+  });
+}
+
+class ControlledNode implements NodeControl {
+  #node: ClusterNode | undefined;
+  #faults: FaultInjection | undefined;
+  #separated: readonly NodeId[] = [];
+
+  async check(argv: readonly string[]): Promise<NodeAddress> {
+    const config = loadConfig({ argv, environment: {}, files: filesOnDisk });
+    const { announceHost: host, clientPort: port, peerPort, zone } = config;
+    if (port === 0) throw new ConfigError("option 'port' is 0: omit it to get a free port");
+    return { url: urlOf(config), host, port, peer: `${endpointText(host, port)}@${peerPort}${zone && `/${zone}`}` };
+  }
+
+  async serve(argv: readonly string[], separated: readonly NodeId[]): Promise<NodeId> {
+    const { node } = await serve(argv, {}, (faults) => {
+      this.#faults = faults;
+      void this.cutOff(separated);
+    });
+    this.#node = node;
+    return node.membership.self.id;
+  }
+
+  async cutOff(separated: readonly NodeId[]): Promise<void> {
+    for (const id of separated) this.#faults?.dropPeer(id, 'both', FOREVER_MS);
+    for (const id of this.#separated) if (!separated.includes(id)) this.#faults?.dropPeer(id, 'both', 0);
+    this.#separated = separated;
+  }
+
+  async settle(present: readonly NodeId[], absent: readonly NodeId[]): Promise<void> {
+    assert(this.#node !== undefined, 'the node has not started');
+    const seen = new Set<string>();
+    for (let progressMs = 0; ; await pause(POLL_MS)) {
+      const obstacle = obstacleOf(this.#node, present, absent);
+      if (obstacle === undefined) return;
+      if (!seen.has(obstacle)) progressMs = performance.now();
+      seen.add(obstacle);
+      if (performance.now() - progressMs > STUCK_MS_MAX) throw new Error(`the cluster does not settle: ${obstacle}`);
+    }
+  }
+}
+
+function obstacleOf(node: ClusterNode, present: readonly NodeId[], absent: readonly NodeId[]): string | undefined {
+  if (!present.every((id) => node.isReachable(id))) return 'another node cannot be reached';
+  if (absent.some((id) => node.isReachable(id))) return 'an absent node still counts as reachable';
+  if (absent.length > 0) return undefined;
+  const unready = node.readiness.check();
+  if (unready !== undefined) return unready.reason;
+  const hints = present.reduce((sum, id) => sum + (node.hints.hintCountFor(id) ?? 1), 0);
+  if (hints > 0) return `${hints} hints are not delivered`;
+  const { short } = node.copies.missing();
+  return short.length > 0 ? `${short.length} partitions lack a copy` : undefined;
+}
+
+function urlOf({ announceHost, clientPort, port, requirepass }: Config): string {
+  const password = requirepass && `default:${encodeURIComponent(Buffer.from(requirepass, 'latin1').toString())}@`;
+  return `${port === 0 ? 'rediss' : 'redis'}://${password}${endpointText(announceHost, clientPort)}`;
+}

@@ -1,0 +1,118 @@
+/** The nodes of one `start()`, and the faults that a test has asked for. Changes take effect in the order of their calls. */
+import { rmSync } from 'node:fs';
+import type { NodeId } from '../../cluster/ring/ring.js';
+import { ChildNode } from './child-node.js';
+import type { NodeAddress } from './messages.js';
+import { PortReservations } from './port-reservations.js';
+import { planStart, type StartPlan } from './start-plan.js';
+
+export class LocalCluster {
+  addresses: readonly NodeAddress[] = [];
+  readonly #ports = new PortReservations();
+  /** These four are indexed by node. */
+  readonly #children: ChildNode[] = [];
+  #argvs: readonly (readonly string[])[] = [];
+  #ids: NodeId[] = [];
+  #sides: readonly number[] = [];
+  #lastChange: Promise<unknown> = Promise.resolve();
+  /** The first failure of a process that has since been replaced. */
+  #failure: Error | undefined;
+  #stopping: Promise<void> | undefined;
+
+  private constructor(private readonly plan: StartPlan) {}
+
+  static async start(options: unknown): Promise<LocalCluster> {
+    const cluster = new LocalCluster(planStart(options));
+    try {
+      await cluster.#launch();
+      return cluster;
+    } catch (error) {
+      await cluster.#end((child) => child.kill());
+      throw error;
+    }
+  }
+
+  kill(index: number): Promise<void> {
+    return this.#change(() => this.#children[index].kill());
+  }
+
+  restart(index: number): Promise<void> {
+    return this.#change(async () => {
+      await this.#children[index].stop();
+      this.#checkNotStopped();
+      this.#failure ??= this.#children[index].failure;
+      this.#ids[index] = await this.#spawn(index).call('serve', this.#argvs[index], this.#separatedFrom(index));
+      await this.#settle();
+    });
+  }
+
+  /** Nodes with the same number in `sides` can reach each other. */
+  partition(sides: readonly number[]): Promise<void> {
+    return this.#change(async () => {
+      this.#sides = sides;
+      await this.#onRunning((child, index) => child.call('cutOff', this.#separatedFrom(index)));
+      await this.#settle();
+    });
+  }
+
+  /** Does not wait for changes, which then reject. */
+  stop(): Promise<void> {
+    const keepsData = this.plan.scratchDir === undefined;
+    this.#stopping ??= this.#end((child) => (keepsData ? child.stop() : child.kill())).then(() => {
+      const failure = this.#failure ?? this.#children.find((child) => child.failure)?.failure;
+      if (failure !== undefined) throw failure;
+    });
+    return this.#stopping;
+  }
+
+  async #launch(): Promise<void> {
+    const ports = await this.#ports.reserveFree(2 * this.plan.argvs.length);
+    // Later arguments override earlier ones.
+    const argvs = this.plan.argvs.map((argv) => [`--port=${ports.pop()}`, `--peer-port=${ports.pop()}`, ...argv]);
+    this.addresses = await Promise.all(argvs.map(async (argv, index) => this.#spawn(index).call('check', argv)));
+    if (new Set(this.addresses.map(({ host, port }) => `${host} ${port}`)).size < argvs.length)
+      throw new Error('the nodes need different ports, as in options: (index) => ({ port: 7001 + index })');
+    const peers = `--peers=${this.addresses.map(({ peer }) => peer)}`;
+    this.#argvs = argvs.length === 1 ? argvs : argvs.map((argv) => [...argv, peers]);
+    this.#ids = await Promise.all(this.#children.map((child, index) => child.call('serve', this.#argvs[index], [])));
+    await Promise.all(this.#children.map((child) => child.call('settle', this.#ids, [])));
+  }
+
+  #spawn(index: number): ChildNode {
+    this.#children[index] = new ChildNode(`node ${index}`);
+    return this.#children[index];
+  }
+
+  #separatedFrom(index: number): NodeId[] {
+    return this.#ids.filter((_, other) => this.#sides[other] !== this.#sides[index]);
+  }
+
+  #settle(): Promise<unknown> {
+    const down = this.#ids.filter((_, index) => !this.#children[index].isRunning);
+    return this.#onRunning((child, index) => {
+      const absent = [...down, ...this.#separatedFrom(index)];
+      const present = this.#ids.filter((id) => !absent.includes(id));
+      return child.call('settle', present, absent);
+    });
+  }
+
+  #onRunning(call: (child: ChildNode, index: number) => Promise<void>): Promise<unknown> {
+    return Promise.all(this.#children.map((child, index) => child.isRunning && call(child, index)));
+  }
+
+  #change(run: () => Promise<void>): Promise<void> {
+    const change = this.#lastChange.then(() => this.#checkNotStopped()).then(run);
+    this.#lastChange = change.catch(() => undefined);
+    return change;
+  }
+
+  #checkNotStopped(): void {
+    if (this.#stopping !== undefined) throw new Error('the Cartwheel cluster has been stopped');
+  }
+
+  async #end(endNode: (child: ChildNode) => Promise<void>): Promise<void> {
+    await Promise.all(this.#children.map(endNode));
+    await this.#ports.release();
+    if (this.plan.scratchDir !== undefined) rmSync(this.plan.scratchDir, { recursive: true, force: true });
+  }
+}

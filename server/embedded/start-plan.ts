@@ -1,0 +1,75 @@
+/** Validates the argument of `start()`, and derives each node's options. The nodes validate those. */
+import { randomBytes } from 'node:crypto';
+import { existsSync, readdirSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+
+type Options = Readonly<Record<string, unknown>>;
+
+const NODES_MAX = 32;
+
+export interface StartPlan {
+  /** Each node's command line, without the default ports and the list of peers. */
+  readonly argvs: readonly (readonly string[])[];
+  /** Set if the data is in memory: the `dir` of the nodes, which exists only if one has written a file there. */
+  readonly scratchDir: string | undefined;
+}
+
+export function planStart(given: unknown): StartPlan {
+  if (!isRecord(given)) throw new TypeError('start() takes an object, as in start({ nodes: 3 })');
+  const { nodes = 1, dir, options = {}, ...unknown } = given;
+  const [name] = Object.keys(unknown);
+  if (name !== undefined) throw new TypeError(`start() has no '${name}': server options belong in 'options'`);
+  if (typeof nodes !== 'number' || !Number.isInteger(nodes) || nodes < 1 || nodes > NODES_MAX)
+    throw new RangeError(`'nodes' must be a whole number from 1 to ${NODES_MAX}`);
+  if (dir !== undefined && (typeof dir !== 'string' || dir === '')) throw new TypeError("'dir' must be a path");
+  const root = resolve(dir ?? join(tmpdir(), `cartwheel-${randomBytes(8).toString('hex')}`));
+  const stored = storedNodeCount(root);
+  if (stored > 0 && stored !== nodes) throw new Error(`${root} holds the data of start({ nodes: ${stored} })`);
+  const secret = randomBytes(16).toString('hex');
+  const argvs = Array.from({ length: nodes }, (_, index) => {
+    const own = checked(typeof options === 'function' ? options(index) : options, nodes, dir);
+    return argvOf({
+      ...(dir === undefined && { storage: 'memory' }),
+      ...(nodes > 1 && !('cluster-secret-file' in own) && { 'cluster-secret': secret }),
+      ...own,
+      ...(typeof own.logfile === 'string' && own.logfile !== '' && { logfile: resolve(own.logfile) }),
+      dir: nodes === 1 ? root : join(root, `node-${index}`),
+    });
+  });
+  return { argvs, scratchDir: dir === undefined ? root : undefined };
+}
+
+function storedNodeCount(root: string): number {
+  if (!existsSync(root)) return 0;
+  return existsSync(join(root, 'store')) ? 1 : readdirSync(root).filter((name) => /^node-\d+$/.test(name)).length;
+}
+
+/** Returns the options that have a value, by their lower-case names. */
+function checked(options: unknown, nodes: number, dir: string | undefined): Options {
+  if (!isRecord(options)) throw new TypeError("'options' must be an object, or a function that returns one");
+  const own: Options = Object.fromEntries(
+    Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [[name.toLowerCase(), value]])),
+  );
+  if ('dir' in own) throw new TypeError("'dir' belongs beside 'options', as in start({ dir })");
+  if (dir === undefined && String(own.storage).toLowerCase() === 'rocksdb')
+    throw new TypeError("option 'storage' is 'rocksdb', which needs start({ dir })");
+  if (nodes > 1 && ('peers' in own || 'seeds' in own))
+    throw new TypeError("options 'peers' and 'seeds' need start({ nodes: 1 }): several nodes form their own cluster");
+  return own;
+}
+
+function argvOf(options: Options): string[] {
+  return Object.entries(options).flatMap(([name, values]) =>
+    [values].flat().map((value) => {
+      if (typeof value === 'boolean') return `--${name}=${value ? 'yes' : 'no'}`;
+      if (typeof value === 'string' || typeof value === 'number') return `--${name}=${value}`;
+      throw new TypeError(`option '${name}' must be a string, a number, a boolean or an array of strings`);
+    }),
+  );
+}
+
+/** Excludes arrays, maps and promises, also those of another realm, as under Jest. */
+function isRecord(value: unknown): value is Options {
+  return Object.prototype.toString.call(value) === '[object Object]';
+}
