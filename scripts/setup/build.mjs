@@ -1,5 +1,8 @@
 /** `npm run build`: installs missing packages, then compiles changed sources. */
-import { build, ensureInstalled, runScript } from './setup.mjs';
+
+import { ensureInstalled } from './packages.mjs';
+import { runScript } from './project.mjs';
+import { build } from './setup.mjs';
 
 await runScript(() => {
   ensureInstalled();

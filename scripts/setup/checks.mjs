@@ -2,7 +2,9 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { ensureInstalled, PAGE, ROOT } from './setup.mjs';
+import { PAGE } from './assets.mjs';
+import { ensureInstalled } from './packages.mjs';
+import { ROOT } from './project.mjs';
 
 const TYPES = { name: 'types', tool: 'typescript/bin/tsc', args: ['--noEmit', '--incremental', 'false'] };
 

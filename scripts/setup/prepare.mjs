@@ -5,7 +5,8 @@
  */
 import { readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { buildProgram, ROOT, runScript, SetupError } from './setup.mjs';
+import { ROOT, runScript, SetupError } from './project.mjs';
+import { buildProgram } from './setup.mjs';
 
 const MANIFEST = join(ROOT, 'package.json');
 const NOT_GLOBAL =

@@ -2,7 +2,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { build, ensureInstalled, ROOT, runScript, SetupError } from './setup.mjs';
+import { ensureInstalled } from './packages.mjs';
+import { ROOT, runScript, SetupError } from './project.mjs';
+import { build } from './setup.mjs';
 import { ensureApplicationTools, ensureRedis8, ensureRedisTools, ensureReferenceSystems } from './test-tools.mjs';
 
 /** Scripts that need redis-server, redis-cli or redis-benchmark. */

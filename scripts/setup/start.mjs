@@ -1,5 +1,8 @@
 /** `npm start`: installs and builds as needed, then runs a local cluster. */
-import { build, ensureInstalled, runScript } from './setup.mjs';
+
+import { ensureInstalled } from './packages.mjs';
+import { runScript } from './project.mjs';
+import { build } from './setup.mjs';
 
 await runScript(async () => {
   ensureInstalled();

@@ -5,7 +5,7 @@
  */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { ROOT } from './setup.mjs';
+import { ROOT } from './project.mjs';
 
 const TESTS = join(ROOT, 'dist', 'test');
 /** A unit test belongs to the group of its top folder, such as `unit/cluster`. All simulations form one group. */

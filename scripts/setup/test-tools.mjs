@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
-import { ROOT, runHere, SetupError } from './setup.mjs';
+import { ROOT, runHere, SetupError } from './project.mjs';
 
 const onPath =
   (...programs) =>

@@ -8,8 +8,10 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { CHECKS_AFTER_BUILD, runChecks } from './checks.mjs';
+import { ensureInstalled } from './packages.mjs';
 import { portableEnvironment } from './portable-environment.mjs';
-import { build, ensureInstalled, ROOT, SetupError } from './setup.mjs';
+import { ROOT, SetupError } from './project.mjs';
+import { build } from './setup.mjs';
 import { testEntryPoints } from './test-groups.mjs';
 import { ensureDeployTools, ensureReferenceSystems, ensureTestTools } from './test-tools.mjs';
 

@@ -30,7 +30,7 @@ interface Run {
   readonly ended: Promise<ExitStatus>;
 }
 
-/** Thrown when a node exits before becoming ready. `setup.mjs` recognizes this error by its `name`. */
+/** Thrown when a node exits before becoming ready. `runScript` recognizes this error by its `name`. */
 export class NodeEnded extends Error {
   override readonly name = 'NodeEnded';
 }

@@ -25,7 +25,9 @@ test('installing from a git URL pulls in no test-only packages', (t) => {
       .filter((file) => /\.tsx?$/.test(file))
       .map((file) => join(dir, file)),
   );
-  const sources = [...files, 'scripts/setup/setup.mjs'].map((file) => readFileSync(file, 'utf8')).join('\n');
+  const sources = [...files, 'scripts/setup/assets.mjs', 'scripts/setup/project.mjs']
+    .map((file) => readFileSync(file, 'utf8'))
+    .join('\n');
   const unused = Object.keys(devDependencies).filter(
     (name) => !name.startsWith('@types/') && !new RegExp(`['"]${name}['"/]`).test(sources),
   );

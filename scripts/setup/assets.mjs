@@ -1,0 +1,53 @@
+/** Converts the files that are not TypeScript into modules that the server can import. */
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join, relative } from 'node:path';
+import { DIST, ROOT } from './project.mjs';
+
+const require = createRequire(import.meta.url);
+
+/** The console's front end. It runs in browsers, so it has its own tsconfig, which is used only for type checking. */
+export const PAGE = join(ROOT, 'server', 'console', 'page');
+
+/**
+ * Converts each Lua file to a module `dist/….lua.js` that exports its source, which both Node and the bundler can
+ * import.
+ */
+export function writeLuaModules(dir) {
+  for (const entry of readdirSync(dir, { withFileTypes: true })) {
+    const path = join(dir, entry.name);
+    if (entry.isDirectory()) writeLuaModules(path);
+    if (!entry.name.endsWith('.lua')) continue;
+    const compiled = join(DIST, `${relative(ROOT, path)}.js`);
+    mkdirSync(dirname(compiled), { recursive: true });
+    writeFileSync(compiled, `export default ${JSON.stringify(readFileSync(path, 'utf8'))};\n`);
+  }
+}
+
+/** Embeds the Lua interpreter's WebAssembly binary in a module, so that the bundle needs no separate file. */
+export function writeLuaInterpreter() {
+  const bytes = readFileSync(require.resolve('wasmoon-lua5.1/dist/liblua5.1.wasm'), 'base64');
+  const dir = join(DIST, 'server', 'scripting');
+  mkdirSync(dir, { recursive: true });
+  writeFileSync(join(dir, 'liblua.wasm.js'), `export default Buffer.from('${bytes}', 'base64');\n`);
+}
+
+/** Builds the console's front end into a module that maps file names to contents. */
+export function writePage() {
+  const { outputFiles } = require('esbuild').buildSync({
+    entryPoints: [join(PAGE, 'main.tsx'), join(PAGE, 'style.css')],
+    outdir: PAGE,
+    bundle: true,
+    minify: true,
+    target: 'es2022',
+    logLevel: 'warning',
+    write: false,
+  });
+  const files = [
+    ...outputFiles.map(({ path, text }) => [relative(PAGE, path), text]),
+    ...['index.html', 'icon.svg'].map((name) => [name, readFileSync(join(PAGE, name), 'utf8')]),
+  ];
+  const module = `export default ${JSON.stringify(Object.fromEntries(files))};\n`;
+  mkdirSync(join(DIST, 'server', 'console'), { recursive: true });
+  writeFileSync(join(DIST, 'server', 'console', 'files.built.js'), module);
+}
