@@ -1,8 +1,13 @@
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Log } from '../../cluster/ports/log.js';
 import { NodeTimers } from '../../cluster/ports/node-timers.js';
-import type { Store } from '../../cluster/ports/store.js';
-import { openDirectoryStore } from '../../cluster/storage/disk/node-directory-store.js';
+import { type Store, StoreError } from '../../cluster/ports/store.js';
+import type { Timers } from '../../cluster/ports/timers.js';
+import { PageStore } from '../../cluster/storage/memory/page-store.js';
+import { missingLibraryText } from '../cli/missing-library.js';
 import type { Config } from '../config/config.js';
+import { ConfigError } from '../config/config-lines.js';
 import { ignoredOptionsMessage } from '../config/redis-options.js';
 import { type FileBudget, fileBudget } from './file-budget.js';
 import { assertWritable, makeDirectory } from './make-directory.js';
@@ -29,11 +34,9 @@ export interface OpeningStore {
 export function openStore(config: Config, lost: () => void): OpeningStore {
   const timers = new NodeTimers();
   const files = fileBudget(config);
-  makeDirectory(config.dir, 'dir');
-  const storeDir = join(config.dir, STORE_DIR);
-  assertWritable([config.dir, storeDir, join(storeDir, LOCK_FILE)]);
-  // RocksDB would create the directory too, but does not sync its entry.
-  makeDirectory(storeDir, 'dir');
+  const isInMemory = config.storage === 'memory';
+  if (isInMemory) assertNoData(config);
+  else prepareDirectory(config);
   const log = openProcessLog(config);
   const ignoredOptionsWarning = ignoredOptionsMessage(config.foreign);
   if (ignoredOptionsWarning !== undefined) log.warn({}, ignoredOptionsWarning);
@@ -43,8 +46,42 @@ export function openStore(config: Config, lost: () => void): OpeningStore {
       'files were found in the working directory instead of dir: use absolute paths',
     );
   }
-  const store = openDirectoryStore(storeDir, timers, log, { openMax: files.storeFiles, lost });
+  const store = isInMemory
+    ? Promise.resolve(new PageStore(timers))
+    : openDiskStore(config, timers, log, { openMax: files.storeFiles, lost });
   // Avoids an unhandled rejection. The caller gets the error when it awaits the store.
   store.catch(() => undefined);
   return { log, timers, files, store };
+}
+
+/** Loads the native library, which a memory node never does, and opens the store in `dir`. Rejects with `StoreError`. */
+export async function openDiskStore(
+  { dir }: Config,
+  timers: Timers,
+  log: Log,
+  options?: { openMax: number; lost: () => void },
+): Promise<Store> {
+  const { openDirectoryStore } = await import('../../cluster/storage/disk/node-directory-store.js').catch(
+    (error: unknown) => {
+      throw new StoreError(missingLibraryText(error) ?? `RocksDB cannot be loaded: ${String(error)}`, { cause: error });
+    },
+  );
+  return openDirectoryStore(join(dir, STORE_DIR), timers, log, options);
+}
+
+function prepareDirectory(config: Config): void {
+  makeDirectory(config.dir, 'dir');
+  const storeDir = join(config.dir, STORE_DIR);
+  assertWritable([config.dir, storeDir, join(storeDir, LOCK_FILE)]);
+  // RocksDB would create the directory too, but does not sync its entry.
+  makeDirectory(storeDir, 'dir');
+}
+
+/** The data would appear to be lost, and would return outdated at the next start with RocksDB. */
+function assertNoData({ dir }: Config): void {
+  const storeDir = join(dir, STORE_DIR);
+  if (!existsSync(storeDir) || readdirSync(storeDir).length === 0) return;
+  throw new ConfigError(
+    `${dir} holds a node's data, which 'storage memory' would ignore: use 'storage rocksdb', or another 'dir'`,
+  );
 }

@@ -5,12 +5,11 @@ import { join } from 'node:path';
 import type { MemberState } from '../../../cluster/membership/membership.js';
 import { storedState } from '../../../cluster/membership/open-membership.js';
 import { NodeTimers } from '../../../cluster/ports/node-timers.js';
-import { openDirectoryStore } from '../../../cluster/storage/disk/node-directory-store.js';
 import type { Environment } from '../../client/connection-options.js';
 import type { Config } from '../../config/config.js';
 import { filesOnDisk } from '../../config/config-files.js';
 import { loadConfig } from '../../config/load-config.js';
-import { STORE_DIR } from '../../process/open-store.js';
+import { openDiskStore, STORE_DIR } from '../../process/open-store.js';
 import { openProcessLog } from '../../process/process-log.js';
 import { serve } from '../../process/serve.js';
 import { cacheOptions } from './cache-size.js';
@@ -29,7 +28,7 @@ export async function start(options: readonly string[], environment: Environment
   const usual = [isFounder ? '--peers' : '--seeds', ...founders];
   const config = loadConfig({ argv: [...options, ...usual], environment, files: filesOnDisk });
   const zone = await readZone(environment, config.dir);
-  const isNew = (await prepareStore(config)) === 'empty';
+  const isNew = config.storage === 'memory' || (await prepareStore(config)) === 'empty';
   // The other founders may be down or empty too, while later pods still run the cluster.
   const seeds = isFounder && isNew ? await runningSeeds(environment) : [];
   const cluster = seeds.length === 0 ? usual : ['--seeds', ...seeds, ...founders];
@@ -53,7 +52,7 @@ async function prepareStore(config: Config): Promise<'empty' | 'used'> {
   let state: MemberState | undefined;
   if (existsSync(storeDir)) {
     const log = openProcessLog(config);
-    const store = await openDirectoryStore(storeDir, new NodeTimers(), log);
+    const store = await openDiskStore(config, new NodeTimers(), log);
     state = await storedState(log, store, config.partitions).finally(() => store.close());
     if (state === 'forgotten') throw new Error(FORGOTTEN);
     if (state === 'gone') {
