@@ -6,19 +6,32 @@ import { COMPILER, DIST, ROOT, runHere, SetupError } from './project.mjs';
 
 const require = createRequire(import.meta.url);
 
-/** `cartwheel/ioredis`: its source, the compiler configuration for its declarations, and its output. */
-const HELPER = join(ROOT, 'server', 'client', 'ioredis.ts');
-const HELPER_TYPES = join(ROOT, 'scripts', 'setup', 'helper.tsconfig.json');
 export const HELPER_DIR = join(DIST, 'helper');
+/** Sources in `server`, and their outputs. `start` stays at the same depth, because it finds the program from there. */
+const MODULES = { 'client/ioredis': 'ioredis', 'embedded/start': 'embedded/start' };
+/** The compiler configuration for the declarations, and its output. */
+const TYPES = join(ROOT, 'scripts', 'setup', 'helper.tsconfig.json');
+const TYPES_DIR = join(DIST, 'declarations');
+const FORMATS = {
+  mjs: { format: 'esm' },
+  cjs: {
+    format: 'cjs',
+    define: { 'import.meta.url': '__filename' },
+  },
+};
 
-/** Builds `cartwheel/ioredis` as an ES module and as CommonJS, each with its declarations. */
+/** Builds each as an ES module and as CommonJS. Its declarations must not refer to another file of the project. */
 export function writeHelper() {
-  for (const [format, name] of Object.entries({ esm: 'ioredis.mjs', cjs: 'ioredis.cjs' })) {
-    const outfile = join(HELPER_DIR, name);
-    require('esbuild').buildSync({ entryPoints: [HELPER], outfile, format, platform: 'node', target: 'es2022' });
+  if (runHere(process.execPath, [COMPILER, '--project', TYPES]) !== 0) {
+    throw new SetupError("The package's declarations could not be built, see above.");
   }
-  if (runHere(process.execPath, [COMPILER, '--project', HELPER_TYPES]) !== 0) {
-    throw new SetupError('The declarations of cartwheel/ioredis could not be built, see above.');
+  for (const [source, name] of Object.entries(MODULES)) {
+    const common = { entryPoints: [join(ROOT, 'server', `${source}.ts`)], bundle: true, packages: 'external' };
+    for (const [extension, format] of Object.entries(FORMATS)) {
+      const outfile = join(HELPER_DIR, `${name}.${extension}`);
+      require('esbuild').buildSync({ ...common, ...format, outfile, platform: 'node', target: 'es2022' });
+    }
+    for (const extension of ['d.ts', 'd.cts'])
+      cpSync(join(TYPES_DIR, 'server', `${source}.d.ts`), join(HELPER_DIR, `${name}.${extension}`));
   }
-  cpSync(join(HELPER_DIR, 'ioredis.d.ts'), join(HELPER_DIR, 'ioredis.d.cts'));
 }

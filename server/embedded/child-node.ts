@@ -4,7 +4,9 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { EMBEDDED, type NodeControl, type Request, type Response, STOP } from './messages.js';
 
-const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), '../../program/main.js');
+/** In the CommonJS build, this is a path. */
+const HERE = import.meta.url;
+const PROGRAM = join(dirname(HERE.startsWith('file:') ? fileURLToPath(HERE) : HERE), '../../program/main.js');
 /** The application's loaders, debugger and coverage are not meant for the node. */
 const CLEARED_VARIABLES = { NODE_OPTIONS: '', NODE_V8_COVERAGE: '' };
 const ERROR_CHARS_MAX = 4096;
@@ -38,7 +40,7 @@ export class ChildNode {
   }
 
   call<M extends keyof NodeControl>(method: M, ...args: Parameters<NodeControl[M]>): ReturnType<NodeControl[M]> {
-    return new Promise((resolve, reject) => {
+    return new Promise<unknown>((resolve, reject) => {
       if (!this.isRunning) throw this.failure ?? this.#error('it has stopped');
       const id = ++this.#lastId;
       this.#pending.set(id, ({ error, result }) => {

@@ -1,4 +1,4 @@
-/** An application outside the checkout, made of the TypeScript examples in `server/docs/siblings.md`. */
+/** An application outside the checkout, made of the TypeScript examples in `server/docs/siblings.md` and the tests in `embedding.md`. */
 import assert from 'node:assert';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -17,6 +17,12 @@ const SETUPS = {
   node10: ['commonjs', 'commonjs', 'node10'],
 } as const;
 export type Setup = keyof typeof SETUPS;
+
+const TYPED_START = `import { type Cluster, start } from 'cartwheel';
+export const cluster = (): Promise<Cluster> => start({ nodes: 3, options: (index) => ({ port: 7001 + index }) });
+// @ts-expect-error
+export const wrong = () => start({ nodes: '3' });
+`;
 
 /** The exports of the manual's `cart.ts`. */
 export interface Cart {
@@ -60,8 +66,38 @@ export class ExampleProject {
         source.replaceAll(/\b700([12])\b/g, (_, node) => `${ports[node - 1]}`),
       );
     }
+    writeFileSync(join(dir, 'types.ts'), TYPED_START);
     const ownCompiler = join(this.dir, COMPILER);
     await runIn(dir, process.execPath, existsSync(ownCompiler) ? ownCompiler : resolve(COMPILER));
+  }
+
+  /** Runs the manual's tests of `start()`, adapted as it says. Resolves only if the runner exits by itself, with 0. */
+  runTests(runner: 'node:test' | 'vitest' | 'jest'): Promise<string> {
+    const page = readFileSync(join(this.packageDir, 'server/docs/embedding.md'), 'utf8');
+    const [, source] = /^```js\n(.*?)^```$/ms.exec(page) ?? assert.fail('the page has no example');
+    const required = source
+      .replace('node:test', '@jest/globals')
+      .replace(/^import (.+) from (.+);$/gm, 'const $1 = require($2);');
+    const [name, text, ...args] = {
+      'node:test': ['node.test.mjs', source, '--test'],
+      vitest: [
+        'vite.test.mjs',
+        source.replace('node:test', 'vitest'),
+        'node_modules/.bin/vitest',
+        'run',
+        '--testTimeout=60000',
+      ],
+      jest: [
+        'jest.test.js',
+        required,
+        'node_modules/.bin/jest',
+        '--json',
+        '--detectOpenHandles',
+        '--testTimeout=60000',
+      ],
+    }[runner];
+    writeFileSync(join(this.dir, name), text);
+    return this.node(...args, name);
   }
 
   /** Runs Node.js in the project and returns its output. */
@@ -77,7 +113,7 @@ export class ExampleProject {
 async function runIn(dir: string, ...command: readonly string[]): Promise<string> {
   const { code, output, errorOutput } = await runProgram('sh', [
     '-c',
-    'cd "$0" && FORCE_COLOR=0 exec "$@"',
+    'cd "$0" && FORCE_COLOR=0 NO_COLOR=1 exec "$@"',
     dir,
     ...command,
   ]);

@@ -29,6 +29,7 @@ const [, COMMAND = ''] =
 const DIRECT_WRITES_TEST = join(ROOT, 'dist/test/unit/cluster/wire/direct-writes.test.js');
 /** Link targets that the package omits: code, its folders and the linter's configuration. */
 const SOURCE_CODE = /\.(?:tsx?|mjs|lua)$|^[^.]*$|^\.biome/;
+const RUNNERS = ['bullmq@6', 'jest@30', 'vitest@3'];
 const PARTITIONS = 16;
 const ROUND_PAUSE_MS = 100;
 
@@ -62,7 +63,7 @@ test.serial.before('npm pack works on an unbuilt checkout', async (t) => {
 });
 
 test.serial.before('a new project installs the archive', async () => {
-  project = await ExampleProject.install(join(dir, 'from-archive'), archive, 'ioredis@6');
+  project = await ExampleProject.install(join(dir, 'from-archive'), archive, 'ioredis@6', ...RUNNERS);
   cluster = await TestCluster.start({
     args: [
       ...['--enable-debug-command', 'local', '--keyspace', 'siblings: reconcile=siblings'],
@@ -159,7 +160,7 @@ test.serial("the manual's cart example compiles with strict and runs, as an ES m
   for (const setup of setups) await runExample(t, project, setup);
 });
 
-test.serial('the cart example runs when installed from a git URL, with ioredis 5 and TypeScript 5', async (t) => {
+test.serial('the examples run when installed from a git URL, with ioredis 5 and TypeScript 5', async (t) => {
   const repository = join(dir, 'repository');
   copySources(repository);
   const git = ['git', '-C', repository, '-c', 'user.name=Test', '-c', 'user.email=test@localhost'];
@@ -167,8 +168,25 @@ test.serial('the cart example runs when installed from a git URL, with ioredis 5
     await run(t, process.env.PATH ?? '', ...git, ...args);
   }
   const url = `git+${pathToFileURL(repository)}`;
-  const application = await ExampleProject.install(join(dir, 'from-git'), url, 'ioredis@5', 'typescript@5');
+  const application = await ExampleProject.install(join(dir, 'from-git'), url, 'ioredis@5', 'typescript@5', ...RUNNERS);
   for (const setup of ['esm', 'node10'] as const) await runExample(t, application, setup);
+  await runTests(t, application);
+});
+
+async function runTests(t: ExecutionContext, application: ExampleProject): Promise<void> {
+  t.regex(await application.runTests('node:test'), /pass 2$/m);
+  t.regex(await application.runTests('vitest'), /Tests +2 passed/);
+  t.like(JSON.parse(await application.runTests('jest')), { numPassedTests: 2, success: true });
+}
+
+test.serial("the manual's tests of start() pass under each runner, also without any native library", async (t) => {
+  await runTests(t, project);
+  const withDir = `require('cartwheel').start({ dir: 'data' }).then(({ stop }) => stop(), ({ message }) => console.log(message))`;
+  t.is(await project.node('-e', withDir), '');
+  for (const native of ['../@harperfast', 'node_modules', 'dist/program/node_modules'])
+    removeDir(join(project.packageDir, native));
+  await runTests(t, project);
+  t.regex(await project.node('-e', withDir), /RocksDB/);
 });
 
 test.serial('two writers of the cart example lose no item during a join and a network partition', async (t) => {

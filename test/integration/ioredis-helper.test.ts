@@ -3,11 +3,13 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import test from 'ava';
 import * as ioredis6 from 'ioredis';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { infoField } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { bufferSiblings, type Siblings, siblings } from '../../server/client/ioredis.js';
+import { type Cluster, start } from '../../server/embedded/start.js';
 import { longTest } from '../long-test.js';
-import { READY_MS, TestCluster } from './processes.js';
+import { READY_MS, TIMEOUTS, temporaryDir } from './processes.js';
 
 /** Bull 4 depends on ioredis 5. */
 const requireFromBull = createRequire(createRequire(import.meta.url).resolve('bull'));
@@ -16,7 +18,8 @@ const HOUR_MS = 3_600_000;
 const LATER_MS = Date.now() + 24 * HOUR_MS;
 const host = '127.0.0.1';
 
-let cluster: TestCluster;
+const dir = temporaryDir();
+let cluster: Cluster;
 let redis: ioredis6.Redis;
 let store: Siblings<string>;
 
@@ -34,23 +37,26 @@ function updateAround(key: string, interfere: () => Promise<unknown>): Promise<s
 
 test.before(async (t) => {
   t.regex(requireFromBull('ioredis/package.json').version, /^5\./);
-  cluster = await TestCluster.start({
-    args: ['--keyspace', 'siblings: reconcile=siblings', '--keyspace', 'strict: strict=yes', '--partitions', '16'],
+  cluster = await start({
+    nodes: 3,
+    dir,
+    options: { keyspace: ['siblings: reconcile=siblings', 'strict: strict=yes'], partitions: 16, ...TIMEOUTS },
   });
-  for (const port of cluster.ports) {
+  for (const { port } of cluster.nodes) {
     await waitUntil(
       'strict mode is on',
       READY_MS,
       async () => (await infoField(port, 'dynamo', 'strict_state')) === 'on' || 'not yet',
     );
   }
-  redis = new ioredis6.Redis(cluster.node(0).port, host);
+  redis = new ioredis6.Redis(cluster.nodes[0].port, host);
   store = siblings(redis);
 });
 
 test.after.always(async () => {
   redis?.disconnect();
-  await cluster?.close();
+  await cluster?.stop();
+  removeDir(dir);
 });
 
 type Connect = (port: number, keyPrefix: string) => ioredis6.Redis | ioredis6.Cluster;
@@ -69,7 +75,7 @@ for (const [major, { Redis, Cluster }] of Object.entries({ 5: ioredis5, 6: iored
 
 for (const [name, connect] of Object.entries(CLIENTS)) {
   test.serial(`with ${name}, binary siblings are written, merged and deleted under a key prefix`, async (t) => {
-    const client = connect(cluster.node(1).port, name);
+    const client = connect(cluster.nodes[1].port, name);
     t.teardown(() => client.disconnect());
     const binary = bufferSiblings(client);
     const key = Buffer.of(0xff, 0, 0xfe);
@@ -87,7 +93,7 @@ for (const [name, connect] of Object.entries(CLIENTS)) {
 
   test.serial(`with ${name}, concurrent updates lose neither an item nor the TTL`, async (t) => {
     for (const prefix of ['newest:', 'siblings:', 'strict:']) {
-      const clients = cluster.ports.slice(1).map((port) => connect(port, prefix));
+      const clients = cluster.nodes.slice(1).map(({ port }) => connect(port, prefix));
       for (const client of clients) t.teardown(() => client.disconnect());
       await redis.set(prefix + name, 'é', 'PXAT', LATER_MS);
       const items = [...'abcdef'];
@@ -170,7 +176,7 @@ for (const mode of ['newest', 'siblings']) {
 }
 
 test.serial('a write that ioredis resends leaves a duplicate, and change runs once', async (t) => {
-  const client = new ioredis6.Redis(cluster.node(1).port, host);
+  const client = new ioredis6.Redis(cluster.nodes[1].port, host);
   t.teardown(() => client.disconnect());
   await once(client, 'ready');
   await siblings(client).update('resent', union, (items) => {

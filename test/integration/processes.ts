@@ -29,7 +29,7 @@ export const STOP_MS = 60_000;
 export const CATCH_UP_MS = 300_000;
 const PROGRAM_MS = 300_000;
 /** Long timeouts, because a node can stall for seconds when many processes share a core. */
-const TIMEOUTS = { 'request-timeout-ms': 10_000, 'peer-timeout-ms': PEER_TIMEOUT_MS_MAX };
+export const TIMEOUTS = { 'request-timeout-ms': 10_000, 'peer-timeout-ms': PEER_TIMEOUT_MS_MAX };
 export const LONG_TIMEOUTS = Object.entries(TIMEOUTS).flatMap(([name, ms]) => [`--${name}`, `${ms}`]);
 /** `LONG_TIMEOUTS` as environment variables, for nodes started by another program. */
 export const LONG_TIMEOUTS_ENV = Object.fromEntries(
