@@ -174,11 +174,11 @@ test.serial('the ranges of many clients do not load an indexed sorted set', asyn
   await client.zadd('z', ...scored(3_000));
   await client.zcard('z');
   await client.zrange('z', '0', '0');
-  const others = numbers(100).map(() => client.duplicate());
+  const others = numbers(100).map(() => client.duplicate({ lazyConnect: true }));
   t.teardown(() => {
     for (const other of others) other.disconnect();
   });
-  await Promise.all(others.map((other) => other.ping()));
+  for (const other of others) await other.connect();
   counted.rows = 0;
   // As on a fast machine, no batch runs out of time.
   const nowUs = nodeClock.monotonicUs();
