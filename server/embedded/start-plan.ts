@@ -6,7 +6,9 @@ import { join, resolve } from 'node:path';
 
 type Options = Readonly<Record<string, unknown>>;
 
-const NODES_MAX = 32;
+const NODES_MAX = 16;
+/** Fewer than the default, because a restarted node refills them in turn. */
+const MEMORY_PARTITIONS = 32;
 
 export interface StartPlan {
   /** Each node's command line, without the default ports and the list of peers. */
@@ -32,6 +34,7 @@ export function planStart(given: unknown): StartPlan {
     return argvOf({
       ...(dir === undefined && { storage: 'memory' }),
       ...(nodes > 1 && !('cluster-secret-file' in own) && { 'cluster-secret': secret }),
+      ...(nodes > 1 && dir === undefined && { partitions: MEMORY_PARTITIONS }),
       ...own,
       ...(typeof own.logfile === 'string' && own.logfile !== '' && { logfile: resolve(own.logfile) }),
       dir: nodes === 1 ? root : join(root, `node-${index}`),

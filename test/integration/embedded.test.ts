@@ -44,7 +44,7 @@ test.serial('invalid arguments reject the promise', async (t) => {
   const cases: [unknown, RegExp][] = [
     [3, /takes an object/],
     [{ port: 1 }, /belong in 'options'/],
-    [{ nodes: 0 }, /from 1 to 32/],
+    [{ nodes: 0 }, /from 1 to 16/],
     [{ dir: '' }, /must be a path/],
     [{ options: { dir: 'x' } }, /beside 'options'/],
     [{ options: { storage: 'rocksdb' } }, /needs start\(\{ dir \}\)/],
