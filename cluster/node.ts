@@ -332,6 +332,7 @@ export class ClusterNode {
       hints: this.hints,
       site,
       sync,
+      allowsEarlyReaping: () => this.#isEvicting() || (this.#reapsEarly() && upgrade.has('reapingConsent')),
       votesOn: this.strict.votesOn,
       awaitsVote: (group) => this.strict.voterState(group) === 'pending',
       isReadyFor: (partition) => core.large.preloader.isReadyFor(partition),
@@ -577,7 +578,7 @@ export class ClusterNode {
       loadedBytesMax: options.loadedBytesMax ?? Number.POSITIVE_INFINITY,
       valueBytesMax: options.valueBytesMax,
       freeHeapBytes: options.freeHeapBytes ?? (() => Number.POSITIVE_INFINITY),
-      isCache: this.#isEvicting,
+      isCache: this.#reapsEarly,
       features: upgrade,
       store,
     };
@@ -679,7 +680,7 @@ export class ClusterNode {
       this.flushSweep,
       new ExpirySweep({ ...world, clock: this.clock.confirmed }, replica, this.#throttle),
       this.evictor,
-      new EarlyReaper(world, replica, keyspaces, rounds, this.#throttle, this.#isEvicting),
+      new EarlyReaper(world, replica, keyspaces, rounds, this.#throttle, this.#reapsEarly),
       this.reaper,
       this.validator,
       this.antiEntropy,
@@ -769,4 +770,7 @@ export class ClusterNode {
   }
 
   readonly #isEvicting = (): boolean => this.evictor.policy !== 'noeviction';
+
+  /** Tombstones cannot wait out their grace period where they count against `maxmemory`. */
+  readonly #reapsEarly = (): boolean => this.#isEvicting() || this.replica.storeMemory !== undefined;
 }

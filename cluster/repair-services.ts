@@ -30,6 +30,7 @@ interface RepairDependencies {
   readonly hints: HintedHandoff;
   readonly site: SiteView;
   readonly sync: ReturnType<typeof sharedSync>;
+  readonly allowsEarlyReaping: () => boolean;
   readonly votesOn: (group: ReplicationGroup) => boolean;
   readonly awaitsVote: (group: ReplicationGroup) => boolean;
   readonly isReadyFor: (partition: Partition) => boolean;
@@ -51,7 +52,17 @@ export class RepairServices {
     { forest, heldBack, hybridClock, identity, membership, world }: StartupState,
     options: NodeOptions,
     private readonly handoff: HandoffNode,
-    { awaitsVote, hints, isCatchingUp, isCatchUpWith, isReadyFor, site, sync, votesOn }: RepairDependencies,
+    {
+      allowsEarlyReaping,
+      awaitsVote,
+      hints,
+      isCatchingUp,
+      isCatchUpWith,
+      isReadyFor,
+      site,
+      sync,
+      votesOn,
+    }: RepairDependencies,
   ) {
     const { counters, keyspaces, peers, replica, routes, store, throttle } = handoff;
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
@@ -67,7 +78,7 @@ export class RepairServices {
       reapTimes,
       ageMs,
       {
-        areLinksStable: () => areLinksStable(peers.values()),
+        isAllowed: () => allowsEarlyReaping() && areLinksStable(peers.values()),
         isHandingOff: (address) => this.orphanSweep.isHandingOff(address),
         sync,
       },

@@ -3,10 +3,10 @@
 // fault. It also limits V8 to one background thread for compilation and GC: on a small machine, four per node take CPU
 // from requests. V8's memory reducer is off, because it makes an idle node lose its optimised code.
 import { setFlagsFromString } from 'node:v8';
-import { missingLibraryText } from './cli/missing-library.js';
 import { subcommandOf } from './config/load-config.js';
 import { helpText } from './config/option-table.js';
 import { EMBEDDED } from './embedded/messages.js';
+import { missingLibraryText } from './process/missing-library.js';
 import { printError } from './process/print-error.js';
 import { versionText } from './protocol/product-version.js';
 

@@ -461,7 +461,7 @@ export class Tx implements Keys {
     const { held } = slot;
     const { newest } = held;
     if (object === null) {
-      // With eviction enabled, tombstones are reaped early. Rows of an evicted collection may remain, and must stay
+      // In a cache, tombstones are reaped early. Rows of a deleted collection may remain, and must stay
       // hidden. The staging actor keeps this clock from being pruned.
       const rows = type?.name !== undefined && isCache() ? slot.rowClock : undefined;
       const seen = rows?.size ? joinClocks(rows, new Map([[stagingActorsOf(slot.actorId)[0], 1]])) : held.seen;

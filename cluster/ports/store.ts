@@ -26,17 +26,29 @@ export class StoreError extends Error {
   override readonly name = 'StoreError';
 
   /** Whether the data is corrupt, so that retrying the read will not help. */
-  get isCorruption(): boolean {
-    return /\bCorruption: /.test(this.message);
+  readonly isCorruption: boolean;
+
+  constructor(message: string, { isCorruption = false } = {}) {
+    super(message);
+    this.isCorruption = isCorruption;
   }
 }
 
 export interface DiskSpace {
   /** HOT PATH. Whether free disk space is down to the reserve kept for deletions. */
   readonly isLow: boolean;
+  /** Present only if the store has no disk. It then loses everything when the process ends, synced or not. */
+  readonly memory?: StoreMemory;
 }
 
-/** An ordered map from bytes to bytes on a disk (or, in tests, in memory). */
+export interface StoreMemory {
+  /** The memory that the rows occupy. */
+  readonly bytes: number;
+  /** The data size that the node aims to stay below. `isLow` is set if the rows take much more. */
+  dataBytesMax: number;
+}
+
+/** An ordered map from bytes to bytes on a disk or in memory. */
 export interface Store {
   /** The free space state of the disk. A wrapping store shares it with the store that it wraps. */
   readonly diskSpace: DiskSpace;
@@ -44,7 +56,7 @@ export interface Store {
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void;
   /**
    * Applies the writes atomically, except that journal rows and other rows form separate atomic parts, so a crash may
-   * keep only one part. The batch survives a process crash, and with `sync` also a power loss. Batches apply in call
+   * keep only one part. On a disk, the batch survives a process crash, and with `sync` also a power loss. Batches apply in call
    * order. Keys and values are copied during the call.
    */
   write(writes: readonly StoreWrite[], sync: boolean, done: (error: StoreError | undefined) => void): void;

@@ -15,7 +15,7 @@ const DONE = Buffer.of(1);
 export class ReplicaFsync {
   /** `sync` fsyncs the local store. */
   constructor(
-    private readonly replica: Pick<Replica, 'writeDirty'>,
+    private readonly replica: Pick<Replica, 'storeMemory' | 'writeDirty'>,
     private readonly sync: () => Promise<StoreError | undefined>,
   ) {}
 
@@ -32,6 +32,7 @@ export class ReplicaFsync {
   };
 
   async #syncLocal(): Promise<boolean> {
+    if (this.replica.storeMemory !== undefined) return false;
     return (await this.replica.writeDirty()) === undefined && (await this.sync()) === undefined;
   }
 }

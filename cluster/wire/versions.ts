@@ -17,6 +17,8 @@ export const FEATURE_VERSIONS = {
   clientIds: 16,
   /** A commit record may carry a patch in place of a row. */
   patches: 16,
+  /** A node that keeps its own tombstones for the grace period refuses to reap early for others. */
+  reapingConsent: 16,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

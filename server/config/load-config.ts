@@ -12,6 +12,7 @@ import type { OptionRow } from './options.js';
 import { propertyOf } from './options.js';
 import { equivalentOptions } from './redis-equivalents.js';
 import { REDIS_NAMES, type RedisOption, redisOption, withValue } from './redis-options.js';
+import { storageError } from './storage.js';
 import { decodeUtf8 } from './text-lines.js';
 
 /** Where a configuration comes from. */
@@ -76,6 +77,8 @@ export function loadConfig(sources: ConfigSources): Config {
   };
   const complete = Object.freeze({ ...config, clusterSecret: secretOf(config, files) });
   checkSecret(complete);
+  const conflict = storageError(complete);
+  if (conflict !== undefined) throw new ConfigError(conflict);
   return complete;
 }
 

@@ -3,6 +3,7 @@ import { ALL_OPTIONS, HIDDEN, optionRow, shownValue } from './config.js';
 import { allNames, canonicalName } from './option-aliases.js';
 import { propertyOf } from './options.js';
 import { isNativeValue, LISTED_OPTIONS, type RedisOption, redisOption } from './redis-options.js';
+import { storageError } from './storage.js';
 
 /** Why a `CONFIG SET` was rejected. */
 export interface SettingError {
@@ -21,7 +22,7 @@ export type SettingGuard = (next: Config, names: readonly string[]) => string | 
 /** The configuration of a running server, as changed by `CONFIG SET`. */
 export class Settings {
   #config: Config;
-  readonly #guards: SettingGuard[] = [];
+  readonly #guards: SettingGuard[] = [storageError];
   readonly #listeners: ((config: Config) => void)[] = [];
 
   constructor(config: Config) {

@@ -4,18 +4,17 @@ import type { Log } from '../../cluster/ports/log.js';
 import { NodeTimers } from '../../cluster/ports/node-timers.js';
 import { type Store, StoreError } from '../../cluster/ports/store.js';
 import type { Timers } from '../../cluster/ports/timers.js';
+import { LOCK_FILE } from '../../cluster/storage/disk/rocks-host.js';
 import { PageStore } from '../../cluster/storage/memory/page-store.js';
-import { missingLibraryText } from '../cli/missing-library.js';
 import type { Config } from '../config/config.js';
 import { ConfigError } from '../config/config-lines.js';
 import { ignoredOptionsMessage } from '../config/redis-options.js';
 import { type FileBudget, fileBudget } from './file-budget.js';
 import { assertWritable, makeDirectory } from './make-directory.js';
+import { missingLibraryText } from './missing-library.js';
 import { openProcessLog, type ProcessLog } from './process-log.js';
 
 export const STORE_DIR = 'store';
-/** RocksDB's lock file. Opening the store requires write access to it. */
-const LOCK_FILE = 'LOCK';
 
 /** A store that is still opening (the slowest part of startup), and its dependencies. */
 export interface OpeningStore {
@@ -63,7 +62,7 @@ export async function openDiskStore(
 ): Promise<Store> {
   const { openDirectoryStore } = await import('../../cluster/storage/disk/node-directory-store.js').catch(
     (error: unknown) => {
-      throw new StoreError(missingLibraryText(error) ?? `RocksDB cannot be loaded: ${String(error)}`, { cause: error });
+      throw new StoreError(missingLibraryText(error) ?? `RocksDB cannot be loaded: ${String(error)}`);
     },
   );
   return openDirectoryStore(join(dir, STORE_DIR), timers, log, options);

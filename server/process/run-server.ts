@@ -12,6 +12,7 @@ import { keyFunctions } from '../commands/table.js';
 import { cacheBytes } from '../config/cache-bytes.js';
 import type { Config } from '../config/config.js';
 import { Settings } from '../config/settings.js';
+import { dataDirOf } from '../config/storage.js';
 import { decodeUtf8 } from '../config/text-lines.js';
 import type { ConsoleServer, EarlyServer } from '../console/console-server.js';
 import type { ReadinessCheck } from '../console/probes.js';
@@ -79,7 +80,7 @@ export async function runServer(
   const site = await siteOptionsOf(settings, new SiteTransport({ clock: nodeClock, log }, security), log);
   const diskStore = await opening.store;
   await checkEvictionAtStart(config, diskStore);
-  const host = nodeHost(config.dir);
+  const host = nodeHost(dataDirOf(config));
   const options = { ...nodeOptionsOf(config, log), site, cpuUs: host.cpuUs, commands: commandSetOf(keyFunctions) };
   const isDebugEnabled = config.enableDebugCommand !== 'no';
   let opened: ClusterNode | undefined;

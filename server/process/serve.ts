@@ -1,12 +1,12 @@
 /** The lifecycle of the server process: configuration, signals, shutdown and exit code. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { StoreError } from '../../cluster/ports/store.js';
+import { lowerBackgroundPriority } from '../../cluster/storage/disk/rocks-host.js';
 import { filesOnDisk } from '../config/config-files.js';
 import { ConfigError } from '../config/config-lines.js';
 import { loadConfig } from '../config/load-config.js';
 import { ListenError } from '../net/listen-error.js';
 import { TlsError } from '../net/tls/tls-files.js';
-import { lowerBackgroundPriority } from './background-priority.js';
 import { enableBatchScheduling } from './batch-scheduling.js';
 import { openStore } from './open-store.js';
 import { printError } from './print-error.js';

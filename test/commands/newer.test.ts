@@ -20,7 +20,7 @@ const COORDINATE_DIGITS: AllowedDifference = {
 };
 const allowed = [...allowedDifferences, COORDINATE_DIGITS];
 
-const one = await LiveServer.start({ loginDelayMaxMs: 0 });
+const one = await LiveServer.start({ loginDelayMaxMs: 0, storage: 'memory' });
 const cluster = await LiveServer.startCluster(3, FULL_QUORUM, ROWS);
 const [first = 0, ...others] = cluster.map(({ port }) => port);
 

@@ -18,7 +18,7 @@ import { queriesFor, readSaved, type Saved, savedPath } from './saved/saved-valu
 const CHECKSUM_BYTES = 8;
 const VALUE_BYTES_MAX = 1024 * 1024;
 
-const live = await LiveServer.start({ loginDelayMaxMs: 0 });
+const live = await LiveServer.start({ loginDelayMaxMs: 0, storage: 'memory' });
 test.after.always(() => live.stop());
 
 for (const model of MODELS) {

@@ -5,7 +5,7 @@ import { Comparison } from './comparison.js';
 import { Reference } from './reference.js';
 
 const redis = await Reference.open('table');
-const live = await LiveServer.start({ loginDelayMaxMs: 0 });
+const live = await LiveServer.start({ loginDelayMaxMs: 0, storage: 'memory' });
 
 test.after.always(async () => {
   await live.stop();

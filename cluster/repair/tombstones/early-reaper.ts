@@ -1,6 +1,6 @@
 /**
- * Reaps tombstones before the grace period ends when eviction is on, because they would otherwise fill the cache. They
- * are reaped within seconds, once all primaries hold them and no other node has the key (README.md). Without eviction,
+ * Reaps tombstones before the grace period ends with eviction or memory storage, because they would fill the node. They
+ * are reaped within seconds, once all primaries hold them and no other node has the key (README.md). Otherwise,
  * tombstones are only unloaded from memory.
  */
 
@@ -29,7 +29,7 @@ export class EarlyReaper extends BackgroundLoop {
     private readonly keyspaces: Keyspaces,
     private readonly rounds: ReapingRounds,
     private readonly throttle: Throttle,
-    private readonly isEvicting: () => boolean,
+    private readonly isOn: () => boolean,
   ) {
     super(timers);
     this.#clock = clock;
@@ -38,15 +38,13 @@ export class EarlyReaper extends BackgroundLoop {
   protected async run(): Promise<void> {
     let tidiedUs = this.#clock.monotonicUs();
     for (let pauseMs = EARLY_ROUND_MS; await this.pause.sleep(pauseMs); ) {
-      const isEvicting = this.isEvicting();
-      pauseMs = isEvicting
-        ? Math.max(EARLY_ROUND_MS, (await this.#runRound()) / 1000 / EARLY_SHARE_MAX)
-        : EARLY_IDLE_MS;
+      const isOn = this.isOn();
+      pauseMs = isOn ? Math.max(EARLY_ROUND_MS, (await this.#runRound()) / 1000 / EARLY_SHARE_MAX) : EARLY_IDLE_MS;
       try {
-        await (isEvicting ? this.#fetchStored() : this.#unloadDead());
-        if (isEvicting && this.#clock.monotonicUs() - tidiedUs < EARLY_IDLE_MS * 1000) continue;
+        await (isOn ? this.#fetchStored() : this.#unloadDead());
+        if (isOn && this.#clock.monotonicUs() - tidiedUs < EARLY_IDLE_MS * 1000) continue;
         tidiedUs = this.#clock.monotonicUs();
-        await this.#tidy(isEvicting);
+        await this.#tidy(isOn);
       } catch (error) {
         // Store errors are reported by the read and write paths.
         if (!(error instanceof StoreError)) throw error;
@@ -64,12 +62,12 @@ export class EarlyReaper extends BackgroundLoop {
    * Reclaims the memory that tombstones used. Forces a checkpoint if needed, because the journal would otherwise pin
    * them for two minutes.
    */
-  async #tidy(isEvicting: boolean): Promise<void> {
+  async #tidy(isOn: boolean): Promise<void> {
     const { space } = this.replica;
     if (space.tombstones.needsCheckpoint && !this.pause.isStopped) {
       await this.replica.flush();
       // The journal releases its entries gradually, so wait before unloading.
-      if (!isEvicting && (await this.pause.sleep(EARLY_ROUND_MS))) await this.#unloadDead();
+      if (!isOn && (await this.pause.sleep(EARLY_ROUND_MS))) await this.#unloadDead();
     }
     while (space.shrink()) if (!(await this.pause.sleep(0))) return;
   }

@@ -27,8 +27,8 @@ import { isReapable } from './reapable.js';
 
 /** The extra safeguards needed to reap tombstones before the grace period ends. */
 export interface EarlyReaping {
-  /** See `stable-links.ts`. */
-  readonly areLinksStable: () => boolean;
+  /** Whether this node expects early reaping, and its links are stable (`stable-links.ts`). */
+  readonly isAllowed: () => boolean;
   /** Whether this node may be sending an orphan of the key to the primaries. */
   readonly isHandingOff: (address: Address) => boolean;
   /** Syncs the store to disk. Resolves with the error if that fails. */
@@ -60,7 +60,7 @@ export class LocalReaping {
     const isRefused =
       !this.#mayReap(partition) ||
       (round !== ROUND_ABSENT && this.isCatchingUp()) ||
-      !(isOld || this.early?.areLinksStable() === true);
+      !(isOld || this.early?.isAllowed() === true);
     const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
     if (isRefused || (drops && !(await this.#recordReapTime(partition)))) return candidates.map(() => false);
     const answers = await this.#handleAll(round, candidates);

@@ -80,11 +80,15 @@ export class Evictor extends BackgroundLoop {
   }
 
   /**
-   * HOT PATH. Whether to reject writes that need more memory. Only volatile policies reject: if an allkeys policy runs
-   * out of victims, only tombstones remain.
+   * HOT PATH. Whether to reject writes that need more memory. With a disk, only volatile policies reject: if an
+   * allkeys policy runs out of victims, only tombstones remain.
    */
   get isOutOfMemory(): boolean {
-    return this.#isExhausted && isVolatile(this.#policy);
+    if (this.#isExhausted && isVolatile(this.#policy)) return true;
+    const { replica } = this.#node;
+    const memory = replica.storeMemory;
+    if (memory === undefined) return false;
+    return replica.isDiskShort || (this.#policy === 'noeviction' && replica.space.bytes >= memory.dataBytesMax);
   }
 
   protected async run(): Promise<void> {

@@ -132,7 +132,7 @@ function crcOf(key: Buffer, value: Buffer): number {
 }
 
 function damagedError(key: Buffer): StoreError {
-  return new StoreError(`Corruption: the row ${key.toString('hex')} has a wrong checksum`);
+  return new StoreError(`Corruption: the row ${key.toString('hex')} has a wrong checksum`, { isCorruption: true });
 }
 
 function read(store: Store, key: Buffer): Promise<Buffer | undefined> {

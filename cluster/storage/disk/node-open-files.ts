@@ -85,5 +85,7 @@ export class OpenFiles {
 
 function readError({ path }: AppendedFile, error: unknown): StoreError {
   const isTransient = TRANSIENT.has((error as NodeJS.ErrnoException).code ?? '');
-  return new StoreError(`${isTransient ? '' : 'Corruption: '}${path} can't be read: ${reasonOf(error)}`);
+  return new StoreError(`${isTransient ? '' : 'Corruption: '}${path} can't be read: ${reasonOf(error)}`, {
+    isCorruption: !isTransient,
+  });
 }

@@ -233,11 +233,11 @@ export class ValueFiles {
 }
 
 function missingError({ file }: ValueLocation): StoreError {
-  return new StoreError(`Corruption: the value file with the number ${file} is missing`);
+  return new StoreError(`Corruption: the value file with the number ${file} is missing`, { isCorruption: true });
 }
 
 function truncatedError({ path }: ValueFile): StoreError {
-  return new StoreError(`Corruption: ${path} ends in the middle of a value`);
+  return new StoreError(`Corruption: ${path} ends in the middle of a value`, { isCorruption: true });
 }
 
 /**

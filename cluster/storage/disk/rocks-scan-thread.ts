@@ -1,7 +1,8 @@
 /** The main thread's side of the scan thread, which keeps the process alive only while a caller waits for it. */
+
 import { Worker } from 'node:worker_threads';
-import { StoreError } from '../../ports/store.js';
 import { reasonOf } from './node-appended-files.js';
+import { rocksError } from './rocks-error.js';
 import type { Page, ScanRange, ScanRequest, ScanResponse, ScanWorkerData } from './rocks-scan-messages.js';
 
 export class ScanThread {
@@ -41,9 +42,7 @@ export class ScanThread {
   /** Reads up to `count` rows. Rejects with `StoreError`. */
   read(id: number, count: number): Promise<Page> {
     return new Promise((resolve, reject) => {
-      this.#reads.push((response) =>
-        'error' in response ? reject(new StoreError(response.error)) : resolve(response),
-      );
+      this.#reads.push((response) => ('error' in response ? reject(rocksError(response.error)) : resolve(response)));
       if (this.#reads.length === 1) this.#worker?.ref();
       if (this.hasExited) this.#failReads();
       else this.#post({ kind: 'read', id, count });

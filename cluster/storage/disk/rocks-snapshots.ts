@@ -2,11 +2,13 @@
  * Gives each scan a snapshot as of its call, although the scan thread opens the iterator later. Writes in between do not
  * wait: the scan undoes them in its results. See "Scans" in the README.
  */
+
 import { type RocksDatabase, Transaction } from '@harperfast/rocksdb-js';
 import { bytesOfText, textOf } from '../../bytes/short-bytes.js';
-import { StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../../ports/store.js';
+import type { StoreRow, StoreScan, StoreWrite } from '../../ports/store.js';
 import { withOverlay } from './merged-scans.js';
 import { reasonOf } from './node-appended-files.js';
+import { rocksError } from './rocks-error.js';
 import { type ScanRange, unpackPage } from './rocks-scan-messages.js';
 import { ScanThread } from './rocks-scan-thread.js';
 
@@ -174,7 +176,7 @@ class UndoLog {
       this.#snapshot ??= new Transaction(this.#db.store);
       return (await this.#snapshot.getBinary(key)) as Buffer | undefined;
     } catch (cause) {
-      const error = new StoreError(reasonOf(cause));
+      const error = rocksError(reasonOf(cause));
       if (error.isCorruption && !this.#range.isReverse) return Buffer.alloc(0);
       throw error;
     }

@@ -6,6 +6,7 @@ import { atEndOfTick } from '../../ports/node-timers.js';
 import { type Store, StoreError, type StoreScan, type StoreWrite } from '../../ports/store.js';
 import { reasonOf } from './node-appended-files.js';
 import { DiskReserve } from './node-disk-reserve.js';
+import { rocksError } from './rocks-error.js';
 import { openHandle } from './rocks-handle.js';
 import { recover } from './rocks-recovery.js';
 import { SnapshotScans } from './rocks-snapshots.js';
@@ -160,7 +161,7 @@ export class RocksStore implements Store {
     try {
       await this.#db.flush();
     } catch (error) {
-      throw new StoreError(reasonOf(error));
+      throw rocksError(reasonOf(error));
     }
   }
 
@@ -177,7 +178,7 @@ export class RocksStore implements Store {
     try {
       this.#db.close();
     } catch (error) {
-      throw new StoreError(reasonOf(error));
+      throw rocksError(reasonOf(error));
     }
   }
 
@@ -212,7 +213,7 @@ export class RocksStore implements Store {
     try {
       value = (await this.#db.getBinary(key)) as Buffer | undefined;
     } catch (error) {
-      failure = new StoreError(reasonOf(error));
+      failure = rocksError(reasonOf(error));
     }
     this.#end();
     done(failure, value);
@@ -225,7 +226,7 @@ export class RocksStore implements Store {
       if (failure === undefined) await this.#commit(writes);
       if (failure === undefined && sync) await this.syncLog();
     } catch (error) {
-      failure = new StoreError(reasonOf(error));
+      failure = rocksError(reasonOf(error));
     }
     this.#writing = false;
     const next = this.#queue.shift();

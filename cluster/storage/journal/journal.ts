@@ -132,7 +132,7 @@ export class Journal {
 
   /**
    * `recovered` must hold all journal rows in the store; they form the first generation. `memoryBytesMax` limits the
-   * memory of journaled entries.
+   * memory of journaled entries. With 0, nothing is journaled, and an atomic write relies on the store's batch.
    */
   constructor(
     entries: EntryTable,
@@ -184,7 +184,7 @@ export class Journal {
 
   /** Forces the entry's next record into the journal, even if the record is large or the journal is full. */
   claim(entry: Entry): void {
-    if (entry.generation === CHECKPOINTED) this.#enlist(entry, this.#currentGeneration());
+    if (entry.generation === CHECKPOINTED && this.#memoryBytesMax() > 0) this.#enlist(entry, this.#currentGeneration());
   }
 
   /**

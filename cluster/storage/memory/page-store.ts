@@ -1,13 +1,38 @@
-import { type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../../ports/store.js';
+import {
+  type DiskSpace,
+  type Store,
+  StoreError,
+  type StoreMemory,
+  type StoreRow,
+  type StoreScan,
+  type StoreWrite,
+} from '../../ports/store.js';
 import type { Timers } from '../../ports/timers.js';
-import { isJournalRowKey } from '../disk/layout.js';
 import { SortedPages } from './sorted-pages.js';
+
+/** Pages are on average at least 42% full, so data within its limit never takes this multiple of the limit. */
+const PAGES_FACTOR_MAX = 2.5;
+
+class PageSpace implements DiskSpace, StoreMemory {
+  readonly memory: StoreMemory = this;
+  dataBytesMax = Number.POSITIVE_INFINITY;
+
+  constructor(private readonly pages: SortedPages) {}
+
+  get bytes(): number {
+    return this.pages.bytes;
+  }
+
+  get isLow(): boolean {
+    return this.bytes > this.dataBytesMax * PAGES_FACTOR_MAX;
+  }
+}
 
 /** The store of `storage memory`. Each operation takes effect during the call, and completes at the end of the tick. */
 export class PageStore implements Store {
-  readonly diskSpace = { isLow: false };
   readonly #timers: Timers;
   readonly #pages = new SortedPages();
+  readonly diskSpace: Required<DiskSpace> = new PageSpace(this.#pages);
   #closed: StoreError | undefined;
 
   constructor(timers: Timers) {
@@ -51,8 +76,6 @@ export class PageStore implements Store {
 
   #apply(writes: readonly StoreWrite[]): void {
     for (const { key, value } of writes) {
-      // The journal is read only after a restart, which this store does not survive.
-      if (isJournalRowKey(key)) continue;
       if (value === undefined) this.#pages.delete(key);
       else this.#pages.set(key, value);
     }

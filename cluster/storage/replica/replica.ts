@@ -8,7 +8,7 @@
 import { copyOf, partOf } from '../../bytes/short-bytes.js';
 import type { Failure } from '../../failure.js';
 import type { Clock } from '../../ports/clock.js';
-import { type Store, StoreError, type StoreRow } from '../../ports/store.js';
+import { type Store, StoreError, type StoreMemory, type StoreRow } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
@@ -209,7 +209,8 @@ export class Replica {
     this.#journal = new Journal(
       this.#cache.table,
       partitionCount,
-      () => this.#cache.bytesMax * JOURNAL_SHARE_MAX,
+      // Without a disk, a journal would only keep replaced values in the store until the next checkpoint.
+      () => (this.storeMemory === undefined ? this.#cache.bytesMax * JOURNAL_SHARE_MAX : 0),
       world.clock.monotonicUs(),
       {
         checkpointed: (entry) => this.#queue.checkpointed(entry),
@@ -642,6 +643,11 @@ export class Replica {
   /** HOT PATH. Whether writes that need more disk space are rejected. */
   get isDiskShort(): boolean {
     return this.#store.diskSpace.isLow;
+  }
+
+  /** Undefined if the store is on a disk. */
+  get storeMemory(): StoreMemory | undefined {
+    return this.#store.diskSpace.memory;
   }
 
   /** HOT PATH. Whether this replica may lack even the writes that its node has led, after a full disk or a commit in doubt. */

@@ -9,6 +9,7 @@ import type { Environment } from '../../client/connection-options.js';
 import type { Config } from '../../config/config.js';
 import { filesOnDisk } from '../../config/config-files.js';
 import { loadConfig } from '../../config/load-config.js';
+import { dataDirOf } from '../../config/storage.js';
 import { openDiskStore, STORE_DIR } from '../../process/open-store.js';
 import { openProcessLog } from '../../process/process-log.js';
 import { serve } from '../../process/serve.js';
@@ -27,7 +28,7 @@ export async function start(options: readonly string[], environment: Environment
   const { founders, isFounder } = readPod(environment);
   const usual = [isFounder ? '--peers' : '--seeds', ...founders];
   const config = loadConfig({ argv: [...options, ...usual], environment, files: filesOnDisk });
-  const zone = await readZone(environment, config.dir);
+  const zone = await readZone(environment, dataDirOf(config));
   const isNew = config.storage === 'memory' || (await prepareStore(config)) === 'empty';
   // The other founders may be down or empty too, while later pods still run the cluster.
   const seeds = isFounder && isNew ? await runningSeeds(environment) : [];

@@ -98,7 +98,7 @@ function findings(server: Server): string {
     );
   }
   if (resident > used * HIGH_RSS_RATIO) {
-    found.push('The process holds far more memory than it uses: RocksDB and the allocator keep it for later.');
+    found.push('The process holds far more memory than it uses: the store and the allocator keep it for later.');
   }
   if (server.clients.totals.queuedBytes > replica.memoryBytesMax) {
     found.push('Clients do not read their replies: CLIENT LIST shows them by omem.');

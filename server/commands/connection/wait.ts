@@ -19,6 +19,8 @@ const waitaof: Handler = (call) => {
   if (local < 0n || local > 1n) fail('ERR value is out of range, value must between 0 and 1');
   const replicas = parseInt64(args[2]);
   if (replicas === undefined || replicas < 0n) fail('ERR value is out of range, must be positive');
+  if (local === 1n && call.server.config.storage === 'memory')
+    fail('ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.');
   // There is no master, so any one copy counts as local and the rest as replicas.
   const copies = replicas === 0n ? Number(local) : Number(replicas) + 1;
   waitForReplicas(call, args[3], copies, true, (held) => [Math.min(1, held), Math.max(0, held - 1)]);

@@ -91,7 +91,7 @@ function diskFields({ space }: Server['disk']): InfoField[] {
   ];
 }
 
-function persistenceFields({ node, saves, disk, backupTimes }: Server): InfoField[] {
+function persistenceFields({ config, node, saves, disk, backupTimes }: Server): InfoField[] {
   const replica = node.replica.stats();
   return [
     // Client libraries wait for `loading:0` before sending commands.
@@ -115,6 +115,8 @@ function persistenceFields({ node, saves, disk, backupTimes }: Server): InfoFiel
     ...zeros('aof_rewrites', 'aof_rewrites_consecutive_failures'),
     ['aof_last_write_status', replica.storeFailures === 0 ? 'ok' : 'err'],
     ...zeros('aof_last_cow_size', 'module_fork_in_progress', 'module_fork_last_cow_size'),
+    ['store_engine', config.storage],
+    ['store_memory_bytes', node.replica.storeMemory?.bytes ?? 0],
     ['store_dirty_entries', replica.dirtyEntries],
     ['store_dirty_bytes', replica.dirtyBytes],
     ['store_journal_bytes', replica.journalBytes],

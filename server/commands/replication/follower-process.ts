@@ -1,9 +1,11 @@
 /** Supervises the child process that replicates from the `REPLICAOF` source to this node. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
+import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import type { Timer } from '../../../cluster/ports/timers.js';
 import type { NodeAddress } from '../../client/connection-options.js';
+import { dataDirOf } from '../../config/storage.js';
 import type { FollowedSource } from '../../migration/from-redis/following.js';
 import { removeOwnKeyFiles } from '../../migration/from-redis/own-keys.js';
 import { sourceTlsFiles } from '../../migration/from-redis/source-tls.js';
@@ -20,7 +22,7 @@ export interface FollowerConfig {
   readonly id: string;
   readonly address: NodeAddress;
   readonly tlsFiles: CredentialFiles | undefined;
-  /** The node's data directory. */
+  /** The node's data directory, or else the temporary one. */
   readonly directory: string;
 }
 
@@ -64,7 +66,7 @@ export class FollowerProcess {
       id,
       address: this.#addressOf(followed),
       tlsFiles: sourceTlsFiles(config),
-      directory: resolve(config.dir),
+      directory: resolve(dataDirOf(config) ?? tmpdir()),
     };
     const child = spawn(process.execPath, [process.argv[1], 'follow', INSIDE], {
       env: { ...process.env, [INSIDE_VARIABLE]: JSON.stringify(childConfig) },
@@ -87,7 +89,9 @@ export class FollowerProcess {
 
   #removeLists(): void {
     try {
-      removeOwnKeyFiles(this.#server.config.dir);
+      // The temporary directory may also hold the lists of other processes.
+      const dir = dataDirOf(this.#server.config);
+      if (dir !== undefined) removeOwnKeyFiles(dir);
     } catch (error) {
       this.#server.log.warn({ reason: String(error) }, 'the key list of a finished merge could not be deleted');
     }

@@ -3,6 +3,8 @@
  * the subsequent changes.
  */
 
+import { tmpdir } from 'node:os';
+import { dataDirOf } from '../../config/storage.js';
 import type { FileContent } from '../../migration/import-export/export-keys.js';
 import { describeKey } from '../../migration/to-redis/copy-state.js';
 import { LOGGED_KEYS_MAX } from '../../migration/to-redis/limits.js';
@@ -115,7 +117,12 @@ function sync({ server, connection, args, slot }: Call) {
     connection.requests.markBlocked();
     const sendFile = async (): Promise<SentFile> => {
       const client = new InProcessClient(server, connection);
-      const sent = await sendDump(client, reply, { header, content, supportsEof }, server.config.dir);
+      const sent = await sendDump(
+        client,
+        reply,
+        { header, content, supportsEof },
+        dataDirOf(server.config) ?? tmpdir(),
+      );
       if (wantsFileOnly) reportInexact(server, connection.id, sent);
       return sent;
     };

@@ -50,8 +50,9 @@ export class LocalHistory {
     const diskFreeBytes = this.#parts.disk.space?.freeBytes ?? 0;
     const { config } = this.#parts.settings;
     const evicts = evictionPolicy(config) !== 'noeviction';
+    const spills = !evicts && config.storage !== 'memory';
     // Report the quantity that `maxmemory` limits, or resident memory if it is unset.
-    const measure = config.maxmemory === 0 ? 'residentBytes' : evicts ? 'dataBytes' : 'cachedBytes';
+    const measure = config.maxmemory === 0 ? 'residentBytes' : spills ? 'cachedBytes' : 'dataBytes';
     const memoryMaxBytes = config.maxmemory || memoryAllowed();
     const { all } = this.#steps;
     const isSelected = node === undefined || node === this.#parts.node.membership.self.id;
@@ -64,7 +65,8 @@ export class LocalHistory {
       });
     const memory = all.map(({ usage }) => usage[measure]);
     // The cache has its own limit, far below the machine's memory, so growth caused by the cache will level off.
-    const willPlateau = config.maxmemory === 0 && growthPerSecond(all.map(({ usage }) => usage.cachedBytes)) !== null;
+    const willPlateau =
+      spills && config.maxmemory === 0 && growthPerSecond(all.map(({ usage }) => usage.cachedBytes)) !== null;
     const disk = all.flatMap(({ usage }) => usage.diskUsedBytes ?? []);
     return {
       firstMs: all[0]?.endMs ?? null,
@@ -72,7 +74,7 @@ export class LocalHistory {
       calls: isSelected ? this.#steps.calls() : [],
       room: {
         memoryMaxBytes,
-        isBounded: config.maxmemory !== 0,
+        isBounded: config.maxmemory !== 0 && (evicts || spills),
         evicts,
         diskFreeBytes,
         memoryFullInS: willPlateau ? null : fullInS(memory, memoryMaxBytes - (memory.at(-1) ?? 0)),

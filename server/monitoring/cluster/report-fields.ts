@@ -54,7 +54,7 @@ export interface NodeHistory {
   readonly memoryBytes: Series;
   /** `maxmemory` if it is set, otherwise the memory of the machine or container. */
   readonly memoryMaxBytes: number;
-  /** Whether `maxmemory` is set. A node that has reached it evicts keys, or keeps them only on its disk. */
+  /** Whether `maxmemory` is set, and a node that reaches it evicts keys or keeps them only on its disk. */
   readonly isBounded: boolean;
   /** Whether keys are evicted when the memory is full. */
   readonly evicts: boolean;

@@ -15,13 +15,19 @@ export interface Host {
   replaceFile(name: string, text: string): Promise<void>;
 }
 
-/** The real host, with the data directory `dir`. */
-export function nodeHost(dir: string): Host {
+function cpuUs(): number {
+  const { user, system } = process.cpuUsage();
+  return user + system;
+}
+
+/** The real host, with the data directory `dir`. Without one, files are empty and their changes are discarded. */
+export function nodeHost(dir: string | undefined): Host {
+  if (dir === undefined) {
+    const diskSpace = () => Promise.reject(new Error('this node has no disk'));
+    return { cpuUs, diskSpace, readFile: () => '', replaceFile: () => Promise.resolve() };
+  }
   return {
-    cpuUs() {
-      const { user, system } = process.cpuUsage();
-      return user + system;
-    },
+    cpuUs,
     diskSpace: spaceOf(dir),
     readFile: (name) => readFileSync(join(dir, name), 'latin1'),
     async replaceFile(name, text) {

@@ -1,4 +1,5 @@
 import type { ClusterNode } from '../../../cluster/node.js';
+import { cacheBytes } from '../../config/cache-bytes.js';
 import type { Config } from '../../config/config.js';
 
 /** Returns the effective policy. As in Redis, nothing is evicted if `maxmemory` is 0. */
@@ -21,6 +22,8 @@ export function configureEviction(
 ): void {
   evictor.policy = isFollowing || sites?.isLinked ? 'noeviction' : evictionPolicy(config);
   replica.space.isLfu = isLfuPolicy(config);
+  if (replica.storeMemory !== undefined)
+    replica.storeMemory.dataBytesMax = config.maxmemory === 0 ? Number.POSITIVE_INFINITY : cacheBytes(config.maxmemory);
 }
 
 export function isLfuPolicy({ maxmemoryPolicy }: Config): boolean {

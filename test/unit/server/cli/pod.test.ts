@@ -72,9 +72,10 @@ test('of several deleted pods, exactly one may stop', (t) => {
 });
 
 test("a pod's memory sizes its cache, but never overrides maxmemory or starts eviction", (t) => {
-  const defaults = { maxmemory: 0, maxmemoryPolicy: 'noeviction' } as const;
+  const defaults = { maxmemory: 0, maxmemoryPolicy: 'noeviction', storage: 'rocksdb' } as const;
   const memory = (mb: number) => ({ POD_MEMORY_BYTES: `${mb * 1024 ** 2}` });
   t.deepEqual(cacheOptions(defaults, memory(8192)), ['--maxmemory', '3946mb']);
+  t.deepEqual(cacheOptions({ ...defaults, storage: 'memory' }, memory(8192)), ['--maxmemory', '1578mb']);
   t.deepEqual(cacheOptions(defaults, memory(256)), ['--maxmemory', '32mb']);
   t.deepEqual(cacheOptions(defaults, memory(0)), []);
   t.deepEqual(cacheOptions({ ...defaults, maxmemory: 1 }, memory(8192)), []);

@@ -12,6 +12,7 @@ import { nodeRandom } from '../../../../cluster/ports/node-random.js';
 import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import type { Store } from '../../../../cluster/ports/store.js';
 import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
+import { PageStore } from '../../../../cluster/storage/memory/page-store.js';
 import { PEER_TIMEOUT_MS_MAX } from '../../../../cluster/wire/limits.js';
 import { nodeTransport } from '../../../../cluster/wire/node-transport.js';
 import { freePorts } from '../../../../scripts/harness/processes/ports.js';
@@ -102,7 +103,7 @@ export class LiveServer {
     const membership = members ?? new StaticMembership(alone, [], config.partitions);
     const isDebugged = config.enableDebugCommand !== 'no';
     const faults = isDebugged ? new FaultInjection(timers, () => membership.members()) : undefined;
-    const store = stored ?? new MemoryStore(timers);
+    const store = stored ?? (config.storage === 'memory' ? new PageStore(timers) : new MemoryStore(timers));
     const machine = { ...world, clock: faults?.clock(nodeClock) ?? nodeClock };
     const node = await ClusterNode.open(machine, faults?.store(store) ?? store, {
       membership,

@@ -36,7 +36,7 @@ async function open(
       node.reapTimes,
       AGE_MS,
       {
-        areLinksStable: () => !cutOff.has(node.position),
+        isAllowed: () => !cutOff.has(node.position),
         isHandingOff: () => handingOff.has(node.position),
         sync: sharedSync(node.opened.store, () => node.clock.nowMs()),
       },

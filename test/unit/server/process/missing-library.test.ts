@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { npmPrefixArgs } from '../../../../server/cli/missing-library.js';
+import { npmPrefixArgs } from '../../../../server/process/missing-library.js';
 
 test("the npm prefix for a missing library matches Cartwheel's local or global installation", (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-place-'));

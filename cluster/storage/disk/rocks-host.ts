@@ -1,5 +1,9 @@
+/** RocksDB's files and threads, as the operating system sees them. Does not load the native library. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
+
+/** Opening the store requires write access to this file. */
+export const LOCK_FILE = 'LOCK';
 
 const THREADS = '/proc/self/task';
 /** RocksDB's pools for flushes and compactions. */
