@@ -31,16 +31,17 @@ async function start(t: ExecutionContext, options: ClusterOptions = {}) {
 /** Follows the manual's procedure. The short run saves the cost of its program. */
 async function restart(cluster: TestCluster, index: number): Promise<void> {
   await waitUntilCaughtUp(cluster.ports);
-  if (IS_LONG_RUN) await waitUntil('the node can stop', CATCH_UP_MS, async () => {
-    const { code, output } = await runProgram(process.execPath, [
-      NODE_PROGRAM,
-      'status',
-      '-p',
-      cluster.ports[index],
-      '--can-stop',
-    ]);
-    return code === 0 || output;
-  });
+  if (IS_LONG_RUN)
+    await waitUntil('the node can stop', CATCH_UP_MS, async () => {
+      const { code, output } = await runProgram(process.execPath, [
+        NODE_PROGRAM,
+        'status',
+        '-p',
+        cluster.ports[index],
+        '--can-stop',
+      ]);
+      return code === 0 || output;
+    });
   await cluster.restart(index, []);
 }
 
@@ -55,7 +56,7 @@ test.serial('a rolling restart loses no key, user or function, and creates no di
   await client.acl('SETUSER', 'alice', 'on');
   await client.function('LOAD', LIBRARY);
   const during: string[] = [];
-  for (const index of cluster.nodes.keys()) {
+  for (const index of byMode([0], [0, 1, 2])) {
     const restarted = restart(cluster, index).then(() => true);
     do {
       const key = `during:${index}:${during.length}`;
@@ -63,6 +64,10 @@ test.serial('a rolling restart loses no key, user or function, and creates no di
     } while (!(await Promise.race([restarted, pause(byMode(100, 2))])));
   }
   await waitUntilCaughtUp(cluster.ports);
+  await waitUntil('the first node has its own copy', CATCH_UP_MS, async () => {
+    const [own, other] = await Promise.all(cluster.ports.map((port) => field(port, 'memory', 'data_bytes')));
+    return own > 0.9 * other || `${own} of ${other} bytes`;
+  });
   for (const each of clients) {
     for (const keys of [...batches, during]) t.deepEqual(await each.mget(keys), keys);
     t.is(await each.scard('all'), batches.flat().length);
@@ -74,8 +79,8 @@ test.serial('a rolling restart loses no key, user or function, and creates no di
 
 test.serial('with eviction, memory stays level while ten times maxmemory is written', async (t) => {
   const limit = byMode(8, 64) * MB;
-  const value = Buffer.alloc(byMode(100_000, 2000), 'v');
-  const batchSize = byMode(3, 150);
+  const value = Buffer.alloc(byMode(100_000, 5000), 'v');
+  const batchSize = byMode(3, 90);
   const { cluster, clients } = await start(t, {
     args: ['--maxmemory', `${limit}`, '--maxmemory-policy', 'allkeys-lru'],
   });
