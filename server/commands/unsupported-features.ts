@@ -41,8 +41,8 @@ const modules: readonly CommandRow[] = [
 export const unsupportedFeatures: readonly CommandRow[] = [
   {
     name: 'module',
-    summary: 'A container for module commands',
-    complexity: 'Depends on subcommand.',
+    summary: 'Compatibility commands; modules cannot be loaded',
+    complexity: 'See each subcommand',
     subcommands: modules,
     run: runSubcommand,
   },

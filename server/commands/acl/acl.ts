@@ -139,7 +139,7 @@ const subcommands: readonly CommandRow[] = [
   {
     name: 'cat',
     complexity: 'O(N) where N is the number of commands',
-    summary: 'Lists the ACL categories, or the commands in a category',
+    summary: "Names all categories, or one category's commands",
     run: categories,
   },
   {
@@ -192,7 +192,7 @@ const subcommands: readonly CommandRow[] = [
 export const aclCommands: readonly CommandRow[] = [
   {
     name: 'acl',
-    complexity: 'Depends on subcommand.',
+    complexity: 'See each subcommand',
     summary: 'Manages users and their permissions',
     subcommands,
     run: runSubcommand,

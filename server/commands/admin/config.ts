@@ -131,7 +131,7 @@ const subcommands: readonly CommandRow[] = [
 export const configCommands: readonly CommandRow[] = [
   {
     name: 'config',
-    complexity: 'Depends on subcommand.',
+    complexity: 'See each subcommand',
     summary: 'Manages the configuration of this node',
     subcommands,
     run: runSubcommand,

@@ -175,7 +175,7 @@ export const debugCommands: readonly CommandRow[] = [
   {
     name: 'debug',
     isForSystem: true,
-    complexity: 'Depends on subcommand.',
+    complexity: 'See each subcommand',
     summary: 'Injects faults for tests; `DEBUG HELP` lists them. Requires `enable-debug-command`',
     run: debug,
   },

@@ -140,7 +140,7 @@ const subcommands: readonly CommandRow[] = [
 export const hotKeysCommands: readonly CommandRow[] = [
   {
     name: 'hotkeys',
-    complexity: 'Depends on subcommand.',
+    complexity: 'See each subcommand',
     summary: 'Finds the keys that use the most time and network traffic on this node',
     subcommands,
     run: runSubcommand,

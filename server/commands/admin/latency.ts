@@ -80,7 +80,7 @@ const subcommands: readonly CommandRow[] = [
     run: history,
   },
   { name: 'graph', summary: 'Draws a graph of the latency spikes of an event', run: graph },
-  { name: 'doctor', summary: 'Returns a human-readable latency report with advice', run: doctor },
+  { name: 'doctor', summary: 'Explains recent latency spikes, with advice', run: doctor },
   { name: 'reset', summary: 'Discards recorded latency spikes', run: reset },
   HELP_ROW,
 ];
@@ -88,7 +88,7 @@ const subcommands: readonly CommandRow[] = [
 export const latencyCommands: readonly CommandRow[] = [
   {
     name: 'latency',
-    complexity: 'Depends on subcommand.',
+    complexity: 'See each subcommand',
     summary: 'Reports command latencies and latency spikes',
     subcommands,
     run: runSubcommand,

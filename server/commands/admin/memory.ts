@@ -130,7 +130,7 @@ const subcommands: readonly CommandRow[] = [
 export const memoryCommands: readonly CommandRow[] = [
   {
     name: 'memory',
-    complexity: 'Depends on subcommand.',
+    complexity: 'See each subcommand',
     summary: 'Reports the memory usage of this node',
     subcommands,
     run: runSubcommand,

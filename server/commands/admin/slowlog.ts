@@ -51,7 +51,7 @@ function commandLogHandler(at: number, run: Handler, empty: Reply): Handler {
 const logSubcommands: readonly CommandRow[] = [
   {
     name: 'get',
-    complexity: 'O(N) where N is the number of entries returned',
+    complexity: 'O(M) for M returned entries',
     summary: 'Returns the latest slow requests. The large-request and large-reply logs are always empty',
     run: commandLogHandler(3, get, []),
   },
@@ -68,7 +68,7 @@ const logSubcommands: readonly CommandRow[] = [
 const subcommands: readonly CommandRow[] = [
   {
     name: 'get',
-    complexity: 'O(N) where N is the number of entries returned',
+    complexity: 'O(M) for M returned entries',
     summary: 'Returns the latest slow requests, timed from arrival to reply',
     run: get,
   },
@@ -85,14 +85,14 @@ const subcommands: readonly CommandRow[] = [
 export const slowlogCommands: readonly CommandRow[] = [
   {
     name: 'slowlog',
-    complexity: 'Depends on subcommand.',
+    complexity: 'See each subcommand',
     summary: 'Manages the log of slow requests',
     subcommands,
     run: runSubcommand,
   },
   {
     name: 'commandlog',
-    complexity: 'Depends on subcommand.',
+    complexity: 'See each subcommand',
     summary: 'Manages the log of slow requests, with the syntax of Valkey',
     subcommands: logSubcommands,
     run: runSubcommand,

@@ -148,6 +148,7 @@ function* findMatches(elements: readonly Element[], search: Search): Work<Elemen
 export const arrayGrepCommands: readonly CommandRow[] = [
   onParsed(ARRAY, {
     name: 'argrep',
+    complexity: 'O(N) to load all N elements of the array',
     summary: 'Find the values in a range that match strings, globs or regular expressions',
     parse: parseSearch,
     *run(array, search, { out }) {

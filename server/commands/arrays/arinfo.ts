@@ -110,6 +110,7 @@ function averagesOf({ dense, sparse }: Layout): readonly (readonly [name: string
 export const arrayInfoCommands: readonly CommandRow[] = [
   onParsed(ARRAY, {
     name: 'arinfo',
+    complexity: 'O(N) to load all N elements of the array',
     summary: 'Get the length and cursor of an array, and the memory layout it would have in Redis',
     parse: (args) => args.length > 2 && ((args.length === 3 && keyword(args[2]) === 'FULL') || fail(SYNTAX_ERROR)),
     *run(array, isFull, { out }) {

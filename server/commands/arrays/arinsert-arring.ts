@@ -68,6 +68,7 @@ function parseLastItems(args: readonly Buffer[]): { readonly count: bigint; read
 
 const lastItems = onParsed(ARRAY, {
   name: 'arlastitems',
+  complexity: 'O(N) to load all N elements of the array',
   summary: 'Get the values that were inserted last',
   parse: parseLastItems,
   *run(array, options, { out }) {
@@ -87,6 +88,7 @@ const lastItems = onParsed(ARRAY, {
 export const arrayCursorCommands: readonly CommandRow[] = [
   onKey(ARRAY, {
     name: 'arinsert',
+    complexity: 'O(N) to load all N elements of the array',
     summary: 'Insert values at the cursor of an array, and advance the cursor',
     *run(array, { args, out }) {
       const first = array.next;
@@ -100,6 +102,7 @@ export const arrayCursorCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'arring',
+    complexity: 'O(N) to load all N elements of the array',
     summary: 'Insert values into an array used as a fixed-size ring buffer',
     parse: parseRingSize,
     *run(array, size, { args, out }) {

@@ -100,6 +100,7 @@ function parseOperation(args: readonly Buffer[]): IndexRange & { readonly operat
 export const arrayAggregateCommands: readonly CommandRow[] = [
   onParsed(ARRAY, {
     name: 'arop',
+    complexity: 'O(N) to load all N elements of the array',
     summary: 'Aggregate a range of an array, for example by sum, minimum or bitwise AND',
     parse: parseOperation,
     *run(array, { start, end, operation }, { args, out }) {

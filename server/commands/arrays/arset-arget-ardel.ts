@@ -70,6 +70,7 @@ export function* writeRange(out: ReplyBuffer, array: SparseArray, { start, end }
 export const arrayElementCommands: readonly CommandRow[] = [
   onParsed(ARRAY, {
     name: 'arset',
+    complexity: 'O(M) for M indexes',
     summary: 'Set consecutive values of an array, starting at an index',
     parse: firstIndexOf,
     *run(array, first, { args, out }) {
@@ -81,6 +82,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'armset',
+    complexity: 'O(M) for M indexes',
     summary: 'Set the values at several indexes of an array',
     parse: pairedIndexes('armset', 2),
     *run(array, indexes, { args, out }) {
@@ -102,6 +104,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onKey(ARRAY, {
     name: 'armget',
+    complexity: 'O(M) for M indexes',
     summary: 'Get the values at several indexes of an array',
     *run(array, { args, out }) {
       const indexes = parseIndexes(args, 2);
@@ -117,6 +120,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'argetrange',
+    complexity: 'O(N) to load all N elements of the array',
     summary: 'Get the values in a range of indexes, with null for unset indexes',
     parse: parseIndexRange,
     *run(array, range, { out }) {
@@ -130,6 +134,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'arscan',
+    complexity: 'O(N) to load all N elements of the array',
     summary: 'Get the indexes and values in a range, skipping unset indexes',
     parse: parseScan,
     *run(array, { start, end, limit }, { out }) {
@@ -141,6 +146,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'ardel',
+    complexity: 'O(M) for M indexes',
     summary: 'Delete the values at some indexes of an array',
     parse: (args) => parseIndexes(args, 2) ?? fail(INVALID_INDEX),
     *run(array, indexes, { out }) {
@@ -152,6 +158,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'ardelrange',
+    complexity: 'O(N) to load all N elements of the array',
     summary: 'Delete the values in ranges of indexes',
     parse: pairedIndexes('ardelrange', 1),
     *run(array, ends, { out }) {
@@ -166,6 +173,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onKey(ARRAY, {
     name: 'arlen',
+    complexity: 'O(N) to load all N elements of the array',
     summary: 'Get the highest index of an array, plus one',
     run: (array, { out }) => void writeIndex(out, array.length),
   }),

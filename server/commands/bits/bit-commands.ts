@@ -102,6 +102,11 @@ export const bitCommands: readonly CommandRow[] = [
     run: setBit,
   },
   { name: 'getbit', summary: 'Returns the bit value at offset in the string value stored at key', run: getBit },
-  { name: 'bitcount', complexity: 'O(N)', summary: 'Count set bits in a string', run: bitCount },
-  { name: 'bitpos', complexity: 'O(N)', summary: 'Find first bit set or clear in a string', run: bitPos },
+  { name: 'bitcount', complexity: 'O(B) for B bytes of input', summary: 'Count set bits in a string', run: bitCount },
+  {
+    name: 'bitpos',
+    complexity: 'O(B) for B bytes of input',
+    summary: 'Find first bit set or clear in a string',
+    run: bitPos,
+  },
 ];

@@ -46,7 +46,7 @@ const bitOp: Handler = (call) => {
 export const bitopCommands: readonly CommandRow[] = [
   {
     name: 'bitop',
-    complexity: 'O(N)',
+    complexity: 'O(B) for B bytes of input',
     summary: 'Atomically perform bitwise operations between strings',
     run: bitOp,
   },

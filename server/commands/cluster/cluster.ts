@@ -80,14 +80,14 @@ const runAsking = always(OK);
 const SUBCOMMANDS: readonly CommandRow[] = [
   {
     name: 'count-failure-reports',
-    complexity: 'O(N) where N is the number of failure reports',
-    summary: 'Return the number of failure reports active for a given node',
+    complexity: 'At most O(N) for N nodes',
+    summary: 'Count the reports that a node is down',
     run: runCountFailureReports,
   },
   {
     name: 'countkeysinslot',
     complexity: 'O(N) where N is the number of local keys in the partition of the slot',
-    summary: 'Return the number of local keys in the specified hash slot',
+    summary: "Count this node's keys in a slot",
     run: runCountKeysInSlot,
   },
   forgetRow,
@@ -105,14 +105,14 @@ const SUBCOMMANDS: readonly CommandRow[] = [
   },
   {
     name: 'keyslot',
-    complexity: 'O(N) where N is the number of bytes in the key',
+    complexity: 'O(B) for a key of B bytes',
     summary: 'Returns the hash slot of the specified key',
     run: runKeySlot,
   },
   meetRow,
   {
     name: 'myid',
-    summary: 'Return the node id',
+    summary: 'Identify this node by its id',
     run: runMyId,
   },
   {
@@ -145,12 +145,12 @@ const SUBCOMMANDS: readonly CommandRow[] = [
 export const clusterCommands: readonly CommandRow[] = [
   {
     name: 'cluster',
-    complexity: 'Depends on subcommand.',
-    summary: 'A container for cluster commands',
+    complexity: 'See each subcommand',
+    summary: 'Present the ring to Redis Cluster clients, and add or remove nodes',
     subcommands: SUBCOMMANDS,
     run: runSubcommand,
   },
-  { name: 'readonly', summary: 'Enables read queries for a connection to a cluster replica node', run: runReadonly },
-  { name: 'readwrite', summary: 'Disables read queries for a connection to a cluster replica node', run: runReadwrite },
+  { name: 'readonly', summary: 'Accepted for cluster clients; every node already serves reads', run: runReadonly },
+  { name: 'readwrite', summary: 'Undo READONLY', run: runReadwrite },
   { name: 'asking', summary: 'Sent by cluster clients after an -ASK redirect', run: runAsking },
 ];

@@ -122,8 +122,8 @@ const subcommands: readonly CommandRow[] = [
 export const clientCommands: readonly CommandRow[] = [
   {
     name: 'client',
-    complexity: 'Depends on subcommand.',
-    summary: 'A container for client connection commands',
+    complexity: 'See each subcommand',
+    summary: 'Inspect and control connections',
     subcommands,
     run: runSubcommand,
   },

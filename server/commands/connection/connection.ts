@@ -147,7 +147,7 @@ function select({ server, caller, args, slot }: Call) {
 export const connectionCommands: readonly CommandRow[] = [
   {
     name: 'auth',
-    summary: 'Authenticates the connection',
+    summary: 'Log in with a password, and optionally a user name',
     secretArguments: allFrom(1),
     run: withBarrier(auth),
   },

@@ -322,20 +322,20 @@ export const transactionCommands: readonly CommandRow[] = [
   { name: 'multi', summary: 'Start queuing commands for EXEC to run atomically', run: multi },
   {
     name: 'exec',
-    complexity: 'Depends on commands in the transaction',
+    complexity: 'That of the queued commands, plus acquiring their keys',
     summary: 'Run the queued commands atomically',
     isShown: 'by itself',
     run: exec,
   },
   {
     name: 'discard',
-    complexity: 'O(N), when N is the number of queued commands',
+    complexity: 'O(K) for K watched keys',
     summary: 'Discard the commands queued since MULTI',
     run: discard,
   },
   {
     name: 'watch',
-    complexity: 'O(1) for every key.',
+    complexity: 'O(K) for K keys',
     summary: 'Abort the next EXEC if any of the given keys changes',
     run: watch,
   },

@@ -432,7 +432,7 @@ export const dynamoCommands: readonly CommandRow[] = [
     name: 'dynamo',
     arity: -2,
     flags: [],
-    complexity: 'Depends on subcommand.',
+    complexity: 'See each subcommand',
     summary: 'A container for commands on key placement, replicas, repair and rebalancing',
     subcommands,
     run: runSubcommand,

@@ -13,7 +13,7 @@ import { geohashText, type Position, positionOf, scoreOf } from './geohash.js';
 import { readPosition, readUnit } from './position-arguments.js';
 
 const OPTIONS: ReadonlySet<string> = new Set(['NX', 'XX', 'CH']);
-const COST = 'O(N) where N is the number of members requested.';
+const COST = 'O(M) for M named members';
 
 function parseGeoadd(args: readonly Buffer[]): ZaddArguments {
   const options = new Set<string>();
@@ -49,7 +49,7 @@ export const geoMemberCommands: readonly CommandRow[] = [
   zaddRow({ name: 'geoadd', summary: 'Add members to a geospatial index, or update their positions' }, parseGeoadd),
   onParsed(SORTED_SET, {
     name: 'geodist',
-    summary: 'Get the distance between two members of a geospatial index',
+    summary: 'Measure how far apart two members are',
     parse: (args) => (args.length > 5 ? fail(SYNTAX_ERROR) : args.length === 4 ? 1 : readUnit(args[4])),
     run(members, unit, { args, out }) {
       const [from, to] = [positionIn(members, args[2] as Buffer), positionIn(members, args[3] as Buffer)];

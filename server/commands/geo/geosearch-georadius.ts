@@ -14,8 +14,7 @@ import { writeDistance, writePosition } from './geoadd-geopos-geodist.js';
 import { findMatches, type GeoMatch } from './search.js';
 import { FIRST_OPTION, readSearch, type SearchForm, type SearchOptions, storePositionIn } from './search-arguments.js';
 
-const COST =
-  'O(N+log(M)) where N is the number of members in the cells around the search area, and M the number of members in it.';
+const COST = 'O(C+M*log(M)) to test C nearby members and sort M matches, once the set is loaded or indexed';
 
 function writeMatches(out: ReplyBuffer, matches: readonly GeoMatch[], { shows, unit }: SearchOptions): void {
   out.array(matches.length);

@@ -27,7 +27,7 @@ const CONDITIONS: Readonly<Record<string, ((currentMs: number, newMs: number) =>
   LT: (currentMs, newMs) => currentMs === NEVER || newMs < currentMs,
 };
 
-const EACH_FIELD = 'O(N) where N is the number of specified fields';
+const EACH_FIELD = 'O(F) for F named fields';
 
 interface Units {
   readonly msInUnit: 1 | 1000;

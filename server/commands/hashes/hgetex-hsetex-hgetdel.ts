@@ -112,7 +112,7 @@ export const fieldOptionCommands: readonly CommandRow[] = [
       flags: ['RW', 'access', 'update'],
       notes: 'RW and UPDATE because it changes the TTL',
     },
-    complexity: 'O(N) where N is the number of specified fields',
+    complexity: 'O(F) for F named fields',
     summary: 'Get the values of fields of a hash, and set their expiry',
     *run(hash, { args, out, nowMs }) {
       const options = readOptions(args, READING, nowMs);
@@ -131,7 +131,7 @@ export const fieldOptionCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hsetex',
-    complexity: 'O(N) where N is the number of fields being set.',
+    complexity: 'O(F) for F named fields',
     summary: 'Set fields of a hash and their expiry',
     check(args) {
       const options = readOptions(args, WRITING, 0);
@@ -155,7 +155,7 @@ export const fieldOptionCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hgetdel',
-    complexity: 'O(N) where N is the number of specified fields',
+    complexity: 'O(F) for F named fields',
     summary: 'Get and delete fields of a hash',
     *run(hash, { args, out }) {
       const fields = fieldsAt(args, 2);

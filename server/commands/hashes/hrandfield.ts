@@ -13,7 +13,7 @@ const OPTION = 'WITHVALUES';
 export const randomFieldCommands: readonly CommandRow[] = [
   onParsed(HASH, {
     name: 'hrandfield',
-    complexity: 'O(N) where N is the number of fields returned.',
+    complexity: 'O(N+M) to load all N elements and pick M',
     summary: 'Get random fields of a hash. With a negative count they may repeat',
     parse: (args) => parseSampleOptions(args, OPTION),
     *run(hash, { count, withValues }, { out, random }) {

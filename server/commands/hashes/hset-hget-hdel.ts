@@ -46,15 +46,14 @@ const PACKED_FIELDS_MAX = 512;
 export const hashCommands: readonly CommandRow[] = [
   onKey(HASH, {
     name: 'hset',
-    complexity:
-      'O(1) for each field/value pair added, so O(N) to add N field/value pairs when the command is called with multiple field/value pairs.',
+    complexity: 'O(F) for F named fields',
     summary: 'Set fields of a hash. Returns how many of them are new',
     check: pairsOnly('hset'),
     run: setFields((out, added) => out.integer(added)),
   }),
   onKey(HASH, {
     name: 'hmset',
-    complexity: 'O(N) where N is the number of fields being set.',
+    complexity: 'O(F) for F named fields',
     summary: 'Set fields of a hash',
     check: pairsOnly('hmset'),
     run: setFields((out) => out.ok()),
@@ -78,7 +77,7 @@ export const hashCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hmget',
-    complexity: 'O(N) where N is the number of fields being requested.',
+    complexity: 'O(F) for F named fields',
     summary: 'Get the values of several fields of a hash',
     run(hash, { args, out }) {
       const values = args.slice(2).map((field) => hash.get(binaryText(field)));
@@ -94,7 +93,7 @@ export const hashCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hdel',
-    complexity: 'O(N) where N is the number of fields to be removed.',
+    complexity: 'O(F) for F named fields',
     summary: 'Delete fields of a hash. Returns the number removed',
     run: countFields((hash, field) => hash.delete(field)),
   }),
@@ -113,7 +112,7 @@ export const hashCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hstrlen',
-    summary: 'Get the length of the value of a hash field',
+    summary: "Count the bytes in a hash field's value",
     run(hash, { args, out }) {
       out.integer(hash.get(binaryText(args[2]))?.length ?? 0);
       return undefined;
@@ -121,7 +120,7 @@ export const hashCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hgetall',
-    complexity: 'O(N) where N is the size of the hash.',
+    complexity: 'O(N) to load and return all N fields',
     summary: 'Get all fields of a hash with their values',
     *run(hash, { out }) {
       out.map(hash.size);
@@ -134,7 +133,7 @@ export const hashCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hkeys',
-    complexity: 'O(N) where N is the size of the hash.',
+    complexity: 'O(N) to load and return all N fields',
     summary: 'Get all fields of a hash',
     *run(hash, { out }) {
       out.array(hash.size);
@@ -144,7 +143,7 @@ export const hashCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hvals',
-    complexity: 'O(N) where N is the size of the hash.',
+    complexity: 'O(N) to load and return all N fields',
     summary: 'Get all values of a hash',
     *run(hash, { out }) {
       out.array(hash.size);
@@ -154,8 +153,7 @@ export const hashCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hscan',
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(C) per call with COUNT C; a small collection is read whole',
     summary: 'Iterate over the fields of a hash and their values. A scan can continue at any node',
     ...elementScan<Keyed>(
       (hash) => isPacked(hash, PACKED_FIELDS_MAX, (field) => hash.get(field)?.length ?? 0),

@@ -76,6 +76,7 @@ const merge: Handler = (call) => {
 export const hyperloglogCommands: readonly CommandRow[] = [
   onKey(STRING, {
     name: 'pfadd',
+    complexity: 'O(M) for M added elements',
     summary: 'Add elements to a HyperLogLog',
     takesMany: true,
     run(text, { args, out }) {
@@ -97,15 +98,14 @@ export const hyperloglogCommands: readonly CommandRow[] = [
       flags: ['RW', 'access'],
       notes: 'RW because it may change the internal representation of the key, and propagate to replicas',
     },
-    complexity:
-      'O(1) with a very small average constant time when called with a single key. O(N) with N being the number of keys, and much bigger constant times, when called with multiple keys.',
+    complexity: 'O(K) for K keys of 16,384 registers each',
     summary: 'Estimate the number of distinct elements in HyperLogLogs, with a standard error of 0.81 %',
     run: count,
   },
   {
     ...onKey(STRING, {
       name: 'pfmerge',
-      complexity: 'O(N) to merge N HyperLogLogs, but with high constant times.',
+      complexity: 'O(K) for K keys of 16,384 registers each',
       summary: 'Atomically merge HyperLogLogs into one',
       // Runs on the target key, with the registers and encoding computed by `merge` as arguments.
       run(text, { args: [, , registers, form], out }) {

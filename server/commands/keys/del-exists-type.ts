@@ -77,7 +77,7 @@ const type: Handler = (call) => {
   );
 };
 
-const PER_KEY = 'O(N) where N is the number of keys that will be removed.';
+const PER_KEY = 'O(K) for K keys, not counting the removal of the rows of large collections';
 
 export const keyCommands: readonly CommandRow[] = [
   {
@@ -89,13 +89,13 @@ export const keyCommands: readonly CommandRow[] = [
   { name: 'unlink', complexity: PER_KEY, summary: 'Delete keys; the same as DEL', run: del },
   {
     name: 'exists',
-    complexity: 'O(N) where N is the number of keys to check.',
+    complexity: 'O(K) for K keys',
     summary: 'Count how many of the given keys exist',
     run: exists,
   },
   {
     name: 'touch',
-    complexity: 'O(N) where N is the number of keys that will be touched.',
+    complexity: 'O(K) for K keys',
     summary: 'Count how many of the given keys exist. Does not reset their idle time',
     run: exists,
   },

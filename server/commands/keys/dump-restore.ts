@@ -229,8 +229,7 @@ function* writeRestored(
 export const dumpCommands: readonly CommandRow[] = [
   {
     name: 'dump',
-    complexity:
-      'O(1) to access the key and additional O(N*M) to serialize it, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1).',
+    complexity: 'O(B) to read and encode a value of B bytes',
     summary:
       'Serialize a value in RDB format; with VERSION, also return its expiry and siblings; with CURSOR, in pieces',
     arity: -2,
@@ -243,8 +242,7 @@ export const dumpCommands: readonly CommandRow[] = [
   },
   {
     name: 'restore',
-    complexity:
-      'O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1). However for sorted set values the complexity is O(N*M*log(N)) because inserting values into sorted sets is O(log(N)).',
+    complexity: 'O(B+N*log(N)) to decode B bytes and store N elements in order',
     summary: 'Create a key from a DUMP payload of Cartwheel, Redis or Valkey',
     extraArguments: [
       {
@@ -263,6 +261,7 @@ export const dumpCommands: readonly CommandRow[] = [
   },
   {
     name: 'restore-asking',
+    complexity: 'That of RESTORE',
     isForSystem: true,
     summary: 'Variant of RESTORE that Redis Cluster nodes send during MIGRATE',
     run: restore,

@@ -60,8 +60,8 @@ const frequency = describeHandler(({ server, job, args }) => {
 export const objectCommands: readonly CommandRow[] = [
   {
     name: 'object',
-    complexity: 'Depends on subcommand.',
-    summary: 'A container for object introspection commands',
+    complexity: 'See each subcommand',
+    summary: 'Inspect how a key is stored and used',
     subcommands: [
       { name: 'encoding', summary: 'Returns the encoding that Redis would use for the value', run: encoding },
       HELP_ROW,

@@ -104,17 +104,28 @@ const move: Handler = (call) => {
 };
 
 export const renameCommands: readonly CommandRow[] = [
-  { name: 'rename', summary: 'Atomically rename a key', run: renameHandler(true) },
+  {
+    name: 'rename',
+    complexity: 'O(N) to rewrite all N elements',
+    summary: 'Atomically rename a key',
+    run: renameHandler(true),
+  },
   {
     name: 'renamenx',
+    complexity: 'O(N) to rewrite all N elements',
     summary: 'Atomically rename a key, only if the new key does not exist',
     run: renameHandler(false),
   },
   {
     name: 'copy',
-    complexity: 'O(N) worst case for collections, where N is the number of nested items. O(1) for string values.',
+    complexity: 'O(N) to rewrite all N elements',
     summary: 'Atomically copy a key',
     run: copy,
   },
-  { name: 'move', summary: 'Atomically move a key to another database', run: move },
+  {
+    name: 'move',
+    complexity: 'O(N) to rewrite all N elements',
+    summary: 'Atomically move a key to another database',
+    run: move,
+  },
 ];

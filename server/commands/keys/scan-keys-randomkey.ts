@@ -183,8 +183,7 @@ function refusesWalk<T extends object>(server: Server, slot: ReplySlot, outcome:
 export const keyspaceScanCommands: readonly CommandRow[] = [
   {
     name: 'scan',
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(C) per call with COUNT C, plus reading a partition when the cursor enters it',
     summary:
       'Iterate over the keys of the whole cluster. A scan can continue at any node, even while nodes join or leave',
     tips: ['nondeterministic_output'],
@@ -194,21 +193,21 @@ export const keyspaceScanCommands: readonly CommandRow[] = [
     name: 'clusterscan',
     // Valkey routes by the cursor as if it were a key. Here any node can serve it.
     keys: undefined,
-    complexity: 'O(N) where N is the number of elements returned.',
+    complexity: 'That of SCAN',
     summary: 'Iterate over the keys of the whole cluster, or of one slot, through any node',
     tips: ['nondeterministic_output'],
     run: clusterScan,
   },
   {
     name: 'keys',
-    complexity:
-      'O(N) with N being the number of keys in the database, under the assumption that the key names in the database and the given pattern have limited length.',
+    complexity: 'O(N) for N keys in the whole cluster',
     summary: 'Find all keys of the cluster that match a pattern. Refused if the reply would be too long',
     tips: ['nondeterministic_output_order'],
     run: keys,
   },
   {
     name: 'randomkey',
+    complexity: 'That of SCAN, until a key is found',
     summary: 'Return a random key of the cluster; the distribution is not uniform',
     tips: ['nondeterministic_output'],
     run: randomKey,

@@ -98,8 +98,7 @@ const TARGET = {
   notes:
     "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument array",
 } as const;
-const COST =
-  'O(N+M*log(M)) where N is the number of elements in the list or set to sort, and M the number of returned elements. When the elements are not sorted, complexity is O(N).';
+const COST = 'O(N*log(N)) for N elements, plus a read per element for each BY or GET pattern';
 
 export const sortCommands: readonly CommandRow[] = [
   {

@@ -6,9 +6,9 @@ import { ENDS, type End } from './lmove.js';
 import { POPS, PUSHES } from './lpush-lpop.js';
 import { listCommands } from './lrange-lset-lrem.js';
 
-const COST = 'O(N+M) where N is the number of provided keys and M is the number of elements returned.';
+const COST = 'O(K+M) to try K keys and pop M elements';
 const LISTS = { type: 'list', size: [functionOf(listCommands, 'llen')] } as const;
-const EACH_KEY = 'O(N) where N is the number of provided keys.';
+const EACH_KEY = 'O(K) for K keys';
 
 /** Undoes a pop by pushing the values back in reverse order. */
 function undoPop(end: End): (popped: readonly string[]) => FunctionCall {

@@ -77,8 +77,7 @@ function* writePositions(list: List, wanted: Search, { args, out }: KeyCall): Wo
 
 export const positionCommand: CommandRow = onParsed(LIST, {
   name: 'lpos',
-  complexity:
-    'O(N) where N is the number of elements in the list, for the average case. When searching for elements near the head or the tail of the list, or when the MAXLEN option is provided, the command may run in constant time.',
+  complexity: 'O(S) for S searched elements',
   summary: 'Find a value in a list. Returns its index, or several with COUNT',
   parse: parseSearch,
   run: writePositions,

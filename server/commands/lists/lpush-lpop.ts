@@ -14,8 +14,7 @@ const NOT_POSITIVE = 'ERR value is out of range, must be positive';
 function pushRow(name: string, isLeft: boolean, onlyIfExists: boolean, summary: string): CommandRow {
   return onKey(LIST, {
     name,
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(M) for M added elements',
     summary,
     run(list, { args, out }) {
       if (!onlyIfExists || list.size > 0) list.push(args.slice(2), isLeft);
@@ -29,7 +28,7 @@ function pushRow(name: string, isLeft: boolean, onlyIfExists: boolean, summary: 
 function popRow(name: string, isLeft: boolean, summary: string): CommandRow {
   return onKey(LIST, {
     name,
-    complexity: 'O(N) where N is the number of elements returned',
+    complexity: 'O(M) for M removed elements',
     summary,
     check({ length, 2: count }) {
       if (length > 3) return wrongArity(name);

@@ -27,6 +27,7 @@ export const listCommands: readonly CommandRow[] = [
   }),
   onKey(LIST, {
     name: 'lindex',
+    complexity: 'O(D) at distance D from the nearer end',
     summary: 'Get the value at an index of a list. Negative indexes count from the end',
     run(list, { args, out }) {
       const index = parseInt64(args[2]);
@@ -39,7 +40,7 @@ export const listCommands: readonly CommandRow[] = [
   }),
   onParsed(LIST, {
     name: 'lrange',
-    complexity: 'O(N) where N is the number of elements in the specified range.',
+    complexity: 'O(D+M) for M elements at distance D from the nearer end',
     summary: 'Get the values between two indexes of a list',
     parse: parseRange,
     *run(list, [start, stop], { out }) {
@@ -59,6 +60,7 @@ export const listCommands: readonly CommandRow[] = [
   }),
   onKey(LIST, {
     name: 'lset',
+    complexity: 'O(D) at distance D from the nearer end',
     summary: 'Replace the value at an index of a list',
     run(list, { args, out }) {
       if (list.size === 0) return 'ERR no such key';
@@ -73,7 +75,7 @@ export const listCommands: readonly CommandRow[] = [
   }),
   onKey(LIST, {
     name: 'linsert',
-    complexity: 'O(N) where N is the number of elements to traverse before seeing the value pivot.',
+    complexity: 'O(S) for S searched elements',
     summary: 'Insert a value before or after another value of a list',
     check: (args) => (['BEFORE', 'AFTER'].includes(keyword(args[2])) ? undefined : SYNTAX_ERROR),
     *run(list, { args, out }) {
@@ -90,7 +92,7 @@ export const listCommands: readonly CommandRow[] = [
   }),
   onKey(LIST, {
     name: 'lrem',
-    complexity: 'O(N+M) where N is the length of the list and M is the number of elements removed.',
+    complexity: 'O(S) for S searched elements',
     summary: 'Remove all occurrences of a value from a list, or a given number from one end',
     check: (args) => void negatableIntegerOf(args[2]),
     *run(list, { args, out }) {
@@ -114,7 +116,7 @@ export const listCommands: readonly CommandRow[] = [
   }),
   onParsed(LIST, {
     name: 'ltrim',
-    complexity: 'O(N) where N is the number of elements to be removed by the operation.',
+    complexity: 'O(M) for M removed elements',
     summary: 'Keep only the values between two indexes of a list',
     parse: parseRange,
     *run(list, [start, stop], { out }) {

@@ -75,8 +75,8 @@ const subcommands: readonly CommandRow[] = [
 export const pubsubCommands: readonly CommandRow[] = [
   {
     name: 'pubsub',
-    complexity: 'Depends on subcommand.',
-    summary: 'A container for cluster-wide pub/sub introspection commands',
+    complexity: 'See each subcommand',
+    summary: 'Inspect the channels and subscriptions of the whole cluster',
     subcommands,
     run: runSubcommand,
   },

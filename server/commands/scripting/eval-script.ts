@@ -145,6 +145,7 @@ const debug: Handler = ({ server, slot, args }) => {
 export const scriptCommands: readonly CommandRow[] = [
   {
     name: 'eval',
+    complexity: 'That of the script, plus acquiring its keys',
     summary: 'Run a Lua script atomically',
     isShown: 'first',
     run: evalHandler(false),
@@ -152,6 +153,7 @@ export const scriptCommands: readonly CommandRow[] = [
   },
   {
     name: 'eval_ro',
+    complexity: 'That of EVAL',
     summary: 'Run a read-only Lua script',
     isShown: 'first',
     run: evalHandler(true),
@@ -159,6 +161,7 @@ export const scriptCommands: readonly CommandRow[] = [
   },
   {
     name: 'evalsha',
+    complexity: 'That of EVAL',
     summary: 'Run a cached Lua script atomically',
     isShown: 'first',
     run: evalShaHandler(false),
@@ -166,6 +169,7 @@ export const scriptCommands: readonly CommandRow[] = [
   },
   {
     name: 'evalsha_ro',
+    complexity: 'That of EVAL',
     summary: 'Run a cached read-only Lua script',
     isShown: 'first',
     run: evalShaHandler(true),
@@ -173,8 +177,8 @@ export const scriptCommands: readonly CommandRow[] = [
   },
   {
     name: 'script',
-    summary: 'A container for script commands',
-    complexity: 'Depends on subcommand.',
+    summary: 'Manage cached and running Lua scripts',
+    complexity: 'See each subcommand',
     run: runSubcommand,
     subcommands: [
       { name: 'load', summary: 'Cache a script for EVALSHA on any node', run: load },

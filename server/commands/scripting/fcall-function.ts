@@ -258,7 +258,7 @@ const subcommands: readonly CommandRow[] = [
 export const functionCommands: readonly CommandRow[] = [
   {
     name: 'fcall',
-    complexity: 'Depends on the function that is executed.',
+    complexity: 'That of the function, plus acquiring its keys',
     summary: 'Run a library function atomically',
     isShown: 'first',
     run: fcallHandler(false),
@@ -266,7 +266,7 @@ export const functionCommands: readonly CommandRow[] = [
   },
   {
     name: 'fcall_ro',
-    complexity: 'Depends on the function that is executed.',
+    complexity: 'That of the function, plus acquiring its keys',
     summary: 'Run a read-only library function',
     isShown: 'first',
     run: fcallHandler(true),
@@ -274,8 +274,8 @@ export const functionCommands: readonly CommandRow[] = [
   },
   {
     name: 'function',
-    summary: 'A container for function commands',
-    complexity: 'Depends on subcommand.',
+    summary: 'Manage libraries of Lua functions',
+    complexity: 'See each subcommand',
     run: runSubcommand,
     subcommands,
   },

@@ -12,8 +12,7 @@ const PACKED_MEMBERS_MAX = 128;
 export const setCommands: readonly CommandRow[] = [
   onKey(SET, {
     name: 'sadd',
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(M) for M added elements',
     summary: 'Add members to a set. Returns how many of them are new',
     *run(set, { args, out }) {
       let added = 0;
@@ -26,7 +25,7 @@ export const setCommands: readonly CommandRow[] = [
   }),
   onKey(SET, {
     name: 'srem',
-    complexity: 'O(N) where N is the number of members to be removed.',
+    complexity: 'O(M) for M named members',
     summary: 'Remove members from a set. Returns the number removed',
     *run(set, { args, out }) {
       let removed = 0;
@@ -39,7 +38,7 @@ export const setCommands: readonly CommandRow[] = [
   }),
   onKey(SET, {
     name: 'smembers',
-    complexity: 'O(N) where N is the set cardinality.',
+    complexity: 'O(N) to load and return all N members',
     summary: 'Get all members of a set',
     *run(set, { out }) {
       out.set(set.size);
@@ -57,7 +56,7 @@ export const setCommands: readonly CommandRow[] = [
   }),
   onKey(SET, {
     name: 'smismember',
-    complexity: 'O(N) where N is the number of elements being checked for membership',
+    complexity: 'O(M) for M named members',
     summary: 'Check whether a set has each of several members',
     run(set, { args, out }) {
       out.array(args.length - 2);
@@ -75,8 +74,7 @@ export const setCommands: readonly CommandRow[] = [
   }),
   onKey(SET, {
     name: 'sscan',
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(C) per call with COUNT C; a small collection is read whole',
     summary: 'Iterate over the members of a set. A scan can continue at any node',
     ...elementScan<MemberSet>(
       (set) => isPacked(set, PACKED_MEMBERS_MAX) || set.isOrdered,

@@ -78,9 +78,8 @@ function storeHandler(combine: SetOperation): Handler {
   };
 }
 
-const INTERSECTION_COST =
-  'O(N*M) worst case where N is the cardinality of the smallest set and M is the number of sets.';
-const SUM_COST = 'O(N) where N is the total number of elements in all given sets.';
+const INTERSECTION_COST = 'O(S*K) to look up the S members of the smallest set in K sets';
+const SUM_COST = 'At most O(T) for T members across the input sets';
 
 /** `SINTER`, `SUNION`, `SDIFF`, their `STORE` variants, and `SINTERCARD`. */
 export const combinationCommands: readonly CommandRow[] = [

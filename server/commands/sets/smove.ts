@@ -24,5 +24,5 @@ const smove: Handler = (call) => {
 };
 
 export const setMoveCommands: readonly CommandRow[] = [
-  { name: 'smove', summary: 'Atomically move a member from one set to another', run: smove },
+  { name: 'smove', summary: 'Atomically transfer a member between two sets', run: smove },
 ];

@@ -22,7 +22,7 @@ function* popRandom(set: MemberSet, count: number, random: Random): Work<readonl
 export const setRandomCommands: readonly CommandRow[] = [
   onParsed(SET, {
     name: 'spop',
-    complexity: 'Without the count argument O(1), otherwise O(N) where N is the value of the passed count.',
+    complexity: 'O(N+M) to load all N elements and pick M',
     summary: 'Remove random members from a set and return them',
     parse: parsePopCount,
     *run(set, count, { out, random }) {
@@ -34,7 +34,7 @@ export const setRandomCommands: readonly CommandRow[] = [
   }),
   onParsed(SET, {
     name: 'srandmember',
-    complexity: 'Without the count argument O(1), otherwise O(N) where N is the absolute value of the passed count.',
+    complexity: 'O(N+M) to load all N elements and pick M',
     summary: 'Get random members of a set. With a negative count they may repeat',
     parse: (args) => parseSampleOptions(args).count,
     *run(set, count, { out, random }) {

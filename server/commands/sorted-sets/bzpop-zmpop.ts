@@ -11,7 +11,7 @@ import { memberCommands } from './zscore-zrank-zscan.js';
 const ZADD = functionOf(zaddCommands, 'zadd');
 const ZMPOP = namedFunction('zmpop', popPairs);
 const SORTED_SETS = { type: 'zset', size: [functionOf(memberCommands, 'zcard')] } as const;
-const EACH_KEY = 'O(log(N)) with N being the number of elements in the sorted set.';
+const EACH_KEY = 'O(K+log(N)) to try K keys and pop one of N members, once the set is loaded or indexed';
 
 /** Undoes a pop. `popped` alternates members and scores. */
 function undo(popped: readonly string[]): FunctionCall {
@@ -38,14 +38,14 @@ function withMember(key: Buffer, popped: Buffer): Buffer {
 export const zsetMultiPopCommands: readonly CommandRow[] = [
   {
     name: 'zmpop',
-    complexity: `O(K) + ${POPPING_COST}`,
+    complexity: `O(K) for K keys, plus ${POPPING_COST}`,
     summary: 'Atomically pop the members with the lowest or highest scores from the first non-empty sorted set',
     onKey: popPairs,
     ...many.nonBlocking,
   },
   {
     name: 'bzmpop',
-    complexity: `O(K) + ${POPPING_COST}`,
+    complexity: `O(K) for K keys, plus ${POPPING_COST}`,
     summary: 'Blocking variant of ZMPOP',
     ...many.blocking,
   },

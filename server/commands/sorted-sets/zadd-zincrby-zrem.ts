@@ -15,7 +15,7 @@ const OPTIONS: ReadonlySet<string> = new Set(['NX', 'XX', 'GT', 'LT', 'CH', 'INC
 const NO_OPTIONS: ReadonlySet<string> = new Set();
 const ONLY_INCR: ReadonlySet<string> = new Set(['INCR']);
 const LETTER_A = 65;
-const COST = 'O(log(N)) for each member, where N is the number of members in the sorted set.';
+const COST = 'At most O(M*log(N)) to change M of N members';
 
 export interface ZaddArguments {
   readonly options: ReadonlySet<string>;

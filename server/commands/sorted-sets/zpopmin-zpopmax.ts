@@ -9,8 +9,7 @@ import type { CommandRow } from '../command.js';
 import { onParsed } from '../parsed-row.js';
 import { writeMembers } from './member-replies.js';
 
-export const POPPING_COST =
-  'O(log(N)*M) where N is the number of members in the sorted set, and M the number of members popped.';
+export const POPPING_COST = 'O(M*log(N)) to remove M of N members, once the set is loaded or indexed';
 
 function* popMembers(members: SortedSet, isMax: boolean, limit: number): Work<readonly Member[]> {
   const { size } = members;

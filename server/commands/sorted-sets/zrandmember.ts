@@ -33,7 +33,7 @@ function distinctRanks(size: number, count: number, random: Random): ReadonlySet
 export const randomMemberCommands: readonly CommandRow[] = [
   onParsed(SORTED_SET, {
     name: 'zrandmember',
-    complexity: 'O(N) where N is the number of members returned.',
+    complexity: 'O(N+M) to load all N elements and pick M',
     summary: 'Get random members of a sorted set. With a negative count they may repeat',
     parse: (args) => parseSampleOptions(args, 'WITHSCORES'),
     *run(members, { count, withValues }, { out, random }) {

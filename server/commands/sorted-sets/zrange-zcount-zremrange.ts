@@ -7,8 +7,7 @@ import { writeMembers } from './member-replies.js';
 import { parseLexBounds, parseScoreBounds, type RangeForm, readRange, readRanks } from './range-arguments.js';
 import { type Bounds, membersOf, type RankRange, rangeOfRanks, rangeWithin } from './rank-ranges.js';
 
-const COST = 'O(log(N)+M) where N is the number of members in the sorted set and M the number of those that are';
-const COUNT_COST = 'O(log(N)) where N is the number of members in the sorted set.';
+const COUNT_COST = 'O(log(N)) for N members, once the set is loaded or indexed';
 
 type Named = Pick<CommandRow, 'name' | 'summary'>;
 type ReadBounds = (min: Buffer, max: Buffer) => Bounds;
@@ -16,7 +15,7 @@ type ReadBounds = (min: Buffer, max: Buffer) => Bounds;
 function rangeRow(row: Named, form: RangeForm): CommandRow {
   return onParsed(SORTED_SET, {
     ...row,
-    complexity: `${COST} returned.`,
+    complexity: 'O(log(N)+M) to return M of N members, once the set is loaded or indexed',
     parse: (args) => readRange(args, form),
     *run(members, { section, withScores }, { out }) {
       if (members.size === 0) out.array(0);
@@ -43,7 +42,7 @@ type FindSection = (members: SortedSet) => RankRange;
 function removalRow(row: Named, read: (min: Buffer, max: Buffer) => FindSection): CommandRow {
   return onParsed(SORTED_SET, {
     ...row,
-    complexity: `${COST} removed.`,
+    complexity: 'O(M*log(N)) to remove M of N members, once the set is loaded or indexed',
     parse: ([, , min, max]) => read(min as Buffer, max as Buffer),
     *run(members, find, { out }) {
       const { rank, count } = find(members);

@@ -21,7 +21,7 @@ const store: Handler = (call) => {
 export const rangeStoreCommands: readonly CommandRow[] = [
   {
     name: 'zrangestore',
-    complexity: 'O(log(N)+M) where N is the number of members in the source, and M the number of members stored.',
+    complexity: 'O(N*log(N)) to load and order all N members of the source',
     summary: 'Atomically store a range of a sorted set in another key',
     run: store,
   },

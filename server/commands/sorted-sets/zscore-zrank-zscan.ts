@@ -11,7 +11,7 @@ import { onKey } from '../on-key.js';
 
 /** Redis's default `zset-max-listpack-entries`. */
 const PACKED_MEMBERS_MAX = 128;
-const RANK_COST = 'O(log(N)) where N is the number of members in the sorted set.';
+const RANK_COST = 'O(log(N)) for N members, once the set is loaded or indexed';
 
 function writeScore(members: SortedSet, name: Buffer, out: ReplyBuffer): void {
   const score = members.score(name.toString('latin1'));
@@ -69,7 +69,7 @@ export const memberCommands: readonly CommandRow[] = [
   }),
   onKey(SORTED_SET, {
     name: 'zmscore',
-    complexity: 'O(N) where N is the number of members being requested.',
+    complexity: 'O(M) for M named members',
     summary: 'Get the scores of members of a sorted set',
     run(members, { args, out }) {
       out.array(args.length - 2);
@@ -81,8 +81,7 @@ export const memberCommands: readonly CommandRow[] = [
   rankRow('zrevrank', 'Get the rank of a member of a sorted set, by descending score', true),
   onKey(SORTED_SET, {
     name: 'zscan',
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, where N is the number of members in the sorted set.',
+    complexity: 'O(C) per call with COUNT C; a small collection is read whole',
     summary: 'Iterate over the members of a sorted set and their scores. A scan can continue at any node',
     ...elementScan<SortedSet>(
       (members) => isPacked(members, PACKED_MEMBERS_MAX),

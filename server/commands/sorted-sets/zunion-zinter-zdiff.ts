@@ -112,10 +112,8 @@ const INTERSECTION: SetOperation = {
   walks: 'smallest',
 };
 const DIFFERENCE: SetOperation = { of: difference, walks: 'first' };
-const SUM_COST =
-  'O(N)+O(M*log(M)) with N being the sum of the sizes of the sets, and M the number of members in the result.';
-const INTERSECTION_COST =
-  'O(N*K)+O(M*log(M)) worst case with N being the size of the smallest set, K the number of sets and M the number of members in the result.';
+const SUM_COST = 'At most O(T+M*log(M)) to combine T members into a result of M';
+const INTERSECTION_COST = 'O(S*K+M*log(M)) for K sets, with S members in the smallest and M in the result';
 
 /** Source keys follow `numkeys`. The `STORE` variants have a target key before it. */
 const SOURCES: KeySpec = { first: 2, last: -1, step: 1, countAt: 1, flags: ['RO', 'access'] };

@@ -86,14 +86,13 @@ function acknowledge(stream: Stream, { args, out }: KeyCall): string | undefined
 export const pendingCommands: readonly CommandRow[] = [
   onKey(STREAM, {
     name: 'xack',
-    complexity: 'O(1) for each message ID processed.',
+    complexity: 'O(M*log(P)) for M IDs among P pending entries',
     summary: 'Acknowledge pending entries of a consumer group',
     run: acknowledge,
   }),
   onParsed(STREAM, {
     name: 'xpending',
-    complexity:
-      'O(N) with N being the number of elements returned, so asking for a small fixed number of entries per call is O(1). O(M), where M is the total number of entries scanned when used with the IDLE filter. When the command returns just the summary and the list of consumers is small, it runs in O(1) time; otherwise, an additional O(N) time for iterating every consumer.',
+    complexity: 'O(log(P)+S) to search S of P pending entries; the summary visits each consumer',
     summary: 'List the pending entries of a group',
     parse: readPendingRange,
     run(stream, range, call) {

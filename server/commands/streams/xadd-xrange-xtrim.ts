@@ -71,8 +71,7 @@ function readRange(args: readonly Buffer[], isReverse: boolean): Range {
 function rangeRow(name: string, isReverse: boolean, summary: string): CommandRow {
   return onParsed(STREAM, {
     name,
-    complexity:
-      'O(N) with N being the number of elements being returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).',
+    complexity: 'O(log(N)+M) to return M of N entries',
     summary,
     parse: (args) => readRange(args, isReverse),
     run(stream, { start, end, count }, { out }) {
@@ -138,7 +137,7 @@ export const streamCommands: readonly CommandRow[] = [
       ...{ first: 1, last: 1, step: 1, flags: ['RW', 'update'] },
       notes: 'UPDATE instead of INSERT because of the optional trimming feature',
     },
-    complexity: 'O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.',
+    complexity: 'O(1), plus O(M) if it trims M entries',
     summary: 'Append an entry to a stream. Returns its id',
     parse: parseXadd,
     run: add,
@@ -155,7 +154,7 @@ export const streamCommands: readonly CommandRow[] = [
   rangeRow('xrevrange', true, 'Get the entries between two ids of a stream, in reverse order'),
   onKey(STREAM, {
     name: 'xdel',
-    complexity: 'O(1) for each single item to delete in the stream, regardless of the stream size.',
+    complexity: 'One lookup per ID',
     summary: 'Delete entries of a stream',
     run(stream, { args, out }) {
       // Redis validates the ids only if the key exists.
@@ -167,8 +166,7 @@ export const streamCommands: readonly CommandRow[] = [
   }),
   onParsed(STREAM, {
     name: 'xtrim',
-    complexity:
-      'O(N), with N being the number of evicted entries. Constant times are very small however, since entries are organized in macro nodes containing multiple entries that can be released with a single deallocation.',
+    complexity: 'O(M) for M removed entries, which are held in memory meanwhile',
     summary: 'Remove the first entries of a stream, down to a length or up to an id',
     parse: parseXtrim,
     *run(stream, trim, { out }) {

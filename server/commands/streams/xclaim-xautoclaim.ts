@@ -201,13 +201,13 @@ function takeIdle(stream: Stream, group: Group, consumer: string, search: Search
 export const claimingCommands: readonly CommandRow[] = [
   onKey(STREAM, {
     name: 'xclaim',
-    complexity: 'O(log N) with N being the number of messages in the PEL of the consumer group.',
+    complexity: 'O(M*log(P)) for M IDs among P pending entries',
     summary: 'Transfer pending entries to a consumer',
     run: claim,
   }),
   onParsed(STREAM, {
     name: 'xautoclaim',
-    complexity: 'O(1) if COUNT is small.',
+    complexity: 'O(C*log(P)) with COUNT C and P pending entries',
     summary: 'Find idle pending entries of a group and transfer them to a consumer',
     parse: readSearch,
     run: claimIdle,

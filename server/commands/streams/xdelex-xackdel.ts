@@ -80,7 +80,7 @@ function deleting(
 export const deletingCommands: readonly CommandRow[] = [
   onKey(STREAM, {
     name: 'xdelex',
-    complexity: 'O(1) for each single item to delete in the stream, regardless of the stream size.',
+    complexity: 'One lookup per ID',
     summary: 'Delete entries of a stream, with a policy for unacknowledged ones',
     ...deleting(
       2,
@@ -93,7 +93,7 @@ export const deletingCommands: readonly CommandRow[] = [
   }),
   onKey(STREAM, {
     name: 'xackdel',
-    complexity: 'O(1) for each message ID processed.',
+    complexity: 'O(M*log(P)) for M IDs among P pending entries',
     summary: 'Acknowledge entries and delete them, at once or when all groups have acknowledged them',
     ...deleting(
       3,

@@ -137,7 +137,7 @@ const XGROUP = namedFunction('xgroup', onGroup);
 export const groupCommands: readonly CommandRow[] = [
   {
     name: 'xgroup',
-    complexity: 'Depends on subcommand.',
+    complexity: 'See each subcommand',
     summary: 'Manage consumer groups',
     onKey: onGroup,
     subcommands: [
@@ -147,10 +147,15 @@ export const groupCommands: readonly CommandRow[] = [
         run: keyedSubcommand(XGROUP, checkOptions(true)),
       },
       { name: 'createconsumer', summary: 'Create a consumer', run: keyedSubcommand(XGROUP) },
-      { name: 'delconsumer', summary: 'Remove a consumer and its pending entries', run: keyedSubcommand(XGROUP) },
+      {
+        name: 'delconsumer',
+        complexity: "O(P) for the consumer's P pending entries",
+        summary: 'Remove a consumer and its pending entries',
+        run: keyedSubcommand(XGROUP),
+      },
       {
         name: 'destroy',
-        complexity: "O(N) where N is the number of entries in the group's pending entries list (PEL).",
+        complexity: 'O(C+P) for a group with C consumers and P pending entries',
         summary: 'Remove a group',
         run: keyedSubcommand(XGROUP),
       },

@@ -143,15 +143,26 @@ const XINFO = namedFunction('xinfo', aboutStream);
 export const streamInfoCommands: readonly CommandRow[] = [
   {
     name: 'xinfo',
-    complexity: 'Depends on subcommand.',
-    summary: 'A container for stream introspection commands',
+    complexity: 'See each subcommand',
+    summary: 'Inspect a stream, its groups and their consumers',
     onKey: aboutStream,
     subcommands: [
-      { name: 'consumers', summary: 'Lists the consumers of a group', run: keyedSubcommand(XINFO) },
-      { name: 'groups', summary: 'Lists the groups of a stream', run: keyedSubcommand(XINFO) },
+      {
+        name: 'consumers',
+        complexity: 'O(C) for C consumers',
+        summary: 'Lists the consumers of a group',
+        run: keyedSubcommand(XINFO),
+      },
+      {
+        name: 'groups',
+        complexity: 'O(G) for G groups',
+        summary: 'Lists the groups of a stream',
+        run: keyedSubcommand(XINFO),
+      },
       HELP_ROW,
       {
         name: 'stream',
+        complexity: 'O(1); with FULL, proportional to the reply',
         summary: 'Returns the length, last id and other details of a stream',
         run: keyedSubcommand(XINFO),
       },

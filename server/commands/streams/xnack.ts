@@ -78,7 +78,7 @@ function release(stream: Stream, { args, out }: KeyCall): string | undefined {
 export const releasingCommands: readonly CommandRow[] = [
   onKey(STREAM, {
     name: 'xnack',
-    complexity: 'O(1) for each message ID processed.',
+    complexity: 'O(M*log(P)) for M IDs among P pending entries',
     summary: 'Release pending entries, so that other consumers can claim them immediately',
     takesMany: true,
     run: release,

@@ -195,8 +195,7 @@ export const readingCommands: readonly CommandRow[] = [
   {
     name: 'xread',
     keys: { ...KEYS, flags: ['RO', 'access'], option: { word: 'STREAMS', from: 1 } },
-    complexity:
-      'For each stream mentioned: O(N) with N being the number of elements being returned, it means that XREAD-ing with a fixed COUNT is O(1). Note that when the BLOCK option is used, XADD will pay O(M) time in order to serve the M clients blocked on the stream getting new data.',
+    complexity: 'O(log(N)+M) per stream, to return M of N entries',
     summary: 'Get the entries after given ids from several streams, optionally blocking',
     onKey: readAfter,
     run: reading('xread'),
@@ -204,8 +203,7 @@ export const readingCommands: readonly CommandRow[] = [
   {
     name: 'xreadgroup',
     keys: { ...KEYS, flags: ['RO', 'access'], option: { word: 'STREAMS', from: 4 } },
-    complexity:
-      'For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.',
+    complexity: 'That of XREAD, plus a write per entry that becomes pending',
     summary: 'Read entries as a consumer of a group, optionally blocking',
     onKey: readOfGroup,
     run: reading('xreadgroup'),

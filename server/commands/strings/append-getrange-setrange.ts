@@ -39,13 +39,13 @@ export const substringCommands: readonly CommandRow[] = [
   {
     name: 'getrange',
     complexity: 'O(N) where N is the length of the returned string',
-    summary: 'Get a substring of the string stored at a key',
+    summary: 'Read a range of bytes from a string',
     run: getRange,
   },
   {
     name: 'substr',
     complexity: 'O(N) where N is the length of the returned string',
-    summary: 'Get a substring of the string stored at a key',
+    summary: 'Read a range of bytes from a string',
     run: getRange,
   },
   {

@@ -51,7 +51,7 @@ export const comparingCommands: readonly CommandRow[] = [
     },
     // Existing ACL rules may rely on `@keyspace`, this command's category before Redis added its own `DELEX`.
     categories: ['@keyspace', '@write', '@string', '@fast'],
-    complexity: 'O(1) for IFEQ/IFNE, O(N) for IFDEQ/IFDNE where N is the length of the string value.',
+    complexity: 'O(B) to compare or hash a value of B bytes',
     summary: 'Delete a key if its value or digest meets a condition; with CONTEXT, only the versions the token covers',
     extraArguments: [{ name: 'token', type: 'string', token: 'CONTEXT', flags: ['optional'] }],
     run: delex,
@@ -59,7 +59,7 @@ export const comparingCommands: readonly CommandRow[] = [
   { name: 'delifeq', summary: 'Delete a key if it has this value', run: delIfEq },
   {
     name: 'digest',
-    complexity: 'O(N) where N is the length of the string value.',
+    complexity: 'O(B) for B bytes of input',
     summary: 'Get the XXH3 hash of a string, for the options IFDEQ and IFDNE',
     run: digest,
   },

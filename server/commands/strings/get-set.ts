@@ -170,13 +170,13 @@ export const stringCommands: readonly CommandRow[] = [
   },
   {
     name: 'mget',
-    complexity: 'O(N) where N is the number of keys to retrieve.',
+    complexity: 'O(K) for K keys',
     summary: 'Get the values of all the given keys',
     run: mget,
   },
   {
     name: 'mset',
-    complexity: 'O(N) where N is the number of keys to set.',
+    complexity: 'O(K) for K keys',
     summary: 'Atomically set multiple keys to multiple values',
     run: mset,
   },

@@ -89,8 +89,8 @@ function commonReply(a: Buffer, b: Buffer, { output, minMatchLen, withLengths }:
 export const lcsCommands: readonly CommandRow[] = [
   {
     name: 'lcs',
-    complexity: 'O(N*M) where N and M are the lengths of s1 and s2, respectively',
-    summary: 'Find longest common substring',
+    complexity: 'O(A*B) for strings of A and B bytes',
+    summary: 'Compare two strings, and return their longest common subsequence',
     run: lcs,
   },
 ];

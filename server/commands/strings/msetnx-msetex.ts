@@ -107,14 +107,14 @@ function setAtomically(
 export const atomicMsetCommands: readonly CommandRow[] = [
   {
     name: 'msetnx',
-    complexity: 'O(N) where N is the number of keys to set.',
+    complexity: 'O(K) for K keys',
     summary: 'Atomically set multiple keys, only if none of them exist',
     run: msetnx,
   },
   {
     name: 'msetex',
     keys: { first: 2, last: -1, step: 2, countAt: 1, flags: ['OW', 'update'] },
-    complexity: 'O(N) where N is the number of keys to set.',
+    complexity: 'O(K) for K keys',
     summary: 'Atomically set multiple keys and their expiry, optionally only if all or none of them exist',
     run: msetex,
   },

@@ -93,6 +93,7 @@ export interface DescribedCommand<Run = unknown> {
   readonly categories: readonly string[];
   readonly since: string;
   readonly group: string;
+  /** The cost in Cartwheel, in our own words. It excludes replication and rewriting a small collection's single row. */
   readonly complexity: string;
   readonly summary: string;
   /** Hints for cluster clients, e.g. `request_policy:multi_shard`. */
