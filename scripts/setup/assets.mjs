@@ -24,17 +24,19 @@ export function writeLuaModules(dir) {
   }
 }
 
-/** Embeds the Lua interpreter's WebAssembly binary in a module, so that the bundle needs no separate file. */
+/** Embeds the Lua interpreter's WebAssembly binary in a module, so that the bundle needs no separate file. Returns its path. */
 export function writeLuaInterpreter() {
-  const bytes = readFileSync(require.resolve('wasmoon-lua5.1/dist/liblua5.1.wasm'), 'base64');
+  const binary = require.resolve('wasmoon-lua5.1/dist/liblua5.1.wasm');
+  const bytes = readFileSync(binary, 'base64');
   const dir = join(DIST, 'server', 'scripting');
   mkdirSync(dir, { recursive: true });
   writeFileSync(join(dir, 'liblua.wasm.js'), `export default Buffer.from('${bytes}', 'base64');\n`);
+  return binary;
 }
 
-/** Builds the console's front end into a module that maps file names to contents. */
+/** Builds the console's front end into a module that maps file names to contents. Returns the bundled files. */
 export function writePage() {
-  const { outputFiles } = require('esbuild').buildSync({
+  const { outputFiles, metafile } = require('esbuild').buildSync({
     entryPoints: [join(PAGE, 'main.tsx'), join(PAGE, 'style.css')],
     outdir: PAGE,
     bundle: true,
@@ -42,6 +44,7 @@ export function writePage() {
     target: 'es2022',
     logLevel: 'warning',
     write: false,
+    metafile: true,
   });
   const files = [
     ...outputFiles.map(({ path, text }) => [relative(PAGE, path), text]),
@@ -50,4 +53,5 @@ export function writePage() {
   const module = `export default ${JSON.stringify(Object.fromEntries(files))};\n`;
   mkdirSync(join(DIST, 'server', 'console'), { recursive: true });
   writeFileSync(join(DIST, 'server', 'console', 'files.built.js'), module);
+  return Object.keys(metafile.inputs);
 }

@@ -12,6 +12,7 @@ export const MAIN = join(DIST, 'server', 'main.js');
 const SCRIPT_WORKER = join(DIST, 'server', 'scripting', 'script-worker.js');
 const SCAN_WORKER = join(DIST, 'cluster', 'storage', 'disk', 'rocks-scan-worker.js');
 export const PROGRAM_DIR = join(DIST, 'program');
+export const NOTICES = join(PROGRAM_DIR, 'THIRD-PARTY-NOTICES.txt');
 const BUNDLED_GLOBALS = join(ROOT, 'scripts', 'setup', 'bundled-globals.mjs');
 const BUNDLED_PAKO = join(ROOT, 'scripts', 'setup', 'bundled-pako.mjs');
 const BUNDLED_HISTOGRAM = join(ROOT, 'scripts', 'setup', 'bundled-histogram.mjs');
@@ -24,11 +25,11 @@ const REQUIRE =
 /**
  * Bundles the server and its dependencies. Resolving and loading some 400 modules dominates startup, and a bundle loads
  * in half the time. Packages that ship a native library or load files relative to their own location stay external. The
- * unbundled modules are kept for tests and profiling.
+ * unbundled modules are kept for tests and profiling. Returns the bundled files.
  */
 export function bundle() {
   const bundler = require('esbuild');
-  const { outputFiles } = bundler.buildSync({
+  const { outputFiles, metafile } = bundler.buildSync({
     entryPoints: { main: MAIN, 'script-worker': SCRIPT_WORKER, 'rocks-scan-worker': SCAN_WORKER },
     outdir: PROGRAM_DIR,
     inject: [BUNDLED_GLOBALS],
@@ -47,6 +48,7 @@ export function bundle() {
     target: 'es2023',
     logLevel: 'warning',
     write: false,
+    metafile: true,
   });
   // Otherwise esbuild's child process would live as long as this process, which may go on to run a cluster.
   void bundler.stop();
@@ -59,10 +61,11 @@ export function bundle() {
   }
   for (const name of readdirSync(PROGRAM_DIR)) {
     const path = join(PROGRAM_DIR, name);
-    if (!written.has(path)) rmSync(path, { recursive: true });
+    if (!written.has(path) && path !== NOTICES) rmSync(path, { recursive: true });
   }
   // The bundler does not make its output executable.
   chmodSync(join(PROGRAM_DIR, 'main.js'), 0o755);
+  return Object.keys(metafile.inputs);
 }
 
 /**

@@ -6,7 +6,7 @@
 import { readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { ROOT, runScript, SetupError } from './project.mjs';
-import { buildProgram } from './setup.mjs';
+import { buildPackage } from './setup.mjs';
 
 const MANIFEST = join(ROOT, 'package.json');
 const NOT_GLOBAL =
@@ -21,7 +21,7 @@ if (event !== 'postpack') {
   await runScript(() => {
     // A global install would link to npm's temporary clone, which npm then deletes.
     if (isNpmsClone && process.env.npm_config_global) throw new SetupError(NOT_GLOBAL);
-    return buildProgram();
+    return buildPackage();
   });
 }
 if (event === 'prepack' || isNpmsClone) rename(...NAMES);

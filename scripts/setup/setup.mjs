@@ -3,37 +3,41 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, sta
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { writeLuaInterpreter, writeLuaModules, writePage } from './assets.mjs';
-import { bundle, MAIN, PROGRAM_DIR } from './bundle.mjs';
+import { bundle, MAIN, NOTICES, PROGRAM_DIR } from './bundle.mjs';
 import { HELPER_DIR, writeHelper } from './helper-modules.mjs';
-import { install } from './packages.mjs';
+import { noticesOf } from './notices.mjs';
+import { hasBuildTools, install } from './packages.mjs';
 import { COMPILER, DIST, ROOT, runHere, SetupError } from './project.mjs';
 
 const PACKAGED_DIRS = [PROGRAM_DIR, HELPER_DIR];
-/** Compiler configuration that excludes the tests. */
-const PROGRAM_ONLY = join(ROOT, 'scripts', 'setup', 'program.tsconfig.json');
+/** Compiler configurations. They share their incremental state, because they write the same files. */
+const EVERYTHING = 'tsconfig.json';
+const PROGRAM_ONLY = 'scripts/setup/program.tsconfig.json';
 /** The npm scope of RocksDB's native libraries, with one package per platform. */
 const LIBRARIES = '@harperfast';
-/** Records the input files of the last full build. */
+/** Records the compiler configuration and the input files of the last build. */
 const BUILD_STAMP = join(DIST, '.built-of');
 /** Directories and files that a build depends on, other than packages. */
 const SOURCES = ['server', 'cluster', 'test', 'scripts', 'tsconfig.json', 'package.json', 'package-lock.json'];
 const INPUTS = [...SOURCES, 'node_modules/.package-lock.json'];
 
 /**
- * Builds the server without the tests. If the compiler is missing, as after `npm ci --omit=dev` or when packing a fresh
- * clone, installs and builds in a temporary copy of the sources.
+ * Builds the contents of the npm package. If the build tools are missing, as after `npm ci --omit=dev` or
+ * `--omit=optional`, or in a fresh clone, installs and builds in a temporary copy of the sources.
  */
-export function buildProgram() {
-  if (existsSync(COMPILER)) {
-    if (!isBuilt()) compile(['--project', PROGRAM_ONLY]);
+export function buildPackage() {
+  if (hasBuildTools(ROOT)) {
+    buildProgram();
     addLibrary();
     return;
   }
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-build-'));
   try {
     for (const path of ['.npmrc', ...SOURCES]) cpSync(join(ROOT, path), join(dir, path), { recursive: true });
-    // The install triggers the `prepare` script, which calls this function in the copy.
-    if (!install([], dir)) throw new SetupError('The program could not be built, see above.');
+    install(dir);
+    if (runHere(process.execPath, [join(dir, 'scripts', 'setup', 'prepare.mjs')], process.env, dir) !== 0) {
+      throw new SetupError('The program could not be built, see above.');
+    }
     for (const built of PACKAGED_DIRS) {
       rmSync(built, { recursive: true, force: true });
       cpSync(join(dir, relative(ROOT, built)), built, { recursive: true });
@@ -48,46 +52,49 @@ export function buildProgram() {
  * the library on install although it works there.
  */
 function addLibrary() {
-  const from = join(ROOT, 'node_modules', LIBRARIES);
-  const to = join(PROGRAM_DIR, 'node_modules', LIBRARIES);
-  for (const name of readdirSync(from).filter((entry) => entry.startsWith('rocksdb-js-'))) {
-    cpSync(join(from, name), join(to, name), { recursive: true });
-  }
+  for (const dir of libraryDirs()) cpSync(dir, join(PROGRAM_DIR, relative(ROOT, dir)), { recursive: true });
 }
 
-/**
- * Compiles incrementally into `dist`, removes the output of deleted sources, and bundles the server. Does nothing if no
- * input has changed.
- */
+function libraryDirs() {
+  const scope = join(ROOT, 'node_modules', LIBRARIES);
+  return readdirSync(scope)
+    .filter((name) => name.startsWith('rocksdb-js-'))
+    .map((name) => join(scope, name));
+}
+
+/** Builds and type-checks the server, the scripts and the tests, unless no input has changed. */
 export function build() {
-  if (isBuilt()) return;
-  const inputs = inputsStamp();
-  compile([]);
-  writeFileSync(BUILD_STAMP, inputs);
+  if (!isBuilt(EVERYTHING)) compile(EVERYTHING);
 }
 
-function inputsStamp() {
-  return INPUTS.map((path) => stampOf(join(ROOT, path))).join('');
+/** Builds the server and the local cluster's supervisor without checking types, unless no input has changed. */
+export function buildProgram() {
+  if (!isBuilt(EVERYTHING) && !isBuilt(PROGRAM_ONLY)) compile(PROGRAM_ONLY);
 }
 
-function isBuilt() {
-  return [BUILD_STAMP, ...PACKAGED_DIRS].every(existsSync) && readFileSync(BUILD_STAMP, 'utf8') === inputsStamp();
+function buildStamp(project) {
+  return `${project}\n${INPUTS.map((path) => stampOf(join(ROOT, path))).join('')}`;
 }
 
-/** @param args additional arguments for the TypeScript compiler */
-function compile(args) {
+function isBuilt(project) {
+  return [BUILD_STAMP, ...PACKAGED_DIRS].every(existsSync) && readFileSync(BUILD_STAMP, 'utf8') === buildStamp(project);
+}
+
+/** Compiles incrementally into `dist`, removes the output of deleted sources, and bundles the server. */
+function compile(project) {
+  const stamp = buildStamp(project);
   rmSync(BUILD_STAMP, { force: true });
   removeLeftovers(DIST);
   // Only the first build is slow enough to need a message.
   if (!existsSync(DIST)) console.log('Compiling …');
-  const compiles = runHere(process.execPath, [COMPILER, ...args]) === 0;
+  const compiles = runHere(process.execPath, [COMPILER, '--project', project]) === 0;
   // The compiler emits output despite errors, so finish the build and let unaffected tests run.
   writeLuaModules(join(ROOT, 'server'));
-  writeLuaInterpreter();
-  writePage();
+  const assets = [writeLuaInterpreter(), ...writePage()];
   writeHelper();
-  if (existsSync(MAIN)) bundle();
+  if (existsSync(MAIN)) writeFileSync(NOTICES, noticesOf([...bundle(), ...assets, ...libraryDirs()]));
   if (!compiles) throw new SetupError('The sources do not compile, see above.');
+  writeFileSync(BUILD_STAMP, stamp);
 }
 
 /** Returns one line per file under `path`, with its path, size and modification time. */

@@ -11,7 +11,7 @@ import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 import { versionText } from '../../server/protocol/product-version.js';
 import { byMode, IS_LONG_RUN } from '../run-mode.js';
 import { ExampleProject, type Setup } from './example-project.js';
-import { launchLine } from './launch.js';
+import { basePort, launchLine } from './launch.js';
 import { CATCH_UP_MS, portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryDir } from './processes.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -30,6 +30,7 @@ const DIRECT_WRITES_TEST = join(ROOT, 'dist/test/unit/cluster/wire/direct-writes
 /** Link targets that the package omits: code, its folders and the linter's configuration. */
 const SOURCE_CODE = /\.(?:tsx?|mjs|lua)$|^[^.]*$|^\.biome/;
 const RUNNERS = ['bullmq@6', 'jest@30', 'vitest@3'];
+const FIRST_START_MS = 300_000;
 const PARTITIONS = 16;
 const ROUND_PAUSE_MS = 100;
 
@@ -60,6 +61,8 @@ test.serial.before('npm pack works on an unbuilt checkout', async (t) => {
   const { output } = await runProgram('tar', ['-xzOf', archive, 'package/package.json']);
   t.regex(output, /"scripts"/);
   t.notRegex(output, /"prepare":/, 'a prepare script would make npm warn on install');
+  const notices = await runProgram('tar', ['-xzOf', archive, 'package/dist/program/THIRD-PARTY-NOTICES.txt']);
+  t.regex(notices.output, /^pino \d/m);
 });
 
 test.serial.before('a new project installs the archive', async () => {
@@ -145,6 +148,29 @@ test.serial('the helper loads no other file, and the manifest and the program ca
   const program = require.resolve('cartwheel/dist/program/main.js');
   t.is(require.resolve('cartwheel/dist/program/main'), program);
   t.true((await project.node(program, '--version')).includes(versionText()));
+});
+
+test.serial('npm start in a fresh clone neither installs nor compiles anything for the tests', async (t) => {
+  const clone = join(dir, 'first-start');
+  copySources(clone);
+  const port = await basePort();
+  const { child, ended, printed } = launchLine(t, `npm --prefix '${clone}' start -- --base-port ${port} --nodes 1`);
+  await waitUntil(
+    'the node responds',
+    FIRST_START_MS,
+    async () => (await sendCommand(port, 'PING')) === 'PONG' || printed(),
+  );
+  child.kill('SIGTERM');
+  await within(ended, STOP_MS);
+  for (const path of ['node_modules/ava', 'dist/test', 'dist/scripts/bench'])
+    t.false(existsSync(join(clone, path)), path);
+});
+
+test.serial('a fresh clone builds with --omit=optional, which skips the binaries of the build tools', async (t) => {
+  const clone = join(dir, 'no-optional');
+  copySources(clone);
+  await run(t, process.env.PATH ?? '', 'npm', 'ci', '--prefix', clone, '--omit=optional', '--no-audit', '--no-fund');
+  await run(t, process.env.PATH ?? '', join(clone, 'dist/program/main.js'), '--version');
 });
 
 async function runExample(t: ExecutionContext, application: ExampleProject, setup: Setup): Promise<void> {
