@@ -6,8 +6,6 @@ import { setFlagsFromString } from 'node:v8';
 import { subcommandOf } from './config/load-config.js';
 import { helpText } from './config/option-table.js';
 import { EMBEDDED } from './embedded/messages.js';
-import { missingLibraryText } from './process/missing-library.js';
-import { printError } from './process/print-error.js';
 import { versionText } from './protocol/product-version.js';
 
 // Free young buffers synchronously. The background sweeper may be starved of CPU, and V8 marks the whole heap if too
@@ -32,7 +30,7 @@ const action = subcommandOf(argv);
 if (action === 'help') process.stdout.write(helpText());
 else if (action === 'version') process.stdout.write(`cartwheel ${versionText()}\n`);
 else if (argv[0] === EMBEDDED && process.send) (await import('./embedded/controlled-node.js')).obeyParent();
-else if (action === undefined) await serveNode();
+else if (action === undefined) await (await import('./process/serve.js')).serve(argv);
 else if (action === 'pod') await (await import('./cli/pod/run-pod.js')).runPod(argv.slice(1));
 else await runClient(action);
 
@@ -59,14 +57,4 @@ async function runClient(
   const code = await run(argv.slice(1));
   // Exit once stdout is flushed, without waiting for outstanding replies from nodes.
   process.stdout.write('', () => process.exit(code));
-}
-
-async function serveNode(): Promise<void> {
-  const { serve } = await import('./process/serve.js').catch((error: unknown) => {
-    const missing = missingLibraryText(error);
-    if (missing === undefined) throw error;
-    printError('cartwheel', missing);
-    process.exit(1);
-  });
-  await serve(argv);
 }
