@@ -8,10 +8,10 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { NodeTimers } from '../../cluster/ports/node-timers.js';
 import { STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
-import { type MemoryDisk, MemoryStore } from '../../cluster/storage/disk/memory-store.js';
 import { Elements } from '../../cluster/storage/replica/elements.js';
 import { commandRows } from '../../server/commands/table.js';
 import { longTest } from '../long-test.js';
+import { type MemoryDisk, MemoryStore } from '../simulation/memory-store.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 
 const OPTIONS = { smallElementsMax: 8 };

@@ -6,9 +6,9 @@ import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { NodeTimers } from '../../cluster/ports/node-timers.js';
-import { type MemoryDisk, MemoryStore } from '../../cluster/storage/disk/memory-store.js';
 import { byMode, SEED } from '../run-mode.js';
 import { recordReads } from '../simulation/element-reads.js';
+import { type MemoryDisk, MemoryStore } from '../simulation/memory-store.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
 

@@ -2,8 +2,8 @@
 
 import { elementsOf, type KeyCursor } from '../../cluster/ring/address.js';
 import { STORAGE_KIND, storedAddress } from '../../cluster/storage/disk/layout.js';
-import type { MemoryDisk } from '../../cluster/storage/disk/memory-store.js';
 import { readJournalRow } from '../../cluster/storage/journal/journal-row.js';
+import type { MemoryDisk } from './memory-store.js';
 import { DB, nameOfRow } from './row-name.js';
 
 /** Maps row names to records. */

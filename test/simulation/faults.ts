@@ -2,13 +2,14 @@
  * Injects random faults into a run, one after another and sometimes several at once. `losses.ts` restricts the faults
  * that could destroy an acknowledged write. All others are unrestricted.
  */
-import type { MemoryDisk } from '../../cluster/storage/disk/memory-store.js';
+
 import type { Cluster, Times } from './cluster.js';
 import type { Connectivity } from './connectivity.js';
 import type { Flushes } from './flushes.js';
 import type { Losses } from './losses.js';
 import type { Machine } from './machine.js';
 import { CHANGE_KINDS, type MembershipChanges } from './membership-changes.js';
+import type { MemoryDisk } from './memory-store.js';
 import type { Prng } from './prng.js';
 import type { Scheduler } from './scheduler.js';
 import type { Trace } from './trace.js';

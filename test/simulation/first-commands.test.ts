@@ -2,13 +2,13 @@
 import test from 'ava';
 import { NAME_CURSOR_MIN } from '../../cluster/collections/key-command.js';
 import { STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
-import type { MemoryStore } from '../../cluster/storage/disk/memory-store.js';
 import { BUFFER } from '../../cluster/storage/replica/replica.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import { encodeObject } from '../../cluster/versioning/codec.js';
 import { longTest } from '../long-test.js';
 import { recordReads } from './element-reads.js';
 import type { Machine } from './machine.js';
+import type { MemoryStore } from './memory-store.js';
 import { DB } from './row-name.js';
 import { Scenario } from './scenario.js';
 import { STRICT_ROW } from './small-cluster.js';

@@ -10,7 +10,7 @@ import type { Timers } from '../../cluster/ports/timers.js';
 import type { World } from '../../cluster/ports/world.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import { STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
-import { type MemoryDisk, MemoryStore } from '../../cluster/storage/disk/memory-store.js';
+import { type MemoryDisk, MemoryStore } from './memory-store.js';
 import type { Network } from './network.js';
 import type { Prng } from './prng.js';
 import type { Process, Scheduler } from './scheduler.js';

@@ -18,7 +18,6 @@ import type { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import { type Partition, SLOT_COUNT, type Slot } from '../../cluster/ring/slots.js';
 import type { Session } from '../../cluster/routing/session.js';
-import type { MemoryDisk } from '../../cluster/storage/disk/memory-store.js';
 import {
   BUFFER,
   type Durability,
@@ -35,6 +34,7 @@ import { HybridClock } from '../../cluster/versioning/hybrid-clock.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
 import { DeadlineTracker } from '../../cluster/wire/forward-stamp.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
+import type { MemoryDisk } from '../simulation/memory-store.js';
 import { addressAt } from './address-at.js';
 import { ChangingMembership } from './changing-membership.js';
 import { ManualWorld } from './cluster/storage/disk/manual-world.js';

@@ -10,9 +10,9 @@ import type { PeerAddress } from '../../../../cluster/ports/transport.js';
 import type { World } from '../../../../cluster/ports/world.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
-import { type MemoryDisk, MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { writeRows } from '../../../../cluster/storage/disk/store-calls.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
+import { type MemoryDisk, MemoryStore } from '../../../simulation/memory-store.js';
 import { ManualTimers, RecordingLog } from '../storage/disk/manual-world.js';
 import { PARTITIONS } from './membership-fixtures.js';
 

@@ -3,10 +3,10 @@ import { loadConfigState } from '../../../../cluster/replicated-config/config-ro
 import { CONFIG_BYTES_MAX } from '../../../../cluster/replicated-config/limits.js';
 import { LIBRARIES, ReplicatedConfig } from '../../../../cluster/replicated-config/replicated-config.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
-import { type MemoryDisk, MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { HybridClock } from '../../../../cluster/versioning/hybrid-clock.js';
 import type { Peer, ReplyHandler } from '../../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../../cluster/wire/queries.js';
+import { type MemoryDisk, MemoryStore } from '../../../simulation/memory-store.js';
 import { ManualWorld } from '../storage/disk/manual-world.js';
 
 const PROPAGATION_MS = 100;

@@ -1,8 +1,8 @@
 import test from 'ava';
 import { STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
-import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { writeRows } from '../../../../cluster/storage/disk/store-calls.js';
 import { removeSavedTrees } from '../../../../cluster/upgrade/legacy-cleanup.js';
+import { MemoryStore } from '../../../simulation/memory-store.js';
 import { ManualWorld } from '../storage/disk/manual-world.js';
 
 test('legacy cleanup removes saved Merkle trees and nothing else', async (t) => {

@@ -4,7 +4,6 @@
  */
 import test, { type ExecutionContext } from 'ava';
 import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
-import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { NodeClient } from '../../../../server/client/node-client.js';
 import { FileParser } from '../../../../server/datatypes/rdb/file-parser.js';
 import { appendFooter } from '../../../../server/datatypes/rdb/payload.js';
@@ -13,6 +12,7 @@ import { RDB_VERSION } from '../../../../server/datatypes/rdb/versioned-payload.
 import { KeyExport } from '../../../../server/migration/import-export/export-keys.js';
 import { KeyImport } from '../../../../server/migration/import-export/import-keys.js';
 import { longTest } from '../../../long-test.js';
+import { MemoryStore } from '../../../simulation/memory-store.js';
 import { bulk, LiveServer } from './live-server.js';
 
 const LARGE_COUNT = 100_000;

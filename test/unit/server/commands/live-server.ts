@@ -11,7 +11,6 @@ import { nodeClock } from '../../../../cluster/ports/node-clock.js';
 import { nodeRandom } from '../../../../cluster/ports/node-random.js';
 import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import type { Store } from '../../../../cluster/ports/store.js';
-import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { PageStore } from '../../../../cluster/storage/memory/page-store.js';
 import { PEER_TIMEOUT_MS_MAX } from '../../../../cluster/wire/limits.js';
 import { nodeTransport } from '../../../../cluster/wire/node-transport.js';
@@ -29,6 +28,7 @@ import { FaultInjection } from '../../../../server/net/fault-injection/fault-inj
 import { TransportSecurity } from '../../../../server/net/tls/transport-security.js';
 import { prepareServer } from '../../../../server/process/assemble-server.js';
 import { settingsOfNode } from '../../../../server/process/node-options.js';
+import { MemoryStore } from '../../../simulation/memory-store.js';
 
 /** Guards against hangs. This is not a performance requirement. */
 const DEADLINE_MS = 120_000;

@@ -5,9 +5,9 @@ import { ScoreIndex } from '../../../../../cluster/collections/scores/score-inde
 import { END_KEY, FIRST_KEY, keyOf, memberOf } from '../../../../../cluster/collections/scores/score-keys.js';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { StoreError } from '../../../../../cluster/ports/store.js';
-import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { compareMembers } from '../../../../../server/datatypes/sorted-set.js';
 import { SEED } from '../../../../run-mode.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
 import { Prng } from '../../../../simulation/prng.js';
 
 async function keysOf(index: ScoreIndex): Promise<string[]> {

@@ -3,9 +3,9 @@ import type { HandoffNode } from '../../../../../cluster/repair/handoff/handoff-
 import { HintedHandoff, type HintOptions } from '../../../../../cluster/repair/handoff/hinted-handoff.js';
 import { OrphanSweep } from '../../../../../cluster/repair/handoff/orphan-sweep.js';
 import type { Slot } from '../../../../../cluster/ring/slots.js';
-import type { MemoryDisk } from '../../../../../cluster/storage/disk/memory-store.js';
 import { type Durability, LOG } from '../../../../../cluster/storage/replica/replica.js';
 import type { ObjectBytes } from '../../../../../cluster/versioning/codec.js';
+import type { MemoryDisk } from '../../../../simulation/memory-store.js';
 import { addressAt } from '../../../address-at.js';
 import { type FakePeer, FakePeers, type SentPut } from '../../../fake-peer.js';
 import {

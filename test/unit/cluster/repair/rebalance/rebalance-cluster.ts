@@ -9,9 +9,9 @@ import { groupIdOf } from '../../../../../cluster/repair/rebalance/transfer-rows
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import { type Partition, partitionOf, slotOf } from '../../../../../cluster/ring/slots.js';
 import { STORAGE_KIND, storageKey } from '../../../../../cluster/storage/disk/layout.js';
-import type { MemoryDisk } from '../../../../../cluster/storage/disk/memory-store.js';
 import { writeRows } from '../../../../../cluster/storage/disk/store-calls.js';
 import { FSYNC, STORED } from '../../../../../cluster/storage/replica/replica.js';
+import type { MemoryDisk } from '../../../../simulation/memory-store.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { foreignObject, visibleValue } from '../../storage/replica/opened-replica.js';

@@ -12,11 +12,11 @@ import { everyGroup, type RebalanceNode } from '../../../../../cluster/repair/re
 import { Rebalancer } from '../../../../../cluster/repair/rebalance/rebalancer.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import { Identity } from '../../../../../cluster/storage/disk/identity.js';
-import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { recoverJournal } from '../../../../../cluster/storage/journal/journal-recovery.js';
 import { Replica } from '../../../../../cluster/storage/replica/replica.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
 import { QUERY_KIND, Queries } from '../../../../../cluster/wire/queries.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
 import type { ManualWorld } from '../../storage/disk/manual-world.js';
 import { visibleValue } from '../../storage/replica/opened-replica.js';
 import { Links } from './linked-peer.js';

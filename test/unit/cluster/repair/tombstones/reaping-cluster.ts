@@ -16,13 +16,13 @@ import { ReapingRounds } from '../../../../../cluster/repair/tombstones/reaping-
 import { TombstoneReaper } from '../../../../../cluster/repair/tombstones/tombstone-reaper.js';
 import type { NodeId, Ring } from '../../../../../cluster/ring/ring.js';
 import { STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
-import type { MemoryDisk } from '../../../../../cluster/storage/disk/memory-store.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import { encodeObject } from '../../../../../cluster/versioning/codec.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
 import type { Sibling } from '../../../../../cluster/versioning/object.js';
 import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
 import { QUERY_KIND, Queries } from '../../../../../cluster/wire/queries.js';
+import type { MemoryDisk } from '../../../../simulation/memory-store.js';
 import { valuesOf } from '../../../fake-peer.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { OpenedReplica, PARTITIONS, partitionOfKey } from '../../storage/replica/opened-replica.js';

@@ -6,10 +6,10 @@ import { UNTOUCHED } from '../../../../../cluster/replicated-config/databases/da
 import { Databases } from '../../../../../cluster/replicated-config/databases/databases.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import { DurableRow } from '../../../../../cluster/storage/disk/durable-row.js';
-import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
 import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 
 const YEAR_MS = 31_536_000_000;

@@ -3,8 +3,8 @@ import { StoreError } from '../../../../../cluster/ports/store.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { GatedStore } from '../../../../../cluster/storage/disk/gated-store.js';
 import { kindRange, partitionRange, STORAGE_KIND, storageKey } from '../../../../../cluster/storage/disk/layout.js';
-import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { readRow, writeRows } from '../../../../../cluster/storage/disk/store-calls.js';
+import { MemoryStore } from '../../../../simulation/memory-store.js';
 import { ManualWorld } from './manual-world.js';
 
 const [HELD, FREE] = [1 as Partition, 2 as Partition];

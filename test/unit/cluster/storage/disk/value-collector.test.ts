@@ -5,11 +5,11 @@ import test from 'ava';
 import fc from 'fast-check';
 import { type Store, StoreError } from '../../../../../cluster/ports/store.js';
 import { kindRange, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
-import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { ValueFiles } from '../../../../../cluster/storage/disk/node-value-files.js';
 import { pause } from '../../../../../scripts/harness/processes/wait.js';
 import { longTest } from '../../../../long-test.js';
 import { byMode } from '../../../../run-mode.js';
+import { MemoryStore } from '../../../../simulation/memory-store.js';
 import { ManualTimers } from './manual-world.js';
 import { write } from './store-contract.js';
 import {

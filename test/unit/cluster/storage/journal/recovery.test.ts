@@ -1,11 +1,11 @@
 import test from 'ava';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { dataKey, journalRowKey, LOSS_ROW, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
-import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { recoverJournal } from '../../../../../cluster/storage/journal/journal-recovery.js';
 import { type Durability, FSYNC, LOG, RECORD_TRAILER_BYTES } from '../../../../../cluster/storage/replica/replica.js';
 import { decodeObject } from '../../../../../cluster/versioning/codec.js';
 import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../disk/manual-world.js';
 import {

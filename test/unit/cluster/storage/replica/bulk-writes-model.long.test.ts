@@ -10,7 +10,6 @@ import { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.
 import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-forest.js';
 import { HASH_BYTES } from '../../../../../cluster/repair/anti-entropy/merkle-tree.js';
 import { elementName } from '../../../../../cluster/ring/address.js';
-import type { MemoryDisk } from '../../../../../cluster/storage/disk/memory-store.js';
 import { BULK_COLLECTION_MIN, BULK_ROWS_MIN } from '../../../../../cluster/storage/replica/limits.js';
 import { BUFFER, type Durability, FSYNC, LOG, STORED } from '../../../../../cluster/storage/replica/replica.js';
 import { mergeTogether } from '../../../../../cluster/storage/replica/when-known.js';
@@ -18,6 +17,7 @@ import { decodeObject } from '../../../../../cluster/versioning/codec.js';
 import { joinBytes } from '../../../../../cluster/versioning/encoded.js';
 import { hasSeen } from '../../../../../cluster/versioning/object.js';
 import { byMode } from '../../../../run-mode.js';
+import type { MemoryDisk } from '../../../../simulation/memory-store.js';
 import { STRICT_ROW } from '../../../../simulation/small-cluster.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../disk/manual-world.js';

@@ -4,7 +4,6 @@ import { isLiveRecord } from '../../../../../cluster/storage/cache/record.js';
 import type { RecordObserver } from '../../../../../cluster/storage/cache/record-observer.js';
 import { GatedStore } from '../../../../../cluster/storage/disk/gated-store.js';
 import { Identity } from '../../../../../cluster/storage/disk/identity.js';
-import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { recoverJournal } from '../../../../../cluster/storage/journal/journal-recovery.js';
 import {
   BUFFER,
@@ -22,6 +21,7 @@ import {
   objectLength,
   siblingValue,
 } from '../../../../../cluster/versioning/encoded.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
 import { addressAt } from '../../../address-at.js';
 import type { ManualWorld } from '../disk/manual-world.js';
 

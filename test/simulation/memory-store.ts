@@ -1,7 +1,7 @@
-import { chunksByBytes } from '../../bytes/chunks.js';
-import { type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../../ports/store.js';
-import type { Timers } from '../../ports/timers.js';
-import { isJournalRowKey } from './layout.js';
+import { chunksByBytes } from '../../cluster/bytes/chunks.js';
+import { type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../../cluster/ports/store.js';
+import type { Timers } from '../../cluster/ports/timers.js';
+import { isJournalRowKey } from '../../cluster/storage/disk/layout.js';
 import { SortedKeys } from './sorted-keys.js';
 
 interface RowChange {

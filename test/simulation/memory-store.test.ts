@@ -1,8 +1,8 @@
 import test from 'ava';
-import { StoreError, type StoreWrite } from '../../../../../cluster/ports/store.js';
-import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
-import { ManualTimers } from './manual-world.js';
-import { assertStoreContract, read, write } from './store-contract.js';
+import { StoreError, type StoreWrite } from '../../cluster/ports/store.js';
+import { ManualTimers } from '../unit/cluster/storage/disk/manual-world.js';
+import { assertStoreContract, read, write } from '../unit/cluster/storage/disk/store-contract.js';
+import { MemoryStore } from './memory-store.js';
 
 const row = (key: string, value: string): StoreWrite => ({ key: Buffer.from(key), value: Buffer.from(value) });
 

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { SortedKeys } from '../../../../../cluster/storage/disk/sorted-keys.js';
-import { SEED } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { SEED } from '../run-mode.js';
+import { Prng } from './prng.js';
+import { SortedKeys } from './sorted-keys.js';
 
 test('sorted keys list any range while they grow to several pages and shrink to none', (t) => {
   const random = new Prng(SEED);
