@@ -161,7 +161,7 @@ export async function runServer(
     await webConsole?.close();
     security.close();
     latency.close();
-    log.info({}, 'stopped; everything is in the store');
+    log.info({}, config.storage === 'memory' ? 'stopped' : 'stopped; everything is in the store');
   };
   return {
     node,

@@ -7,6 +7,7 @@ import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { type Cluster, type StartOptions, start } from '../../server/embedded/start.js';
+import { byMode } from '../run-mode.js';
 import { READY_MS, runProgram, TIMEOUTS, temporaryDir } from './processes.js';
 
 const COMMON_JS = fileURLToPath(new URL('../../helper/embedded/start.cjs', import.meta.url));
@@ -69,7 +70,7 @@ test.serial('nodes in memory can be partitioned, killed and restarted without lo
   t.is(await infoField(nodes[2].port, 'dynamo', 'nodes_reachable'), '2', 'the partition outlasts a restart');
   await heal();
   t.deepEqual(await Promise.all(nodes.map(membersAt)), ['0,1', '0,1', '0,1']);
-  for (const node of nodes) {
+  for (const node of byMode([nodes[0]], nodes)) {
     await node.kill();
     t.is(await listenError(node.port), undefined);
     await node.restart();
