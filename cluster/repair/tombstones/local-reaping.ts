@@ -6,7 +6,7 @@ import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Routes } from '../../placement/routes.js';
 import type { Clock } from '../../ports/clock.js';
 import { StoreError } from '../../ports/store.js';
-import type { Address } from '../../ring/address.js';
+import { type Address, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import { newestLiveSibling, versionFingerprint } from '../../versioning/encoded.js';
@@ -118,7 +118,7 @@ export class LocalReaping {
   ): void {
     const { address } = candidate;
     if (round === ROUND_ABSENT) {
-      respond(held === null && this.replica.isStored(address) && this.early?.isHandingOff(address) === false);
+      respond(held === null && this.#isAtRest(address) && this.early?.isHandingOff(address) === false);
       return;
     }
     const isVersion = held != null && versionFingerprint(held) === candidate.fingerprint;
@@ -127,11 +127,20 @@ export class LocalReaping {
     const canReap =
       isVersion &&
       (isYoung
-        ? newestLiveSibling(held, nowMs) < 0 && this.replica.isStored(address)
+        ? newestLiveSibling(held, nowMs) < 0 && this.#isAtRest(address)
         : isReapable(held, nowMs, this.hybridClock, this.ageMs));
     const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
     if (!canReap || !drops) respond(canReap);
     else if (!this.#dropOne(candidate, respond)) respond(false);
+  }
+
+  /**
+   * Whether the key's state is stored, and its elements have been swept. Until then, only the tombstone's clock keeps
+   * them out of a later collection.
+   */
+  #isAtRest(address: Address): boolean {
+    const { replica } = this;
+    return replica.isStored(address) && (isElement(address) || replica.elements.knownRows(address) === 0);
   }
 
   #dropOne({ address, fingerprint }: Candidate, done: (left: boolean) => void): boolean {
