@@ -332,7 +332,8 @@ export class ClusterNode {
       hints: this.hints,
       site,
       sync,
-      allowsEarlyReaping: () => this.#isEvicting() || (this.#reapsEarly() && upgrade.has('reapingConsent')),
+      allowsEarlyReaping: () =>
+        this.#isEvicting() || (this.replica.storeMemory !== undefined && upgrade.has('reapingConsent')),
       votesOn: this.strict.votesOn,
       awaitsVote: (group) => this.strict.voterState(group) === 'pending',
       isReadyFor: (partition) => core.large.preloader.isReadyFor(partition),
@@ -578,7 +579,7 @@ export class ClusterNode {
       loadedBytesMax: options.loadedBytesMax ?? Number.POSITIVE_INFINITY,
       valueBytesMax: options.valueBytesMax,
       freeHeapBytes: options.freeHeapBytes ?? (() => Number.POSITIVE_INFINITY),
-      isCache: this.#reapsEarly,
+      isCache: () => this.#isEvicting() || this.replica.storeMemory !== undefined,
       features: upgrade,
       store,
     };
@@ -772,5 +773,5 @@ export class ClusterNode {
   readonly #isEvicting = (): boolean => this.evictor.policy !== 'noeviction';
 
   /** Tombstones cannot wait out their grace period where they count against `maxmemory`. */
-  readonly #reapsEarly = (): boolean => this.#isEvicting() || this.replica.storeMemory !== undefined;
+  readonly #reapsEarly = (): boolean => this.#isEvicting() || Number.isFinite(this.replica.storeMemory?.dataBytesMax);
 }

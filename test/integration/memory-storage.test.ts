@@ -138,7 +138,9 @@ longTest('after all nodes have stopped, they form an empty cluster', async (t) =
 });
 
 longTest('with mixed engines, only disks count for WAITAOF, and tombstones keep their grace period', async (t) => {
-  const { cluster, clients } = await start(t, { argsOf: (index) => (index === 0 ? ['--storage', 'rocksdb'] : []) });
+  const { cluster, clients } = await start(t, {
+    argsOf: (index) => (index === 0 ? ['--storage', 'rocksdb'] : ['--maxmemory', '1gb']),
+  });
   const keys = names('key', 50);
   for (const key of [...keys, 'kept']) await clients[0].set(key, 'v');
   t.deepEqual(await clients[0].call('WAITAOF', 1, 1, 2000), [1, 0]);
@@ -150,3 +152,25 @@ longTest('with mixed engines, only disks count for WAITAOF, and tombstones keep 
   await waitUntilCaughtUp(cluster.ports);
   t.deepEqual(await clients[1].keys('*'), ['kept']);
 });
+
+test.serial(
+  'only a node with a limit reaps tombstones early, so WATCH on another still sees a deleted key',
+  async (t) => {
+    const [free, limited] = await Promise.all(
+      [[], ['--maxmemory', '1gb']].map((args) => start(t, { nodeCount: 1, args })),
+    );
+    await free.clients[0].watch('k');
+    for (const round of [1, 2]) {
+      for (const {
+        clients: [client],
+      } of round === 1 ? [free, limited] : [limited])
+        await client.pipeline().set('k', 'v').del('k').exec();
+      await waitUntil(
+        'the tombstone is reaped',
+        CATCH_UP_MS,
+        async () => (await field(limited.cluster.ports[0], 'healing', 'reaped_keys')) >= round || 'not yet',
+      );
+    }
+    t.is(await free.clients[0].multi().set('k', 'v').exec(), null);
+  },
+);

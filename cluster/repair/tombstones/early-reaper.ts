@@ -1,5 +1,5 @@
 /**
- * Reaps tombstones before the grace period ends with eviction or memory storage, because they would fill the node. They
+ * Reaps tombstones before the grace period ends if `maxmemory` bounds the data, because they would fill the node. They
  * are reaped within seconds, once all primaries hold them and no other node has the key (README.md). Otherwise,
  * tombstones are only unloaded from memory.
  */
