@@ -6,7 +6,6 @@
 
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
-import type { ActorId } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { decodeObject, encodeObject, siblingsIn } from '../versioning/codec.js';
 import type { Collection, Element } from '../versioning/collection.js';
@@ -79,13 +78,9 @@ export function forgottenBefore(
   return key.size < clockEntriesMax ? 0 : Math.min(born, horizon.of(owner));
 }
 
-/**
- * The time before which the actors that a full clock has dropped for their age wrote their last rows. Former actors are
- * dropped first (`truncateClock`), so the entry of a current one may be older than they were.
- */
-export function droppedBefore(key: VersionVector, isMember: (actor: ActorId) => boolean): number {
-  const former = [...key].flatMap(([actor, counter]) => (isMember(actor) ? [] : counter));
-  return Math.min(...(former.length > 0 ? former : key.values())) + 2 * HEADER_REFRESH_MS * COUNTERS_PER_MS;
+/** The time before which the actors that a full clock has dropped for their age wrote their last rows. */
+export function droppedBefore(key: VersionVector): number {
+  return Math.min(...key.values()) + 2 * HEADER_REFRESH_MS * COUNTERS_PER_MS;
 }
 
 /** Lowers `superseded` just enough that it hides none of the `kept` elements. */

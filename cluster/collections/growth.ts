@@ -202,12 +202,7 @@ export class Growth {
     const hidesMore = [...stored].some(([actor, counter]) => counter < before && !hasSeen(clock, { actor, counter }));
     const missed = hidesMore ? await findMissedHeader(quorum, address, keyClock) : 'none';
     if (missed === 'found') return 0;
-    return missed === 'none'
-      ? before
-      : Math.min(
-          before,
-          droppedBefore(keyClock, (actor) => quorum.isMember(actor)),
-        );
+    return missed === 'none' ? before : Math.min(before, droppedBefore(keyClock));
   }
 
   /** Returns the previously committed elements that can keep their original dots in the conversion. */
