@@ -121,8 +121,8 @@ export class Growth {
     const { address, type, clock } = growing;
     const stored = await this.target.seen();
     if ('code' in stored) return beforeWriting(stored);
-    const { keyClock, removed } = growing;
-    const before = await this.#forgottenBefore(growing, stored);
+    const { removed } = growing;
+    const { before, keyClock } = await this.#forgotten(growing, stored);
     const own = removed?.isAwaiting ? clock : supersededRows(keyClock, clock, stored, before);
     const superseded = removed === undefined ? own : joinClocks(own, removed.clock);
     const special = new Set(growing.withEntries.map(({ name }) => name));
@@ -193,16 +193,18 @@ export class Growth {
   }
 
   /** The rows of an unknown actor are live if they belong to a header that the leader has missed, as it may with R + W <= N. */
-  async #forgottenBefore(growing: Growing, stored: VersionVector): Promise<number> {
+  async #forgotten(growing: Growing, stored: VersionVector): Promise<{ before: number; keyClock: VersionVector }> {
     const { quorum } = this;
     const { address, born, clock, isStrict, keyClock } = growing;
     // A strict key has no concurrent writes, so no header can be on its way.
-    if (isStrict) return keyClock.size < quorum.clockEntriesMax ? 0 : born;
+    if (isStrict) return { before: keyClock.size < quorum.clockEntriesMax ? 0 : born, keyClock };
     const before = forgottenBefore(quorum, address, keyClock, born);
     const hidesMore = [...stored].some(([actor, counter]) => counter < before && !hasSeen(clock, { actor, counter }));
-    const missed = hidesMore ? await findMissedHeader(quorum, address, keyClock) : 'none';
-    if (missed === 'found') return 0;
-    return missed === 'none' ? before : Math.min(before, droppedBefore(keyClock));
+    if (!hidesMore) return { before, keyClock };
+    const search = await findMissedHeader(quorum, address, keyClock);
+    if (search.missed !== 'unknown') return { before: search.missed === 'found' ? 0 : before, keyClock };
+    // A later bound, such as the oldest former actor, could hide acknowledged rows whose header is unreachable.
+    return { before: Math.min(before, droppedBefore(keyClock)), keyClock: search.clock };
   }
 
   /** Returns the previously committed elements that can keep their original dots in the conversion. */

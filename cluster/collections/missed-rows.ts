@@ -9,10 +9,10 @@ import { placementOf } from '../quorum/key-placement.js';
 import { canAcknowledge } from '../quorum/write-rule.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/replica/replica.js';
-import { type ObjectBytes, siblingsIn } from '../versioning/codec.js';
+import { clockIn, type ObjectBytes, siblingsIn } from '../versioning/codec.js';
 import { joinBytes } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
-import { hasSeen, type VersionVector } from '../versioning/object.js';
+import { hasSeen, joinClocks, type VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { type CallError, getFrom, type ReplicaResult } from '../wire/peer-calls.js';
 import { MISSED_KEYS_CONCURRENCY } from './limits.js';
@@ -104,21 +104,32 @@ function joinCopies(copies: readonly (ReplicaResult | CallError)[]): ObjectBytes
   return objects.length === 0 ? undefined : objects.reduce((all, one) => joinBytes(all, one));
 }
 
-/** Looks for a header that `keyClock` does not cover. `unknown`: the nodes that do not answer could have acknowledged one. */
+interface HeaderSearch {
+  /** `unknown`: the nodes that do not answer could have acknowledged one. */
+  readonly missed: 'found' | 'none' | 'unknown';
+  /** The key's clock. If the other nodes have no unseen version, it includes the dropped writers that they still list. */
+  readonly clock: VersionVector;
+}
+
+/** Looks for a header that `keyClock` does not cover. */
 export async function findMissedHeader(
   node: ReadDependencies,
   owner: Address,
   keyClock: VersionVector,
-): Promise<'found' | 'none' | 'unknown'> {
+): Promise<HeaderSearch> {
   const unreachable = placementOf(node, owner).targets.filter(({ peer }) => peer?.reachable() === false);
   const holders = possibleHolders(node, owner);
   const copies = await askHolders(holders, owner);
-  const siblings = [joinCopies(copies), node.replica.peek(owner)].flatMap((copy) => (copy ? siblingsIn(copy) : []));
-  if (siblings.some(({ kind, dot }) => kind === LARGE && !hasSeen(keyClock, dot))) return 'found';
+  const joined = joinCopies(copies);
+  const siblings = [joined, node.replica.peek(owner)].flatMap((copy) => (copy ? siblingsIn(copy) : []));
+  const unseen = siblings.filter(({ dot }) => !hasSeen(keyClock, dot));
+  const clock = joined === undefined || unseen.length > 0 ? keyClock : joinClocks(keyClock, clockIn(joined));
+  if (unseen.some(({ kind }) => kind === LARGE)) return { missed: 'found', clock };
   const failed = holders.filter((_peer, at) =>
     ['unreachable', 'timeout', 'refused'].some((error) => copies[at] === error),
   );
-  return canAcknowledge([...unreachable, ...failed], { w: node.keyspaces.ofRow(owner).w }) ? 'unknown' : 'none';
+  const isUnknown = canAcknowledge([...unreachable, ...failed], { w: node.keyspaces.ofRow(owner).w });
+  return { missed: isUnknown ? 'unknown' : 'none', clock };
 }
 
 /** Like `readFromAll`, and stores the results. */

@@ -457,7 +457,8 @@ export class ElementSweep extends BackgroundLoop {
     if (header === null || isConclusive(header)) return false;
     const keyClock = clockIn(header);
     return (
-      keyClock.size >= this.node.clockEntriesMax && (await findMissedHeader(this.node, owner, keyClock)) !== 'none'
+      keyClock.size >= this.node.clockEntriesMax &&
+      (await findMissedHeader(this.node, owner, keyClock)).missed !== 'none'
     );
   }
 
