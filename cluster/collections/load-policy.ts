@@ -144,7 +144,7 @@ export function isWorthExtending({ loader, log, onlyServes, runs, scans }: ManyR
   return log.length > 0 || runs !== undefined || loader.blocks !== undefined || needs.every(isServed);
 }
 
-/** Whether a command reads so many of the `count` members that the whole set should be loaded. */
+/** Whether a command reads enough of the `count` members to justify loading all of them. */
 function isMostOf({ blocks }: OrderNeed, count: number, elementsMax: number): boolean {
   const needed = blocks?.by === 'rank' ? blocks.last - blocks.first : 0;
   return needed > Math.min(elementsMax, Math.max(CHEAP_ELEMENTS_MAX, count / BY_NAME_FACTOR));

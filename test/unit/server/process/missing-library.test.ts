@@ -25,7 +25,7 @@ test("a file that the system's loader rejects leads to advice to reinstall", (t)
   t.regex(missingLibraryText(error) ?? '', /cannot be loaded.*reinstall/s);
 });
 
-test('a clone without the library is told to run npm ci, and unrelated errors get no advice', (t) => {
+test('the error suggests npm ci in a clone without the library, and unrelated errors get no advice', (t) => {
   const text = missingLibraryText(new Error('Unable to locate rocksdb-js native binding'));
   t.regex(text ?? '', /npm ci .* --include=optional\n.*--storage memory/);
   t.is(missingLibraryText(new Error('out of memory')), undefined);
