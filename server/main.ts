@@ -24,6 +24,10 @@ setFlagsFromString('--retain-maps-for-n-gc=1000000');
 // on later versions.
 const isNode20 = process.versions.node.startsWith('20.');
 setFlagsFromString(isNode20 ? '--interrupt-budget=40000' : '--invocation-count-for-turbofan=2000');
+// Keep optimised code small, which also shortens the warm-up: do not duplicate the first iteration of each loop and, on
+// Node 20, leave out the support for resizable ArrayBuffers, which the server does not use.
+setFlagsFromString('--no-turbo-loop-peeling');
+if (isNode20) setFlagsFromString('--no-harmony-rab-gsab');
 
 const argv = process.argv.slice(2);
 const action = subcommandOf(argv);
