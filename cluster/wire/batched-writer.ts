@@ -10,20 +10,20 @@ import { OutBuffer } from './out-buffer.js';
 
 export class BatchedWriter {
   readonly out = new OutBuffer();
-  private scheduled = false;
-  private open = true;
+  #scheduled = false;
+  #open = true;
   /** Frames buffered since the last write, how many were added in this tick, and how many ticks they have been held. */
-  private frames = 0;
-  private framesThisTick = 0;
-  private heldTicks = 0;
-  private readonly atEndOfTick = (): void => {
-    if (this.shouldDelay()) {
-      this.heldTicks++;
-      this.framesThisTick = 0;
-      this.timers.endOfTick(this.atEndOfTick);
+  #frames = 0;
+  #framesThisTick = 0;
+  #heldTicks = 0;
+  readonly #atEndOfTick = (): void => {
+    if (this.#shouldDelay()) {
+      this.#heldTicks++;
+      this.#framesThisTick = 0;
+      this.timers.endOfTick(this.#atEndOfTick);
       return;
     }
-    this.scheduled = false;
+    this.#scheduled = false;
     this.flush();
   };
 
@@ -36,16 +36,16 @@ export class BatchedWriter {
 
   /** Whether frames wait to be written. */
   get pending(): boolean {
-    return this.scheduled;
+    return this.#scheduled;
   }
 
   /** Must be called after each frame that was appended to `out`. */
   appended(): void {
-    this.frames++;
-    this.framesThisTick++;
-    if (!this.scheduled) {
-      this.scheduled = true;
-      this.timers.endOfTick(this.atEndOfTick, true);
+    this.#frames++;
+    this.#framesThisTick++;
+    if (!this.#scheduled) {
+      this.#scheduled = true;
+      this.timers.endOfTick(this.#atEndOfTick, true);
     }
     if (this.out.length >= OUT_BYTES_FLUSH) this.flush();
   }
@@ -55,18 +55,18 @@ export class BatchedWriter {
    * the peer has received it.
    */
   appendedWith(bytes: Buffer): void {
-    this.frames++;
+    this.#frames++;
     this.flush();
-    if (this.open && !this.link.write(bytes)) this.queued(this.link.queuedBytes());
+    if (this.#open && !this.link.write(bytes)) this.queued(this.link.queuedBytes());
   }
 
   /** Writes the appended frames now. */
   flush(): void {
     const { out } = this;
-    this.frames = 0;
-    this.framesThisTick = 0;
-    this.heldTicks = 0;
-    if (out.length === 0 || !this.open) return;
+    this.#frames = 0;
+    this.#framesThisTick = 0;
+    this.#heldTicks = 0;
+    if (out.length === 0 || !this.#open) return;
     const isSent = this.link.write(out.bytes.subarray(0, out.length));
     out.clear(isSent);
     if (!isSent) this.queued(this.link.queuedBytes());
@@ -74,12 +74,15 @@ export class BatchedWriter {
 
   /** Discards buffered frames and disables further writes. */
   stop(): void {
-    this.open = false;
+    this.#open = false;
     this.out.clear(true);
   }
 
-  private shouldDelay(): boolean {
-    const { frames, framesThisTick, heldTicks, out } = this;
+  #shouldDelay(): boolean {
+    const { out } = this;
+    const frames = this.#frames;
+    const framesThisTick = this.#framesThisTick;
+    const heldTicks = this.#heldTicks;
     return framesThisTick > 1 && frames < HELD_FRAMES_MAX && heldTicks < HELD_TICKS_MAX && out.length < HELD_BYTES_MAX;
   }
 }

@@ -44,10 +44,10 @@ export interface FrameHandler {
  */
 export class FrameDecoder {
   /** Holds the incomplete frame in `partial[0 .. partialLength)`. */
-  private partial: Buffer = NO_BYTES;
-  private partialLength = 0;
+  #partial: Buffer = NO_BYTES;
+  #partialLength = 0;
   /** The pooled block that backs `partial`, if any. */
-  private borrowed: PooledBlock | undefined;
+  #borrowed: PooledBlock | undefined;
 
   /** `frameBytesMax` is the maximum frame size, including the 4-byte length field. It may be changed between frames. */
   constructor(
@@ -58,16 +58,16 @@ export class FrameDecoder {
   /** Handles every frame that `chunk` completes. Returns an error message if the stream is invalid. */
   feed(chunk: Buffer): string | undefined {
     let at = 0;
-    if (this.partialLength > 0) {
-      at = this.completePartial(chunk);
-      if (at < 0) return this.error;
+    if (this.#partialLength > 0) {
+      at = this.#completePartial(chunk);
+      if (at < 0) return this.#error;
     }
     const end = chunk.length;
     let expected = at;
     while (end - at >= LENGTH_BYTES) {
-      if (at >= expected) expected = this.lookAhead(chunk, at);
+      if (at >= expected) expected = this.#lookAhead(chunk, at);
       const length = readU32(chunk, at);
-      if (length < LENGTH_MIN || length > this.frameBytesMax - LENGTH_BYTES) return this.lengthError(length);
+      if (length < LENGTH_MIN || length > this.frameBytesMax - LENGTH_BYTES) return this.#lengthError(length);
       const next = at + LENGTH_BYTES + length;
       if (next > end) break;
       const error = this.handler.frame(chunk[at + 4], readU32(chunk, at + 5), chunk, at + FRAME_HEADER_BYTES, next);
@@ -76,14 +76,14 @@ export class FrameDecoder {
     }
     if (at < end) {
       const wanted = end - at >= LENGTH_BYTES ? LENGTH_BYTES + readU32(chunk, at) : end - at;
-      this.ensureCapacity(wanted);
-      this.partialLength = chunk.copy(this.partial, 0, at, end);
+      this.#ensureCapacity(wanted);
+      this.#partialLength = chunk.copy(this.#partial, 0, at, end);
     }
     return undefined;
   }
 
   /** Announces the next complete frames in `chunk` to the handler. Returns where the last of them ends. */
-  private lookAhead(chunk: Buffer, from: number): number {
+  #lookAhead(chunk: Buffer, from: number): number {
     const { handler, frameBytesMax } = this;
     if (handler.expect === undefined) return chunk.length;
     let at = from;
@@ -98,61 +98,66 @@ export class FrameDecoder {
     return at;
   }
 
-  private error: string | undefined;
+  #error: string | undefined;
 
   /**
    * Appends to the partial frame. Returns the number of bytes consumed, or -1 with `error` set if the stream is
    * invalid.
    */
-  private completePartial(chunk: Buffer): number {
+  #completePartial(chunk: Buffer): number {
     let at = 0;
-    if (this.partialLength < LENGTH_BYTES) {
-      at = chunk.copy(this.partial, this.partialLength, 0, Math.min(chunk.length, LENGTH_BYTES - this.partialLength));
-      this.partialLength += at;
-      if (this.partialLength < LENGTH_BYTES) return at;
+    if (this.#partialLength < LENGTH_BYTES) {
+      at = chunk.copy(
+        this.#partial,
+        this.#partialLength,
+        0,
+        Math.min(chunk.length, LENGTH_BYTES - this.#partialLength),
+      );
+      this.#partialLength += at;
+      if (this.#partialLength < LENGTH_BYTES) return at;
     }
-    const length = readU32(this.partial, 0);
+    const length = readU32(this.#partial, 0);
     if (length < LENGTH_MIN || length > this.frameBytesMax - LENGTH_BYTES) {
-      this.error = this.lengthError(length);
+      this.#error = this.#lengthError(length);
       return -1;
     }
     const frameBytes = LENGTH_BYTES + length;
-    this.ensureCapacity(frameBytes);
+    this.#ensureCapacity(frameBytes);
     const copied = chunk.copy(
-      this.partial,
-      this.partialLength,
+      this.#partial,
+      this.#partialLength,
       at,
-      Math.min(chunk.length, at + frameBytes - this.partialLength),
+      Math.min(chunk.length, at + frameBytes - this.#partialLength),
     );
-    this.partialLength += copied;
+    this.#partialLength += copied;
     at += copied;
-    if (this.partialLength < frameBytes) return at;
-    const { partial } = this;
-    this.partialLength = 0;
-    this.error = this.handler.frame(partial[4], readU32(partial, 5), partial, FRAME_HEADER_BYTES, frameBytes);
-    if (this.borrowed !== undefined) {
-      bufferPool.release(this.borrowed);
-      this.borrowed = undefined;
-      this.partial = NO_BYTES;
+    if (this.#partialLength < frameBytes) return at;
+    const partial = this.#partial;
+    this.#partialLength = 0;
+    this.#error = this.handler.frame(partial[4], readU32(partial, 5), partial, FRAME_HEADER_BYTES, frameBytes);
+    if (this.#borrowed !== undefined) {
+      bufferPool.release(this.#borrowed);
+      this.#borrowed = undefined;
+      this.#partial = NO_BYTES;
     }
-    return this.error === undefined ? at : -1;
+    return this.#error === undefined ? at : -1;
   }
 
-  private ensureCapacity(size: number): void {
-    if (size <= this.partial.length) return;
+  #ensureCapacity(size: number): void {
+    if (size <= this.#partial.length) return;
     let grown: Buffer;
     if (size > PARTIAL_FRAME_BYTES_KEPT) {
-      this.borrowed = bufferPool.acquire(size);
-      grown = this.borrowed;
+      this.#borrowed = bufferPool.acquire(size);
+      grown = this.#borrowed;
     } else {
-      const bytes = Math.max(size, PARTIAL_BYTES_INITIAL, Math.min(this.partial.length * 2, PARTIAL_FRAME_BYTES_KEPT));
+      const bytes = Math.max(size, PARTIAL_BYTES_INITIAL, Math.min(this.#partial.length * 2, PARTIAL_FRAME_BYTES_KEPT));
       grown = Buffer.allocUnsafeSlow(bytes);
     }
-    this.partial.copy(grown, 0, 0, this.partialLength);
-    this.partial = grown;
+    this.#partial.copy(grown, 0, 0, this.#partialLength);
+    this.#partial = grown;
   }
 
-  private lengthError(length: number): string {
+  #lengthError(length: number): string {
     if (looksLikeTls(length)) return 'the other end uses TLS, but this end does not';
     return length < LENGTH_MIN
       ? `frame length ${length} is shorter than a frame's header`

@@ -115,9 +115,9 @@ interface Greeting {
 
 /** The dialling side of one link's handshake. */
 export class DiallingHandshake {
-  private readonly greeting: Buffer;
-  private awaited = CHALLENGE;
-  private other: Greeting | undefined;
+  readonly #greeting: Buffer;
+  #awaited = CHALLENGE;
+  #other: Greeting | undefined;
 
   /** `nonce` is `NONCE_BYTES` random bytes. `expected` is the node being dialled, or undefined to accept any node. */
   constructor(
@@ -125,79 +125,79 @@ export class DiallingHandshake {
     nonce: Buffer,
     private readonly expected: NodeId | undefined,
   ) {
-    this.greeting = encodeGreeting({ ...party, versionMin: Math.min(party.versionMin, HELLO_VERSION_MIN) }, nonce);
-    if (party.secrets.length > 1) this.greeting[FEATURES_AT] |= SEVERAL_PROOFS;
+    this.#greeting = encodeGreeting({ ...party, versionMin: Math.min(party.versionMin, HELLO_VERSION_MIN) }, nonce);
+    if (party.secrets.length > 1) this.#greeting[FEATURES_AT] |= SEVERAL_PROOFS;
   }
 
   /** The body of the HELLO. */
   hello(): Buffer {
-    return this.greeting;
+    return this.#greeting;
   }
 
   /** Handles the next frame. `body` may be overwritten after this call. */
   receive(kind: number, body: Buffer): HandshakeStep {
-    if (kind !== this.awaited) return outOfOrder(kind, this.awaited);
-    if (this.other === undefined) {
+    if (kind !== this.#awaited) return outOfOrder(kind, this.#awaited);
+    if (this.#other === undefined) {
       const other = readGreeting(this.party, body);
       if ('step' in other) return other;
       if (this.expected !== undefined && other.identity.nodeId !== this.expected) {
         return refuse('node', `dialled node ${this.expected}, but ${other.identity.nodeId} answered`);
       }
-      this.other = other;
-      this.awaited = READY;
-      const proofs = this.party.secrets.map((secret) => mac(secret, ROLE_DIALLER, this.greeting, other.bytes));
+      this.#other = other;
+      this.#awaited = READY;
+      const proofs = this.party.secrets.map((secret) => mac(secret, ROLE_DIALLER, this.#greeting, other.bytes));
       return { step: 'send', kind: PROOF, body: Buffer.concat(proofs) };
     }
-    const secret = provedSecret(this.party, ROLE_LISTENER, this.greeting, this.other.bytes, body);
+    const secret = provedSecret(this.party, ROLE_LISTENER, this.#greeting, this.#other.bytes, body);
     if (secret === undefined) return wrongSecret();
-    const refusal = checkPatterns(this.party, this.greeting, this.other.bytes);
+    const refusal = checkPatterns(this.party, this.#greeting, this.#other.bytes);
     if (refusal !== undefined) return refusal;
     return {
       step: 'ready',
-      identity: this.other.identity,
+      identity: this.#other.identity,
       kind: 0,
       body: undefined,
-      extension: laterFieldsOf(this.other.bytes).extension,
+      extension: laterFieldsOf(this.#other.bytes).extension,
     };
   }
 }
 
 /** The listening side of one link's handshake. */
 export class ListeningHandshake {
-  private readonly greeting: Buffer;
-  private awaited = HELLO;
-  private other: Greeting | undefined;
+  readonly #greeting: Buffer;
+  #awaited = HELLO;
+  #other: Greeting | undefined;
 
   /** `nonce` is NONCE_BYTES random bytes. */
   constructor(
     private readonly party: Party,
     nonce: Buffer,
   ) {
-    this.greeting = encodeGreeting(party, nonce);
+    this.#greeting = encodeGreeting(party, nonce);
   }
 
   /** Handles the next frame. `body` may be overwritten after this call. */
   receive(kind: number, body: Buffer): HandshakeStep {
-    if (kind !== this.awaited) return outOfOrder(kind, this.awaited);
-    if (this.other === undefined) {
+    if (kind !== this.#awaited) return outOfOrder(kind, this.#awaited);
+    if (this.#other === undefined) {
       const other = readGreeting(this.party, body);
       if ('step' in other) return other;
-      this.other = other;
-      this.awaited = PROOF;
-      this.greeting[FEATURES_AT] |= other.bytes[FEATURES_AT] & SEVERAL_PROOFS;
-      return { step: 'send', kind: CHALLENGE, body: this.greeting };
+      this.#other = other;
+      this.#awaited = PROOF;
+      this.#greeting[FEATURES_AT] |= other.bytes[FEATURES_AT] & SEVERAL_PROOFS;
+      return { step: 'send', kind: CHALLENGE, body: this.#greeting };
     }
-    const secret = provedSecret(this.party, ROLE_DIALLER, this.other.bytes, this.greeting, body);
+    const secret = provedSecret(this.party, ROLE_DIALLER, this.#other.bytes, this.#greeting, body);
     if (secret === undefined) return wrongSecret();
-    const refusal = checkPatterns(this.party, this.greeting, this.other.bytes);
+    const refusal = checkPatterns(this.party, this.#greeting, this.#other.bytes);
     if (refusal !== undefined) return refusal;
-    const response = mac(secret, ROLE_LISTENER, this.other.bytes, this.greeting);
+    const response = mac(secret, ROLE_LISTENER, this.#other.bytes, this.#greeting);
     return {
       step: 'ready',
-      identity: this.other.identity,
+      identity: this.#other.identity,
       kind: READY,
       body: response,
-      extension: laterFieldsOf(this.other.bytes).extension,
+      extension: laterFieldsOf(this.#other.bytes).extension,
     };
   }
 }

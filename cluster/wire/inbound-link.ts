@@ -129,23 +129,23 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   hasSentFrame = false;
   /** Whether to log the close as a warning, as for a protocol violation or configuration mismatch. */
   shouldWarn = false;
-  private readonly writer: BatchedWriter;
-  private readonly decoder: FrameDecoder;
-  private readonly handshake: ListeningHandshake;
-  private readonly queuedMax: number;
-  private readonly putFields = new PutFields();
-  private readonly putHintedFields = new PutHintedFields();
-  private readonly getFields = new GetFields();
-  private readonly partitionCount: number;
-  private receivedUs: number;
+  readonly #writer: BatchedWriter;
+  readonly #decoder: FrameDecoder;
+  readonly #handshake: ListeningHandshake;
+  readonly #queuedMax: number;
+  readonly #putFields = new PutFields();
+  readonly #putHintedFields = new PutHintedFields();
+  readonly #getFields = new GetFields();
+  readonly #partitionCount: number;
+  #receivedUs: number;
   /** How long the peer tolerates silence from this node. */
-  private peerTimeoutMs = SILENT_MAX_MS;
-  private receivedSinceReady = false;
+  #peerTimeoutMs = SILENT_MAX_MS;
+  #receivedSinceReady = false;
   /** Forwarded requests are declined until this time, because their sender may have timed them out. */
-  private declineUntilUs = 0;
-  private nextRequestId = FIRST_REQUEST_ID;
-  private open = true;
-  private paused = false;
+  #declineUntilUs = 0;
+  #nextRequestId = FIRST_REQUEST_ID;
+  #open = true;
+  #paused = false;
 
   constructor(
     private readonly world: Pick<World, 'clock' | 'timers' | 'random' | 'log'>,
@@ -154,12 +154,12 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
     private readonly owner: InboundOwner,
     private readonly link: Link,
   ) {
-    this.receivedUs = world.clock.monotonicUs();
-    this.partitionCount = options.partitionCount;
-    this.queuedMax = queuedBytesMax(options.frameBytesMax);
-    this.decoder = new FrameDecoder(this, HANDSHAKE_FRAME_BYTES_MAX);
-    this.handshake = new ListeningHandshake(partyOf(options), world.random.bytes(NONCE_BYTES));
-    this.writer = new BatchedWriter(world.timers, link, (bytes) => this.applyBackpressure(bytes));
+    this.#receivedUs = world.clock.monotonicUs();
+    this.#partitionCount = options.partitionCount;
+    this.#queuedMax = queuedBytesMax(options.frameBytesMax);
+    this.#decoder = new FrameDecoder(this, HANDSHAKE_FRAME_BYTES_MAX);
+    this.#handshake = new ListeningHandshake(partyOf(options), world.random.bytes(NONCE_BYTES));
+    this.#writer = new BatchedWriter(world.timers, link, (bytes) => this.#applyBackpressure(bytes));
   }
 
   get remoteAddress(): string {
@@ -183,39 +183,39 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   }
 
   received(chunk: Buffer): void {
-    if (!this.open) return;
+    if (!this.#open) return;
     if (this.identity !== undefined) {
       const nowUs = this.world.clock.monotonicUs();
-      if (nowUs - this.receivedUs > this.options.tombstoneGraceMs * 1000) {
+      if (nowUs - this.#receivedUs > this.options.tombstoneGraceMs * 1000) {
         this.close('late', 'data was delayed for longer than the tombstone grace period');
         return;
       }
-      if (!this.receivedSinceReady) this.onFirstData(nowUs);
-      this.receivedUs = nowUs;
-      if (this.closeIfStalled(this.receivedUs)) return;
+      if (!this.#receivedSinceReady) this.#onFirstData(nowUs);
+      this.#receivedUs = nowUs;
+      if (this.#closeIfStalled(this.#receivedUs)) return;
     }
-    const error = this.decoder.feed(chunk);
+    const error = this.#decoder.feed(chunk);
     if (error === undefined) return;
     this.shouldWarn = true;
-    if (this.identity === undefined) this.drop(error);
+    if (this.identity === undefined) this.#drop(error);
     else this.close('malformed', error);
   }
 
   closed(reason: string): void {
-    this.open = false;
-    this.writer.stop();
+    this.#open = false;
+    this.#writer.stop();
     this.owner.closed(this, reason);
   }
 
   frame(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
-    if (!this.open) return 'the link is closed';
-    if (this.identity === undefined || kind < PUT) return this.control(kind, requestId, bytes, start, end);
-    if (requestId !== this.nextRequestId) return `received request ${requestId}, expected ${this.nextRequestId}`;
-    this.nextRequestId = (requestId + 1) >>> 0;
+    if (!this.#open) return 'the link is closed';
+    if (this.identity === undefined || kind < PUT) return this.#control(kind, requestId, bytes, start, end);
+    if (requestId !== this.#nextRequestId) return `received request ${requestId}, expected ${this.#nextRequestId}`;
+    this.#nextRequestId = (requestId + 1) >>> 0;
     switch (kind) {
       case PUT: {
-        const fields = this.putFields;
-        const error = fields.read(bytes, start, end, this.partitionCount);
+        const fields = this.#putFields;
+        const error = fields.read(bytes, start, end, this.#partitionCount);
         if (error !== undefined) return error;
         const { address, durability, object } = fields;
         if (fields.isFromLeader && this.requests.rejectsLeader(this, requestId)) return undefined;
@@ -224,15 +224,15 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
         return undefined;
       }
       case GET: {
-        const fields = this.getFields;
-        const error = fields.read(bytes, start, end, this.partitionCount);
+        const fields = this.#getFields;
+        const error = fields.read(bytes, start, end, this.#partitionCount);
         if (error !== undefined) return error;
         this.requests.get(this, requestId, fields.address, fields.fingerprint);
         return undefined;
       }
       case PUT_HINTED: {
-        const fields = this.putHintedFields;
-        const error = fields.read(bytes, start, end, this.partitionCount);
+        const fields = this.#putHintedFields;
+        const error = fields.read(bytes, start, end, this.#partitionCount);
         if (error !== undefined) return error;
         const { address, durability, object } = fields.put;
         if (fields.put.isFromLeader && this.requests.rejectsLeader(this, requestId)) return undefined;
@@ -242,18 +242,18 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
       }
       case PUT_TOGETHER: {
         const fields = new RowGroupFields();
-        const error = fields.read(bytes, start, end, this.partitionCount);
+        const error = fields.read(bytes, start, end, this.#partitionCount);
         if (error !== undefined) return error;
         if (fields.isFromLeader && this.requests.rejectsLeader(this, requestId)) return undefined;
         this.requests.putTogether(this, requestId, fields.target, fields, fields.durability);
         return undefined;
       }
       case FORWARD:
-        if (this.receivedUs < this.declineUntilUs) this.decline(requestId);
+        if (this.#receivedUs < this.#declineUntilUs) this.decline(requestId);
         else this.requests.forward(this, requestId, bytes.subarray(start, end));
         return undefined;
       case FORWARD_TOGETHER:
-        return this.forwardTogether(requestId, bytes, start, end);
+        return this.#forwardTogether(requestId, bytes, start, end);
       case QUERY:
         this.requests.query(this, requestId, bytes.subarray(start, end));
         return undefined;
@@ -262,13 +262,13 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
     }
   }
 
-  private forwardTogether(firstId: number, bytes: Buffer, start: number, end: number): string | undefined {
+  #forwardTogether(firstId: number, bytes: Buffer, start: number, end: number): string | undefined {
     const operationsAt = start + TOGETHER_COUNT_BYTES;
     const count = end < operationsAt ? 0 : readU16(bytes, start);
     // Bound the count by the body size, or a tiny frame could trigger many replies.
     if (count === 0 || count > end - operationsAt) return 'FORWARD_TOGETHER is truncated';
-    this.nextRequestId = (firstId + count) >>> 0;
-    if (this.receivedUs < this.declineUntilUs) for (let at = 0; at < count; at++) this.decline((firstId + at) >>> 0);
+    this.#nextRequestId = (firstId + count) >>> 0;
+    if (this.#receivedUs < this.#declineUntilUs) for (let at = 0; at < count; at++) this.decline((firstId + at) >>> 0);
     else this.requests.forwardTogether(this, firstId, count, bytes.subarray(operationsAt, end));
     return undefined;
   }
@@ -284,45 +284,45 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   }
 
   replyPut(requestId: number, status: number): void {
-    if (!this.open) return;
-    appendPutReply(this.writer.out, requestId, status);
-    this.writer.appended();
+    if (!this.#open) return;
+    appendPutReply(this.#writer.out, requestId, status);
+    this.#writer.appended();
   }
 
   replyGet(requestId: number, same: boolean, object: Buffer | undefined, objectLength: number): void {
-    if (!this.open || this.declineIfTooLong(requestId, objectLength + 1)) return;
-    appendGetReply(this.writer.out, requestId, same, object, objectLength);
-    this.writer.appended();
+    if (!this.#open || this.#declineIfTooLong(requestId, objectLength + 1)) return;
+    appendGetReply(this.#writer.out, requestId, same, object, objectLength);
+    this.#writer.appended();
   }
 
   replyForward(requestId: number, body: Buffer): void {
-    if (!this.open || this.declineIfTooLong(requestId, body.length)) return;
-    appendFrame(this.writer.out, FORWARD_REPLY, requestId, body);
-    this.writer.appended();
+    if (!this.#open || this.#declineIfTooLong(requestId, body.length)) return;
+    appendFrame(this.#writer.out, FORWARD_REPLY, requestId, body);
+    this.#writer.appended();
   }
 
   decline(requestId: number): void {
-    if (!this.open) return;
-    appendFrame(this.writer.out, DECLINED, requestId, undefined);
-    this.writer.appended();
+    if (!this.#open) return;
+    appendFrame(this.#writer.out, DECLINED, requestId, undefined);
+    this.#writer.appended();
   }
 
   /**
    * A peer sends a stamp right after the handshake, which sets its baseline delay (`forward-stamp.ts`). If the network
    * delayed that stamp, the requests after it may already have been retried elsewhere.
    */
-  private onFirstData(nowUs: number): void {
-    this.receivedSinceReady = true;
-    if (nowUs - this.receivedUs >= SILENT_MAX_MS * 1000) this.declineUntilUs = nowUs + DECLINE_WINDOW_MS * 1000;
+  #onFirstData(nowUs: number): void {
+    this.#receivedSinceReady = true;
+    if (nowUs - this.#receivedUs >= SILENT_MAX_MS * 1000) this.#declineUntilUs = nowUs + DECLINE_WINDOW_MS * 1000;
   }
 
   /** Closes the link if the handshake takes too long, or if the other end is silent for too long. */
   check(nowUs: number): void {
-    if (this.closeIfStalled(nowUs)) return;
+    if (this.#closeIfStalled(nowUs)) return;
     // The handshake has one overall deadline, which incoming bytes do not extend.
     const limitMs =
       this.identity === undefined ? HANDSHAKE_TIME_LIMIT_MS : acceptedSilentMaxMs(this.options.peerTimeoutMs);
-    if (nowUs - this.receivedUs < limitMs * 1000) return;
+    if (nowUs - this.#receivedUs < limitMs * 1000) return;
     this.close('late', this.identity === undefined ? `no handshake within ${limitMs} ms` : `silent for ${limitMs} ms`);
   }
 
@@ -330,65 +330,65 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
    * After a stall, the socket may hold requests that peers have timed out and retried elsewhere. Running them now could
    * undo later writes.
    */
-  private closeIfStalled(nowUs: number): boolean {
-    if (this.identity === undefined || !this.owner.hasStalled(nowUs, this.peerTimeoutMs)) return false;
+  #closeIfStalled(nowUs: number): boolean {
+    if (this.identity === undefined || !this.owner.hasStalled(nowUs, this.#peerTimeoutMs)) return false;
     this.close('late', 'this node stalled for longer than the request timeout');
     return true;
   }
 
   /** Sends the reason to the peer if possible, and closes the link. `closed` is called afterwards. */
   close(reason: ClosingReason, text: string): void {
-    if (!this.open) return;
+    if (!this.#open) return;
     if (reason !== 'overflow') {
-      appendClosing(this.writer.out, reason, text);
-      this.writer.flush();
+      appendClosing(this.#writer.out, reason, text);
+      this.#writer.flush();
     }
-    this.drop(text);
+    this.#drop(text);
   }
 
-  private drop(reason: string): void {
-    if (!this.open) return;
-    this.open = false;
-    this.writer.stop();
+  #drop(reason: string): void {
+    if (!this.#open) return;
+    this.#open = false;
+    this.#writer.stop();
     this.link.close(reason);
   }
 
-  private control(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
+  #control(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
     if (kind === CLOSING) {
       this.shouldWarn = isConfigMismatch(bytes, start, end);
-      this.drop(`closed by the peer (${readClosing(bytes, start, end)})`);
+      this.#drop(`closed by the peer (${readClosing(bytes, start, end)})`);
       return undefined;
     }
     if (this.identity !== undefined) {
       if (kind !== PING) return `${messageName(kind)} is not a request`;
-      appendFrame(this.writer.out, PONG, requestId, undefined);
-      this.writer.appended();
+      appendFrame(this.#writer.out, PONG, requestId, undefined);
+      this.#writer.appended();
       return undefined;
     }
     this.hasSentFrame = true;
     if (kind === HELLO) this.claimedId = greetingNodeId(bytes.subarray(start, end));
-    const step = this.handshake.receive(kind, bytes.subarray(start, end));
+    const step = this.#handshake.receive(kind, bytes.subarray(start, end));
     if (step.step === 'refuse') {
       this.shouldWarn = true;
       if (step.notifyPeer) this.close(step.reason, step.text);
-      else this.drop(step.text);
+      else this.#drop(step.text);
       return undefined;
     }
     if (step.body !== undefined) {
-      appendFrame(this.writer.out, step.kind, 0, step.body);
-      this.writer.flush();
+      appendFrame(this.#writer.out, step.kind, 0, step.body);
+      this.#writer.flush();
     }
     if (step.step === 'ready') {
       this.identity = step.identity;
-      this.receivedUs = this.world.clock.monotonicUs();
-      this.decoder.frameBytesMax = this.options.frameBytesMax;
-      this.peerTimeoutMs = receiveExtension(this.options, step.extension);
+      this.#receivedUs = this.world.clock.monotonicUs();
+      this.#decoder.frameBytesMax = this.options.frameBytesMax;
+      this.#peerTimeoutMs = receiveExtension(this.options, step.extension);
       this.owner.authenticated(this, step.identity);
     }
     return undefined;
   }
 
-  private declineIfTooLong(requestId: number, bodyBytes: number): boolean {
+  #declineIfTooLong(requestId: number, bodyBytes: number): boolean {
     if (bodyBytes + FRAME_HEADER_BYTES <= this.options.frameBytesMax) return false;
     this.world.log.warn({ peer: this.remoteAddress, bodyBytes }, 'a reply is too long for a frame');
     this.decline(requestId);
@@ -396,25 +396,25 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   }
 
   /** If a peer does not read its replies, no more of its requests are read. Beyond a limit the link is closed. */
-  private applyBackpressure(queuedBytes: number): void {
-    if (queuedBytes > this.queuedMax) {
+  #applyBackpressure(queuedBytes: number): void {
+    if (queuedBytes > this.#queuedMax) {
       this.close('overflow', `the peer is not reading: ${queuedBytes} bytes are queued`);
-    } else if (queuedBytes > REPLY_BYTES_PAUSE && !this.paused) {
-      this.paused = true;
+    } else if (queuedBytes > REPLY_BYTES_PAUSE && !this.#paused) {
+      this.#paused = true;
       this.link.pause();
-      this.resumeWhenDrained();
+      this.#resumeWhenDrained();
     }
   }
 
-  private resumeWhenDrained(): void {
+  #resumeWhenDrained(): void {
     this.world.timers.after(RESUME_CHECK_MS, () => {
-      if (!this.open) return;
+      if (!this.#open) return;
       if (this.link.queuedBytes() > REPLY_BYTES_PAUSE / 2) {
-        this.resumeWhenDrained();
+        this.#resumeWhenDrained();
         return;
       }
-      this.paused = false;
-      this.receivedUs = this.world.clock.monotonicUs();
+      this.#paused = false;
+      this.#receivedUs = this.world.clock.monotonicUs();
       this.link.resume();
     });
   }

@@ -13,10 +13,10 @@ const IGNORE_RESULT = (): void => undefined;
 /** A link over a socket: TCP, or TLS on top of it. */
 export class SocketLink implements Link {
   /** Why the link is being closed. The first reason counts. */
-  private reason: string | undefined;
+  #reason: string | undefined;
   /** The reason if the other side has ended the connection. */
   endText = 'the other end closed the connection';
-  private readonly direct: DirectWriter;
+  readonly #direct: DirectWriter;
 
   constructor(
     private readonly socket: net.Socket,
@@ -24,7 +24,7 @@ export class SocketLink implements Link {
     private readonly lookup?: TimedLookup,
     private readonly formatError = errorText,
   ) {
-    this.direct = new DirectWriter(socket);
+    this.#direct = new DirectWriter(socket);
   }
 
   get lookupUs(): number {
@@ -35,9 +35,9 @@ export class SocketLink implements Link {
   watch(events: LinkEvents): void {
     const { socket } = this;
     socket.on('error', (error: NodeJS.ErrnoException) => {
-      this.reason ??= this.formatError(error);
+      this.#reason ??= this.formatError(error);
     });
-    socket.on('close', () => events.closed(this.reason ?? this.endText));
+    socket.on('close', () => events.closed(this.#reason ?? this.endText));
   }
 
   /** Calls `callback` once, when the socket is closed. */
@@ -48,7 +48,7 @@ export class SocketLink implements Link {
   write(bytes: Buffer): boolean {
     const { socket } = this;
     if (socket.destroyed || socket.writableEnded) return true;
-    const isSent = this.direct.write(bytes, IGNORE_RESULT);
+    const isSent = this.#direct.write(bytes, IGNORE_RESULT);
     if (isSent !== undefined) return isSent;
     socket.write(bytes);
     // Node writes at once. If nothing is queued, the kernel has copied everything.
@@ -56,7 +56,7 @@ export class SocketLink implements Link {
   }
 
   queuedBytes(): number {
-    return Math.max(this.socket.writableLength, this.direct.queuedBytes);
+    return Math.max(this.socket.writableLength, this.#direct.queuedBytes);
   }
 
   pause(): void {
@@ -68,7 +68,7 @@ export class SocketLink implements Link {
   }
 
   close(reason: string): void {
-    this.reason ??= reason;
+    this.#reason ??= reason;
     const { socket } = this;
     if (!('encrypted' in socket) || socket.writableLength === 0) {
       socket.destroy();

@@ -14,7 +14,7 @@ export class OutBuffer {
   claim(count: number, slack = 0): number {
     const at = this.length;
     const end = at + count;
-    if (end + slack > this.bytes.length) this.grow(end + slack);
+    if (end + slack > this.bytes.length) this.#grow(end + slack);
     this.length = end;
     return at;
   }
@@ -32,7 +32,7 @@ export class OutBuffer {
     this.bytes = canReuseTail ? bytes.subarray(length) : Buffer.allocUnsafe(newSize);
   }
 
-  private grow(size: number): void {
+  #grow(size: number): void {
     const bytes = Math.max(size, this.bytes.length * 2, OUT_BYTES_INITIAL);
     const grown = bytes > OUT_BYTES_INITIAL ? Buffer.allocUnsafeSlow(bytes) : Buffer.allocUnsafe(bytes);
     this.bytes.copy(grown, 0, 0, this.length);

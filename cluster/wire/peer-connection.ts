@@ -62,15 +62,15 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   wasReset = false;
   /** The node id that the other end claims. Unauthenticated until READY. */
   claimedId: NodeId | undefined;
-  private readonly link: Link;
-  private readonly decoder: FrameDecoder;
-  private readonly handshake: DiallingHandshake;
-  private readonly startedUs: number;
-  private readonly queuedMax: number;
-  private state: State = 'dialling';
-  private pingId = 0;
+  readonly #link: Link;
+  readonly #decoder: FrameDecoder;
+  readonly #handshake: DiallingHandshake;
+  readonly #startedUs: number;
+  readonly #queuedMax: number;
+  #state: State = 'dialling';
+  #pingId = 0;
   /** When this node started waiting for any data from the peer. Request timeouts do not reset it. */
-  private awaitedSinceUs = NOT_AWAITED;
+  #awaitedSinceUs = NOT_AWAITED;
 
   /** Dials immediately. `id` is the expected node, or undefined to accept any node. */
   constructor(
@@ -80,68 +80,68 @@ export class PeerConnection implements LinkEvents, FrameHandler {
     address: PeerAddress,
     private readonly owner: ConnectionOwner,
   ) {
-    this.startedUs = world.clock.monotonicUs();
-    this.receivedUs = this.startedUs;
-    this.queuedMax = queuedBytesMax(options.frameBytesMax);
-    this.decoder = new FrameDecoder(this, HANDSHAKE_FRAME_BYTES_MAX);
-    this.handshake = new DiallingHandshake(partyOf(options), world.random.bytes(NONCE_BYTES), id);
-    this.link = world.transport.dial(address, this);
-    this.writer = new BatchedWriter(world.timers, this.link, (bytes) => {
-      if (bytes > this.queuedMax) this.close('overflow', `the peer is not reading: ${bytes} bytes are queued`);
+    this.#startedUs = world.clock.monotonicUs();
+    this.receivedUs = this.#startedUs;
+    this.#queuedMax = queuedBytesMax(options.frameBytesMax);
+    this.#decoder = new FrameDecoder(this, HANDSHAKE_FRAME_BYTES_MAX);
+    this.#handshake = new DiallingHandshake(partyOf(options), world.random.bytes(NONCE_BYTES), id);
+    this.#link = world.transport.dial(address, this);
+    this.writer = new BatchedWriter(world.timers, this.#link, (bytes) => {
+      if (bytes > this.#queuedMax) this.close('overflow', `the peer is not reading: ${bytes} bytes are queued`);
     });
   }
 
   /** Whether a response is outstanding or the handshake is unfinished. */
   get isWaiting(): boolean {
-    return this.state !== 'ready' || this.lag.pingSentUs !== NO_PING || this.awaitedSinceUs !== NOT_AWAITED;
+    return this.#state !== 'ready' || this.lag.pingSentUs !== NO_PING || this.#awaitedSinceUs !== NOT_AWAITED;
   }
 
   /** Whether requests can be sent. */
   get ready(): boolean {
-    return this.state === 'ready';
+    return this.#state === 'ready';
   }
 
   /** Returns the time since dialling, without the name lookup. */
   ageUs(nowUs: number): number {
-    return nowUs - this.startedUs - (this.link.lookupUs ?? 0);
+    return nowUs - this.#startedUs - (this.#link.lookupUs ?? 0);
   }
 
   opened(): void {
-    if (this.state !== 'dialling') return;
-    this.state = 'shaking';
-    this.send(HELLO, this.handshake.hello());
+    if (this.#state !== 'dialling') return;
+    this.#state = 'shaking';
+    this.#send(HELLO, this.#handshake.hello());
   }
 
   received(chunk: Buffer): void {
-    if (this.state === 'closed') return;
+    if (this.#state === 'closed') return;
     this.receivedUs = this.world.clock.monotonicUs();
-    this.awaitedSinceUs = NOT_AWAITED;
-    const error = this.decoder.feed(chunk);
+    this.#awaitedSinceUs = NOT_AWAITED;
+    const error = this.#decoder.feed(chunk);
     if (error === undefined) return;
-    const isRedis = this.state === 'shaking' && REDIS_REPLY.test(chunk.toString('latin1', 0, REDIS_REPLY_BYTES));
-    if (isRedis) this.drop(PORT_FOR_CLIENTS);
+    const isRedis = this.#state === 'shaking' && REDIS_REPLY.test(chunk.toString('latin1', 0, REDIS_REPLY_BYTES));
+    if (isRedis) this.#drop(PORT_FOR_CLIENTS);
     else this.close('malformed', error);
   }
 
   closed(reason: string): void {
-    this.wasReset = this.state === 'ready';
-    this.state = 'closed';
+    this.wasReset = this.#state === 'ready';
+    this.#state = 'closed';
     this.writer.stop();
     this.owner.closed(this, reason);
   }
 
   frame(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
-    if (this.state === 'closed') return 'the link is closed';
+    if (this.#state === 'closed') return 'the link is closed';
     if (kind === CLOSING) {
       this.configMismatch = isConfigMismatch(bytes, start, end);
-      this.drop(`closed by the peer (${readClosing(bytes, start, end)})`);
+      this.#drop(`closed by the peer (${readClosing(bytes, start, end)})`);
       return undefined;
     }
-    if (this.state !== 'ready') {
-      this.advanceHandshake(kind, bytes.subarray(start, end));
+    if (this.#state !== 'ready') {
+      this.#advanceHandshake(kind, bytes.subarray(start, end));
       return undefined;
     }
-    return kind === PONG ? this.onPong(requestId) : this.owner.replied(kind, requestId, bytes, start, end);
+    return kind === PONG ? this.#onPong(requestId) : this.owner.replied(kind, requestId, bytes, start, end);
   }
 
   /**
@@ -149,16 +149,16 @@ export class PeerConnection implements LinkEvents, FrameHandler {
    * `waitingSinceUs`: when the oldest unanswered request was sent; Infinity if there is none.
    */
   check(nowUs: number, waitingSinceUs: number): void {
-    if (this.state === 'closed') return;
-    if (this.state !== 'ready') {
+    if (this.#state === 'closed') return;
+    if (this.#state !== 'ready') {
       if (this.ageUs(nowUs) >= HANDSHAKE_TIME_LIMIT_MS * 1000) {
         this.close('late', `no handshake within ${HANDSHAKE_TIME_LIMIT_MS} ms`);
       }
       return;
     }
-    this.awaitedSinceUs = Math.min(this.awaitedSinceUs, waitingSinceUs, this.lag.pingSentUs);
+    this.#awaitedSinceUs = Math.min(this.#awaitedSinceUs, waitingSinceUs, this.lag.pingSentUs);
     const { peerTimeoutMs } = this.options;
-    const isSilent = nowUs - Math.max(this.receivedUs, this.awaitedSinceUs) >= peerTimeoutMs * 1000;
+    const isSilent = nowUs - Math.max(this.receivedUs, this.#awaitedSinceUs) >= peerTimeoutMs * 1000;
     // Require an unanswered PING, the only message that gets an immediate response. A request may be queued behind
     // others, or this node may have stalled since sending it.
     const pingTimedOut = nowUs - this.lag.pingSentUs >= (peerTimeoutMs - PING_AFTER_MS) * 1000;
@@ -169,54 +169,54 @@ export class PeerConnection implements LinkEvents, FrameHandler {
 
   /** Sends a PING unless one is open. It leaves at once, so that a long tick of this node is not blamed on the peer. */
   ping(): void {
-    if (this.lag.pingSentUs !== NO_PING || this.state !== 'ready') return;
-    this.pingId = (this.pingId + 1) >>> 0;
-    appendFrame(this.writer.out, PING, this.pingId, undefined);
+    if (this.lag.pingSentUs !== NO_PING || this.#state !== 'ready') return;
+    this.#pingId = (this.#pingId + 1) >>> 0;
+    appendFrame(this.writer.out, PING, this.#pingId, undefined);
     this.writer.flush();
     this.lag.pingSentUs = this.world.clock.monotonicUs();
   }
 
   /** Sends the reason to the peer if possible, and closes the link. `closed` is called afterwards. */
   close(reason: ClosingReason, text: string): void {
-    if (this.state === 'closed') return;
-    if (this.state !== 'dialling' && reason !== 'overflow') {
+    if (this.#state === 'closed') return;
+    if (this.#state !== 'dialling' && reason !== 'overflow') {
       appendClosing(this.writer.out, reason, text);
       this.writer.flush();
     }
-    this.drop(text);
+    this.#drop(text);
   }
 
-  private drop(reason: string): void {
-    this.state = 'closed';
+  #drop(reason: string): void {
+    this.#state = 'closed';
     this.writer.stop();
-    this.link.close(reason);
+    this.#link.close(reason);
   }
 
-  private advanceHandshake(kind: number, body: Buffer): void {
+  #advanceHandshake(kind: number, body: Buffer): void {
     if (kind === CHALLENGE) this.claimedId = greetingNodeId(body);
-    const step = this.handshake.receive(kind, body);
+    const step = this.#handshake.receive(kind, body);
     if (step.step === 'send') {
-      this.send(step.kind, step.body);
+      this.#send(step.kind, step.body);
     } else if (step.step === 'refuse') {
       this.configMismatch = true;
       if (step.notifyPeer) this.close(step.reason, step.text);
-      else this.drop(step.text);
+      else this.#drop(step.text);
     } else {
-      this.state = 'ready';
+      this.#state = 'ready';
       this.lag.bound(this.ageUs(this.receivedUs) / HANDSHAKE_ROUND_TRIPS);
-      this.decoder.frameBytesMax = this.options.frameBytesMax;
+      this.#decoder.frameBytesMax = this.options.frameBytesMax;
       this.options.extension?.receive(step.extension);
       this.owner.connected(this, step.identity);
     }
   }
 
-  private onPong(requestId: number): string | undefined {
-    if (this.lag.pingSentUs === NO_PING || requestId !== this.pingId) return `PONG ${requestId} has no matching PING`;
+  #onPong(requestId: number): string | undefined {
+    if (this.lag.pingSentUs === NO_PING || requestId !== this.#pingId) return `PONG ${requestId} has no matching PING`;
     this.lag.recordPong(this.receivedUs);
     return undefined;
   }
 
-  private send(kind: number, body: Buffer): void {
+  #send(kind: number, body: Buffer): void {
     appendFrame(this.writer.out, kind, 0, body);
     this.writer.flush();
   }

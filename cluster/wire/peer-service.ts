@@ -13,17 +13,17 @@ import type { WireOptions } from './wire-options.js';
 export type { Inbound, PeerRequests } from './inbound-link.js';
 
 export class PeerService implements InboundOwner {
-  private readonly links = new Set<InboundLink>();
+  readonly #links = new Set<InboundLink>();
   /** Links whose handshake is not done. */
-  private readonly unauthenticated = new Set<InboundLink>();
+  readonly #unauthenticated = new Set<InboundLink>();
   /** One link for each other node. A newer one replaces an older one. */
-  private readonly linkOf = new Map<NodeId, InboundLink>();
-  private readonly limitedLog: RateLimitedLog;
-  private listener: Listener | undefined;
-  private sweep: Timer | undefined;
-  private sweptUs = 0;
-  private sweeps = 0;
-  private drained: (() => void) | undefined;
+  readonly #linkOf = new Map<NodeId, InboundLink>();
+  readonly #limitedLog: RateLimitedLog;
+  #listener: Listener | undefined;
+  #sweep: Timer | undefined;
+  #sweptUs = 0;
+  #sweeps = 0;
+  #drained: (() => void) | undefined;
 
   constructor(
     private readonly world: World,
@@ -32,93 +32,93 @@ export class PeerService implements InboundOwner {
     /** Called when a peer authenticates, which shows that it is up. */
     private readonly connected: (node: NodeId) => void = () => undefined,
   ) {
-    this.limitedLog = new RateLimitedLog(world.clock, world.log);
+    this.#limitedLog = new RateLimitedLog(world.clock, world.log);
   }
 
   /** Listens, and returns the port. Rejects with the transport's error if the address can't be used. */
   async listen(address: PeerAddress): Promise<number> {
-    this.listener = await this.world.transport.listen(address, (link) => this.accept(link));
-    this.sweptUs = this.world.clock.monotonicUs();
-    this.sweep = this.world.timers.every(SWEEP_PERIOD_MS, () => this.sweepLinks());
-    return this.listener.port;
+    this.#listener = await this.world.transport.listen(address, (link) => this.#accept(link));
+    this.#sweptUs = this.world.clock.monotonicUs();
+    this.#sweep = this.world.timers.every(SWEEP_PERIOD_MS, () => this.#sweepLinks());
+    return this.#listener.port;
   }
 
   /** Stops listening, closes all links and waits for their end. */
   async close(): Promise<void> {
-    this.listener?.close();
-    this.listener = undefined;
-    this.sweep?.stop();
-    this.sweep = undefined;
-    for (const link of this.links) link.close('stopping', 'the node is stopping');
-    if (this.links.size === 0) return;
+    this.#listener?.close();
+    this.#listener = undefined;
+    this.#sweep?.stop();
+    this.#sweep = undefined;
+    for (const link of this.#links) link.close('stopping', 'the node is stopping');
+    if (this.#links.size === 0) return;
     await new Promise<void>((resolve) => {
-      this.drained = resolve;
+      this.#drained = resolve;
     });
   }
 
   admits(newest: InboundLink): boolean {
-    if (this.unauthenticated.size <= UNAUTHENTICATED_LINKS_MAX) return true;
-    const victim = chooseVictim(newest, [...this.unauthenticated]);
+    if (this.#unauthenticated.size <= UNAUTHENTICATED_LINKS_MAX) return true;
+    const victim = chooseVictim(newest, [...this.#unauthenticated]);
     // Free the slot now, without waiting for the socket to close.
-    this.unauthenticated.delete(victim ?? newest);
+    this.#unauthenticated.delete(victim ?? newest);
     victim?.evict();
     return victim !== undefined;
   }
 
   hasStalled(nowUs: number, peerTimeoutMs: number): boolean {
     const limitMs = Math.min(this.options.requestTimeoutMs, peerTimeoutMs) + SWEEP_PERIOD_MS;
-    return this.sweep !== undefined && nowUs - this.sweptUs >= limitMs * 1000;
+    return this.#sweep !== undefined && nowUs - this.#sweptUs >= limitMs * 1000;
   }
 
   authenticated(link: InboundLink, identity: PeerIdentity): void {
     const { nodeId: node, actor, version } = identity;
-    this.unauthenticated.delete(link);
-    const older = this.linkOf.get(node);
-    this.linkOf.set(node, link);
+    this.#unauthenticated.delete(link);
+    const older = this.#linkOf.get(node);
+    this.#linkOf.set(node, link);
     older?.close('replaced', 'the node has opened a newer link');
     this.world.log.debug({ peer: link.remoteAddress, node, actor, version }, 'a peer has connected');
     this.connected(node);
   }
 
   closed(link: InboundLink, reason: string): void {
-    this.links.delete(link);
-    this.unauthenticated.delete(link);
-    if (link.identity !== undefined && this.linkOf.get(link.identity.nodeId) === link) {
-      this.linkOf.delete(link.identity.nodeId);
+    this.#links.delete(link);
+    this.#unauthenticated.delete(link);
+    if (link.identity !== undefined && this.#linkOf.get(link.identity.nodeId) === link) {
+      this.#linkOf.delete(link.identity.nodeId);
     }
-    this.report(link, reason);
-    if (this.links.size === 0) this.drained?.();
+    this.#report(link, reason);
+    if (this.#links.size === 0) this.#drained?.();
   }
 
   /** Warns only about problems that will not resolve themselves. Reachability is logged by the dialling side. */
-  private report(link: InboundLink, reason: string): void {
+  #report(link: InboundLink, reason: string): void {
     const { identity, remoteAddress } = link;
     const node = identity?.nodeId ?? link.claimedId;
     const fields = { peer: remoteAddress, node, reason };
     const message = identity === undefined ? 'a link was refused' : 'the link from a peer is closed';
     if (!link.shouldWarn) this.world.log.debug(fields, message);
-    else if (identity !== undefined) this.limitedLog.warn(`${node} ${reason}`, fields, message);
+    else if (identity !== undefined) this.#limitedLog.warn(`${node} ${reason}`, fields, message);
     else {
       const host = hostOf(link);
       const audited = { ...audit(node, remoteAddress, LINK_REFUSED), reason };
       // Deduplicate this warning across hosts, since all nodes of a cluster may start at once.
       const subject = reason === TOO_MANY_HANDSHAKES ? reason : `${node} ${host} ${reason}`;
-      this.limitedLog.warn(subject, audited, message);
+      this.#limitedLog.warn(subject, audited, message);
     }
   }
 
-  private sweepLinks(): void {
+  #sweepLinks(): void {
     const nowUs = this.world.clock.monotonicUs();
-    this.sweeps += 1;
-    const isFullSweep = this.sweeps % SWEEPS_PER_FULL_CHECK === 0 || this.hasStalled(nowUs, SILENT_MAX_MS);
-    for (const link of isFullSweep ? this.links : this.unauthenticated) link.check(nowUs);
-    this.sweptUs = nowUs;
+    this.#sweeps += 1;
+    const isFullSweep = this.#sweeps % SWEEPS_PER_FULL_CHECK === 0 || this.hasStalled(nowUs, SILENT_MAX_MS);
+    for (const link of isFullSweep ? this.#links : this.#unauthenticated) link.check(nowUs);
+    this.#sweptUs = nowUs;
   }
 
-  private accept(link: Link): LinkEvents {
+  #accept(link: Link): LinkEvents {
     const inbound = new InboundLink(this.world, this.options, this.requests, this, link);
-    this.links.add(inbound);
-    this.unauthenticated.add(inbound);
+    this.#links.add(inbound);
+    this.#unauthenticated.add(inbound);
     return inbound;
   }
 }

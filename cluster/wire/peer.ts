@@ -82,31 +82,31 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   reachedWrongNode = false;
   /** Whether the latest established link was reset, which suggests a crash rather than a stall or a network partition. */
   wasReset = false;
-  private connection: PeerConnection | undefined;
+  #connection: PeerConnection | undefined;
   /** The connection, from the end of its handshake until it is lost. */
-  private ready: PeerConnection | undefined;
-  private identity: PeerIdentity | undefined;
+  #ready: PeerConnection | undefined;
+  #identity: PeerIdentity | undefined;
   /** Handlers may be partial, because the table returns one only for the reply kind that its request expects. */
-  private table = new RequestTable<FailureHandler & Partial<ReplyHandler>>(FIRST_REQUEST_ID);
+  #table = new RequestTable<FailureHandler & Partial<ReplyHandler>>(FIRST_REQUEST_ID);
   /** Round-trip times of GETs only, because their cost to the peer is roughly constant. */
-  private readonly gets = new RoundTrips();
-  private readonly recorder: LatencyRecorder;
-  private readonly getReply = new GetReplyFields();
-  private readonly reachability: Reachability;
-  private readonly reachableCallbacks: ((reachable: boolean) => void)[] = [];
-  private readonly probationCallbacks: (() => void)[] = [];
-  private readonly timeoutUs: number;
-  private started = false;
-  private readonly redial: Redial;
+  readonly #gets = new RoundTrips();
+  readonly #recorder: LatencyRecorder;
+  readonly #getReply = new GetReplyFields();
+  readonly #reachability: Reachability;
+  readonly #reachableCallbacks: ((reachable: boolean) => void)[] = [];
+  readonly #probationCallbacks: (() => void)[] = [];
+  readonly #timeoutUs: number;
+  #started = false;
+  readonly #redial: Redial;
   /** Start time and request count of the current write batch. */
-  private batchStartUs = 0;
-  private batchRequests = 0;
-  private lastGetUs = 0;
-  private lastRoundTripUs = 0;
-  private readyUs = 0;
+  #batchStartUs = 0;
+  #batchRequests = 0;
+  #lastGetUs = 0;
+  #lastRoundTripUs = 0;
+  #readyUs = 0;
   /** When the last bytes arrived on a lost link. */
-  private lastReceivedUs: number | undefined;
-  private loggedMismatch = '';
+  #lastReceivedUs: number | undefined;
+  #loggedMismatch = '';
 
   constructor(
     private readonly world: World,
@@ -118,10 +118,10 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   ) {
     const { requestTimeoutMs } = options;
     const { tickMs } = monitor;
-    this.reachability = new Reachability(world.clock);
-    this.redial = new Redial(world, () => this.dial());
-    this.timeoutUs = Math.max(requestTimeoutMs - TIMEOUT_MARGIN_TICKS * tickMs, tickMs) * 1000;
-    this.recorder = world.latencies.recorder(`peer ${address.host}:${address.port}`);
+    this.#reachability = new Reachability(world.clock);
+    this.#redial = new Redial(world, () => this.#dial());
+    this.#timeoutUs = Math.max(requestTimeoutMs - TIMEOUT_MARGIN_TICKS * tickMs, tickMs) * 1000;
+    this.#recorder = world.latencies.recorder(`peer ${address.host}:${address.port}`);
   }
 
   /**
@@ -129,12 +129,12 @@ export class Peer implements ConnectionOwner, MonitoredLink {
    * probation.
    */
   reachable(): boolean {
-    return this.reachability.reachable && this.ready?.ready === true;
+    return this.#reachability.reachable && this.#ready?.ready === true;
   }
 
   /** Returns the peer's reachability, with its start time and reason. */
   view(): PeerView {
-    return this.reachability;
+    return this.#reachability;
   }
 
   /**
@@ -142,75 +142,77 @@ export class Peer implements ConnectionOwner, MonitoredLink {
    * started.
    */
   silenceMs(): number | undefined {
-    const receivedUs = this.ready?.receivedUs ?? this.lastReceivedUs;
+    const receivedUs = this.#ready?.receivedUs ?? this.#lastReceivedUs;
     return receivedUs === undefined ? undefined : Math.round((this.world.clock.monotonicUs() - receivedUs) / 1000);
   }
 
   /** The peer's actor from the latest handshake, or undefined before the first. */
   actor(): PeerIdentity['actor'] | undefined {
-    return this.identity?.actor;
+    return this.#identity?.actor;
   }
 
   /** The protocol version from the latest handshake, or undefined before the first. */
   version(): number | undefined {
-    return this.identity?.version;
+    return this.#identity?.version;
   }
 
   /** The lowest version that the peer accepted at the latest handshake, or undefined before the first. */
   versionMin(): number | undefined {
-    return this.identity?.versionMin;
+    return this.#identity?.versionMin;
   }
 
   /** Returns the number of in-flight requests. */
   outstanding(): number {
-    return this.table.count;
+    return this.#table.count;
   }
 
   /** Returns how many requests are ahead of a new one. Excludes its own write batch, which arrives at the same time. */
   queueAhead(): number {
-    return this.table.count - (this.ready?.writer.pending === true ? Math.min(this.batchRequests, TICK_BATCH_MAX) : 0);
+    return (
+      this.#table.count - (this.#ready?.writer.pending === true ? Math.min(this.#batchRequests, TICK_BATCH_MAX) : 0)
+    );
   }
 
   /** Returns the approximate p99 latency of recent GETs, or a default before the first. */
   p99Us(): number {
-    return this.gets.p99Us();
+    return this.#gets.p99Us();
   }
 
   /** Returns the moving average of GET latency, or 0 before the first. */
   recentGetUs(): number {
-    return this.gets.recentUs();
+    return this.#gets.recentUs();
   }
 
   /** Estimates GET latency as the greater of the recent average and the age of the oldest in-flight request. */
   expectedUs(nowUs: number): number {
-    return Math.max(this.gets.recentUs(), nowUs - this.table.oldestStartUs());
+    return Math.max(this.#gets.recentUs(), nowUs - this.#table.oldestStartUs());
   }
 
   /** Returns the age of the oldest in-flight request, or 0 if there is none. */
   unansweredUs(nowUs: number): number {
-    return Math.max(0, nowUs - this.table.oldestStartUs());
+    return Math.max(0, nowUs - this.#table.oldestStartUs());
   }
 
   /** Returns the round-trip time of the latest reply of any kind, or 0 before the first. */
   roundTripUs(): number {
-    return this.lastRoundTripUs;
+    return this.#lastRoundTripUs;
   }
 
   /** By what factor the link's lag lengthens timeouts. It is 1 unless one of the two nodes is overloaded. */
   stretch(nowUs: number): number {
-    return Math.max(1, this.patienceUs(nowUs) / this.timeoutUs);
+    return Math.max(1, this.#patienceUs(nowUs) / this.#timeoutUs);
   }
 
   /** Returns the link's lag and measures it again, unless the latest reply took at most `quickUs`. */
   probe(quickUs: number): LinkLag | undefined {
-    if (this.lastRoundTripUs <= quickUs) return undefined;
-    this.ready?.ping();
-    return this.ready?.lag;
+    if (this.#lastRoundTripUs <= quickUs) return undefined;
+    this.#ready?.ping();
+    return this.#ready?.lag;
   }
 
   /** Returns the monotonic time of the last GET, or 0 if none was sent. */
   lastGetSentUs(): number {
-    return this.lastGetUs;
+    return this.#lastGetUs;
   }
 
   /**
@@ -218,9 +220,9 @@ export class Peer implements ConnectionOwner, MonitoredLink {
    * with all requests, `handler.failed` is called synchronously if the request cannot be sent.
    */
   put(handler: PutHandler, address: Address, durability: number, object: Buffer, objectLength: number): void {
-    const connection = this.admit(handler, putBodyBytes(address, objectLength), address);
+    const connection = this.#admit(handler, putBodyBytes(address, objectLength), address);
     if (connection === undefined) return;
-    const id = this.issue(handler, PUT_REPLY, connection);
+    const id = this.#issue(handler, PUT_REPLY, connection);
     if (id < 0) return;
     const { writer } = connection;
     appendPut(writer.out, id, address, durability, object, objectLength);
@@ -232,9 +234,9 @@ export class Peer implements ConnectionOwner, MonitoredLink {
    * if `handler.failed` is called.
    */
   putZeroCopy(handler: PutHandler, address: Address, durability: number, object: Buffer): void {
-    const connection = this.admit(handler, putBodyBytes(address, object.length), address);
+    const connection = this.#admit(handler, putBodyBytes(address, object.length), address);
     if (connection === undefined) return;
-    const id = this.issue(handler, PUT_REPLY, connection);
+    const id = this.#issue(handler, PUT_REPLY, connection);
     if (id < 0) return;
     const { writer } = connection;
     appendPutHeader(writer.out, id, address, durability, object.length);
@@ -250,9 +252,9 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     object: Buffer,
     objectLength: number,
   ): void {
-    const connection = this.admit(handler, putHintedBodyBytes(address, objectLength), address);
+    const connection = this.#admit(handler, putHintedBodyBytes(address, objectLength), address);
     if (connection === undefined) return;
-    const id = this.issue(handler, PUT_REPLY, connection);
+    const id = this.#issue(handler, PUT_REPLY, connection);
     if (id < 0) return;
     const { writer } = connection;
     appendPutHinted(writer.out, id, target, address, durability, object, objectLength);
@@ -265,9 +267,9 @@ export class Peer implements ConnectionOwner, MonitoredLink {
    */
   putTogether(handler: PutHandler, target: NodeId | undefined, rows: RowGroup, durability: number): void {
     const bodyBytes = rowGroupBytes(rows);
-    const connection = this.admit(handler, bodyBytes);
+    const connection = this.#admit(handler, bodyBytes);
     if (connection === undefined) return;
-    const id = this.issue(handler, PUT_REPLY, connection);
+    const id = this.#issue(handler, PUT_REPLY, connection);
     if (id < 0) return;
     const { writer } = connection;
     appendPutTogether(writer.out, id, target, rows, bodyBytes, durability);
@@ -276,11 +278,11 @@ export class Peer implements ConnectionOwner, MonitoredLink {
 
   /** Reads the peer's object. `fingerprint` identifies the local version, or is 0 if there is none. */
   get(handler: GetHandler, address: Address, fingerprint: number): void {
-    const connection = this.admit(handler, getBodyBytes(address), address);
+    const connection = this.#admit(handler, getBodyBytes(address), address);
     if (connection === undefined) return;
-    const id = this.issue(handler, GET_REPLY, connection);
+    const id = this.#issue(handler, GET_REPLY, connection);
     if (id < 0) return;
-    this.lastGetUs = this.batchStartUs;
+    this.#lastGetUs = this.#batchStartUs;
     const { writer } = connection;
     appendGet(writer.out, id, address, fingerprint);
     writer.appended();
@@ -288,36 +290,36 @@ export class Peer implements ConnectionOwner, MonitoredLink {
 
   /** Forwards an operation for the peer to coordinate. `body` is opaque to this layer and is copied. */
   forward(handler: QueryHandler, body: Buffer): void {
-    this.sendFrame(handler, FORWARD, body);
+    this.#sendFrame(handler, FORWARD, body);
   }
 
   /** As `forward`, for several operations in one frame. Each is a request of its own, with its handler. */
   forwardTogether(handlers: readonly QueryHandler[], body: Buffer): void {
-    const connection = this.ready;
+    const connection = this.#ready;
     const fits = body.length + TOGETHER_COUNT_BYTES + FRAME_HEADER_BYTES <= this.options.frameBytesMax;
-    if (connection?.ready !== true || !fits || !this.table.hasCapacityFor(handlers.length)) {
+    if (connection?.ready !== true || !fits || !this.#table.hasCapacityFor(handlers.length)) {
       for (const handler of handlers) handler.failed(this, 'refused');
       return;
     }
-    const firstId = this.issue(handlers[0], FORWARD_REPLY, connection);
-    for (let at = 1; at < handlers.length; at++) this.table.issue(handlers[at], FORWARD_REPLY, this.batchStartUs);
-    this.batchRequests += handlers.length - 1;
+    const firstId = this.#issue(handlers[0], FORWARD_REPLY, connection);
+    for (let at = 1; at < handlers.length; at++) this.#table.issue(handlers[at], FORWARD_REPLY, this.#batchStartUs);
+    this.#batchRequests += handlers.length - 1;
     appendForwardTogether(connection.writer.out, firstId, handlers.length, body);
     connection.writer.appended();
   }
 
   /** Sends a query (`queries.ts`). The response arrives through `forwardReplied`. `body` is copied. */
   query(handler: QueryHandler, body: Buffer): void {
-    this.sendFrame(handler, QUERY, body);
+    this.#sendFrame(handler, QUERY, body);
   }
 
   /** Calls `callback` at each change of `reachable()`, before the requests on a lost link fail. */
   onReachableChange(callback: (reachable: boolean) => void): void {
-    this.reachableCallbacks.push(callback);
+    this.#reachableCallbacks.push(callback);
   }
 
   isOnProbation(): boolean {
-    return this.reachability.onProbation;
+    return this.#reachability.onProbation;
   }
 
   /**
@@ -325,73 +327,73 @@ export class Peer implements ConnectionOwner, MonitoredLink {
    * reachable yet.
    */
   onProbation(callback: () => void): void {
-    this.probationCallbacks.push(callback);
+    this.#probationCallbacks.push(callback);
   }
 
   /** Skips the remaining reconnect delay. Call when the peer is known to be up. */
   dialSoon(): void {
-    this.redial.skipDelay();
+    this.#redial.skipDelay();
   }
 
   /** Closes the link, which is then dialled again. */
   reconnect(text: string): void {
-    this.connection?.close('replaced', text);
+    this.#connection?.close('replaced', text);
   }
 
   /** Dials, and dials again whenever the link is lost. */
   start(): void {
-    if (this.started) return;
-    this.started = true;
+    if (this.#started) return;
+    this.#started = true;
     this.monitor.add(this);
-    this.dial();
+    this.#dial();
   }
 
   /** Closes the link and stops redialling. In-flight requests fail synchronously. */
   stop(): void {
-    this.started = false;
+    this.#started = false;
     this.monitor.remove(this);
-    this.redial.stop();
-    const { connection } = this;
-    this.connection = undefined;
+    this.#redial.stop();
+    const connection = this.#connection;
+    this.#connection = undefined;
     connection?.close('stopping', 'the node is stopping');
-    const wasReachable = this.reachability.reachable;
-    this.reachability.linkLost('this node is stopping');
-    this.lost(wasReachable);
+    const wasReachable = this.#reachability.reachable;
+    this.#reachability.linkLost('this node is stopping');
+    this.#lost(wasReachable);
   }
 
   connected(connection: PeerConnection, identity: PeerIdentity): void {
     const isNewIncarnation =
-      this.identity !== undefined && incarnationOf(this.identity.actor) !== incarnationOf(identity.actor);
-    this.ready = connection;
-    this.identity = identity;
-    this.readyUs = this.world.clock.monotonicUs();
-    this.loggedMismatch = '';
+      this.#identity !== undefined && incarnationOf(this.#identity.actor) !== incarnationOf(identity.actor);
+    this.#ready = connection;
+    this.#identity = identity;
+    this.#readyUs = this.world.clock.monotonicUs();
+    this.#loggedMismatch = '';
     this.reachedWrongNode = false;
     this.wasReset = false;
-    const awayMs = this.reachability.forMs;
-    if (this.reachability.linkEstablished(isNewIncarnation)) this.becameReachable(identity, awayMs);
-    else for (const callback of this.probationCallbacks) callback();
+    const awayMs = this.#reachability.forMs;
+    if (this.#reachability.linkEstablished(isNewIncarnation)) this.#becameReachable(identity, awayMs);
+    else for (const callback of this.#probationCallbacks) callback();
   }
 
   replied(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
-    const { table } = this;
+    const table = this.#table;
     const startUs = table.startUs(requestId);
     switch (kind) {
       case PUT_REPLY: {
         if (end - start !== 1) return 'PUT_REPLY is not one byte';
         const handler = table.take(requestId, kind);
         if (handler === undefined) return table.replyError(requestId, kind);
-        this.measure(startUs);
+        this.#measure(startUs);
         handler.putReplied?.(this, bytes[start]);
         return undefined;
       }
       case GET_REPLY: {
-        const { getReply } = this;
+        const getReply = this.#getReply;
         const error = getReply.read(bytes, start, end);
         if (error !== undefined) return error;
         const handler = table.take(requestId, kind);
         if (handler === undefined) return table.replyError(requestId, kind);
-        this.gets.record(this.measure(startUs), this.ready?.receivedUs ?? startUs);
+        this.#gets.record(this.#measure(startUs), this.#ready?.receivedUs ?? startUs);
         handler.getReplied?.(this, getReply.same, getReply.object);
         getReply.object = undefined;
         return undefined;
@@ -399,7 +401,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
       case FORWARD_REPLY: {
         const handler = table.take(requestId, kind);
         if (handler === undefined) return table.replyError(requestId, kind);
-        this.measure(startUs);
+        this.#measure(startUs);
         handler.forwardReplied?.(this, partOf(bytes, start, end));
         return undefined;
       }
@@ -415,140 +417,144 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   }
 
   closed(connection: PeerConnection, reason: string): void {
-    if (connection !== this.connection) return;
-    this.connection = undefined;
+    if (connection !== this.#connection) return;
+    this.#connection = undefined;
     this.reachedWrongNode =
       connection.configMismatch && connection.claimedId !== undefined && connection.claimedId !== this.id;
-    const wasReachable = this.reachability.reachable;
-    this.report(reason, connection.configMismatch);
-    this.lost(wasReachable);
-    if (this.started) this.redial.schedule();
+    const wasReachable = this.#reachability.reachable;
+    this.#report(reason, connection.configMismatch);
+    this.#lost(wasReachable);
+    if (this.#started) this.#redial.schedule();
   }
 
-  private dial(): void {
-    this.connection = new PeerConnection(this.world, this.options, this.id, this.address, this);
+  #dial(): void {
+    this.#connection = new PeerConnection(this.world, this.options, this.id, this.address, this);
     this.monitor.activate(this);
   }
 
-  private sendFrame(handler: QueryHandler, kind: number, body: Buffer): void {
-    const connection = this.admit(handler, body.length);
+  #sendFrame(handler: QueryHandler, kind: number, body: Buffer): void {
+    const connection = this.#admit(handler, body.length);
     if (connection === undefined) return;
-    const id = this.issue(handler, FORWARD_REPLY, connection);
+    const id = this.#issue(handler, FORWARD_REPLY, connection);
     if (id < 0) return;
     appendFrame(connection.writer.out, kind, id, body);
     connection.writer.appended();
   }
 
   /** Returns the connection for a request. If it cannot be sent, calls `handler.failed` and returns undefined. */
-  private admit(handler: FailureHandler, bodyBytes: number, address = NO_ADDRESS): PeerConnection | undefined {
-    const connection = this.ready;
+  #admit(handler: FailureHandler, bodyBytes: number, address = NO_ADDRESS): PeerConnection | undefined {
+    const connection = this.#ready;
     if (connection === undefined || !connection.ready) {
       handler.failed(this, 'unreachable');
       return undefined;
     }
     const isTooLong = bodyBytes + FRAME_HEADER_BYTES > this.options.frameBytesMax;
     if (isTooLong || keyError(address.db, address.key.length) !== undefined) {
-      this.world.log.warn({ peer: this.addressText(), bodyBytes }, 'a request is too long for a frame');
+      this.world.log.warn({ peer: this.#addressText(), bodyBytes }, 'a request is too long for a frame');
       handler.failed(this, 'refused');
       return undefined;
     }
     return connection;
   }
 
-  private issue(handler: FailureHandler, replyKind: number, connection: PeerConnection): number {
+  #issue(handler: FailureHandler, replyKind: number, connection: PeerConnection): number {
     // Requests that are written together share one reading of the clock.
     if (!connection.writer.pending) {
-      this.batchStartUs = this.world.clock.monotonicUs();
-      this.batchRequests = 0;
+      this.#batchStartUs = this.world.clock.monotonicUs();
+      this.#batchRequests = 0;
     }
-    this.batchRequests++;
-    const id = this.table.issue(handler, replyKind, this.batchStartUs);
+    this.#batchRequests++;
+    const id = this.#table.issue(handler, replyKind, this.#batchStartUs);
     if (id < 0) handler.failed(this, 'refused');
     this.monitor.activate(this);
     return id;
   }
 
-  private measure(startUs: number): number {
-    const us = (this.ready?.receivedUs ?? startUs) - startUs;
-    this.recorder.record(us);
-    this.lastRoundTripUs = us;
+  #measure(startUs: number): number {
+    const us = (this.#ready?.receivedUs ?? startUs) - startUs;
+    this.#recorder.record(us);
+    this.#lastRoundTripUs = us;
     return us;
   }
 
   /** Called by `LinkMonitor` to time out requests and check the link's health. */
   check(nowUs: number): boolean {
-    const { table } = this;
+    const table = this.#table;
     const waitingSinceUs = Math.max(table.oldestStartUs(), this.monitor.resumedUs);
     const oldestUs = this.unansweredUs(nowUs);
-    if (oldestUs >= this.timeoutUs) this.expire(nowUs);
-    if (oldestUs >= this.timeoutUs * PATIENCE.probeShare) this.ready?.ping();
-    this.connection?.check(nowUs, waitingSinceUs);
-    if (this.ready !== undefined) this.redial.recordUptime((nowUs - this.readyUs) / 1000);
-    const awayMs = this.reachability.forMs;
-    const { identity, ready } = this;
-    if (identity && ready && this.reachability.tryEndProbation(ready.receivedUs))
-      this.becameReachable(identity, awayMs);
-    return this.isDueSoon(nowUs);
+    if (oldestUs >= this.#timeoutUs) this.#expire(nowUs);
+    if (oldestUs >= this.#timeoutUs * PATIENCE.probeShare) this.#ready?.ping();
+    this.#connection?.check(nowUs, waitingSinceUs);
+    if (this.#ready !== undefined) this.#redial.recordUptime((nowUs - this.#readyUs) / 1000);
+    const awayMs = this.#reachability.forMs;
+    const identity = this.#identity;
+    const ready = this.#ready;
+    if (identity && ready && this.#reachability.tryEndProbation(ready.receivedUs))
+      this.#becameReachable(identity, awayMs);
+    return this.#isDueSoon(nowUs);
   }
 
-  private expire(nowUs: number): void {
-    const cutoffUs = nowUs - this.patienceUs(nowUs);
+  #expire(nowUs: number): void {
+    const cutoffUs = nowUs - this.#patienceUs(nowUs);
     const isDue = (handler: FailureHandler, startUs: number): boolean =>
       startUs <= cutoffUs || handler.isDecided === true;
-    for (const handler of this.table.takeOverdue(nowUs - this.timeoutUs, isDue)) {
-      this.gets.record(this.timeoutUs, nowUs);
+    for (const handler of this.#table.takeOverdue(nowUs - this.#timeoutUs, isDue)) {
+      this.#gets.record(this.#timeoutUs, nowUs);
       handler.failed(this, 'timeout');
     }
   }
 
   /** How long a request may take, if that is longer than the timeout: this node has stalled, or the peer is busy but responds. */
-  private patienceUs(nowUs: number): number {
-    const { monitor, ready, table, timeoutUs } = this;
+  #patienceUs(nowUs: number): number {
+    const { monitor } = this;
+    const ready = this.#ready;
+    const table = this.#table;
+    const timeoutUs = this.#timeoutUs;
     const longestUs = PATIENCE.timeoutsMax * timeoutUs;
     if (ready === undefined || !table.hasCapacityFor(OUTSTANDING_MAX / 2)) return 0;
     if (nowUs - monitor.resumedUs < timeoutUs) return longestUs;
     return nowUs - ready.receivedUs < timeoutUs ? Math.min(ready.lag.allowanceUs(nowUs), longestUs) : 0;
   }
 
-  private isDueSoon(nowUs: number): boolean {
-    const { connection } = this;
+  #isDueSoon(nowUs: number): boolean {
+    const connection = this.#connection;
     if (connection === undefined) return false;
-    const isNew = nowUs - this.readyUs <= RECONNECT_DELAY_MAX_MS * 1000;
-    return isNew || this.table.count > 0 || connection.isWaiting || this.reachability.onProbation;
+    const isNew = nowUs - this.#readyUs <= RECONNECT_DELAY_MAX_MS * 1000;
+    return isNew || this.#table.count > 0 || connection.isWaiting || this.#reachability.onProbation;
   }
 
-  private becameReachable({ nodeId, actor, version }: PeerIdentity, awayMs: number): void {
-    this.world.log.info({ peer: this.addressText(), node: nodeId, actor, version, awayMs }, 'the peer is reachable');
-    for (const callback of this.reachableCallbacks) callback(true);
+  #becameReachable({ nodeId, actor, version }: PeerIdentity, awayMs: number): void {
+    this.world.log.info({ peer: this.#addressText(), node: nodeId, actor, version, awayMs }, 'the peer is reachable');
+    for (const callback of this.#reachableCallbacks) callback(true);
   }
 
-  private lost(wasReachable: boolean): void {
-    if (this.ready === undefined) return;
-    this.lastReceivedUs = this.ready.receivedUs;
-    this.wasReset = this.ready.wasReset;
-    this.ready = undefined;
-    const { table } = this;
-    this.table = new RequestTable(FIRST_REQUEST_ID);
-    if (wasReachable) for (const callback of this.reachableCallbacks) callback(false);
+  #lost(wasReachable: boolean): void {
+    if (this.#ready === undefined) return;
+    this.#lastReceivedUs = this.#ready.receivedUs;
+    this.wasReset = this.#ready.wasReset;
+    this.#ready = undefined;
+    const table = this.#table;
+    this.#table = new RequestTable(FIRST_REQUEST_ID);
+    if (wasReachable) for (const callback of this.#reachableCallbacks) callback(false);
     for (let handler = table.takeOldest(); handler !== undefined; handler = table.takeOldest()) {
       handler.failed(this, 'unreachable');
     }
   }
 
   /** Warns on each reachability change and each new configuration mismatch. */
-  private report(reason: string, isMismatch: boolean): void {
-    const { reachability } = this;
+  #report(reason: string, isMismatch: boolean): void {
+    const reachability = this.#reachability;
     const reachableMs = reachability.reachable ? reachability.forMs : undefined;
-    const peer = this.addressText();
+    const peer = this.#addressText();
     const fields = { peer, node: this.id, reason, reachableMs, silentMs: this.silenceMs() };
-    const shouldWarn = reachability.linkLost(reason) || (isMismatch && reason !== this.loggedMismatch);
-    if (isMismatch) this.loggedMismatch = reason;
+    const shouldWarn = reachability.linkLost(reason) || (isMismatch && reason !== this.#loggedMismatch);
+    if (isMismatch) this.#loggedMismatch = reason;
     const refused = isMismatch ? audit(this.id, peer, LINK_REFUSED) : undefined;
     if (shouldWarn) this.world.log.warn({ ...refused, ...fields }, 'the peer is not reachable');
     else this.world.log.debug(fields, 'the peer is still not reachable');
   }
 
-  private addressText(): string {
+  #addressText(): string {
     return `${this.address.host}:${this.address.port}`;
   }
 }

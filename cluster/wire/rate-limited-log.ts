@@ -10,9 +10,9 @@ export const LINK_REFUSED = 'link refused';
  * and counts the rest, so repeated attempts do not drown out other warnings.
  */
 export class RateLimitedLog {
-  private windowStartUs = Number.NEGATIVE_INFINITY;
-  private readonly subjects = new Set<string>();
-  private suppressed = 0;
+  #windowStartUs = Number.NEGATIVE_INFINITY;
+  readonly #subjects = new Set<string>();
+  #suppressed = 0;
 
   constructor(
     private readonly clock: Clock,
@@ -23,16 +23,16 @@ export class RateLimitedLog {
   /** `subject` is the deduplication key, typically the source and the reason. */
   warn(subject: string, fields: LogFields, message: string): void {
     const nowUs = this.clock.monotonicUs();
-    if (nowUs - this.windowStartUs >= this.windowMs * 1000) {
-      this.windowStartUs = nowUs;
-      this.subjects.clear();
+    if (nowUs - this.#windowStartUs >= this.windowMs * 1000) {
+      this.#windowStartUs = nowUs;
+      this.#subjects.clear();
     }
-    if (this.subjects.size >= LOG_LINES_MAX || this.subjects.has(subject)) {
-      this.suppressed += 1;
+    if (this.#subjects.size >= LOG_LINES_MAX || this.#subjects.has(subject)) {
+      this.#suppressed += 1;
       return;
     }
-    this.subjects.add(subject);
-    this.log.warn(this.suppressed === 0 ? fields : { ...fields, suppressedBefore: this.suppressed }, message);
-    this.suppressed = 0;
+    this.#subjects.add(subject);
+    this.log.warn(this.#suppressed === 0 ? fields : { ...fields, suppressedBefore: this.#suppressed }, message);
+    this.#suppressed = 0;
   }
 }

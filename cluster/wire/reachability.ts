@@ -34,33 +34,33 @@ export class Reachability implements PeerView {
   sinceMs: number;
   changes = 0;
   reason = 'not reached yet';
-  private readonly clock: Clock;
-  private state: State = 'away';
+  readonly #clock: Clock;
+  #state: State = 'away';
   /** Monotonic time of the last reachability change. */
-  private sinceUs: number;
+  #sinceUs: number;
   /** When the latest link was established. */
-  private linkSinceUs = 0;
+  #linkSinceUs = 0;
   /** Initially true, so a peer's first link skips probation. */
-  private lastWasStable = true;
-  private isFirst = true;
+  #lastWasStable = true;
+  #isFirst = true;
 
   constructor(clock: Clock) {
-    this.clock = clock;
+    this.#clock = clock;
     this.sinceMs = clock.nowMs();
-    this.sinceUs = clock.monotonicUs();
+    this.#sinceUs = clock.monotonicUs();
   }
 
   /** HOT PATH. */
   get reachable(): boolean {
-    return this.state === 'reachable';
+    return this.#state === 'reachable';
   }
 
   get onProbation(): boolean {
-    return this.state === 'trial';
+    return this.#state === 'trial';
   }
 
   get forMs(): number {
-    return Math.round((this.clock.monotonicUs() - this.sinceUs) / 1000);
+    return Math.round((this.#clock.monotonicUs() - this.#sinceUs) / 1000);
   }
 
   /**
@@ -68,19 +68,19 @@ export class Reachability implements PeerView {
    * changed.
    */
   linkEstablished(isNewIncarnation: boolean): boolean {
-    this.linkSinceUs = this.clock.monotonicUs();
-    if (!this.lastWasStable && !isNewIncarnation) {
-      this.state = 'trial';
+    this.#linkSinceUs = this.#clock.monotonicUs();
+    if (!this.#lastWasStable && !isNewIncarnation) {
+      this.#state = 'trial';
       return false;
     }
-    return this.change('reachable', '');
+    return this.#change('reachable', '');
   }
 
   /** Call when a link is lost or a dial fails. Returns whether reachability changed, which happens once per outage. */
   linkLost(reason: string): boolean {
-    if (this.state !== 'away') this.lastWasStable = this.linkAgeMs() >= STABLE_MS;
-    if (this.state === 'reachable' || this.isFirst) return this.change('away', reason);
-    this.state = 'away';
+    if (this.#state !== 'away') this.#lastWasStable = this.#linkAgeMs() >= STABLE_MS;
+    if (this.#state === 'reachable' || this.#isFirst) return this.#change('away', reason);
+    this.#state = 'away';
     this.reason = reason;
     return false;
   }
@@ -90,21 +90,21 @@ export class Reachability implements PeerView {
    * enough and the peer has sent data since the handshake.
    */
   tryEndProbation(receivedUs: number): boolean {
-    if (this.state !== 'trial' || this.linkAgeMs() < PROBATION_MS || receivedUs <= this.linkSinceUs) return false;
-    return this.change('reachable', '');
+    if (this.#state !== 'trial' || this.#linkAgeMs() < PROBATION_MS || receivedUs <= this.#linkSinceUs) return false;
+    return this.#change('reachable', '');
   }
 
-  private linkAgeMs(): number {
-    return (this.clock.monotonicUs() - this.linkSinceUs) / 1000;
+  #linkAgeMs(): number {
+    return (this.#clock.monotonicUs() - this.#linkSinceUs) / 1000;
   }
 
-  private change(state: State, reason: string): true {
-    this.isFirst = false;
-    this.state = state;
+  #change(state: State, reason: string): true {
+    this.#isFirst = false;
+    this.#state = state;
     this.reason = reason;
     this.changes++;
-    this.sinceMs = this.clock.nowMs();
-    this.sinceUs = this.clock.monotonicUs();
+    this.sinceMs = this.#clock.nowMs();
+    this.#sinceUs = this.#clock.monotonicUs();
     return true;
   }
 }

@@ -24,60 +24,60 @@ const WEIGHT_MIN = 1 / 8;
 const DECAY_US = 250_000;
 
 export class RoundTrips {
-  private current = createHistogram(LAYOUT, 32);
+  #current = createHistogram(LAYOUT, 32);
   /** The samples of the previous and the current window. */
-  private both = createHistogram(LAYOUT, 32);
-  private beganUs = 0;
-  private sinceRefresh = 0;
-  private p99 = GUESS_US;
-  private average = 0;
-  private sampledUs = Number.NEGATIVE_INFINITY;
+  #both = createHistogram(LAYOUT, 32);
+  #beganUs = 0;
+  #sinceRefresh = 0;
+  #p99 = GUESS_US;
+  #average = 0;
+  #sampledUs = Number.NEGATIVE_INFINITY;
   /** When the last counted sample above the p99 ended. */
-  private slowEndUs = Number.NEGATIVE_INFINITY;
+  #slowEndUs = Number.NEGATIVE_INFINITY;
 
   /** Records a duration in whole µs that ended at `nowUs` (monotonic). */
   record(us: number, nowUs: number): void {
-    const weight = Math.min(Math.max((nowUs - this.sampledUs) / DECAY_US, WEIGHT_MIN), 1);
-    this.average += (Math.min(Math.max(us, 0), US_MAX) - this.average) * weight;
-    this.sampledUs = nowUs;
-    this.sinceRefresh += 1;
-    if (this.isWindowOver(nowUs)) this.rotate(nowUs);
+    const weight = Math.min(Math.max((nowUs - this.#sampledUs) / DECAY_US, WEIGHT_MIN), 1);
+    this.#average += (Math.min(Math.max(us, 0), US_MAX) - this.#average) * weight;
+    this.#sampledUs = nowUs;
+    this.#sinceRefresh += 1;
+    if (this.#isWindowOver(nowUs)) this.#rotate(nowUs);
     // Skip a slow sample that overlaps the previous slow one, since both had the same cause.
-    if (us <= this.p99 || nowUs - us >= this.slowEndUs) {
-      if (us > this.p99) this.slowEndUs = nowUs;
+    if (us <= this.#p99 || nowUs - us >= this.#slowEndUs) {
+      if (us > this.#p99) this.#slowEndUs = nowUs;
       const clampedUs = us >= US_MIN ? (us < US_MAX ? Math.trunc(us) : US_MAX) : US_MIN;
-      this.current.recordValue(clampedUs);
-      this.both.recordValue(clampedUs);
+      this.#current.recordValue(clampedUs);
+      this.#both.recordValue(clampedUs);
     }
-    if (this.sinceRefresh >= REFRESH || this.both.totalCount < REFRESH) this.refresh();
+    if (this.#sinceRefresh >= REFRESH || this.#both.totalCount < REFRESH) this.#refresh();
   }
 
   /** Returns the time-weighted moving average, or 0 before the first sample. */
   recentUs(): number {
-    return this.average;
+    return this.#average;
   }
 
   /** Returns the p99 of recent round trips, overestimated by at most 25%. */
   p99Us(): number {
-    return this.p99;
+    return this.#p99;
   }
 
-  private isWindowOver(nowUs: number): boolean {
-    const ageUs = nowUs - this.beganUs;
-    if (ageUs < WINDOW_US) return this.current.totalCount >= WINDOW_SAMPLES_MAX;
-    return this.current.totalCount >= WINDOW_SAMPLES_ENOUGH || ageUs >= WINDOW_US_MAX;
+  #isWindowOver(nowUs: number): boolean {
+    const ageUs = nowUs - this.#beganUs;
+    if (ageUs < WINDOW_US) return this.#current.totalCount >= WINDOW_SAMPLES_MAX;
+    return this.#current.totalCount >= WINDOW_SAMPLES_ENOUGH || ageUs >= WINDOW_US_MAX;
   }
 
-  private rotate(nowUs: number): void {
-    [this.both, this.current] = [this.current, this.both];
-    this.current.reset();
-    if (nowUs - this.beganUs >= 2 * WINDOW_US_MAX) this.both.reset();
-    this.beganUs = nowUs;
+  #rotate(nowUs: number): void {
+    [this.#both, this.#current] = [this.#current, this.#both];
+    this.#current.reset();
+    if (nowUs - this.#beganUs >= 2 * WINDOW_US_MAX) this.#both.reset();
+    this.#beganUs = nowUs;
   }
 
-  private refresh(): void {
-    this.sinceRefresh = 0;
-    const count = this.both.totalCount;
-    if (count > 0) this.p99 = valueAtRank(this.both, count - Math.floor(count / 100));
+  #refresh(): void {
+    this.#sinceRefresh = 0;
+    const count = this.#both.totalCount;
+    if (count > 0) this.#p99 = valueAtRank(this.#both, count - Math.floor(count / 100));
   }
 }

@@ -10,14 +10,14 @@ import { waitUntil } from '../../scripts/harness/processes/wait.js';
 const READY_MS = 120_000;
 
 export class RedisProcess {
-  private child: ChildProcess;
+  #child: ChildProcess;
 
   private constructor(
     readonly port: number,
     private readonly dir: string,
     private readonly launch: () => ChildProcess,
   ) {
-    this.child = launch();
+    this.#child = launch();
   }
 
   /** Starts a server without persistence on a free port, with further options, and waits until it answers. */
@@ -28,7 +28,7 @@ export class RedisProcess {
     const args = ['--port', `${port}`, '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no', '--dir', dir];
     const redis = new RedisProcess(port, dir, () => spawn(program, [...args, ...options], { stdio: 'ignore' }));
     try {
-      await redis.ready();
+      await redis.#ready();
     } catch (error) {
       await redis.stop();
       throw error;
@@ -38,19 +38,19 @@ export class RedisProcess {
 
   /** Kills and restarts the process. Keys are lost unless `options` enabled persistence. */
   async restart(): Promise<void> {
-    await this.kill();
-    this.child = this.launch();
-    await this.ready();
+    await this.#kill();
+    this.#child = this.launch();
+    await this.#ready();
   }
 
   /** Kills the process and removes its directory. */
   async stop(): Promise<void> {
-    await this.kill();
+    await this.#kill();
     rmSync(this.dir, { recursive: true, force: true });
   }
 
-  private async ready(): Promise<void> {
-    const { child } = this;
+  async #ready(): Promise<void> {
+    const child = this.#child;
     let end: string | undefined;
     child.on('error', (error) => {
       end = error.message;
@@ -66,8 +66,8 @@ export class RedisProcess {
     if (end !== undefined) throw new Error(`${child.spawnfile}: ${end}`);
   }
 
-  private async kill(): Promise<void> {
-    const { child } = this;
+  async #kill(): Promise<void> {
+    const child = this.#child;
     if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
     const ended = new Promise((resolve) => child.once('exit', resolve));
     child.kill('SIGKILL');

@@ -24,7 +24,7 @@ export class HostileConnection {
     socket.setNoDelay(true);
     socket.on('data', (chunk: Buffer) => {
       this.receivedBytes += chunk.length;
-      if (isScanned && this.parseError === undefined) this.scan(chunk);
+      if (isScanned && this.parseError === undefined) this.#scan(chunk);
     });
     // A connection reset is an acceptable response.
     socket.on('error', () => undefined);
@@ -90,7 +90,7 @@ export class HostileConnection {
     this.socket.resetAndDestroy();
   }
 
-  private scan(chunk: Buffer): void {
+  #scan(chunk: Buffer): void {
     try {
       this.scanner.feed(chunk);
     } catch (error) {

@@ -43,14 +43,14 @@ export function partyOf(cluster: Cluster, prng: Prng): Party {
 
 /** A peer protocol client that can violate the protocol at any point. */
 export class HostilePeer {
-  private nextRequestId = 1;
-  private received = Buffer.alloc(0);
+  #nextRequestId = 1;
+  #received = Buffer.alloc(0);
   /** Bodies of frames are kept only until the handshake is done. */
-  private isBuffering = true;
+  #isBuffering = true;
 
   private constructor(readonly connection: HostileConnection) {
     connection.socket.on('data', (chunk: Buffer) => {
-      if (this.isBuffering) this.received = Buffer.concat([this.received, chunk]);
+      if (this.#isBuffering) this.#received = Buffer.concat([this.#received, chunk]);
     });
   }
 
@@ -69,10 +69,10 @@ export class HostilePeer {
     await peer.connection.send(frame(HELLO, 0, handshake.hello()));
     const challenge = await peer.next(CHALLENGE);
     const step = challenge && handshake.receive(CHALLENGE, challenge);
-    if (step?.step !== 'send') return peer.abort();
+    if (step?.step !== 'send') return peer.#abort();
     await peer.connection.send(frame(PROOF, 0, step.body));
-    if ((await peer.next(READY)) === undefined) return peer.abort();
-    peer.isBuffering = false;
+    if ((await peer.next(READY)) === undefined) return peer.#abort();
+    peer.#isBuffering = false;
     return peer;
   }
 
@@ -80,13 +80,13 @@ export class HostilePeer {
   async next(kind: number): Promise<Buffer | undefined> {
     const endMs = performance.now() + RESPONSE_TIMEOUT_MS;
     while (performance.now() < endMs && !this.connection.isClosed) {
-      const length = this.received.length < 4 ? undefined : this.received.readUInt32LE(0) + 4;
-      if (length === undefined || this.received.length < length) {
+      const length = this.#received.length < 4 ? undefined : this.#received.readUInt32LE(0) + 4;
+      if (length === undefined || this.#received.length < length) {
         await pause(POLL_MS);
         continue;
       }
-      const bytes = this.received.subarray(0, length);
-      this.received = this.received.subarray(length);
+      const bytes = this.#received.subarray(0, length);
+      this.#received = this.#received.subarray(length);
       return bytes[4] === kind ? bytes.subarray(FRAME_HEADER_BYTES) : undefined;
     }
     return undefined;
@@ -94,12 +94,12 @@ export class HostilePeer {
 
   /** Sends a request with the next request ID. */
   request(kind: number, body: Buffer): Promise<void> {
-    const id = this.nextRequestId;
-    this.nextRequestId = (id + 1) >>> 0;
+    const id = this.#nextRequestId;
+    this.#nextRequestId = (id + 1) >>> 0;
     return this.connection.send(frame(kind, id, body));
   }
 
-  private abort(): undefined {
+  #abort(): undefined {
     this.connection.end();
     return undefined;
   }

@@ -70,7 +70,7 @@ const FLAGS_MASK = (1 << USAGE_SHIFT) - 1;
  * batch (`queuedIn`), or being written to the store (`inFlightVersion`).
  */
 export class Entry implements ObservedKey {
-  private knownAddress: Address | undefined = undefined;
+  #knownAddress: Address | undefined = undefined;
 
   constructor(
     public id: number,
@@ -84,12 +84,12 @@ export class Entry implements ObservedKey {
     this.id = id;
     this.row = row;
     this.from = from;
-    this.knownAddress = undefined;
+    this.#knownAddress = undefined;
   }
 
   /** Supplies the address, to avoid decoding the key later. */
   withAddress(address: Address): this {
-    this.knownAddress = address;
+    this.#knownAddress = address;
     return this;
   }
 
@@ -102,11 +102,11 @@ export class Entry implements ObservedKey {
   }
 
   get address(): Address {
-    if (this.knownAddress !== undefined) return this.knownAddress;
+    if (this.#knownAddress !== undefined) return this.#knownAddress;
     const { row, from } = this;
     const key = textOf(this.memory.bytesOf(row[from + SLAB]), row[from + AT], row[from + AT] + row[from + KEY_BYTES]);
-    this.knownAddress = new Address(this.partition, this.db, key);
-    return this.knownAddress;
+    this.#knownAddress = new Address(this.partition, this.db, key);
+    return this.#knownAddress;
   }
 
   /** A binary string. */
@@ -122,7 +122,7 @@ export class Entry implements ObservedKey {
   /** Undefined if the key does not exist or is still loading. The next write may overwrite the returned bytes. */
   get record(): Buffer | undefined {
     const bytes = this.row[this.from + RECORD_BYTES];
-    return bytes === NO_RECORD ? undefined : this.recordView(bytes);
+    return bytes === NO_RECORD ? undefined : this.#recordView(bytes);
   }
 
   get hasRecord(): boolean {
@@ -168,21 +168,21 @@ export class Entry implements ObservedKey {
 
   /** Earliest expiry of the key's values, rounded down to seconds and capped at the year 2106. 0 if none expires. */
   get expiresMs(): number {
-    return this.hasFlag(EXPIRES) ? (this.row[this.from + EXPIRY] >>> 0) * 1000 : 0;
+    return this.#hasFlag(EXPIRES) ? (this.row[this.from + EXPIRY] >>> 0) * 1000 : 0;
   }
 
   set expiresMs(ms: number) {
-    this.setFlag(EXPIRES, ms !== 0);
+    this.#setFlag(EXPIRES, ms !== 0);
     if (ms !== 0) this.row[this.from + EXPIRY] = Math.min(Math.max(1, Math.floor(ms / 1000)), EXPIRY_MAX);
   }
 
   /** Whether a tombstone scan has already seen the current record. */
   get wasDead(): boolean {
-    return this.hasFlag(WAS_DEAD);
+    return this.#hasFlag(WAS_DEAD);
   }
 
   set wasDead(value: boolean) {
-    this.setFlag(WAS_DEAD, value);
+    this.#setFlag(WAS_DEAD, value);
   }
 
   /** The 16-bit LRU or LFU value, interpreted by `Usage`. */
@@ -205,54 +205,54 @@ export class Entry implements ObservedKey {
 
   /** The reference bit of CLOCK eviction: whether the key was accessed since the clock hand last passed. */
   get referenced(): boolean {
-    return this.hasFlag(REFERENCED);
+    return this.#hasFlag(REFERENCED);
   }
 
   set referenced(value: boolean) {
-    this.setFlag(REFERENCED, value);
+    this.#setFlag(REFERENCED, value);
   }
 
   /** Keeps the entry in memory while callbacks that rely on it run. */
   get pinned(): boolean {
-    return this.hasFlag(PINNED);
+    return this.#hasFlag(PINNED);
   }
 
   set pinned(value: boolean) {
-    this.setFlag(PINNED, value);
+    this.#setFlag(PINNED, value);
   }
 
   /** The record is being read from the store. */
   get loading(): boolean {
-    return this.hasFlag(LOADING);
+    return this.#hasFlag(LOADING);
   }
 
   set loading(value: boolean) {
-    this.setFlag(LOADING, value);
+    this.#setFlag(LOADING, value);
   }
 
   get flushLater(): boolean {
-    return this.hasFlag(FLUSH_LATER);
+    return this.#hasFlag(FLUSH_LATER);
   }
 
   set flushLater(value: boolean) {
-    this.setFlag(FLUSH_LATER, value);
+    this.#setFlag(FLUSH_LATER, value);
   }
 
   get inFlushList(): boolean {
-    return this.hasFlag(IN_FLUSH_LIST);
+    return this.#hasFlag(IN_FLUSH_LIST);
   }
 
   set inFlushList(value: boolean) {
-    this.setFlag(IN_FLUSH_LIST, value);
+    this.#setFlag(IN_FLUSH_LIST, value);
   }
 
   /** Whether the entry is listed in `PendingElements`. */
   get inPending(): boolean {
-    return this.hasFlag(IN_PENDING);
+    return this.#hasFlag(IN_PENDING);
   }
 
   set inPending(value: boolean) {
-    this.setFlag(IN_PENDING, value);
+    this.#setFlag(IN_PENDING, value);
   }
 
   /** While `inPending` is set: the entry's index in the unsorted backlog, or -1 once sorted. */
@@ -343,33 +343,33 @@ export class Entry implements ObservedKey {
     this.row[this.from + VERSION] = (this.version + 1) & VERSION_MASK;
     const before = row[from + RECORD_BYTES];
     const keyBytes = row[from + KEY_BYTES];
-    if (before !== bytes || this.hasFlag(FROZEN)) {
-      this.setFlag(FROZEN, false);
+    if (before !== bytes || this.#hasFlag(FROZEN)) {
+      this.#setFlag(FROZEN, false);
       // A new key is usually the latest allocation, so its chunk can be extended in place.
       if (before !== NO_RECORD || !memory.extend(row[from + SLAB], row[from + AT], keyBytes + bytes)) {
-        this.moveKey(keyBytes + bytes);
+        this.#moveKey(keyBytes + bytes);
       }
       row[from + RECORD_BYTES] = bytes;
     }
-    return this.recordView(bytes);
+    return this.#recordView(bytes);
   }
 
   /** Keeps the current record from being overwritten in place. */
   freeze(): void {
-    this.setFlag(FROZEN, true);
+    this.#setFlag(FROZEN, true);
   }
 
   /** Marks the key as absent and frees its record. */
   clearRecord(): void {
     this.row[this.from + VERSION] = (this.version + 1) & VERSION_MASK;
-    if (this.hasRecord) this.moveKey(this.keyBytes);
+    if (this.hasRecord) this.#moveKey(this.keyBytes);
     this.row[this.from + RECORD_BYTES] = NO_RECORD;
     this.liveness = DEAD;
     this.expiresMs = 0;
   }
 
   /** Moves the key to a new chunk of the given size and frees the old one. */
-  private moveKey(bytes: number): void {
+  #moveKey(bytes: number): void {
     const { row, from, memory } = this;
     const at = memory.allocate(this.id, bytes);
     const { slab } = memory;
@@ -397,16 +397,16 @@ export class Entry implements ObservedKey {
     );
   }
 
-  private recordView(bytes: number): Buffer {
+  #recordView(bytes: number): Buffer {
     const { row, from } = this;
     return this.memory.view(row[from + SLAB], row[from + AT] + row[from + KEY_BYTES], bytes);
   }
 
-  private hasFlag(flag: number): boolean {
+  #hasFlag(flag: number): boolean {
     return (this.row[this.from + FLAGS] & flag) !== 0;
   }
 
-  private setFlag(flag: number, value: boolean): void {
+  #setFlag(flag: number, value: boolean): void {
     const at = this.from + FLAGS;
     this.row[at] = value ? this.row[at] | flag : this.row[at] & ~flag;
   }

@@ -77,7 +77,7 @@ export class Patterns implements Meter {
 }
 
 class Pattern {
-  private readonly source: string;
+  readonly #source: string;
   /** Undefined if the pattern is invalid. It then matches nothing. */
   readonly #compiled = new Map<Form, RE2JS | undefined>();
 
@@ -87,13 +87,14 @@ class Pattern {
   ) {
     if (source.length > PATTERN_CHARS_MAX)
       throw new JsonError(`ERR a regular expression may have at most ${PATTERN_CHARS_MAX} characters`);
-    this.source = source.replace(QUOTED, (escaped, text?: string) =>
+    this.#source = source.replace(QUOTED, (escaped, text?: string) =>
       text === undefined ? escaped : RE2JS.quote(text),
     );
   }
 
   isFoundIn(text: string): boolean {
-    const { source, budget } = this;
+    const { budget } = this;
+    const source = this.#source;
     const form = !NOT_ASCII.test(text) ? 'ascii' : /\\[bB]/.test(source) ? 'padded' : 'unicode';
     if (!this.#compiled.has(form)) {
       budget.spend(compileSteps(source, form));

@@ -13,80 +13,80 @@ const US_PER_S = 1_000_000;
 export class ClientRegistry implements Iterable<ClientConnection> {
   readonly totals = new TrafficTotals();
   readonly window: AdmissionWindow;
-  private readonly byIds = new Map<number, ClientConnection>();
+  readonly #byIds = new Map<number, ClientConnection>();
   /** Connections that this node has half-closed, with the deadline for the client to close its side. */
-  private readonly lingering = new Map<ClientConnection, number>();
-  private sweepTimer: Timer | undefined;
-  private whenEmpty: (() => void)[] = [];
+  readonly #lingering = new Map<ClientConnection, number>();
+  #sweepTimer: Timer | undefined;
+  #whenEmpty: (() => void)[] = [];
   /** Rate-limited, because many clients may stop reading at the same time. */
-  private readonly quietLog: RateLimitedLog;
+  readonly #quietLog: RateLimitedLog;
 
   constructor(
     private readonly world: { readonly clock: Clock; readonly timers: Timers; readonly log: Log },
     private readonly limits: ClientLimits,
   ) {
     this.window = new AdmissionWindow(world.timers, this.totals);
-    this.quietLog = new RateLimitedLog(world.clock, world.log);
+    this.#quietLog = new RateLimitedLog(world.clock, world.log);
   }
 
   /** Clients that can send requests. */
   get count(): number {
-    return this.byIds.size;
+    return this.#byIds.size;
   }
 
   get isFull(): boolean {
-    return this.byIds.size >= this.limits.clientsMax;
+    return this.#byIds.size >= this.limits.clientsMax;
   }
 
   byId(id: number): ClientConnection | undefined {
-    return this.byIds.get(id);
+    return this.#byIds.get(id);
   }
 
   /** Iterates in connection order. It is safe to close clients while iterating. */
   [Symbol.iterator](): IterableIterator<ClientConnection> {
-    return this.byIds.values();
+    return this.#byIds.values();
   }
 
   /** Called by the listener. */
   add(connection: ClientConnection): void {
-    this.byIds.set(connection.id, connection);
+    this.#byIds.set(connection.id, connection);
     this.totals.connectionsAccepted++;
-    this.sweepTimer ??= this.world.timers.every(SWEEP_PERIOD_MS, () => this.sweep());
+    this.#sweepTimer ??= this.world.timers.every(SWEEP_PERIOD_MS, () => this.#sweep());
   }
 
   /** Called when a connection stops accepting requests. Its socket may still be open. */
   onDisconnected(connection: ClientConnection, reason: string): void {
-    this.byIds.delete(connection.id);
-    this.lingering.set(connection, this.world.clock.monotonicUs() + LINGER_US);
+    this.#byIds.delete(connection.id);
+    this.#lingering.set(connection, this.world.clock.monotonicUs() + LINGER_US);
     this.world.log.debug({ client: connection.id, address: connection.address, reason }, 'A client disconnected');
   }
 
   onSocketClosed(connection: ClientConnection): void {
-    this.lingering.delete(connection);
-    this.checkEmpty();
+    this.#lingering.delete(connection);
+    this.#checkEmpty();
   }
 
   /** Closes all clients after their pending replies, and force-closes any that remain after `deadlineMs`. */
   async endAll(deadlineMs: number): Promise<void> {
-    const emptied = new Promise<void>((resolve) => this.whenEmpty.push(resolve));
+    const emptied = new Promise<void>((resolve) => this.#whenEmpty.push(resolve));
     this.window.lift();
     for (const connection of this) connection.closeAfterReplies();
     const timer = this.world.timers.after(deadlineMs, () => {
-      for (const connection of [...this, ...this.lingering.keys()]) connection.close('the server is shutting down');
+      for (const connection of [...this, ...this.#lingering.keys()]) connection.close('the server is shutting down');
     });
-    this.checkEmpty();
+    this.#checkEmpty();
     await emptied;
     timer.stop();
   }
 
   /** Closes idle, stalled and lingering clients. One periodic sweep avoids a timer per client. */
-  private sweep(): void {
+  #sweep(): void {
     const nowUs = this.world.clock.monotonicUs();
     const idleUs = this.limits.idleTimeoutS * US_PER_S;
     for (const connection of this) {
       const { id, address } = connection;
       if (connection.stalledUs(nowUs) > OUTPUT_STALL_US) {
-        this.quietLog.warn(
+        this.#quietLog.warn(
           address.slice(0, address.lastIndexOf(':')),
           { client: id, address, bytes: connection.queuedBytes },
           'Closing a client that does not read its replies',
@@ -105,17 +105,17 @@ export class ClientRegistry implements Iterable<ClientConnection> {
         connection.close('it was idle for longer than timeout');
       }
     }
-    for (const [connection, untilUs] of this.lingering) {
+    for (const [connection, untilUs] of this.#lingering) {
       if (nowUs > untilUs) connection.close('it does not close its end');
     }
-    this.checkEmpty();
+    this.#checkEmpty();
   }
 
-  private checkEmpty(): void {
-    if (this.byIds.size > 0 || this.lingering.size > 0) return;
-    this.sweepTimer?.stop();
-    this.sweepTimer = undefined;
-    for (const resolve of this.whenEmpty) resolve();
-    this.whenEmpty = [];
+  #checkEmpty(): void {
+    if (this.#byIds.size > 0 || this.#lingering.size > 0) return;
+    this.#sweepTimer?.stop();
+    this.#sweepTimer = undefined;
+    for (const resolve of this.#whenEmpty) resolve();
+    this.#whenEmpty = [];
   }
 }

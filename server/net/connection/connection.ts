@@ -63,9 +63,9 @@ export class ClientConnection extends ClientState {
   /** The output buffer. Only reply slots may use it. */
   readonly out: ReplyBuffer;
 
-  private isClosing = false;
-  private disconnected = false;
-  private isSocketClosed = false;
+  #isClosing = false;
+  #disconnected = false;
+  #isSocketClosed = false;
 
   constructor(
     readonly id: number,
@@ -89,9 +89,9 @@ export class ClientConnection extends ClientState {
     socket.on('end', () => this.requests.ended());
     socket.on('error', (error) => this.requests.outlivesSocket() || this.close(error.message));
     socket.on('close', () => {
-      this.isSocketClosed = true;
-      if (this.disconnected) context.onSocketClosed(this);
-      else if (!this.requests.outlivesSocket()) this.markDisconnected('it closed the connection');
+      this.#isSocketClosed = true;
+      if (this.#disconnected) context.onSocketClosed(this);
+      else if (!this.requests.outlivesSocket()) this.#markDisconnected('it closed the connection');
     });
   }
 
@@ -127,12 +127,12 @@ export class ClientConnection extends ClientState {
 
   /** Whether replies can no longer be delivered. */
   get isDisconnected(): boolean {
-    return this.disconnected;
+    return this.#disconnected;
   }
 
   /** Whether a read would be wasted, because its client has gone. */
   get discardsReplies(): boolean {
-    return this.disconnected || this.requests.hasOutlivedSocket;
+    return this.#disconnected || this.requests.hasOutlivedSocket;
   }
 
   /**
@@ -140,13 +140,13 @@ export class ClientConnection extends ClientState {
    * replies.
    */
   get isClosed(): boolean {
-    return this.isClosing || this.disconnected;
+    return this.#isClosing || this.#disconnected;
   }
 
   /** How long the client has left pending replies unread, in µs. */
   stalledUs(nowUs: number): number {
     // Replicas are exempt, because they read nothing while loading the RDB file.
-    return this.replica === undefined && (this.requests.isHeld || this.isClosing) ? this.replies.stalledUs(nowUs) : 0;
+    return this.replica === undefined && (this.requests.isHeld || this.#isClosing) ? this.replies.stalledUs(nowUs) : 0;
   }
 
   /** Returns the client's line in `CLIENT LIST`. */
@@ -162,14 +162,14 @@ export class ClientConnection extends ClientState {
       return;
     }
     this.requests.stop();
-    this.isClosing = true;
+    this.#isClosing = true;
     this.replies.flushSoon();
   }
 
   /** Closes immediately, dropping unsent replies. */
   close(reason: string): void {
     this.socket.destroy();
-    this.markDisconnected(reason);
+    this.#markDisconnected(reason);
   }
 
   /** This method and those below are for the request and reply queues only. */
@@ -188,35 +188,35 @@ export class ClientConnection extends ClientState {
   /** Continues work that was waiting for output to drain: streamed replies, paused reads or a pending close. */
   checkEmpty(): void {
     this.transaction?.copyArguments();
-    if (this.onSent !== undefined) this.notifySent();
+    if (this.onSent !== undefined) this.#notifySent();
     this.requests.resumeReading();
-    if (this.isClosing && this.replies.count === 0 && this.queuedBytes === 0) this.end();
+    if (this.#isClosing && this.replies.count === 0 && this.queuedBytes === 0) this.#end();
   }
 
   /**
    * Half-closes the socket, and keeps discarding input: closing with unread bytes would make the kernel drop the last
    * reply.
    */
-  private end(): void {
+  #end(): void {
     this.socket.end();
     this.socket.resume();
-    this.markDisconnected('it was closed after its last reply');
+    this.#markDisconnected('it was closed after its last reply');
   }
 
-  private markDisconnected(reason: string): void {
-    if (this.disconnected) return;
-    this.disconnected = true;
+  #markDisconnected(reason: string): void {
+    if (this.#disconnected) return;
+    this.#disconnected = true;
     this.replies.abandon();
     this.requests.onDisconnected();
     this.block?.abandon?.();
     this.subscriptions?.end();
     this.tracker?.end();
-    this.notifySent();
+    this.#notifySent();
     this.context.onDisconnected(this, reason);
-    if (this.isSocketClosed) this.context.onSocketClosed(this);
+    if (this.#isSocketClosed) this.context.onSocketClosed(this);
   }
 
-  private notifySent(): void {
+  #notifySent(): void {
     const { onSent } = this;
     this.onSent = undefined;
     onSent?.();

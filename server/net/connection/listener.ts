@@ -29,11 +29,11 @@ const US_PER_MS = 1000;
 
 /** Accepts client sockets and creates a `ClientConnection` for each. */
 export class ClientListener {
-  private readonly ports: OpenPorts;
-  private readonly context: ConnectionContext;
-  private readonly refused = new Set<net.Socket>();
-  private readonly quietLog: RateLimitedLog;
-  private boundPort = 0;
+  readonly #ports: OpenPorts;
+  readonly #context: ConnectionContext;
+  readonly #refused = new Set<net.Socket>();
+  readonly #quietLog: RateLimitedLog;
+  #boundPort = 0;
 
   constructor(
     private readonly world: { readonly clock: Clock; readonly timers: Timers; readonly log: Log },
@@ -42,10 +42,10 @@ export class ClientListener {
     private readonly limits: ClientLimits,
     handler: RequestHandler,
   ) {
-    this.quietLog = new RateLimitedLog(world.clock, world.log);
-    this.ports = new OpenPorts(this.quietLog);
+    this.#quietLog = new RateLimitedLog(world.clock, world.log);
+    this.#ports = new OpenPorts(this.#quietLog);
     const scheduler = new ClientScheduler(world.timers, world.clock);
-    this.context = {
+    this.#context = {
       handler,
       timings: handler.times,
       limits,
@@ -63,7 +63,7 @@ export class ClientListener {
 
   /** The port bound by the last `listen` call, or 0 before that. */
   get port(): number {
-    return this.boundPort;
+    return this.#boundPort;
   }
 
   /**
@@ -72,16 +72,16 @@ export class ClientListener {
    */
   async listen(options: ListenOptions): Promise<number> {
     const { acceptor } = options;
-    if (acceptor !== undefined) this.attachAcceptor(acceptor);
+    if (acceptor !== undefined) this.#attachAcceptor(acceptor);
     const onConnection =
-      acceptor === undefined ? (socket: net.Socket) => this.acceptPlain(socket) : this.tlsHandler(acceptor);
-    this.boundPort = await this.ports.listen(options, onConnection);
-    return this.boundPort;
+      acceptor === undefined ? (socket: net.Socket) => this.#acceptPlain(socket) : this.#tlsHandler(acceptor);
+    this.#boundPort = await this.#ports.listen(options, onConnection);
+    return this.#boundPort;
   }
 
   /** Listens on a Unix socket, replacing any stale socket file. Rejects with `ListenError`. */
   listenUnix(local: LocalSocket): Promise<void> {
-    return this.ports.listenUnix(local, (socket) => this.acceptPlain(socket, local.path));
+    return this.#ports.listenUnix(local, (socket) => this.#acceptPlain(socket, local.path));
   }
 
   /**
@@ -89,15 +89,15 @@ export class ClientListener {
    * `deadlineMs`.
    */
   async close(deadlineMs: number): Promise<void> {
-    const stopped = this.ports.close();
+    const stopped = this.#ports.close();
     await this.clients.endAll(deadlineMs);
-    for (const socket of this.refused) socket.destroy();
+    for (const socket of this.#refused) socket.destroy();
     await stopped;
   }
 
   /** Registers a connection that was not accepted on a listening port. */
   adopt(socket: ClientSocket): ClientConnection {
-    const connection = new ClientConnection(this.ids.next(), socket, this.context);
+    const connection = new ClientConnection(this.ids.next(), socket, this.#context);
     this.clients.add(connection);
     return connection;
   }
@@ -112,14 +112,14 @@ export class ClientListener {
       localAddress: undefined,
       localPort: undefined,
     };
-    return new ClientConnection(0, Object.assign(new PassThrough(), noAddress), this.context);
+    return new ClientConnection(0, Object.assign(new PassThrough(), noAddress), this.#context);
   }
 
   /** As in Redis, a client beyond the limit does not even get a TLS handshake. */
-  private tlsHandler(acceptor: TlsAcceptor): (socket: net.Socket) => void {
+  #tlsHandler(acceptor: TlsAcceptor): (socket: net.Socket) => void {
     return (socket) => {
       if (!this.clients.isFull) {
-        this.keepAlive(socket);
+        this.#keepAlive(socket);
         acceptor.accept(socket);
         return;
       }
@@ -128,20 +128,20 @@ export class ClientListener {
     };
   }
 
-  private attachAcceptor(acceptor: TlsAcceptor): void {
+  #attachAcceptor(acceptor: TlsAcceptor): void {
     acceptor.setHandler({
-      admit: (socket) => this.accept(socket),
+      admit: (socket) => this.#accept(socket),
       acceptsPlain: () => false,
       admitPlain: (socket) => socket.destroy(),
       onRejected: (address, reason) => {
         const host = address.slice(0, address.lastIndexOf(':'));
-        this.quietLog.warn(`${host} ${reason}`, { address, reason }, 'the TLS handshake of a client has failed');
+        this.#quietLog.warn(`${host} ${reason}`, { address, reason }, 'the TLS handshake of a client has failed');
       },
     });
   }
 
   /** Enables TCP keep-alive. As in Redis, a dead client is dropped after twice the configured interval. */
-  private keepAlive(socket: net.Socket): void {
+  #keepAlive(socket: net.Socket): void {
     const { keepAliveS } = this.limits;
     if (keepAliveS === 0) return;
     const idleMs = keepAliveS * MS_PER_S;
@@ -151,42 +151,42 @@ export class ClientListener {
     Reflect.apply(socket.setKeepAlive, socket, [true, idleMs, everyMs, KEEP_ALIVE_PROBES]);
   }
 
-  private acceptPlain(accepted: net.Socket, path?: string): void {
+  #acceptPlain(accepted: net.Socket, path?: string): void {
     const socket = readingShared(accepted, true, (from, bytes) => {
       from.emit('data', bytes);
     });
-    this.accept(socket, path);
+    this.#accept(socket, path);
     socket.resume();
   }
 
   /** `path` is set for a connection on a Unix socket. */
-  private accept(socket: net.Socket, path?: string): void {
-    const rejection = this.clients.isFull ? FULL : this.rejectionFor(socket, path);
+  #accept(socket: net.Socket, path?: string): void {
+    const rejection = this.clients.isFull ? FULL : this.#rejectionFor(socket, path);
     if (rejection !== undefined) {
-      this.refuse(socket, rejection);
+      this.#refuse(socket, rejection);
       return;
     }
-    if (!(socket instanceof TLSSocket)) this.keepAlive(socket);
-    this.clients.add(new ClientConnection(this.ids.next(), socket, this.context, path));
+    if (!(socket instanceof TLSSocket)) this.#keepAlive(socket);
+    this.clients.add(new ClientConnection(this.ids.next(), socket, this.#context, path));
   }
 
   /** Returns the error reply if the client's address is not allowed. Unix socket clients are always allowed. */
-  private rejectionFor({ remoteAddress }: net.Socket, path: string | undefined): string | undefined {
-    return path === undefined ? this.context.handler.rejectionFor(remoteAddress) : undefined;
+  #rejectionFor({ remoteAddress }: net.Socket, path: string | undefined): string | undefined {
+    return path === undefined ? this.#context.handler.rejectionFor(remoteAddress) : undefined;
   }
 
-  private refuse(socket: net.Socket, rejection: string): void {
+  #refuse(socket: net.Socket, rejection: string): void {
     this.clients.totals.connectionsRefused++;
-    if (this.refused.size >= refusedMax(this.limits.clientsMax)) {
+    if (this.#refused.size >= refusedMax(this.limits.clientsMax)) {
       socket.destroy();
       return;
     }
-    this.refused.add(socket);
+    this.#refused.add(socket);
     const timer = this.world.timers.after(LINGER_US / US_PER_MS, () => socket.destroy());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
       timer.stop();
-      this.refused.delete(socket);
+      this.#refused.delete(socket);
     });
     socket.resume();
     socket.end(rejection);

@@ -87,8 +87,8 @@ export class ReplySlot implements OrderedReply {
   resp: RespVersion = 2;
   /** How many bytes the connection had received when the slot was opened. */
   bytesInBefore = 0;
-  private buffer: ReplyBuffer | undefined = undefined;
-  private isBuffered = false;
+  #buffer: ReplyBuffer | undefined = undefined;
+  #isBuffered = false;
 
   constructor(private readonly queue: SlotQueue) {}
 
@@ -98,13 +98,13 @@ export class ReplySlot implements OrderedReply {
    * connection.
    */
   get out(): ReplyBuffer {
-    if (!this.isBuffered) {
+    if (!this.#isBuffered) {
       if (this.queue.isNext(this)) return this.queue.out;
-      this.isBuffered = true;
-      this.buffer ??= this.queue.newBuffer();
-      this.buffer.resp = this.resp;
+      this.#isBuffered = true;
+      this.#buffer ??= this.queue.newBuffer();
+      this.#buffer.resp = this.resp;
     }
-    return this.buffer ?? this.queue.out;
+    return this.#buffer ?? this.queue.out;
   }
 
   /** Completes the reply. Must be called exactly once, even if the connection has closed. */
@@ -125,12 +125,12 @@ export class ReplySlot implements OrderedReply {
 
   /** Bytes in the slot's own buffer, which are not in the connection's buffer yet. */
   get bufferedBytes(): number {
-    return this.isBuffered && this.buffer !== undefined ? this.buffer.length : 0;
+    return this.#isBuffered && this.#buffer !== undefined ? this.#buffer.length : 0;
   }
 
   /** Whether this reply alone exceeds the client's output buffer limit. */
   get isOverfull(): boolean {
-    return this.isBuffered && this.buffer?.isOverfull === true;
+    return this.#isBuffered && this.#buffer?.isOverfull === true;
   }
 
   open(startedUs: number, resp: RespVersion, isMuted: boolean, bytesInBefore: number): void {
@@ -148,15 +148,15 @@ export class ReplySlot implements OrderedReply {
 
   /** Appends the content of the slot's own buffer to `out`. */
   drainInto(out: ReplyBuffer): void {
-    if (!this.isBuffered || this.buffer === undefined) return;
-    if (!this.isMuted) out.append(this.buffer);
-    this.buffer.clear();
-    this.isBuffered = false;
+    if (!this.#isBuffered || this.#buffer === undefined) return;
+    if (!this.isMuted) out.append(this.#buffer);
+    this.#buffer.clear();
+    this.#isBuffered = false;
   }
 
   discard(): void {
-    this.buffer?.clear();
-    this.isBuffered = false;
+    this.#buffer?.clear();
+    this.#isBuffered = false;
   }
 }
 

@@ -8,16 +8,16 @@ import type { ClientScheduler } from './client-scheduler.js';
 /** Writes to a socket one chunk at a time, because a socket reports progress only when an entire write completes. */
 export class SocketWriter {
   /** When the kernel last accepted bytes, on the monotonic clock. Only valid while there are unsent bytes. */
-  private progressUs = 0;
-  private unsent = 0;
-  private writesPending = 0;
-  private readonly direct: DirectWriter;
+  #progressUs = 0;
+  #unsent = 0;
+  #writesPending = 0;
+  readonly #direct: DirectWriter;
   /** Whether the current chunk bypassed the stream. If so, stream callbacks refer to earlier chunks. */
-  private isDirect = false;
-  private discards = false;
-  private readonly written = (error?: Error | null): void => this.writeDone(error);
-  private readonly onDirectSent = (): void => {
-    this.unsent = 0;
+  #isDirect = false;
+  #discards = false;
+  readonly #written = (error?: Error | null): void => this.#writeDone(error);
+  readonly #onDirectSent = (): void => {
+    this.#unsent = 0;
     this.onSent();
   };
 
@@ -29,17 +29,17 @@ export class SocketWriter {
     private readonly clock: Clock,
     private readonly onSent: () => void,
   ) {
-    this.direct = new DirectWriter(socket);
+    this.#direct = new DirectWriter(socket);
   }
 
   /** Size of the chunk still being written. The next chunk may be written only when this is 0. */
   get unsentBytes(): number {
-    return this.unsent;
+    return this.#unsent;
   }
 
   /** How long the current write has been pending, in µs. */
   stalledUs(nowUs: number): number {
-    return this.unsent === 0 ? 0 : nowUs - this.progressUs;
+    return this.#unsent === 0 ? 0 : nowUs - this.#progressUs;
   }
 
   /**
@@ -47,37 +47,37 @@ export class SocketWriter {
    * memory until `onSent`.
    */
   write(bytes: Buffer): boolean {
-    if (this.discards) return true;
+    if (this.#discards) return true;
     // A destroyed socket silently drops writes. Count the bytes as unsent, so that no more replies are produced.
     if (!this.socket.destroyed) {
-      this.isDirect = true;
-      const isTaken = this.direct.write(bytes, this.onDirectSent) ?? this.writeToStream(bytes);
+      this.#isDirect = true;
+      const isTaken = this.#direct.write(bytes, this.#onDirectSent) ?? this.#writeToStream(bytes);
       if (isTaken) return true;
     }
-    this.unsent = bytes.length;
-    this.progressUs = this.clock.monotonicUs();
+    this.#unsent = bytes.length;
+    this.#progressUs = this.clock.monotonicUs();
     return false;
   }
 
   /** Treats the current chunk and all later ones as sent. */
   discard(): void {
-    this.discards = true;
-    this.unsent = 0;
+    this.#discards = true;
+    this.#unsent = 0;
   }
 
-  private writeToStream(bytes: Buffer): boolean {
-    this.isDirect = false;
-    this.writesPending++;
-    this.socket.write(bytes, this.written);
+  #writeToStream(bytes: Buffer): boolean {
+    this.#isDirect = false;
+    this.#writesPending++;
+    this.socket.write(bytes, this.#written);
     return this.socket.writableLength === 0;
   }
 
-  private writeDone(error?: Error | null): void {
-    this.writesPending--;
-    if (error || this.isDirect) return;
+  #writeDone(error?: Error | null): void {
+    this.#writesPending--;
+    if (error || this.#isDirect) return;
     // Ignore late callbacks for writes that completed synchronously.
-    if (this.writesPending > 0 || this.unsent === 0) return;
-    this.unsent = 0;
+    if (this.#writesPending > 0 || this.#unsent === 0) return;
+    this.#unsent = 0;
     this.onSent();
   }
 }
@@ -89,17 +89,17 @@ export interface Flushable {
 
 /** Flushes all writers together at the end of a tick, with one write each. */
 export class FlushQueue {
-  private dirty: Flushable[] = [];
-  private spare: Flushable[] = [];
-  private isFlushing = false;
-  private readonly flushAll = (): void => {
+  #dirty: Flushable[] = [];
+  #spare: Flushable[] = [];
+  #isFlushing = false;
+  readonly #flushAll = (): void => {
     this.scheduler.endTick();
-    const due = this.dirty;
-    this.dirty = this.spare;
-    this.spare = due;
-    this.isFlushing = true;
+    const due = this.#dirty;
+    this.#dirty = this.#spare;
+    this.#spare = due;
+    this.#isFlushing = true;
     for (const flushable of due) flushable.flush();
-    this.isFlushing = false;
+    this.#isFlushing = false;
     while (due.length > 0) due.pop();
   };
 
@@ -111,7 +111,7 @@ export class FlushQueue {
 
   /** Adds a writer. Call at most once per flush. A writer added during a flush waits for the next tick. */
   add(flushable: Flushable): void {
-    if (this.dirty.length === 0) this.timers.endOfTick(this.flushAll, !this.isFlushing);
-    this.dirty.push(flushable);
+    if (this.#dirty.length === 0) this.timers.endOfTick(this.#flushAll, !this.#isFlushing);
+    this.#dirty.push(flushable);
   }
 }

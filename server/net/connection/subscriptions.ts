@@ -15,20 +15,18 @@ type Names = string | Set<string> | undefined;
 
 /** One client's subscriptions. Allocated only for clients that have any. Names are latin1 strings. */
 export class Subscriptions {
-  private channel: Names = undefined;
-  private pattern: Names = undefined;
-  private shard: Names = undefined;
-  private readonly client: Subscriber;
-  private readonly unsubscribeAll: (client: Subscriber) => void;
+  readonly #names: Record<TopicKind, Names> = { channel: undefined, pattern: undefined, shard: undefined };
+  readonly #client: Subscriber;
+  readonly #unsubscribeAll: (client: Subscriber) => void;
 
   constructor(client: Subscriber, unsubscribeAll: (client: Subscriber) => void) {
-    this.client = client;
-    this.unsubscribeAll = unsubscribeAll;
+    this.#client = client;
+    this.#unsubscribeAll = unsubscribeAll;
   }
 
   /** Removes all subscriptions when the client disconnects. */
   end(): void {
-    this.unsubscribeAll(this.client);
+    this.#unsubscribeAll(this.#client);
   }
 
   get isEmpty(): boolean {
@@ -36,31 +34,31 @@ export class Subscriptions {
   }
 
   count(kind: TopicKind): number {
-    const names = this[kind];
+    const names = this.#names[kind];
     return typeof names === 'string' ? 1 : (names?.size ?? 0);
   }
 
   names(kind: TopicKind): Iterable<string> {
-    const names = this[kind];
+    const names = this.#names[kind];
     return typeof names === 'string' ? [names] : (names ?? []);
   }
 
   /** Returns false if the client was already subscribed. */
   add(kind: TopicKind, name: string): boolean {
-    const names = this[kind];
+    const names = this.#names[kind];
     if (names === name || (names instanceof Set && names.has(name))) return false;
-    if (names === undefined) this[kind] = name;
-    else if (typeof names === 'string') this[kind] = new Set([names, name]);
+    if (names === undefined) this.#names[kind] = name;
+    else if (typeof names === 'string') this.#names[kind] = new Set([names, name]);
     else names.add(name);
     return true;
   }
 
   /** Returns false if the client was not subscribed. */
   delete(kind: TopicKind, name: string): boolean {
-    const names = this[kind];
+    const names = this.#names[kind];
     if (names instanceof Set) return names.delete(name);
     if (names !== name) return false;
-    this[kind] = undefined;
+    this.#names[kind] = undefined;
     return true;
   }
 }

@@ -45,7 +45,7 @@ export class ReplyBuffer extends ReplyMemory {
 
   /** A simple string such as `PONG`. It must not contain CR or LF. */
   simple(text: string): void {
-    this.line(SIMPLE, text, 'utf8');
+    this.#line(SIMPLE, text, 'utf8');
   }
 
   /**
@@ -55,7 +55,7 @@ export class ReplyBuffer extends ReplyMemory {
     let end = text.length;
     // A regular expression would take quadratic time on long runs of newlines.
     while (end > 0 && isLineEnd(text.charCodeAt(end - 1))) end--;
-    this.line(ERROR, text.slice(0, end).replace(/[\r\n]/g, ' '), encoding);
+    this.#line(ERROR, text.slice(0, end).replace(/[\r\n]/g, ' '), encoding);
   }
 
   /** Appends already encoded replies. */
@@ -65,74 +65,74 @@ export class ReplyBuffer extends ReplyMemory {
 
   integer(value: number | bigint): void {
     const number = Number(value);
-    if (number >= 0 && number <= INT32_MAX) this.header(INTEGER, number);
-    else this.line(INTEGER, String(value), 'latin1');
+    if (number >= 0 && number <= INT32_MAX) this.#header(INTEGER, number);
+    else this.#line(INTEGER, String(value), 'latin1');
   }
 
   bulk(value: Uint8Array): void {
     this.reserve(HEADER_BYTES_MAX + value.length + 2);
-    this.header(BULK, value.length);
+    this.#header(BULK, value.length);
     this.copyIn(value, 0, value.length);
-    this.endLine();
+    this.#endLine();
   }
 
   /** `bytes[start .. end)` as a bulk string. */
   bulkSlice(bytes: Buffer, start: number, end: number): void {
     this.reserve(HEADER_BYTES_MAX + end - start + 2);
-    this.header(BULK, end - start);
+    this.#header(BULK, end - start);
     this.copyIn(bytes, start, end);
-    this.endLine();
+    this.#endLine();
   }
 
   /** Writes a binary (latin1) string as a bulk string. */
   bulkBinary(text: string): void {
-    this.header(BULK, text.length);
+    this.#header(BULK, text.length);
     const at = this.claim(text.length);
     writeText(text, this.bytes, at);
-    this.endLine();
+    this.#endLine();
   }
 
   /** Writes text as a UTF-8 bulk string. */
   bulkText(text: string): void {
     const count = Buffer.byteLength(text);
-    this.header(BULK, count);
+    this.#header(BULK, count);
     const at = this.claim(count);
     this.bytes.write(text, at, 'utf8');
-    this.endLine();
+    this.#endLine();
   }
 
   nullBulk(): void {
-    this.writeNull(BULK);
+    this.#writeNull(BULK);
   }
 
   nullArray(): void {
-    this.writeNull(ARRAY);
+    this.#writeNull(ARRAY);
   }
 
   /** Writes an array header. `count` elements must follow. */
   array(count: number): void {
-    this.header(ARRAY, count);
+    this.#header(ARRAY, count);
   }
 
   /** Starts a map. `pairs` key-value pairs must follow. */
   map(pairs: number): void {
-    if (this.resp === 3) this.header(MAP, pairs);
-    else this.header(ARRAY, pairs * 2);
+    if (this.resp === 3) this.#header(MAP, pairs);
+    else this.#header(ARRAY, pairs * 2);
   }
 
   /** Writes a set header. `count` elements must follow. */
   set(count: number): void {
-    this.header(this.resp === 3 ? SET : ARRAY, count);
+    this.#header(this.resp === 3 ? SET : ARRAY, count);
   }
 
   /** Writes a push header (an array header in RESP2). `count` elements must follow. */
   push(count: number): void {
-    this.header(this.resp === 3 ? PUSH : ARRAY, count);
+    this.#header(this.resp === 3 ? PUSH : ARRAY, count);
   }
 
   /** Attributes of the next reply: this many pairs must follow. RESP3 only. */
   attribute(pairs: number): void {
-    this.header(ATTRIBUTE, pairs);
+    this.#header(ATTRIBUTE, pairs);
   }
 
   double(value: number): void {
@@ -141,13 +141,13 @@ export class ReplyBuffer extends ReplyMemory {
 
   /** Writes a double that the caller has already formatted. */
   decimal(text: string): void {
-    if (this.resp === 3) this.line(DOUBLE, text, 'latin1');
+    if (this.resp === 3) this.#line(DOUBLE, text, 'latin1');
     else this.bulkBinary(text);
   }
 
   boolean(value: boolean): void {
-    if (this.resp === 3) this.line(BOOLEAN, value ? 't' : 'f', 'latin1');
-    else this.header(INTEGER, value ? 1 : 0);
+    if (this.resp === 3) this.#line(BOOLEAN, value ? 't' : 'f', 'latin1');
+    else this.#header(INTEGER, value ? 1 : 0);
   }
 
   /** Writes a verbatim string. `format` has three letters: `txt`, or `mkd` (Markdown). */
@@ -157,19 +157,19 @@ export class ReplyBuffer extends ReplyMemory {
       return;
     }
     const count = Buffer.byteLength(text) + 4;
-    this.header(VERBATIM, count);
+    this.#header(VERBATIM, count);
     const at = this.claim(count);
     this.bytes.write(`${format}:${text}`, at, 'utf8');
-    this.endLine();
+    this.#endLine();
   }
 
   bigNumber(value: bigint | string): void {
-    if (this.resp === 3) this.line(BIG_NUMBER, String(value), 'latin1');
+    if (this.resp === 3) this.#line(BIG_NUMBER, String(value), 'latin1');
     else this.bulkText(String(value));
   }
 
   /** `type` matters only in RESP2: RESP3 has a single null. */
-  private writeNull(type: typeof BULK | typeof ARRAY): void {
+  #writeNull(type: typeof BULK | typeof ARRAY): void {
     const isResp3 = this.resp === 3;
     const at = this.claim(isResp3 ? 3 : 5);
     const bytes = this.bytes;
@@ -184,7 +184,7 @@ export class ReplyBuffer extends ReplyMemory {
   }
 
   /** Writes a type byte, a non-negative integer and CRLF. */
-  private header(type: number, value: number): void {
+  #header(type: number, value: number): void {
     const at = this.reserve(HEADER_BYTES_MAX);
     const bytes = this.bytes;
     bytes[at] = type;
@@ -209,19 +209,19 @@ export class ReplyBuffer extends ReplyMemory {
     this.filled = end + 2;
   }
 
-  private line(type: number, text: string, encoding: 'utf8' | 'latin1'): void {
+  #line(type: number, text: string, encoding: 'utf8' | 'latin1'): void {
     // A character takes at most three bytes in UTF-8 (a surrogate pair is two characters and four bytes).
     const at = this.reserve(text.length * 3 + 3);
     const bytes = this.bytes;
     bytes[at] = type;
-    const end = at + 1 + this.writeText(text, at + 1, encoding);
+    const end = at + 1 + this.#writeText(text, at + 1, encoding);
     bytes[end] = CR;
     bytes[end + 1] = LF;
     this.filled = end + 2;
   }
 
   /** Writes into reserved memory. Returns the number of bytes. */
-  private writeText(text: string, at: number, encoding: 'utf8' | 'latin1'): number {
+  #writeText(text: string, at: number, encoding: 'utf8' | 'latin1'): number {
     const count = text.length;
     const bytes = this.bytes;
     let i = 0;
@@ -235,7 +235,7 @@ export class ReplyBuffer extends ReplyMemory {
     return i === count ? count : bytes.write(text, at, encoding);
   }
 
-  private endLine(): void {
+  #endLine(): void {
     const at = this.claim(2);
     this.bytes[at] = CR;
     this.bytes[at + 1] = LF;

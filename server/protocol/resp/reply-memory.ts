@@ -33,7 +33,7 @@ export abstract class ReplyMemory {
   protected bytes: Buffer = EMPTY;
   protected filled = 0;
   /** Allocated only for large replies. */
-  private chunks: ReplyChunks | undefined;
+  #chunks: ReplyChunks | undefined;
 
   constructor(
     private readonly pool: BufferPool,
@@ -42,16 +42,16 @@ export abstract class ReplyMemory {
 
   /** Bytes written and not yet consumed. */
   get length(): number {
-    return this.chunks === undefined ? this.filled : this.chunks.length + this.filled;
+    return this.#chunks === undefined ? this.filled : this.#chunks.length + this.filled;
   }
 
   /** Returns the next bytes to send, at most one chunk. Valid until the next method call. */
   first(): Buffer {
-    const { chunks } = this;
+    const chunks = this.#chunks;
     if ((chunks === undefined || chunks.length === 0) && this.filled <= REPLY_CHUNK_BYTES) {
       return partOf(this.bytes, 0, this.filled);
     }
-    return (chunks === undefined || chunks.length === 0 ? this.seal() : chunks).first();
+    return (chunks === undefined || chunks.length === 0 ? this.#seal() : chunks).first();
   }
 
   /**
@@ -59,7 +59,7 @@ export abstract class ReplyMemory {
    * pool once the bytes are sent.
    */
   dropFirst(): Buffer | undefined {
-    if (this.chunks !== undefined && this.chunks.length > 0) return this.chunks.dropFirst();
+    if (this.#chunks !== undefined && this.#chunks.length > 0) return this.#chunks.dropFirst();
     const { bytes } = this;
     this.bytes = EMPTY;
     this.filled = 0;
@@ -68,7 +68,7 @@ export abstract class ReplyMemory {
 
   /** Consumes all content and returns a copy, which must not be modified. */
   takeAll(): Buffer {
-    if (this.chunks === undefined) {
+    if (this.#chunks === undefined) {
       const { bytes, filled } = this;
       this.filled = 0;
       const copy = filled <= SHARED_BYTES_MAX ? sharedCopyOf(bytes, 0, filled) : copyOf(bytes, 0, filled);
@@ -88,7 +88,7 @@ export abstract class ReplyMemory {
 
   /** Discards the content and returns the memory to the pool. */
   clear(): void {
-    this.drop();
+    this.#drop();
     if (this.bytes !== EMPTY) this.pool.release(this.bytes);
     this.bytes = EMPTY;
     this.isOverfull = false;
@@ -101,7 +101,7 @@ export abstract class ReplyMemory {
   append(other: ReplyMemory): void {
     if (other.isOverfull) {
       this.isOverfull = true;
-      this.drop();
+      this.#drop();
       return;
     }
     if (other.length < ZERO_COPY_REPLY_BYTES_MIN) {
@@ -110,11 +110,11 @@ export abstract class ReplyMemory {
     }
     if (this.length + other.length > this.limits.outputBytesMax) {
       this.isOverfull = true;
-      this.drop();
+      this.#drop();
       return;
     }
-    const chunks = this.seal();
-    if (other.chunks !== undefined) chunks.adopt(other.chunks);
+    const chunks = this.#seal();
+    if (other.#chunks !== undefined) chunks.adopt(other.#chunks);
     this.bytes = other.bytes;
     this.filled = other.filled;
     other.bytes = EMPTY;
@@ -128,10 +128,10 @@ export abstract class ReplyMemory {
   share(bytes: Buffer): void {
     if (this.length + bytes.length > this.limits.outputBytesMax) {
       this.isOverfull = true;
-      this.drop();
+      this.#drop();
       return;
     }
-    this.seal().add({ bytes, length: bytes.length, isShared: true });
+    this.#seal().add({ bytes, length: bytes.length, isShared: true });
   }
 
   protected copyIn(source: Uint8Array, start: number, end: number): void {
@@ -148,21 +148,21 @@ export abstract class ReplyMemory {
 
   /** Reserves `count` bytes. Returns the offset at which they begin. */
   protected reserve(count: number): number {
-    if (this.filled + count > this.bytes.length) this.grow(count);
+    if (this.filled + count > this.bytes.length) this.#grow(count);
     return this.filled;
   }
 
-  private grow(count: number): void {
+  #grow(count: number): void {
     const { outputBytesMax } = this.limits;
     if (this.length + count > outputBytesMax) {
       this.isOverfull = true;
-      this.drop();
+      this.#drop();
       if (count <= this.bytes.length) return;
     }
-    if (this.filled >= ZERO_COPY_REPLY_BYTES_MIN && this.filled + count > REPLY_CHUNK_BYTES) this.seal();
+    if (this.filled >= ZERO_COPY_REPLY_BYTES_MIN && this.filled + count > REPLY_CHUNK_BYTES) this.#seal();
     const old = this.bytes;
     if (old === EMPTY) {
-      this.allocate(count);
+      this.#allocate(count);
       return;
     }
     const bytesMax = outputBytesMax - this.length + this.filled;
@@ -174,7 +174,7 @@ export abstract class ReplyMemory {
   }
 
   /** Starts a new buffer of at least `count` bytes. */
-  private allocate(count: number): void {
+  #allocate(count: number): void {
     const { length, pool } = this;
     const bytesMax = this.limits.outputBytesMax - length;
     if (length > 0 && count <= REPLY_CHUNK_BYTES && REPLY_CHUNK_BYTES <= bytesMax) {
@@ -189,19 +189,19 @@ export abstract class ReplyMemory {
   }
 
   /** Turns `bytes` into a finished chunk. Further writes go to a new buffer. */
-  private seal(): ReplyChunks {
-    this.chunks ??= new ReplyChunks(this.pool);
-    if (this.filled > 0) this.chunks.add({ bytes: this.bytes, length: this.filled, isShared: false });
+  #seal(): ReplyChunks {
+    this.#chunks ??= new ReplyChunks(this.pool);
+    if (this.filled > 0) this.#chunks.add({ bytes: this.bytes, length: this.filled, isShared: false });
     else if (this.bytes !== EMPTY) this.pool.release(this.bytes);
     this.bytes = EMPTY;
     this.filled = 0;
-    return this.chunks;
+    return this.#chunks;
   }
 
   /** Drops what was written, and keeps `bytes` for further writes. */
-  private drop(): void {
+  #drop(): void {
     this.filled = 0;
-    this.chunks?.clear();
+    this.#chunks?.clear();
   }
 }
 
@@ -275,10 +275,10 @@ export class ReplyChunks {
  * go to the process-wide `bufferPool` instead.
  */
 export class BufferPool {
-  private readonly free: Buffer[] = [];
+  readonly #free: Buffer[] = [];
 
   take(): Buffer {
-    return this.free.pop() ?? Buffer.allocUnsafeSlow(REPLY_BYTES_INITIAL);
+    return this.#free.pop() ?? Buffer.allocUnsafeSlow(REPLY_BYTES_INITIAL);
   }
 
   /** Returns a buffer whose size is between `count` and `bytesMax`. Requires `count` <= `bytesMax`. */
@@ -294,6 +294,6 @@ export class BufferPool {
   /** Returns a buffer to the pool. The caller must not use it afterwards. */
   release(buffer: Buffer): void {
     if (buffer.length > POOLED_BUFFER_BYTES_MAX) bufferPool.adopt(buffer);
-    else if (this.free.length < POOLED_BUFFERS_MAX) this.free.push(buffer);
+    else if (this.#free.length < POOLED_BUFFERS_MAX) this.#free.push(buffer);
   }
 }

@@ -18,48 +18,48 @@ const EMPTY = Buffer.alloc(0);
  * pieces are. Small or borrowed pieces are copied into blocks, and others are retained as they are.
  */
 export class PendingBytes {
-  private pieces: Buffer[] = [];
-  private gathered: Buffer | undefined;
-  private gatheredLength = 0;
+  #pieces: Buffer[] = [];
+  #gathered: Buffer | undefined;
+  #gatheredLength = 0;
   /** Blocks to return to `bufferPool`. */
-  private spare: PooledBlock[] = [];
+  #spare: PooledBlock[] = [];
   /** The size of the next block. It doubles while small pieces arrive, so that many of them need few blocks. */
-  private blockBytes = GATHER_BYTES_INITIAL;
-  private total = 0;
+  #blockBytes = GATHER_BYTES_INITIAL;
+  #total = 0;
 
   get length(): number {
-    return this.total;
+    return this.#total;
   }
 
   /** Adds `chunk[start .. end)`. A borrowed chunk is copied. Any other must not change afterwards. */
   append(chunk: Buffer, start: number, end: number, isBorrowed: boolean): void {
     const count = end - start;
-    this.total += count;
+    this.#total += count;
     if (count >= ZERO_COPY_PIECE_BYTES_MIN && !isBorrowed) {
-      this.seal();
-      this.pieces.push(chunk.subarray(start, end));
-      this.blockBytes = GATHER_BYTES_INITIAL;
+      this.#seal();
+      this.#pieces.push(chunk.subarray(start, end));
+      this.#blockBytes = GATHER_BYTES_INITIAL;
       return;
     }
-    if (this.gathered !== undefined && this.gatheredLength + count > this.gathered.length) {
-      this.seal();
-      this.blockBytes = Math.min(this.blockBytes * 2, GATHER_BYTES_MAX);
+    if (this.#gathered !== undefined && this.#gatheredLength + count > this.#gathered.length) {
+      this.#seal();
+      this.#blockBytes = Math.min(this.#blockBytes * 2, GATHER_BYTES_MAX);
     }
-    if (this.gathered === undefined) {
-      this.gathered = this.blockOf(Math.max(this.blockBytes, count));
-      this.gatheredLength = 0;
+    if (this.#gathered === undefined) {
+      this.#gathered = this.#blockOf(Math.max(this.#blockBytes, count));
+      this.#gatheredLength = 0;
     }
-    chunk.copy(this.gathered, this.gatheredLength, start, end);
-    this.gatheredLength += count;
+    chunk.copy(this.#gathered, this.#gatheredLength, start, end);
+    this.#gatheredLength += count;
   }
 
   /** Returns all added bytes, followed by `chunk[start .. end)`, as one buffer. Nothing is pending afterwards. */
   take(chunk: Buffer, start: number, end: number): Buffer {
-    const { spare } = this;
-    this.seal();
-    const joined = Buffer.allocUnsafe(this.total + end - start);
+    const spare = this.#spare;
+    this.#seal();
+    const joined = Buffer.allocUnsafe(this.#total + end - start);
     let at = 0;
-    for (const piece of this.pieces) at += piece.copy(joined, at);
+    for (const piece of this.#pieces) at += piece.copy(joined, at);
     chunk.copy(joined, at, start, end);
     this.clear();
     for (const block of spare) bufferPool.release(block);
@@ -67,25 +67,25 @@ export class PendingBytes {
   }
 
   clear(): void {
-    this.pieces = [];
-    this.spare = [];
-    this.gathered = undefined;
-    this.gatheredLength = 0;
-    this.blockBytes = GATHER_BYTES_INITIAL;
-    this.total = 0;
+    this.#pieces = [];
+    this.#spare = [];
+    this.#gathered = undefined;
+    this.#gatheredLength = 0;
+    this.#blockBytes = GATHER_BYTES_INITIAL;
+    this.#total = 0;
   }
 
-  private blockOf(bytes: number): Buffer {
+  #blockOf(bytes: number): Buffer {
     if (bytes < POOLED_BYTES_MIN) return Buffer.allocUnsafeSlow(bytes);
     const block = bufferPool.acquire(bytes);
-    this.spare.push(block);
+    this.#spare.push(block);
     return block;
   }
 
-  private seal(): void {
-    if (this.gathered === undefined) return;
-    this.pieces.push(this.gathered.subarray(0, this.gatheredLength));
-    this.gathered = undefined;
+  #seal(): void {
+    if (this.#gathered === undefined) return;
+    this.#pieces.push(this.#gathered.subarray(0, this.#gatheredLength));
+    this.#gathered = undefined;
   }
 }
 

@@ -69,14 +69,14 @@ export class RequestFramer {
   /** Offset of the last argument's header in the chunk, or -1 if it began in an earlier chunk. */
   headerAt = -1;
 
-  private state = START;
-  private bulksLeft = 0;
-  private bodyLeft = 0;
-  private lineBytes = 0;
-  private mark = 0;
-  private number = 0;
-  private negative = false;
-  private numberForm = NUMBER_EMPTY;
+  #state = START;
+  #bulksLeft = 0;
+  #bodyLeft = 0;
+  #lineBytes = 0;
+  #mark = 0;
+  #number = 0;
+  #negative = false;
+  #numberForm = NUMBER_EMPTY;
 
   /** @param needsAuth whether the client has yet to authenticate. */
   constructor(
@@ -93,95 +93,95 @@ export class RequestFramer {
     this.headerAt = -1;
     let at = from;
     while (at < end) {
-      switch (this.state) {
+      switch (this.#state) {
         case START:
           if (chunk[at] === STAR) {
-            this.beginLine(COUNT);
+            this.#beginLine(COUNT);
             at++;
           } else {
-            this.lineBytes = 0;
-            this.state = INLINE;
+            this.#lineBytes = 0;
+            this.#state = INLINE;
           }
           break;
         case MARK: {
           const byte = chunk[at] ?? 0;
-          this.beginLine(LENGTH);
+          this.#beginLine(LENGTH);
           this.headerAt = at;
-          this.mark = byte;
-          if (byte === CARRIAGE_RETURN) this.lineBytes = 0;
+          this.#mark = byte;
+          if (byte === CARRIAGE_RETURN) this.#lineBytes = 0;
           else at++;
           break;
         }
         case COUNT:
         case LENGTH: {
-          at = this.readNumber(chunk, at);
-          const isCount = this.state === COUNT;
-          if (this.lineBytes > LINE_BYTES_MAX) {
-            return this.fail(isCount ? 'too big mbulk count string' : 'too big bulk count string');
+          at = this.#readNumber(chunk, at);
+          const isCount = this.#state === COUNT;
+          if (this.#lineBytes > LINE_BYTES_MAX) {
+            return this.#fail(isCount ? 'too big mbulk count string' : 'too big bulk count string');
           }
           if (at < end) {
             at++;
-            this.state = isCount ? COUNT_END : LENGTH_END;
+            this.#state = isCount ? COUNT_END : LENGTH_END;
           }
           break;
         }
         case COUNT_END: {
           at++;
-          if (!this.isNumber()) return this.fail('invalid multibulk length');
-          if (this.number > ARGUMENTS_MAX && !this.negative) {
-            return this.fail(`invalid multibulk length: a request has at most ${ARGUMENTS_MAX} arguments`);
+          if (!this.#isNumber()) return this.#fail('invalid multibulk length');
+          if (this.#number > ARGUMENTS_MAX && !this.#negative) {
+            return this.#fail(`invalid multibulk length: a request has at most ${ARGUMENTS_MAX} arguments`);
           }
-          if (this.number > UNAUTHENTICATED_ARGUMENTS_MAX && !this.negative && this.needsAuth()) {
-            return this.fail('unauthenticated multibulk length');
+          if (this.#number > UNAUTHENTICATED_ARGUMENTS_MAX && !this.#negative && this.needsAuth()) {
+            return this.#fail('unauthenticated multibulk length');
           }
-          if (this.negative || this.number === 0) {
-            this.state = START;
+          if (this.#negative || this.#number === 0) {
+            this.#state = START;
             this.kind = EMPTY;
             return at;
           }
-          this.bulks = this.number;
-          this.bulksLeft = this.number;
+          this.bulks = this.#number;
+          this.#bulksLeft = this.#number;
           this.keyAt = -1;
-          this.state = MARK;
+          this.#state = MARK;
           break;
         }
         case LENGTH_END:
           at++;
-          if (this.mark !== DOLLAR) return this.fail(`expected '$', got '${String.fromCharCode(this.mark)}'`);
-          if (!this.isNumber() || this.negative || this.number > this.limits.bulkBytesMax) {
-            return this.fail('invalid bulk length');
+          if (this.#mark !== DOLLAR) return this.#fail(`expected '$', got '${String.fromCharCode(this.#mark)}'`);
+          if (!this.#isNumber() || this.#negative || this.#number > this.limits.bulkBytesMax) {
+            return this.#fail('invalid bulk length');
           }
-          if (this.number > UNAUTHENTICATED_BULK_BYTES_MAX && this.needsAuth()) {
-            return this.fail('unauthenticated bulk length');
+          if (this.#number > UNAUTHENTICATED_BULK_BYTES_MAX && this.needsAuth()) {
+            return this.#fail('unauthenticated bulk length');
           }
-          this.bodyLeft = this.number + 2;
-          this.state = BODY;
-          if (this.bulksLeft === this.bulks - 1) {
+          this.#bodyLeft = this.#number + 2;
+          this.#state = BODY;
+          if (this.#bulksLeft === this.bulks - 1) {
             this.keyAt = at;
-            this.keyBytes = this.number;
+            this.keyBytes = this.#number;
           }
           break;
         case BODY: {
           const left = end - at;
-          if (left < this.bodyLeft) {
-            this.bodyLeft -= left;
+          if (left < this.#bodyLeft) {
+            this.#bodyLeft -= left;
             return INCOMPLETE;
           }
-          at += this.bodyLeft;
-          if (--this.bulksLeft === 0) {
-            this.state = START;
+          at += this.#bodyLeft;
+          if (--this.#bulksLeft === 0) {
+            this.#state = START;
             this.kind = MULTIBULK;
             return at;
           }
-          this.state = MARK;
+          this.#state = MARK;
           break;
         }
         default: {
           const newline = chunk.indexOf(NEWLINE, at);
-          this.lineBytes += (newline < 0 ? end : newline) - at;
-          if (this.lineBytes > LINE_BYTES_MAX) return this.fail('too big inline request');
+          this.#lineBytes += (newline < 0 ? end : newline) - at;
+          if (this.#lineBytes > LINE_BYTES_MAX) return this.#fail('too big inline request');
           if (newline < 0) return INCOMPLETE;
-          this.state = START;
+          this.#state = START;
           this.kind = INLINE_REQUEST;
           return newline + 1;
         }
@@ -190,20 +190,21 @@ export class RequestFramer {
     return INCOMPLETE;
   }
 
-  private beginLine(state: typeof COUNT | typeof LENGTH): void {
-    this.state = state;
-    this.lineBytes = 1;
-    this.number = 0;
-    this.negative = false;
-    this.numberForm = NUMBER_EMPTY;
+  #beginLine(state: typeof COUNT | typeof LENGTH): void {
+    this.#state = state;
+    this.#lineBytes = 1;
+    this.#number = 0;
+    this.#negative = false;
+    this.#numberForm = NUMBER_EMPTY;
   }
 
   /**
    * Reads a number up to its \r or the end of the chunk, and returns that offset. As strict as Redis: no `+`, no
    * leading 0.
    */
-  private readNumber(chunk: Buffer, from: number): number {
-    let { number, numberForm: form } = this;
+  #readNumber(chunk: Buffer, from: number): number {
+    let number = this.#number;
+    let form = this.#numberForm;
     let at = from;
     for (; at < chunk.length; at++) {
       const byte = chunk[at] ?? 0;
@@ -216,21 +217,21 @@ export class RequestFramer {
           number = digit;
         } else form = NUMBER_BAD;
       } else if (byte === MINUS && form === NUMBER_EMPTY) {
-        this.negative = true;
+        this.#negative = true;
         form = NUMBER_MINUS;
       } else form = NUMBER_BAD;
     }
-    this.lineBytes += at - from;
-    this.number = number;
-    this.numberForm = form;
+    this.#lineBytes += at - from;
+    this.#number = number;
+    this.#numberForm = form;
     return at;
   }
 
-  private isNumber(): boolean {
-    return (this.numberForm === NUMBER_DIGITS || this.numberForm === NUMBER_ZERO) && this.number <= INT64_MAX;
+  #isNumber(): boolean {
+    return (this.#numberForm === NUMBER_DIGITS || this.#numberForm === NUMBER_ZERO) && this.#number <= INT64_MAX;
   }
 
-  private fail(error: string): typeof MALFORMED {
+  #fail(error: string): typeof MALFORMED {
     this.error = `Protocol error: ${error}`;
     return MALFORMED;
   }

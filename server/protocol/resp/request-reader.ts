@@ -49,37 +49,37 @@ export interface RequestSink {
  * lacks inline commands, so it is given only input that the framer has validated.
  */
 export class RequestReader {
-  private readonly framer: RequestFramer;
-  private readonly parser: RedisParser;
-  private readonly needsAuth: () => boolean;
-  private readonly keys: KeyPrefetcher | undefined;
-  private readonly pending = new PendingBytes();
+  readonly #framer: RequestFramer;
+  readonly #parser: RedisParser;
+  readonly #needsAuth: () => boolean;
+  readonly #keys: KeyPrefetcher | undefined;
+  readonly #pending = new PendingBytes();
   /** Chunks received during a hold, and the read offset in the first one. */
-  private unread: Buffer[] = [];
-  private unreadFrom = 0;
-  private held = false;
+  #unread: Buffer[] = [];
+  #unreadFrom = 0;
+  #held = false;
   /** Whether `release` is currently processing `unread`. */
-  private releasing = false;
-  private stopped = false;
+  #releasing = false;
+  #stopped = false;
   /** Requests that the parser has yet to return from its current input. */
-  private leftInRun = 0;
+  #leftInRun = 0;
   /** Bytes of the incomplete request that were already passed to the parser. */
-  private parsedBytes = 0;
+  #parsedBytes = 0;
   /** The current chunk, while it still refers to the caller's reusable memory. */
-  private borrowed: Buffer | undefined;
+  #borrowed: Buffer | undefined;
 
   constructor(
     private readonly limits: RequestLimits,
     private readonly sink: RequestSink,
   ) {
-    this.needsAuth = () => sink.needsAuth?.() ?? false;
-    this.keys = sink.keys;
-    this.framer = new RequestFramer(limits, this.needsAuth);
-    this.parser = new RedisParser({
+    this.#needsAuth = () => sink.needsAuth?.() ?? false;
+    this.#keys = sink.keys;
+    this.#framer = new RequestFramer(limits, this.#needsAuth);
+    this.#parser = new RedisParser({
       returnBuffers: true,
       returnReply: (parsed: Buffer[]) => {
-        this.leftInRun--;
-        if (!this.stopped) this.sink.request(parsed);
+        this.#leftInRun--;
+        if (!this.#stopped) this.sink.request(parsed);
       },
       returnError: unreachable,
       returnFatalError: unreachable,
@@ -88,35 +88,35 @@ export class RequestReader {
 
   /** Buffered bytes: the incomplete request, plus input queued while parsing is paused. */
   get bufferedBytes(): number {
-    let bytes = this.parsedBytes + this.pending.length - this.unreadFrom;
-    for (const chunk of this.unread) bytes += chunk.length;
+    let bytes = this.#parsedBytes + this.#pending.length - this.#unreadFrom;
+    for (const chunk of this.#unread) bytes += chunk.length;
     return bytes;
   }
 
   /** True from `hold` until `release` has dispatched all buffered requests. */
   get holding(): boolean {
-    return this.held;
+    return this.#held;
   }
 
   /** Whether the request that is being dispatched is directly followed by another. */
   get hasMore(): boolean {
-    return this.leftInRun > 0 && !this.stopped;
+    return this.#leftInRun > 0 && !this.#stopped;
   }
 
   /** Reads a chunk, which may be overwritten once this returns. */
   feed(chunk: Buffer): void {
-    if (this.stopped) return;
-    this.borrowed = chunk;
-    if (this.held) this.unread.push(this.retain(chunk));
-    else this.read(chunk, 0);
-    this.borrowed = undefined;
+    if (this.#stopped) return;
+    this.#borrowed = chunk;
+    if (this.#held) this.#unread.push(this.#retain(chunk));
+    else this.#read(chunk, 0);
+    this.#borrowed = undefined;
   }
 
   /**
    * Pauses dispatch until `release`. If called from within `request`, up to RUN_REQUESTS_MAX more requests may follow.
    */
   hold(): void {
-    this.held = true;
+    this.#held = true;
   }
 
   /**
@@ -124,112 +124,112 @@ export class RequestReader {
    * re-entrant call leaves the remaining work to the read in progress.
    */
   release(): boolean {
-    this.held = false;
-    if (this.releasing) return false;
-    this.releasing = true;
+    this.#held = false;
+    if (this.#releasing) return false;
+    this.#releasing = true;
     try {
-      while (!this.held && !this.stopped) {
-        const chunk = this.unread.shift();
+      while (!this.#held && !this.#stopped) {
+        const chunk = this.#unread.shift();
         if (chunk === undefined) break;
-        const from = this.unreadFrom;
-        this.unreadFrom = 0;
-        this.read(chunk, from);
+        const from = this.#unreadFrom;
+        this.#unreadFrom = 0;
+        this.#read(chunk, from);
       }
     } finally {
-      this.releasing = false;
+      this.#releasing = false;
     }
-    return !this.held;
+    return !this.#held;
   }
 
   /** Stops dispatch permanently and drops the buffered input. */
   stop(): void {
-    this.stopped = true;
-    this.pending.clear();
-    this.unread = [];
-    this.unreadFrom = 0;
+    this.#stopped = true;
+    this.#pending.clear();
+    this.#unread = [];
+    this.#unreadFrom = 0;
   }
 
   /** Returns a chunk that is safe to retain, copying it if it is borrowed. */
-  private retain(chunk: Buffer): Buffer {
-    if (chunk !== this.borrowed) return chunk;
-    this.borrowed = undefined;
+  #retain(chunk: Buffer): Buffer {
+    if (chunk !== this.#borrowed) return chunk;
+    this.#borrowed = undefined;
     return this.sink.keep(chunk);
   }
 
-  private read(arrived: Buffer, from: number): void {
+  #read(arrived: Buffer, from: number): void {
     let chunk = arrived;
     let at = from;
     let runStart = from;
     let runCount = 0;
     // The previous request may have logged the client in, which changes what it may send.
-    let needsAuth = this.needsAuth();
+    let needsAuth = this.#needsAuth();
     while (at < chunk.length) {
-      if (this.held) {
-        this.unread.unshift(this.retain(chunk));
-        this.unreadFrom = at;
+      if (this.#held) {
+        this.#unread.unshift(this.#retain(chunk));
+        this.#unreadFrom = at;
         return;
       }
-      const end = this.framer.next(chunk, at);
-      if (end > 0 && this.framer.kind === MULTIBULK && this.pending.length === 0) {
+      const end = this.#framer.next(chunk, at);
+      if (end > 0 && this.#framer.kind === MULTIBULK && this.#pending.length === 0) {
         at = end;
-        if (this.keys !== undefined && this.framer.keyAt >= 0 && (runCount > 0 || at < chunk.length)) {
-          this.keys.expect(chunk, this.framer.keyAt, this.framer.keyAt + this.framer.keyBytes);
+        if (this.#keys !== undefined && this.#framer.keyAt >= 0 && (runCount > 0 || at < chunk.length)) {
+          this.#keys.expect(chunk, this.#framer.keyAt, this.#framer.keyAt + this.#framer.keyBytes);
         }
         if (++runCount < RUN_REQUESTS_MAX && at < chunk.length && !needsAuth) continue;
-        chunk = this.retain(chunk);
-        this.parse(chunk, runStart, at, runCount);
+        chunk = this.#retain(chunk);
+        this.#parse(chunk, runStart, at, runCount);
       } else {
         // Anything but a complete multibulk request ends the batch. Dispatch the requests before it first.
         if (runCount > 0) {
-          chunk = this.retain(chunk);
-          this.parse(chunk, runStart, at, runCount);
+          chunk = this.#retain(chunk);
+          this.#parse(chunk, runStart, at, runCount);
         }
-        if (this.stopped) return;
-        if (end === MALFORMED) this.fail();
-        else if (end === INCOMPLETE) this.keep(chunk, at);
+        if (this.#stopped) return;
+        if (end === MALFORMED) this.#fail();
+        else if (end === INCOMPLETE) this.#keep(chunk, at);
         else {
           // A request that arrived in pieces needs no copy here, because `finish` joins them into a new buffer.
-          if (this.pending.length === 0) chunk = this.retain(chunk);
-          this.finish(chunk, at, end);
+          if (this.#pending.length === 0) chunk = this.#retain(chunk);
+          this.#finish(chunk, at, end);
         }
         if (end < 0) return;
         at = end;
       }
-      if (this.stopped) return;
+      if (this.#stopped) return;
       runStart = at;
       runCount = 0;
-      needsAuth = this.needsAuth();
+      needsAuth = this.#needsAuth();
     }
   }
 
-  private parse(chunk: Buffer, start: number, end: number, count = 1): void {
-    this.leftInRun = count;
-    this.keys?.fetch();
-    this.parser.execute(new RequestRun(chunk, start, end) as Uint8Array as Buffer);
+  #parse(chunk: Buffer, start: number, end: number, count = 1): void {
+    this.#leftInRun = count;
+    this.#keys?.fetch();
+    this.#parser.execute(new RequestRun(chunk, start, end) as Uint8Array as Buffer);
   }
 
   /** Dispatches a single request that ends at `end`. It may have started in an earlier chunk. */
-  private finish(chunk: Buffer, start: number, end: number): void {
-    const kind = this.framer.kind;
+  #finish(chunk: Buffer, start: number, end: number): void {
+    const kind = this.#framer.kind;
     if (kind === EMPTY) {
-      this.pending.clear();
+      this.#pending.clear();
       return;
     }
-    const isSplit = this.pending.length > 0;
-    const bytes = isSplit ? this.pending.take(chunk, start, end) : chunk;
+    const isSplit = this.#pending.length > 0;
+    const bytes = isSplit ? this.#pending.take(chunk, start, end) : chunk;
     const first = isSplit ? 0 : start;
     const last = isSplit ? bytes.length : end;
     if (kind === INLINE_REQUEST) {
-      this.inline(bytes, first, last - NEWLINE_BYTES);
-    } else if (this.parsedBytes > 0) {
-      this.parsedBytes = 0;
-      this.parser.execute(bytes);
+      this.#inline(bytes, first, last - NEWLINE_BYTES);
+    } else if (this.#parsedBytes > 0) {
+      this.#parsedBytes = 0;
+      this.#parser.execute(bytes);
     } else {
-      this.parse(bytes, first, last);
+      this.#parse(bytes, first, last);
     }
   }
 
-  private inline(bytes: Buffer, start: number, newline: number): void {
+  #inline(bytes: Buffer, start: number, newline: number): void {
     const end = newline > start && bytes[newline - 1] === CARRIAGE_RETURN ? newline - 1 : newline;
     const args = splitInline(bytes, start, end);
     if (args === undefined) {
@@ -241,25 +241,25 @@ export class RequestReader {
   }
 
   /** Buffers the start of an incomplete request. If it has many arguments, parses the complete ones now. */
-  private keep(chunk: Buffer, start: number): void {
-    const { headerAt, bulks } = this.framer;
+  #keep(chunk: Buffer, start: number): void {
+    const { headerAt, bulks } = this.#framer;
     let from = start;
-    if (bulks > FEW_ARGUMENTS && headerAt - start + this.pending.length >= PARSED_AHEAD_BYTES && headerAt > start) {
+    if (bulks > FEW_ARGUMENTS && headerAt - start + this.#pending.length >= PARSED_AHEAD_BYTES && headerAt > start) {
       // Parsing all arguments at the end would stall other clients. The parser accumulates them across calls.
-      const bytes = this.pending.take(chunk, start, headerAt);
-      this.parsedBytes += bytes.length;
-      this.parser.execute(bytes);
+      const bytes = this.#pending.take(chunk, start, headerAt);
+      this.#parsedBytes += bytes.length;
+      this.#parser.execute(bytes);
       from = headerAt;
     }
-    this.pending.append(chunk, from, chunk.length, chunk === this.borrowed);
-    if (this.parsedBytes + this.pending.length <= this.limits.queryBufferBytesMax) return;
+    this.#pending.append(chunk, from, chunk.length, chunk === this.#borrowed);
+    if (this.#parsedBytes + this.#pending.length <= this.limits.queryBufferBytesMax) return;
     this.stop();
     this.sink.queryBufferFull();
   }
 
-  private fail(): void {
+  #fail(): void {
     this.stop();
-    this.sink.protocolError(this.framer.error);
+    this.sink.protocolError(this.#framer.error);
   }
 }
 

@@ -7,7 +7,7 @@ import { HELD_BYTES_MAX, HELD_FRAMES_MAX, HELD_TICKS_MAX, OUT_BYTES_FLUSH } from
 class ManualTicks {
   readonly writes: number[] = [];
   readonly writer: BatchedWriter;
-  private ends: (() => void)[] = [];
+  #ends: (() => void)[] = [];
 
   constructor() {
     const timer = { stop: () => undefined };
@@ -15,7 +15,7 @@ class ManualTicks {
       after: () => timer,
       every: () => timer,
       endOfTick: (callback: () => void) => {
-        this.ends.push(callback);
+        this.#ends.push(callback);
       },
     };
     const link: Link = {
@@ -40,8 +40,8 @@ class ManualTicks {
   }
 
   end(): void {
-    const { ends } = this;
-    this.ends = [];
+    const ends = this.#ends;
+    this.#ends = [];
     for (const end of ends) end();
   }
 }

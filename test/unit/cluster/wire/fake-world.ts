@@ -19,12 +19,12 @@ interface PendingTimer {
 
 export class FakeWorld {
   readonly log: { level: string; fields: LogFields; message: string }[] = [];
-  readonly network = new FakeNetwork((task) => this.tasks.push(task));
-  private nowUs = 1_000_000;
-  private due: PendingTimer[] = [];
-  private tasks: (() => void)[] = [];
-  private ends: (() => void)[] = [];
-  private seed = 1;
+  readonly network = new FakeNetwork((task) => this.#tasks.push(task));
+  #nowUs = 1_000_000;
+  #due: PendingTimer[] = [];
+  #tasks: (() => void)[] = [];
+  #ends: (() => void)[] = [];
+  #seed = 1;
 
   /** Returns the `World` of one node. All nodes share the clock and the network. */
   node(): World {
@@ -32,9 +32,9 @@ export class FakeWorld {
       this.log.push({ level, fields, message });
     };
     return {
-      clock: { nowMs: () => 1_700_000_000_000 + this.nowUs / 1000, monotonicUs: () => this.nowUs },
-      timers: this.timers(),
-      random: { bytes: (count) => this.bytes(count), below: (bound) => this.below(bound) },
+      clock: { nowMs: () => 1_700_000_000_000 + this.#nowUs / 1000, monotonicUs: () => this.#nowUs },
+      timers: this.#timers(),
+      random: { bytes: (count) => this.#bytes(count), below: (bound) => this.#below(bound) },
       transport: this.network,
       latencies: { recorder: () => ({ record: () => undefined }) },
       log: { debug: keep('debug'), info: keep('info'), warn: keep('warn'), error: keep('error') },
@@ -44,11 +44,12 @@ export class FakeWorld {
   /** Runs ticks until no task is pending, without advancing time. */
   settle(): void {
     for (let tick = 0; tick < TICKS_MAX; tick++) {
-      if (this.tasks.length === 0 && this.ends.length === 0) return;
-      const { tasks, ends } = this;
-      this.tasks = [];
+      if (this.#tasks.length === 0 && this.#ends.length === 0) return;
+      const tasks = this.#tasks;
+      const ends = this.#ends;
+      this.#tasks = [];
       for (const task of tasks) task();
-      this.ends = [];
+      this.#ends = [];
       for (const end of ends) end();
     }
     throw new Error('the event loop never becomes idle');
@@ -56,32 +57,32 @@ export class FakeWorld {
 
   /** Simulates a stall of `ms` in the middle of a tick. Returns the new time in µs. */
   stall(ms: number): number {
-    this.nowUs += ms * 1000;
-    return this.nowUs;
+    this.#nowUs += ms * 1000;
+    return this.#nowUs;
   }
 
   /** Advances time by `ms` and runs the due timers in order. */
   advance(ms: number): void {
-    const untilUs = this.nowUs + ms * 1000;
+    const untilUs = this.#nowUs + ms * 1000;
     this.settle();
     for (;;) {
-      const next = this.due.reduce<PendingTimer | undefined>(
+      const next = this.#due.reduce<PendingTimer | undefined>(
         (a, b) => (a === undefined || b.atUs < a.atUs ? b : a),
         undefined,
       );
       if (next === undefined || next.atUs > untilUs) break;
-      this.nowUs = Math.max(this.nowUs, next.atUs);
-      this.due.splice(this.due.indexOf(next), 1);
-      if (next.periodUs > 0) this.due.push({ ...next, atUs: this.nowUs + next.periodUs });
+      this.#nowUs = Math.max(this.#nowUs, next.atUs);
+      this.#due.splice(this.#due.indexOf(next), 1);
+      if (next.periodUs > 0) this.#due.push({ ...next, atUs: this.#nowUs + next.periodUs });
       next.callback();
       this.settle();
     }
-    this.nowUs = untilUs;
+    this.#nowUs = untilUs;
   }
 
   /** Advances time by `ms` without running anything, as if the process were paused. */
   freeze(ms: number): void {
-    this.nowUs += ms * 1000;
+    this.#nowUs += ms * 1000;
   }
 
   /** The messages and reasons of the log so far. */
@@ -89,34 +90,34 @@ export class FakeWorld {
     return this.log.map(({ message, fields }) => `${message}: ${fields.reason ?? ''}`).join('\n');
   }
 
-  private timers(): Timers {
+  #timers(): Timers {
     const schedule = (delayMs: number, periodMs: number, callback: () => void): Timer => {
       const run = () => {
         if (!stopped) callback();
       };
       let stopped = false;
-      this.due.push({ atUs: this.nowUs + delayMs * 1000, periodUs: periodMs * 1000, callback: run });
+      this.#due.push({ atUs: this.#nowUs + delayMs * 1000, periodUs: periodMs * 1000, callback: run });
       return {
         stop: () => {
           stopped = true;
-          this.due = this.due.filter((due) => due.callback !== run);
+          this.#due = this.#due.filter((due) => due.callback !== run);
         },
       };
     };
     return {
       after: (delayMs, callback) => schedule(delayMs, 0, callback),
       every: (periodMs, callback) => schedule(periodMs, periodMs, callback),
-      endOfTick: (callback) => this.ends.push(callback),
+      endOfTick: (callback) => this.#ends.push(callback),
     };
   }
 
-  private bytes(count: number): Buffer {
-    return Buffer.from(Array.from({ length: count }, () => this.below(256)));
+  #bytes(count: number): Buffer {
+    return Buffer.from(Array.from({ length: count }, () => this.#below(256)));
   }
 
-  private below(bound: number): number {
-    this.seed = (Math.imul(this.seed, 1_103_515_245) + 12_345) >>> 0;
-    return (this.seed >>> 8) % bound;
+  #below(bound: number): number {
+    this.#seed = (Math.imul(this.#seed, 1_103_515_245) + 12_345) >>> 0;
+    return (this.#seed >>> 8) % bound;
   }
 }
 
@@ -129,14 +130,14 @@ class FakeNetwork implements Transport {
   /** Simulates a receiver that does not read: all writes stay queued at the sender. */
   stuck = false;
   /** Simulates a paused listener: its kernel accepts connections and bytes, but the process does not respond. */
-  private frozen = false;
+  #frozen = false;
   /** If set, all bytes from the named side are lost, and new connections hang. */
   mute: 'dialling' | 'listening' | undefined;
   /** Both ends of every link ever created. */
   readonly ends: FakeLink[] = [];
-  private readonly deferred: (() => void)[] = [];
-  private readonly listeners = new Map<string, (link: Link) => LinkEvents>();
-  private nextPort = 40_000;
+  readonly #deferred: (() => void)[] = [];
+  readonly #listeners = new Map<string, (link: Link) => LinkEvents>();
+  #nextPort = 40_000;
 
   constructor(readonly later: (task: () => void) => void) {}
 
@@ -144,7 +145,7 @@ class FakeNetwork implements Transport {
     const local = new FakeLink(this, `${address.host}:${address.port}`, events);
     this.later(() => {
       if (this.mute !== undefined) return;
-      const accept = this.listeners.get(local.remoteAddress);
+      const accept = this.#listeners.get(local.remoteAddress);
       if (accept === undefined) {
         local.end('ECONNREFUSED: nobody listens');
         return;
@@ -162,27 +163,27 @@ class FakeNetwork implements Transport {
   }
 
   async listen(address: PeerAddress, accept: (link: Link) => LinkEvents): Promise<Listener> {
-    const port = address.port === 0 ? this.nextPort++ : address.port;
+    const port = address.port === 0 ? this.#nextPort++ : address.port;
     const name = `${address.host}:${port}`;
-    if (this.listeners.has(name)) throw new Error(`EADDRINUSE: ${name}`);
-    this.listeners.set(name, accept);
-    return { port, close: () => this.listeners.delete(name) };
+    if (this.#listeners.has(name)) throw new Error(`EADDRINUSE: ${name}`);
+    this.#listeners.set(name, accept);
+    return { port, close: () => this.#listeners.delete(name) };
   }
 
   /** Pauses the listening process. */
   freeze(): void {
-    this.frozen = true;
+    this.#frozen = true;
   }
 
   /** Resumes the listening process and delivers its queued events. */
   thaw(): void {
-    this.frozen = false;
-    for (const task of this.deferred.splice(0)) this.later(task);
+    this.#frozen = false;
+    for (const task of this.#deferred.splice(0)) this.later(task);
   }
 
   /** Runs `task` as the listening process, or queues it while that process is paused. */
   atListener(task: () => void): void {
-    if (this.frozen) this.deferred.push(task);
+    if (this.#frozen) this.#deferred.push(task);
     else task();
   }
 
@@ -203,9 +204,9 @@ class FakeLink implements Link {
   sent = Buffer.alloc(0);
   writes = 0;
   paused = false;
-  private queued = 0;
-  private inbox: Buffer[] = [];
-  private ended = false;
+  #queued = 0;
+  #inbox: Buffer[] = [];
+  #ended = false;
 
   constructor(
     private readonly network: FakeNetwork,
@@ -216,26 +217,26 @@ class FakeLink implements Link {
   }
 
   write(bytes: Buffer): boolean {
-    if (this.ended) return true;
+    if (this.#ended) return true;
     this.writes += 1;
     this.sent = Buffer.concat([this.sent, bytes]);
     if (this.network.stuck) {
-      this.queued += bytes.length;
+      this.#queued += bytes.length;
       return false;
     }
-    if (!this.network.loses(this)) this.other?.arrive(Buffer.from(bytes));
+    if (!this.network.loses(this)) this.other?.#arrive(Buffer.from(bytes));
     // The buffer may be reused once the write returns. Overwrite it to expose code that still reads it.
     bytes.fill(0xee);
     return true;
   }
 
   queuedBytes(): number {
-    return this.queued;
+    return this.#queued;
   }
 
   /** Empties the send queue that built up while the network was `stuck`. */
   drain(): void {
-    this.queued = 0;
+    this.#queued = 0;
   }
 
   pause(): void {
@@ -244,7 +245,7 @@ class FakeLink implements Link {
 
   resume(): void {
     this.paused = false;
-    this.deliverLater();
+    this.#deliverLater();
   }
 
   close(reason: string): void {
@@ -253,8 +254,8 @@ class FakeLink implements Link {
 
   /** Closes both ends, after earlier writes have been delivered. */
   end(reason: string): void {
-    if (this.ended) return;
-    this.ended = true;
+    if (this.#ended) return;
+    this.#ended = true;
     this.network.later(() => {
       if (this.remoteAddress === LISTENING_END) this.network.atListener(() => this.events?.closed(reason));
       else this.events?.closed(reason);
@@ -263,23 +264,23 @@ class FakeLink implements Link {
     });
   }
 
-  private arrive(bytes: Buffer): void {
+  #arrive(bytes: Buffer): void {
     for (let at = 0; at < bytes.length; at += this.network.chunkBytes) {
-      this.inbox.push(Buffer.from(bytes.subarray(at, Math.min(bytes.length, at + this.network.chunkBytes))));
+      this.#inbox.push(Buffer.from(bytes.subarray(at, Math.min(bytes.length, at + this.network.chunkBytes))));
     }
-    this.deliverLater();
+    this.#deliverLater();
   }
 
-  private deliverLater(): void {
+  #deliverLater(): void {
     this.network.later(() => {
-      if (this.remoteAddress === LISTENING_END) this.network.atListener(() => this.deliver());
-      else this.deliver();
+      if (this.remoteAddress === LISTENING_END) this.network.atListener(() => this.#deliver());
+      else this.#deliver();
     });
   }
 
-  private deliver(): void {
-    while (!this.paused && !this.ended) {
-      const chunk = this.inbox.shift();
+  #deliver(): void {
+    while (!this.paused && !this.#ended) {
+      const chunk = this.#inbox.shift();
       if (chunk === undefined) return;
       this.events?.received(chunk);
       chunk.fill(0xee);

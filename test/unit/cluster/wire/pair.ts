@@ -52,7 +52,7 @@ export class Requests implements PeerRequests {
   }
 
   put(from: Inbound, id: number, { partition, db, key }: Address, d: number, object: Buffer): void {
-    this.record(from, id, `put ${partition} ${db} ${d} ${key} ${object.toString('hex')}`);
+    this.#record(from, id, `put ${partition} ${db} ${d} ${key} ${object.toString('hex')}`);
   }
   putHinted(
     from: Inbound,
@@ -62,27 +62,27 @@ export class Requests implements PeerRequests {
     d: number,
     object: Buffer,
   ): void {
-    this.record(from, id, `put for ${target} ${partition} ${db} ${d} ${key} ${object.toString('hex')}`);
+    this.#record(from, id, `put for ${target} ${partition} ${db} ${d} ${key} ${object.toString('hex')}`);
   }
   putTogether(from: Inbound, id: number, target: NodeId | undefined, rows: RowGroup, d: number): void {
     const texts = rows.addresses.map(
       ({ partition, db, key }, at) => `${partition} ${db} ${key} ${rows.objects[at].toString('hex')}`,
     );
-    this.record(from, id, `put together for ${target} ${d}: ${texts.join(', ')}`);
+    this.#record(from, id, `put together for ${target} ${d}: ${texts.join(', ')}`);
   }
   get(from: Inbound, id: number, { partition, db, key }: Address, fingerprint: number): void {
-    this.record(from, id, `get ${partition} ${db} ${key} ${fingerprint}`);
+    this.#record(from, id, `get ${partition} ${db} ${key} ${fingerprint}`);
   }
   forward(from: Inbound, id: number, body: Buffer): void {
-    this.record(from, id, `forward ${body}`);
+    this.#record(from, id, `forward ${body}`);
   }
   forwardTogether(from: Inbound, firstId: number, count: number, body: Buffer): void {
-    for (let at = 0; at < count; at++) this.record(from, firstId + at, `forward ${at} of ${body}`);
+    for (let at = 0; at < count; at++) this.#record(from, firstId + at, `forward ${at} of ${body}`);
   }
   query(from: Inbound, id: number, body: Buffer): void {
-    this.record(from, id, `query ${body}`);
+    this.#record(from, id, `query ${body}`);
   }
-  private record(from: Inbound, id: number, text: string): void {
+  #record(from: Inbound, id: number, text: string): void {
     const request = { from, id, text };
     this.received.push(request);
     this.respond(request);

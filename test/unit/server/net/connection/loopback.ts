@@ -49,9 +49,9 @@ export class Loopback {
   readonly logged: { fields: LogFields; message: string }[] = [];
   readonly clients: ClientRegistry;
   readonly listener: ClientListener;
-  private readonly timers = new SteppedTimers();
-  private readonly opened: net.Socket[] = [];
-  private nowUs = 1_000_000;
+  readonly #timers = new SteppedTimers();
+  readonly #opened: net.Socket[] = [];
+  #nowUs = 1_000_000;
 
   private constructor(handler: RequestHandler, limits: ClientLimits) {
     const keep = (fields: LogFields, message: string): void => {
@@ -59,8 +59,8 @@ export class Loopback {
     };
     const log = { debug: keep, info: keep, warn: keep, error: keep };
     const world = {
-      clock: { nowMs: () => this.nowUs / 1000, monotonicUs: () => this.nowUs },
-      timers: this.timers,
+      clock: { nowMs: () => this.#nowUs / 1000, monotonicUs: () => this.#nowUs },
+      timers: this.#timers,
       log,
     };
     this.clients = new ClientRegistry(world, limits);
@@ -90,7 +90,7 @@ export class Loopback {
   /** Connects a client that records all data, and waits until the server has accepted or rejected it. */
   async connect(): Promise<TestClient> {
     const socket = net.connect({ host: '127.0.0.1', port: this.listener.port, allowHalfOpen: true });
-    this.opened.push(socket);
+    this.#opened.push(socket);
     const client = new TestClient(socket);
     const seen = this.clients.totals.connectionsAccepted + this.clients.totals.connectionsRefused;
     await until(() => this.clients.totals.connectionsAccepted + this.clients.totals.connectionsRefused > seen);
@@ -106,12 +106,12 @@ export class Loopback {
 
   /** Advances the clock and fires each periodic timer once. */
   advance(seconds: number): void {
-    this.nowUs += seconds * 1_000_000;
-    for (const callback of [...this.timers.periodic]) callback();
+    this.#nowUs += seconds * 1_000_000;
+    for (const callback of [...this.#timers.periodic]) callback();
   }
 
   async stop(): Promise<void> {
-    for (const socket of this.opened) socket.destroy();
+    for (const socket of this.#opened) socket.destroy();
     await this.listener.close(GRACE_MS);
   }
 }
