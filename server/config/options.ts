@@ -333,7 +333,7 @@ export const OPTION_ROWS = [
     'scan-scope',
     oneOf('auto', 'node', 'cluster'),
     'auto',
-    "Scope of `SCAN`, `KEYS`, `DBSIZE` and `PUBSUB`. `cluster`: the whole cluster. `node`: this node's slots and subscribers, as in Redis Cluster. `auto`: `node` for connections that have run `CLUSTER NODES`, `SLOTS` or `SHARDS` and for the key browsers of Redis Insight and redis-commander, otherwise `cluster`. `SCAN … SCOPE cluster` always covers all keys.",
+    'Whether `SCAN`, `KEYS`, `DBSIZE` and `PUBSUB` cover this node or the whole cluster. `auto` [depends on the client](commands.md#all-keys-scan-keys-randomkey-dbsize).',
     { mutable: true },
   ),
   row(
