@@ -1,11 +1,11 @@
 import { familyTable } from '../../server/commands/families.js';
-import { commandRows, commandTable } from '../../server/commands/table.js';
+import { commandRows } from '../../server/commands/table.js';
 import { optionTable } from '../../server/config/option-table.js';
 import { redisOptionTable } from '../../server/config/redis-options.js';
 
 /** The table generators of each documentation page, keyed by the name in the table's markers. */
 export const PAGES: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
-  'server/docs/commands.md': { families: () => familyTable(commandRows), commands: commandTable },
+  'server/docs/commands.md': { families: () => familyTable(commandRows) },
   'server/docs/options.md': { options: optionTable },
   'server/docs/coming-from-redis.md': { 'redis-options': redisOptionTable },
 };

@@ -7,7 +7,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'string',
     'strings',
-    'Read-modify-write commands are atomic while all nodes can reach each other. Increments on different sides of a network partition are added up later. Until then two clients can get the same result, and `INCREX` can exceed its bounds. `INCRBYFLOAT` is exact to 17 decimals. `MSET` is [only partly atomic](#multi-key-commands)',
+    'Read-modify-write commands are atomic while all nodes can reach each other. [Concurrent increments add up](conflicts.md), so `INCREX` can exceed its bounds',
   ],
   ['bitmap', 'bitmaps', 'As for strings'],
   [
@@ -18,7 +18,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'connection',
     'connection',
-    '`CLIENT` [applies to one node](#commands-for-one-node), but [`CLIENT TRACKING`](#client-side-caching) reports changes made through any node',
+    '`CLIENT` [applies to one node](#commands-for-one-node), but [client ids](#client-ids) and [`CLIENT TRACKING`](#client-side-caching) work across nodes',
   ],
   [
     'server',

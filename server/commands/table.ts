@@ -165,18 +165,3 @@ export const keyFunctions: ReadonlyMap<string, NamedFunction> = new Map([
   ),
   [CLAIM, namedFunction(CLAIM, claimOfGroup)],
 ]);
-
-/** Returns a Markdown table of all commands: name, group, arity, first Redis version and summary. */
-export function commandTable(): string {
-  const lines = commandRows.map(({ name, group, arity, since, summary, subcommands = [] }) => {
-    const namesOf = (isRefused: boolean): string =>
-      subcommands
-        .flatMap(({ name, isAlwaysRefused = false }) => (isAlwaysRefused === isRefused ? name.toUpperCase() : []))
-        .join(', ');
-    const [working, refused] = [namesOf(false), namesOf(true)];
-    const about = `${summary}${working && `: ${working}`}${refused && `. Always refused: ${refused}`}`;
-    const count = arity < 0 ? `${-arity}+` : `${arity}`;
-    return `| \`${name.toUpperCase()}\` | ${group} | ${count} | ${since} | ${about} |`;
-  });
-  return ['| command | group | arity | since | what it does |', '|---|---|---|---|---|', ...lines, ''].join('\n');
-}

@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { commandRows, commandTable } from '../../../../../server/commands/table.js';
+import { commandRows } from '../../../../../server/commands/table.js';
 import { CommandTable } from '../../../../../server/protocol/catalog/command-table.js';
 import { keyPositions } from '../../../../../server/protocol/catalog/described-command.js';
 
@@ -76,11 +76,4 @@ test('keyPositions follows the command definition, and returns undefined if argu
   t.deepEqual(positions('ping', 2), []);
   t.is(positions('get', 1), undefined);
   t.is(positions('mget', 1), undefined);
-});
-
-test('the Markdown command table has a row per command and lists subcommands', (t) => {
-  const markdown = commandTable();
-  t.is(markdown.trim().split('\n').length, commandRows.length + 2);
-  t.true(markdown.includes('| `GET` | string | 2+ | 1.0.0 |'));
-  t.true(markdown.includes('SETNAME'));
 });
