@@ -11,7 +11,8 @@ export const RELEASE = 2;
 export type OrderClass = typeof ACQUIRE | typeof ORDINARY | typeof RELEASE;
 
 const ACQUIRING: readonly string[] = ['setnx', 'msetnx', 'hsetnx', 'watch'];
-const RELEASING: readonly string[] = ['del', 'unlink', 'delex', 'lpush', 'rpush', 'lpushx', 'rpushx', 'xadd'];
+const DELETING: readonly string[] = ['del', 'unlink', 'delex', 'delifeq', 'getdel'];
+const RELEASING: readonly string[] = [...DELETING, 'lpush', 'rpush', 'lpushx', 'rpushx', 'xadd'];
 const FIRST_SET_OPTION = 3;
 const TO_LOWER = 0x2020;
 const NX = Buffer.from('nx').readUInt16BE();
