@@ -5,6 +5,10 @@
  *   response = pressure u32 (thousandths of the target) · flags u8 (1: client traffic, 2: one-minute p99 on target)
  * ```
  */
+
+import { readFields } from '../bytes/byte-fields.js';
+import { encode, fieldsOf, U8, U32 } from '../bytes/codecs.js';
+
 export interface NodeLoad {
   /** Whether the node has client traffic. */
   readonly isBusy: boolean;
@@ -16,27 +20,25 @@ export interface NodeLoad {
 
 export const IDLE_LOAD: NodeLoad = { isBusy: false, pressure: 0, isMinuteOnTarget: true };
 
-const BYTES = 5;
+const LOAD = fieldsOf({ thousandths: U32, flags: U8 });
 const ONE = 1000;
 const U32_MAX = 2 ** 32 - 1;
 const BUSY = 1;
 const MINUTE_ON_TARGET = 2;
 
 export function encodeLoad({ isBusy, pressure, isMinuteOnTarget }: NodeLoad): Buffer {
-  const bytes = Buffer.alloc(BYTES);
-  bytes.writeUInt32LE(Math.min(U32_MAX, Math.round(pressure * ONE)), 0);
-  bytes.writeUInt8((isBusy ? BUSY : 0) | (isMinuteOnTarget ? MINUTE_ON_TARGET : 0), 4);
-  return bytes;
+  const flags = (isBusy ? BUSY : 0) | (isMinuteOnTarget ? MINUTE_ON_TARGET : 0);
+  return encode(LOAD, { thousandths: Math.min(U32_MAX, Math.round(pressure * ONE)), flags });
 }
 
 /** Returns undefined if the message is too short. */
 export function decodeLoad(bytes: Buffer): NodeLoad | undefined {
-  if (bytes.length < BYTES) return undefined;
-  const flags = bytes.readUInt8(4);
+  const load = readFields(bytes, LOAD.read);
+  if (load === undefined) return undefined;
   return {
-    isBusy: (flags & BUSY) !== 0,
-    pressure: bytes.readUInt32LE(0) / ONE,
-    isMinuteOnTarget: (flags & MINUTE_ON_TARGET) !== 0,
+    isBusy: (load.flags & BUSY) !== 0,
+    pressure: load.thousandths / ONE,
+    isMinuteOnTarget: (load.flags & MINUTE_ON_TARGET) !== 0,
   };
 }
 

@@ -1,5 +1,6 @@
 /**
  * Composable binary codecs. Fields are written in sequence, little-endian. A list is a u32 count followed by its items.
+ * Code that runs for each request uses `byte-fields.ts` directly instead, and is marked as a hot path.
  */
 import { FieldReader, FieldWriter, MalformedFields, readEach } from './byte-fields.js';
 
@@ -37,6 +38,16 @@ export const UTF8: Codec<string> = {
   read: (from) => from.bytes().toString(),
 };
 export const BYTES: Codec<Buffer> = { write: (to, value) => to.bytes(value), read: (from) => from.bytes() };
+/** The bytes up to the end of the message. */
+export const REST: Codec<Buffer> = { write: (to, value) => to.raw(value), read: (from) => from.upTo(0) };
+export const F64: Codec<number> = mapped(rawOf(8), {
+  toValue: (bytes) => bytes.readDoubleLE(),
+  toFields(value) {
+    const bytes = Buffer.alloc(8);
+    bytes.writeDoubleLE(value);
+    return bytes;
+  },
+});
 export const NO_FIELDS: Codec<null> = { write: () => undefined, read: () => null };
 
 export function rawOf(bytes: number): Codec<Buffer> {
@@ -65,6 +76,14 @@ export function where<T>(codec: Codec<T>, isValid: (value: T) => boolean, reason
   };
 }
 
+/** Codec for a value whose shape differs from that of its encoded fields. */
+export function mapped<Fields, T>(
+  codec: Codec<Fields>,
+  { toValue, toFields }: { toValue: (fields: Fields) => T; toFields: (value: T) => NoInfer<Fields> },
+): Codec<T> {
+  return { write: (to, value) => codec.write(to, toFields(value)), read: (from) => toValue(codec.read(from)) };
+}
+
 /** Prefixes the value with a constant u8, such as a format version or a status. */
 export function prefixed<T>(first: number, codec: Codec<T>): Codec<T> {
   return {
@@ -85,6 +104,11 @@ export function listOf<T>(item: Codec<T>, count = U32): Codec<readonly T[]> {
     },
     read: (from) => readEach(from, () => item.read(from), count.read(from)),
   };
+}
+
+/** Codec for a list of exactly `length` items, without a count prefix. */
+export function arrayOf<T>(item: Codec<T>, length: number): Codec<readonly T[]> {
+  return listOf(item, { write: () => undefined, read: () => length });
 }
 
 /** Codec for a list that has no count prefix and extends to the end of the message. */
@@ -114,15 +138,24 @@ export function mapOf<K, V>(key: Codec<K>, value: Codec<V>): Codec<ReadonlyMap<K
   };
 }
 
-/** Codec for an optional value, prefixed with a u8 presence flag. */
-export function maybe<T>(codec: Codec<T>): Codec<T | undefined> {
-  const isPresent = enumOf([false, true]);
+/** Codec for an optional value, prefixed with a u8 presence flag. By default, the flag must be 0 or 1. */
+export function maybe<T>(codec: Codec<T>, isPresent = enumOf([false, true])): Codec<T | undefined> {
   return {
     write(to, value) {
       to.u8(Number(value !== undefined));
       if (value !== undefined) codec.write(to, value);
     },
     read: (from) => (isPresent.read(from) ? codec.read(from) : undefined),
+  };
+}
+
+/** Codec for an optional value that is absent if the message ends before it. */
+export function trailing<T>(codec: Codec<T>): Codec<T | undefined> {
+  return {
+    write(to, value) {
+      if (value !== undefined) codec.write(to, value);
+    },
+    read: (from) => (from.isAtEnd() ? undefined : codec.read(from)),
   };
 }
 

@@ -10,6 +10,8 @@
  * ```
  */
 
+import { readFields } from '../bytes/byte-fields.js';
+import { encode, fieldsOf, U16 } from '../bytes/codecs.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
 import { queryPeer } from '../wire/peer-calls.js';
@@ -22,7 +24,7 @@ export interface ClientPorts {
   readonly tls: number;
 }
 
-const RESPONSE_BYTES = 4;
+const PORTS = fieldsOf<ClientPorts>({ plain: U16, tls: U16 });
 const PORT_MAX = 65_535;
 const EMPTY = Buffer.alloc(0);
 
@@ -38,20 +40,15 @@ export class PortRegistry {
   }
 
   /** Handles `QUERY_KIND.clientPorts`. */
-  readonly respond: QueryResponder = (_from, _body, reply) => {
-    const encoded = Buffer.alloc(RESPONSE_BYTES);
-    encoded.writeUInt16LE(this.#own.plain, 0);
-    encoded.writeUInt16LE(this.#own.tls, 2);
-    reply(encoded);
-  };
+  readonly respond: QueryResponder = (_from, _body, reply) => reply(encode(PORTS, this.#own));
 
   /** Asks a peer on a new link for its ports, if clients of this node need them. Never rejects. */
   async fetchPorts(peer: Peer): Promise<void> {
     if (this.#own.tls === 0) return;
     let reply: Buffer | string = 'timeout';
     while (reply === 'timeout') reply = await queryPeer(peer, QUERY_KIND.clientPorts, EMPTY);
-    if (typeof reply === 'string' || reply.length < RESPONSE_BYTES) return;
-    this.#reported.set(peer.id, { plain: reply.readUInt16LE(0), tls: reply.readUInt16LE(2) });
+    const ports = typeof reply === 'string' ? undefined : readFields(reply, PORTS.read);
+    if (ports !== undefined) this.#reported.set(peer.id, ports);
   }
 
   /**

@@ -17,19 +17,19 @@ import {
   PULL_SCANNED_MAX,
   REFILL_BYTES_PER_UNIT,
 } from '../background/limits.js';
-import { FieldWriter, readFields } from '../bytes/byte-fields.js';
+import { FieldWriter, readFields, tryDecode } from '../bytes/byte-fields.js';
+import { decode, encode, fieldsOf, prefixed, restOf, TEXT, trailing, U8 } from '../bytes/codecs.js';
 import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
 import { StoreError } from '../ports/store.js';
 import { Address, type KeyCursor } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { Replica } from '../storage/replica/replica.js';
-import { objectError } from '../versioning/codec.js';
 import { objectLength } from '../versioning/encoded.js';
 import type { Peer } from '../wire/peer.js';
 import { queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
-import { SCAN_CURSOR } from '../wire/row-fields.js';
+import { KEY_CURSOR, OBJECT, PARTITION, SCAN_CURSOR } from '../wire/row-fields.js';
 
 const END = 0;
 const AFTER_LAST_ROW = 1;
@@ -62,6 +62,10 @@ interface PullRequest {
   readonly n: number | undefined;
 }
 
+const REQUEST = fieldsOf<PullRequest>({ partition: PARTITION, after: SCAN_CURSOR, n: trailing(U8) });
+const ROW = fieldsOf({ db: U8, key: TEXT, object: OBJECT });
+const ROWS = restOf(ROW);
+
 /** Serves `QUERY_KIND.pull` if the replica serves the partition. Calls `onSent` for every page. */
 export function servePull(
   replica: Replica,
@@ -70,8 +74,8 @@ export function servePull(
   onSent?: (to: NodeId, page: SentPage) => void,
 ): QueryResponder {
   return (from, body, answer) => {
-    const request = readRequest(body, partitionCount);
-    if (request === undefined || !replica.serves(request.partition)) {
+    const request = tryDecode(() => decode(REQUEST, body));
+    if (request === undefined || request.partition >= partitionCount || !replica.serves(request.partition)) {
       answer(Buffer.alloc(0));
       return;
     }
@@ -98,7 +102,7 @@ export async function pullPage(
   after: KeyCursor | undefined,
   n?: number,
 ): Promise<PulledPage | undefined> {
-  const answer = await queryPeer(peer, QUERY_KIND.pull, encodeRequest(partition, after, n));
+  const answer = await queryPeer(peer, QUERY_KIND.pull, encode(REQUEST, { partition, after, n }));
   return typeof answer === 'string' ? undefined : readResponse(answer, partition);
 }
 
@@ -139,10 +143,9 @@ async function readPage(
       for (const { address, record } of scanned) {
         const { db, key } = address;
         if (n === undefined || keyspaces.ofRow(address).n === n) {
-          const length = objectLength(record);
-          writer.u8(db).text(key).bytes(record.subarray(0, length));
+          ROW.write(writer, { db, key, object: record });
           rows++;
-          bytes += key.length + length;
+          bytes += key.length + objectLength(record);
         }
         scannedCount++;
         if (rows < PULL_ROWS_MAX && bytes < PULL_BYTES_MAX && scannedCount < PULL_SCANNED_MAX) continue;
@@ -163,35 +166,14 @@ async function readPage(
 function headerOf(end: KeyCursor | undefined, n: number | undefined): Buffer {
   if (end === undefined) return Buffer.of(END);
   if (n === undefined) return Buffer.of(AFTER_LAST_ROW);
-  return new FieldWriter().u8(AFTER_CURSOR).u8(end.db).text(end.key).finish();
-}
-
-function encodeRequest(partition: Partition, after: KeyCursor | undefined, n: number | undefined): Buffer {
-  const writer = new FieldWriter().u16(partition);
-  SCAN_CURSOR.write(writer, after);
-  return (n === undefined ? writer : writer.u8(n)).finish();
-}
-
-function readRequest(body: Buffer, partitionCount: number): PullRequest | undefined {
-  return readFields(body, (reader) => {
-    const partition = reader.u16() as Partition;
-    const after = SCAN_CURSOR.read(reader);
-    const n = reader.isAtEnd() ? undefined : reader.u8();
-    reader.end();
-    return partition < partitionCount ? { partition, after, n } : undefined;
-  });
+  return encode(prefixed(AFTER_CURSOR, KEY_CURSOR), end);
 }
 
 function readResponse(answer: Buffer, partition: Partition): PulledPage | undefined {
   return readFields(answer, (reader) => {
     const more = reader.u8();
-    const cursor = more === AFTER_CURSOR ? { db: reader.u8(), key: reader.text() } : undefined;
-    const rows: PulledRow[] = [];
-    while (!reader.isAtEnd()) {
-      const row = { address: new Address(partition, reader.u8(), reader.text()), object: reader.bytes() };
-      if (objectError(row.object) !== undefined) return undefined;
-      rows.push(row);
-    }
+    const cursor = more === AFTER_CURSOR ? KEY_CURSOR.read(reader) : undefined;
+    const rows = ROWS.read(reader).map(({ db, key, object }) => ({ address: new Address(partition, db, key), object }));
     return { rows, next: more === AFTER_LAST_ROW ? rows.at(-1)?.address : cursor };
   });
 }

@@ -39,8 +39,9 @@ export const CLOCK: Codec<VersionVector> = {
   read: (from) => decodeSeen(from.bytes()),
 };
 export const PARTITION = U16 as Codec<Partition>;
+export const KEY_CURSOR = fieldsOf<KeyCursor>({ db: U8, key: TEXT });
 /** The optional resume cursor of a partition scan. */
-export const SCAN_CURSOR = maybe(fieldsOf<KeyCursor>({ db: U8, key: TEXT }));
+export const SCAN_CURSOR = maybe(KEY_CURSOR);
 
 export function addressIn(partitionCount: number): Codec<Address> {
   return {

@@ -11,7 +11,8 @@
  * Decoders ignore trailing bytes.
  */
 
-import { type FieldReader, FieldWriter, MalformedFields, readFields } from '../../bytes/byte-fields.js';
+import { readFields } from '../../bytes/byte-fields.js';
+import { encode, fieldsOf, listOf, U8, U64, where } from '../../bytes/codecs.js';
 import { COUNTER_MAX, type HybridClock, LEAPS_MAX, type Leap } from '../../versioning/hybrid-clock.js';
 import type { WireOptions } from '../../wire/wire-options.js';
 
@@ -28,23 +29,31 @@ export interface ReportedClocks extends ReportedTime {
   readonly wallUs: number;
 }
 
+const TIME_FIELDS = { us: U64, leaps: listOf(fieldsOf<Leap>({ from: U64, to: U64 }), U8) };
+const TIME = where(fieldsOf<ReportedTime>(TIME_FIELDS), isInRange, 'a time is out of range');
+const CLOCKS = where(fieldsOf<ReportedClocks>({ wallUs: U64, ...TIME_FIELDS }), isInRange, 'a time is out of range');
+
+function isInRange({ us, leaps }: ReportedTime): boolean {
+  return us <= COUNTER_MAX && leaps.length <= LEAPS_MAX && leaps.every(({ from, to }) => from <= to && to <= us);
+}
+
 export function encodeTime(clock: HybridClock): Buffer {
-  return writeTime(new FieldWriter(), clock).finish();
+  return encode(TIME, { us: clock.nowUs(), leaps: clock.leaps });
 }
 
 export function encodeClocks(wallMs: number, clock: HybridClock): Buffer {
   const wallUs = Math.min(Math.max(0, Math.floor(wallMs)) * 1000, Number.MAX_SAFE_INTEGER);
-  return writeTime(new FieldWriter().u64(wallUs), clock).finish();
+  return encode(CLOCKS, { wallUs, us: clock.nowUs(), leaps: clock.leaps });
 }
 
 /** Returns undefined if the message is malformed. */
 export function decodeTime(bytes: Buffer): ReportedTime | undefined {
-  return readFields(bytes, readTime);
+  return readFields(bytes, TIME.read);
 }
 
 /** Returns undefined if the message is malformed. */
 export function decodeClocks(bytes: Buffer): ReportedClocks | undefined {
-  return readFields(bytes, (reader) => ({ wallUs: reader.u64(), ...readTime(reader) }));
+  return readFields(bytes, CLOCKS.read);
 }
 
 /**
@@ -61,19 +70,4 @@ export function clockHandshake(clock: HybridClock, onHandshake: () => void): Non
       return bytes.subarray(reported === undefined ? bytes.length : TIME_BYTES + reported.leaps.length * LEAP_BYTES);
     },
   };
-}
-
-function writeTime(writer: FieldWriter, clock: HybridClock): FieldWriter {
-  writer.u64(clock.nowUs()).u8(clock.leaps.length);
-  for (const { from, to } of clock.leaps) writer.u64(from).u64(to);
-  return writer;
-}
-
-function readTime(reader: FieldReader): ReportedTime {
-  const us = reader.u64();
-  const count = reader.u8();
-  if (us > COUNTER_MAX || count > LEAPS_MAX) throw new MalformedFields('time or leap count out of range');
-  const leaps = Array.from({ length: count }, () => ({ from: reader.u64(), to: reader.u64() }));
-  if (leaps.some(({ from, to }) => from > to || to > us)) throw new MalformedFields('invalid clock leap');
-  return { us, leaps };
 }

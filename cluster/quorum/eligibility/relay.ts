@@ -10,15 +10,17 @@
  * ```
  */
 
-import { FieldWriter } from '../../bytes/byte-fields.js';
+import { readFields } from '../../bytes/byte-fields.js';
+import { encode, fieldsOf, prefixed, REST } from '../../bytes/codecs.js';
+import { NODE_ID } from '../../ring/node-id-codec.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { type CallError, queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type Queries, type QueryResponder } from '../../wire/queries.js';
 
-const NODE_ID_BYTES = 20;
 const QUERY = 0;
-const HEADER_BYTES = NODE_ID_BYTES + 1;
+const REQUEST = fieldsOf({ to: NODE_ID, query: prefixed(QUERY, REST) });
+const ON_BEHALF = fieldsOf({ origin: NODE_ID, query: REST });
 const OUTCOMES = ['answered', 'unreachable', 'timeout', 'refused'] as const;
 
 /** Finds the relay for a node. Returns undefined if the node is directly reachable, or no peer reaches it. */
@@ -34,9 +36,8 @@ export function queryOrRelay(relays: Relays, peer: Peer, kind: number, body: Buf
     : sendThrough(via, peer.id, Buffer.concat([Buffer.of(kind), body]));
 }
 
-async function sendThrough(via: Peer, to: NodeId, body: Buffer): Promise<Buffer | CallError> {
-  const request = new FieldWriter(HEADER_BYTES + body.length).hex(to, NODE_ID_BYTES).u8(QUERY).raw(body).finish();
-  const answer = await queryPeer(via, QUERY_KIND.relay, request);
+async function sendThrough(via: Peer, to: NodeId, query: Buffer): Promise<Buffer | CallError> {
+  const answer = await queryPeer(via, QUERY_KIND.relay, encode(REQUEST, { to, query }));
   if (typeof answer === 'string') return answer;
   const outcome = answer.length === 0 ? 'refused' : (OUTCOMES[answer[0] ?? 0] ?? 'refused');
   return outcome === 'answered' ? answer.subarray(1) : outcome;
@@ -45,12 +46,13 @@ async function sendThrough(via: Peer, to: NodeId, body: Buffer): Promise<Buffer 
 /** Serves `QUERY_KIND.relay`. */
 export function serveRelay(others: { get(id: NodeId): Peer | undefined }): QueryResponder {
   return (from, body, answer) => {
-    const to = others.get(body.toString('hex', 0, NODE_ID_BYTES) as NodeId);
-    if (body[NODE_ID_BYTES] !== QUERY || to === undefined) {
+    const request = readFields(body, REQUEST.read);
+    const to = request && others.get(request.to);
+    if (request === undefined || to === undefined) {
       answer(Buffer.alloc(0));
       return;
     }
-    const query = Buffer.concat([Buffer.from(from, 'hex'), body.subarray(HEADER_BYTES)]);
+    const query = encode(ON_BEHALF, { origin: from, query: request.query });
     void queryPeer(to, QUERY_KIND.onBehalf, query).then((reply) => {
       if (typeof reply === 'string') answer(Buffer.of(OUTCOMES.indexOf(reply)));
       else answer(Buffer.concat([Buffer.of(0), reply]));
@@ -61,6 +63,8 @@ export function serveRelay(others: { get(id: NodeId): Peer | undefined }): Query
 /** Serves `QUERY_KIND.onBehalf`: handles a relayed query as if its origin had sent it directly. */
 export function serveOnBehalf(queries: Queries): QueryResponder {
   return (_from, body, answer) => {
-    queries.dispatch(body.toString('hex', 0, NODE_ID_BYTES) as NodeId, body.subarray(NODE_ID_BYTES), answer);
+    const request = readFields(body, ON_BEHALF.read);
+    if (request === undefined) answer(Buffer.alloc(0));
+    else queries.dispatch(request.origin, request.query, answer);
   };
 }

@@ -11,10 +11,11 @@
  * ```
  */
 
-import { FieldReader, FieldWriter } from '../../bytes/byte-fields.js';
 import { chunksByBytes } from '../../bytes/chunks.js';
+import { decode, encode, fieldsOf, listOf, TEXT, U8, U16, U32 } from '../../bytes/codecs.js';
 import { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
+import { PARTITION } from '../../wire/row-fields.js';
 import { REAP_KEY_BYTES_MAX, REAP_KEYS_MAX } from './limits.js';
 
 /** One version of one key. */
@@ -38,25 +39,22 @@ export interface ReapRequest {
   readonly candidates: readonly Candidate[];
 }
 
+const VERSION = fieldsOf({ db: U8, fingerprint: U32, key: TEXT });
+const REQUEST = fieldsOf({ round: U8, partition: PARTITION, versions: listOf(VERSION, U16) });
+
 /** Encodes the request body, without the kind byte. */
 export function encodeReapRequest({ round, partition, candidates }: ReapRequest): Buffer {
-  const writer = new FieldWriter().u8(round).u16(partition).u16(candidates.length);
-  for (const { address, fingerprint } of candidates) writer.u8(address.db).u32(fingerprint).text(address.key);
-  return writer.finish();
+  const versions = candidates.map(({ address: { db, key }, fingerprint }) => ({ db, fingerprint, key }));
+  return encode(REQUEST, { round, partition, versions });
 }
 
 /** Throws `MalformedFields`. */
 export function decodeReapRequest(body: Buffer): ReapRequest {
-  const reader = new FieldReader(body);
-  const round = reader.u8();
-  const partition = reader.u16() as Partition;
-  const candidates: Candidate[] = [];
-  for (let left = reader.u16(); left > 0; left--) {
-    const db = reader.u8();
-    const fingerprint = reader.u32();
-    candidates.push({ address: new Address(partition, db, reader.text()), fingerprint });
-  }
-  reader.end();
+  const { round, partition, versions } = decode(REQUEST, body);
+  const candidates = versions.map(({ db, fingerprint, key }) => ({
+    address: new Address(partition, db, key),
+    fingerprint,
+  }));
   return { round, partition, candidates };
 }
 

@@ -12,17 +12,18 @@
  * A row in a data directory of format 7 may end before `rest`. Readers skip trailing bytes.
  */
 
-import { type FieldReader, FieldWriter, MalformedFields, readFields } from '../../bytes/byte-fields.js';
+import { MalformedFields, readFields } from '../../bytes/byte-fields.js';
+import { arrayOf, encode, fieldsOf, mapped, trailing, U8, U64, type ValueOf, where } from '../../bytes/codecs.js';
 import { DB_COUNT } from '../../ring/address.js';
-import type { NodeId } from '../../ring/ring.js';
+import { NODE_ID } from '../../ring/node-id-codec.js';
 import { FIRST_DB_COUNT } from '../../storage/disk/layout.js';
 import { COUNTER_MAX } from '../../versioning/hybrid-clock.js';
 import { type DatabaseState, highestStamp } from './database-state.js';
 
-const NODE_ID_BYTES = 20;
 const REST_COUNT = DB_COUNT - FIRST_DB_COUNT;
 /** The default, unswapped mapping of the databases after the first 16. */
 const UNMOVED: readonly number[] = Array.from({ length: REST_COUNT }, (_, at) => FIRST_DB_COUNT + at);
+const UNFLUSHED: readonly number[] = new Array<number>(REST_COUNT).fill(0);
 
 /** When the receiver should respond. */
 export const IMMEDIATELY = 0;
@@ -49,86 +50,72 @@ export interface StoredDatabases {
   readonly swept: readonly number[];
 }
 
-export function encodeDatabaseRequest({ when, state }: DatabaseRequest): Buffer {
-  return writeRest(writeFirst(new FieldWriter().u8(when), state), state).finish();
+const FIRST_COUNTERS = arrayOf(U64, FIRST_DB_COUNT);
+const REST_COUNTERS = arrayOf(U64, REST_COUNT);
+const FIRST_DBS = fieldsOf({
+  watermarks: FIRST_COUNTERS,
+  stamp: U64,
+  node: NODE_ID,
+  stored: arrayOf(U8, FIRST_DB_COUNT),
+});
+const REST_DBS = trailing(fieldsOf({ watermarks: REST_COUNTERS, stored: arrayOf(U8, REST_COUNT) }));
+const PARTS = fieldsOf({ first: FIRST_DBS, rest: REST_DBS });
+const STATE = where(
+  mapped(PARTS, { toValue: joinParts, toFields: splitState }),
+  (state) => highestStamp(state) <= COUNTER_MAX,
+  'flush timestamp out of range',
+);
+const REQUEST = fieldsOf<DatabaseRequest>({ when: U8, state: STATE });
+const RESPONSE = fieldsOf<DatabaseResponse>({ verdict: U8, counter: U64, state: STATE });
+const ROW = fieldsOf({
+  first: FIRST_DBS,
+  firstSwept: FIRST_COUNTERS,
+  rest: REST_DBS,
+  restSwept: trailing(REST_COUNTERS),
+});
+
+export function encodeDatabaseRequest(request: DatabaseRequest): Buffer {
+  return encode(REQUEST, request);
 }
 
 /** Returns undefined if the bytes are malformed. */
 export function decodeDatabaseRequest(bytes: Buffer): DatabaseRequest | undefined {
-  return readFields(bytes, (reader) => ({
-    when: reader.u8(),
-    state: checkStamps(readRest(reader, readFirst(reader))),
-  }));
+  return readFields(bytes, REQUEST.read);
 }
 
-export function encodeResponse({ verdict, counter, state }: DatabaseResponse): Buffer {
-  return writeRest(writeFirst(new FieldWriter().u8(verdict).u64(counter), state), state).finish();
+export function encodeResponse(response: DatabaseResponse): Buffer {
+  return encode(RESPONSE, response);
 }
 
 /** Returns undefined if the bytes are malformed. */
 export function decodeResponse(bytes: Buffer): DatabaseResponse | undefined {
-  return readFields(bytes, (reader) => ({
-    verdict: reader.u8(),
-    counter: reader.u64(),
-    state: checkStamps(readRest(reader, readFirst(reader))),
-  }));
+  return readFields(bytes, RESPONSE.read);
 }
 
 export function encodeRow({ state, swept }: StoredDatabases): Buffer {
-  const writer = writeCounters(writeFirst(new FieldWriter(), state), swept.slice(0, FIRST_DB_COUNT));
-  return writeCounters(writeRest(writer, state), swept.slice(FIRST_DB_COUNT)).finish();
+  const [firstSwept, restSwept] = [swept.slice(0, FIRST_DB_COUNT), swept.slice(FIRST_DB_COUNT)];
+  return encode(ROW, { ...splitState(state), firstSwept, restSwept });
 }
 
 /** Returns undefined if the bytes are malformed. */
 export function decodeRow(bytes: Buffer): StoredDatabases | undefined {
   return readFields(bytes, (reader) => {
-    const first = readFirst(reader);
-    const swept = readCounters(reader, FIRST_DB_COUNT);
-    return { state: readRest(reader, first), swept: [...swept, ...readRestOfCounters(reader)] };
+    const { firstSwept, restSwept = UNFLUSHED, ...parts } = ROW.read(reader);
+    return { state: joinParts(parts), swept: [...firstSwept, ...restSwept] };
   });
 }
 
-function writeFirst(writer: FieldWriter, { watermarks, order }: DatabaseState): FieldWriter {
-  writeCounters(writer, watermarks.slice(0, FIRST_DB_COUNT));
-  writer.u64(order.stamp).raw(Buffer.from(order.node, 'hex'));
-  return writer.raw(Buffer.from(order.stored.slice(0, FIRST_DB_COUNT)));
+function splitState({ watermarks, order: { stamp, node, stored } }: DatabaseState): ValueOf<typeof PARTS> {
+  return {
+    first: { watermarks: watermarks.slice(0, FIRST_DB_COUNT), stamp, node, stored: stored.slice(0, FIRST_DB_COUNT) },
+    rest: { watermarks: watermarks.slice(FIRST_DB_COUNT), stored: stored.slice(FIRST_DB_COUNT) },
+  };
 }
 
-function writeRest(writer: FieldWriter, { watermarks, order }: DatabaseState): FieldWriter {
-  return writeCounters(writer, watermarks.slice(FIRST_DB_COUNT)).raw(Buffer.from(order.stored.slice(FIRST_DB_COUNT)));
-}
-
-function writeCounters(writer: FieldWriter, counters: readonly number[]): FieldWriter {
-  for (const counter of counters) writer.u64(counter);
-  return writer;
-}
-
-/** Reads the state of the first 16 databases. */
-function readFirst(reader: FieldReader): DatabaseState {
-  const watermarks = readCounters(reader, FIRST_DB_COUNT);
-  const stamp = reader.u64();
-  const node = reader.raw(NODE_ID_BYTES).toString('hex') as NodeId;
-  return { watermarks, order: { stamp, node, stored: [...reader.raw(FIRST_DB_COUNT)] } };
-}
-
-function checkStamps(state: DatabaseState): DatabaseState {
-  if (highestStamp(state) > COUNTER_MAX) throw new MalformedFields('flush timestamp out of range');
-  return state;
-}
-
-function readRest(reader: FieldReader, first: DatabaseState): DatabaseState {
-  const hasRest = !reader.isAtEnd();
-  const watermarks = [...first.watermarks, ...readRestOfCounters(reader)];
-  const stored = [...first.order.stored, ...(hasRest ? reader.raw(REST_COUNT) : UNMOVED)];
+function joinParts({ first, rest }: ValueOf<typeof PARTS>): DatabaseState {
+  const watermarks = [...first.watermarks, ...(rest?.watermarks ?? UNFLUSHED)];
+  const stored = [...first.stored, ...(rest?.stored ?? UNMOVED)];
   const isPermutation = new Set(stored).size === DB_COUNT && stored.every((db) => db < DB_COUNT);
   if (!isPermutation) throw new MalformedFields('the database order is not a permutation');
-  return { watermarks, order: { ...first.order, stored } };
-}
-
-function readRestOfCounters(reader: FieldReader): number[] {
-  return reader.isAtEnd() ? new Array<number>(REST_COUNT).fill(0) : readCounters(reader, REST_COUNT);
-}
-
-function readCounters(reader: FieldReader, count: number): number[] {
-  return Array.from({ length: count }, () => reader.u64());
+  return { watermarks, order: { stamp: first.stamp, node: first.node, stored } };
 }

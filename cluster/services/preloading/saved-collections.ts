@@ -11,12 +11,13 @@
  */
 
 import { pagesOf } from '../../background/store-pages.js';
-import { FieldReader, FieldWriter, readEach, tryDecode } from '../../bytes/byte-fields.js';
+import { readFields, tryDecode } from '../../bytes/byte-fields.js';
+import { BYTES, encode, fieldsOf, listOf, prefixed, U32 } from '../../bytes/codecs.js';
 import { type PackedElements, PIECES_FORMAT } from '../../collections/packed/packed-elements.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Store } from '../../ports/store.js';
-import { Address } from '../../ring/address.js';
-import type { Partition } from '../../ring/slots.js';
+import type { Address } from '../../ring/address.js';
+import { STORED_ADDRESS } from '../../ring/address-codec.js';
 import type { Summary } from '../../storage/counts/tally.js';
 import { kindRange, STORAGE_KIND, storageKey } from '../../storage/disk/layout.js';
 import { readRow, writeRows } from '../../storage/disk/store-calls.js';
@@ -26,6 +27,9 @@ import { SAVING_MS_MAX } from './limits.js';
 export const SAVED_MAX = 2 ** 16;
 const LIST_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'packed');
 const REMOVE_BATCH_SIZE = 4;
+const SUMMARY = fieldsOf<Summary>({ count: U32, sum: U32 });
+const ENTRY = fieldsOf({ address: STORED_ADDRESS, header: BYTES, summary: SUMMARY, pieces: U32 });
+const LIST = prefixed(PIECES_FORMAT, listOf(ENTRY));
 
 export interface SavedCollection {
   readonly address: Address;
@@ -71,27 +75,13 @@ export async function saveAll(store: Store, clock: Clock, all: readonly Saving[]
 
 /** `all` must be sorted by `index`. */
 export function writeList(store: Store, all: readonly SavedCollection[]): Promise<void> {
-  const to = new FieldWriter().u8(PIECES_FORMAT).u32(all.length);
-  for (const { address, header, summary, pieces } of all) {
-    to.u16(address.partition).u8(address.db).text(address.key).bytes(header);
-    to.u32(summary.count).u32(summary.sum).u32(pieces);
-  }
-  return writeRows(store, [{ key: LIST_KEY, value: to.finish() }], false);
+  return writeRows(store, [{ key: LIST_KEY, value: encode(LIST, all) }], false);
 }
 
 export async function readList(store: Store): Promise<readonly SavedCollection[]> {
   const row = await readRow(store, LIST_KEY);
-  if (row === undefined || row[0] !== PIECES_FORMAT) return [];
-  const from = new FieldReader(row, 1);
-  let index = 0;
-  const readOne = (): SavedCollection => ({
-    address: new Address(from.u16() as Partition, from.u8(), from.text()),
-    header: from.bytes(),
-    summary: { count: from.u32(), sum: from.u32() },
-    pieces: from.u32(),
-    index: index++,
-  });
-  return tryDecode(() => readEach(from, readOne)) ?? [];
+  const entries = row && readFields(row, LIST.read);
+  return entries?.map((entry, index) => ({ ...entry, index })) ?? [];
 }
 
 export function readPiece(store: Store, { index }: SavedCollection, number: number): Promise<Buffer | undefined> {

@@ -8,7 +8,9 @@
  */
 
 import { addTo } from '../../bytes/add-to.js';
-import { readU64, writeU64 } from '../../bytes/words.js';
+import { readFields, tryDecode } from '../../bytes/byte-fields.js';
+import { type Codec, decode, encode, fieldsOf, prefixed, REST, U8, U64 } from '../../bytes/codecs.js';
+import { readU64 } from '../../bytes/words.js';
 import { isReachable, type Target } from '../../placement/target.js';
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import type { Partition } from '../../ring/slots.js';
@@ -16,9 +18,9 @@ import type { Replica } from '../../storage/replica/replica.js';
 import type { Peer, QueryHandler } from '../../wire/peer.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
 
-const DB_BYTES = 1;
-const QUERY_HEADER_BYTES = 1 + DB_BYTES;
-const RESPONSE_BYTES = 8;
+const QUERY = fieldsOf({ db: U8, bitmap: REST });
+/** Unlike `U64`, this accepts any eight bytes. */
+const COUNT: Codec<number> = { write: U64.write, read: (from) => from.fixed(8, readU64) };
 
 /**
  * Counts the live keys of database `db`. If a node fails meanwhile, the next reachable node counts in its place.
@@ -31,21 +33,18 @@ export function countKeys(node: QuorumDependencies, db: number, done: (count: nu
 /** Answers `QUERY_KIND.countKeys` from `replica`. */
 export function keyCountHandler(replica: Replica): QueryResponder {
   return (_from, body, respond) => {
-    if (body.length < DB_BYTES) {
+    const query = readFields(body, QUERY.read);
+    if (query === undefined) {
       respond(Buffer.alloc(0));
       return;
     }
+    const { db, bitmap } = query;
     const partitions: Partition[] = [];
-    for (let bit = 0; bit < (body.length - DB_BYTES) * 8; bit++) {
-      if ((body.readUInt8(DB_BYTES + (bit >> 3)) & (1 << (bit & 7))) !== 0) partitions.push(bit as Partition);
+    for (let bit = 0; bit < bitmap.length * 8; bit++) {
+      if ((bitmap[bit >> 3] & (1 << (bit & 7))) !== 0) partitions.push(bit as Partition);
     }
-    const db = body.readUInt8(0);
     // Other replicas may have acknowledged a write that still waits for its key to be loaded here.
-    replica.afterHeldWrites(() => {
-      const reply = Buffer.alloc(RESPONSE_BYTES);
-      writeU64(reply, 0, replica.counts.live(db, partitions));
-      respond(reply);
-    });
+    replica.afterHeldWrites(() => respond(encode(COUNT, replica.counts.live(db, partitions))));
   };
 }
 
@@ -88,8 +87,9 @@ class KeyCount {
     }
     const handler: QueryHandler = {
       forwardReplied: (_peer: Peer, body: Buffer) => {
-        if (body.length === RESPONSE_BYTES) this.#count += readU64(body, 0);
-        else this.#missing += partitions.length;
+        const count = tryDecode(() => decode(COUNT, body));
+        if (count === undefined) this.#missing += partitions.length;
+        else this.#count += count;
         this.#finishOne();
       },
       failed: () => {
@@ -108,14 +108,9 @@ class KeyCount {
 }
 
 function encodeQuery(db: number, partitions: readonly Partition[], partitionCount: number): Buffer {
-  const body = Buffer.alloc(QUERY_HEADER_BYTES + Math.ceil(partitionCount / 8));
-  body[0] = QUERY_KIND.countKeys;
-  body[1] = db;
-  for (const partition of partitions) {
-    const at = QUERY_HEADER_BYTES + (partition >> 3);
-    body[at] = body.readUInt8(at) | (1 << (partition & 7));
-  }
-  return body;
+  const bitmap = Buffer.alloc(Math.ceil(partitionCount / 8));
+  for (const partition of partitions) bitmap[partition >> 3] |= 1 << (partition & 7);
+  return encode(prefixed(QUERY_KIND.countKeys, QUERY), { db, bitmap });
 }
 
 function allPartitions(node: QuorumDependencies): Partition[] {

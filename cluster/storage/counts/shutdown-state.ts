@@ -12,9 +12,26 @@
  * ```
  */
 
-import { FieldReader, FieldWriter } from '../../bytes/byte-fields.js';
-import { Address } from '../../ring/address.js';
-import type { Partition } from '../../ring/slots.js';
+import {
+  type Codec,
+  decode,
+  encode,
+  F64,
+  FLAG,
+  fieldsOf,
+  hexOf,
+  listOf,
+  mapOf,
+  mapped,
+  maybe,
+  REST,
+  TEXT,
+  trailing,
+  U32,
+  U64,
+} from '../../bytes/codecs.js';
+import type { Address } from '../../ring/address.js';
+import { STORED_ADDRESS } from '../../ring/address-codec.js';
 import { ACTOR_BYTES, type ActorId } from '../../versioning/actor.js';
 import type { VersionVector } from '../../versioning/object.js';
 import type { Counted } from './tally.js';
@@ -43,73 +60,52 @@ export interface ShutdownState {
   readonly trees: Buffer;
 }
 
-const DOUBLE_BYTES = 8;
+const COUNTED = fieldsOf<Required<Counted>>({ count: U64, sum: U32, extra: U64 });
+const CLOCK: Codec<VersionVector> = mapped(mapOf(hexOf(ACTOR_BYTES) as Codec<ActorId>, U64), {
+  toValue: (clock) => clock,
+  // Skip the placeholder dot (counter 0) of rows that have no siblings.
+  toFields: (clock) => new Map([...clock].filter(([, counter]) => counter > 0)),
+});
+const COLLECTIONS = listOf(
+  fieldsOf({
+    owner: STORED_ADDRESS,
+    flushedUpTo: U64,
+    all: COUNTED,
+    visible: maybe(COUNTED, FLAG),
+    hidden: CLOCK,
+    clock: CLOCK,
+    oldest: CLOCK,
+    first: maybe(TEXT, FLAG),
+    last: maybe(TEXT, FLAG),
+    reach: F64,
+    oldestInRuns: CLOCK,
+  }),
+);
+const DETAILS = trailing(fieldsOf({ reach: F64, rowBytes: U64, irregular: listOf(TEXT) }));
+const STATE: Codec<ShutdownState> = {
+  write(to, { collections, trees }) {
+    const basics = collections.map((saved) =>
+      saved.irregular.length > 0 ? { ...saved, reach: Number.POSITIVE_INFINITY } : saved,
+    );
+    COLLECTIONS.write(to, basics);
+    for (const saved of collections) DETAILS.write(to, saved);
+    REST.write(to, trees);
+  },
+  read: (from) => ({
+    collections: COLLECTIONS.read(from).map((saved) => ({
+      ...saved,
+      rowBytes: 0,
+      irregular: [],
+      ...DETAILS.read(from),
+    })),
+    trees: REST.read(from),
+  }),
+};
 
-export function encodeShutdownState({ collections: all, trees }: ShutdownState): Buffer {
-  const to = new FieldWriter().u32(all.length);
-  const name = (text: string): FieldWriter => to.bytes(Buffer.from(text, 'latin1'));
-  const counted = ({ count, sum, extra }: Required<Counted>): FieldWriter => to.u64(count).u32(sum).u64(extra);
-  for (const saved of all) {
-    const { owner, visible } = saved;
-    to.u16(owner.partition).u8(owner.db);
-    name(owner.key).u64(saved.flushedUpTo);
-    counted(saved.all).u8(Number(visible !== undefined));
-    if (visible !== undefined) counted(visible);
-    for (const clock of [saved.hidden, saved.clock, saved.oldest]) writeClock(to, clock);
-    for (const end of [saved.first, saved.last]) {
-      to.u8(Number(end !== undefined));
-      if (end !== undefined) name(end);
-    }
-    writeClock(to.raw(double(saved.irregular.length > 0 ? Number.POSITIVE_INFINITY : saved.reach)), saved.oldestInRuns);
-  }
-  for (const { reach, rowBytes, irregular } of all) {
-    to.raw(double(reach)).u64(rowBytes).u32(irregular.length);
-    for (const row of irregular) name(row);
-  }
-  return to.raw(trees).finish();
+export function encodeShutdownState(state: ShutdownState): Buffer {
+  return encode(STATE, state);
 }
 
 export function decodeShutdownState(bytes: Buffer): ShutdownState {
-  const from = new FieldReader(bytes);
-  const name = (): string => from.bytes().toString('latin1');
-  const counted = (): Required<Counted> => ({ count: from.u64(), sum: from.u32(), extra: from.u64() });
-  const clock = (): VersionVector =>
-    new Map(Array.from({ length: from.u32() }, () => [from.hex(ACTOR_BYTES) as ActorId, from.u64()]));
-  const optional = <T>(read: () => T): T | undefined => (from.u8() === 0 ? undefined : read());
-  const basics = Array.from({ length: from.u32() }, () => ({
-    owner: new Address(from.u16() as Partition, from.u8(), name()),
-    flushedUpTo: from.u64(),
-    all: counted(),
-    visible: optional(counted),
-    hidden: clock(),
-    clock: clock(),
-    oldest: clock(),
-    first: optional(name),
-    last: optional(name),
-    reach: from.raw(DOUBLE_BYTES).readDoubleLE(),
-    oldestInRuns: clock(),
-  }));
-  const details = () => ({
-    reach: from.raw(DOUBLE_BYTES).readDoubleLE(),
-    rowBytes: from.u64(),
-    irregular: Array.from({ length: from.u32() }, name),
-  });
-  const collections = basics.map((saved) => ({
-    ...saved,
-    ...(from.isAtEnd() ? { rowBytes: 0, irregular: [] } : details()),
-  }));
-  return { collections, trees: from.rest() };
-}
-
-function double(number: number): Buffer {
-  const bytes = Buffer.alloc(DOUBLE_BYTES);
-  bytes.writeDoubleLE(number);
-  return bytes;
-}
-
-function writeClock(to: FieldWriter, clock: VersionVector): void {
-  // Skip the placeholder dot (counter 0) of rows that have no siblings.
-  const entries = [...clock].filter(([, counter]) => counter > 0);
-  to.u32(entries.length);
-  for (const [actor, counter] of entries) to.hex(actor, ACTOR_BYTES).u64(counter);
+  return decode(STATE, bytes);
 }
