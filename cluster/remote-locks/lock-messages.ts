@@ -1,6 +1,6 @@
 /**
- * Requests and responses of `QUERY_KIND.transaction`, between a transaction's origin node and the leaders of its keys.
- * Little-endian; append-only.
+ * HOT PATH. Requests and responses of `QUERY_KIND.transaction`, between a transaction's origin node and the leaders of
+ * its keys. Little-endian; append-only.
  *
  * ```
  *   take      u8 1 | id u64 | asked u64 | count u32 | count × (key, reads u8)    waits for the locks

@@ -1,5 +1,5 @@
 /**
- * Encodes a sequence of commands on one key, and their replies, for forwarding to the key's leader.
+ * HOT PATH. Encodes a sequence of commands on one key, and their replies, for forwarding to the key's leader.
  *
  * ```
  *   arguments:  count × (length u32 | request)

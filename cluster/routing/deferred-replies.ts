@@ -89,7 +89,7 @@ export class DeferredReplies {
   }
 }
 
-/** Whether the bytes are a handle rather than the replies themselves. */
+/** HOT PATH. Whether the bytes are a handle rather than the replies themselves. */
 export function isReplyHandle(replies: Buffer): boolean {
   return replies.length === HANDLE_BYTES && replies.readUInt32LE(COUNTER_BYTES) === HANDLE_TAG;
 }

@@ -1,6 +1,6 @@
 /**
- * Encodes forwarded operations and their replies: the bodies of FORWARD, FORWARD_TOGETHER and FORWARD_REPLY frames.
- * Little-endian; kinds and codes are append-only.
+ * HOT PATH. Encodes forwarded operations and their replies: the bodies of FORWARD, FORWARD_TOGETHER and FORWARD_REPLY
+ * frames. Little-endian; kinds and codes are append-only.
  *
  * ```
  *   FORWARD:  stamp | request                                           stamp: `forward-stamp.ts`

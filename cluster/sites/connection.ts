@@ -1,6 +1,6 @@
 /**
- * One connection between two sites. Both ends send a nonce. The dialler then proves that it knows a secret, and the
- * listener does so in return and introduces itself. After that, calls flow both ways.
+ * HOT PATH. One connection between two sites. Both ends send a nonce. The dialler then proves that it knows a secret,
+ * and the listener does so in return and introduces itself. After that, calls flow both ways.
  */
 
 import { createHmac, timingSafeEqual } from 'node:crypto';

@@ -1,5 +1,6 @@
 /**
- * RPC transport for the queries in `queries.ts`. A call may be local, direct, or relayed through another node.
+ * HOT PATH. RPC transport for the queries in `queries.ts`. A call may be local, direct, or relayed through another
+ * node.
  *
  * ```
  *   request    header | transfer id u32 | last u8 | code u8, payload    id 0: not chunked; otherwise one chunk of a large request

@@ -1,5 +1,5 @@
 /**
- * `BITFIELD`: treats a string as a bit array (bit 0 is the most significant bit of the first byte) that holds
+ * HOT PATH. `BITFIELD`: treats a string as a bit array (bit 0 is the most significant bit of the first byte) that holds
  * big-endian integers of 1 to 64 bits at any offset. All functions are pure.
  *
  * ```

@@ -1,6 +1,6 @@
 /**
- * `INCREX`: increments a number within bounds and optionally sets its expiry. Concurrent increments on different nodes
- * are summed.
+ * HOT PATH. `INCREX`: increments a number within bounds and optionally sets its expiry. Concurrent increments on
+ * different nodes are summed.
  */
 
 import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';

@@ -1,4 +1,4 @@
-/** The `IFEQ` family of conditions, which a string must meet before it is overwritten or deleted. */
+/** HOT PATH. The `IFEQ` family of conditions, which a string must meet before it is overwritten or deleted. */
 
 import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { xxh3 } from '../versioning/xxh3.js';

@@ -1,4 +1,4 @@
-/** Encodes the optional causal context (the versions a writer has seen) in a forwarded request. */
+/** HOT PATH. Encodes the optional causal context (the versions a writer has seen) in a forwarded request. */
 
 import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { decodeClock, encodeClock } from '../versioning/codec.js';

@@ -1,7 +1,7 @@
 /**
- * An operation is an update that computes a new value and a response from the current value, such as `APPEND` or
- * `SETBIT`. It is sent as its code in `operations.ts` plus encoded arguments, and runs on the key's coordinator after a
- * read of R replicas.
+ * HOT PATH. An operation is an update that computes a new value and a response from the current value, such as `APPEND`
+ * or `SETBIT`. It is sent as its code in `operations.ts` plus encoded arguments, and runs on the key's coordinator
+ * after a read of R replicas.
  */
 import { FieldReader, type FieldWriter } from '../bytes/byte-fields.js';
 import {

@@ -1,6 +1,6 @@
 /**
- * The table of operations. To add one, register it here and implement it in its own file or in the file for its data
- * type.
+ * HOT PATH. The table of operations. To add one, register it here and implement it in its own file or in the file for
+ * its data type.
  */
 import { FieldReader, MalformedFields } from '../bytes/byte-fields.js';
 import { BITFIELD } from './bitfield.js';

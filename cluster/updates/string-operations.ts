@@ -1,4 +1,4 @@
-/** The operations that compute a new string from the old one. */
+/** HOT PATH. The operations that compute a new string from the old one. */
 import { FieldWriter } from '../bytes/byte-fields.js';
 import { type Comparison, isMet, readComparison, writeComparison } from './comparison.js';
 import { type Operation, type OperationUpdate, operate, type StringOutcome, stringOperation } from './operation.js';

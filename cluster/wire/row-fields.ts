@@ -1,4 +1,4 @@
-/** Codecs for addresses and objects in messages. An address is `db u8 | slot u16 | length u32 | key`. */
+/** HOT PATH. Codecs for addresses and objects in messages. An address is `db u8 | slot u16 | length u32 | key`. */
 
 import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { type Codec, fieldsOf, maybe, TEXT, U8, U16 } from '../bytes/codecs.js';

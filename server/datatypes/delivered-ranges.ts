@@ -1,6 +1,7 @@
 /**
- * Tracks which stream entries a consumer group has consumed, as ranges of sequence numbers per writing node. Each
- * writer numbers its entries consecutively, so one range suffices unless entries arrive late. Merging is commutative.
+ * HOT PATH. Tracks which stream entries a consumer group has consumed, as ranges of sequence numbers per writing node.
+ * Each writer numbers its entries consecutively, so one range suffices unless entries arrive late. Merging is
+ * commutative.
  */
 import type { FieldReader, FieldWriter } from '../../cluster/bytes/byte-fields.js';
 

@@ -1,6 +1,6 @@
 /**
- * Key facts are flags that describe a command's effect on its key. On request, the executing node appends them to the
- * reply:
+ * HOT PATH. Key facts are flags that describe a command's effect on its key. On request, the executing node appends
+ * them to the reply:
  *
  * ```
  *   request:  … | 1

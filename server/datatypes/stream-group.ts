@@ -1,6 +1,6 @@
 /**
- * A consumer group: its read progress and its pending entries. Each is a separate element that merges independently
- * (`stream-parts.ts`). Each node stores its own view of the progress:
+ * HOT PATH. A consumer group: its read progress and its pending entries. Each is a separate element that merges
+ * independently (`stream-parts.ts`). Each node stores its own view of the progress:
  *
  * ```
  *   value:  last id 16 bytes | entries read + 1 (0 if unknown) u64 | consumed ranges (`delivered-ranges.ts`)

@@ -1,4 +1,7 @@
-/** Tells a stream's elements (`stream-parts.ts`) from those that a collection of another type left under its key. */
+/**
+ * HOT PATH. Tells a stream's elements (`stream-parts.ts`) from those that a collection of another type left under its
+ * key.
+ */
 
 import { FieldReader, tryDecode } from '../../cluster/bytes/byte-fields.js';
 import type { Element } from '../../cluster/versioning/collection.js';

@@ -1,5 +1,6 @@
 /**
- * Stores lists of score keys. A process reads only the ids that it has written or adopted, so leftovers are never used.
+ * HOT PATH. Stores lists of score keys. A process reads only the ids that it has written or adopted, so leftovers are
+ * never used.
  *
  * ```
  *   kind `scores` | id u48, big-endian   →   count u32 | count × (length u32 | key)

@@ -1,5 +1,6 @@
 /**
- * Messages about blocked clients: the bodies of `QUERY_KIND.waiting` and its responses. Little-endian; append-only.
+ * HOT PATH. Messages about blocked clients: the bodies of `QUERY_KIND.waiting` and its responses. Little-endian;
+ * append-only.
  *
  * ```
  *   enter   u8 1 | count u32 | count × (id u64 | type u8 | db u8 | length u32, key)

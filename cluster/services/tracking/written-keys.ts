@@ -1,5 +1,5 @@
 /**
- * The keys written on this node since a peer's last poll, and their wire format. Little-endian; append-only.
+ * HOT PATH. The keys written on this node since a peer's last poll, and their wire format. Little-endian; append-only.
  *
  * ```
  *   query      u8 1   poll: return the keys written since the last poll

@@ -1,4 +1,7 @@
-/** Merges the elements of small collections. Only elements that are more than one assignment store their entries. Pure. */
+/**
+ * HOT PATH. Merges the elements of small collections. Only elements that are more than one assignment store their
+ * entries. Pure.
+ */
 
 import { FieldReader, FieldWriter, tryDecode } from '../../bytes/byte-fields.js';
 import { type CollectionType, decodeCollection, decodeSeen, type Element } from '../collection.js';

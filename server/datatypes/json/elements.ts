@@ -1,5 +1,5 @@
 /**
- * The elements in which a document is stored (`README.md`). The first character of a name gives the kind.
+ * HOT PATH. The elements in which a document is stored (`README.md`). The first character of a name gives the kind.
  *
  * ```
  *   root:     R | write          JSON text
