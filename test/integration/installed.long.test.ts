@@ -197,7 +197,24 @@ test.serial('the examples run when installed from a git URL, with ioredis 5 and 
   const application = await ExampleProject.install(join(dir, 'from-git'), url, 'ioredis@5', 'typescript@5', ...RUNNERS);
   for (const setup of ['esm', 'node10'] as const) await runExample(t, application, setup);
   await runTests(t, application);
+  await assertClusterVersion(t, application);
 });
+
+test.serial('a cluster of the installed archive reports the version of the package', (t) =>
+  assertClusterVersion(t, project),
+);
+
+async function assertClusterVersion(t: ExecutionContext, application: ExampleProject): Promise<void> {
+  const script = `require('cartwheel').start({ nodes: 3 }).then(async ({ nodes, stop }) => {
+    for (const { url } of nodes) {
+      const client = new (require('ioredis').Redis)(url);
+      console.log(String(await client.incr('nodes')), /cartwheel_version:(.+)/.exec(await client.info())[1]);
+      client.disconnect();
+    }
+    await stop();
+  })`;
+  t.is(await application.node('-e', script), [1, 2, 3].map((count) => `${count} ${versionText()}`).join('\n'));
+}
 
 async function runTests(t: ExecutionContext, application: ExampleProject): Promise<void> {
   t.regex(await application.runTests('node:test'), /pass 2$/m);

@@ -1,4 +1,5 @@
 /** A cluster of an earlier release is upgraded to this build under load, one node at a time, as the manual describes. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
@@ -6,6 +7,7 @@ import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { buildRevision } from '../../scripts/bench/throughput/revision.js';
 import { NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
+import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
@@ -15,6 +17,7 @@ import { SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
 import { logLines } from './log-lines.js';
 import { CATCH_UP_MS, READY_MS, STOP_MS, TestCluster, temporaryDir, waitUntilCaughtUp } from './processes.js';
+import { addLink, SECRET } from './sites/site-fixtures.js';
 import { UpgradeLoad } from './upgrade-load.js';
 import {
   Counters,
@@ -88,12 +91,7 @@ for (const [release, shutdown] of [
       await assertBuilds(t, cluster, release, 0);
       await serve(ports, REQUESTS_ALL_UP);
       for (const [index, port] of ports.entries()) {
-        const address = { host: '127.0.0.1', port, credentials: undefined, tls: undefined };
-        await waitUntil(
-          'the node can stop',
-          CATCH_UP_MS,
-          async () => (await queryStopObstacle(address))?.reason ?? true,
-        );
+        await waitUntilStoppable(port);
         const old = cluster.node(index);
         if (shutdown === 'killed') await old.kill();
         else t.is((await old.stop(STOP_MS, () => undefined))?.code, 0, old.logTail());
@@ -118,6 +116,57 @@ for (const [release, shutdown] of [
     },
   );
 }
+
+test.serial('a rolling upgrade of two linked sites from 1.1.0 loses and repeats no write', async (t) => {
+  t.timeout(TEST_MS);
+  const [fra, nyc] = [await startOldSite(t, 'fra'), await startOldSite(t, 'nyc')];
+  await addLink(nyc.cluster.node(0), fra.linkPort);
+  const clusters = [fra.cluster, nyc.cluster];
+  const ports = clusters.flatMap((cluster) => cluster.ports);
+
+  const prng = new Prng(SEED);
+  const lists = new Lists(prng.fork(), STATE_COUNT);
+  const maps = [new LargeMap(HASH), new LargeMap(SORTED_SET)];
+  const shared = [new Counters(prng.fork()), ...maps];
+  // Sites do not isolate transfers or pops from each other, so each of these workloads runs at one site.
+  const local = [new Transfers(prng.fork()), lists];
+  for (const workload of [lists, ...maps]) await withClient(ports[0], (client) => workload.fill(client));
+  await waitUntilShipped(ports);
+  const loads = clusters.map((cluster, at) => new UpgradeLoad(cluster.ports, [...shared, local[at]], prng.fork()));
+  for (const load of loads) t.teardown(() => load.close());
+  const serve = (downPort?: number) =>
+    Promise.all(
+      loads.map((load, at) => {
+        const through = clusters[at].ports.filter((port) => port !== downPort);
+        return load.serve(through, REQUESTS_ONE_DOWN);
+      }),
+    );
+
+  await serve();
+  for (const cluster of prng.pick([clusters, clusters.toReversed()])) {
+    for (const [index, port] of cluster.ports.entries()) {
+      await assertBuilds(t, cluster, RELEASE_1_1, index);
+      await waitUntilStoppable(port);
+      t.is((await cluster.node(index).stop(STOP_MS, () => undefined))?.code, 0);
+      lists.growNext();
+      await serve(port);
+      await cluster.upgrade(index);
+      await waitUntilCaughtUp(cluster.ports);
+      await serve();
+    }
+    await waitUntilFinalized(cluster);
+    await waitUntilShipped(ports);
+  }
+  await Promise.all(loads.map((load) => load.drain()));
+  for (const load of loads) {
+    t.log('failed requests:', Object.fromEntries(load.failures));
+    assertNone(t, load.unexpectedErrors, 'unexpected errors');
+  }
+  await waitUntilShipped(ports);
+  const workloads = [...shared, ...local];
+  for (const port of ports) assertNone(t, await violations(workloads, port), `through port ${port}`);
+  await assertPlantedFaultsAreFound(t, workloads, ports[0]);
+});
 
 test.serial(
   'a node that is upgraded too early says so, and release 1.1.0 takes its directory from there',
@@ -160,6 +209,38 @@ test.serial(
     await waitUntilFinalized({ nodes });
   },
 );
+
+async function startOldSite(t: ExecutionContext, name: string): Promise<{ cluster: TestCluster; linkPort: number }> {
+  const program = await programOf(RELEASE_1_1);
+  const secretFile = join(buildDir, `${name}-secret`);
+  writeFileSync(secretFile, SECRET);
+  const linkPorts = await freePorts(NODE_COUNT);
+  const cluster = await TestCluster.start({
+    nodeCount: NODE_COUNT,
+    program,
+    args: ['--partitions', '16', '--site-name', name, '--link-secret-file', secretFile],
+    argsOf: (index) => ['--link-port', `${linkPorts[index]}`],
+  });
+  t.teardown(() => cluster.close());
+  return { cluster, linkPort: linkPorts[0] };
+}
+
+/** Waits until the other site has all writes that these nodes have acknowledged. */
+async function waitUntilShipped(ports: readonly number[]): Promise<void> {
+  await Promise.all(
+    ports.map((port) =>
+      withClient(port, async (client) => {
+        const count = await client.call('DYNAMO', 'WAITSITES', 1, CATCH_UP_MS);
+        if (count !== 1) throw new Error(`the writes of node ${port} have not reached the other site`);
+      }),
+    ),
+  );
+}
+
+function waitUntilStoppable(port: number): Promise<void> {
+  const address = { host: '127.0.0.1', port, credentials: undefined, tls: undefined };
+  return waitUntil('the node can stop', CATCH_UP_MS, async () => (await queryStopObstacle(address))?.reason ?? true);
+}
 
 async function waitUntilFinalized({ nodes }: { readonly nodes: readonly NodeProcess[] }): Promise<void> {
   const isFinalized = ({ start }: NodeProcess): boolean =>
