@@ -2,7 +2,7 @@
 import { hashOfShort, isTextOf, textOf } from '../bytes/short-bytes.js';
 import { Address } from './address.js';
 import { KeyPattern } from './key-pattern.js';
-import { hasHashTag, partitionOf, type Slot, slotOf } from './slots.js';
+import { type HashSlot, hasHashTag, partitionOf, slotOf } from './slots.js';
 
 const INTERNED_BYTES_MAX = 128;
 const INTERNED_COUNT = 1024;
@@ -28,7 +28,7 @@ export class Partitioner {
   }
 
   /** The slot in which the key is stored. It differs from `CLUSTER KEYSLOT` if a pattern places the key. */
-  slotOf(key: Buffer): Slot {
+  slotOf(key: Buffer): HashSlot {
     return slotOf(key, this.#matchedLength(key) || key.length);
   }
 

@@ -10,7 +10,7 @@
  * The cluster-key-slot package is not used because it disagrees with Redis after an empty hash tag: it maps
  * `foo{}{bar}` to slot 4015 instead of 8363. It does not export its CRC16 separately.
  */
-export type Slot = number & { readonly brand: 'Slot' };
+export type HashSlot = number & { readonly brand: 'HashSlot' };
 export type Partition = number & { readonly brand: 'Partition' };
 
 export const SLOT_COUNT = 16384;
@@ -26,14 +26,14 @@ const CRC_OF_BYTE = Uint16Array.from({ length: 256 }, (_, byte) => {
 });
 
 /** HOT PATH. The slot of a key or of its first `length` bytes, hash tags as in Redis Cluster. */
-export function slotOf(key: Buffer, length = key.length): Slot {
+export function slotOf(key: Buffer, length = key.length): HashSlot {
   let crc = 0;
   for (let at = 0; at < length; at++) {
     const byte = key[at];
     if (byte === OPENING_BRACE) return slotOfTagged(key, length, at + 1);
     crc = crcWith(crc, byte);
   }
-  return (crc % SLOT_COUNT) as Slot;
+  return (crc % SLOT_COUNT) as HashSlot;
 }
 
 export function hasHashTag(key: Buffer): boolean {
@@ -43,11 +43,11 @@ export function hasHashTag(key: Buffer): boolean {
 }
 
 /** The slot of a key whose first opening brace is right before `tagStart`. */
-function slotOfTagged(key: Buffer, length: number, tagStart: number): Slot {
+function slotOfTagged(key: Buffer, length: number, tagStart: number): HashSlot {
   const tagEnd = tagEndOf(key, length, tagStart);
   let crc = 0;
   for (let at = tagEnd > 0 ? tagStart : 0; at < (tagEnd || length); at++) crc = crcWith(crc, key[at]);
-  return (crc % SLOT_COUNT) as Slot;
+  return (crc % SLOT_COUNT) as HashSlot;
 }
 
 /** The position of the next closing brace, or 0 if there is none or the tag is empty. */
@@ -70,12 +70,12 @@ export function partitionCountError(partitionCount: number): string | undefined 
 }
 
 /** HOT PATH. The partition that a slot belongs to; `partitionCount` is a power of two up to 16384. */
-export function partitionOf(slot: Slot, partitionCount: number): Partition {
+export function partitionOf(slot: HashSlot, partitionCount: number): Partition {
   return (slot >> (Math.clz32(partitionCount) - Math.clz32(SLOT_COUNT))) as Partition;
 }
 
 /** The first and the last slot of a partition. */
-export function slotsOf(partition: Partition, partitionCount: number): { first: Slot; last: Slot } {
+export function slotsOf(partition: Partition, partitionCount: number): { first: HashSlot; last: HashSlot } {
   const width = SLOT_COUNT / partitionCount;
-  return { first: (partition * width) as Slot, last: ((partition + 1) * width - 1) as Slot };
+  return { first: (partition * width) as HashSlot, last: ((partition + 1) * width - 1) as HashSlot };
 }

@@ -36,7 +36,7 @@ import type { DatabaseState } from '../replicated-config/databases/database-stat
 import { Address, DB_COUNT, nameAt, ownerKey } from '../ring/address.js';
 import type { Partitioner } from '../ring/partitioner.js';
 import type { NodeId } from '../ring/ring.js';
-import { SLOT_COUNT, type Slot } from '../ring/slots.js';
+import { type HashSlot, SLOT_COUNT } from '../ring/slots.js';
 import type { SiteId } from '../versioning/actor.js';
 import { highestCounter } from '../versioning/encoded.js';
 import { COUNTER_MAX } from '../versioning/hybrid-clock.js';
@@ -159,7 +159,7 @@ const REPORT = fieldsOf<NodeReport>({
 });
 export const MERGE_CODE = 5;
 const REMAINDER: Codec<Buffer> = { write: (to, bytes) => to.raw(bytes), read: (from) => from.upTo(0) };
-const SLOT = where(U16 as Codec<Slot>, (slot) => slot < SLOT_COUNT, 'invalid slot');
+const SLOT = where(U16 as Codec<HashSlot>, (slot) => slot < SLOT_COUNT, 'invalid slot');
 const VERSIONED = where(OBJECT, (object) => highestCounter(object) <= COUNTER_MAX, 'impossible timestamp');
 
 function addressByKey(partitioner: Partitioner): Codec<Address> {

@@ -3,7 +3,7 @@
 import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { type Codec, fieldsOf, maybe, TEXT, U8, U16 } from '../bytes/codecs.js';
 import { Address, type KeyCursor } from '../ring/address.js';
-import type { Partition, Slot } from '../ring/slots.js';
+import type { HashSlot, Partition } from '../ring/slots.js';
 import { partitionOf, SLOT_COUNT, slotsOf } from '../ring/slots.js';
 import { type ObjectBytes, objectError } from '../versioning/codec.js';
 import { decodeSeen, encodeSeen } from '../versioning/collection.js';
@@ -19,7 +19,7 @@ export function writeAddress(
 }
 
 export function readAddress(reader: FieldReader, partitionCount: number): Address {
-  const [db, slot] = [reader.u8(), reader.u16() as Slot];
+  const [db, slot] = [reader.u8(), reader.u16() as HashSlot];
   if (slot >= SLOT_COUNT) throw new MalformedFields(`slot ${slot} does not exist`);
   return new Address(partitionOf(slot, partitionCount), db, reader.text());
 }

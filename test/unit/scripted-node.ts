@@ -16,7 +16,7 @@ import { SiteView } from '../../cluster/quorum/site-view.js';
 import { WritesInFlight } from '../../cluster/quorum/writes-in-flight.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
-import { type Partition, SLOT_COUNT, type Slot } from '../../cluster/ring/slots.js';
+import { type HashSlot, type Partition, SLOT_COUNT } from '../../cluster/ring/slots.js';
 import type { Session } from '../../cluster/routing/session.js';
 import {
   BUFFER,
@@ -228,21 +228,21 @@ export class ScriptedNode {
     this.membership.change({ holders: () => ids });
   }
 
-  openClient(slot: Slot = SLOT_OF_OWN): Client {
+  openClient(slot: HashSlot = SLOT_OF_OWN): Client {
     return new Client(this, slot);
   }
 
   /** Returns the local replica's in-memory object for the key. */
-  held(key: string, slot: Slot = SLOT_OF_OWN, db = 0): ObjectBytes | null | undefined {
+  held(key: string, slot: HashSlot = SLOT_OF_OWN, db = 0): ObjectBytes | null | undefined {
     return this.node.replica.peek(addressAt(partitionOfSlot(slot), db, key));
   }
 
-  heldValues(key: string, slot: Slot = SLOT_OF_OWN): string[] {
+  heldValues(key: string, slot: HashSlot = SLOT_OF_OWN): string[] {
     return valuesOf(this.held(key, slot));
   }
 
   /** Merges an object from another node into the local replica. */
-  hold(key: string, object: ObjectBytes, slot: Slot = SLOT_OF_OWN): void {
+  hold(key: string, object: ObjectBytes, slot: HashSlot = SLOT_OF_OWN): void {
     this.node.replica.merge(addressAt(partitionOfSlot(slot), 0, key), object, 0, { stored: () => undefined });
   }
 
@@ -285,9 +285,9 @@ export interface Outcome {
 export class Client {
   readonly session: Session;
   readonly outcomes: Outcome[] = [];
-  readonly #slot: Slot;
+  readonly #slot: HashSlot;
 
-  constructor(scripted: ScriptedNode, slot: Slot) {
+  constructor(scripted: ScriptedNode, slot: HashSlot) {
     this.session = scripted.core.openSession();
     this.#slot = slot;
   }
@@ -339,15 +339,15 @@ export class Client {
 
 // Preference lists of odd partitions walk the ring in the opposite direction. See `membershipOf` for the ring.
 /** The node under test comes first, then peers 0, 1, ... */
-export const SLOT_OF_OWN = 0 as Slot;
+export const SLOT_OF_OWN = 0 as HashSlot;
 /** Peer 0 comes first, then the node under test. */
-export const SLOT_OF_PEER = (SLOT_COUNT / PARTITIONS) as Slot;
+export const SLOT_OF_PEER = (SLOT_COUNT / PARTITIONS) as HashSlot;
 /** Preference list with four nodes: peers 1 and 2, the node under test, peer 0. */
-export const SLOT_OF_TWO_OTHERS = ((2 * SLOT_COUNT) / PARTITIONS) as Slot;
+export const SLOT_OF_TWO_OTHERS = ((2 * SLOT_COUNT) / PARTITIONS) as HashSlot;
 /** Preference list with four nodes: peers 2, 1 and 0, then the node under test. */
-export const SLOT_OF_OTHERS = ((3 * SLOT_COUNT) / PARTITIONS) as Slot;
+export const SLOT_OF_OTHERS = ((3 * SLOT_COUNT) / PARTITIONS) as HashSlot;
 
-export function partitionOfSlot(slot: Slot): Partition {
+export function partitionOfSlot(slot: HashSlot): Partition {
   return Math.floor((slot * PARTITIONS) / SLOT_COUNT) as Partition;
 }
 

@@ -35,7 +35,7 @@ import { countedDot, liveDots } from './counted-dot.js';
 import { SAVED_COLLECTIONS_MAX, SAVED_ROWS_MIN } from './limits.js';
 import { isPlain, RunStats } from './runs.js';
 import type { SavedCollectionCount } from './shutdown-state.js';
-import { EMPTY, type Summary, Tally } from './tally.js';
+import { ElementTally, EMPTY, type Summary } from './tally.js';
 
 /**
  * For a list or stream: the number of visible live rows, the elements in them, and the reach of its runs (see
@@ -354,7 +354,7 @@ export class CollectionCounts {
     if (known !== undefined) return known;
     const flushes = this.table.flushesOf(owner);
     const isCounted = this.#isCounted(owner.partition);
-    const collection = new Collection(Tally.of(isCounted ? EMPTY : undefined, flushes));
+    const collection = new Collection(ElementTally.of(isCounted ? EMPTY : undefined, flushes));
     if (!isCounted) collection.warmUp = new WarmUpCount(collection, flushes);
     this.table.set(owner, collection);
     return collection;

@@ -18,7 +18,7 @@ import { Collection } from './collection.js';
 import { SAVED_ROWS_MIN } from './limits.js';
 import { RunStats } from './runs.js';
 import type { SavedCollectionCount } from './shutdown-state.js';
-import { type Counted, Tally } from './tally.js';
+import { type Counted, ElementTally } from './tally.js';
 
 const DOUBLE = Buffer.alloc(8);
 const IS_DOUBLE = 255;
@@ -120,13 +120,13 @@ export function fromSaved(saved: SavedCollectionCount, flushes: number): Collect
 
 function collectionOf(fields: Fields): Collection {
   const { flushes, staged, aheadDot, runs } = fields;
-  const collection = new Collection(Tally.of(fields.all, flushes));
+  const collection = new Collection(ElementTally.of(fields.all, flushes));
   if (fields.isSplit) collection.split(fields.visible, flushes);
   collection.hidden = fields.hidden;
   for (const [actor, counter] of fields.clock) collection.clock.set(actor, counter);
   for (const [actor, counter] of fields.oldest) collection.oldest.set(actor, counter);
   collection.staged = staged && new Map(staged);
-  collection.ahead = aheadDot && { dot: aheadDot, tally: Tally.of(fields.ahead, flushes) };
+  collection.ahead = aheadDot && { dot: aheadDot, tally: ElementTally.of(fields.ahead, flushes) };
   collection.runs = runs && new RunStats(runs.reachMax, new Map(runs.oldest), new Set(runs.irregular));
   collection.first = fields.first;
   collection.last = fields.last;

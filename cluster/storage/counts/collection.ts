@@ -15,7 +15,7 @@ import { covers, type Dot, isSameDot, type VersionVector } from '../../versionin
 import { awaitsHeader, EVERY_ACTOR, isHidden, isObsolete } from '../../versioning/staged-rows.js';
 import type { ChangedRows } from './changed-rows.js';
 import type { RunStats } from './runs.js';
-import { type Counted, countIn, EMPTY, Tally } from './tally.js';
+import { type Counted, countIn, ElementTally, EMPTY } from './tally.js';
 
 const NOTHING: VersionVector = new Map();
 
@@ -32,7 +32,7 @@ export interface Found extends Readonly<Span> {
 }
 
 export class Collection implements Span {
-  #visible: Tally | undefined;
+  #visible: ElementTally | undefined;
   /** The key's own row hides every element whose last write is covered by this vector. */
   hidden: VersionVector = NOTHING;
   /** Highest write counter seen in the elements, by actor. */
@@ -44,7 +44,7 @@ export class Collection implements Span {
   /** Undefined if every row seen had one version of one element. */
   runs: RunStats | undefined;
   /** Rows written ahead of their header, all with the same dot. */
-  ahead: { readonly dot: Dot; readonly tally: Tally } | undefined;
+  ahead: { readonly dot: Dot; readonly tally: ElementTally } | undefined;
   /** Bounds on the names of live elements. */
   first: string | undefined;
   last: string | undefined;
@@ -61,20 +61,20 @@ export class Collection implements Span {
   cleanUntilMs = 0;
 
   /** `all` counts the live elements, including hidden ones. */
-  constructor(readonly all: Tally) {}
+  constructor(readonly all: ElementTally) {}
 
   get state(): 'whole' | 'split' {
     return this.#visible === undefined ? 'whole' : 'split';
   }
 
   /** The elements that are not hidden. */
-  get visible(): Tally {
+  get visible(): ElementTally {
     return this.#visible ?? this.all;
   }
 
   /** Starts a new tally of the visible rows. */
   split(visible: Counted | undefined, flushes: number): void {
-    this.#visible = Tally.of(visible, flushes);
+    this.#visible = ElementTally.of(visible, flushes);
   }
 
   /** Returns whether `hidden` has changed. No recount is needed if it hides all elements, or no additional ones. */
@@ -142,7 +142,7 @@ export class Collection implements Span {
 
   /** Unless the partition `isCounted`, unscanned rows with this dot may exist. */
   beginAhead(dot: Dot, isCounted: boolean, flushes: number): void {
-    this.ahead = { dot, tally: Tally.of(isCounted ? EMPTY : undefined, flushes) };
+    this.ahead = { dot, tally: ElementTally.of(isCounted ? EMPTY : undefined, flushes) };
     if (this.state === 'whole') this.split(this.all.counted(flushes), flushes);
   }
 

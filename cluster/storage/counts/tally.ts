@@ -14,7 +14,7 @@ export interface Counted extends Summary {
 export const EMPTY: Summary = { count: 0, sum: 0 };
 
 /** Counts live elements as a snapshot total plus the changes since. */
-export class Tally {
+export class ElementTally {
   /** Net number of elements added since this tally was created. */
   #changes = 0;
   /** Element count when this tally was created, or undefined if unknown. Valid only while `#flushes` is current. */
@@ -29,8 +29,8 @@ export class Tally {
   #flushes = 0;
 
   /** Returns a tally that starts from `counted`, or from an unknown total. */
-  static of(counted: Counted | undefined, flushes: number): Tally {
-    const tally = new Tally();
+  static of(counted: Counted | undefined, flushes: number): ElementTally {
+    const tally = new ElementTally();
     if (counted !== undefined) tally.snapshot()(counted, flushes);
     return tally;
   }

@@ -5,7 +5,7 @@ import { BATCH_BYTES_MAX, BATCH_ROWS_MAX } from './limits.js';
 export const BATCH_NUMBERS = 2 ** 30;
 
 /** Rows for one write of the store. */
-export class Batch {
+export class StoreBatch {
   /** Entry ids, possibly with duplicates. */
   readonly entries: number[] = [];
   readonly waiters: WriteWaiter[] = [];
@@ -34,7 +34,7 @@ export class Batch {
   }
 
   /** Adds everything from `later`. */
-  join(later: Batch): void {
+  join(later: StoreBatch): void {
     for (const id of later.entries) this.entries.push(id);
     for (const waiter of later.waiters) this.waiters.push(waiter);
     this.bytes += later.bytes;

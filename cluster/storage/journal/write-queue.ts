@@ -31,7 +31,7 @@ import {
   type StoreResult,
   type WriteWaiter,
 } from '../cache/waiters.js';
-import { BATCH_NUMBERS, Batch } from './batch.js';
+import { BATCH_NUMBERS, StoreBatch } from './batch.js';
 import { FlushList } from './flush-list.js';
 import type { CheckpointStep, Journal } from './journal.js';
 import {
@@ -62,7 +62,7 @@ export class WriteQueue {
   readonly #journal: Journal;
   readonly #latency: LatencyRecorder;
   readonly #flushTimer: Timer;
-  readonly #queue: Batch[] = [];
+  readonly #queue: StoreBatch[] = [];
   #batchNumber = IN_NO_BATCH;
   readonly #flushList: FlushList;
   readonly #walker: Entry;
@@ -70,9 +70,9 @@ export class WriteQueue {
    * A flush in preparation: its entries are already in the next journal row. Undefined while the store is writing a
    * batch.
    */
-  #gathered: Batch | undefined;
+  #gathered: StoreBatch | undefined;
   #gatherTimer: Timer | undefined;
-  #inFlight: Batch | undefined;
+  #inFlight: StoreBatch | undefined;
   #startedUs = 0;
 
   readonly #checkpointSize: StepSize;
@@ -198,7 +198,7 @@ export class WriteQueue {
 
   /** Returns STORED if no writer is waiting for the store. Otherwise calls `waiter` after the last such writer. */
   afterAwaitedWrites(waiter: WriteWaiter): StoreResult {
-    const isAwaited = (batch: Batch | undefined): boolean => batch !== undefined && batch.waiters.length > 0;
+    const isAwaited = (batch: StoreBatch | undefined): boolean => batch !== undefined && batch.waiters.length > 0;
     const last = this.#queue.findLast(isAwaited) ?? [this.#gathered, this.#inFlight].find(isAwaited);
     last?.waiters.push(waiter);
     return last === undefined ? STORED : PENDING;
@@ -268,18 +268,18 @@ export class WriteQueue {
   }
 
   /** The batch in which the entry waits. */
-  #queuedIn({ queuedIn }: Entry): Batch | undefined {
+  #queuedIn({ queuedIn }: Entry): StoreBatch | undefined {
     if (queuedIn === IN_NO_BATCH) return undefined;
     return this.#queue[(queuedIn - (this.#queue[0]?.number ?? 0) + BATCH_NUMBERS) % BATCH_NUMBERS];
   }
 
-  #enqueue(entry: Entry): Batch {
+  #enqueue(entry: Entry): StoreBatch {
     const batch = this.#lastBatch();
     this.#add(entry, batch);
     return batch;
   }
 
-  #lastBatch(): Batch {
+  #lastBatch(): StoreBatch {
     let batch = this.#queue.at(-1);
     if (batch === undefined || batch.isFull()) {
       batch = this.#newBatch();
@@ -288,7 +288,7 @@ export class WriteQueue {
     return batch;
   }
 
-  #add(entry: Entry, batch: Batch): void {
+  #add(entry: Entry, batch: StoreBatch): void {
     entry.flushLater = false;
     entry.queuedIn = batch.number;
     batch.entries.push(entry.id);
@@ -299,9 +299,9 @@ export class WriteQueue {
    * Returns the batch that already holds some of the entries, merging batches if there are several. Defaults to the
    * last batch.
    */
-  #batchFor(ids: readonly number[]): Batch {
+  #batchFor(ids: readonly number[]): StoreBatch {
     if (this.#queue.length === 0) return this.#lastBatch();
-    let found: Batch | undefined;
+    let found: StoreBatch | undefined;
     for (const id of ids) {
       const batch = this.#queuedIn(this.#cache.table.moveTo(id, this.#walker));
       if (batch === undefined || batch === found) continue;
@@ -311,7 +311,7 @@ export class WriteQueue {
   }
 
   /** Merges the later of two queued batches into the earlier one. */
-  #mergeBatches(one: Batch, other: Batch): Batch {
+  #mergeBatches(one: StoreBatch, other: StoreBatch): StoreBatch {
     const [earlier, newer] = this.#queue.indexOf(one) < this.#queue.indexOf(other) ? [one, other] : [other, one];
     for (const id of newer.entries) {
       const entry = this.#cache.table.moveTo(id, this.#walker);
@@ -323,7 +323,7 @@ export class WriteQueue {
   }
 
   /** Dequeues the next batch, skipping batches that were emptied by a merge. */
-  #nextBatch(): Batch | undefined {
+  #nextBatch(): StoreBatch | undefined {
     let batch = this.#queue.shift();
     while (batch?.isEmpty === true) batch = this.#queue.shift();
     return batch;
@@ -337,9 +337,9 @@ export class WriteQueue {
     return this.#retryTimer === undefined && (this.#isFlushDue || next.isFull() || this.#queue.length > 1);
   }
 
-  #newBatch(): Batch {
+  #newBatch(): StoreBatch {
     this.#batchNumber = (this.#batchNumber % BATCH_NUMBERS) + 1;
-    return new Batch(this.#batchNumber);
+    return new StoreBatch(this.#batchNumber);
   }
 
   #schedule(): void {
@@ -354,7 +354,7 @@ export class WriteQueue {
     const queued = this.#isDue() ? this.#nextBatch() : undefined;
     if (this.#queue.length === 0) this.#isFlushDue = false;
     // Only queued batches get numbers, because `#queuedIn` needs them to be consecutive.
-    const batch = this.#gathered ?? queued ?? new Batch(IN_NO_BATCH);
+    const batch = this.#gathered ?? queued ?? new StoreBatch(IN_NO_BATCH);
     const from = this.#gathered?.entries.length ?? 0;
     if (queued !== undefined && batch !== queued) batch.join(queued);
     const isMoreDue = this.#addFlushSlice(batch);
@@ -431,7 +431,7 @@ export class WriteQueue {
   }
 
   /** Adds one slice of a flush. Returns whether more can be added at once. */
-  #addFlushSlice(batch: Batch): boolean {
+  #addFlushSlice(batch: StoreBatch): boolean {
     if (this.#retryTimer !== undefined) return false;
     const rowsMax = this.#flushList.sliceRows;
     let bytes = 0;

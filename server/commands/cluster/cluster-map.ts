@@ -9,7 +9,7 @@ import type { Member } from '../../../cluster/membership/membership.js';
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Placement } from '../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
-import { type Partition, SLOT_COUNT, type Slot, slotsOf } from '../../../cluster/ring/slots.js';
+import { type HashSlot, type Partition, SLOT_COUNT, slotsOf } from '../../../cluster/ring/slots.js';
 
 /** This node's view of the cluster. */
 interface ClusterView {
@@ -48,8 +48,8 @@ export interface ShownNode {
 
 /** A contiguous range of slots with the same master. */
 interface SlotRange {
-  readonly first: Slot;
-  readonly last: Slot;
+  readonly first: HashSlot;
+  readonly last: HashSlot;
   /** The first reachable node that serves these slots. */
   readonly master: ShownNode;
 }

@@ -1,6 +1,6 @@
 /** `CLUSTER COUNTKEYSINSLOT` and `GETKEYSINSLOT`. They cover local keys only, as in Redis. */
 
-import { partitionOf, SLOT_COUNT, type Slot } from '../../../cluster/ring/slots.js';
+import { type HashSlot, partitionOf, SLOT_COUNT } from '../../../cluster/ring/slots.js';
 import { integerOf } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
 import { fail } from '../command-error.js';
@@ -25,7 +25,7 @@ export function runGetKeysInSlot(call: Call): void {
 }
 
 /** Visits the existing keys that are stored in the slot, in order, while `take` returns true. Rejects with `StoreError`. */
-function scanSlot({ server, job }: Call, wanted: Slot, take: (key: string) => boolean): Promise<void> {
+function scanSlot({ server, job }: Call, wanted: HashSlot, take: (key: string) => boolean): Promise<void> {
   const { partitioner } = server.node.routes;
   return server.node.replica.scans.scanDatabase(partitionOf(wanted, partitioner.partitionCount), job.db, (rows) =>
     rows.every(({ address, record }) => {
@@ -42,7 +42,7 @@ function replyAfter({ server, slot }: Call, scan: Promise<void>, reply: () => vo
   });
 }
 
-function slotArgument(argument: Buffer, outOfRange: string): Slot {
+function slotArgument(argument: Buffer, outOfRange: string): HashSlot {
   const number = integerOf(argument);
-  return number >= 0n && number < BigInt(SLOT_COUNT) ? (Number(number) as Slot) : fail(outOfRange);
+  return number >= 0n && number < BigInt(SLOT_COUNT) ? (Number(number) as HashSlot) : fail(outOfRange);
 }

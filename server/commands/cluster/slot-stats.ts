@@ -1,6 +1,6 @@
 /** `CLUSTER SLOT-STATS`: key counts and resource usage of the slots whose master is this node. */
 
-import { partitionOf, SLOT_COUNT, type Slot } from '../../../cluster/ring/slots.js';
+import { type HashSlot, partitionOf, SLOT_COUNT } from '../../../cluster/ring/slots.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail } from '../command-error.js';
@@ -70,10 +70,10 @@ async function replyWithStats(
   { first, last, limit, order, metric }: SlotQuery,
 ): Promise<void> {
   const { self, ranges } = mapOf(server, connection);
-  const counts = new Map<Slot, number>();
+  const counts = new Map<HashSlot, number>();
   for (const range of ranges) {
     if (range.master.member.id !== self.id) continue;
-    for (let at = Math.max(first, range.first); at <= Math.min(last, range.last); at++) counts.set(at as Slot, 0);
+    for (let at = Math.max(first, range.first); at <= Math.min(last, range.last); at++) counts.set(at as HashSlot, 0);
   }
   try {
     await countKeys(server, job.db, counts);
@@ -85,7 +85,7 @@ async function replyWithStats(
   const sign = order === 'ASC' ? 1 : order === 'DESC' ? -1 : 0;
   const loads = Object.entries(server.times.slotStats?.metrics ?? {});
   const ranking = loads.find(([name]) => name === metric)?.[1];
-  const rank = (at: Slot): number => Math.round(ranking?.[at] ?? counts.get(at) ?? 0);
+  const rank = (at: HashSlot): number => Math.round(ranking?.[at] ?? counts.get(at) ?? 0);
   const selected = [...counts].sort(([a], [b]) => sign * (rank(a) - rank(b)) || a - b).slice(0, limit);
   const rows = selected.map(([number, count]) => {
     const amounts = Object.fromEntries(loads.map(([name, bySlot]) => [name, Math.round(bySlot[number])]));
@@ -95,7 +95,7 @@ async function replyWithStats(
 }
 
 /** Counts the live keys of the slots in `counts`. Rejects with `StoreError`. */
-async function countKeys(server: Call['server'], db: number, counts: Map<Slot, number>): Promise<void> {
+async function countKeys(server: Call['server'], db: number, counts: Map<HashSlot, number>): Promise<void> {
   const { replica, routes } = server.node;
   for (const partition of new Set([...counts.keys()].map((slot) => partitionOf(slot, routes.partitionCount)))) {
     await replica.scans.scanDatabase(partition, db, (rows) => {

@@ -4,7 +4,7 @@ import type { Member } from '../../../cluster/membership/membership.js';
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Role } from '../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
-import type { Partition, Slot } from '../../../cluster/ring/slots.js';
+import type { HashSlot, Partition } from '../../../cluster/ring/slots.js';
 import { type ReplicaState, unionOf } from '../../../cluster/services/inspect-replicas.js';
 import { type Dot, hasSeen, type Sibling, type VersionedObject } from '../../../cluster/versioning/object.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
@@ -15,7 +15,7 @@ const HASH_DIGITS = 16;
 
 /** A key's location on the ring. */
 export interface KeyLocation {
-  readonly slot: Slot;
+  readonly slot: HashSlot;
   readonly partition: Partition;
   readonly keyspace: KeyspaceRow;
   /** The current number of primaries. */

@@ -6,7 +6,7 @@
 
 import type { Failure } from '../../../cluster/failure.js';
 import { endOfTick } from '../../../cluster/ports/timers.js';
-import { type Partition, partitionOf, SLOT_COUNT, type Slot } from '../../../cluster/ring/slots.js';
+import { type HashSlot, type Partition, partitionOf, SLOT_COUNT } from '../../../cluster/ring/slots.js';
 import {
   cursorOf,
   FIRST_POSITION,
@@ -50,11 +50,11 @@ const clusterScan: Handler = (call) => {
   if (wanted === undefined || wanted < 0n || wanted >= SLOT_COUNT) {
     fail(args.length === at + 1 ? SYNTAX_ERROR : 'ERR Invalid or out of range slot');
   }
-  runScan(call, args.toSpliced(at, 2), Number(wanted) as Slot);
+  runScan(call, args.toSpliced(at, 2), Number(wanted) as HashSlot);
 };
 
 /** `scope` restricts the scan to one slot, or forces a cluster-wide scan. */
-function runScan(call: Call, args: readonly Buffer[], scope?: Slot | 'cluster'): void {
+function runScan(call: Call, args: readonly Buffer[], scope?: HashSlot | 'cluster'): void {
   const { server, slot, connection, job } = call;
   const cursor = parseCursor(args[1]);
   if (cursor === undefined) fail(INVALID_CURSOR);

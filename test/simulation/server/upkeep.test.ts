@@ -6,7 +6,7 @@ import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
 import { DataSize } from '../../../cluster/storage/cache/data-size.js';
 import { ExpiryIndex } from '../../../cluster/storage/counts/expiry-index.js';
 import { KeyCounts } from '../../../cluster/storage/counts/key-counts.js';
-import { Tally } from '../../../cluster/storage/counts/tally.js';
+import { ElementTally } from '../../../cluster/storage/counts/tally.js';
 import type { Replica } from '../../../cluster/storage/replica/replica.js';
 import { ROW } from '../small-cluster.js';
 import { stubMethod } from '../stub-method.js';
@@ -44,7 +44,7 @@ test.serial('the derived state of uncached rows is correct', async (t) => {
 test.serial('verification finds each kind of derived state that has missed a write', async (t) => {
   const ignore = (): void => undefined;
   stubMethod(t, KeyCounts.prototype, 'add', ignore);
-  stubMethod(t, Tally.prototype, 'add', ignore);
+  stubMethod(t, ElementTally.prototype, 'add', ignore);
   stubMethod(t, DataSize.prototype, 'changed', ignore);
   stubMethod(t, ExpiryIndex.prototype, 'add', ignore);
   stubMethod(t, MerkleForest.prototype, 'changed', ignore);

@@ -2,10 +2,10 @@ import test from 'ava';
 import slotOfClients from 'cluster-key-slot';
 import * as fc from 'fast-check';
 import {
+  type HashSlot,
   partitionCountError,
   partitionOf,
   SLOT_COUNT,
-  type Slot,
   slotOf,
   slotsOf,
 } from '../../../../cluster/ring/slots.js';
@@ -34,7 +34,8 @@ const SLOTS_OF_REDIS: readonly (readonly [string, number])[] = [
 ];
 
 test('a key has the slot that Redis Cluster gives it', (t) => {
-  for (const [key, slot] of SLOTS_OF_REDIS) t.is(slotOf(Buffer.from(key, 'latin1')), slot as Slot, JSON.stringify(key));
+  for (const [key, slot] of SLOTS_OF_REDIS)
+    t.is(slotOf(Buffer.from(key, 'latin1')), slot as HashSlot, JSON.stringify(key));
 });
 
 test('a key has the slot that cluster-aware clients compute', (t) => {
@@ -63,7 +64,7 @@ test('each slot maps to the partition whose range contains it', (t) => {
   for (let bits = 0; bits <= 14; bits++) {
     const partitionCount = 2 ** bits;
     for (let slot = 0; slot < SLOT_COUNT; slot += 37) {
-      const partition = partitionOf(slot as Slot, partitionCount);
+      const partition = partitionOf(slot as HashSlot, partitionCount);
       const { first, last } = slotsOf(partition, partitionCount);
       t.true(
         partition < partitionCount && first <= slot && slot <= last && last - first + 1 === SLOT_COUNT / partitionCount,

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { Slot } from '../../../../cluster/ring/slots.js';
+import type { HashSlot } from '../../../../cluster/ring/slots.js';
 import { decodeRequest, encodeReply } from '../../../../cluster/routing/forward-message.js';
 import { FRAME_BYTES_FULL, FRAME_REQUESTS_MAX } from '../../../../cluster/routing/limits.js';
 import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
@@ -33,7 +33,7 @@ function visibleValue(object: ObjectBytes | null | undefined): string | undefine
 }
 
 /** A node that holds the counters `a`, `b` and `c`, each with the value 4. */
-async function open(slot: Slot) {
+async function open(slot: HashSlot) {
   const scripted = await ScriptedNode.open({ readsQuorum: true });
   const epoch = counterAt(scripted.world, -1_000);
   const client = scripted.openClient(slot);

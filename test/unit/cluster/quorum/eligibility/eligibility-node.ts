@@ -18,7 +18,7 @@ import { WritesInFlight } from '../../../../../cluster/quorum/writes-in-flight.j
 import type { Address } from '../../../../../cluster/ring/address.js';
 import { Partitioner } from '../../../../../cluster/ring/partitioner.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
-import type { Slot } from '../../../../../cluster/ring/slots.js';
+import type { HashSlot } from '../../../../../cluster/ring/slots.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
 import type { ChangingMembership } from '../../../changing-membership.js';
 import { FakePeer, FakePeers, type SentBody } from '../../../fake-peer.js';
@@ -104,16 +104,16 @@ export class EligibilityNode {
     return node;
   }
 
-  placement(slot: Slot): Placement {
+  placement(slot: HashSlot): Placement {
     return this.#routes.placement(partitionOfSlot(slot), N);
   }
 
-  leaderOf(slot: Slot): Target | undefined {
+  leaderOf(slot: HashSlot): Target | undefined {
     return this.leaders.leaderOf(this.placement(slot));
   }
 
   /** Returns a key in the slot's partition. */
-  keyIn(slot: Slot, prefix = 'k'): Address {
+  keyIn(slot: HashSlot, prefix = 'k'): Address {
     for (let at = 0; ; at++) {
       const address = new Partitioner(PARTITIONS).addressOf(0, Buffer.from(`${prefix}${at}`));
       if (address.partition === partitionOfSlot(slot)) return address;
@@ -121,7 +121,7 @@ export class EligibilityNode {
   }
 
   /** Starts an update of a key in the slot's partition. Returns the lock name and a list that collects the outcomes. */
-  change(slot: Slot, prefix?: string): { readonly outcomes: string[]; readonly name: string } {
+  change(slot: HashSlot, prefix?: string): { readonly outcomes: string[]; readonly name: string } {
     const address = this.keyIn(slot, prefix);
     const outcomes: string[] = [];
     const waiter: LeaderWaiter = {

@@ -2,7 +2,7 @@ import type { BackgroundWork, Throttle } from '../../../../../cluster/background
 import type { HandoffNode } from '../../../../../cluster/repair/handoff/handoff-node.js';
 import { HintedHandoff, type HintOptions } from '../../../../../cluster/repair/handoff/hinted-handoff.js';
 import { OrphanSweep } from '../../../../../cluster/repair/handoff/orphan-sweep.js';
-import type { Slot } from '../../../../../cluster/ring/slots.js';
+import type { HashSlot } from '../../../../../cluster/ring/slots.js';
 import { type Durability, LOG } from '../../../../../cluster/storage/replica/replica.js';
 import type { ObjectBytes } from '../../../../../cluster/versioning/codec.js';
 import type { MemoryDisk } from '../../../../simulation/memory-store.js';
@@ -95,7 +95,13 @@ export class HandoffBench {
   }
 
   /** Stores a value and a hint as the fallback for `peer`. Returns the write's acknowledgement. */
-  putAsFallback(peer: FakePeer, key: string, value: string, durability: Durability = LOG, slot: Slot = SLOT_OF_OTHERS) {
+  putAsFallback(
+    peer: FakePeer,
+    key: string,
+    value: string,
+    durability: Durability = LOG,
+    slot: HashSlot = SLOT_OF_OTHERS,
+  ) {
     const partition = partitionOfSlot(slot);
     this.scripted.hold(key, this.objectOf(value), slot);
     const acknowledgement = new Acknowledgement();

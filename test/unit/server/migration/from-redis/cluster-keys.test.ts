@@ -3,7 +3,7 @@
  */
 import test from 'ava';
 import fc from 'fast-check';
-import { type Slot, slotOf } from '../../../../../cluster/ring/slots.js';
+import { type HashSlot, slotOf } from '../../../../../cluster/ring/slots.js';
 import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { ClusterKeys } from '../../../../../server/migration/from-redis/cluster-keys.js';
@@ -16,7 +16,7 @@ import type { KeyImport } from '../../../../../server/migration/import-export/im
 import { byMode, SEED } from '../../../../run-mode.js';
 
 const KEYS = ['{a}1', '{a}2', '{b}1'];
-const slotOfName = (key: string): Slot => slotOf(Buffer.from(key));
+const slotOfName = (key: string): HashSlot => slotOf(Buffer.from(key));
 
 class Master {
   readonly counts = new Map<string, number>();
