@@ -224,7 +224,7 @@ class FakeLink implements Link {
       this.#queued += bytes.length;
       return false;
     }
-    if (!this.network.loses(this)) this.other?.#arrive(Buffer.from(bytes));
+    if (!this.network.loses(this) && this.other !== undefined) this.other.#arrive(Buffer.from(bytes));
     // The buffer may be reused once the write returns. Overwrite it to expose code that still reads it.
     bytes.fill(0xee);
     return true;
