@@ -191,7 +191,7 @@ export class ClusterNode {
   #wasDialled = false;
 
   /**
-   * Opens the node on `disk`, listens for peers and starts dialing them. The caller must call `replica.start`. A
+   * Opens the node on `disk`, listens for peers and starts dialing them. The caller must call `replica.lifecycle.start`. A
    * joining node first waits for the membership log. Rejects if the store is unusable (`StoreError`) or the peer
    * address can't be bound.
    */
@@ -199,7 +199,7 @@ export class ClusterNode {
     const sampled = new SampledStore(disk, machine.clock);
     const startup = await loadStartupState(machine, sampled, options);
     const node = new ClusterNode(startup, sampled, options);
-    await node.replica.restoreCounts();
+    await node.replica.lifecycle.restoreCounts();
     await node.#core.intentLog.load();
     const { preloader } = node.#core.large;
     await preloader.recover(node.#store);
@@ -353,7 +353,7 @@ export class ClusterNode {
     this.sites = options.site && this.#createSites(startup, options, options.site, repair);
     repair.rounds.otherSites = this.sites?.reaping;
     const catchUp = this.#createCatchUp(stored.syncRecord);
-    replica.onMissedWrite = (isInDoubt) => catchUp.missedWrite(isInDoubt);
+    replica.health.onMissedWrite = (isInDoubt) => catchUp.missedWrite(isInDoubt);
     const view = { catchUp, keyspaces, routes, leaders: this.#leaders, membership };
     this.copies = new Copies({ ...view, replica, hints: this.hints, strict: this.strict });
     this.readiness = new Readiness({
@@ -536,13 +536,13 @@ export class ClusterNode {
     this.tracking.stop();
     this.peers.stop();
     const texts = [this.libraries, this.users, this.configuredUsers, this.following, this.#keys];
-    await Promise.all([this.replica, ...texts, ...this.#tasks].map((part) => part.stop()));
+    await Promise.all([this.replica.lifecycle, ...texts, ...this.#tasks].map((part) => part.stop()));
     const saveLoaded = await this.#core.large.preloader.stop();
     await this.#core.large.dumps.stop();
-    await this.replica.close();
+    await this.replica.lifecycle.close();
     await this.#identity.close(
       this.hybridClock.highWatermark,
-      this.replica.shutdownState(() => this.#forest.save()),
+      this.replica.lifecycle.shutdownState(() => this.#forest.save()),
     );
     await saveLoaded();
   }

@@ -88,7 +88,7 @@ export class QuorumServices {
         memberCount: () => membership.members().length,
         evicts: deps.evicts,
         lacksSpace: () =>
-          replica.isDiskShort &&
+          replica.health.isDiskShort &&
           keyspaces.rows().every(({ n }) => routes.own(n).every((partition) => routes.placement(partition, n).n > 1)),
         hintCountFor: (id) => this.hints.hintCountFor(id),
         allowsShares: () => keyspaces.rows().every(({ n, r, w }) => r + w > n),
@@ -153,7 +153,7 @@ export class QuorumServices {
     });
     // Kept values must not cost live ones their space, nor get a site removed.
     replica.expiry.renewable = (row) =>
-      site.isShortOfSpace || replica.isDiskShort || deps.evicts()
+      site.isShortOfSpace || replica.health.isDiskShort || deps.evicts()
         ? Number.POSITIVE_INFINITY
         : horizon.settling(row, hybridClock.nowUs()).renewable;
     this.quorum = {

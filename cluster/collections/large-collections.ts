@@ -9,7 +9,7 @@ import type { Address } from '../ring/address.js';
 import type { ChangedRows } from '../storage/counts/changed-rows.js';
 import type { Summary } from '../storage/counts/tally.js';
 import type { Element as StoredRow } from '../storage/replica/elements.js';
-import { DISK_FULL } from '../storage/replica/replica.js';
+import { DISK_FULL } from '../storage/replica/write-health.js';
 import { collectionTypeOf } from '../versioning/collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
 import type { VersionVector } from '../versioning/object.js';
@@ -131,8 +131,9 @@ export class LargeCollections<P extends Preloading = Preloading> {
    * it lacks, and only a deletion frees space. It asks for their clock instead.
    */
   async completeRowClock(key: LargeKey & ClockAtPeers): Promise<Failure | undefined> {
-    const { elements, isDiskShort } = this.#quorum.replica;
-    if (isDiskShort && key.remoteLeader === undefined) key.clockAtPeers = await this.sync.clockAtPeers(key.address);
+    const { elements, health } = this.#quorum.replica;
+    if (health.isDiskShort && key.remoteLeader === undefined)
+      key.clockAtPeers = await this.sync.clockAtPeers(key.address);
     const summary = await (key.clockAtPeers ? elements.summary(key.address).catch(storeFailure) : this.verify(key));
     return 'code' in summary ? summary : undefined;
   }
@@ -242,7 +243,8 @@ export class LargeCollections<P extends Preloading = Preloading> {
         ? this.sync.syncWithPeer(address, remoteLeader)
         : this.sync.syncWithReplicas(address));
       // A leader without space cannot store the rows that it lacks, so a retry would fail too.
-      if (!isAgreed) return remoteLeader === undefined && this.#quorum.replica.isDiskShort ? DISK_FULL : KEEPS_CHANGING;
+      if (!isAgreed)
+        return remoteLeader === undefined && this.#quorum.replica.health.isDiskShort ? DISK_FULL : KEEPS_CHANGING;
       hideByHeader(this.#quorum.replica.elements, address, key.committed ?? key.held);
       const own = await this.#quorum.replica.elements.summary(address);
       if (key.summary !== undefined) key.summary = own;

@@ -70,7 +70,7 @@ export class ManyRowsCache {
   /** HOT PATH. Whether a loaded sorted set should give way to its score index. */
   isOutgrown({ address, header }: ManyRows, bytes: number): boolean {
     if (header.type !== 'zset' || bytes <= this.collectionBytesMax || header.isMixed === true) return false;
-    return !this.node.replica.isDiskShort && this.isTooLarge(address);
+    return !this.node.replica.health.isDiskShort && this.isTooLarge(address);
   }
 
   /** HOT PATH. Whether the collection has accumulated so much more than its commands need that it should be loaded afresh. */

@@ -88,7 +88,7 @@ export class ReplicaSync {
     const nearest = Math.min(targets.length, sloppy ? written + n : written);
     const holders = mayBeAnywhere(this.#node, address) ? targets.length : nearest;
     const absent = targets.slice(0, holders).filter((target) => !isReachable(target));
-    return !canAcknowledge(absent, { w: this.#node.replica.mayLackOwnWrites ? 1 : w });
+    return !canAcknowledge(absent, { w: this.#node.replica.health.mayLackOwnWrites ? 1 : w });
   }
 
   /** Records that the leader has compared the rows, or has just written all of them itself. */
@@ -105,7 +105,7 @@ export class ReplicaSync {
     this.#comparedIn.delete(name);
     this.#partial.delete(name);
     // A fallback may have stored a write in place of this node.
-    if (this.#node.replica.isDiskShort && this.#missed.size < SYNCED_MAX) this.#missed.add(name);
+    if (this.#node.replica.health.isDiskShort && this.#missed.size < SYNCED_MAX) this.#missed.add(name);
   }
 
   /** Called on the leader, if these keys may have been written without it. Elements are fetched by the next sync. */
@@ -232,7 +232,7 @@ export class ReplicaSync {
       .slice(0, n)
       .sort((a, b) => Number(leaders.isNodeCaughtUp(b)) - Number(leaders.isNodeCaughtUp(a)));
     const peers = primaries.flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
-    const r = replica.mayLackOwnWrites ? n : keyspaces.ofRow(address).r;
+    const r = replica.health.mayLackOwnWrites ? n : keyspaces.ofRow(address).r;
     return { peers, needed: Math.min(r - 1, peers.length) };
   }
 
@@ -260,7 +260,7 @@ export class ReplicaSync {
         hideByLocalHeader(this.#node, address);
         // A peer with a full disk would never match.
         if (exchange === 'ahead') return true;
-        if (exchange === 'failed' && replica.isDiskShort) return false;
+        if (exchange === 'failed' && replica.health.isDiskShort) return false;
       }
       await sleep(world.timers, SYNC_RETRY_MS);
     }

@@ -145,7 +145,7 @@ export class ScoreIndexes {
   #build(address: Address, header: Buffer): IndexedSet | undefined {
     const { paths, replica } = this.node;
     const rows = replica.elements.knownRows(address);
-    if (rows === undefined || replica.isDiskShort || this.#isStopping) return undefined;
+    if (rows === undefined || replica.health.isDiskShort || this.#isStopping) return undefined;
     paths['score index built']++;
     const set = this.#add(address, header, new ScoreIndex(this.#blocks, this.#total), rows);
     this.#run(set.index.build(this.#pages(set, this.#decoder(set))), set);

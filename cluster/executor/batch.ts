@@ -429,7 +429,7 @@ export class Batch {
       const isLocal = leader.peer === undefined;
       // Rows that this node stages on the replicas would not reach a leader behind a relay. Without disk space, this
       // node could not store the rows that it lacks.
-      const canSync = isReachable(leader) && !quorum.replica.isDiskShort;
+      const canSync = isReachable(leader) && !quorum.replica.health.isDiskShort;
       const hasRows = isLocal || (isPrimary(quorum, address) && (isStrict || canSync));
       const rows = isLocal && !isStrict ? undefined : hasRows ? 'own' : 'asked';
       const part = parts.get(leader.id) ?? { leader, wanted: [] };

@@ -12,7 +12,7 @@ import { encodeReceipts, type TrackedRequest } from '../quorum/batches/receipts.
 import { holdersWanted } from '../quorum/linearizable.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
-import { DISK_FULL } from '../storage/replica/replica.js';
+import { DISK_FULL } from '../storage/replica/write-health.js';
 import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import type { Job } from './job.js';

@@ -17,7 +17,7 @@ import { beforeWriting } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { isElement } from '../ring/address.js';
 import { BULK_ROWS_MIN } from '../storage/replica/limits.js';
-import { DISK_FULL, grows } from '../storage/replica/replica.js';
+import { DISK_FULL, grows } from '../storage/replica/write-health.js';
 import { siblingContentBytes } from '../versioning/codec.js';
 import { collectionTypeOf, elementCount } from '../versioning/collection.js';
 import { clockCounter, siblingsOffset, soleValue, someHistory } from '../versioning/encoded.js';
@@ -193,10 +193,10 @@ export class CommitRows {
   spaceRefusal(from = 0): Failure | undefined {
     const { deps, remote, slots } = this.batch;
     const { replica } = deps.quorum;
-    if (!replica.isDiskShort && remote === undefined) return undefined;
+    if (!replica.health.isDiskShort && remote === undefined) return undefined;
     const lacksSpace = (row: FinalRow): boolean => {
       const { address, object } = row;
-      if (replica.lacksSpaceFor(row) && placementOf(deps.quorum, address).isPrimary) return true;
+      if (replica.health.lacksSpaceFor(row) && placementOf(deps.quorum, address).isPrimary) return true;
       const slot = slots.get(address.owner.name);
       if (slot?.key.isLeaderFull !== true) return false;
       return grows((isElement(address) ? slot.manyRows?.source.peek(address) : slot.key.object) ?? undefined, object);

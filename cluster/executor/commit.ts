@@ -115,7 +115,7 @@ export class Commit implements BatchListener {
     if (mayBeApplied) unverified.length = 0;
     // A witness that restarts keeps its rows, but no longer completes the record. With R = 1, no job would read them.
     const readsOne = ({ address }: Slot): boolean => deps.quorum.keyspaces.ofRow(address).r === 1;
-    if (mayBeApplied && [...slots.values()].some(readsOne)) deps.quorum.replica.noteCommitInDoubt();
+    if (mayBeApplied && [...slots.values()].some(readsOne)) deps.quorum.replica.health.noteCommitInDoubt();
     this.#abort(this.#checks.failureOf(refusal));
   }
 
@@ -238,9 +238,9 @@ export class Commit implements BatchListener {
   /** A retry would otherwise find nothing to do, and acknowledge a write that is only in memory. */
   get #readsRejectedWrites(): boolean {
     const { keyspaces, replica } = this.batch.deps.quorum;
-    if (!replica.isStoreFailing) return false;
+    if (!replica.health.isStoreFailing) return false;
     return [...this.batch.slots.values()].some(
-      ({ address }) => keyspaces.ofRow(address).durability !== 'buffer' && replica.hasRejectedWrites(address),
+      ({ address }) => keyspaces.ofRow(address).durability !== 'buffer' && replica.health.hasRejectedWrites(address),
     );
   }
 

@@ -109,7 +109,10 @@ export class Executor {
    */
   runNow(job: Job, first: Address | undefined): 'run' | 'paused' | 'no' {
     const { quorum } = this.deps;
-    if (this.#tick === undefined && (!quorum.replica.canBuffer || (first && placementOf(quorum, first).written > 1)))
+    if (
+      this.#tick === undefined &&
+      (!quorum.replica.health.canBuffer || (first && placementOf(quorum, first).written > 1))
+    )
       return 'no';
     const tick = this.#tick ?? this.#beginTick();
     const { batch, jobs } = tick;

@@ -74,7 +74,7 @@ export class KeyReader {
     const reads: QuorumRead[] = [];
     for (const chunk of chunksOf(wanted, READ_BATCH_SIZE)) {
       const ofChunk = await this.#readChunk(chunk);
-      const isEnough = !this.quorum.replica.mayLackOwnWrites;
+      const isEnough = !this.quorum.replica.health.mayLackOwnWrites;
       reads.push(...(isEnough ? ofChunk : await Promise.all(chunk.map((each, at) => this.#widen(each, ofChunk[at])))));
     }
     return reads;

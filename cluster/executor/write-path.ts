@@ -48,7 +48,7 @@ function needsNoWitness({ deps, remote, unverified }: Batch, all: CommitRows, ro
   const { replica, thresholds } = deps.quorum;
   const { rows } = all;
   // A leader without disk space keeps its locks while the other replicas store the rows.
-  if (replica.isDiskShort && route.peers.length > 0) return false;
+  if (replica.health.isDiskShort && route.peers.length > 0) return false;
   if (!all.isAtomic || rows.length === 1) return true;
   const bytes = rows.reduce((sum, row) => sum + rowBytes(row), 0);
   const isOnePut = rows.length <= thresholds.groupRowsMax && bytes <= thresholds.batchBytesMax;

@@ -25,7 +25,7 @@ export function putLocally(
   written: Written,
 ): Buffer | undefined {
   const { replica, identity, hybridClock } = node;
-  if (n !== 1 || copies !== 1 || !isPrimary || durability !== 'buffer' || !replica.canBuffer) return undefined;
+  if (n !== 1 || copies !== 1 || !isPrimary || durability !== 'buffer' || !replica.health.canBuffer) return undefined;
   if (writeZones !== undefined) return undefined;
   const current = replica.peek(address);
   if (current === undefined) return undefined;
@@ -54,7 +54,7 @@ export function localOnlyDurability(
     const { local } = durabilityPlan(keyspace);
     if (local > strongest) strongest = local;
   }
-  return node.replica.canBuffer ? strongest : undefined;
+  return node.replica.health.canBuffer ? strongest : undefined;
 }
 
 /**

@@ -21,6 +21,8 @@ import {
   WRITES_IN_FLIGHT_MIN,
 } from './limits.js';
 
+type LocalReplica = Pick<Replica, 'memoryBytesMax'> & { readonly health: Pick<Replica['health'], 'isBacklogged'> };
+
 /** The writes that started between two calls of `whenCompleted`. */
 export interface WriteGeneration {
   pending: number;
@@ -33,7 +35,7 @@ export class WritesInFlight {
   /** Admits the steps of large writes. Too many at once would stall the replicas for longer than the peer timeout. */
   readonly largeRows = new Semaphore(LARGE_ROWS_MAX);
   readonly #latencyMaxUs: number;
-  readonly #replica: Pick<Replica, 'isBacklogged' | 'memoryBytesMax'>;
+  readonly #replica: LocalReplica;
   #limitBytes = WRITE_BYTES_IN_FLIGHT_MAX;
   /** When the byte limit last shrank. */
   #shrankUs = 0;
@@ -50,7 +52,7 @@ export class WritesInFlight {
   /**
    * `replica` is the local replica. Peers are assumed to have the same memory limit, shared among several coordinators.
    */
-  constructor(replica: Pick<Replica, 'isBacklogged' | 'memoryBytesMax'>, requestTimeoutMs: number) {
+  constructor(replica: LocalReplica, requestTimeoutMs: number) {
     this.#replica = replica;
     this.#latencyMaxUs = requestTimeoutMs * 1000 * WRITE_TIMEOUT_SHARE;
   }
@@ -89,7 +91,7 @@ export class WritesInFlight {
 
   /** Whether new writes should wait. This is advisory: a write that starts anyway is not rejected here. */
   get isFull(): boolean {
-    return this.bytes >= this.limitBytes || this.#count >= this.#countMax || this.#replica.isBacklogged;
+    return this.bytes >= this.limitBytes || this.#count >= this.#countMax || this.#replica.health.isBacklogged;
   }
 
   /** Counts a write as in flight. Must be paired with an `end` call with the same size. */

@@ -39,7 +39,7 @@ export function lockQueryHandler({
   const encodeGrant = (granted: Granted | Failure | undefined): Buffer => {
     if (granted === undefined) return EMPTY;
     if ('code' in granted) return encode(FAILURE, granted);
-    const reply = encodeGranted(granted, quorum.replica.isDiskShort);
+    const reply = encodeGranted(granted, quorum.replica.health.isDiskShort);
     if (reply.length + FRAME_HEADER_BYTES <= frameBytesMax(valueBytesMax)) return reply;
     return (
       deferredReplies.inlineOrHandle(reply) ?? encode(FAILURE, { code: 'Overloaded', reason: TOO_MANY_LARGE_REPLIES })

@@ -30,7 +30,7 @@ import {
 import { isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/cache/waiters.js';
-import { DISK_FULL } from '../storage/replica/replica.js';
+import { DISK_FULL } from '../storage/replica/write-health.js';
 import { isPlainSet, type Update } from '../updates/update.js';
 import { highestCounter } from '../versioning/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';

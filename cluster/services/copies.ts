@@ -24,7 +24,7 @@ interface CopiesDependencies {
   readonly routes: Routes;
   readonly leaders: Pick<LeaderSelection, 'isNodeCaughtUp' | 'termOf' | 'via'>;
   readonly hints: Pick<HintedHandoff, 'hintCountFor'>;
-  readonly replica: Pick<Replica, 'isStoreFailing' | 'serves'>;
+  readonly replica: Pick<Replica, 'health' | 'serves'>;
   readonly strict: Pick<Strict, 'voterState'>;
 }
 
@@ -90,7 +90,7 @@ export class Copies {
     if (!membership.holds(target.id, group.partition, group.n) || !leaders.isNodeCaughtUp(target)) return false;
     if (hints.hintCountFor(target.id)) return false;
     if (target.peer !== undefined) return isReachable(target) || leaders.via(target.id) !== undefined;
-    if (replica.isStoreFailing || catchUp.lacksRejectedWrites || this.#mayLackSoleWrites(group)) return false;
+    if (replica.health.isStoreFailing || catchUp.lacksRejectedWrites || this.#mayLackSoleWrites(group)) return false;
     // The old and the new voter overlap while a partition moves, so only `own` excludes a pending one.
     return replica.serves(group.partition) && strict.voterState(group) !== 'excluded';
   }

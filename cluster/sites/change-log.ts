@@ -36,9 +36,9 @@ export class ChangeLog {
 
   constructor(private readonly node: SiteNode) {}
 
-  readonly written: KeyWritten = (row, isSameVersion, record) => {
-    const { replica, site } = this.node;
-    if (isSameVersion || replica.isMergingFromLink) return;
+  readonly written: KeyWritten = (row, isSameVersion, record, isFromLink) => {
+    const { site } = this.node;
+    if (isSameVersion || isFromLink) return;
     const { address } = row;
     if (!site.isShared(address)) return;
     const placement = placementOf(this.node, address);

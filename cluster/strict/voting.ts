@@ -126,7 +126,7 @@ export class Voting {
     const { disk, replica } = this.#node;
     const refusal = { accepted: [], isSuperseded: false };
     if (databases !== this.#node.databases.storedStamp) return { ...refusal, verdict: VERDICT.otherDatabases };
-    if (replica.isDiskShort && prepare.rows.some(({ object }) => isLiveRecord(object))) {
+    if (replica.health.isDiskShort && prepare.rows.some(({ object }) => isLiveRecord(object))) {
       return { ...refusal, verdict: VERDICT.diskFull };
     }
     const accepted: StrictGroup[] = [];

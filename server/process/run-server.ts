@@ -128,7 +128,7 @@ export async function runServer(
   const sentinel = await openSentinel(server, () => checkReadiness());
   const port = await listenForClients(listener, config, security);
   const chosen = config.clientPort === 0 ? { port } : {};
-  node.replica.start();
+  node.replica.lifecycle.start();
   checkReadiness = () => node.readiness.check();
   sentinel?.readinessChanged();
   const secure = config.tlsPort === 0 ? {} : { tlsPort: config.tlsPort };

@@ -269,7 +269,7 @@ history('both other primaries die with a batch in flight: it commits through fal
 });
 
 history('a leader whose store lags dies after its commit: the reply is recovered', { nodes: 4 }, async (s) => {
-  Object.defineProperty(s.leader.node?.replica, 'canBuffer', { value: false });
+  Object.defineProperty(s.leader.node?.replica.health, 'canBuffer', { value: false });
   s.scenario.delay(s.leader, s.others[0], FAILOVER_MS);
   const pending = s.scenario.command(s.others[0], 'incrby', X, '1');
   await s.scenario.advance(COMMIT_MS);

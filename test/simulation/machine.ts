@@ -284,7 +284,7 @@ export class Machine {
   }
 
   #opened(incarnation: Incarnation, node: ClusterNode): void {
-    node.replica.start();
+    node.replica.lifecycle.start();
     NODES.set(node.replica.prefetcher, node);
     if (!incarnation.alive) return;
     incarnation.node = node;

@@ -87,15 +87,15 @@ export class BatchReplica {
     const checks = batch.isChecked ? [...rows.filter(({ address }) => !isElement(address)), ...batch.reads] : [];
     const decide = (refusal: BatchVerdict | 'unloaded' | undefined): void => {
       if (refusal !== undefined) respond(refusal === 'unloaded' ? 'declined' : refusal);
-      else if (replica.isDiskShort && own.some((row) => replica.lacksSpaceFor(row))) respond('disk full');
+      else if (replica.health.isDiskShort && own.some((row) => replica.health.lacksSpaceFor(row))) respond('disk full');
       else this.#accept(sender, batch, own, respond);
     };
-    const refusal = replica.isDiskShort ? 'unloaded' : this.refusal(sender, batch, checks);
+    const refusal = replica.health.isDiskShort ? 'unloaded' : this.refusal(sender, batch, checks);
     if (refusal !== 'unloaded') {
       decide(refusal);
       return;
     }
-    const needed = (replica.isDiskShort ? [...checks, ...own] : checks).map(({ address }) => address);
+    const needed = (replica.health.isDiskShort ? [...checks, ...own] : checks).map(({ address }) => address);
     whenKnown(replica, needed, () => decide(this.refusal(sender, batch, checks)));
   }
 
@@ -172,7 +172,7 @@ export class BatchReplica {
     const group = rowGroupOf(own, storage === 'whole');
     replica.prefetcher.rewind();
     const inMemory =
-      storage !== 'bulk' && replica.canBuffer ? replica.mergeInMemory(group, durability, waiter) : undefined;
+      storage !== 'bulk' && replica.health.canBuffer ? replica.mergeInMemory(group, durability, waiter) : undefined;
     if (inMemory !== undefined) isUnlocked = this.host.unlock(sender, batch, own);
     if ((inMemory ?? mergeTogether(replica, group, durability, waiter)) === STORED) waiter.stored(undefined);
   }
@@ -192,7 +192,7 @@ export class BatchReplica {
     this.#partial.delete(name);
     const rows = tryDecode(() => unpackRows(step.rows, routes.partitionCount));
     if (rows === undefined) return 'declined';
-    if (replica.isDiskShort && rows.some((row) => replica.lacksSpaceFor(row))) return 'disk full';
+    if (replica.health.isDiskShort && rows.some((row) => replica.health.lacksSpaceFor(row))) return 'disk full';
     record.steps.set(step.at, step.rows);
     if (batch.receipts.length > 0) record.receipts.set(step.at, batch.receipts);
     for (const { address } of rows) record.names.add(address.owner.name);

@@ -113,7 +113,7 @@ export function canCheck(
   placement: Placement,
 ): boolean {
   const { isPrimary, n, ownPosition, targets } = placement;
-  if (!isPrimary || Math.min(r, n) !== 2 || w < 2 || replica.mayLackOwnWrites) return false;
+  if (!isPrimary || Math.min(r, n) !== 2 || w < 2 || replica.health.mayLackOwnWrites) return false;
   return leaders.isNodeCaughtUp(targets[ownPosition]) && countReachable(targets, 0, n) >= Math.min(w, n);
 }
 

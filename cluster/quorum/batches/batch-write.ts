@@ -239,7 +239,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   /** No witness has accepted the record. Unless one objects to it, other nodes may take their place. */
   #unaccepted(): void {
     const { leaders, replica } = this.#node;
-    if (!this.#mayBeApplied && this.#refusal === 'declined' && replica.isDiskShort && this.#lacksSpace())
+    if (!this.#mayBeApplied && this.#refusal === 'declined' && replica.health.isDiskShort && this.#lacksSpace())
       this.#refusal = 'disk full';
     const isOpen = this.#refusal === 'declined' || (this.#refusal === 'disk full' && this.#storesAll());
     // A record that may have been applied cannot be rolled back, and no primary is left to check it.
@@ -271,11 +271,11 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   }
 
   #lacksSpace(): boolean {
-    return this.#rowsOf(undefined).some((row) => this.#node.replica.lacksSpaceFor(row));
+    return this.#rowsOf(undefined).some((row) => this.#node.replica.health.lacksSpaceFor(row));
   }
 
   #storesAll(): boolean {
-    return !this.#node.replica.isDiskShort && this.route.sets.every(({ placement }) => placement.isPrimary);
+    return !this.#node.replica.health.isDiskShort && this.route.sets.every(({ placement }) => placement.isPrimary);
   }
 
   #accept(): void {
@@ -340,7 +340,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
       const group = rowGroupOf(rows, storage === 'whole');
       const durability = this.#localDurability;
       const result =
-        storage === 'bulk' || !replica.canBuffer
+        storage === 'bulk' || !replica.health.canBuffer
           ? replica.writeTogether(group, true, durability, this)
           : replica.mergeInMemory(group, durability, this);
       if (result === undefined || result === REFUSED) return false;

@@ -110,7 +110,7 @@ export class LargeWrite implements OwnRecord {
     let isFull = false;
     for (const peer of isSoleReplica ? [] : [...route.peers, ...furtherWitnesses(this.sender.node, route)]) {
       // No primary has space for the rows.
-      if (isFull && !route.peers.includes(peer) && (replica.isDiskShort || !isOwn)) break;
+      if (isFull && !route.peers.includes(peer) && (replica.health.isDiskShort || !isOwn)) break;
       const verdict = await this.#sendTo(peer);
       isFull ||= verdict === 'disk full';
       if (verdict === 'declined' || verdict === 'disk full' || verdict === 'no base') continue;
@@ -120,7 +120,7 @@ export class LargeWrite implements OwnRecord {
       this.#holders.push(peer);
       return undefined;
     }
-    if (isFull && (replica.isDiskShort || !isQuorumAlone(route))) return 'disk full';
+    if (isFull && (replica.health.isDiskShort || !isQuorumAlone(route))) return 'disk full';
     leaders.checkStall();
     if (!isQuorumAlone(route) || (this.#holders.length > 0 && leaders.stalls !== stalls)) return 'declined';
     paths['large record, logged']++;

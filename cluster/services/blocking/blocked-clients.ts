@@ -391,7 +391,9 @@ export class BlockedClients {
 
   /** A node that has returned leads its keys before it has received the writes that it missed. */
   get #missesWrites(): boolean {
-    return this.node.replica.mayLackOwnWrites || !this.node.leaders.isNodeCaughtUp({ id: this.self, peer: undefined });
+    return (
+      this.node.replica.health.mayLackOwnWrites || !this.node.leaders.isNodeCaughtUp({ id: this.self, peer: undefined })
+    );
   }
 
   #mayHold(address: Address): boolean {

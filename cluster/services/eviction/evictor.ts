@@ -88,7 +88,7 @@ export class Evictor extends BackgroundLoop {
     const { replica } = this.#node;
     const memory = replica.storeMemory;
     if (memory === undefined) return false;
-    return replica.isDiskShort || (this.#policy === 'noeviction' && replica.space.bytes >= memory.dataBytesMax);
+    return replica.health.isDiskShort || (this.#policy === 'noeviction' && replica.space.bytes >= memory.dataBytesMax);
   }
 
   protected async run(): Promise<void> {

@@ -1,4 +1,3 @@
-import type { Store } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import { type Address, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
@@ -8,7 +7,7 @@ import type { ObjectCache } from '../cache/object-cache.js';
 import { DEAD, recordExpiryMs } from '../cache/record.js';
 import type { LoadWaiter } from '../cache/waiters.js';
 import type { ExpiryKey } from '../disk/layout.js';
-import { ExpiryIndex } from './expiry-index.js';
+import type { ExpiryIndex } from './expiry-index.js';
 import type { ExpiryStats } from './expiry-stats.js';
 import { EXPIRED_BATCH_SIZE, EXPIRED_SCAN_STEPS } from './limits.js';
 
@@ -36,13 +35,8 @@ export class ExpiredValues {
   /** Earliest remaining expiry seen in this pass. Merged into the cache's `firstExpiryMs` when the pass ends. */
   #firstMs = Number.POSITIVE_INFINITY;
 
-  constructor(
-    { clock, timers }: Pick<World, 'clock' | 'timers'>,
-    store: Store,
-    cache: ObjectCache,
-    replica: ExpiringReplica,
-  ) {
-    this.stored = new ExpiryIndex(store, timers);
+  constructor(clock: World['clock'], stored: ExpiryIndex, cache: ObjectCache, replica: ExpiringReplica) {
+    this.stored = stored;
     this.#clock = clock;
     this.#cache = cache;
     this.#replica = replica;

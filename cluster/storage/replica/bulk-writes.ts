@@ -43,6 +43,7 @@ interface Dependencies {
     merges: boolean,
     durability: Durability,
     waiter: WriteWaiter,
+    isFromLink: boolean,
   ) => StoreResult | undefined;
 }
 
@@ -87,7 +88,7 @@ export class BulkWrites {
 
   /** As `Replica.writeTogether`. */
   write(
-    { addresses, objects }: RowGroup,
+    { addresses, objects, isFromLink = false }: RowGroup,
     merges: boolean,
     durability: Durability,
     waiter: WriteWaiter,
@@ -111,20 +112,28 @@ export class BulkWrites {
       else direct.push({ address, object, before: stored?.[at], isInMemory: false });
     }
     const both = new JoinedWaiter(waiter);
-    const cachedResult = cached.addresses.length === 0 ? STORED : writeCached(cached, merges, durability, both);
+    const cachedResult =
+      cached.addresses.length === 0 ? STORED : writeCached(cached, merges, durability, both, isFromLink);
     if (cachedResult !== STORED && cachedResult !== PENDING) return cachedResult;
-    if (!this.#writeDirect(direct, merges, durability, both)) return cachedResult;
+    if (!this.#writeDirect(direct, merges, durability, both, isFromLink)) return cachedResult;
     if (cachedResult === PENDING) both.missing++;
     return PENDING;
   }
 
   /** Returns whether `waiter` will be called. */
-  #writeDirect(rows: readonly DirectRow[], merges: boolean, durability: Durability, waiter: WriteWaiter): boolean {
+  #writeDirect(
+    rows: readonly DirectRow[],
+    merges: boolean,
+    durability: Durability,
+    waiter: WriteWaiter,
+    isFromLink: boolean,
+  ): boolean {
     const { cache, store, writer } = this.#deps;
     const writes: StoreWrite[] = [];
     for (const { address, object, before, isInMemory } of rows) {
       const record =
-        writer.prepareBulkRow(address, before, object, merges) ?? (durability === FSYNC ? before : undefined);
+        writer.prepareBulkRow(address, before, object, merges, isFromLink) ??
+        (durability === FSYNC ? before : undefined);
       if (record === undefined) continue;
       const entry = isInMemory ? cache.peek(address) : undefined;
       if (entry !== undefined) cache.remove(entry);

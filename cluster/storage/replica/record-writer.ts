@@ -40,7 +40,15 @@ import {
   resetTrailer,
 } from '../cache/record.js';
 import type { RecordObserver } from '../cache/record-observer.js';
-import { BUFFER, type Durability, PENDING, STORED, type StoreResult, type WriteWaiter } from '../cache/waiters.js';
+import {
+  BUFFER,
+  type Durability,
+  type HeldWrite,
+  PENDING,
+  STORED,
+  type StoreResult,
+  type WriteWaiter,
+} from '../cache/waiters.js';
 import type { CollectionCounts } from '../counts/collection-counts.js';
 import type { ExpiryStats } from '../counts/expiry-stats.js';
 import type { KeyCounts } from '../counts/key-counts.js';
@@ -62,12 +70,13 @@ export type WrittenRow = KeyCursor & { readonly fingerprint: number };
 
 /**
  * `isSameVersion` is true if there was no new write, only the removal of an expired value. `record` is valid only
- * during the call.
+ * during the call. `isFromLink` is true if the row comes from another site.
  */
 export type KeyWritten = (
   row: WrittenRow & RowCursor & { readonly address: Address; readonly keyHash: number },
   isSameVersion: boolean,
   record: Buffer,
+  isFromLink: boolean,
 ) => void;
 
 export interface WriterDependencies {
@@ -127,8 +136,8 @@ export class RecordWriter {
     this.#keyWritten =
       first === undefined || others.length === 0
         ? first
-        : (key, isSameVersion, record) => {
-            for (const listener of this.#listeners.values()) listener(key, isSameVersion, record);
+        : (key, isSameVersion, record, isFromLink) => {
+            for (const listener of this.#listeners.values()) listener(key, isSameVersion, record, isFromLink);
           };
   }
 
@@ -145,7 +154,7 @@ export class RecordWriter {
 
   /** Replaces the record of `entry` by a copy of `object`, without bytes past `length`. */
   install(entry: Entry, object: Buffer, length: number, durability: Durability, waiter: WriteWaiter): StoreResult {
-    this.#put(entry, entry.record, object, length);
+    this.#put(entry, entry.record, object, length, false);
     if (durability === BUFFER) {
       if (this.canBuffer) {
         this.#queue.writeLater(entry);
@@ -170,7 +179,8 @@ export class RecordWriter {
 
   /**
    * Writes several keys in one step. `entries` are their entry ids. With `merges`, the objects are merged into the
-   * existing records instead of replacing them.
+   * existing records instead of replacing them. `isFromLink` goes to the listeners: the cached part of a bulk write
+   * lacks that mark in `rows`, so that it is never split.
    */
   writeTogether(
     entries: readonly number[],
@@ -178,6 +188,7 @@ export class RecordWriter {
     merges: boolean,
     durability: Durability,
     waiter: WriteWaiter,
+    isFromLink: boolean,
   ): StoreResult {
     const { objects, isAtomic } = rows;
     const isBuffered = durability === BUFFER && this.canBuffer;
@@ -189,7 +200,7 @@ export class RecordWriter {
       // The database was flushed after the object was created.
       if (object === undefined || this.#watermarks.isFlushed(entry.db, object)) continue;
       if (object === record && durability <= entry.durable) continue;
-      if (object !== record) this.#put(entry, record, object, objectLength(object));
+      if (object !== record) this.#put(entry, record, object, objectLength(object), isFromLink);
       if (isBuffered && !isAtomic) this.#queue.writeLater(entry);
       else changed.push(entry.id);
     }
@@ -204,7 +215,13 @@ export class RecordWriter {
    * Does the bookkeeping for one element of a bulk write, whose current record is `replaced`. Returns the new record
    * for the caller to store, or undefined if nothing changes. For `merges`, see `writeTogether`.
    */
-  prepareBulkRow(address: Address, replaced: Buffer | undefined, given: Buffer, merges: boolean): Buffer | undefined {
+  prepareBulkRow(
+    address: Address,
+    replaced: Buffer | undefined,
+    given: Buffer,
+    merges: boolean,
+    isFromLink: boolean,
+  ): Buffer | undefined {
     const { partition, db, key } = address;
     const object = merges ? this.#mergedElement(db, replaced, given) : given;
     if (object === undefined || object === replaced || this.#watermarks.isFlushed(db, object)) return undefined;
@@ -221,7 +238,7 @@ export class RecordWriter {
     this.#countWritten(address, livenessOf(record));
     this.#countElement(address, record, 1, bytes);
     this.#size.changed(partition, replaced === undefined ? bytes : record.length - replaced.length);
-    this.#keyWritten?.(row, fingerprint === row.fingerprint, record);
+    this.#keyWritten?.(row, fingerprint === row.fingerprint, record, isFromLink);
     return record;
   }
 
@@ -233,7 +250,7 @@ export class RecordWriter {
   }
 
   /** Replaces the entry's current record, `replaced`, in memory. The caller must queue the write. */
-  #put(entry: Entry, replaced: Buffer | undefined, object: Buffer, length: number): void {
+  #put(entry: Entry, replaced: Buffer | undefined, object: Buffer, length: number, isFromLink: boolean): void {
     const isHeld = replaced !== undefined && !this.#watermarks.isFlushed(entry.db, replaced);
     if (isHeld && entry.liveness === EXPIRING) this.#expiry.recordRemoval(entry, replaced, object);
     const fingerprint = fingerprintOf(entry, replaced);
@@ -241,7 +258,7 @@ export class RecordWriter {
     this.#beforeReplace(entry, isHeld ? replaced : undefined);
     const record = entry.replaceRecord(length + RECORD_TRAILER_BYTES);
     this.#fill(record, replaced, object);
-    this.#afterReplace(entry, record, fingerprint, bytesBefore);
+    this.#afterReplace(entry, record, fingerprint, bytesBefore, isFromLink);
   }
 
   /**
@@ -264,7 +281,7 @@ export class RecordWriter {
     const record = entry.replaceRecord(replacingBytes(replaced, actor, written) + RECORD_TRAILER_BYTES);
     fillTrailer(record, replaced, this.#identity.actorBytes);
     writeReplacing(record, replaced, actor, counter, written);
-    this.#afterReplace(entry, record, fingerprint, bytesBefore);
+    this.#afterReplace(entry, record, fingerprint, bytesBefore, false);
     this.#queue.writeLater(entry);
     return record;
   }
@@ -277,6 +294,14 @@ export class RecordWriter {
     if (joined === undefined) return STORED;
     if (joined === record) return this.#queue.whenDurable(entry, durability, waiter);
     return this.install(entry, joined, objectLength(joined), durability, waiter);
+  }
+
+  /** Applies a write that has waited for its key to be loaded. */
+  applyHeld(entry: Entry, { kind, bytes, durability, waiter }: HeldWrite): StoreResult {
+    if (kind === 'merge') return this.merge(entry, bytes, durability, waiter);
+    // The database was flushed while the write waited.
+    if (this.#watermarks.isFlushed(entry.db, bytes)) return STORED;
+    return this.install(entry, bytes, bytes.length, durability, waiter);
   }
 
   /**
@@ -372,7 +397,7 @@ export class RecordWriter {
   }
 
   /** Updates counts and listeners for the entry's new record. `fingerprint` is that of the previous record. */
-  #afterReplace(entry: Entry, record: Buffer, fingerprint: number, bytesBefore: number): void {
+  #afterReplace(entry: Entry, record: Buffer, fingerprint: number, bytesBefore: number, isFromLink: boolean): void {
     entry.fingerprint = versionFingerprint(record) | 0;
     this.#observer.changed(entry, fingerprint, entry.fingerprint);
     this.#cache.wrote(entry, record, bytesBefore);
@@ -383,7 +408,7 @@ export class RecordWriter {
     else if (siblingCount(record) === 1 && hasKind(record, LARGE))
       this.#collections.hide(entry, decodeHeader(storedValue(record, siblingsOffset(record))).hidden);
     this.#size.changed(entry.partition, fingerprint === 0 ? entry.bytes : entry.bytes - bytesBefore);
-    if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint, record);
+    if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint, record, isFromLink);
   }
 
   /** Counts a record that is added (1), with its size in `bytes`, or removed (-1). `fingerprint` is that of the record, or 0. */

@@ -13,6 +13,6 @@ export function healthFields({ node }: Server): InfoField[] {
     ['partitions_without_copy', withoutCopy.length],
     ['nodes_lacking_copies', nodes.join(',')],
     ['read_epoch', node.copies.readEpoch(missing) ?? 'incomplete'],
-    ['store_failing', Number(node.replica.isStoreFailing)],
+    ['store_failing', Number(node.replica.health.isStoreFailing)],
   ];
 }

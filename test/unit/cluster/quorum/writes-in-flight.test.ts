@@ -15,8 +15,8 @@ const TIMEOUT_MS = 1000;
 const SLOW_US = 900_000;
 const FAST_US = 1_000;
 
-function caughtUp(memoryBytesMax = LARGE_MEMORY): { isBacklogged: boolean; memoryBytesMax: number } {
-  return { isBacklogged: false, memoryBytesMax };
+function caughtUp(memoryBytesMax = LARGE_MEMORY): { health: { isBacklogged: boolean }; memoryBytesMax: number } {
+  return { health: { isBacklogged: false }, memoryBytesMax };
 }
 
 test('a single write of any size is admitted, and may fill the in-flight limit', (t) => {
@@ -49,7 +49,7 @@ test('a waiter is notified once when write capacity returns', (t) => {
 test('no write is admitted while the local store is backlogged', (t) => {
   const replica = caughtUp();
   const writes = new WritesInFlight(replica, TIMEOUT_MS);
-  replica.isBacklogged = true;
+  replica.health.isBacklogged = true;
   t.true(writes.isFull);
 });
 

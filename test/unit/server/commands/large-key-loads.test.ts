@@ -262,7 +262,7 @@ for (const isKnown of [true, false]) {
       await client.zcard(key);
     }
     let [isFull, rejected] = [true, 0];
-    Object.defineProperty(node.replica, 'isDiskShort', { get: () => isFull && isKnown });
+    Object.defineProperty(node.replica.health, 'isDiskShort', { get: () => isFull && isKnown });
     const { write } = BlockStore.prototype;
     stubMethod(t, BlockStore.prototype, 'write', function (this: BlockStore, blocks) {
       if (!isFull) return write.call(this, blocks);

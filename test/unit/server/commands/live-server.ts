@@ -114,7 +114,7 @@ export class LiveServer {
       listen: given.peerPort === undefined ? undefined : { host: '127.0.0.1', port: config.peerPort },
       background: { targetMs: 0, rateMin: config.backgroundRateMin, rateMax: config.backgroundRateMax },
     });
-    node.replica.start();
+    node.replica.lifecycle.start();
     const settings = new Settings(config);
     const security = new TransportSecurity(world, settings);
     const { server, listener } = prepareServer({

@@ -72,7 +72,7 @@ test('a store far above a lowered limit refuses growth from any source', async (
   const client = await live.connect();
   for (let at = 0; at < 42; at++) await client.ask(`SETRANGE k${at} ${MB / 2} v`);
   await client.ask('CONFIG SET maxmemory 8mb');
-  t.true(live.server.node.replica.isDiskShort);
+  t.true(live.server.node.replica.health.isDiskShort);
   t.is(await client.ask('DEL k0'), ':1\r\n');
   await client.ask('CONFIG SET maxmemory 0');
   t.is(await client.ask('SET more v'), '+OK\r\n');

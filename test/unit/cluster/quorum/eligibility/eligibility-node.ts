@@ -46,7 +46,7 @@ export class EligibilityNode {
   readonly others: FakePeers;
   readonly membership: ChangingMembership;
   readonly locks = new LockTable(this.world);
-  readonly writes = new WritesInFlight({ isBacklogged: false, memoryBytesMax: 1_000_000 }, 1_000);
+  readonly writes = new WritesInFlight({ health: { isBacklogged: false }, memoryBytesMax: 1_000_000 }, 1_000);
   readonly leaders: LeaderSelection;
   readonly counters = new Counters();
   /** Whether all keys are strict. */

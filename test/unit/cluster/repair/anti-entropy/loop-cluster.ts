@@ -103,7 +103,7 @@ export class LoopNode {
     const recovered = await recoverJournal(store, world.log, { partitionCount, memoryBytesMax });
     const replicaOptions = { partitionCount, memoryBytesMax, flushPeriodMs: 100, secret: '' };
     const replica = new Replica(world, store, identity, replicaOptions, recovered, forest);
-    replica.start();
+    replica.lifecycle.start();
     const hybridClock = new HybridClock(world.clock, { floor: identity.counterFloor });
     return new LoopNode(world, store, membership, options, forest, replica, hybridClock);
   }
@@ -155,7 +155,7 @@ export class LoopNode {
   async close(): Promise<void> {
     this.throttle.stopped = true;
     await this.antiEntropy?.stop();
-    await this.replica.close();
+    await this.replica.lifecycle.close();
   }
 }
 

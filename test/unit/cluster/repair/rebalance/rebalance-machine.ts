@@ -109,7 +109,7 @@ export class RebalanceMachine {
     const forest = new MerkleForest(partitionCount, keyspaces);
     const options = { partitionCount, memoryBytesMax, flushPeriodMs: 100, secret: '' };
     const replica = new Replica(world, store, identity, options, recovered, forest);
-    replica.start();
+    replica.lifecycle.start();
     const machine = new RebalanceMachine(cluster, view, store, identity, forest, replica);
     await world.timers.until(machine.rebalancer.prepare());
     return machine;

@@ -189,7 +189,7 @@ export class ReapingNode {
       starts: false,
     });
     await this.startValidator();
-    this.opened.replica.start();
+    this.opened.replica.lifecycle.start();
   }
 
   /** Stops the node gracefully or crashes it. */

@@ -20,7 +20,7 @@ test('after a clean shutdown, key counts are available before the startup scan',
   await second.put('k2', '', BUFFER, true);
   const [live = 0, , dead = 0] = counts;
   t.deepEqual([second.count(), second.countDead()], [live - 1, dead + 2]);
-  second.replica.start();
+  second.replica.lifecycle.start();
   await world.timers.until(second.replica.whenWarm());
   t.deepEqual([second.count(), second.countDead()], [live - 1, dead + 2]);
 });
@@ -34,7 +34,7 @@ test('after a crash, key counts start from those saved within the last minute', 
   await world.timers.advance(1_000);
   const second = await OpenedReplica.open(world, { ...NOT_COUNTED_YET, disk: first.store.crash('process') });
   t.is(second.count(), KEYS.length);
-  second.replica.start();
+  second.replica.lifecycle.start();
   await world.timers.until(second.replica.whenWarm());
   t.is(second.count(), KEYS.length + 1);
 });
@@ -49,6 +49,6 @@ test('saved counts exclude a database that was flushed later', async (t) => {
   t.is(second.count(), 0);
   // Simulates a flush while the node was down, or after the counts were last saved.
   second.replica.flushUpTo(0, Number.MAX_SAFE_INTEGER);
-  await world.timers.until(second.replica.restoreCounts());
+  await world.timers.until(second.replica.lifecycle.restoreCounts());
   t.is(second.count(), 0);
 });

@@ -63,6 +63,25 @@ test('bulk inserts and deletes bypass the cache and the journal, and survive a c
   t.deepEqual(await valuesOf(next, 'stays'), Array(ROWS).fill('v'));
 });
 
+test('listeners learn which rows come from another site, whether or not the rows bypass the cache', async (t) => {
+  const { replica, world } = await withLargeCollection();
+  let reported: boolean[] = [];
+  replica.onKeyWritten('sizes', () => undefined);
+  replica.onKeyWritten('sites', (_row, _isSameVersion, _record, isFromLink) => reported.push(isFromLink));
+  let counter = 1;
+  for (const isFromLink of [true, false]) {
+    for (const count of [1, ROWS]) {
+      const addresses = ['first0', ...names(`${++counter}:`, count)].map((name) => OWNER.element(name));
+      const objects = addresses.map(() => foreignObject(ACTOR, counter, 'v'));
+      const rows = { addresses, objects, isAtomic: false, isFromLink };
+      t.is(replica.bulk.isBulk(rows), count === ROWS);
+      reported = [];
+      await world.timers.until(new Promise((stored) => mergeTogether(replica, rows, LOG, { stored })));
+      t.deepEqual(reported, Array(count + 1).fill(isFromLink));
+    }
+  }
+});
+
 test('a late bulk write is merged with uncached rows', async (t) => {
   const opened = await withLargeCollection();
   await write(opened, names('m'), 3);
@@ -96,7 +115,7 @@ test('a failed bulk write stays visible, and is retried when the store recovers'
   t.deepEqual(await valuesOf(opened, 'm'), Array(ROWS).fill('v'));
   t.like(await opened.world.timers.until(opened.replica.writeDirty()), { code: 'StoreFailed' });
   t.is(
-    opened.replica.shutdownState(() => Buffer.alloc(0)),
+    opened.replica.lifecycle.shutdownState(() => Buffer.alloc(0)),
     undefined,
   );
   opened.store.failWrites = undefined;

@@ -45,7 +45,7 @@ test('element ranges and counts match a model under writes, flushes, evictions a
       const disk = isCleanStop ? await opened.stop() : copyOfDisk(opened.store.crash('process'));
       opened = await OpenedReplica.open(world, { memoryBytesMax, disk, starts: false });
       model.attach(opened.replica);
-      opened.replica.start();
+      opened.replica.lifecycle.start();
     }
     await model.drain();
   }

@@ -82,7 +82,7 @@ export interface OpenOptions {
   readonly memoryBytesMax?: number;
   readonly flushPeriodMs?: number;
   readonly observer?: RecordObserver;
-  /** If false, the test must call `replica.start` itself. */
+  /** If false, the test must call `replica.lifecycle.start` itself. */
   readonly starts?: boolean;
   /** A node that was down for longer quarantines its data. Default: no limit. */
   readonly downtimeMaxMs?: number;
@@ -120,8 +120,8 @@ export class OpenedReplica {
     const isGated = (partition: Partition): boolean => gated.isHeld(partition);
     const replicaOptions = { partitionCount: PARTITIONS, memoryBytesMax, flushPeriodMs, secret: '', isGated };
     const replica = new Replica(world, gated, identity, replicaOptions, recovered, observer);
-    await world.timers.until(replica.restoreCounts());
-    if (options.starts !== false) replica.start();
+    await world.timers.until(replica.lifecycle.restoreCounts());
+    if (options.starts !== false) replica.lifecycle.start();
     return new OpenedReplica(world, store, gated, identity, replica);
   }
 
@@ -171,7 +171,7 @@ export class OpenedReplica {
     const written = { tombstone, expiryMs, value: tombstone ? Buffer.alloc(0) : Buffer.from(value) };
     const minted = { actor: actor.toString('hex') as ActorId, counter };
     // Every second buffered write uses `replace`, the path for objects that need not be sent to other nodes.
-    if (durability === BUFFER && this.replica.canBuffer && counter % 2 === 0) {
+    if (durability === BUFFER && this.replica.health.canBuffer && counter % 2 === 0) {
       const made = this.replica.replace(addressAt(partitionOfKey(key), db, key), current, actor, counter, written);
       const known = new Acknowledgement();
       known.stored(undefined);
@@ -234,7 +234,7 @@ export class OpenedReplica {
   /** Shuts down cleanly and returns the disk for the next start. */
   async stop(counter = 1): Promise<MemoryDisk> {
     this.gated.stop();
-    await this.world.timers.until(this.replica.close());
+    await this.world.timers.until(this.replica.lifecycle.close());
     await this.world.timers.until(this.identity.close(counter));
     await this.world.timers.until(this.store.close());
     return this.store.disk;

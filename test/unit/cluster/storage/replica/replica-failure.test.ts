@@ -130,14 +130,14 @@ test('buffered writes wait once half of memory is dirty, and are rejected once a
     return put;
   });
   t.deepEqual([...new Set(answers)], ['stored', 'waits', 'refused']);
-  t.true(opened.replica.isBacklogged);
+  t.true(opened.replica.health.isBacklogged);
   t.true(opened.replica.stats().dirtyBytes < 21_000);
   await world.timers.advance(10);
   t.is(puts.at(-1)?.acknowledgement.answer, 'Overloaded');
   t.is(puts[answers.indexOf('waits')]?.acknowledgement.answer, 'waiting');
   await world.timers.advance(5000);
   t.is(puts[answers.indexOf('waits')]?.acknowledgement.answer, 'stored');
-  t.false(opened.replica.isBacklogged);
+  t.false(opened.replica.health.isBacklogged);
   t.is(opened.putKnown('k0', value, BUFFER).answer, STORED, 'the drained buffer accepts writes again');
 });
 
@@ -150,7 +150,7 @@ test('a buffer filled by store failures reports StoreFailed, so another node can
     opened.putKnown(`k${i}`, value, LOG);
     await world.timers.advance(5);
   }
-  t.false(opened.replica.isBacklogged, 'backpressure would not help');
+  t.false(opened.replica.health.isBacklogged, 'backpressure would not help');
   const refused = opened.putKnown('one more', value, LOG);
   await world.timers.advance(1);
   t.is(refused.acknowledgement.answer, 'StoreFailed');
@@ -162,7 +162,7 @@ test('a nearly full disk accepts only writes that do not grow the data', async (
   for (const key of ['deleted', 'shorter', 'longer']) opened.putKnown(key, 'x'.repeat(100), LOG);
   await world.timers.advance(100);
   opened.store.diskSpace.isLow = true;
-  t.false(opened.replica.canBuffer);
+  t.false(opened.replica.health.canBuffer);
   const answers = [
     opened.putKnown('deleted', '', LOG, true),
     opened.putKnown('shorter', 'x'.repeat(50), LOG),
@@ -207,7 +207,10 @@ test('a close that can not flush fails', async (t) => {
   const opened = await OpenedReplica.openWarm(world);
   opened.putKnown('k', 'v', BUFFER);
   opened.store.failWrites = 'no space';
-  await t.throwsAsync(world.timers.until(opened.replica.close()), { instanceOf: StoreError, message: 'no space' });
+  await t.throwsAsync(world.timers.until(opened.replica.lifecycle.close()), {
+    instanceOf: StoreError,
+    message: 'no space',
+  });
 });
 
 test('the warm-up logs read errors and resumes when the store recovers', async (t) => {

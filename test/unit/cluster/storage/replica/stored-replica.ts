@@ -44,7 +44,7 @@ export class StoredReplica {
     const identity = await Identity.open(store, world, PARTITIONS);
     const recovered = await recoverJournal(store, log, options);
     const replica = new Replica(world, store, identity, options, recovered);
-    replica.start();
+    replica.lifecycle.start();
     await replica.whenWarm();
     return new StoredReplica(store, identity, replica);
   }
@@ -75,7 +75,7 @@ export class StoredReplica {
   }
 
   async close(): Promise<void> {
-    await this.replica.close();
+    await this.replica.lifecycle.close();
     await this.identity.close(StoredReplica.#counter);
     await this.store.close();
   }

@@ -35,7 +35,7 @@ test('writes before the warm-up starts are counted and added to the Merkle trees
   const forest = new MerkleForest(PARTITIONS, keyspaces);
   const opened = await OpenedReplica.open(world, { observer: forest, starts: false });
   for (const key of ['a', 'b', 'c']) await opened.put(key, 'early');
-  opened.replica.start();
+  opened.replica.lifecycle.start();
   await world.timers.until(opened.replica.whenWarm());
   t.is(opened.count(), 3);
   const partitions = Array.from({ length: PARTITIONS }, (_, i) => i as Partition);
@@ -50,7 +50,7 @@ test('stopping a node aborts the warm-up and resolves its waiters', async (t) =>
   const opened = await OpenedReplica.open(world, { disk: await diskWith(world, KEYS), latencyMs: () => 100 });
   const warm = opened.replica.whenWarm();
   const from = world.timers.elapsedMs;
-  await world.timers.until(Promise.all([opened.replica.stop(), warm]));
+  await world.timers.until(Promise.all([opened.replica.lifecycle.stop(), warm]));
   t.false(opened.replica.warm);
   t.true(world.timers.elapsedMs - from <= 300, `${world.timers.elapsedMs - from} ms`);
 });

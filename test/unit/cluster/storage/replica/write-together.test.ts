@@ -280,7 +280,7 @@ test('clients wait while journaled records far exceed the memory limit', async (
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   await writeAtomically(opened, 'k', 36, JOURNAL_EXCESS_BYTES_MAX / 32);
   t.is(opened.replica.stats().dirtyEntries, 0);
-  t.true(opened.replica.isBacklogged);
+  t.true(opened.replica.health.isBacklogged);
   await opened.world.timers.advance(1_000);
-  t.false(opened.replica.isBacklogged);
+  t.false(opened.replica.health.isBacklogged);
 });
