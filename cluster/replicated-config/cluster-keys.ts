@@ -37,16 +37,18 @@ export function loadClusterKeys(store: Store): Promise<DerivedKeys | undefined> 
 }
 
 export class ClusterKeys {
+  /** Called when this node adopts the keys of a peer. */
+  onChange: ((keys: DerivedKeys) => void) | undefined;
   readonly #state: ReplicatedState<DerivedKeys>;
 
-  constructor(deps: ReplicationDependencies, initial: DerivedKeys, onChange: (keys: DerivedKeys) => void) {
+  constructor(deps: ReplicationDependencies, initial: DerivedKeys) {
     this.#state = new ReplicatedState(deps, initial, {
       name: ROW_NAME,
       queryKind: QUERY_KIND.clusterKeys,
       row: { key: rowKey(ROW_NAME), encode: (keys) => encode(KEYS, keys) },
       join: preferred,
       syncWith: (peer) => this.syncWith(peer),
-      onMerged: () => onChange(this.current),
+      onMerged: () => this.onChange?.(this.current),
     });
   }
 

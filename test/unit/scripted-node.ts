@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { Core, type CoreOptions } from '../../cluster/core.js';
+import { Core, type CoreOptions } from '../../cluster/assembly/core.js';
 import { Counters } from '../../cluster/counters.js';
 import type { StrictKeys } from '../../cluster/executor/strict-keys.js';
 import type { Failure } from '../../cluster/failure.js';

@@ -48,7 +48,6 @@ export class Evictor extends BackgroundLoop {
   evicted = 0;
   onEvicted: ((address: Address) => void) | undefined;
   readonly #node: EvictionDependencies;
-  #policy: EvictionPolicy;
   #inFlight = 0;
   readonly #pressure: MemoryPressure;
   /** Address names of the large collections that are being evicted. */
@@ -62,16 +61,15 @@ export class Evictor extends BackgroundLoop {
     super(node.world.timers);
     this.#node = node;
     this.#pressure = new MemoryPressure(node);
-    this.#policy = policy;
     this.policy = policy;
   }
 
   get policy(): EvictionPolicy {
-    return this.#policy;
+    return this.#node.replica.space.policy;
   }
 
   set policy(policy: EvictionPolicy) {
-    this.#policy = policy;
+    this.#node.replica.space.policy = policy;
     this.#isExhausted = false;
     this.#scan = newScan();
     this.#node.replica.space.isLfu = policy.endsWith('lfu');
@@ -84,11 +82,11 @@ export class Evictor extends BackgroundLoop {
    * allkeys policy runs out of victims, only tombstones remain.
    */
   get isOutOfMemory(): boolean {
-    if (this.#isExhausted && isVolatile(this.#policy)) return true;
+    if (this.#isExhausted && isVolatile(this.policy)) return true;
     const { replica } = this.#node;
     const memory = replica.storeMemory;
     if (memory === undefined) return false;
-    return replica.health.isDiskShort || (this.#policy === 'noeviction' && replica.space.bytes >= memory.dataBytesMax);
+    return replica.health.isDiskShort || (!replica.space.isEvicting && replica.space.bytes >= memory.dataBytesMax);
   }
 
   protected async run(): Promise<void> {
@@ -106,7 +104,7 @@ export class Evictor extends BackgroundLoop {
     await this.#node.replica.whenWarm();
     for (let pauseMs = POLL_MS; await this.pause.sleep(pauseMs); ) {
       this.#updateLimit();
-      if (this.#policy === 'noeviction') pauseMs = IDLE_MS;
+      if (this.policy === 'noeviction') pauseMs = IDLE_MS;
       else if (this.#pressure.share >= this.#scan.fromShare) await this.#evictStored();
       else pauseMs = (this.#evictSampled() ?? (await this.#evictBySearch())) ? BUSY_POLL_MS : POLL_MS;
       // Back off: with too few reachable nodes or a failing store, further evictions would fail too.
@@ -161,13 +159,13 @@ export class Evictor extends BackgroundLoop {
   }
 
   #policyCovers(record: Buffer): boolean {
-    return isVolatile(this.#policy) ? livenessOf(record) === EXPIRING : isLiveRecord(record);
+    return isVolatile(this.policy) ? livenessOf(record) === EXPIRING : isLiveRecord(record);
   }
 
   /** Sets the data size above which writes must wait. */
   #updateLimit(): void {
     const { replica } = this.#node;
-    const isBounded = this.#policy !== 'noeviction' && !this.#isExhausted;
+    const isBounded = this.policy !== 'noeviction' && !this.#isExhausted;
     replica.space.bytesMax = isBounded ? replica.memoryBytesMax + this.#pressure.exemptBytes : Number.POSITIVE_INFINITY;
     this.#pressure.poll();
   }
@@ -196,9 +194,9 @@ export class Evictor extends BackgroundLoop {
     }
     const mayEvict = this.#partitionFilter(share >= EVICTS_ALL_FROM_SHARE);
     for (let count = 0; count < EVICTIONS_PER_TICK && this.#inFlight < EVICTIONS_MAX; count++) {
-      const victim = replica.space.victims.choose(this.#policy);
+      const victim = replica.space.victims.choose(this.policy);
       if (victim === undefined) return undefined;
-      const spilled = replica.space.victims.takeSpilled(this.#policy, victim.address);
+      const spilled = replica.space.victims.takeSpilled(this.policy, victim.address);
       if (spilled !== undefined && mayEvict(spilled.address.partition)) {
         this.#loadAndEvict(spilled.address, spilled.bytes);
         if (this.#pressure.share < EVICTS_FROM_SHARE) break;
@@ -220,13 +218,13 @@ export class Evictor extends BackgroundLoop {
   async #evictBySearch(): Promise<boolean> {
     const { victims } = this.#node.replica.space;
     if (!this.#hasVictims()) return this.#foundNone(false);
-    const found = await victims.search(this.#policy, EVICTIONS_PER_TICK, () => this.pause.sleep(0));
+    const found = await victims.search(this.policy, EVICTIONS_PER_TICK, () => this.pause.sleep(0));
     if (found.length === 0) return this.#foundNone(true);
     this.#isExhausted = false;
     const mayEvict = this.#partitionFilter(this.#pressure.share >= EVICTS_ALL_FROM_SHARE);
     for (const address of found) {
       if (this.#pressure.share < EVICTS_FROM_SHARE) break;
-      const victim = victims.at(address, this.#policy);
+      const victim = victims.at(address, this.policy);
       if (victim !== undefined && mayEvict(address.partition) && !this.#sweep(victim)) this.evict(victim);
     }
     return this.#inFlight > 0;
@@ -240,9 +238,9 @@ export class Evictor extends BackgroundLoop {
     const { databases, replica, world } = this.#node;
     const { isStuck, isSweeping, share } = this.#pressure;
     const isAllDone = this.#inFlight === 0 && !hasVictims && databases.unswept().length === 0;
-    const isWaitFutile = isVolatile(this.#policy) ? !isSweeping : this.#isExhausted || isStuck;
+    const isWaitFutile = isVolatile(this.policy) ? !isSweeping : this.#isExhausted || isStuck;
     const isExhausted = isAllDone && share >= 1 && isWaitFutile;
-    if (isExhausted && !this.#isExhausted && isVolatile(this.#policy))
+    if (isExhausted && !this.#isExhausted && isVolatile(this.policy))
       world.log.warn({ bytes: replica.space.bytes }, 'memory is full, and no key may be evicted: writes are refused');
     this.#isExhausted = isExhausted;
     if (hasVictims && this.#inFlight === 0) this.#scan = newScan();
@@ -274,7 +272,7 @@ export class Evictor extends BackgroundLoop {
   #hasVictims(): boolean {
     const { keyspaces, replica, routes } = this.#node;
     const own = routes.own(keyspaces.ns[0] ?? 1);
-    const stat = isVolatile(this.#policy) ? 'expiring' : 'live';
+    const stat = isVolatile(this.policy) ? 'expiring' : 'live';
     return Array.from({ length: replica.counts.dbEnd }, (_, db) => db).some((db) => replica.counts[stat](db, own) > 0);
   }
 
@@ -334,7 +332,7 @@ export class Evictor extends BackgroundLoop {
     this.#evictingLarge.add(address.name);
     this.#inFlight++;
     this.#pressure.evictingBytes += bytes;
-    const change = isVolatile(this.#policy) ? DELETION_OF_EXPIRING : DELETION;
+    const change = isVolatile(this.policy) ? DELETION_OF_EXPIRING : DELETION;
     this.#node.openSession().modify(address, change, undefined, (_, failure, isApplied) => {
       this.#evictingLarge.delete(address.name);
       this.#inFlight--;

@@ -2,6 +2,7 @@ import type { Random } from '../../ports/random.js';
 import type { Address } from '../../ring/address.js';
 import { CachedTombstones } from './cached-tombstones.js';
 import type { DataSize } from './data-size.js';
+import type { EvictionPolicy } from './eviction-policy.js';
 import type { ObjectCache } from './object-cache.js';
 import { Victims } from './victims.js';
 
@@ -9,6 +10,8 @@ import { Victims } from './victims.js';
 export class Space {
   /** Data size above which writes wait. */
   bytesMax = Number.POSITIVE_INFINITY;
+  /** Change it through `Evictor.policy`. */
+  policy: EvictionPolicy = 'noeviction';
   /** Finds keys that may be evicted. */
   readonly victims: Victims;
   readonly tombstones: CachedTombstones;
@@ -25,6 +28,10 @@ export class Space {
   /** Total data size, cached or not, of the partitions counted so far. */
   get bytes(): number {
     return this.#size.bytes;
+  }
+
+  get isEvicting(): boolean {
+    return this.policy !== 'noeviction';
   }
 
   /** Whether to track access frequency (LFU) instead of recency (LRU). */

@@ -1,55 +1,44 @@
 /** Wires up what quorum reads and writes depend on: routes, leader selection, hints and the background throttle. */
 
-import { AdaptiveThrottle } from './background/adaptive-throttle.js';
-import { DelayMeter } from './background/slowness/delay-meter.js';
-import type { SampledStore } from './background/slowness/sampled-store.js';
-import { SlowDetector } from './background/slowness/slow-detector.js';
-import type { Counters } from './counters.js';
-import { GossipMembership } from './membership/gossip-membership.js';
-import { PeerLoads } from './membership/peer-loads.js';
-import type { Peers } from './membership/peers.js';
-import type { NodeOptions } from './options.js';
-import type { PathCounts } from './paths.js';
-import type { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement.js';
-import { Routes } from './placement/routes.js';
-import type { Store } from './ports/store.js';
-import type { QuorumDependencies } from './quorum/dependencies.js';
-import { LeaderSelection } from './quorum/eligibility/leader-selection.js';
-import type { LeaderWork } from './quorum/eligibility/leadership-transfer.js';
-import { CLAIM } from './quorum/eligibility/limits.js';
-import { HedgeQueue } from './quorum/hedge.js';
-import { Horizon } from './quorum/horizon.js';
-import { SiteView } from './quorum/site-view.js';
-import { canAcknowledge, weakestRule } from './quorum/write-rule.js';
-import type { WritesInFlight } from './quorum/writes-in-flight.js';
-import type { HandoffNode } from './repair/handoff/handoff-node.js';
-import { HintedHandoff } from './repair/handoff/hinted-handoff.js';
-import type { Address } from './ring/address.js';
-import type { NodeId } from './ring/ring.js';
-import type { StartupState } from './startup.js';
-import type { Identity } from './storage/disk/identity.js';
-import type { Replica } from './storage/replica/replica.js';
-import type { Strict } from './strict/strict.js';
-import { THRESHOLDS } from './thresholds.js';
-import { type ActorId, incarnationOf } from './versioning/actor.js';
-import { SILENT_MAX_MS } from './wire/limits.js';
+import { AdaptiveThrottle } from '../background/adaptive-throttle.js';
+import { DelayMeter } from '../background/slowness/delay-meter.js';
+import type { SampledStore } from '../background/slowness/sampled-store.js';
+import { SlowDetector } from '../background/slowness/slow-detector.js';
+import { loadQueryHandler, PeerLoads } from '../membership/peer-loads.js';
+import type { Peers } from '../membership/peers.js';
+import { newPathCounts } from '../paths.js';
+import type { KeyspaceAgreement } from '../placement/keyspaces/keyspace-agreement.js';
+import { Routes } from '../placement/routes.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { LeaderSelection } from '../quorum/eligibility/leader-selection.js';
+import type { LeaderWork } from '../quorum/eligibility/leadership-transfer.js';
+import { CLAIM } from '../quorum/eligibility/limits.js';
+import { serveOnBehalf, serveRelay } from '../quorum/eligibility/relay.js';
+import { HedgeQueue } from '../quorum/hedge.js';
+import { Horizon } from '../quorum/horizon.js';
+import { SiteView } from '../quorum/site-view.js';
+import { canAcknowledge, weakestRule } from '../quorum/write-rule.js';
+import { WritesInFlight } from '../quorum/writes-in-flight.js';
+import type { HandoffNode } from '../repair/handoff/handoff-node.js';
+import { HintedHandoff } from '../repair/handoff/hinted-handoff.js';
+import type { Address } from '../ring/address.js';
+import type { NodeId } from '../ring/ring.js';
+import type { Identity } from '../storage/disk/identity.js';
+import type { Replica } from '../storage/replica/replica.js';
+import type { Strict } from '../strict/strict.js';
+import { THRESHOLDS } from '../thresholds.js';
+import { type ActorId, incarnationOf } from '../versioning/actor.js';
+import { SILENT_MAX_MS } from '../wire/limits.js';
+import { QUERY_KIND } from '../wire/queries.js';
+import type { NodeBase } from './node-base.js';
 
 const OBJECTS_PER_FRAME = 4;
 
 interface QuorumServicesDependencies {
-  readonly store: Store;
   readonly sampled: SampledStore;
-  readonly peers: Peers;
-  readonly replica: Replica;
-  readonly counters: Counters;
-  readonly paths: PathCounts;
-  readonly writes: WritesInFlight;
-  readonly frameBytesMax: number;
-  readonly valueBytesMax: number;
   readonly keyspaceAgreement: KeyspaceAgreement;
-  /** These three are built later, and are not called during construction. */
+  /** These two are built later, and are not called during construction. */
   readonly strict: () => Strict;
-  readonly evicts: () => boolean;
   readonly leaderWork: () => LeaderWork;
 }
 
@@ -62,15 +51,11 @@ export class QuorumServices {
   readonly hints: HintedHandoff;
   readonly quorum: QuorumDependencies;
 
-  constructor(
-    { world, hybridClock, membership, identity, keyspaces, patterns, upgrade }: StartupState,
-    options: NodeOptions,
-    deps: QuorumServicesDependencies,
-  ) {
-    const { store, peers, replica, counters, paths, writes } = deps;
+  constructor(base: NodeBase, deps: QuorumServicesDependencies) {
+    const { world, hybridClock, membership, identity, keyspaces, patterns, upgrade } = base;
+    const { options, store, peers, replica, counters } = base;
     const isMember = (actor: ActorId): boolean => isActorOfMember(actor, identity, peers);
     const routes = new Routes(membership, peers, patterns.partitioner);
-    const members = membership instanceof GossipMembership ? membership : undefined;
     const { w, writeZones } = weakestRule(keyspaces.rows());
     this.leaders = new LeaderSelection(
       {
@@ -79,14 +64,14 @@ export class QuorumServices {
         others: peers,
         routes,
         hybridClock,
-        members,
+        members: base.gossip,
         placementOf: (address) => routes.placement(address.partition, keyspaces.ofRow(address).n),
         keyspaces,
         counters,
         strict: deps.strict,
         writersMin: w,
         memberCount: () => membership.members().length,
-        evicts: deps.evicts,
+        evicts: () => replica.space.isEvicting,
         lacksSpace: () =>
           replica.health.isDiskShort &&
           keyspaces.rows().every(({ n }) => routes.own(n).every((partition) => routes.placement(partition, n).n > 1)),
@@ -153,7 +138,7 @@ export class QuorumServices {
     });
     // Kept values must not cost live ones their space, nor get a site removed.
     replica.expiry.renewable = (row) =>
-      site.isShortOfSpace || replica.health.isDiskShort || deps.evicts()
+      site.isShortOfSpace || replica.health.isDiskShort || replica.space.isEvicting
         ? Number.POSITIVE_INFINITY
         : horizon.settling(row, hybridClock.nowUs()).renewable;
     this.quorum = {
@@ -170,17 +155,31 @@ export class QuorumServices {
       strayCopyMaxMs: options.tombstoneGraceMs,
       hedges: new HedgeQueue(world.timers, world.clock, () => peers.values(), options.requestTimeoutMs),
       leaders: this.leaders,
-      writes,
+      writes: new WritesInFlight(replica, options.requestTimeoutMs),
       clockEntriesMax: options.clockEntriesMax,
-      paths,
+      paths: newPathCounts(),
       thresholds: { ...THRESHOLDS, ...options.thresholds },
       // A merge may combine siblings accepted by several nodes, and the result must still fit in a frame.
-      objectBytesMax: deps.frameBytesMax / OBJECTS_PER_FRAME,
-      valueBytesMax: deps.valueBytesMax,
+      objectBytesMax: base.wire.frameBytesMax / OBJECTS_PER_FRAME,
+      valueBytesMax: options.valueBytesMax,
       getLatency: this.throttle.wrapRecorder(world.latencies.recorder('coordinator get')),
       putLatency: this.throttle.wrapRecorder(world.latencies.recorder('coordinator put')),
       isMember,
     };
+    this.#register(base);
+  }
+
+  #register({ peers, queries, tasks }: NodeBase): void {
+    queries.on(QUERY_KIND.leaders, this.leaders.answer);
+    queries.on(QUERY_KIND.delays, this.slowness.answer);
+    queries.on(QUERY_KIND.onBehalf, serveOnBehalf(queries));
+    queries.on(QUERY_KIND.relay, serveRelay(peers));
+    queries.on(
+      QUERY_KIND.load,
+      loadQueryHandler(() => this.throttle.load()),
+    );
+    tasks.add('hints', this.hints);
+    tasks.add('delays', this.delays);
   }
 }
 

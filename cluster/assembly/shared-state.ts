@@ -1,26 +1,14 @@
 /** Wires up the state that all nodes share besides the keys: databases, scripts, functions, users and settings. */
 
-import type { Counters } from './counters.js';
-import { PortRegistry } from './membership/client-ports.js';
-import type { Peers } from './membership/peers.js';
-import type { NodeOptions } from './options.js';
-import { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement.js';
-import type { Store } from './ports/store.js';
-import { Databases } from './replicated-config/databases/databases.js';
-import { LocalConfig } from './replicated-config/local-config.js';
-import { FOLLOWING, LIBRARIES, ReplicatedConfig, STRICT_RULES, USERS } from './replicated-config/replicated-config.js';
-import { ScriptRegistry } from './replicated-config/script-registry.js';
-import type { StartupState } from './startup.js';
-import type { Replica } from './storage/replica/replica.js';
-import type { Peer } from './wire/peer.js';
-import { QUERY_KIND, type Queries } from './wire/queries.js';
-
-interface SharedStateDependencies {
-  readonly store: Store;
-  readonly peers: Peers;
-  readonly replica: Replica;
-  readonly counters: Counters;
-}
+import { PortRegistry } from '../membership/client-ports.js';
+import { KeyspaceAgreement } from '../placement/keyspaces/keyspace-agreement.js';
+import { Databases } from '../replicated-config/databases/databases.js';
+import { LocalConfig } from '../replicated-config/local-config.js';
+import { FOLLOWING, LIBRARIES, ReplicatedConfig, STRICT_RULES, USERS } from '../replicated-config/replicated-config.js';
+import { ScriptRegistry } from '../replicated-config/script-registry.js';
+import type { Peer } from '../wire/peer.js';
+import { QUERY_KIND, type Queries } from '../wire/queries.js';
+import type { NodeBase } from './node-base.js';
 
 export class SharedState {
   readonly keyspaceAgreement: KeyspaceAgreement;
@@ -34,11 +22,7 @@ export class SharedState {
   readonly strictRules: ReplicatedConfig;
 
   /** Must be constructed before any other listener for links, so that the database state is each link's first message. */
-  constructor(
-    { world, hybridClock, membership, stored }: StartupState,
-    options: NodeOptions,
-    { store, peers, replica, counters }: SharedStateDependencies,
-  ) {
+  constructor({ counters, hybridClock, membership, options, peers, queries, replica, store, stored, world }: NodeBase) {
     const shared = { world, store, peers, hybridClock, self: membership.self.id };
     this.keyspaceAgreement = new KeyspaceAgreement(world.log, options.keyspaces);
     this.portRegistry = new PortRegistry(membership.self, options.clientPorts);
@@ -53,6 +37,7 @@ export class SharedState {
     );
     this.following = new ReplicatedConfig(FOLLOWING, shared, stored.following);
     this.strictRules = new ReplicatedConfig(STRICT_RULES, shared, stored.strictRules);
+    this.#registerQueries(queries);
     peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (reachable) this.databases.greet(peer);
@@ -70,7 +55,7 @@ export class SharedState {
     void this.strictRules.syncFrom(peer);
   }
 
-  registerQueries(queries: Queries): void {
+  #registerQueries(queries: Queries): void {
     queries.on(QUERY_KIND.databases, this.databases.answer);
     queries.on(QUERY_KIND.scripts, this.scripts.answer);
     queries.on(QUERY_KIND.libraries, this.libraries.answer);

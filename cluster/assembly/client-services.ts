@@ -1,0 +1,88 @@
+/** Wires up what clients use besides reads and writes of keys. */
+
+import type { CatchUp } from '../repair/anti-entropy/catch-up.js';
+import { ExpiryNotifier } from '../repair/tombstones/expiry-notifier.js';
+import { FieldNotifier } from '../repair/tombstones/field-notifier.js';
+import { BlockedClients } from '../services/blocking/blocked-clients.js';
+import { Copies } from '../services/copies.js';
+import { ClusterPubSub } from '../services/pubsub/cluster-pubsub.js';
+import { Readiness } from '../services/readiness.js';
+import { ReplicaFsync } from '../services/replica-fsync.js';
+import { keyCountHandler } from '../services/scan/key-count.js';
+import { KeyspaceWalk } from '../services/scan/keyspace-walk.js';
+import { Leadership } from '../services/scan/leadership.js';
+import { hashOfCluster } from '../services/scan/scan-position.js';
+import { ScanResponder } from '../services/scan/scan-responder.js';
+import { KeyWindows } from '../services/scan/windows.js';
+import { Tracking } from '../services/tracking/tracking.js';
+import type { Strict } from '../strict/strict.js';
+import { QUERY_KIND } from '../wire/queries.js';
+import type { Core } from './core.js';
+import type { NodeBase } from './node-base.js';
+import type { QuorumServices } from './quorum-services.js';
+import type { RepairServices } from './repair-services.js';
+import type { SharedState } from './shared-state.js';
+
+export function assembleTracking({ peers, queries, replica, world }: NodeBase, { databases }: SharedState): Tracking {
+  const tracking = new Tracking(world.timers, replica, peers);
+  databases.onChange(() => tracking.allWritten());
+  queries.on(QUERY_KIND.written, tracking.answer);
+  return tracking;
+}
+
+export function assemblePubSub({ peers, queries, world }: NodeBase, { routing }: Core): ClusterPubSub {
+  const pubSub = new ClusterPubSub(world.timers, peers, routing.forwarding.process);
+  queries.on(QUERY_KIND.messages, pubSub.answer);
+  return pubSub;
+}
+
+export function assembleScans(base: NodeBase, { quorum }: QuorumServices, core: Core) {
+  const { clusterKeys, keyspaces, queries, replica, tasks, world } = base;
+  const leadership = new Leadership(world, quorum.routes, keyspaces.of('').n);
+  const windows = new KeyWindows(world, replica, hashOfCluster(clusterKeys.current.scan));
+  clusterKeys.onChange = ({ scan }) => windows.reorder(hashOfCluster(scan));
+  const responder = new ScanResponder(world, replica, keyspaces, quorum.routes.partitionCount, windows);
+  queries.on(QUERY_KIND.scan, responder.answer);
+  queries.on(QUERY_KIND.countKeys, keyCountHandler(replica));
+  tasks.add('leadership', leadership);
+  return { leadership, windows, walk: new KeyspaceWalk(quorum, responder, core.openSession()) };
+}
+
+export function assembleExpiryEvents(base: NodeBase, { quorum }: QuorumServices) {
+  const { keyspaces, membership, peers, queries, world } = base;
+  const keys = new ExpiryNotifier(world, peers, quorum.routes, keyspaces, membership.self.id);
+  queries.on(QUERY_KIND.expired, keys.answer);
+  return { keys, fields: new FieldNotifier(quorum) };
+}
+
+export function assembleBlocking(base: NodeBase, { quorum }: QuorumServices, { routing }: Core): BlockedClients {
+  const { membership, peers, queries, upgrade } = base;
+  const blockedClients = new BlockedClients(quorum, peers, membership.self.id, upgrade, routing.popGate);
+  queries.on(QUERY_KIND.waiting, blockedClients.answer);
+  return blockedClients;
+}
+
+export function assembleFsync({ queries, replica, sync }: NodeBase): ReplicaFsync {
+  const replicaFsync = new ReplicaFsync(replica, sync);
+  queries.on(QUERY_KIND.makeSafe, replicaFsync.answer);
+  return replicaFsync;
+}
+
+export function assembleHealth(
+  { gossip, keyspaces, membership, peers, reachedPeerCount, replica }: NodeBase,
+  { hints, leaders, quorum }: QuorumServices,
+  strict: Strict,
+  { rebalancer }: RepairServices,
+  catchUp: CatchUp,
+) {
+  const view = { catchUp, keyspaces, routes: quorum.routes, leaders, membership };
+  const readiness = new Readiness({
+    ...view,
+    peers,
+    hasReachedPeers: reachedPeerCount > 0,
+    hasGossiped: () => gossip?.hasGossiped ?? true,
+    refill: () => rebalancer?.refill(),
+    strictness: () => strict.defaultStrictness,
+  });
+  return { readiness, copies: new Copies({ ...view, replica, hints, strict }) };
+}
