@@ -302,7 +302,7 @@ export class Replica {
       : this.#writeCached(rows, merges, durability, waiter, rows.isFromLink === true);
   }
 
-  /** Like a merging `writeTogether`, but never a bulk write, so the rows stay cached. Needs `health.canBuffer`. */
+  /** Like a merging `writeTogether`, but without bulk writes, so the rows stay cached. Requires `health.canBuffer`. */
   mergeInMemory(rows: RowGroup, durability: Durability, waiter: WriteWaiter): StoreResult | undefined {
     return this.#writeCached(rows, true, durability, waiter, false);
   }

@@ -116,7 +116,7 @@ export class WriteHealth {
     return this.#writer.canBuffer && this.refusal() === undefined && !this.#diskSpace.isLow;
   }
 
-  /** Whether the store has failed to write the key's row or one of its element rows, so that a crash would undo that. */
+  /** Whether the store has failed to write a row of the key or its elements, so that a crash would undo the write. */
   hasRejectedWrites(owner: Address): boolean {
     if (!this.isStoreFailing) return false;
     if (this.#cache.find(owner)?.durable === BUFFER) return true;
