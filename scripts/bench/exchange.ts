@@ -1,15 +1,11 @@
 /**
  * Measures an anti-entropy exchange between two RocksDB replicas, one of which has missed some writes.
  *
- * `npm run exchange -- [--keys 1000000] [--missed 1000] [--value-bytes 100] [--partitions 256]`
- *
  * Half of the missed writes are new keys and half are updates. Exits with 1 if the replicas still differ. Both nodes
  * run in one process, and the traffic they would send is counted.
  */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { Keyspaces } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { nodeClock } from '../../cluster/ports/node-clock.js';
 import { nodeRandom } from '../../cluster/ports/node-random.js';
@@ -19,23 +15,20 @@ import { openRocksStore } from '../../cluster/storage/disk/rocks-store.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import { encodeObject } from '../../cluster/versioning/codec.js';
 import { LoopNode, Traffic } from '../../test/unit/cluster/repair/anti-entropy/loop-cluster.js';
+import { integer, type Values } from '../harness/flags.js';
+import { scratchDir } from '../harness/processes/launcher.js';
+import { defineScript } from '../harness/script.js';
 
 const HOSTS = ['a', 'b'];
 const FILL_BATCH_SIZE = 1_000;
 const ACTOR = 'f100000000000001' as ActorId;
 
-const { values } = parseArgs({
-  options: {
-    keys: { type: 'string', default: '1000000' },
-    missed: { type: 'string', default: '1000' },
-    'value-bytes': { type: 'string', default: '100' },
-    partitions: { type: 'string', default: '256' },
-  },
-});
-const keyCount = Number(values.keys);
-const missedCount = Number(values.missed);
-const partitionCount = Number(values.partitions);
-const value = Buffer.alloc(Number(values['value-bytes']), 'v');
+const FLAGS = {
+  keys: integer('keys of each replica').or(1_000_000),
+  missed: integer('writes that one replica has missed', 0).or(1000),
+  'value-bytes': integer('value size', 0).or(100),
+  partitions: integer('partitions of the ring').or(256),
+};
 
 const silent = { debug: () => undefined, info: () => undefined, warn: console.warn, error: console.error };
 const world = {
@@ -49,18 +42,13 @@ const keyspaces = new Keyspaces([
   { prefix: '', n: 2, r: 1, w: 1, sloppy: true, reconcile: 'newest', durability: 'log' },
 ]);
 
-const dir = await mkdtemp(join(tmpdir(), 'cartwheel-exchange-'));
-try {
-  process.exitCode = (await run()) ? 0 : 1;
-} finally {
-  await rm(dir, { recursive: true });
-}
-
-async function run(): Promise<boolean> {
+async function run(flags: Values<typeof FLAGS>): Promise<void> {
+  const { keys: keyCount, missed: missedCount, partitions: partitionCount } = flags;
+  const value = Buffer.alloc(flags['value-bytes'], 'v');
   const options = { keyspaces, partitionCount, memoryBytesMax: 64 * 2 ** 20 };
   const nodes = [await open(0, options), await open(1, options)] as const;
   const [first, second] = nodes;
-  await fill(nodes);
+  await fill(nodes, keyCount, missedCount, value);
   const traffic = new Traffic();
   first.connect(nodes, traffic);
   second.connect(nodes, traffic);
@@ -68,7 +56,7 @@ async function run(): Promise<boolean> {
   const [report] = (await first.antiEntropy?.exchangeNow()) ?? [];
   const seconds = (Date.now() - startedMs) / 1000;
   const { exchange_keys_pulled: pulled, exchange_keys_pushed: pushed, exchange_tree_bytes: treeBytes } = first.counters;
-  const isEqual = rootsOf(first) === rootsOf(second);
+  const isEqual = rootsOf(first, partitionCount) === rootsOf(second, partitionCount);
   console.log(
     `${keyCount} keys of ${value.length} bytes in ${partitionCount} partitions; ${missedCount} missed by one`,
   );
@@ -80,16 +68,16 @@ async function run(): Promise<boolean> {
     await node.close();
     await node.store.close();
   }
-  return isEqual;
+  process.exitCode = isEqual ? 0 : 1;
 }
 
 async function open(index: number, options: Parameters<typeof LoopNode.open>[4]): Promise<LoopNode> {
-  const store = await openRocksStore(join(dir, String(index)));
+  const store = await openRocksStore(join(scratchDir(), 'store'));
   return LoopNode.open(world, store, HOSTS, index, options);
 }
 
 /** Fills both replicas, leaving `missedCount` evenly spaced keys missing or stale on the first. */
-async function fill([first, second]: readonly [LoopNode, LoopNode]): Promise<void> {
+async function fill([first, second]: readonly LoopNode[], keyCount: number, missedCount: number, value: Buffer) {
   const every = Math.floor(keyCount / missedCount);
   for (let from = 0; from < keyCount; from += FILL_BATCH_SIZE) {
     const writes: Promise<void>[] = [];
@@ -97,21 +85,23 @@ async function fill([first, second]: readonly [LoopNode, LoopNode]): Promise<voi
       const key = `key:${String(i).padStart(12, '0')}`;
       const isMissed = i % every === 0 && i / every < missedCount;
       const isNew = isMissed && (i / every) % 2 === 0;
-      const old = objectOf(2 * i + 1);
+      const old = objectOf(2 * i + 1, value);
       if (!isNew) writes.push(first.hold(key, old));
-      writes.push(second.hold(key, isMissed ? objectOf(2 * i + 2) : old));
+      writes.push(second.hold(key, isMissed ? objectOf(2 * i + 2, value) : old));
     }
     await Promise.all(writes);
   }
 }
 
-function objectOf(counter: number): Buffer {
+function objectOf(counter: number, value: Buffer): Buffer {
   const dot = { actor: ACTOR, counter };
   const sibling = { dot, tombstone: false, expiryMs: 0, value };
   return encodeObject({ clock: new Map([[ACTOR, counter]]), siblings: [sibling] });
 }
 
-function rootsOf(node: LoopNode): string {
+function rootsOf(node: LoopNode, partitionCount: number): string {
   const status = Array.from({ length: partitionCount }, (_, i) => node.antiEntropy?.status(i as Partition)[0]);
   return status.map((sync) => `${sync?.root} ${sync?.keys}`).join('\n');
 }
+
+export const script = defineScript(FLAGS, run);

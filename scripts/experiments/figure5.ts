@@ -4,7 +4,7 @@
 
 import { type Chart, lineChart } from '../harness/chart.js';
 import { textTable } from '../harness/text-table.js';
-import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
+import { quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, type ScheduledRequest, SHOWN_HEADER, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
 import { KEYS, keyAt, SeededRandom, writeOf } from './requests.js';
@@ -56,9 +56,9 @@ export function burstyRate(rate: number, seconds: number): number {
   return seconds % PERIOD_S < PERIOD_S / 2 ? baseRate : baseRate * BURST_FACTOR;
 }
 
-export async function figure5(testbed: Testbed, { seconds, rate }: Plan): Promise<Result> {
+export async function figure5({ seconds, rate }: Plan): Promise<Result> {
   const keyspaces = DURABILITIES.flatMap(({ durability }) => ['--keyspace', `${durability}: durability=${durability}`]);
-  const cluster = await MeasuredCluster.start(testbed, 'figure5', NODES, QUORUM, keyspaces);
+  const cluster = await startCluster(NODES, QUORUM, keyspaces);
   const clients = await Clients.open(cluster.ports, CONNECTIONS);
   const random = new SeededRandom(5);
   const lines = DURABILITIES.map((one) => new Series(one.name, one.durability, Math.ceil(seconds / WINDOW_S)));

@@ -8,7 +8,7 @@ import type { NodeProcess } from '../harness/processes/node-process.js';
 import { infoField } from '../harness/processes/send-command.js';
 import { pause } from '../harness/processes/wait.js';
 import { textTable } from '../harness/text-table.js';
-import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
+import { quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, runLoad, type ScheduledRequest, SHOWN_HEADER, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
 import { KEYS, keyAt, readOf, SeededRandom, writeOf } from './requests.js';
@@ -31,8 +31,8 @@ interface Setting {
   freezes: number;
 }
 
-export async function frozen(testbed: Testbed, { seconds, rate }: Plan): Promise<Result> {
-  const cluster = await MeasuredCluster.start(testbed, 'frozen', NODES, QUORUM);
+export async function frozen({ seconds, rate }: Plan): Promise<Result> {
+  const cluster = await startCluster(NODES, QUORUM);
   const clientPorts = cluster.ports.slice(0, CLIENTS_AT);
   const clients = await Clients.open(clientPorts, CONNECTIONS);
   const random = new SeededRandom(6);

@@ -2,24 +2,21 @@
  * `npm run experiments -- NAME…`: reproduces measurements from the Dynamo and Sinfonia papers on local nodes. Prints
  * each experiment's tables and saves them, with a chart, in the output directory.
  */
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { renderSvg } from '../harness/chart.js';
-import { orUsage } from '../harness/processes/command-line.js';
-import { onExit } from '../harness/processes/on-exit.js';
-import { removeDir } from '../harness/processes/remove-dir.js';
-import type { Testbed } from './cluster.js';
+import { defineScript, progress } from '../harness/script.js';
 import { figure5 } from './figure5.js';
 import { frozen } from './frozen.js';
-import { type ExperimentName, type Plan, readPlan, USAGE } from './plan.js';
+import { type ExperimentName, FLAGS, namesOf, type Plan } from './plan.js';
 import { quorums } from './quorums.js';
 import type { Result } from './result.js';
 import { sinfonia } from './sinfonia.js';
 import { table2 } from './table2.js';
 import { versions } from './versions.js';
 
-const RUN: Readonly<Record<ExperimentName, (testbed: Testbed, plan: Plan) => Promise<Result>>> = {
+const RUN: Readonly<Record<ExperimentName, (plan: Plan) => Promise<Result>>> = {
   figure5,
   table2,
   versions,
@@ -29,15 +26,11 @@ const RUN: Readonly<Record<ExperimentName, (testbed: Testbed, plan: Plan) => Pro
 };
 
 async function run(plan: Plan): Promise<void> {
-  const testbed: Testbed = { dir: mkdtempSync(join(tmpdir(), 'cartwheel-experiments-')), started: [] };
-  onExit(() => {
-    for (const node of testbed.started) node.signal('SIGKILL');
-    removeDir(testbed.dir);
-  });
+  const names = namesOf(plan);
   mkdirSync(plan.out, { recursive: true });
-  for (const name of plan.names) {
-    console.error(`… ${name}`);
-    const { report, chart, violations } = await RUN[name](testbed, plan);
+  for (const name of names) {
+    progress(name);
+    const { report, chart, violations } = await RUN[name](plan);
     console.log(`${report}\n`);
     const file = join(plan.out, name);
     writeFileSync(`${file}.txt`, `${report}\n`);
@@ -48,8 +41,6 @@ async function run(plan: Plan): Promise<void> {
       process.exitCode = 1;
     }
   }
-  await Promise.all(testbed.started.map((node) => node.kill()));
 }
 
-const plan = orUsage(readPlan(process.argv.slice(2)), USAGE);
-if (plan !== undefined) await run(plan);
+await defineScript(FLAGS, run)('Usage: npm run experiments -- X … [OPTIONS]', process.argv.slice(2));

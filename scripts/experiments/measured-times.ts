@@ -3,11 +3,13 @@
  * node serves the clients and stores none of the keys, a leader and two replicas store them, and the fifth node is
  * idle.
  */
+
 import { MAIN_THREAD, threadTimes } from '../bench/profile/threads.js';
 import { RequestPipe, requestOf } from '../harness/load/request-pipe.js';
 import { ownersOf } from '../harness/processes/key-owners.js';
+import type { Cluster } from '../harness/processes/launcher.js';
 import { pause, waitUntil } from '../harness/processes/wait.js';
-import { MeasuredCluster, type Testbed } from './cluster.js';
+import { startCluster } from './cluster.js';
 import { SeededRandom } from './requests.js';
 import type { ServiceTimes } from './service-times.js';
 
@@ -48,8 +50,8 @@ class Kind {
 }
 
 /** @param seconds measurement time per transaction kind, and also the total warm-up time */
-export async function measureTimes(testbed: Testbed, seconds: number): Promise<ServiceTimes> {
-  const cluster = await MeasuredCluster.start(testbed, 'sinfonia', NODES, QUORUM, ['--durability', 'buffer']);
+export async function measureTimes(seconds: number): Promise<ServiceTimes> {
+  const cluster = await startCluster(NODES, QUORUM, ['--durability', 'buffer']);
   const [origin = 0, ...others] = cluster.ports;
   const tags = await tagsOf(origin, others);
   const one = new Kind(tags.slice(0, 1), 1);
@@ -120,7 +122,7 @@ async function tagsOf(origin: number, others: readonly number[]): Promise<Tag[]>
   return [...tags.values()];
 }
 
-function mainThreads({ nodes }: MeasuredCluster): ReadonlyMap<number, number> {
+function mainThreads({ nodes }: Cluster): ReadonlyMap<number, number> {
   return new Map(nodes.map(({ port, pid = 0 }) => [port, threadTimes(pid).get(MAIN_THREAD) ?? 0]));
 }
 

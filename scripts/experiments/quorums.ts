@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import { barChart, type Chart } from '../harness/chart.js';
 import { pause } from '../harness/processes/wait.js';
 import { textTable } from '../harness/text-table.js';
-import { MeasuredCluster, type Quorum, quorumText, type Testbed } from './cluster.js';
+import { type Quorum, quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, type ScheduledRequest, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
 import { KEYS, keyAt, readOf, SeededRandom, writeOf } from './requests.js';
@@ -31,10 +31,10 @@ class Outcome {
   constructor(readonly quorum: (typeof QUORUMS)[number]) {}
 }
 
-export async function quorums(testbed: Testbed, { seconds, rate }: Plan): Promise<Result> {
+export async function quorums({ seconds, rate }: Plan): Promise<Result> {
   const outcomes = QUORUMS.map((quorum) => new Outcome(quorum));
   const keyspaces = QUORUMS.flatMap(({ n, r, w }) => ['--keyspace', `${prefixOf({ n, r, w })} n=${n} r=${r} w=${w}`]);
-  const cluster = await MeasuredCluster.start(testbed, 'quorums', NODES, { n: 3, r: 2, w: 2 }, keyspaces);
+  const cluster = await startCluster(NODES, { n: 3, r: 2, w: 2 }, keyspaces);
   const survivors = cluster.ports.slice(0, -1);
   const clients = await Clients.open(survivors, CONNECTIONS);
   const random = new SeededRandom(3);

@@ -6,7 +6,6 @@
 
 import { barChart, type Chart } from '../harness/chart.js';
 import { textTable } from '../harness/text-table.js';
-import type { Testbed } from './cluster.js';
 import { measureTimes } from './measured-times.js';
 import type { Plan } from './plan.js';
 import type { Result } from './result.js';
@@ -29,8 +28,8 @@ interface Row {
   readonly same: SimulatedOutcome;
 }
 
-export async function sinfonia(testbed: Testbed, { seconds }: Plan): Promise<Result> {
-  const times = await measureTimes(testbed, seconds);
+export async function sinfonia({ seconds }: Plan): Promise<Result> {
+  const times = await measureTimes(seconds);
   const load = { seed: 1, nodes: NODES, clients: CLIENTS, measured: MEASURED_PER_SECOND * seconds, times, keys: KEYS };
   const rows: Row[] = [];
   for (const leaders of LEADER_COUNTS) {

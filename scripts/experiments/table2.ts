@@ -6,7 +6,7 @@ import slotOfKey from 'cluster-key-slot';
 import { barChart, type Chart } from '../harness/chart.js';
 import { sendCommand } from '../harness/processes/send-command.js';
 import { textTable } from '../harness/text-table.js';
-import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
+import { quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
 import { KEYS, keyAt, readOf, SeededRandom, writeOf } from './requests.js';
@@ -27,8 +27,8 @@ interface Routing {
   readonly paper: readonly [number, number, number, number];
 }
 
-export async function table2(testbed: Testbed, { seconds, rate }: Plan): Promise<Result> {
-  const cluster = await MeasuredCluster.start(testbed, 'table2', NODES, QUORUM);
+export async function table2({ seconds, rate }: Plan): Promise<Result> {
+  const cluster = await startCluster(NODES, QUORUM);
   const masters = await mastersOf(cluster.ports[0] ?? 0);
   const clients = await Clients.open(cluster.ports, CONNECTIONS);
   const random = new SeededRandom(2);

@@ -4,7 +4,7 @@ import { barChart, type Chart } from '../harness/chart.js';
 import { pause } from '../harness/processes/wait.js';
 import { textTable } from '../harness/text-table.js';
 import { addItem, readCart } from './cart.js';
-import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
+import { quorumText, startCluster } from './cluster.js';
 import type { Plan } from './plan.js';
 import { SeededRandom } from './requests.js';
 import type { Result } from './result.js';
@@ -40,8 +40,8 @@ interface Outcome {
   lost: number;
 }
 
-export async function versions(testbed: Testbed, { seconds, rate }: Plan): Promise<Result> {
-  const cluster = await MeasuredCluster.start(testbed, 'versions', NODES, QUORUM);
+export async function versions({ seconds, rate }: Plan): Promise<Result> {
+  const cluster = await startCluster(NODES, QUORUM);
   const clients = cluster.ports.map((port) => new Redis({ port, lazyConnect: true }));
   await Promise.all(clients.map((client) => client.connect()));
   const outcomes: Outcome[] = [];

@@ -7,14 +7,12 @@ import { ROOT, runScript, SetupError } from './project.mjs';
 import { build } from './setup.mjs';
 import { ensureApplicationTools, ensureRedis8, ensureRedisTools, ensureReferenceSystems } from './test-tools.mjs';
 
-/** Scripts that need redis-server, redis-cli or redis-benchmark. */
-const NEED_REDIS_TOOLS = ['bench/throughput/main', 'bench/growth/main', 'bench/profile/main', 'bench/sites/main'];
+/** Benchmarks that need redis-server, redis-cli or redis-benchmark. */
+const NEED_REDIS_TOOLS = ['throughput', 'growth', 'profile', 'sites', 'import-speed'];
 
 const NEED_REDIS_8 = ['verify/compare/main', 'verify/record/main'];
-/** For each script, the flag with which it compares Cartwheel with Redis, Valkey and Kvrocks. */
-const NEED_REFERENCE_SYSTEMS = { 'bench/load/main': '--compare', 'bench/throughput/main': '--systems' };
-
-const APPS = 'bench/apps/main';
+/** For each benchmark, the flag with which it compares Cartwheel with Redis, Valkey and Kvrocks. */
+const NEED_REFERENCE_SYSTEMS = { load: '--compare', throughput: '--systems' };
 
 /** Returns the names that `--only` gives, or undefined. The script itself validates its options. */
 function selectedApplications() {
@@ -22,19 +20,23 @@ function selectedApplications() {
   return only?.toString().split(',');
 }
 
+function ensureBenchmarkTools(args) {
+  const name = /^\w/.test(args[0] ?? '') ? args[0] : 'throughput';
+  if (NEED_REDIS_TOOLS.includes(name)) ensureRedisTools();
+  if (args.includes(NEED_REFERENCE_SYSTEMS[name])) Object.assign(process.env, ensureReferenceSystems());
+  if (name === 'apps') ensureApplicationTools(selectedApplications());
+}
+
 await runScript(async () => {
-  if (process.argv[2] === 'bench/throughput/main' && ['apps', 'collections'].includes(process.argv[3]))
-    process.argv.splice(2, 2, `bench/${process.argv[3]}/main`);
   const name = process.argv[2] ?? '';
   if (!/^[a-z/-]+$/.test(name) || !existsSync(join(ROOT, 'scripts', `${name}.ts`))) {
     throw new SetupError(`There is no script '${name}' in scripts/.`);
   }
   ensureInstalled();
-  if (NEED_REDIS_TOOLS.includes(name) || process.argv.includes('--redis')) ensureRedisTools();
+  if (process.argv.includes('--redis')) ensureRedisTools();
   if (NEED_REDIS_8.includes(name) && !process.argv.some((arg) => /^--(redis|help)/.test(arg)))
     process.env.REDIS_8_SERVER = ensureRedis8();
-  if (process.argv.includes(NEED_REFERENCE_SYSTEMS[name])) Object.assign(process.env, ensureReferenceSystems());
-  if (name === APPS && !process.argv.includes('--help')) ensureApplicationTools(selectedApplications());
+  if (name === 'bench/main' && !process.argv.includes('--help')) ensureBenchmarkTools(process.argv.slice(3));
   build();
   process.argv.splice(1, 2, join(ROOT, 'dist', 'scripts', `${name}.js`));
   await import(`../../dist/scripts/${name}.js`);

@@ -1,21 +1,17 @@
-import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { clusterTarget, makeCluster, redisTarget } from '../../scripts/bench/throughput/bench-cluster.js';
-import { comparisonOf, NAMES } from '../../scripts/bench/throughput/comparison.js';
+import { clusterTarget, redisTarget } from '../../scripts/bench/throughput/bench-cluster.js';
+import { comparisonOf } from '../../scripts/bench/throughput/comparison.js';
 import { runLoad } from '../../scripts/bench/throughput/load-run.js';
 import { GROUPS, type Load, PLAIN } from '../../scripts/bench/throughput/plan.js';
-import { buildRevision, RevisionError } from '../../scripts/bench/throughput/revision.js';
+import { buildRevision } from '../../scripts/bench/throughput/revision.js';
 import { runRounds } from '../../scripts/bench/throughput/rounds.js';
-import { strictStores, strictTable } from '../../scripts/bench/throughput/strict.js';
-import { startAll } from '../../scripts/harness/processes/local-nodes.js';
-import { freePorts } from '../../scripts/harness/processes/ports.js';
-import { RedisServer } from '../../scripts/harness/processes/redis-server.js';
-import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { Cluster, startRedis } from '../../scripts/harness/processes/launcher.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
+import { ScriptError } from '../../scripts/harness/script.js';
 import { byMode } from '../run-mode.js';
-import { LONG_TIMEOUTS, READY_MS, TestCluster } from './processes.js';
+import { runProgram, TestCluster } from './processes.js';
 
 const LOAD: Load = {
   ...PLAIN,
@@ -26,25 +22,19 @@ const LOAD: Load = {
 };
 const SINGLE_NODE_ARGS = ['--n', '1', '--r', '1', '--w', '1'];
 /** A long request timeout, because many processes may share a core. */
-const CONTENDER = { name: 'single', nodeCount: 1, nodeArgs: [...SINGLE_NODE_ARGS, '--request-timeout-ms', '10000'] };
+const NODE_ARGS = [...SINGLE_NODE_ARGS, '--request-timeout-ms', '10000'];
 
 test('the benchmark runs the same load on a node and on redis-server, and reports CPU time', async (t) => {
-  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
-  const [redisPort = 0] = await freePorts(1);
-  const redis = RedisServer.launch(redisPort, dir);
-  const side = await makeCluster(NAMES.present, CONTENDER, dir, undefined);
-  t.teardown(async () => {
-    redis.kill();
-    await Promise.all(side.nodes.map((node) => node.kill()));
-    rmSync(dir, { recursive: true, force: true });
-  });
-  await Promise.all([redis.ready(READY_MS), startAll(side.nodes, READY_MS)]);
+  const side = await Cluster.start(1, NODE_ARGS);
+  const redis = await startRedis([], side.dir);
+  t.teardown(() => side.stop());
+  t.teardown(() => redis.kill());
   for (const { port } of [redis, ...side.nodes]) {
     const { operationsPerSecond, p50Ms, p99Ms } = await runLoad(port, LOAD, 'EXEC', byMode(100, 500));
     t.true(operationsPerSecond > 0 && p50Ms > 0 && p99Ms >= p50Ms);
   }
   const targets = [clusterTarget(side), redisTarget(redis)];
-  const results = await runRounds(targets, LOAD, { rounds: 1, runSeconds: 0.1 }, (text) => t.log(text));
+  const results = await runRounds(targets, LOAD, { rounds: 1, runSeconds: 0.1 });
   t.deepEqual(
     results.map((result) => result.test),
     LOAD.tests,
@@ -84,19 +74,30 @@ test('each queue benchmark measures its jobs once and leaves no keys behind', as
 
 test('building an unknown git revision fails with an error that names it', async (t) => {
   const error = await t.throwsAsync(buildRevision('no-such-revision', join(tmpdir(), 'cartwheel-never-made')), {
-    instanceOf: RevisionError,
+    instanceOf: ScriptError,
   });
   t.regex(error?.message ?? '', /'no-such-revision'/);
 });
 
 test.serial('the strict benchmark compares strict keys with non-strict keys and with Redis using WAIT', async (t) => {
-  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
-  const stores = await strictStores(dir, LONG_TIMEOUTS);
-  t.teardown(() => {
-    for (const store of stores) store.kill();
-    removeDir(dir);
-  });
-  const table = await strictTable(stores, { rounds: 1, runSeconds: 0.2 }, 100);
+  const args = 'dist/scripts/bench/main.js --strict --rounds 1 --seconds 0.2'.split(' ');
+  const { output: table, code, errorOutput } = await runProgram(process.execPath, args);
+  t.is(code, 0, errorOutput);
   for (const name of ['SET  durability fsync', 'GET  strict yes', 'SET  Redis'])
     t.regex(table, new RegExp(`^${name}.* \\d+ +\\d+\\.\\d\\d `, 'm'));
 });
+
+for (const [args, row] of [
+  ['import-speed --keys 2000 --rate 50', /^import +\d.*\nfollow +\d/m],
+  ['console-cost --quick --nodes 2 --views load', /^load +[\d.]+ +[\d.]+$/m],
+  ['exchange --keys 2000 --missed 10', /the replicas are equal/],
+] as const) {
+  test.serial(`bench ${args} prints its results`, async (t) => {
+    const { code, output, errorOutput } = await runProgram(process.execPath, [
+      'dist/scripts/bench/main.js',
+      ...args.split(' '),
+    ]);
+    t.is(code, 0, errorOutput);
+    t.regex(output, row);
+  });
+}

@@ -82,8 +82,9 @@ test.serial('--can-stop exits with 3 if there is no copy to spare, and with 1 if
 });
 
 longTest('no key is lost if every disk is replaced under load as soon as the last node is ready', async (t) => {
-  const main = new URL('../../scripts/bench/refill/main.js', import.meta.url).pathname;
-  const { code, output, errorOutput } = await runProgram(process.execPath, [main, '--keys', 20_000, '--rate', 200]);
+  const main = new URL('../../scripts/bench/main.js', import.meta.url).pathname;
+  const args = [main, 'refill', '--keys', 20_000, '--rate', 200];
+  const { code, output, errorOutput } = await runProgram(process.execPath, args);
   t.is(code, 0, output + errorOutput);
   t.regex(output, /^0 of \d+ keys lost, 0 wrong reads/m);
 });

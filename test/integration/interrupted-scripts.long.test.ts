@@ -9,16 +9,16 @@ import { waitUntil } from '../../scripts/harness/processes/wait.js';
 const DEADLINE_MS = 180_000;
 
 const CALLS: readonly (readonly [script: string, ...args: string[]])[] = [
-  ['bench/background', '--quick'],
-  ['bench/throughput', '--quick', '--only', 'single'],
+  ['bench', 'background', '--quick'],
+  ['bench', 'throughput', '--quick', '--only', 'single'],
   ['experiments', 'quorums'],
-  ['bench/load', '--compare', '--quick'],
-  ['bench/profile', '--quick', '--nodes', '1'],
+  ['bench', 'load', '--compare', '--quick'],
+  ['bench', 'profile', '--quick', '--nodes', '1'],
 ];
 
 /** Serial, because each script starts a cluster. */
 for (const [script, ...args] of CALLS) {
-  test.serial(`scripts/${script} leaves no processes or directories behind on SIGINT`, async (t) => {
+  test.serial(`scripts/${script} ${args[0]} leaves no processes or directories behind on SIGINT`, async (t) => {
     t.timeout(4 * DEADLINE_MS);
     const dir = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
     t.teardown(() => rmSync(dir, { recursive: true, force: true }));

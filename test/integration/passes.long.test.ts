@@ -3,11 +3,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import test from 'ava';
 
-const SCRIPT = fileURLToPath(new URL('../../scripts/bench/passes/main.js', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('../../scripts/bench/main.js', import.meta.url));
 
 test('npm run passes lists the source files that SET runs, and lists hash files only for HSET', async (t) => {
   t.timeout(180_000);
-  const { stdout } = await promisify(execFile)(process.execPath, [SCRIPT, '--files']);
+  const { stdout } = await promisify(execFile)(process.execPath, [SCRIPT, 'passes', '--files']);
   const [set, hset, sums] = stdout.split('\n\n');
   for (const files of [set, hset]) t.regex(files, /^cluster\/storage\/replica\/replica\.ts +\d+$/m);
   t.notRegex(set, /^server\/commands\/hashes\//m);

@@ -1,79 +1,59 @@
 /** `npm run bench -- apps`: runs unmodified libraries on Redis and on clusters, checks their results and compares their speed. */
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { orUsage } from '../../harness/processes/command-line.js';
-import { NodeEnded } from '../../harness/processes/node-process.js';
-import { NODE_PROGRAM } from '../../harness/processes/node-start.js';
-import { onExit } from '../../harness/processes/on-exit.js';
-import { removeDir } from '../../harness/processes/remove-dir.js';
-import { RevisionError } from '../throughput/revision.js';
-import { type Outcome, problemsOf } from './application-run.js';
-import type { Application } from './applications.js';
-import { type Options, parseOptions, USAGE } from './options.js';
-import { hasPassed, LEGEND, type Result, resultTable, type Series } from './report.js';
-import { type Build, baselineBuild, ClusterTarget, RedisTarget, type Target } from './targets.js';
 
-async function measure(
-  application: Application,
-  targets: readonly Target[],
-  { rounds, plan }: Options,
-): Promise<Series[]> {
-  const outcomes = targets.map((): Outcome[] => []);
-  const order = [...targets.entries()];
-  for (let round = 1; round <= rounds; round++) {
-    for (const [index, target] of order) {
-      console.error(`… ${application.name} on ${target.name}, round ${round}`);
-      const outcome = await target.run(application, plan);
-      for (const problem of problemsOf(outcome)) console.error(`  ${problem}`);
-      outcomes[index].push(outcome);
-    }
-    // No target should always run during the background work that another has left.
-    order.reverse();
-  }
-  return targets.map(({ name, isBaseline }, index) => ({ target: name, isBaseline, outcomes: outcomes[index] }));
+import { integer, someOf, text, UsageError, ValueFlag, type Values } from '../../harness/flags.js';
+import { defineScript, saveJson } from '../../harness/script.js';
+import type { Outcome } from './application-run.js';
+import { APPLICATIONS } from './applications.js';
+import { INSTANCES } from './programs/life.js';
+import { hasPassed, LEGEND, type Result, resultTable } from './report.js';
+import { baseline, Lineup, REDIS, workingTree } from './targets.js';
+
+const NAMES = APPLICATIONS.map(({ name }) => name);
+const IDLE_MS = 1000;
+const FLAGS = {
+  only: someOf('applications', NAMES),
+  nodes: integer('cluster sizes', 1, INSTANCES).list().or([3, 5]),
+  backlog: integer('jobs or requests in the backlog; the burst is a tenth of that', 1, 1_000_000).or(20_000),
+  rounds: integer('runs per application, alternating between the servers; medians are shown', 1, 100).or(1),
+  compare: text('REV', 'also run this git revision, or the built checkout in this directory').repeated(),
+  option: new ValueFlag('NAME=VALUE', 'an option for the nodes of the working tree only', nodeArgsOf).repeated(),
+  'stall-seconds': integer('end a run that makes no progress for this long', 1, 3600).or(60),
+  json: text('FILE', 'also write the results to a file'),
+};
+
+function nodeArgsOf(option: string): string[] {
+  if (!/^\w[\w-]*=/.test(option)) throw new UsageError('expected NAME=VALUE');
+  return `--${option}`.split(/=(.*)/s, 2);
 }
 
-async function run(options: Options): Promise<void> {
-  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-bench-'));
-  let targets: readonly Target[] = [];
-  onExit(() => {
-    for (const target of targets) target.kill();
-    removeDir(dir);
-  });
-  const builds: Build[] = [];
-  for (const source of options.baselines) {
-    console.error(`… preparing ${source}`);
-    builds.push(await baselineBuild(source, join(dir, `revision-${builds.length}`)));
-  }
-  builds.push({ name: 'working tree', program: NODE_PROGRAM, nodeArgs: options.nodeArgs, isBaseline: false });
-
+async function run(options: Values<typeof FLAGS>): Promise<void> {
+  const targets = [REDIS];
+  for (const source of options.compare) targets.push(await baseline(source));
+  targets.push(workingTree(options.option.flat()));
+  const applications = APPLICATIONS.filter(({ name }) => options.only.includes(name));
+  const plan = { backlog: options.backlog, idleMs: IDLE_MS, stallMs: options['stall-seconds'] * 1000 };
   const results: Result[] = [];
-  for (const nodeCount of options.nodeCounts) {
-    targets = [new RedisTarget(dir), ...builds.map((build) => new ClusterTarget(dir, build, nodeCount))];
-    for (const application of options.applications) {
-      results.push({ application: application.name, nodeCount, series: await measure(application, targets, options) });
+  for (const nodeCount of options.nodes) {
+    const lineup = new Lineup(targets, nodeCount, plan);
+    for (const application of applications) {
+      const rounds: Outcome[][] = [];
+      while (rounds.length < options.rounds) rounds.push(await lineup.runRound(application, rounds.length));
+      const series = targets.map(({ name, isBaseline }, at) => ({
+        target: name,
+        isBaseline,
+        outcomes: rounds.map((round) => round[at]),
+      }));
+      results.push({ application: application.name, nodeCount, series });
+      saveJson(options.json, { results });
     }
-    for (const target of targets) target.kill();
-    console.log(`\n${resultTable(results.slice(-options.applications.length))}\n`);
+    await lineup.stop();
+    console.log(`\n${resultTable(results.slice(-applications.length))}\n`);
   }
   console.log(LEGEND);
   console.log(
     hasPassed(results) ? 'The working tree gave the same results as Redis.' : 'Failed: see the problems above.',
   );
   process.exitCode = hasPassed(results) ? 0 : 1;
-  if (options.jsonPath === undefined) return;
-  mkdirSync(dirname(options.jsonPath), { recursive: true });
-  writeFileSync(options.jsonPath, `${JSON.stringify({ results }, undefined, 2)}\n`);
 }
 
-const options = orUsage(parseOptions(process.argv.slice(2)), USAGE);
-if (options !== undefined) {
-  try {
-    await run(options);
-  } catch (error) {
-    if (!(error instanceof RevisionError || error instanceof NodeEnded)) throw error;
-    console.error(error.message);
-    process.exit(1);
-  }
-}
+export const script = defineScript(FLAGS, run);

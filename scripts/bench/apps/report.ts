@@ -4,7 +4,8 @@ import { median } from '../throughput/median.js';
 import { type Outcome, problemsOf } from './application-run.js';
 
 export const LEGEND = `Cells: operations per second (CPU µs per operation, of all servers together); idle: percent of one core.
-Ratios: the working tree's rate (and CPU) divided by the other's. CPU time has a resolution of 10 ms per process.`;
+Ratios: the working tree's rate (and CPU) divided by the other's. CPU time has a resolution of 10 ms per process.
+Total CPU: the ratio of the sums over the phases that both completed, as the median of the rounds.`;
 
 /** The rounds of one application on one target. */
 export interface Series {
@@ -31,7 +32,12 @@ export function resultTable(results: readonly Result[]): string {
   const [{ nodeCount, series }] = results;
   const targets = series.map(({ target }) => target);
   const header = [`nodes: ${nodeCount}`, 'operations', ...targets, ...targets.slice(0, -1).map((name) => `÷ ${name}`)];
-  return [textTable(header, results.flatMap(rowsOf)), ...results.flatMap(problemLines)].join('\n');
+  const totals = results.map(({ application, series: all }) => [
+    application,
+    ...all.slice(0, -1).map((other) => totalCpuText(all[all.length - 1], other)),
+  ]);
+  const totalsTable = textTable(['total CPU', ...header.slice(2 + targets.length)], totals);
+  return [textTable(header, results.flatMap(rowsOf)), '', totalsTable, ...results.flatMap(problemLines)].join('\n');
 }
 
 /** Whether Redis and the working tree gave the expected results in every round. */
@@ -75,6 +81,22 @@ function cellOf(outcomes: readonly Outcome[], index: number): Cell {
   const rate = median(ended.map(({ operations, seconds }) => operations / seconds));
   const cpuUs = median(ended.map(({ cpuUs = Number.NaN, operations }) => cpuUs / operations));
   return { text: `${mark} ${format(rate)} (${format(cpuUs)})`.trim(), rate, cpuUs };
+}
+
+function totalCpuText(own: Series, other: Series): string {
+  const rounds = own.outcomes.map(({ phases }, round) => [phases, other.outcomes[round]?.phases ?? []]);
+  const counts = rounds.map(([ours, theirs]) => Math.min(ours.length, theirs.length));
+  const ratios = rounds
+    .map((pair, round) => {
+      const [ownUs, otherUs] = pair.map((phases) =>
+        phases.slice(0, counts[round]).reduce((sum, { cpuUs = Number.NaN }) => sum + cpuUs, 0),
+      );
+      return ownUs / otherUs;
+    })
+    .filter(Number.isFinite);
+  if (ratios.length === 0) return '-';
+  const [fewest, all] = [Math.min(...counts), Math.max(...rounds.flat().map(({ length }) => length))];
+  return `${median(ratios).toFixed(2)}${fewest < all ? ` (${fewest} of ${all} phases)` : ''}`;
 }
 
 function ratioText(own: Cell, other: Cell): string {

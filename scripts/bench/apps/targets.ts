@@ -1,124 +1,137 @@
 /** The servers that the applications run on: Redis, and clusters of this tree and of other builds. */
-import { existsSync, mkdtempSync } from 'node:fs';
+
+import assert from 'node:assert';
+import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { startAll } from '../../harness/processes/local-nodes.js';
-import type { NodeProcess } from '../../harness/processes/node-process.js';
-import { freePorts } from '../../harness/processes/ports.js';
-import { RedisServer } from '../../harness/processes/redis-server.js';
+import { Cluster, scratchDir, startRedis } from '../../harness/processes/launcher.js';
 import { infoFields, sendCommand } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
-import { clusterTarget, makeCluster, redisTarget } from '../throughput/bench-cluster.js';
-import { buildRevision, RevisionError } from '../throughput/revision.js';
-import { type Outcome, type RunPlan, runApplication, type Servers } from './application-run.js';
+import { waitForIdle } from '../../harness/processes/wait-for-idle.js';
+import { progress, ScriptError } from '../../harness/script.js';
+import { redisTarget } from '../throughput/bench-cluster.js';
+import { buildRevision } from '../throughput/revision.js';
+import { rotated } from '../throughput/rounds.js';
+import { type Outcome, problemsOf, type RunPlan, runApplication, type Servers } from './application-run.js';
 import { type Application, SHARED_CONNECTION } from './applications.js';
 
 const READY_MS = 120_000;
 const BUNDLE = 'dist/program/main.js';
 
-export interface Build {
+/** The share of a core below which a server counts as quiet. */
+const QUIET_SHARE = 0.05;
+const QUIET_MS_MAX = 15_000;
+const POLL_MS = 250;
+
+interface Running extends Servers {
+  stop(): unknown;
+}
+
+export interface Target {
   readonly name: string;
-  readonly program: string;
-  readonly nodeArgs: readonly string[];
   /** The problems of a baseline do not fail the benchmark. */
   readonly isBaseline: boolean;
+  start(nodeCount: number): Promise<Running>;
 }
 
-/** `source` is a built checkout, or a git revision to build in `dir`. Rejects with `RevisionError` if it is neither. */
-export async function baselineBuild(source: string, dir: string): Promise<Build> {
+export const REDIS: Target = {
+  name: 'Redis',
+  isBaseline: false,
+  async start() {
+    const redis = await startRedis();
+    return { ports: [redis.port], pids: redisTarget(redis).pids, stop: () => redis.kill() };
+  },
+};
+
+export function workingTree(nodeArgs: readonly string[]): Target {
+  return { name: 'working tree', isBaseline: false, start: (count) => startCluster(count, nodeArgs) };
+}
+
+/** `source` is a built checkout, or a git revision to build. Rejects with `ScriptError` if it is neither. */
+export async function baseline(source: string, nodeArgs: readonly string[] = []): Promise<Target> {
+  progress(`preparing ${source}`);
   const isCheckout = existsSync(join(source, 'package.json'));
-  const name = isCheckout ? basename(resolve(source)) : (await buildRevision(source, dir)).name;
-  const program = resolve(isCheckout ? source : dir, BUNDLE);
-  if (!existsSync(program)) throw new RevisionError(`--compare: ${source} has no ${BUNDLE}`);
-  return { name, program, nodeArgs: [], isBaseline: true };
+  const dir = isCheckout ? resolve(source) : scratchDir();
+  const name = isCheckout ? basename(dir) : (await buildRevision(source, dir)).name;
+  const program = join(dir, BUNDLE);
+  if (!existsSync(program)) throw new ScriptError(`--compare: ${source} has no ${BUNDLE}`);
+  return { name, isBaseline: true, start: (count) => startCluster(count, nodeArgs, program) };
 }
 
-/** Its servers start on first use, and keep running between applications, so that V8 has compiled their code. */
-export abstract class Target {
-  #servers: Servers | undefined;
+async function startCluster(count: number, nodeArgs: readonly string[], program?: string): Promise<Running> {
+  const cluster = await Cluster.start(count, nodeArgs, { runtimeOf: () => ({ program }) });
+  await waitForZero(cluster, 'healing', 'catching_up');
+  return cluster;
+}
+
+/** Redis and old releases lack some fields, which then count as zero. */
+async function waitForZero({ ports }: Servers, section: string, name: string): Promise<void> {
+  for (const port of ports) {
+    const isZero = async () => ((await infoFields(port, section)).get(name) ?? '0') === '0' || 'not yet';
+    await waitUntil(`${name} is 0`, READY_MS, isZero, POLL_MS);
+  }
+}
+
+/**
+ * Runs applications on all targets under equal conditions: every server has run the same applications since its start,
+ * and all are empty and quiet when a run begins. They keep running between rounds, so that V8 has compiled their code.
+ */
+export class Lineup {
+  readonly #running = new Map<Target, Running>();
 
   constructor(
-    readonly name: string,
-    readonly isBaseline: boolean,
+    readonly targets: readonly Target[],
+    readonly nodeCount: number,
+    readonly plan: RunPlan,
   ) {}
 
-  /** Rejects if the servers cannot start. */
-  async run(application: Application, plan: RunPlan): Promise<Outcome> {
-    const isNew = this.#servers === undefined;
-    this.#servers ??= await this.start();
-    if (isNew) {
-      const warmUp = await this.#runOn(this.#servers, SHARED_CONNECTION, { ...plan, idleMs: 0 });
-      if (warmUp.failure)
-        return { phases: [], failure: { ...warmUp.failure, message: `while warming up, ${warmUp.failure.message}` } };
-    }
-    return this.#runOn(this.#servers, application, plan);
+  /** Returns one outcome per target. `round` selects the target that runs first. Rejects if servers cannot start. */
+  async runRound(application: Application, round: number): Promise<Outcome[]> {
+    const outcomes = this.#running.size < this.targets.length ? await this.#restart() : [];
+    for (const [at, target] of rotated([...this.targets.entries()], round))
+      outcomes[at] ??= await this.#run(target, application, this.plan);
+    return outcomes;
   }
 
-  abstract kill(): void;
+  async stop(): Promise<void> {
+    for (const servers of this.#running.values()) await servers.stop();
+    this.#running.clear();
+  }
 
-  protected abstract start(): Promise<Servers>;
+  /** Returns a sparse array, with an outcome for each target that failed to warm up. */
+  async #restart(): Promise<Outcome[]> {
+    await this.stop();
+    for (const target of this.targets) this.#running.set(target, await target.start(this.nodeCount));
+    progress('warming up new servers');
+    const failed: Outcome[] = [];
+    for (const [at, target] of this.targets.entries()) {
+      const { failure } = await this.#run(target, SHARED_CONNECTION, { ...this.plan, idleMs: 0 });
+      if (failure)
+        failed[at] = { phases: [], failure: { ...failure, message: `while warming up, ${failure.message}` } };
+    }
+    return failed;
+  }
 
-  async #runOn(servers: Servers, application: Application, plan: RunPlan): Promise<Outcome> {
-    const outcome = await sendCommand(servers.ports[0], 'FLUSHALL')
-      .then(() => runApplication(application, servers, plan))
-      .catch(
-        ({ message }: Error): Outcome => ({
-          phases: [],
-          failure: { kind: 'failed', message: `before the start: ${message}` },
-        }),
-      );
+  async #run(target: Target, application: Application, plan: RunPlan): Promise<Outcome> {
+    const servers = this.#running.get(target) ?? assert.fail(`${target.name} is not running`);
+    const processes = [...this.#running.values()].flatMap(({ pids }) => pids.map((pid) => ({ pid })));
+    if (!(await waitForIdle(processes, QUIET_SHARE, QUIET_MS_MAX))) progress('warning: the servers are still busy');
+    progress(`${application.name} on ${target.name}`);
+    let outcome: Outcome = { phases: [] };
+    try {
+      outcome = await runApplication(application, servers, plan);
+      if (outcome.failure === undefined) {
+        await sendCommand(servers.ports[0], 'FLUSHALL');
+        await waitForZero(servers, 'dynamo', 'flush_sweep_partitions_left');
+      }
+    } catch (error) {
+      outcome = { ...outcome, failure: { kind: 'failed', message: `between runs: ${error}` } };
+    }
+    for (const problem of problemsOf(outcome)) progress(problem);
     if (outcome.failure !== undefined) {
-      // The servers may be stuck or still busy, so the next run gets new ones.
-      this.kill();
-      this.#servers = undefined;
+      // The servers may be stuck or still busy.
+      await servers.stop();
+      this.#running.delete(target);
     }
     return outcome;
-  }
-}
-
-export class RedisTarget extends Target {
-  #server: RedisServer | undefined;
-
-  constructor(private readonly dir: string) {
-    super('Redis', false);
-  }
-
-  kill(): void {
-    this.#server?.kill();
-  }
-
-  protected async start(): Promise<Servers> {
-    const ports = await freePorts(1);
-    this.#server = RedisServer.launch(ports[0], this.dir);
-    await this.#server.ready(READY_MS);
-    return { ports, pids: redisTarget(this.#server).pids };
-  }
-}
-
-export class ClusterTarget extends Target {
-  #nodes: readonly NodeProcess[] = [];
-
-  constructor(
-    private readonly dir: string,
-    private readonly build: Build,
-    private readonly nodeCount: number,
-  ) {
-    super(build.name, build.isBaseline);
-  }
-
-  kill(): void {
-    for (const node of this.#nodes) node.signal('SIGKILL');
-  }
-
-  async start(): Promise<Servers> {
-    const config = { name: 'apps', nodeCount: this.nodeCount, nodeArgs: this.build.nodeArgs };
-    const cluster = await makeCluster(this.name, config, mkdtempSync(join(this.dir, 'cluster-')), this.build.program);
-    this.#nodes = cluster.nodes;
-    await startAll(cluster.nodes, READY_MS);
-    const ports = cluster.nodes.map(({ port }) => port);
-    await waitUntil('all nodes have caught up', READY_MS, async () => {
-      const infos = await Promise.all(ports.map((port) => infoFields(port, 'healing')));
-      return infos.every((info) => (info.get('catching_up') ?? '0') === '0') || 'a node is catching up';
-    });
-    return { ports, pids: clusterTarget(cluster).pids };
   }
 }

@@ -1,12 +1,8 @@
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { localNodes, startAll } from '../../harness/processes/local-nodes.js';
+import { Cluster } from '../../harness/processes/launcher.js';
 import type { NodeProcess } from '../../harness/processes/node-process.js';
-import { freePorts } from '../../harness/processes/ports.js';
 import { waitUntil } from '../../harness/processes/wait.js';
 import { fill } from './fill.js';
 import { nodeStats, sumOf } from './node-stats.js';
-import type { Work } from './plan.js';
 
 const NODES = 3;
 const READY_MS = 60_000;
@@ -17,57 +13,41 @@ const EXCHANGE_ARGS = ['--exchange-period-ms', '1000'];
 /** Fraction of another node's object count that counts as repaired. Below 1 because clients keep writing. */
 const EQUAL_SHARE = 0.999;
 
+export const WORKS = ['hints', 'exchange'] as const;
+type Work = (typeof WORKS)[number];
+
 const WORK_FIELDS = ['background_keys_hints', 'background_keys_exchange', 'transfer_keys_received'];
 
 /** A three-node cluster whose last node is stopped, restarted and repaired. */
 export class RepairCluster {
-  readonly nodes: readonly NodeProcess[];
-  readonly #dir: string;
-  readonly #work: Work;
-  readonly #keys: number;
+  private constructor(
+    readonly servers: Cluster,
+    readonly work: Work,
+    readonly keys: number,
+  ) {}
 
-  private constructor(nodes: readonly NodeProcess[], dir: string, work: Work, keys: number) {
-    this.nodes = nodes;
-    this.#dir = dir;
-    this.#work = work;
-    this.#keys = keys;
-  }
-
-  /** Creates the nodes, with data under `dir`, without starting them. */
-  static async make(dir: string, args: readonly string[], work: Work, keys: number): Promise<RepairCluster> {
-    const ports = await freePorts(NODES * 2);
-    const pairs = ports.slice(0, NODES).map((port, index) => ({ port, peerPort: ports[NODES + index] ?? 0 }));
-    const workArgs = work === 'exchange' ? EXCHANGE_ARGS : [];
-    return new RepairCluster(localNodes(dir, pairs, [...NODE_ARGS, ...workArgs, ...args]), dir, work, keys);
+  static async start(args: readonly string[], work: Work, keys: number): Promise<RepairCluster> {
+    const servers = await Cluster.start(NODES, [...NODE_ARGS, ...(work === 'exchange' ? EXCHANGE_ARGS : []), ...args]);
+    await fill(servers.ports, keys, 0);
+    return new RepairCluster(servers, work, keys);
   }
 
   /** Ports of the nodes that stay up. */
   get clientPorts(): readonly number[] {
-    return this.#ports.slice(0, -1);
-  }
-
-  get #ports(): readonly number[] {
-    return this.nodes.map(({ port }) => port);
+    return this.servers.ports.slice(0, -1);
   }
 
   /** The node that gets restarted. */
   get #lastNode(): NodeProcess {
-    const node = this.nodes.at(-1);
-    if (node === undefined) throw new Error('the cluster has no nodes');
-    return node;
-  }
-
-  async start(): Promise<void> {
-    await startAll(this.nodes, READY_MS);
-    await fill(this.#ports, this.#keys, 0);
+    return this.servers.nodes[NODES - 1];
   }
 
   /** Stops the last node. With `needsRepair`, all its keys are made stale or deleted. */
   async stopLast(needsRepair: boolean): Promise<void> {
     await this.#lastNode.stop(STOP_MS, () => undefined);
     if (!needsRepair) return;
-    if (this.#work === 'hints') await fill(this.clientPorts, this.#keys, 1);
-    else rmSync(join(this.#dir, String(this.#lastNode.port)), { recursive: true, force: true });
+    if (this.work === 'hints') await fill(this.clientPorts, this.keys, 1);
+    else await this.servers.wipe(this.#lastNode);
   }
 
   async restartLast(): Promise<void> {
@@ -77,11 +57,11 @@ export class RepairCluster {
 
   /** Returns the number of keys processed by background work across the cluster, and whether repair is complete. */
   async repairProgress(): Promise<{ readonly keys: number; readonly isDone: boolean }> {
-    const stats = await Promise.all(this.#ports.map(nodeStats));
+    const stats = await Promise.all(this.servers.ports.map(nodeStats));
     const [first] = stats;
     const last = stats.at(-1);
     const isDone =
-      this.#work === 'hints'
+      this.work === 'hints'
         ? sumOf(stats, ['hints_pending']) === 0
         : (last?.get('cached_objects') ?? 0) >= (first?.get('cached_objects') ?? 0) * EQUAL_SHARE;
     return { keys: sumOf(stats, WORK_FIELDS), isDone };
@@ -90,9 +70,5 @@ export class RepairCluster {
   /** Waits for repair to finish. Even a brief outage makes the node miss client writes. */
   waitForRepair(): Promise<void> {
     return waitUntil('the node is repaired', READY_MS, async () => (await this.repairProgress()).isDone || 'it is not');
-  }
-
-  async stop(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.stop(STOP_MS, () => undefined)));
   }
 }

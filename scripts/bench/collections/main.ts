@@ -1,18 +1,15 @@
 /** `npm run bench -- collections`: the CPU time and the traffic of a request on a small collection. Needs Linux. */
+
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { parseArgs } from 'node:util';
+import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
-import { HELP, orUsage } from '../../harness/processes/command-line.js';
+import { integer, someOf, text, type Values } from '../../harness/flags.js';
 import { cpuTimeUs } from '../../harness/processes/cpu-time.js';
-import { NODE_PROGRAM } from '../../harness/processes/node-start.js';
-import { onExit } from '../../harness/processes/on-exit.js';
-import { removeDir } from '../../harness/processes/remove-dir.js';
 import { pause } from '../../harness/processes/wait.js';
+import { defineScript } from '../../harness/script.js';
+import { textTable } from '../../harness/text-table.js';
 import { CONCURRENCY, range } from '../apps/programs/life.js';
-import { baselineBuild, ClusterTarget } from '../apps/targets.js';
+import { baseline, workingTree } from '../apps/targets.js';
 import { median } from '../throughput/median.js';
 import { LOADS } from './loads.js';
 
@@ -21,18 +18,12 @@ const WARM_UP_ROUNDS = 3;
 /** Work that follows the replies counts too. */
 const SETTLE_MS = 150;
 const NODE_ARGS = ['--maxmemory', '100mb'];
-const USAGE = `Usage: npm run bench -- collections [--only NAMES] [--nodes N] [--rounds N] [--compare REV]
-  --only NAMES   loads to run (${NAMES.join()})
-  --nodes N      the size of the cluster (1)
-  --rounds N     rounds after the warm-up, alternating between loads and builds; medians are shown (5)
-  --compare REV  also run this git revision, or the built checkout in this directory`;
-
-interface Options {
-  readonly loads: readonly string[];
-  readonly nodes: number;
-  readonly rounds: number;
-  readonly baseline: string | undefined;
-}
+const FLAGS = {
+  only: someOf('loads', NAMES),
+  nodes: integer('the size of the cluster', 1, 99).or(1),
+  rounds: integer('rounds after the warm-up, alternating between loads and builds; medians are shown', 1, 99).or(5),
+  compare: text('REV', 'also run this git revision, or the built checkout in this directory'),
+};
 
 /** One load on one build, with the cost of a request in each round. */
 interface Series {
@@ -44,34 +35,12 @@ interface Series {
   readonly bytes: number[];
 }
 
-function parseOptions(args: string[]): Options | string {
-  if (args.includes(HELP)) return HELP;
-  try {
-    const text = { type: 'string' } as const;
-    const { values } = parseArgs({ args, options: { only: text, nodes: text, rounds: text, compare: text } });
-    const { only = NAMES.join(), nodes = '1', rounds = '5', compare } = values;
-    const loads = only.split(',');
-    if (!loads.every((name) => NAMES.includes(name))) return `--only: expected some of ${NAMES.join()}`;
-    if (![nodes, rounds].every((count) => /^[1-9]\d?$/.test(count))) return '--nodes and --rounds: expected 1 to 99';
-    return { loads, nodes: Number(nodes), rounds: Number(rounds), baseline: compare };
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
-  }
-}
-
-async function prepare({ baseline, loads, nodes }: Options): Promise<Series[]> {
-  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-bench-'));
-  let targets: ClusterTarget[] = [];
-  onExit(() => {
-    for (const target of targets) target.kill();
-    removeDir(dir);
-  });
-  const builds = [{ name: 'working tree', program: NODE_PROGRAM, isBaseline: false }];
-  if (baseline !== undefined) builds.unshift(await baselineBuild(baseline, join(dir, 'revision')));
-  targets = builds.map((build) => new ClusterTarget(dir, { ...build, nodeArgs: NODE_ARGS }, nodes));
+async function prepare({ compare, only: loads, nodes }: Values<typeof FLAGS>): Promise<Series[]> {
+  const targets = [workingTree(NODE_ARGS)];
+  if (compare !== undefined) targets.unshift(await baseline(compare, NODE_ARGS));
   const all: Series[] = [];
   for (const target of targets) {
-    const { pids, ports } = await target.start();
+    const { pids, ports } = await target.start(nodes);
     const clients = range(CONCURRENCY).map(
       (at) => new Redis(ports[at % nodes], '127.0.0.1', { maxRetriesPerRequest: null, retryStrategy: null }),
     );
@@ -92,20 +61,17 @@ async function measure({ load, pids, run, cpuUs, bytes }: Series): Promise<void>
 }
 
 function report(all: readonly Series[]): void {
-  for (const { load, build, cpuUs, bytes } of all) {
+  const rows = all.map(({ load, build, cpuUs, bytes }) => {
     const [first] = all.filter((series) => series.load === load);
     const ratio = median(cpuUs.map((us, round) => us / first.cpuUs[round]));
-    const cells = [`${median(cpuUs).toFixed(0)} µs`, ratio.toFixed(2), `${median(bytes).toFixed(0)} bytes`];
-    console.log(load.padEnd(9), build.padEnd(13), ...cells.map((cell) => cell.padStart(12)));
-  }
-  console.log("Per request: CPU time of all nodes, its ratio to the first build's, and all loopback traffic.");
+    return [load, build, median(cpuUs).toFixed(0), ratio.toFixed(2), median(bytes).toFixed(0)];
+  });
+  console.log(textTable(['per request', 'build', 'CPU µs of all nodes', '÷ first build', 'loopback bytes'], rows));
 }
 
-const options = orUsage(parseOptions(process.argv.slice(2)), USAGE);
-if (options !== undefined) {
+export const script = defineScript(FLAGS, async (options) => {
   const all = await prepare(options);
   for (const _ of range(WARM_UP_ROUNDS)) for (const { load, run } of all) await run(LOADS[load].requestsPerRound);
   for (const _ of range(options.rounds)) for (const series of all) await measure(series);
   report(all);
-  process.exit(0);
-}
+});

@@ -2,23 +2,19 @@
  * Measures insert throughput and memory per element in a growing collection, compared with `redis-server`. The stream
  * is trimmed continuously, so only its history grows.
  */
-import { join } from 'node:path';
+
 import { type OnReply, RequestPipe, requestOf } from '../../harness/load/request-pipe.js';
-import { localNodes, startAll } from '../../harness/processes/local-nodes.js';
-import { NodeProcess } from '../../harness/processes/node-process.js';
-import { freePorts } from '../../harness/processes/ports.js';
-import { RedisServer } from '../../harness/processes/redis-server.js';
+import { Cluster, startRedis, waitForField } from '../../harness/processes/launcher.js';
 import { sendCommand } from '../../harness/processes/send-command.js';
-import { pause, waitUntil } from '../../harness/processes/wait.js';
+import { pause } from '../../harness/processes/wait.js';
+import { waitForIdle } from '../../harness/processes/wait-for-idle.js';
+import { progress } from '../../harness/script.js';
 import { textTable } from '../../harness/text-table.js';
-import { collectGarbage, recorderFlags } from '../profile/recording.js';
+import { collectGarbage, withRecorder } from '../profile/recording.js';
 import { processMemory } from '../throughput/memory.js';
-import type { Progress } from '../throughput/rounds.js';
 import type { KindName } from './large-key-cases.js';
 import type { Options } from './options.js';
-import { waitForIdle } from './wait-for-idle.js';
 
-const READY_MS = 60_000;
 const PRELOAD_WAIT_MS = 1_000;
 const NODES = 3;
 const CONNECTIONS = 50;
@@ -74,37 +70,15 @@ export interface GrownCollection {
   readonly redisBytes: number;
 }
 
-export async function measureCollections(
-  dir: string,
-  { keys: max, runSeconds: seconds, kinds }: Options,
-  progress: Progress,
-): Promise<GrownCollection[]> {
-  const ports = await freePorts(2 * NODES + 1);
-  const [redisPort = 0, ...others] = ports;
-  const own = Array.from({ length: NODES }, (_, at) => ({ port: others[at] ?? 0, peerPort: others[NODES + at] ?? 0 }));
-  const recorder = (port: number): string => join(dir, `recorder-${port}`);
-  const nodes = localNodes(join(dir, 'collections'), own, ['--durability', 'buffer', '--maxmemory', '2gb']).map(
-    (node) => new NodeProcess({ ...node.start, runtimeFlags: recorderFlags(recorder(node.port)) }),
-  );
-  const redis = RedisServer.launch(redisPort, dir);
-  const stop = (): void => {
-    redis.kill();
-    for (const node of nodes) node.signal('SIGKILL');
-  };
-  process.once('exit', stop);
-  await Promise.all([redis.ready(READY_MS), startAll(nodes, READY_MS)]);
+export async function measureCollections({ keys: max, seconds, kinds }: Options): Promise<GrownCollection[]> {
+  const args = ['--durability', 'buffer', '--maxmemory', '2gb'];
+  const [servers, redis] = await Promise.all([Cluster.start(NODES, args, { runtimeOf: withRecorder }), startRedis()]);
+  const { nodes } = servers;
   const [first] = nodes;
-  if (first === undefined) throw new Error('the cluster has no nodes');
   const bytes = async (): Promise<readonly number[]> => {
-    for (const { port } of nodes) await collectGarbage(recorder(port));
+    for (const node of nodes) await collectGarbage(node);
     // A GC pause can be long enough for peers to mark the node as down.
-    for (const { port } of nodes) {
-      const all = `nodes_reachable:${NODES}`;
-      await waitUntil('all nodes reach each other', READY_MS, async () => {
-        const text = String(await sendCommand(port, 'INFO', 'dynamo'));
-        return text.includes(all) || 'not yet';
-      });
-    }
+    for (const node of nodes) await waitForField(node, 'dynamo', 'nodes_reachable', `${NODES}`);
     return [redis, ...nodes].map(({ pid }) => (pid === undefined ? 0 : (processMemory(pid)?.now ?? 0)));
   };
   const grown: GrownCollection[] = [];
@@ -143,7 +117,8 @@ export async function measureCollections(
       from = elements;
     }
   }
-  stop();
+  redis.kill();
+  await servers.stop();
   return grown;
 }
 

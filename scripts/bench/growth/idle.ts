@@ -1,16 +1,16 @@
 /** The cost of idle connections for a node, and for a redis-server. */
+
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
+import { progress } from '../../harness/script.js';
 import { textTable } from '../../harness/text-table.js';
 import { NAMES } from '../throughput/comparison.js';
 import { processMemory } from '../throughput/memory.js';
-import type { Progress } from '../throughput/rounds.js';
 import { bytesCell } from './report.js';
 import { SPARE_FILES, startTwo } from './two-servers.js';
 
 const HOST = '127.0.0.1';
 const CONNECT_BATCH_SIZE = 100;
-const READY_MS = 60_000;
 
 /** Memory used by idle connections on one server. */
 export interface IdleCost {
@@ -22,10 +22,10 @@ export interface IdleCost {
 }
 
 /** Measures a single node and then redis-server, with `wanted` connections or as many as the open file limit allows. */
-export async function measureIdle(dir: string, wanted: number, progress: Progress): Promise<IdleCost[]> {
+export async function measureIdle(wanted: number): Promise<IdleCost[]> {
   const connections = Math.min(wanted, openFilesMax() - SPARE_FILES);
   progress(`${connections.toLocaleString('en-US')} idle connections`);
-  const { node, redis, stop } = await startTwo(dir, 'idle', connections);
+  const { node, redis, stop } = await startTwo(connections);
   const costs: IdleCost[] = [];
   for (const [name, server] of [
     ['single node', node],
@@ -34,8 +34,7 @@ export async function measureIdle(dir: string, wanted: number, progress: Progres
     if (server.pid === undefined) throw new Error(`${name} is not running`);
     costs.push(await idleCost(name, server.port, server.pid, connections));
   }
-  await node.stop(READY_MS, () => undefined);
-  stop();
+  await stop();
   return costs;
 }
 

@@ -1,20 +1,14 @@
 /** Measures a node's memory per key from the difference between two key counts. Runs a GC before each sample. */
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { localNode } from '../../harness/processes/local-nodes.js';
-import { NodeProcess } from '../../harness/processes/node-process.js';
-import { freePorts } from '../../harness/processes/ports.js';
+import { Cluster, waitForField } from '../../harness/processes/launcher.js';
+import type { NodeProcess } from '../../harness/processes/node-process.js';
 import { infoField, infoFields } from '../../harness/processes/send-command.js';
-import { waitUntil } from '../../harness/processes/wait.js';
+import { progress } from '../../harness/script.js';
 import { textTable } from '../../harness/text-table.js';
 import { fillKeys } from '../background/fill.js';
-import { collectGarbage, recorderFlags } from '../profile/recording.js';
+import { collectGarbage, withRecorder } from '../profile/recording.js';
 import { processMemory } from '../throughput/memory.js';
-import type { Progress } from '../throughput/rounds.js';
 import { benchmarkKey } from './axis-runner.js';
 
-const READY_MS = 60_000;
-const WARM_TIMEOUT_MS = 300_000;
 const STOP_MS = 120_000;
 const VALUE_BYTES = 100;
 const IN_FLIGHT = 64;
@@ -51,11 +45,11 @@ export function perKey(few: KeyMemory, many: KeyMemory): Omit<KeyMemory, 'keys'>
  * Measures cached and buffered keys. The buffered case is capped at 200,000 keys, which must all be written within one
  * flush interval.
  */
-export async function measureKeyMemory(dir: string, keys: number, progress: Progress) {
+export async function measureKeyMemory(keys: number) {
   const buffered = Math.min(keys, 200_000);
   return {
-    cache: await measure(dir, 'cache', keys, progress),
-    buffer: await measure(dir, 'buffer', buffered, progress),
+    cache: await measure('cache', keys),
+    buffer: await measure('buffer', buffered),
   };
 }
 
@@ -72,50 +66,32 @@ export function keyMemoryTable(measured: Readonly<Record<KeyMemoryCase, readonly
   return textTable(header, rows);
 }
 
-async function measure(
-  dir: string,
-  which: KeyMemoryCase,
-  keys: number,
-  progress: Progress,
-): Promise<[KeyMemory, KeyMemory]> {
-  const [port = 0, peerPort = 0] = await freePorts(2);
-  const own = join(dir, `memory-${which}`);
-  const socketPath = join(dir, `${which}-recorder`);
-  const plain = localNode(own, { port, peerPort }, [...NODE_ARGS, ...(which === 'buffer' ? BUFFERED : [])]);
-  const node = new NodeProcess({ ...plain.start, runtimeFlags: recorderFlags(socketPath) });
-  process.once('exit', () => node.signal('SIGKILL'));
-  void node.launch();
-  await node.ready(0, READY_MS);
+async function measure(which: KeyMemoryCase, keys: number): Promise<[KeyMemory, KeyMemory]> {
+  const args = [...NODE_ARGS, ...(which === 'buffer' ? BUFFERED : [])];
+  const cluster = await Cluster.start(1, args, { runtimeOf: withRecorder });
+  const [node] = cluster.nodes;
   const samples: KeyMemory[] = [];
   let from = 0;
   for (const to of [Math.round(keys * SMALLER_SHARE), keys]) {
     progress(`memory of a key in the ${which}: ${to.toLocaleString('en-US')} keys`);
-    await fillKeys([port], { from, to, keyOf: benchmarkKey, value: 'x'.repeat(VALUE_BYTES), inFlight: IN_FLIGHT });
+    await fillKeys([node.port], { from, to, keyOf: benchmarkKey, value: 'x'.repeat(VALUE_BYTES), inFlight: IN_FLIGHT });
     from = to;
-    if (which === 'cache') await restartAndWarm(node, socketPath);
-    samples.push(await sampleMemory(node, socketPath, to));
+    if (which === 'cache') await restartAndWarm(node);
+    samples.push(await sampleMemory(node, to));
   }
-  await node.stop(STOP_MS, () => undefined);
-  const [few, many] = samples;
-  if (few === undefined || many === undefined) throw new Error('expected two memory samples');
-  return [few, many];
+  await cluster.stop();
+  return [samples[0], samples[1]];
 }
 
 /** Restarts the node and waits until it has loaded its store, so that keys occupy only the cache. */
-async function restartAndWarm(node: NodeProcess, socketPath: string): Promise<void> {
+async function restartAndWarm(node: NodeProcess): Promise<void> {
   await node.stop(STOP_MS, () => undefined);
-  rmSync(socketPath, { force: true });
   void node.launch();
-  await node.ready(0, READY_MS);
-  await waitUntil(
-    'the node has read its store',
-    WARM_TIMEOUT_MS,
-    async () => (await infoField(node.port, 'dynamo', 'warm')) === '1' || 'still loading',
-  );
+  await waitForField(node, 'dynamo', 'warm', '1');
 }
 
-async function sampleMemory(node: NodeProcess, socketPath: string, keys: number): Promise<KeyMemory> {
-  await collectGarbage(socketPath);
+async function sampleMemory(node: NodeProcess, keys: number): Promise<KeyMemory> {
+  await collectGarbage(node);
   const fields = await infoFields(node.port, 'memory');
   const counted = await infoField(node.port, 'dynamo', 'cached_bytes');
   return {

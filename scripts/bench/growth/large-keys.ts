@@ -1,18 +1,19 @@
 /** Measures commands on a large collection against `redis-server`, and their effect on other clients' latency. */
+
 import { execFile } from 'node:child_process';
-import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeClient } from '../../../server/client/node-client.js';
-import { localNodes, startAll } from '../../harness/processes/local-nodes.js';
+import { Cluster, startRedis } from '../../harness/processes/launcher.js';
+import { startAll } from '../../harness/processes/local-nodes.js';
 import type { NodeProcess } from '../../harness/processes/node-process.js';
 import { NODE_PROGRAM } from '../../harness/processes/node-start.js';
-import { freePorts } from '../../harness/processes/ports.js';
-import { RedisServer } from '../../harness/processes/redis-server.js';
+import type { RedisServer } from '../../harness/processes/redis-server.js';
 import { infoField } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
+import { cpuMsOf, waitForIdle } from '../../harness/processes/wait-for-idle.js';
+import { progress } from '../../harness/script.js';
 import { textTable } from '../../harness/text-table.js';
 import { portsLeaderLast } from '../throughput/replica-ports.js';
-import type { Progress } from '../throughput/rounds.js';
 import { type BystanderLatency, beginBystanders, clientOf } from './bystanders.js';
 import {
   KEY,
@@ -27,7 +28,6 @@ import {
 } from './large-key-cases.js';
 import { type MemoryRelease, memoryReleaseText, watchMemory } from './memory-release.js';
 import type { Options } from './options.js';
-import { cpuMsOf, waitForIdle } from './wait-for-idle.js';
 
 const READY_MS = 300_000;
 const FILL_ELEMENTS_IN_FLIGHT = 4_000;
@@ -56,13 +56,7 @@ interface Timed {
   readonly fault: string | undefined;
 }
 
-interface Servers {
-  readonly nodes: readonly NodeProcess[];
-  readonly redis: RedisServer;
-  readonly dir: string;
-}
-
-export async function measureLargeKeys(dir: string, options: Options, progress: Progress): Promise<LargeKeyCost[]> {
+export async function measureLargeKeys(options: Options): Promise<LargeKeyCost[]> {
   const costs: LargeKeyCost[] = [];
   for (const size of options.sizes) {
     for (const kind of options.kinds) {
@@ -71,40 +65,20 @@ export async function measureLargeKeys(dir: string, options: Options, progress: 
           options.rows.includes(name) && kinds.includes(kind) && (after !== 'death' || options.nodes >= 3),
       );
       if (rows.length === 0) continue;
-      await withServers(dir, options, async (servers) => {
-        progress(`writing a ${kind} of ${size.toLocaleString('en-US')} elements`);
-        await Promise.all([servers.redis, servers.nodes[0]].map(({ port }) => fill(port, kind, size)));
-        for (const row of rows) {
-          const cost = await measureRow(servers, row, kind, size);
-          progress(`${row.title}: ${msText(cost.firstMs)} ms`);
-          costs.push(cost);
-        }
-      });
+      // Each key gets new servers, so that earlier cases cannot affect it.
+      const [cluster, redis] = await Promise.all([Cluster.start(options.nodes, options.nodeArgs), startRedis()]);
+      progress(`writing a ${kind} of ${size.toLocaleString('en-US')} elements`);
+      await Promise.all([redis, cluster.nodes[0]].map(({ port }) => fill(port, kind, size)));
+      for (const row of rows) {
+        const cost = await measureRow(cluster, redis, row, kind, size);
+        progress(`${row.title}: ${msText(cost.firstMs)} ms`);
+        costs.push(cost);
+      }
+      redis.kill();
+      await cluster.stop();
     }
   }
   return costs;
-}
-
-/** Starts fresh servers for each key, so that earlier cases cannot affect it. */
-async function withServers(dir: string, options: Options, use: (servers: Servers) => Promise<void>): Promise<void> {
-  const [redisPort = 0, ...free] = await freePorts(2 * options.nodes + 1);
-  const ports = Array.from({ length: options.nodes }, (_, at) => ({ port: free[2 * at], peerPort: free[2 * at + 1] }));
-  const own = join(dir, 'long-keys');
-  const nodes = localNodes(own, ports, options.nodeArgs);
-  // Use a separate directory, or the next redis-server would load this one's dump.
-  mkdirSync(own, { recursive: true });
-  const redis = RedisServer.launch(redisPort, own);
-  const stop = (): void => {
-    redis.kill();
-    for (const node of nodes) node.signal('SIGKILL');
-  };
-  process.once('exit', stop);
-  await Promise.all([redis.ready(READY_MS), startAll(nodes, READY_MS)]);
-  await use({ nodes, redis, dir: own });
-  redis.kill();
-  await Promise.all(nodes.map((node) => node.kill()));
-  process.off('exit', stop);
-  rmSync(own, { recursive: true, force: true });
 }
 
 async function fill(port: number, kind: KindName, size: number): Promise<void> {
@@ -124,7 +98,8 @@ async function fill(port: number, kind: KindName, size: number): Promise<void> {
 }
 
 async function measureRow(
-  { nodes, redis, dir }: Servers,
+  { nodes, dir }: Cluster,
+  redis: RedisServer,
   row: LargeKeyCase,
   kind: KindName,
   size: number,

@@ -2,7 +2,7 @@
 
 import { textTable } from '../../harness/text-table.js';
 import type { Test } from '../throughput/plan.js';
-import { cpuText, rateText } from '../throughput/report.js';
+import { runCells } from '../throughput/report.js';
 import type { Run } from '../throughput/rounds.js';
 import type { Axis } from './axes.js';
 import { type Mark, marksOf } from './cliffs.js';
@@ -69,11 +69,6 @@ export function axisTable({ title }: Axis, outcomes: readonly Outcome[]): string
   ]);
   const errors = all.flatMap(({ label, test, fault }) => (fault === undefined ? [] : [`${label} ${test}: ${fault}`]));
   return [textTable(header, rows), ...errors].join('\n');
-}
-
-function runCells(run: Run | undefined): string[] {
-  if (run === undefined) return ['', '', '', ''];
-  return [rateText(run), run.p50Ms.toFixed(2), run.p99Ms.toFixed(2), cpuText(run)];
 }
 
 /** Formats a size, e.g. `412 MiB`. */

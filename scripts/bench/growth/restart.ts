@@ -1,15 +1,13 @@
 /** Measures shutdown and startup time, for a single node or for one node of a running cluster. */
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+
 import { cpuTimeUs } from '../../harness/processes/cpu-time.js';
-import { localNodes, startAll } from '../../harness/processes/local-nodes.js';
+import { Cluster } from '../../harness/processes/launcher.js';
 import type { NodeProcess } from '../../harness/processes/node-process.js';
-import { freePorts } from '../../harness/processes/ports.js';
 import { connectedPeers, infoField, sendCommand } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
+import { progress } from '../../harness/script.js';
 import { textTable } from '../../harness/text-table.js';
 import { fillKeys } from '../background/fill.js';
-import type { Progress } from '../throughput/rounds.js';
 import { benchmarkKey } from './axis-runner.js';
 
 const READY_MS = 120_000;
@@ -45,36 +43,22 @@ export interface Restart {
 
 /** Measures a restart after each stop signal, with `keys` keys. */
 export async function measureRestarts(
-  dir: string,
   { nodes: count, nodeArgs }: { readonly nodes: number; readonly nodeArgs: readonly string[] },
   keys: number,
-  progress: Progress,
 ): Promise<Restart[]> {
-  const ports = await freePorts(2 * count);
-  const pairs = ports.slice(0, count).map((port, index) => ({ port, peerPort: ports[count + index] ?? 0 }));
-  const own = join(dir, `restart-${count}-${keys}`);
-  const nodes = localNodes(own, pairs, nodeArgs);
-  process.once('exit', () => {
-    for (const node of nodes) node.signal('SIGKILL');
-  });
-  await startAll(nodes, READY_MS);
-  const [first] = nodes;
-  if (first === undefined) return [];
+  const cluster = await Cluster.start(count, nodeArgs);
+  const [first] = cluster.nodes;
   const restarts: Restart[] = [];
   for (const ending of STOP_SIGNALS) {
     progress(`${count} nodes, ${keys.toLocaleString('en-US')} keys: writing them, then ${ending}`);
     // Rewrite all keys each time, so that the latest writes are in the buffer and journal at shutdown.
     const value = ending.padEnd(VALUE_BYTES, 'x');
     const write = { from: 0, to: keys, keyOf: benchmarkKey, value, inFlight: IN_FLIGHT };
-    await fillKeys(
-      nodes.map(({ port }) => port),
-      write,
-    );
+    await fillKeys(cluster.ports, write);
     const stopMs = await stopNode(first, ending);
     restarts.push({ keys, nodes: count, ending, stopMs, ...(await timeStart(first, count, keys, value)) });
   }
-  await Promise.all(nodes.map((node) => node.stop(STOP_MS, () => undefined)));
-  rmSync(own, { recursive: true, force: true });
+  await cluster.stop();
   return restarts;
 }
 

@@ -1,12 +1,12 @@
 /** Measures memory per idle subscriber and message fan-out time, compared with `redis-server`. */
+
 import type { Socket } from 'node:net';
-import { join } from 'node:path';
 import { requestOf } from '../../harness/load/request-pipe.js';
+import { progress } from '../../harness/script.js';
 import { textTable } from '../../harness/text-table.js';
-import { collectGarbage, recorderFlags } from '../profile/recording.js';
+import { collectGarbage, withRecorder } from '../profile/recording.js';
 import { median } from '../throughput/median.js';
 import { processMemory } from '../throughput/memory.js';
-import type { Progress } from '../throughput/rounds.js';
 import { openFilesMax, openIdle } from './idle.js';
 import { SPARE_FILES, startTwo } from './two-servers.js';
 
@@ -21,10 +21,9 @@ export interface SubscribersCost {
 }
 
 /** Measures a single node and then `redis-server`. */
-export async function measureSubscribers(dir: string, wanted: number, progress: Progress): Promise<SubscribersCost[]> {
+export async function measureSubscribers(wanted: number): Promise<SubscribersCost[]> {
   const count = Math.min(wanted, openFilesMax() - SPARE_FILES);
-  const recorder = join(dir, 'subscribers-recorder');
-  const { node, redis, stop } = await startTwo(dir, 'subscribers', count, recorderFlags(recorder));
+  const { node, redis, stop } = await startTwo(count, { runtimeOf: withRecorder });
   const costs: SubscribersCost[] = [];
   for (const [name, server] of [
     ['single node', node],
@@ -32,7 +31,7 @@ export async function measureSubscribers(dir: string, wanted: number, progress: 
   ] as const) {
     progress(`${count.toLocaleString('en-US')} subscribers of ${name}`);
     const bytes = async (): Promise<number> => {
-      if (server === node) await collectGarbage(recorder);
+      if (server === node) await collectGarbage(node);
       return (server.pid === undefined ? undefined : processMemory(server.pid)?.now) ?? Number.NaN;
     };
     const sockets = await openIdle(server.port, count);
@@ -53,7 +52,7 @@ export async function measureSubscribers(dir: string, wanted: number, progress: 
     for (const socket of [...sockets, publisher]) socket?.destroy();
     costs.push({ name, subscribers: count, bytesEach, allHaveItMs: median(times) });
   }
-  stop();
+  await stop();
   return costs;
 }
 

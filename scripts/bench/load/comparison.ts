@@ -1,12 +1,11 @@
 /** Measures a local cluster in each scenario, and the reference systems at the same rate. */
-import { mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+
+import { resolve } from 'node:path';
 import { decode } from '../../harness/load/latencies.js';
-import { onExit } from '../../harness/processes/on-exit.js';
+import { scratchDir } from '../../harness/processes/launcher.js';
 import { programOf, REFERENCE_SYSTEMS, ReferenceSystem } from '../../harness/processes/reference-systems.js';
-import { removeDir } from '../../harness/processes/remove-dir.js';
 import { pause, within } from '../../harness/processes/wait.js';
+import { progress } from '../../harness/script.js';
 import { generate } from './generate.js';
 import { LoadedCluster } from './loaded-cluster.js';
 import type { Outcome } from './outcomes.js';
@@ -22,23 +21,15 @@ const WARM_UP_FACTOR = 3;
 const EVENT_FACTOR = 3;
 const HOST = '127.0.0.1';
 
-type Progress = (text: string) => void;
-
-export async function compare(options: Options, progress: Progress): Promise<Outcome[]> {
+export async function compare(options: Options): Promise<Outcome[]> {
   const isChosen = ({ name }: { name: string }): boolean => options.only.includes(name);
   // The other systems are measured last, so look for them now.
   for (const kind of REFERENCE_SYSTEMS.filter(isChosen)) programOf(kind);
-  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-load-'));
-  const cluster = await LoadedCluster.make(dir, options.durability);
-  onExit(() => {
-    cluster.kill();
-    removeDir(dir);
-  });
   progress(`three nodes, with ${options.traffic.mix.keys} keys`);
-  await cluster.start();
+  const cluster = await LoadedCluster.start(options.durability);
   const addresses = cluster.ports.map((port) => ({ host: HOST, port }));
   const traffic = { ...options.traffic, addresses, logPath: undefined };
-  const rate = await warmUp(traffic, progress);
+  const rate = await warmUp(traffic);
   const trafficOf = ({ name, description }: { name: string; description: string }): Traffic => {
     progress(`${description}: ${rate} requests a second`);
     return { ...options.traffic, addresses, rate, fill: false, logPath: resolve(options.dir, `${name}.hlog`) };
@@ -49,13 +40,13 @@ export async function compare(options: Options, progress: Progress): Promise<Out
     // The previous scenario has restarted nodes, or moved their keys.
     if (scenarios[at - 1]?.trigger !== undefined) await generate({ ...closedLoop(traffic), fill: false });
     const usual = trafficOf(scenario);
-    const tally = await runScenario(scenario, cluster, { ...usual, ...scenario.traffic?.(usual) }, progress);
+    const tally = await runScenario(scenario, cluster, { ...usual, ...scenario.traffic?.(usual) });
     ours.push({ name: scenario.description, tally });
   }
-  cluster.kill();
+  await cluster.stop();
   const others: Outcome[] = [];
   for (const kind of REFERENCE_SYSTEMS.filter(isChosen)) {
-    const system = await ReferenceSystem.start(kind, dir);
+    const system = await ReferenceSystem.start(kind, scratchDir());
     const tally = await generate({ ...trafficOf(kind), fill: true, addresses: [{ host: HOST, port: system.port }] });
     others.push({ name: kind.description, tally });
     system.kill();
@@ -64,7 +55,7 @@ export async function compare(options: Options, progress: Progress): Promise<Out
 }
 
 /** Writes the keys and runs a closed loop. Returns the rate for the measurements. */
-async function warmUp(traffic: Traffic, progress: Progress): Promise<number> {
+async function warmUp(traffic: Traffic): Promise<number> {
   const closed = closedLoop(traffic);
   const capacity = decode((await generate(closed)).latencies).totalCount / closed.seconds;
   progress(`the capacity is ${Math.round(capacity)} requests a second`);
@@ -80,7 +71,6 @@ async function runScenario(
   { at, before, trigger, after }: Scenario,
   cluster: LoadedCluster,
   traffic: Traffic,
-  progress: Progress,
 ): Promise<Tally> {
   await before?.(cluster, traffic.seconds);
   const runEvent = async (): Promise<void> => {

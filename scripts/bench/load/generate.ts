@@ -1,16 +1,15 @@
 /** Runs the load generator in a child process, so that work in this process cannot delay its requests. */
+
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { ScriptError } from '../../harness/script.js';
 import type { Report, Tally, Traffic } from './traffic.js';
 
 const PROGRAM = fileURLToPath(new URL('./generator.js', import.meta.url));
 
-/** The load generator failed. The message is its error output. */
-export class GeneratorError extends Error {}
-
 /**
- * Resolves to the generator's results, or rejects with `GeneratorError`. Calls `measuring` when the warm-up ends, and
+ * Resolves to the generator's results, or rejects with `ScriptError`. Calls `measuring` when the warm-up ends, and
  * measures at least until it resolves.
  */
 export function generate(traffic: Traffic, measuring: () => unknown = () => undefined): Promise<Tally> {
@@ -36,8 +35,7 @@ export function generate(traffic: Traffic, measuring: () => unknown = () => unde
     child.on('close', (code, signal) => {
       process.off('exit', kill);
       if (tally !== undefined && code === 0) resolve(tally);
-      else
-        reject(new GeneratorError(errors.trim() || `the load generator ended with ${signal ?? `exit code ${code}`}`));
+      else reject(new ScriptError(errors.trim() || `the load generator ended with ${signal ?? `exit code ${code}`}`));
     });
   });
 }

@@ -1,53 +1,45 @@
 /** Three nodes on this machine, and the events that they go through under load. */
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { joiningNode, localNodes, type NodePorts } from '../../harness/processes/local-nodes.js';
+
+import { Cluster, waitForField, whenReady } from '../../harness/processes/launcher.js';
+import { joiningNode } from '../../harness/processes/local-nodes.js';
 import type { NodeProcess } from '../../harness/processes/node-process.js';
+import { onExit } from '../../harness/processes/on-exit.js';
 import { freePorts } from '../../harness/processes/ports.js';
-import { infoField } from '../../harness/processes/send-command.js';
-import { waitUntil } from '../../harness/processes/wait.js';
 
 const NODES = 3;
-const READY_MS = 600_000;
 /** Frequent polling would take CPU from the measured requests. */
 const READY_POLL_MS = 250;
 const STOP_MS = 20_000;
 const STARVED_MS = { running: 20, stopped: 180 };
 
 export class LoadedCluster {
-  readonly #nodes: readonly NodeProcess[];
+  readonly #cluster: Cluster;
   readonly #joiner: NodeProcess;
   #starving: NodeJS.Timeout | undefined;
 
-  private constructor(
-    private readonly dir: string,
-    ports: readonly NodePorts[],
-    args: readonly string[],
-  ) {
-    const founders = ports.slice(0, NODES);
-    this.#nodes = localNodes(dir, founders, args);
-    this.#joiner = joiningNode(dir, ports[NODES], founders, args);
+  private constructor(cluster: Cluster, joiner: NodeProcess) {
+    this.#cluster = cluster;
+    this.#joiner = joiner;
   }
 
-  /** Creates the nodes, with data under `dir`, without starting them. */
-  static async make(dir: string, durability: string): Promise<LoadedCluster> {
-    const ports = await freePorts((NODES + 1) * 2);
-    const pairs = Array.from({ length: NODES + 1 }, (_, k) => ({ port: ports[2 * k], peerPort: ports[2 * k + 1] }));
-    return new LoadedCluster(dir, pairs, ['--durability', durability]);
+  static async start(durability: string): Promise<LoadedCluster> {
+    const args = ['--durability', durability];
+    const cluster = await Cluster.start(NODES, args);
+    for (const node of cluster.nodes) await whenReady(node);
+    const [port, peerPort] = await freePorts(2);
+    const joiner = joiningNode(cluster.dir, { port, peerPort }, cluster.listeners, args);
+    onExit(() => joiner.signal('SIGKILL'));
+    return new LoadedCluster(cluster, joiner);
   }
 
   /** Client ports of the three original nodes. */
   get ports(): readonly number[] {
-    return this.#nodes.map(({ port }) => port);
-  }
-
-  async start(): Promise<void> {
-    await Promise.all(this.#nodes.map(launchUntilReady));
+    return this.#cluster.ports;
   }
 
   /** Stops and starts each node, as soon as the previous one is ready. */
   async restartEach(): Promise<void> {
-    for (const node of this.#nodes) {
+    for (const node of this.#cluster.nodes) {
       await node.stop(STOP_MS, () => console.error(`… node ${node.port} did not stop, and is killed`));
       await launchUntilReady(node);
     }
@@ -59,13 +51,13 @@ export class LoadedCluster {
 
   /** Kills the last node and deletes its data directory. */
   wipeLast(): Promise<void> {
-    return this.#wipe(this.#last);
+    return this.#cluster.wipe(this.#last);
   }
 
   /** Replaces the cluster with an empty one. */
   async recreate(): Promise<void> {
-    await Promise.all([...this.#nodes, this.#joiner].map((node) => this.#wipe(node)));
-    await this.start();
+    await Promise.all([...this.#cluster.nodes, this.#joiner].map((node) => this.#cluster.wipe(node)));
+    await Promise.all(this.#cluster.nodes.map(launchUntilReady));
   }
 
   /** Lets the last node run for only a tenth of the time, as a CPU quota does. */
@@ -81,7 +73,7 @@ export class LoadedCluster {
   relieveLast(): Promise<void> {
     clearTimeout(this.#starving);
     this.#last.signal('SIGCONT');
-    return waitForField(this.#last, 'healing', 'slow', '0');
+    return waitForField(this.#last, 'healing', 'slow', '0', READY_POLL_MS);
   }
 
   startLast(): Promise<void> {
@@ -91,32 +83,20 @@ export class LoadedCluster {
   /** Resolves once the new node has received its partitions. */
   async addOne(): Promise<void> {
     await launchUntilReady(this.#joiner);
-    await waitForField(this.#joiner, 'membership', 'partitions_to_receive', '0');
+    await waitForField(this.#joiner, 'membership', 'partitions_to_receive', '0', READY_POLL_MS);
   }
 
-  kill(): void {
-    clearTimeout(this.#starving);
-    for (const node of [...this.#nodes, this.#joiner]) node.signal('SIGKILL');
-  }
-
-  async #wipe(node: NodeProcess): Promise<void> {
-    await node.kill();
-    rmSync(join(this.dir, String(node.port)), { recursive: true, force: true });
+  async stop(): Promise<void> {
+    await this.#joiner.kill();
+    await this.#cluster.stop();
   }
 
   get #last(): NodeProcess {
-    return this.#nodes[NODES - 1];
+    return this.#cluster.nodes[NODES - 1];
   }
 }
 
 function launchUntilReady(node: NodeProcess): Promise<void> {
   void node.launch();
-  return waitForField(node, 'health', 'readiness', 'ready');
-}
-
-async function waitForField(node: NodeProcess, section: string, name: string, value: string): Promise<void> {
-  const isReached = async (): Promise<true | string> =>
-    node.pid === undefined || (await infoField(node.port, section, name)) === value || 'not yet';
-  await waitUntil(`node ${node.port} has ${name}:${value}`, READY_MS, isReached, READY_POLL_MS);
-  if (node.pid === undefined) throw new Error(`node ${node.port} has ended:\n${node.logTail()}`);
+  return whenReady(node, READY_POLL_MS);
 }

@@ -3,14 +3,15 @@
  * latency is measured from the scheduled time. Prints percentiles and writes HdrHistogram logs and a plot. With
  * --compare, starts a cluster and measures it with and without failures, and other systems at the same rate.
  */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { renderSvg } from '../../harness/chart.js';
-import { orUsage } from '../../harness/processes/command-line.js';
+import { defineScript, progress } from '../../harness/script.js';
 import { compare } from './comparison.js';
-import { GeneratorError, generate } from './generate.js';
+import { generate } from './generate.js';
 import { type Outcome, outcomeTable, percentilePlot } from './outcomes.js';
-import { type Options, parseOptions, USAGE } from './plan.js';
+import { FLAGS, type Options, optionsOf } from './plan.js';
 
 /** Measures the targets of the command line one after the other. */
 async function measureTargets({ targets, traffic, dir }: Options): Promise<Outcome[]> {
@@ -22,13 +23,9 @@ async function measureTargets({ targets, traffic, dir }: Options): Promise<Outco
   return outcomes;
 }
 
-function progress(text: string): void {
-  console.error(`… ${text}`);
-}
-
 async function run(options: Options): Promise<void> {
   mkdirSync(options.dir, { recursive: true });
-  const outcomes = options.isComparison ? await compare(options, progress) : await measureTargets(options);
+  const outcomes = options.isComparison ? await compare(options) : await measureTargets(options);
   const { mix, connections, arrivals } = options.traffic;
   const title = `${connections} connections, ${mix.keys} keys, values of ${mix.valueBytes} bytes, ${arrivals} arrivals`;
   writeFileSync(join(options.dir, 'percentiles.svg'), await renderSvg(percentilePlot(title, outcomes)));
@@ -37,14 +34,4 @@ async function run(options: Options): Promise<void> {
   );
 }
 
-const options = orUsage(parseOptions(process.argv.slice(2)), USAGE);
-if (options !== undefined) {
-  try {
-    await run(options);
-  } catch (error) {
-    if (!(error instanceof GeneratorError)) throw error;
-    console.error(error.message);
-    // Exit explicitly, because running servers would keep the process alive.
-    process.exit(1);
-  }
-}
+export const script = defineScript(FLAGS, (values) => run(optionsOf(values)));

@@ -2,18 +2,18 @@
  * `npm run profile`: starts a cluster, loads it with redis-benchmark, and profiles one node's CPU time and then its
  * allocations. Prints both by cost centre and by function, and saves the profiles.
  */
-import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { orUsage } from '../../harness/processes/command-line.js';
-import { onExit } from '../../harness/processes/on-exit.js';
-import { removeDir } from '../../harness/processes/remove-dir.js';
+
+import { mkdirSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { Cluster } from '../../harness/processes/launcher.js';
+import { UNBUNDLED_PROGRAM } from '../../harness/processes/node-start.js';
+import { defineScript, progress } from '../../harness/script.js';
 import { runLoad } from '../throughput/load-run.js';
-import { type Options, parseOptions, USAGE } from './plan.js';
-import { ProfiledCluster } from './profiled-cluster.js';
+import { FLAGS, type Options, optionsOf } from './plan.js';
+import { type Recorded, startRecording, stopRecording, withRecorder } from './recording.js';
 import { asCpuTime, centreTable, functionTable, idleShare, threadTable } from './report.js';
 import { type AllocationNode, allocationCosts, type CpuProfile, cpuCosts } from './self-costs.js';
-import { MAIN_THREAD } from './threads.js';
+import { MAIN_THREAD, type ThreadTimes, threadTimes, timesBetween } from './threads.js';
 
 const TOP = 25;
 const PROBE_REQUESTS = 10_000;
@@ -24,24 +24,33 @@ async function drive(port: number, { load }: Options, requests: number): Promise
   return Math.min(...measured.map(({ operationsPerSecond }) => operationsPerSecond));
 }
 
-async function profile(options: Options, cluster: ProfiledCluster): Promise<void> {
+async function run(options: Options): Promise<void> {
   const { load, nodes, profiled, seconds, warmUpRequests } = options;
   progress(`starting ${nodes} nodes`);
-  await cluster.start();
+  const cluster = await Cluster.start(nodes, options.nodeArgs, {
+    runtimeOf: (each, at) => (at === profiled ? { program: UNBUNDLED_PROGRAM, ...withRecorder(each) } : {}),
+  });
+  const [port, node] = [cluster.ports[0], cluster.nodes[profiled]];
   progress('warming up');
   // Write the keys first, so that reads hit.
-  await runLoad(cluster.port, load, 'SET', warmUpRequests);
-  await drive(cluster.port, options, warmUpRequests);
-  const rate = await drive(cluster.port, options, PROBE_REQUESTS * Math.min(load.pipeline, 4));
+  await runLoad(port, load, 'SET', warmUpRequests);
+  await drive(port, options, warmUpRequests);
+  const rate = await drive(port, options, PROBE_REQUESTS * Math.min(load.pipeline, 4));
   const requestsEach = Math.max(PROBE_REQUESTS, Math.round(rate * seconds));
   const requests = requestsEach * load.tests.length;
-  const run = (): Promise<number> => drive(cluster.port, options, requestsEach);
+  const record = async (what: Recorded, path: string): Promise<ThreadTimes> => {
+    progress(`recording ${what} for ${requests} requests`);
+    await startRecording(node, what);
+    const before = threadTimes(node.pid ?? 0);
+    await drive(port, options, requestsEach);
+    const after = threadTimes(node.pid ?? 0);
+    await stopRecording(node, what, path);
+    return timesBetween(before, after);
+  };
   const file = resolve(options.dir, `${load.name}-node${profiled + 1}`);
   mkdirSync(resolve(options.dir), { recursive: true });
-  progress(`recording CPU time for ${requests} requests`);
-  const threads = await cluster.record('cpu', `${file}.cpuprofile`, run);
-  progress(`recording allocations for ${requests} requests`);
-  await cluster.record('allocations', `${file}.heapprofile`, run);
+  const threads = await record('cpu', `${file}.cpuprofile`);
+  await record('allocations', `${file}.heapprofile`);
   await cluster.stop();
 
   const times = cpuCosts(JSON.parse(readFileSync(`${file}.cpuprofile`, 'utf8')) as CpuProfile);
@@ -58,19 +67,4 @@ async function profile(options: Options, cluster: ProfiledCluster): Promise<void
   console.log(`For Chrome's DevTools or a flame graph: ${file}.cpuprofile and .heapprofile`);
 }
 
-function progress(text: string): void {
-  console.error(`… ${text}`);
-}
-
-async function run(options: Options): Promise<void> {
-  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-profile-'));
-  const cluster = await ProfiledCluster.make(dir, options);
-  onExit(() => {
-    cluster.kill();
-    removeDir(dir);
-  });
-  await profile(options, cluster);
-}
-
-const options = orUsage(parseOptions(process.argv.slice(2)), USAGE);
-if (options !== undefined) await run(options);
+export const script = defineScript(FLAGS, (values) => run(optionsOf(values)));

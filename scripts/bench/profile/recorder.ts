@@ -3,7 +3,7 @@
  * socket at PATH: `start cpu`, `stop cpu FILE`, `start allocations`, `stop allocations FILE`, `start calls`, `stop
  * calls FILE` and `collect garbage`. Replies with `ok` or an error message. FILE is written in Chrome DevTools format.
  */
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector';
 import { createServer, type Socket } from 'node:net';
 import { CPU_SAMPLE_US } from './recording.js';
@@ -75,5 +75,7 @@ function serve(socket: Socket): void {
 
 const path = new URL(import.meta.url).searchParams.get('socket');
 if (path === null) throw new Error('recorder.js needs ?socket=PATH');
+// A restarted node may find its former socket.
+rmSync(path, { force: true });
 // Unref the server, so that it does not keep the node from exiting.
 createServer(serve).listen(path).unref();

@@ -1,6 +1,7 @@
 /** Finds the load at which two linked sites leave half a core idle. */
+import { progress } from '../../harness/script.js';
 import { offerLoad } from './set-load.js';
-import { drain, progress, type Testbed } from './testbed.js';
+import { drain, type Testbed } from './testbed.js';
 import { IDLE_CORES_MIN, loadText, SERVED_SHARE_MIN } from './verdicts.js';
 
 const RATE_MIN = 100;

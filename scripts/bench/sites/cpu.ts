@@ -1,8 +1,10 @@
 /** CPU time per SET at the writing site, with and without a link. */
+
 import type { RemoteSite } from '../../harness/processes/remote-site.js';
-import { cpuMsOf } from '../growth/wait-for-idle.js';
+import { cpuMsOf } from '../../harness/processes/wait-for-idle.js';
+import { progress } from '../../harness/script.js';
 import { type Load, offerLoad } from './set-load.js';
-import { drain, keyCount, progress, type Testbed, waitForKeys } from './testbed.js';
+import { drain, keyCount, type Testbed, waitForKeys } from './testbed.js';
 import { type CpuRound, cpuText, cpuVerdict, type Verdict } from './verdicts.js';
 
 export function measureCpu(testbed: Testbed, load: Load): Promise<Verdict> {

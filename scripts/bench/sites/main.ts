@@ -1,18 +1,15 @@
 /** `npm run bench:sites`: measures two linked sites against their targets (server/docs/benchmarks.md). */
-import { mkdtempSync } from 'node:fs';
-import { cpus, tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { orUsage } from '../../harness/processes/command-line.js';
-import { onExit } from '../../harness/processes/on-exit.js';
+
+import { cpus } from 'node:os';
 import { ROUND_TRIP_MS } from '../../harness/processes/remote-site.js';
-import { removeDir } from '../../harness/processes/remove-dir.js';
+import { defineScript, progress } from '../../harness/script.js';
 import { calibrate } from './calibration.js';
 import { measureCpu } from './cpu.js';
 import { measureCatchUp, measureLag } from './outage.js';
-import { type MeasurementName, parseOptions, USAGE } from './plan.js';
+import { FLAGS, type MeasurementName, type Options, optionsOf } from './plan.js';
 import { measureSeeding } from './seeding.js';
 import type { Load } from './set-load.js';
-import { progress, Testbed } from './testbed.js';
+import { Testbed } from './testbed.js';
 import type { Verdict } from './verdicts.js';
 import { measureVisibility } from './visibility.js';
 
@@ -43,14 +40,8 @@ function measurementsOf(testbed: Testbed): Record<MeasurementName, () => Promise
   };
 }
 
-async function main(): Promise<void> {
-  const options = orUsage(parseOptions(process.argv.slice(2)), USAGE);
-  if (options === undefined) return;
-  const testbed = new Testbed(options, mkdtempSync(join(tmpdir(), 'cartwheel-sites-')));
-  onExit(() => {
-    testbed.kill();
-    removeDir(testbed.dir);
-  });
+async function run(options: Options): Promise<void> {
+  const testbed = new Testbed(options);
   console.log(`nodes per site: ${options.launch.nodeCount}, round trip: ${ROUND_TRIP_MS} ms, cores: ${cpus().length}`);
   const measurements = measurementsOf(testbed);
   for (const name of options.only) {
@@ -65,4 +56,4 @@ async function main(): Promise<void> {
   }
 }
 
-await main();
+export const script = defineScript(FLAGS, (values) => run(optionsOf(values)));

@@ -1,19 +1,19 @@
 /** Imports keys into one site, and then seeds the other with them. */
+
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { encodeCommand } from '../../../server/protocol/resp/encode-command.js';
+import { startRedis } from '../../harness/processes/launcher.js';
 import { NODE_PROGRAM, nodeFlags } from '../../harness/processes/node-start.js';
-import { freePorts } from '../../harness/processes/ports.js';
-import { RedisServer } from '../../harness/processes/redis-server.js';
 import { expectReply, openClient, sendCommand } from '../../harness/processes/send-command.js';
+import { waitForIdle } from '../../harness/processes/wait-for-idle.js';
+import { progress } from '../../harness/script.js';
 import { fillKeys } from '../background/fill.js';
-import { waitForIdle } from '../growth/wait-for-idle.js';
 import { VALUE } from './set-load.js';
-import { progress, type Testbed, waitForKeys } from './testbed.js';
+import { type Testbed, waitForKeys } from './testbed.js';
 import { seedingVerdict, type Verdict } from './verdicts.js';
 
-const READY_MS = 60_000;
 const SEEDING_MS = 900_000;
 
 export function measureSeeding(testbed: Testbed): Promise<Verdict> {
@@ -36,19 +36,11 @@ export function measureSeeding(testbed: Testbed): Promise<Verdict> {
 
 /** Returns the path of an RDB file that Redis has written. */
 async function writeDump(dir: string, keys: number): Promise<string> {
-  const [port] = await freePorts(1);
-  const redis = RedisServer.launch(port, dir, []);
-  const kill = (): void => redis.kill();
-  process.once('exit', kill);
-  try {
-    await redis.ready(READY_MS);
-    await fillKeys([port], { from: 0, to: keys, keyOf: (index) => `key:${index}`, value: VALUE, inFlight: 256 });
-    await sendCommand(port, 'SAVE');
-    return join(dir, 'dump.rdb');
-  } finally {
-    process.off('exit', kill);
-    kill();
-  }
+  const redis = await startRedis([], dir);
+  await fillKeys([redis.port], { from: 0, to: keys, keyOf: (index) => `key:${index}`, value: VALUE, inFlight: 256 });
+  await sendCommand(redis.port, 'SAVE');
+  redis.kill();
+  return join(dir, 'dump.rdb');
 }
 
 /** This can take longer than `sendCommand` waits. */

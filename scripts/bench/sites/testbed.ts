@@ -1,10 +1,12 @@
 /** Gives each measurement new sites, so that none inherits another's keys or backlog. */
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
+
+import { scratchDir } from '../../harness/processes/launcher.js';
+import { onExit } from '../../harness/processes/on-exit.js';
 import { RemoteSite, verifyProxied } from '../../harness/processes/remote-site.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
 import { sendCommand } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
+import { progress } from '../../harness/script.js';
 import type { Options } from './plan.js';
 import { type Load, offerLoad } from './set-load.js';
 
@@ -13,14 +15,11 @@ export const CATCH_UP_MS = 300_000;
 export class Testbed {
   readonly #sites: RemoteSite[] = [];
 
-  constructor(
-    readonly options: Options,
-    readonly dir: string,
-  ) {}
+  constructor(readonly options: Options) {}
 
   /** Runs `work` with two sites that are not linked yet, checks that their link used the proxies, and stops all sites. */
   async withSites<T>(work: (writer: RemoteSite, reader: RemoteSite, dir: string) => Promise<T>): Promise<T> {
-    const dir = mkdtempSync(join(this.dir, 'run-'));
+    const dir = scratchDir();
     try {
       const [writer, reader] = [await this.start(dir, 'writer'), await this.start(dir, 'reader')];
       const result = await work(writer, reader, dir);
@@ -36,6 +35,7 @@ export class Testbed {
     const { launch } = this.options;
     const site = await RemoteSite.start(dir, name, launch);
     this.#sites.push(site);
+    for (const node of site.nodes) onExit(() => node.signal('SIGKILL'));
     // Profiles are named after the process id.
     if (launch.runtimeFlags?.length) progress(`${name}: pid ${site.nodes.map(({ pid }) => pid).join(', ')}`);
     return site;
@@ -43,10 +43,6 @@ export class Testbed {
 
   async warmUp(site: RemoteSite, load: Load): Promise<void> {
     await offerLoad(site.ports, load, 2 * this.options.seconds);
-  }
-
-  kill(): void {
-    for (const node of this.#sites.flatMap(({ nodes }) => nodes)) node.signal('SIGKILL');
   }
 }
 
@@ -68,8 +64,4 @@ export function waitForKeys(site: RemoteSite, expected: number): Promise<void> {
     const count = await keyCount(site);
     return count === expected || `it has ${count}`;
   });
-}
-
-export function progress(text: string): void {
-  console.error(`… ${text}`);
 }

@@ -1,20 +1,15 @@
 /** Three local nodes with a small `maxmemory`, and what the size benchmarks read from them. */
 
-import { mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { withRetries } from '../../../server/client/retry.js';
-import { localNodes, startAll } from '../../harness/processes/local-nodes.js';
+import { Cluster, whenReady } from '../../harness/processes/launcher.js';
 import type { NodeProcess } from '../../harness/processes/node-process.js';
-import { onExit } from '../../harness/processes/on-exit.js';
-import { freePorts } from '../../harness/processes/ports.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
-import { waitUntil } from '../../harness/processes/wait.js';
 
 export const MAXMEMORY_MB = 64;
 const NODES = 3;
-const START_MS = 1_200_000;
 const KEYS_PER_COMMAND = 200;
 const COMMANDS_IN_FLIGHT = 8;
 const VALUE = 'v'.repeat(100);
@@ -25,43 +20,21 @@ export class SizedCluster {
   private constructor(
     readonly dir: string,
     readonly nodes: readonly NodeProcess[],
-    private readonly consolePorts: readonly number[],
   ) {}
 
   /** `args` are further options for every node. */
   static async start(args: readonly string[] = []): Promise<SizedCluster> {
-    const dir = mkdtempSync(join(tmpdir(), 'cartwheel-size-'));
-    const free = await freePorts(3 * NODES);
-    const ports = free
-      .splice(0, NODES)
-      .map((port, at) => ({ port, peerPort: free[2 * at], consolePort: free[2 * at + 1] }));
-    const nodes = localNodes(dir, ports, ['--maxmemory', `${MAXMEMORY_MB}mb`, ...args]);
-    onExit(() => {
-      for (const node of nodes) node.signal('SIGKILL');
-      removeDir(dir);
+    const { dir, nodes } = await Cluster.start(NODES, ['--maxmemory', `${MAXMEMORY_MB}mb`, ...args], {
+      hasConsole: true,
     });
-    await startAll(nodes, START_MS);
-    const cluster = new SizedCluster(
-      dir,
-      nodes,
-      ports.map(({ consolePort }) => consolePort),
-    );
-    for (const node of nodes) await cluster.whenReady(node);
-    return cluster;
+    for (const node of nodes) await whenReady(node);
+    return new SizedCluster(dir, nodes);
   }
 
   connect({ port }: NodeProcess): Redis {
     const client = new Redis(port, '127.0.0.1', { maxRetriesPerRequest: null }).on('error', () => undefined);
     this.#clients.push(client);
     return client;
-  }
-
-  whenReady(node: NodeProcess): Promise<void> {
-    return waitUntil(`node ${node.port} is ready`, START_MS, async () => {
-      const response = await fetch(`http://127.0.0.1:${this.consolePorts[this.nodes.indexOf(node)]}/readyz`);
-      const text = await response.text();
-      return response.ok || text;
-    });
   }
 
   /** Writes the keys with these numbers, through all nodes. */

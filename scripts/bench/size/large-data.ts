@@ -1,9 +1,11 @@
 /** Holds far more data than memory, reads a stream through a leader crash, and backs everything up. */
+
 import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Redis } from 'ioredis';
+import { whenReady } from '../../harness/processes/launcher.js';
 import type { NodeProcess } from '../../harness/processes/node-process.js';
 import { NODE_PROGRAM } from '../../harness/processes/node-start.js';
 import { pause } from '../../harness/processes/wait.js';
@@ -52,7 +54,7 @@ export async function runLargeData({ keys, collectionMb, elementBytes, restores 
   await leader.kill();
   await reading;
   void leader.launch();
-  await cluster.whenReady(leader);
+  await whenReady(leader);
   await readGroup(client, seen, count);
   report(`${seen.size} of ${count} entries read, while the leader was killed and returned`);
 

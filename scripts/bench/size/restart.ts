@@ -1,4 +1,5 @@
 /** Compares how soon a node is ready after a clean stop, with few keys and with many. */
+import { whenReady } from '../../harness/processes/launcher.js';
 import { SizedCluster } from './cluster.js';
 
 const FEW_SHARE = 0.01;
@@ -20,7 +21,7 @@ export async function runRestart(keys: number): Promise<boolean> {
       await node.stop(STOP_MS, () => console.log('a node did not stop in time'));
       const startMs = performance.now();
       void node.launch();
-      await cluster.whenReady(node);
+      await whenReady(node);
       times.push(Math.round(performance.now() - startMs));
     }
     slowest.push(Math.max(...times));

@@ -2,17 +2,15 @@
  * The three-node stores that strict mode is compared with, each with a non-pipelining client. All acknowledge a write
  * once two nodes have it.
  */
+
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
 import { connect } from 'node:http2';
-import { join } from 'node:path';
 import type { TextClient } from '../../../server/client/node-client.js';
-import { startAll } from '../../harness/processes/local-nodes.js';
+import { Cluster, scratchDir, startRedis } from '../../harness/processes/launcher.js';
+import { onExit } from '../../harness/processes/on-exit.js';
 import { freePorts } from '../../harness/processes/ports.js';
-import { RedisServer } from '../../harness/processes/redis-server.js';
-import { expectReply, infoFields, openClient, throwIfError } from '../../harness/processes/send-command.js';
+import { expectReply, infoField, infoFields, openClient, throwIfError } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
-import { makeCluster } from './bench-cluster.js';
 
 const NODES = 3;
 const READY_MS = 60_000;
@@ -27,77 +25,46 @@ export interface StoreClient {
 
 export interface DurableStore {
   readonly name: string;
-  readonly pids: () => readonly (number | undefined)[];
-  readonly ready: () => Promise<unknown>;
+  readonly pids: readonly number[];
   readonly open: () => Promise<StoreClient>;
-  readonly kill: () => void;
 }
 
-export async function cartwheelStore(
-  name: string,
-  nodeArgs: readonly string[],
-  baseDir: string,
-): Promise<DurableStore> {
-  const { nodes } = await makeCluster(
-    'side',
-    { name: name.replaceAll(' ', '-'), nodeCount: NODES, nodeArgs },
-    baseDir,
-    undefined,
-  );
-  return {
-    name,
-    pids: () => nodes.map(({ pid }) => pid),
-    async ready() {
-      await startAll(nodes, READY_MS);
-      for (const { port } of nodes) {
-        const isServed = async () => (await infoFields(port, 'dynamo')).get('strict_state') !== 'turning' || 'not yet';
-        await waitUntil('keys are served', READY_MS, isServed);
-      }
-    },
-    open: () => respClient(nodes[0].port, set),
-    kill() {
-      for (const node of nodes) node.signal('SIGKILL');
-    },
-  };
+export async function cartwheelStore(option: string, value: string): Promise<DurableStore> {
+  const { ports, pids } = await Cluster.start(NODES, [`--${option}`, value]);
+  for (const port of ports) {
+    const isServed = async () => (await infoFields(port, 'dynamo')).get('strict_state') !== 'turning' || 'not yet';
+    await waitUntil('keys are served', READY_MS, isServed);
+  }
+  return { name: `${option} ${value}`, pids, open: () => respClient(ports[0], set) };
 }
 
 /**
  * Redis gives weaker guarantees: `GET` reads only the master, which may have been replaced, and `WAIT` does not wait
  * for the replica's fsync.
  */
-export async function redisStore(baseDir: string): Promise<DurableStore> {
-  const ports = await freePorts(NODES);
-  const servers = ports.map((port, at) => {
-    const dir = join(baseDir, `redis-${at}`);
-    mkdirSync(dir);
-    const role = at === 0 ? ['--repl-diskless-sync-delay', '0'] : ['--replicaof', '127.0.0.1', `${ports[0]}`];
-    return RedisServer.launch(port, dir, ['--appendonly', 'yes', '--appendfsync', 'always', ...role]);
-  });
-  const isLinked = async (port: number): Promise<true | string> =>
-    (await infoFields(port, 'replication')).get('master_link_status') === 'up' || 'no link';
-  return {
-    name: 'Redis, WAIT 1, appendfsync always',
-    pids: () => servers.map(({ pid }) => pid),
-    async ready() {
-      await Promise.all(servers.map((server) => server.ready(READY_MS)));
-      for (const port of ports.slice(1)) await waitUntil('a replica follows', READY_MS, () => isLinked(port));
-    },
-    open: () => respClient(ports[0], setAndWait),
-    kill() {
-      for (const server of servers) server.kill();
-    },
-  };
+export async function redisStore(): Promise<DurableStore> {
+  const options = ['--appendonly', 'yes', '--appendfsync', 'always', '--repl-diskless-sync-delay', '0'];
+  const servers = [await startRedis(options)];
+  const [{ port }] = servers;
+  while (servers.length < NODES) {
+    const replica = await startRedis([...options, '--replicaof', '127.0.0.1', `${port}`]);
+    const status = () => infoField(replica.port, 'replication', 'master_link_status');
+    await waitUntil('a replica follows', READY_MS, async () => (await status()) === 'up' || 'no link');
+    servers.push(replica);
+  }
+  const pids = servers.flatMap(({ pid }) => pid ?? []);
+  return { name: 'Redis, WAIT 1, appendfsync always', pids, open: () => respClient(port, setAndWait) };
 }
 
 /** Returns undefined if `etcd` is not on the PATH. */
-export async function etcdStore(baseDir: string): Promise<DurableStore | undefined> {
+export async function etcdStore(): Promise<DurableStore | undefined> {
   if (spawnSync('etcd', ['--version']).status !== 0) return undefined;
   const urls = (await freePorts(2 * NODES)).map((port) => `http://127.0.0.1:${port}`);
   const [forClients, forPeers] = [urls.slice(0, NODES), urls.slice(NODES)];
   const members = forPeers.map((url, at) => {
     const options = {
       name: `m${at}`,
-      'data-dir': join(baseDir, `etcd-${at}`),
+      'data-dir': scratchDir(),
       'listen-client-urls': forClients[at],
       'advertise-client-urls': forClients[at],
       'listen-peer-urls': url,
@@ -117,15 +84,9 @@ export async function etcdStore(baseDir: string): Promise<DurableStore | undefin
       .then(() => true as const, String)
       .finally(client.close);
   };
-  return {
-    name: 'etcd',
-    pids: () => members.map(({ pid }) => pid),
-    ready: () => waitUntil('etcd answers', READY_MS, isReady),
-    open: async () => grpcClient(forClients[0]),
-    kill() {
-      for (const member of members) member.kill('SIGKILL');
-    },
-  };
+  for (const member of members) onExit(() => member.kill('SIGKILL'));
+  await waitUntil('etcd answers', READY_MS, isReady);
+  return { name: 'etcd', pids: members.flatMap(({ pid }) => pid ?? []), open: async () => grpcClient(forClients[0]) };
 }
 
 async function set(client: TextClient, key: string, value: string): Promise<void> {

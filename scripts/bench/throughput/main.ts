@@ -3,30 +3,21 @@
  * redis-benchmark runs after a warm-up, and prints the medians. --compare adds clusters built from another revision.
  */
 
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { orUsage } from '../../harness/processes/command-line.js';
-import { startAll } from '../../harness/processes/local-nodes.js';
-import type { NodeProcess } from '../../harness/processes/node-process.js';
+import { Cluster, scratchDir, startRedis } from '../../harness/processes/launcher.js';
 import { UNBUNDLED_PROGRAM } from '../../harness/processes/node-start.js';
-import { onExit } from '../../harness/processes/on-exit.js';
-import { freePorts } from '../../harness/processes/ports.js';
-import { RedisServer } from '../../harness/processes/redis-server.js';
-import { removeDir } from '../../harness/processes/remove-dir.js';
-import { type BenchCluster, clusterTarget, makeCluster, maxRss, redisTarget } from './bench-cluster.js';
+import type { RedisServer } from '../../harness/processes/redis-server.js';
+import { defineScript, progress, saveJson } from '../../harness/script.js';
+import { clusterTarget, maxRss, redisTarget } from './bench-cluster.js';
 import { type Comparison, comparisonOf, comparisonTable, NAMES } from './comparison.js';
 import { medianRun } from './median.js';
-import { type Options, parseOptions, USAGE } from './options.js';
+import { FLAGS, type Options, optionsOf } from './options.js';
 import { type ClusterConfig, IDLE_BYTES_MAX, LOADED_BYTES_MAX, warmUpLoads } from './plan.js';
 import { type MemoryResult, memoryTable, type Result, ratioOf, resultTable } from './report.js';
-import { type BuiltRevision, buildRevision, RevisionError } from './revision.js';
+import { type BuiltRevision, buildRevision } from './revision.js';
 import { runRounds, type TestRuns, warmUp } from './rounds.js';
-import { strictStores, strictTable } from './strict.js';
+import { strictTable } from './strict.js';
 import { systemsTable } from './systems.js';
 
-const READY_MS = 30_000;
-const STOP_MS = 10_000;
 /**
  * Before the measurement all keys must exist, and V8 must have compiled most of the code, as in a server that has run
  * for half a minute. Otherwise its compiler shows in the p99.
@@ -39,60 +30,37 @@ const QUICK_WARM_UP_JOBS = 1_000;
 const LEGEND = 'ratio: throughput relative to redis-server, from alternating runs; target: the minimum ratio.';
 const QUICK_LEGEND = 'Ratios from one short round, or from a busy machine, are not meaningful.';
 
-class Bench {
-  readonly #options: Options;
-  readonly #dir: string;
-  readonly #redis: RedisServer;
-  readonly #revision: BuiltRevision | undefined;
-  /** The running nodes. */
-  #nodes: readonly NodeProcess[] = [];
-
-  constructor(options: Options, dir: string, redis: RedisServer, revision: BuiltRevision | undefined) {
-    this.#options = options;
-    this.#dir = dir;
-    this.#redis = redis;
-    this.#revision = revision;
+async function measure(
+  { name, nodeCount, nodeArgs }: ClusterConfig,
+  { loads, length, quick }: Options,
+  redis: RedisServer,
+  revision: BuiltRevision | undefined,
+) {
+  progress(`starting ${name}`);
+  // The other revision runs without bundling. So this tree then does too, and only the revision differs.
+  const builds = [
+    ...(revision ? [{ key: NAMES.revision, label: `${name} of ${revision.name}`, program: revision.program }] : []),
+    { key: NAMES.present, label: name, program: revision && UNBUNDLED_PROGRAM },
+  ];
+  const clusters: Cluster[] = [];
+  for (const { program } of builds)
+    clusters.push(await Cluster.start(nodeCount, nodeArgs, { runtimeOf: () => ({ program }) }));
+  const idle = clusters.map((cluster) => maxRss(cluster, 'now'));
+  const targets = [...clusters.map((cluster, at) => clusterTarget(cluster, builds[at].key)), redisTarget(redis)];
+  const [requests, jobs] = quick ? [QUICK_WARM_UP_REQUESTS, QUICK_WARM_UP_JOBS] : [WARM_UP_REQUESTS, WARM_UP_JOBS];
+  for (const load of warmUpLoads(loads)) {
+    progress(`${load.name}, warming up`);
+    await warmUp(targets, load, load.prefix === undefined ? requests : jobs);
   }
-
-  async measure(contender: ClusterConfig): Promise<{ readonly testRuns: TestRuns[]; readonly memory: MemoryResult[] }> {
-    progress(`starting ${contender.name}`);
-    const clusters = await this.#makeClusters(contender);
-    this.#nodes = clusters.flatMap(({ nodes }) => nodes);
-    for (const { nodes } of clusters) await startAll(nodes, READY_MS);
-    const idle = clusters.map(({ nodes }) => maxRss(nodes, 'now'));
-    const targets = [...clusters.map(clusterTarget), redisTarget(this.#redis)];
-    const report = (text: string): void => progress(`${contender.name}, ${text}`);
-    const { loads, length, isQuick } = this.#options;
-    const [requests, jobs] = isQuick ? [QUICK_WARM_UP_REQUESTS, QUICK_WARM_UP_JOBS] : [WARM_UP_REQUESTS, WARM_UP_JOBS];
-    for (const load of warmUpLoads(loads)) {
-      report(`${load.name}, warming up`);
-      await warmUp(targets, load, load.prefix === undefined ? requests : jobs, report);
-    }
-    const testRuns: TestRuns[] = [];
-    for (const load of loads) {
-      testRuns.push(...(await runRounds(targets, load, length, report)));
-    }
-    const memory = clusters.map(({ name, nodes }, index) => ({
-      contender: name === NAMES.present ? contender.name : `${contender.name} of ${this.#revision?.name}`,
-      idleBytes: idle[index],
-      loadedBytes: maxRss(nodes, 'most'),
-    }));
-    await Promise.all(this.#nodes.map((node) => node.stop(STOP_MS, () => progress(`node ${node.port} is killed`))));
-    return { testRuns, memory };
-  }
-
-  kill(): void {
-    for (const node of this.#nodes) node.signal('SIGKILL');
-  }
-
-  async #makeClusters(contender: ClusterConfig): Promise<BenchCluster[]> {
-    // The other revision is compiled but not bundled. So this tree runs without bundling too, and only the revision
-    // differs.
-    const program = this.#revision === undefined ? undefined : UNBUNDLED_PROGRAM;
-    const present = await makeCluster(NAMES.present, contender, this.#dir, program);
-    if (this.#revision === undefined) return [present];
-    return [await makeCluster(NAMES.revision, contender, this.#dir, this.#revision.program), present];
-  }
+  const testRuns: TestRuns[] = [];
+  for (const load of loads) testRuns.push(...(await runRounds(targets, load, length)));
+  const memory = clusters.map((cluster, at) => ({
+    contender: builds[at].label,
+    idleBytes: idle[at],
+    loadedBytes: maxRss(cluster, 'most'),
+  }));
+  for (const cluster of clusters) await cluster.stop();
+  return { testRuns, memory };
 }
 
 function resultOf(contender: string, { load, test, runs }: TestRuns): Result {
@@ -101,67 +69,29 @@ function resultOf(contender: string, { load, test, runs }: TestRuns): Result {
   return { contender, load, test, cluster, redis };
 }
 
-function progress(text: string): void {
-  console.error(`… ${text}`);
-}
-
 async function run(options: Options): Promise<void> {
-  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-bench-'));
-  let stop = (): void => undefined;
-  onExit(() => {
-    stop();
-    removeDir(dir);
-  });
-  if (options.comparesSystems) return console.log(await systemsTable(dir, options.length, progress));
-  if (options.isStrict) {
-    const stores = await strictStores(dir);
-    stop = () => {
-      for (const store of stores) store.kill();
-    };
-    console.log(await strictTable(stores, options.length).finally(stop));
-    return;
-  }
-  if (options.revision !== undefined) progress(`building ${options.revision}`);
-  const revision =
-    options.revision === undefined ? undefined : await buildRevision(options.revision, join(dir, 'revision'));
-  const [redisPort = 0] = await freePorts(1);
-  const redis = RedisServer.launch(redisPort, dir);
-  const bench = new Bench(options, dir, redis, revision);
-  stop = () => {
-    redis.kill();
-    bench.kill();
-  };
-  await redis.ready(READY_MS);
+  if (options.systems) return console.log(await systemsTable(options.length));
+  if (options.strict) return console.log(await strictTable(options.length));
+  if (options.compare !== undefined) progress(`building ${options.compare}`);
+  const revision = options.compare === undefined ? undefined : await buildRevision(options.compare, scratchDir());
+  const redis = await startRedis();
   const results: Result[] = [];
   const comparisons: Comparison[] = [];
   const memory: MemoryResult[] = [];
   for (const contender of options.contenders) {
-    const measured = await bench.measure(contender);
+    const measured = await measure(contender, options, redis, revision);
     results.push(...measured.testRuns.map((testRun) => resultOf(contender.name, testRun)));
     if (revision) comparisons.push(...measured.testRuns.map((testRun) => comparisonOf(contender.name, testRun)));
     memory.push(...measured.memory);
   }
-  redis.kill();
   if (revision) console.log(`\n${comparisonTable(comparisons, revision.name)}`);
   console.log(`\n${resultTable(results)}\n\n${memoryTable(memory, IDLE_BYTES_MAX, LOADED_BYTES_MAX)}`);
-  console.log(`\n${LEGEND}${options.isQuick ? ` ${QUICK_LEGEND}` : ''}`);
-  if (options.jsonPath === undefined) return;
-  const stats = {
+  console.log(`\n${LEGEND}${options.quick ? ` ${QUICK_LEGEND}` : ''}`);
+  saveJson(options.json, {
     results: results.map((result) => ({ ...result, ratio: ratioOf(result) })),
     memory,
     ...(revision && { revision: revision.name, comparisons }),
-  };
-  mkdirSync(dirname(options.jsonPath), { recursive: true });
-  writeFileSync(options.jsonPath, `${JSON.stringify(stats, undefined, 2)}\n`);
+  });
 }
 
-const options = orUsage(parseOptions(process.argv.slice(2)), USAGE);
-if (options !== undefined) {
-  try {
-    await run(options);
-  } catch (error) {
-    if (!(error instanceof RevisionError)) throw error;
-    console.error(error.message);
-    process.exitCode = 1;
-  }
-}
+export const script = defineScript(FLAGS, (values) => run(optionsOf(values)));

@@ -1,109 +1,55 @@
 /** Command-line options of the throughput benchmark. */
 
-import { parseArgs } from 'node:util';
-import { HELP } from '../../harness/processes/command-line.js';
-import { CLUSTER_CONFIGS, CLUSTER_LOADS, type ClusterConfig, GROUPS, LOADS, LONG_LOADS, type Load } from './plan.js';
-import type { RunLength } from './rounds.js';
+import { decimal, integer, someOf, text, toggle, UsageError, type Values } from '../../harness/flags.js';
+import { CLUSTER_CONFIGS, CLUSTER_LOADS, GROUPS, LOADS, LONG_LOADS, type Load } from './plan.js';
 
-export const USAGE = `Usage: npm run bench -- [--quick] [--only buffer3,log3,single] [--loads NAMES] [--tests NAMES] [--rounds N]
-                       [--seconds S] [--cluster] [--strict] [--systems] [--compare REV] [--json FILE]
-       npm run bench -- apps [--help]    runs unmodified libraries instead of single commands
-       npm run bench -- collections [--help]    measures the cost of small collections
-  --quick        smoke test: one round of short runs, about two minutes
-  --only         clusters to measure (all): three nodes with durability buffer or log, or a single node
-  --loads        loads to run, e.g. plain,'-P 16' (all except large values, collections and queues); plain: 50 connections
-                 without pipelining, 100,000 keys; one key: redis-benchmark without -r; counters: INCR; ten keys: MSET, MGET;
-                 scripts: an EVAL that releases a lock; transactions: EXEC of two SETs; messages: PUBLISH to a subscriber on
-                 another node; even messages: the same at a fixed rate, for latencies; collections: pushes, pops, inserts and
-                 ranges on one list, set, hash, sorted set and stream; bull, {bull}: BullMQ jobs with that prefix;
-                 queues: bull, {bull} and scripts
-  --tests        run only these tests, e.g. GET or add,process-3
-  --rounds N     runs per test, alternating with redis-server; medians are shown (3)
-  --seconds S    approximate duration of each run (3)
-  --cluster      also run redis-benchmark --cluster, which sends requests to the nodes that hold the keys
-  --strict       only compare strict SET and GET with durability fsync, Redis with WAIT, and etcd if it is on the PATH
-  --systems      only compare one, three and five nodes, with clients on all of them, with Redis, Valkey and Kvrocks
-  --compare REV  also build this git revision, and compare it with the working tree and redis-server
-  --json FILE    also write the results to a file`;
+const CLUSTER_NAMES = CLUSTER_CONFIGS.map(({ name }) => name);
 
-export interface Options {
-  readonly contenders: readonly ClusterConfig[];
-  readonly loads: readonly Load[];
-  readonly length: RunLength;
-  /** Smoke test mode, which also shortens the warm-up. */
-  readonly isQuick: boolean;
-  readonly isStrict: boolean;
-  readonly comparesSystems: boolean;
-  /** A git revision to compare with. */
-  readonly revision: string | undefined;
-  readonly jsonPath: string | undefined;
-}
+export const FLAGS = {
+  quick: toggle('smoke test: one round of short runs, about two minutes'),
+  only: someOf('clusters: three nodes with durability buffer or log, or a single node', CLUSTER_NAMES),
+  loads: text(
+    'NAME',
+    `such as plain,'-P 16' (all except large values, collections and queues)
+    plain: 50 connections without pipelining, 100,000 keys; one key: redis-benchmark without -r;
+    counters: INCR; ten keys: MSET, MGET; scripts: an EVAL that releases a lock;
+    transactions: EXEC of two SETs; messages: PUBLISH to a subscriber on another node;
+    even messages: the same at a fixed rate; collections: one list, set, hash, sorted set and stream;
+    bull, {bull}: BullMQ jobs with that prefix; queues: bull, {bull} and scripts`,
+  ).list(),
+  tests: text('NAME', 'run only these tests, such as GET or add,process-3').list(),
+  rounds: integer('runs per test, alternating with redis-server; medians are shown', 1, 100).or(3, 1),
+  seconds: decimal('approximate duration of each run', 0.1, 60).or(3, 1),
+  cluster: toggle('also run redis-benchmark --cluster, which understates the rate of short runs'),
+  strict: toggle('only compare strict keys with durability fsync, Redis with WAIT, and etcd if it is on the PATH'),
+  systems: toggle('only compare 1, 3 and 5 nodes, with clients on all of them, with Redis, Valkey and Kvrocks'),
+  compare: text('REV', 'also build and measure this git revision'),
+  json: text('FILE', 'also write the results to a file'),
+};
 
-/** Parses the command line. Returns an error message if it is invalid. */
-export function parseOptions(argv: readonly string[]): Options | string {
-  const values = parse(argv);
-  if (typeof values === 'string') return values;
-  const only = values.only?.split(',') ?? CLUSTER_CONFIGS.map(({ name }) => name);
-  const contenders = CLUSTER_CONFIGS.filter(({ name }) => only.includes(name));
-  if (contenders.length !== only.length)
-    return `--only: expected some of ${CLUSTER_CONFIGS.map(({ name }) => name).join()}`;
+export type Options = ReturnType<typeof optionsOf>;
+
+export function optionsOf(values: Values<typeof FLAGS>) {
   const defaults = values.cluster ? [...LOADS, ...CLUSTER_LOADS] : LOADS;
-  const selected =
-    values.loads === undefined ? defaults : loadsNamed(values.loads.split(','), [...defaults, ...LONG_LOADS]);
-  if (typeof selected === 'string') return selected;
-  const loads = values.tests === undefined ? selected : withTests(values.tests.split(','), selected);
-  if (typeof loads === 'string') return loads;
-  const rounds = Number(values.rounds ?? (values.quick ? 1 : 3));
-  const runSeconds = Number(values.seconds ?? (values.quick ? 1 : 3));
-  if (!Number.isInteger(rounds) || rounds < 1 || rounds > 100) return '--rounds: expected 1 to 100';
-  if (!(runSeconds >= 0.1 && runSeconds <= 60)) return '--seconds: expected 0.1 to 60';
-  const length = { rounds, runSeconds };
+  const selected = values.loads === undefined ? defaults : loadsNamed(values.loads, [...defaults, ...LONG_LOADS]);
   return {
-    contenders,
-    loads,
-    length,
-    isQuick: values.quick,
-    isStrict: values.strict,
-    comparesSystems: values.systems,
-    revision: values.compare,
-    jsonPath: values.json,
+    ...values,
+    contenders: CLUSTER_CONFIGS.filter(({ name }) => values.only.includes(name)),
+    loads: values.tests === undefined ? selected : withTests(values.tests, selected),
+    length: { rounds: values.rounds, runSeconds: values.seconds },
   };
 }
 
-function loadsNamed(names: readonly string[], all: readonly Load[]): Load[] | string {
+function loadsNamed(names: readonly string[], all: readonly Load[]): Load[] {
   const known = [...all.map(({ name }) => name), ...GROUPS.keys()];
-  if (!names.every((name) => known.includes(name))) return `--loads: expected some of ${known.join()}`;
+  if (!names.every((name) => known.includes(name))) throw new UsageError(`--loads: expected some of ${known.join()}`);
   return all.filter((load) => names.some((name) => name === load.name || GROUPS.get(name)?.includes(load)));
 }
 
-function withTests(names: readonly string[], loads: readonly Load[]): Load[] | string {
+function withTests(names: readonly string[], loads: readonly Load[]): Load[] {
   const known = new Set<string>(loads.flatMap(({ tests }) => tests));
-  if (!names.every((name) => known.has(name))) return `--tests: expected some of ${[...known].join()}`;
+  if (!names.every((name) => known.has(name))) throw new UsageError(`--tests: expected some of ${[...known].join()}`);
   return loads
     .map((load) => ({ ...load, tests: load.tests.filter((test) => names.includes(test)) }))
     .filter(({ tests }) => tests.length > 0);
-}
-
-function parse(argv: readonly string[]) {
-  if (argv.includes(HELP)) return HELP;
-  try {
-    return parseArgs({
-      args: [...argv],
-      options: {
-        quick: { type: 'boolean', default: false },
-        cluster: { type: 'boolean', default: false },
-        strict: { type: 'boolean', default: false },
-        systems: { type: 'boolean', default: false },
-        only: { type: 'string' },
-        loads: { type: 'string' },
-        tests: { type: 'string' },
-        rounds: { type: 'string' },
-        seconds: { type: 'string' },
-        compare: { type: 'string' },
-        json: { type: 'string' },
-      },
-    }).values;
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
-  }
 }

@@ -47,7 +47,8 @@ export function resultTable(results: readonly Result[]): string {
   return textTable(header, rows);
 }
 
-function runCells(run: Run): string[] {
+export function runCells(run: Run | undefined): string[] {
+  if (run === undefined) return ['', '', '', ''];
   return [rateText(run), run.p50Ms.toFixed(2), run.p99Ms.toFixed(2), cpuText(run)];
 }
 

@@ -1,8 +1,10 @@
 /** Builds another git revision of this project in a separate directory. */
+
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { ScriptError } from '../../harness/script.js';
 
 /** The project root, relative to this file's compiled location. */
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
@@ -20,11 +22,8 @@ export interface BuiltRevision {
   readonly program: string;
 }
 
-/** The revision does not exist or cannot be built. */
-export class RevisionError extends Error {}
-
 /**
- * Checks out `revision` into `dir`, which must not exist, and builds it. Shares this tree's `node_modules` if the
+ * Checks out `revision` into `dir`, which must be empty or absent, and builds it. Shares this tree's `node_modules` if the
  * locked versions match, and otherwise runs `npm ci`.
  */
 export async function buildRevision(revision: string, dir: string): Promise<BuiltRevision> {
@@ -35,17 +34,17 @@ export async function buildRevision(revision: string, dir: string): Promise<Buil
     '--end-of-options',
     `${revision}^{commit}`,
   ]).catch(() => {
-    throw new RevisionError(`--compare: git knows no commit '${revision}'`);
+    throw new ScriptError(`--compare: git knows no commit '${revision}'`);
   });
   // Unlike a worktree, a shared clone leaves nothing in the repository if this process is killed.
   await run(ROOT, 'git', ['clone', '--quiet', '--shared', '--no-checkout', ROOT, dir]);
   await run(dir, 'git', ['checkout', '--quiet', '--detach', commit]);
   await providePackages(dir);
   const setup = SETUP_MODULES.find((path) => existsSync(join(dir, path)));
-  if (setup === undefined) throw new RevisionError(`${revision} has no build script`);
+  if (setup === undefined) throw new ScriptError(`${revision} has no build script`);
   await run(dir, process.execPath, ['--input-type=module', '--eval', `import { build } from '${setup}'; build();`]);
   const program = join(dir, PROGRAM);
-  if (!existsSync(program)) throw new RevisionError(`${revision} has no server entry point`);
+  if (!existsSync(program)) throw new ScriptError(`${revision} has no server entry point`);
   return { name: await run(dir, 'git', ['rev-parse', '--short', 'HEAD']), program };
 }
 
@@ -87,7 +86,7 @@ function run(dir: string, program: string, args: readonly string[]): Promise<str
     child.on('close', (code) => {
       const printed = output?.join('').trim() ?? '';
       if (code === 0) resolve(printed);
-      else reject(new RevisionError(`'${[program, ...args].join(' ')}' failed:\n${printed}\n${errors?.join('')}`));
+      else reject(new ScriptError(`'${[program, ...args].join(' ')}' failed:\n${printed}\n${errors?.join('')}`));
     });
   });
 }

@@ -1,5 +1,7 @@
 /** Runs the same load on several servers in interleaved rounds, so that machine noise affects them all. */
+
 import { cpuTimeUs } from '../../harness/processes/cpu-time.js';
+import { progress } from '../../harness/script.js';
 import { runLoad, runSpread } from './load-run.js';
 import type { Measurement } from './measurement.js';
 import { DUE_JOBS, isQueueTest, type Load, type Test } from './plan.js';
@@ -47,25 +49,17 @@ export interface RunLength {
   readonly requestsMin?: number;
 }
 
-/** Receives progress messages. */
-export type Progress = (text: string) => void;
-
-/** Runs each of the load's tests on all targets. Retries of failed runs are also reported to `progress`. */
-export async function runRounds(
-  targets: readonly BenchTarget[],
-  load: Load,
-  length: RunLength,
-  progress: Progress,
-): Promise<TestRuns[]> {
+/** Runs each of the load's tests on all targets. */
+export async function runRounds(targets: readonly BenchTarget[], load: Load, length: RunLength): Promise<TestRuns[]> {
   const results: TestRuns[] = [];
   for (const test of load.tests) {
-    const requests = await requestsOfAll(targets, load, test, length, progress);
+    const requests = await requestsOfAll(targets, load, test, length);
     const runs = new Map(targets.map(({ name }): [string, Run[]] => [name, []]));
     for (let round = 0; round < length.rounds; round++) {
       progress(`${load.name} ${test}, round ${round + 1} of ${length.rounds}`);
       for (const target of rotated(targets, round)) {
         const count = requests.get(target) ?? length.requestsMin ?? REQUESTS_MIN;
-        const run = await withRetries(() => measure(target, load, test, count), progress);
+        const run = await withRetries(() => measure(target, load, test, count));
         runs.get(target.name)?.push(run);
       }
     }
@@ -75,21 +69,16 @@ export async function runRounds(
 }
 
 /** Runs a load without measuring it. */
-export async function warmUp(
-  targets: readonly BenchTarget[],
-  load: Load,
-  requests: number,
-  progress: Progress,
-): Promise<void> {
+export async function warmUp(targets: readonly BenchTarget[], load: Load, requests: number): Promise<void> {
   for (const test of load.tests) {
     for (const target of targets) {
-      await withRetries(() => runOn(target, load, test, requests), progress);
+      await withRetries(() => runOn(target, load, test, requests));
     }
   }
 }
 
 /** Returns the first successful attempt's result, or rejects with the last error. */
-async function withRetries<T>(attempt: () => Promise<T>, progress: Progress): Promise<T> {
+async function withRetries<T>(attempt: () => Promise<T>): Promise<T> {
   for (let left = ATTEMPTS - 1; ; left--) {
     try {
       return await attempt();
@@ -127,14 +116,13 @@ async function requestsOfAll(
   load: Load,
   test: Test,
   { runSeconds, requestsMin = isQueueTest(test) ? JOBS_MIN : REQUESTS_MIN }: RunLength,
-  progress: Progress,
 ): Promise<Map<BenchTarget, number>> {
   if (test === 'first-due') return new Map(targets.map((target) => [target, DUE_JOBS]));
   const counts = new Map<BenchTarget, number>();
   for (const target of targets) {
     const probe = Math.ceil(requestsMin * PROBE_SHARE) * Math.min(load.pipeline, 4);
     const probed = (): Promise<Measurement> => runOn(target, load, test, probe);
-    const { operationsPerSecond } = await withRetries(probed, progress);
+    const { operationsPerSecond } = await withRetries(probed);
     const wanted = Math.round(operationsPerSecond * runSeconds);
     counts.set(target, Math.min(REQUESTS_MAX, Math.max(requestsMin, wanted)));
   }

@@ -14,26 +14,17 @@ const KEYS = 10_000;
 const VALUE = 'x'.repeat(PLAIN.valueBytes);
 const TESTS = ['set', 'get'] as const;
 
-/** Returns the stores to compare. The first is the baseline for ratios. */
-export async function strictStores(dir: string, nodeArgs: readonly string[] = []): Promise<DurableStore[]> {
-  const etcd = await etcdStore(dir);
-  return [
-    await cartwheelStore('durability fsync', [...nodeArgs, '--durability', 'fsync'], dir),
-    await cartwheelStore('strict yes', [...nodeArgs, '--strict', 'yes'], dir),
-    await redisStore(dir),
-    ...(etcd === undefined ? [] : [etcd]),
-  ];
-}
-
-export async function strictTable(
-  stores: readonly DurableStore[],
-  { rounds, runSeconds }: RunLength,
-  keys = KEYS,
-): Promise<string> {
+/** The first store is the baseline for ratios. */
+export async function strictTable({ rounds, runSeconds }: RunLength): Promise<string> {
+  const stores = [
+    await cartwheelStore('durability', 'fsync'),
+    await cartwheelStore('strict', 'yes'),
+    await redisStore(),
+    await etcdStore(),
+  ].filter((store) => store !== undefined);
   for (const store of stores) {
-    await store.ready();
     let next = 0;
-    await run(store, 'set', () => (next < keys ? next++ : undefined));
+    await run(store, 'set', () => (next < KEYS ? next++ : undefined));
   }
   const rows: string[][] = [];
   for (const test of TESTS) {
@@ -42,7 +33,7 @@ export async function strictTable(
     for (let round = 0; round <= rounds; round++) {
       for (const [at, store] of stores.entries()) {
         const one = await run(store, test, (elapsedMs) =>
-          elapsedMs < runSeconds * 1000 ? Math.floor(Math.random() * keys) : undefined,
+          elapsedMs < runSeconds * 1000 ? Math.floor(Math.random() * KEYS) : undefined,
         );
         if (round > 0) runs[at].push(one);
       }
@@ -70,7 +61,7 @@ async function run(
   nextKey: (elapsedMs: number) => number | undefined,
 ): Promise<Run> {
   const clients = await Promise.all(Array.from({ length: PLAIN.connections }, store.open));
-  const usedUs = (): number | undefined => cpuTimeUs(store.pids().filter((pid) => pid !== undefined));
+  const usedUs = (): number | undefined => cpuTimeUs(store.pids);
   const [latenciesMs, beganMs, beforeUs] = [[] as number[], performance.now(), usedUs()];
   await Promise.all(
     clients.map(async (client) => {

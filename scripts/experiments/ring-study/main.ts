@@ -1,21 +1,28 @@
 /**
  * Reproduces figure 8 of the Dynamo paper: load balance versus per-node metadata size for three partitioning
  * strategies.
- *
- * `npm run ring-study -- [--seed 1] [--trials 50] [--svg FILE]` prints a table and plots it in FILE (default:
- * ./ring-study.svg). The same seed produces the same results.
- *
- * `npm run ring-study -- --scale [--partitions 4096] [--repeat 3]` measures membership overhead with 10, 100 and 1,000
- * nodes.
  */
+
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { partitionCountError, SLOT_COUNT } from '../../../cluster/ring/slots.js';
 import { renderSvg } from '../../harness/chart.js';
+import { integer, text, toggle, UsageError, type Values } from '../../harness/flags.js';
+import { defineScript } from '../../harness/script.js';
 import { chartOf } from './chart.js';
 import { NODES, PARTITIONS_OF_STRATEGY_2, PRIMARIES } from './paper.js';
-import { type Plan, readPlan } from './plan.js';
 import { measureScale, NODE_COUNTS, scaleTable } from './scale.js';
 import { partitionTable, study, studyTable } from './study.js';
+
+const FLAGS = {
+  seed: integer('the same seed gives the same results', 0, 2 ** 32 - 1).or(1),
+  trials: integer('random rings that are averaged for each result', 1, 10_000).or(50),
+  svg: text('FILE', 'where to save the chart').or('ring-study.svg'),
+  scale: toggle('measure the cost of membership with 10, 100 and 1,000 nodes instead'),
+  partitions: integer('with --scale: partitions of the ring', 1, SLOT_COUNT).or(4096),
+  repeat: integer('with --scale: repetitions of each timing; medians are shown', 1, 1000).or(3),
+};
+type Plan = Values<typeof FLAGS>;
 
 async function runStudy({ seed, trials, svg }: Plan): Promise<void> {
   const result = study(seed, trials);
@@ -49,12 +56,8 @@ function runScale({ partitions, repeat }: Plan): void {
   console.log(scaleTable(NODE_COUNTS.map((nodes) => measureScale(nodes, partitions, repeat))));
 }
 
-try {
-  const plan = readPlan();
-  if (plan.scale) runScale(plan);
-  else await runStudy(plan);
-} catch (error) {
-  if (!(error instanceof RangeError || (error instanceof TypeError && 'code' in error))) throw error;
-  console.error(error.message);
-  process.exitCode = 1;
-}
+await defineScript(FLAGS, async (plan) => {
+  const error = partitionCountError(plan.partitions);
+  if (error !== undefined) throw new UsageError(`--partitions ${error}`);
+  return plan.scale ? runScale(plan) : runStudy(plan);
+})('Usage: npm run ring-study -- [OPTIONS]', process.argv.slice(2));

@@ -1,10 +1,12 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 
 /** Linux reports CPU times in hundredths of a second (USER_HZ), regardless of the kernel's tick rate. */
 const US_PER_TICK = 10_000;
 /** Indexes of utime and stime (fields 14 and 15 in proc(5)), relative to field 3, the first after the program name. */
 const USER_FIELD = 14 - 3;
 const SYSTEM_FIELD = 15 - 3;
+/** cutime and cstime follow them. */
+const CHILDREN_OFFSET = 2;
 
 /**
  * Returns the total CPU time of all threads of the processes in µs, with a resolution of 10 ms. Returns undefined if
@@ -22,11 +24,17 @@ export function cpuTimeUs(pids: readonly number[]): number | undefined {
   }
 }
 
+/** Returns the CPU time of this process's exited children in µs, or undefined if /proc is unavailable. */
+export function exitedChildrenUs(): number | undefined {
+  const path = '/proc/self/stat';
+  return existsSync(path) ? parseStat(readFileSync(path, 'utf8'), CHILDREN_OFFSET) : undefined;
+}
+
 /** Parses /proc/PID/stat and returns user plus system time in µs, or undefined if the fields are missing. */
-export function parseStat(text: string): number | undefined {
+export function parseStat(text: string, offset = 0): number | undefined {
   // The program name is in parentheses and may itself contain spaces and parentheses.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  const us = (Number(fields[USER_FIELD]) + Number(fields[SYSTEM_FIELD])) * US_PER_TICK;
+  const us = (Number(fields[USER_FIELD + offset]) + Number(fields[SYSTEM_FIELD + offset])) * US_PER_TICK;
   return Number.isFinite(us) ? us : undefined;
 }
 

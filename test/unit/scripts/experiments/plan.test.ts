@@ -1,14 +1,13 @@
 import test from 'ava';
 import { mergedItems } from '../../../../scripts/experiments/cart.js';
-import { EXPERIMENTS, type Plan, readPlan } from '../../../../scripts/experiments/plan.js';
+import { EXPERIMENTS, FLAGS, namesOf } from '../../../../scripts/experiments/plan.js';
 import { SeededRandom } from '../../../../scripts/experiments/requests.js';
 import { shares } from '../../../../scripts/experiments/versions.js';
-import { HELP } from '../../../../scripts/harness/processes/command-line.js';
+import { readFlags } from '../../../../scripts/harness/flags.js';
 
-function plan(...words: string[]): Plan {
-  const read = readPlan(words);
-  if (typeof read === 'string') throw new Error(read);
-  return read;
+function plan(...words: string[]) {
+  const values = readFlags(FLAGS, words);
+  return { names: namesOf(values), seconds: values.seconds, rate: values.rate, out: values.out };
 }
 
 test('experiments run in a fixed order, and "all" selects every experiment', (t) => {
@@ -22,12 +21,11 @@ test('experiments run in a fixed order, and "all" selects every experiment', (t)
 });
 
 test('invalid experiment options are reported', (t) => {
-  t.regex(String(readPlan([])), /^expected the name of an experiment/);
-  t.regex(String(readPlan(['figure4'])), /'figure4'/);
-  t.regex(String(readPlan(['all', '--seconds', '0'])), /^--seconds: expected 0.5 to/);
-  t.regex(String(readPlan(['all', '--rate', 'fast'])), /^--rate: expected 1 to/);
-  t.regex(String(readPlan(['all', '--wrong'])), /--wrong/);
-  t.is(readPlan(['all', HELP]), HELP);
+  t.throws(() => plan(), { message: /^expected the name of an experiment/ });
+  t.throws(() => plan('figure4'), { message: /'figure4'/ });
+  t.throws(() => plan('all', '--seconds', '0'), { message: /^--seconds: expected 0.5 to/ });
+  t.throws(() => plan('all', '--rate', 'fast'), { message: /^--rate: expected 1 to/ });
+  t.throws(() => plan('all', '--wrong'), { message: /--wrong/ });
 });
 
 test('the distribution of versions per read excludes reads that found none', (t) => {

@@ -43,3 +43,12 @@ test('only a baseline may stall or give a wrong result', (t) => {
     t.false(hasPassed(results(good, good, bad)));
   }
 });
+
+test('the total CPU ratio is the median of the rounds, over the phases that both completed', (t) => {
+  const life = (...seconds: number[]): Outcome => ({ phases: seconds.flatMap((each) => took(each).phases) });
+  const totals = (old: Outcome[], own: Outcome[]) =>
+    resultTable(results(own, old, own)).match(/^queue +1\.00 +(.*)$/m)?.[1];
+  t.is(totals([life(1, 3)], [life(2, 3, 50)]), '1.25 (2 of 3 phases)');
+  t.is(totals([life(1), life(2), life(4)], [life(9), life(3), life(4)]), '1.50');
+  t.is(totals([STALLED], [life(1)]), '-');
+});

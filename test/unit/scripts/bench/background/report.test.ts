@@ -1,7 +1,6 @@
 import test from 'ava';
 import { build } from 'hdr-histogram-js';
 import { parseStats, sumOf } from '../../../../../scripts/bench/background/node-stats.js';
-import { parseOptions } from '../../../../../scripts/bench/background/plan.js';
 import { outcomeTable } from '../../../../../scripts/bench/background/report.js';
 
 test('the table shows latencies in ms and whether the repair finished', (t) => {
@@ -45,26 +44,4 @@ test('parseStats reads numeric INFO fields and skips the rest', (t) => {
     ],
   );
   t.is(sumOf([stats, stats, new Map()], ['hints_kept', 'share']), 25);
-});
-
-test('--quick shrinks the background benchmark, and explicit options override it', (t) => {
-  t.deepEqual(parseOptions([]), { work: 'hints', keys: 200_000, seconds: 60, rate: undefined });
-  t.deepEqual(parseOptions(['--quick', '--work', 'exchange', '--rate', '500', '--seconds', '9']), {
-    work: 'exchange',
-    keys: 40_000,
-    seconds: 9,
-    rate: 500,
-  });
-});
-
-test('the background benchmark reports invalid options', (t) => {
-  for (const [argv, reason] of [
-    [['--work', 'none'], /--work: expected hints or exchange/],
-    [['--keys', '0'], /--keys/],
-    [['--seconds', '0.5'], /--seconds/],
-    [['--rate', 'many'], /--rate/],
-    [['--else'], /--else/],
-  ] as const) {
-    t.regex(String(parseOptions(argv)), reason);
-  }
 });

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { highestRate } from '../../../../../scripts/bench/sites/calibration.js';
-import { parseOptions } from '../../../../../scripts/bench/sites/plan.js';
+import { FLAGS, optionsOf } from '../../../../../scripts/bench/sites/plan.js';
 import {
   catchUpVerdict,
   cpuVerdict,
@@ -8,6 +8,7 @@ import {
   seedingVerdict,
   visibilityVerdict,
 } from '../../../../../scripts/bench/sites/verdicts.js';
+import { readFlags } from '../../../../../scripts/harness/flags.js';
 
 const LOAD = { sets: 1000, servedShare: 1, idleCores: 0.6 };
 
@@ -54,10 +55,10 @@ test('calibration ends just below the highest rate that fits, or fails on a busy
 });
 
 test('the benchmark of sites takes node flags, and names an invalid option', (t) => {
-  t.like(parseOptions(['--only=lag', '--nodes=3', '--node-flag=--cpu-prof']), {
+  t.like(optionsOf(readFlags(FLAGS, ['--only=lag', '--nodes=3', '--node-flag=--cpu-prof'])), {
     only: ['lag'],
     launch: { nodeCount: 3, runtimeFlags: ['--cpu-prof'] },
   });
   for (const arg of ['--only=lag,x', '--nodes=2', '--keys=0', '--rate=x', '--other=1'])
-    t.true(String(parseOptions([arg])).includes(arg.split('=')[0]), arg);
+    t.throws(() => readFlags(FLAGS, [arg]), { message: new RegExp(arg.split('=')[0]) });
 });

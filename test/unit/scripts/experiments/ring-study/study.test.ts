@@ -1,7 +1,6 @@
 import test from 'ava';
 import { chartOf } from '../../../../../scripts/experiments/ring-study/chart.js';
 import { FIGURE_8 } from '../../../../../scripts/experiments/ring-study/paper.js';
-import { readPlan } from '../../../../../scripts/experiments/ring-study/plan.js';
 import { partitionsWithin, study, studyTable } from '../../../../../scripts/experiments/ring-study/study.js';
 import { renderSvg } from '../../../../../scripts/harness/chart.js';
 import { longTest } from '../../../../long-test.js';
@@ -48,21 +47,4 @@ test('all points of the chart lie inside the plot area', async (t) => {
   for (const [, cx, cy] of circles) {
     t.true(Number(cx) <= 600 && Number(cy) <= 390, `${cx} ${cy}`);
   }
-});
-
-test('the ring study reports invalid options', (t) => {
-  t.deepEqual(readPlan([]), {
-    seed: 1,
-    trials: 50,
-    svg: 'ring-study.svg',
-    scale: false,
-    partitions: 4096,
-    repeat: 3,
-  });
-  t.throws(() => readPlan(['--partitions', '100']), { message: '--partitions must be a power of two' });
-  t.is(readPlan(['--svg', 'there.svg']).svg, 'there.svg');
-  t.throws(() => readPlan(['--seed', 'x']), {
-    message: "--seed must be a whole number from 0 to 4294967295, got 'x'",
-  });
-  t.throws(() => readPlan(['--trials', '0']), { instanceOf: RangeError });
 });

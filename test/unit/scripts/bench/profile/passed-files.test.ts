@@ -1,5 +1,5 @@
 import test from 'ava';
-import { type Coverage, inAllRounds, passedFiles } from '../../../scripts/bench/passes/passed-files.js';
+import { type Coverage, inAllRounds, passedFiles } from '../../../../../scripts/bench/profile/passed-files.js';
 
 /** Builds the coverage report of one node from the call counts of each module's functions. */
 function node(modules: Readonly<Record<string, readonly number[]>>): Coverage {
