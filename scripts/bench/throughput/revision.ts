@@ -23,7 +23,7 @@ export interface BuiltRevision {
 }
 
 /**
- * Checks out `revision` into `dir`, which must be empty or absent, and builds it. Shares this tree's `node_modules` if the
+ * Checks out `revision` into `dir`, which must hold no files, and builds it. Shares this tree's `node_modules` if the
  * locked versions match, and otherwise runs `npm ci`.
  */
 export async function buildRevision(revision: string, dir: string): Promise<BuiltRevision> {
