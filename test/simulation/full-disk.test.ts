@@ -3,10 +3,10 @@ import test from 'ava';
 import { appendUpdate, setRangeUpdate } from '../../cluster/updates/string-operations.js';
 import { call } from './commit-stage.js';
 import type { Machine } from './machine.js';
+import { read } from './read-siblings.js';
 import { add, put, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
-import { read } from './transaction-workloads.js';
 
 test.serial(
   'a write that needs space runs exactly once on another node when the disk of its leader is full',

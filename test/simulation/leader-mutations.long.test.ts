@@ -10,8 +10,8 @@ import { EligibilityTable } from '../../cluster/quorum/eligibility/eligibility-t
 import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { InboundRequests } from '../../cluster/routing/inbound-requests.js';
 import { Peer } from '../../cluster/wire/peer.js';
-import { FAULT_CASES, runFaultCase } from './leader-faults.js';
 import { REFUSED, Scenario } from './scenario.js';
+import { FAULT_CASES, runFaultCase } from './server/profiles/leader-faults.js';
 import { ROW } from './small-cluster.js';
 import { stubGetter, stubMethod } from './stub-method.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
@@ -160,7 +160,7 @@ function disableFencing(t: ExecutionContext): void {
 
 /**
  * Defines a test that runs a fault case with one rule disabled and expects a violation. `leader-faults.test.ts` runs
- * the same cases with all rules. `seed` is the first one to try, in place of the fault case's own.
+ * the same cases with all rules. `seed` is the first one to try.
  */
 function detects<K extends PropertyKey, T extends Record<K, unknown>>(
   title: string,
@@ -168,23 +168,20 @@ function detects<K extends PropertyKey, T extends Record<K, unknown>>(
   prototype: T,
   name: K,
   broken: T[K],
-  { seed, isUnfenced = false }: { readonly seed?: number; readonly isUnfenced?: boolean } = {},
+  { seed: first = 1, isUnfenced = false }: { readonly seed?: number; readonly isUnfenced?: boolean } = {},
 ): void {
   test.serial(title, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const faultCase = FAULT_CASES[when];
     if (faultCase === undefined) return t.fail(`unknown fault case: ${when}`);
-    const first = seed ?? faultCase.seed ?? 1;
     if (isUnfenced) {
       disableFencing(t);
-      t.deepEqual(await runFaultCase({ ...faultCase, seed: first }), []);
+      t.deepEqual(await runFaultCase(faultCase, first), []);
     }
     stubMethod(t, prototype, name, broken);
     let violations: readonly string[] = [];
     for (let next = first; next < first + SEEDS_MAX && violations.length === 0; next++) {
-      violations = (await runFaultCase({ ...faultCase, seed: next })).filter((violation) =>
-        SPLIT_BRAIN.test(violation),
-      );
+      violations = (await runFaultCase(faultCase, next)).filter((violation) => SPLIT_BRAIN.test(violation));
       t.log(`seed ${next}`);
     }
     t.log(violations);

@@ -6,10 +6,10 @@ import test from 'ava';
 import { longTest } from '../long-test.js';
 import { sampledVariants } from '../run-mode.js';
 import type { Machine, Tampering } from './machine.js';
+import { read } from './read-siblings.js';
 import { type PendingRequest, put, REFUSED, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
-import { read } from './transaction-workloads.js';
 
 const SECOND_MS = 1_000;
 /** The default durability, under which writes survive `kill -9`. */

@@ -53,6 +53,10 @@ export class Incarnation implements Process {
   node: ClusterNode | undefined;
   hasOpened = false;
   store: MemoryStore | undefined;
+  /** Called when the process has ended. */
+  readonly onExit: (() => void)[] = [];
+  /** Replaces `Machine.stop` for a node that has left the cluster, if the process runs more than the node. */
+  shutDown: (() => Promise<void>) | undefined;
 }
 
 export interface MachineDeps {
@@ -170,6 +174,7 @@ export class Machine {
     if (lost === 'power') this.#deps.network.powerLost(incarnation);
     else this.#deps.network.processDied(incarnation);
     this.incarnation = undefined;
+    for (const notify of incarnation.onExit) notify();
   }
 
   /**
@@ -281,6 +286,7 @@ export class Machine {
     this.#disk = incarnation.store?.disk;
     this.#deps.network.processDied(incarnation);
     this.incarnation = undefined;
+    for (const notify of incarnation.onExit) notify();
   }
 
   #opened(incarnation: Incarnation, node: ClusterNode): void {
@@ -290,7 +296,10 @@ export class Machine {
     incarnation.node = node;
     incarnation.hasOpened = true;
     node.rebalancer?.onGone(() => {
-      if (incarnation.node === node) this.stop(() => this.#deps.left(this));
+      if (incarnation.node !== node) return;
+      const left = (): void => this.#deps.left(this);
+      if (incarnation.shutDown === undefined) this.stop(left);
+      else void incarnation.shutDown().then(left);
     });
     this.#deps.opened(this, node);
     this.#deps.tampering.node?.(this, node);

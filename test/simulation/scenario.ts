@@ -10,10 +10,10 @@ import type { Sibling, VersionVector } from '../../cluster/versioning/object.js'
 import { EPOCH_MS, type Machine } from './machine.js';
 import { MembershipChanges } from './membership-changes.js';
 import { Prng } from './prng.js';
+import { read } from './read-siblings.js';
 import { DB } from './row-name.js';
 import { runCommand } from './run-handler.js';
 import { SmallCluster, type SmallClusterOptions } from './small-cluster.js';
-import { read } from './transaction-workloads.js';
 
 const NODES = 5;
 const POLL_US = 500;
@@ -32,7 +32,7 @@ export class Scenario {
   readonly #changes: MembershipChanges;
   #keyCount = 0;
 
-  private constructor(small: SmallCluster) {
+  constructor(small: SmallCluster) {
     this.small = small;
     const { cluster, scheduler, trace } = small;
     this.#changes = new MembershipChanges(new Prng(1), { cluster, scheduler, trace, losses: { mayLose: () => false } });
@@ -145,7 +145,7 @@ export class Scenario {
     this.small.cluster.network.heal();
   }
 
-  /** Sleeps inside a transaction body. It does not drive the scheduler, so the test itself must use `until`. */
+  /** Unlike `advance`, this does not drive the scheduler. Use it while something else does, such as `until`. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => void this.small.scheduler.after(ms * 1_000, undefined, resolve));
   }

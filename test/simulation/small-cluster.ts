@@ -58,8 +58,6 @@ export class SmallCluster {
   readonly cluster: Cluster;
   /** Descriptions of the invariant violations found so far. */
   readonly violations: string[] = [];
-  /** Whether a frozen node briefly runs to accept each request, without noticing that time has passed. */
-  servesWhileFrozen = false;
   #untilUs = Number.POSITIVE_INFINITY;
   /** The number of client requests in flight. */
   #inFlight = 0;
@@ -120,21 +118,30 @@ export class SmallCluster {
     await this.scheduler.run(this.scheduler.nowUs + LEADERS_KNOWN_US);
   }
 
+  /** Lets no new requests or faults start after `durationMs`. */
+  endAfter(durationMs: number): void {
+    this.#untilUs = this.scheduler.nowUs + durationMs * 1_000;
+  }
+
   /** Runs for `durationMs`, then waits for the requests in flight. Stops early on a violation. */
   async runFor(durationMs: number): Promise<void> {
-    this.#untilUs = this.scheduler.nowUs + durationMs * 1_000;
+    this.endAfter(durationMs);
     const isDone = (): boolean => this.violations.length > 0 || (this.isOver && this.#inFlight === 0);
     await this.scheduler.run(this.#untilUs + DRAIN_US, isDone);
   }
 
-  /** Ends all faults, waits until all nodes are connected, then runs for another `settleUs`. */
-  async recover(settleUs: number): Promise<void> {
+  endFaults(): void {
     const { machines, network } = this.cluster;
     network.heal();
     for (const machine of machines) {
       machine.thaw();
       machine.start();
     }
+  }
+
+  /** Ends all faults, waits until all nodes are connected, then runs for another `settleUs`. */
+  async recover(settleUs: number): Promise<void> {
+    this.endFaults();
     await this.scheduler.run(this.scheduler.nowUs + DRAIN_US, () => this.cluster.isFullyConnected());
     await this.scheduler.run(this.scheduler.nowUs + settleUs);
   }
@@ -163,8 +170,7 @@ export class SmallCluster {
     };
     const arrive = (): void => send(node.openSession(), end);
     // Defer the request until the process thaws. A frozen process that handled it now would not notice its own stall.
-    if (incarnation.frozenUntilUs > this.scheduler.nowUs && !this.servesWhileFrozen)
-      this.scheduler.after(0, incarnation, arrive);
+    if (incarnation.frozenUntilUs > this.scheduler.nowUs) this.scheduler.after(0, incarnation, arrive);
     else arrive();
     poll();
     return true;

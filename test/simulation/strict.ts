@@ -2,11 +2,11 @@
  * Runs strict-key clients (`strict-clients.ts`) under overlapping faults. No anomaly is tolerated, whatever the fault.
  */
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
-import type { LeadersResult } from './leaders.js';
 import type { Machine } from './machine.js';
 import { MembershipChanges } from './membership-changes.js';
 import { pendingConvergence } from './pending-convergence.js';
 import { Prng } from './prng.js';
+import type { SimulationResult } from './simulation.js';
 import { ROW, SmallCluster } from './small-cluster.js';
 import { StrictClients } from './strict-clients.js';
 
@@ -107,12 +107,17 @@ export interface StrictOptions {
   readonly print?: ((line: string) => void) | undefined;
 }
 
+interface StrictResult extends Pick<SimulationResult, 'violations' | 'events' | 'recent' | 'traceHash'> {
+  /** How many requests took effect. */
+  readonly done: number;
+}
+
 export async function simulateStrict({
   seed,
   durationMs,
   faults = ALL_FAULTS,
   print,
-}: StrictOptions): Promise<LeadersResult> {
+}: StrictOptions): Promise<StrictResult> {
   const random = new Prng(seed);
   const small = new SmallCluster({
     nodes: random.pick([3, 5]),

@@ -3,11 +3,11 @@ import test from 'ava';
 import type { Keys } from '../../cluster/executor/keys.js';
 import { STABLE_MS } from '../../cluster/wire/limits.js';
 import { longTest } from '../long-test.js';
+import { read } from './read-siblings.js';
 import { runCommand } from './run-handler.js';
 import { add, put, Scenario } from './scenario.js';
 import { ROW, STRICT_ROW } from './small-cluster.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
-import { read } from './transaction-workloads.js';
 
 /** Long enough to detect that a node is down and to release the locks of its transactions. */
 const DETECTION_MS = 3_000;

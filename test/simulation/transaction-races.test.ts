@@ -2,10 +2,10 @@
 import test from 'ava';
 import { appendUpdate, GETDEL_UPDATE } from '../../cluster/updates/string-operations.js';
 import type { Update } from '../../cluster/updates/update.js';
+import { read } from './read-siblings.js';
 import { runCommand } from './run-handler.js';
 import { add, put, Scenario } from './scenario.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
-import { read } from './transaction-workloads.js';
 
 const SECOND_MS = 1_000;
 const PLAIN_SET = { kind: 'set', keepExpiry: false, expiryMs: 0, context: undefined, returnsPrevious: false } as const;

@@ -13,6 +13,7 @@ const NODES_MAX = 100;
 /** Larger clusters use the `LARGE` options: light load, no slowdowns, and occasional joins, leaves and crashes. */
 const SMALL_CLUSTER_NODES_MAX = 20;
 const LARGE_TIME_SCALE = 20;
+const SIMULATIONS = ['collections', 'growth', 'leads', 'once', 'order', 'server', 'strict', 'transactions'] as const;
 const DURABILITIES = ['buffer', 'log', 'fsync-one', 'fsync'] as const;
 
 const LARGE: Partial<SimulationOptions> = {
@@ -50,7 +51,7 @@ export function readPlan(): Plan {
     },
   });
   const durability = choiceIn('durability', values.durability, DURABILITIES);
-  const only = choiceIn('only', values.only, ['leads', 'once', 'order', 'server', 'strict'] as const);
+  const only = choiceIn('only', values.only, SIMULATIONS);
   if (only !== 'order' && (values.workload ?? values.during) !== undefined)
     throw new RangeError('--workload and --during need --only order');
   const count = numberIn('seeds', values.seeds, 1, 1e9);

@@ -16,7 +16,7 @@ test('clients on empty keys time out without an error when their leaders have ju
     const clients = await Promise.all(Array.from({ length: QUEUES }, () => stage.connectUser([origin])));
     const replies = Promise.all(clients.map((client, at) => client.call('BRPOP', `queue${at}`, TIMEOUT_S)));
     await stage.sleep(TIMEOUT_S * 950_000);
-    for (const machine of failing) stage.cluster.crash(machine, 'power');
+    for (const machine of failing) machine.crash('power');
     for (const { error, value } of await replies) t.deepEqual([error, value], [undefined, null]);
   });
 });

@@ -96,8 +96,8 @@ story('a target that disconnects from another node breaks the redirection', asyn
 });
 
 const FAULTS: Record<string, (stage: Stage, here: Client, there: Client) => void> = {
-  'the node of the tracking client crashes': ({ cluster }, here) => cluster.crash(here.machine, 'power'),
-  'the node of the target crashes': ({ cluster }, _here, there) => cluster.crash(there.machine, 'power'),
+  'the node of the tracking client crashes': (_stage, here) => here.machine.crash('power'),
+  'the node of the target crashes': (_stage, _here, there) => there.machine.crash('power'),
   'the link between the nodes fails': ({ cluster }, { machine: a }, { machine: b }) => {
     cluster.small.cluster.network.drop(a.host, b.host, 60 * SECOND_US);
   },

@@ -67,7 +67,7 @@ export class Client {
         ),
       ),
     );
-    server.onExit.push(() => scheduler.after(DELAY_US, undefined, () => this.#lost()));
+    server.process.incarnation.onExit.push(() => scheduler.after(DELAY_US, undefined, () => this.#lost()));
     this.#atServer(() => server.accept(this.#socket));
   }
 
@@ -107,7 +107,8 @@ export class Client {
   }
 
   #atServer(action: () => void): void {
-    this.scheduler.after(DELAY_US, this.server.process.incarnation, action);
+    const { incarnation, servesWhilePaused } = this.server.process;
+    this.scheduler.after(DELAY_US, servesWhilePaused ? undefined : incarnation, () => incarnation.alive && action());
   }
 
   #received(value: unknown): void {

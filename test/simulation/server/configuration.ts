@@ -34,6 +34,8 @@ export interface Configuration {
   /** The nodes run on this many machines in turn. Needs `isElastic`. */
   readonly machines?: number;
   readonly keyspace: KeyspaceRow;
+  /** Keys with these prefixes have N = 1. */
+  readonly unreplicatedPrefixes?: readonly string[];
   /** Clients connect to this many of the nodes. */
   readonly origins: number;
   /** Whether nodes can join. */
@@ -55,6 +57,24 @@ export interface Configuration {
   readonly protocolVersionMax: number;
   /** Whether some clients log in as a user with key restrictions. */
   readonly hasRestrictedUser: boolean;
+}
+
+/** The configuration of runs that draw none. */
+export function defaultConfiguration(nodes: number): Configuration {
+  return {
+    nodes,
+    origins: nodes,
+    keyspace: ROW,
+    partitionCount: 256,
+    protocolVersionMax: VERSION_MAX,
+    jitterUs: 200,
+    stallUsMax: 0,
+    clockReadUs: 0,
+    backgroundRate: 500,
+    smallElementsMax: undefined,
+    thresholds: {},
+    hasRestrictedUser: false,
+  };
 }
 
 export function drawConfiguration(random: Prng, nodes = random.pick(NODE_COUNTS)): Configuration {

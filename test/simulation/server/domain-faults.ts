@@ -95,8 +95,7 @@ function record(stage: Stage, kind: FaultKind, victim: Machine): Fault {
 /** Kills the nodes, or cuts them off. Returns the function that ends the fault. */
 function fail({ random, cluster, configuration }: Stage, lost: Machine[], survivors: Machine[]): () => void {
   if (random.chance(0.7)) {
-    for (const machine of lost)
-      cluster.crash(machine, configuration.keyspace.durability === 'fsync' ? 'power' : 'process');
+    for (const machine of lost) machine.crash(configuration.keyspace.durability === 'fsync' ? 'power' : 'process');
     return () => {
       for (const machine of lost) machine.start();
     };

@@ -146,7 +146,7 @@ function begin(stage: Stage, { kind, victim }: Fault<NodeFaultKind>, durationUs:
   const { random, cluster, configuration } = stage;
   switch (kind) {
     case 'crash':
-      cluster.crash(victim, configuration.keyspace.durability === 'fsync' ? 'power' : 'process');
+      victim.crash(configuration.keyspace.durability === 'fsync' ? 'power' : 'process');
       return () => victim.start();
     case 'restart': {
       // A signal is handled between events.

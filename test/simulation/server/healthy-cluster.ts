@@ -1,36 +1,23 @@
 /** Runs a script of clients against simulated servers with the default settings and no faults. */
 import assert from 'node:assert/strict';
-import { VERSION_MAX } from '../../../cluster/wire/versions.js';
 import { Prng } from '../prng.js';
 import { ROW } from '../small-cluster.js';
-import type { Configuration } from './configuration.js';
+import { type Configuration, defaultConfiguration } from './configuration.js';
 import { ServerCluster } from './server-cluster.js';
 import { Stage } from './stage.js';
 
 const RUN_US_MAX = 600_000_000;
-const DEFAULTS: Omit<Configuration, 'nodes' | 'origins'> = {
-  keyspace: ROW,
-  partitionCount: 256,
-  protocolVersionMax: VERSION_MAX,
-  jitterUs: 200,
-  stallUsMax: 0,
-  clockReadUs: 0,
-  backgroundRate: 500,
-  smallElementsMax: undefined,
-  thresholds: {},
-  hasRestrictedUser: false,
-};
 
 export async function onHealthyCluster<T>(
   nodes: number,
   seed: number,
   play: (stage: Stage) => Promise<T>,
-  keyspace = DEFAULTS.keyspace,
-  thresholds = DEFAULTS.thresholds,
+  keyspace: Configuration['keyspace'] = ROW,
+  thresholds: Configuration['thresholds'] = {},
   others: Partial<Configuration> = {},
 ): Promise<T> {
   const random = new Prng(seed);
-  const configuration = { ...DEFAULTS, keyspace, thresholds, nodes, origins: nodes, ...others };
+  const configuration = { ...defaultConfiguration(nodes), keyspace, thresholds, ...others };
   const cluster = new ServerCluster(configuration, random.fork(), undefined);
   const stage = new Stage(cluster, configuration, random.fork(), []);
   const { machines, scheduler, violations } = cluster.small;

@@ -7,7 +7,7 @@
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Link, LinkEvents, Transport } from '../../../cluster/ports/transport.js';
 import type { World } from '../../../cluster/ports/world.js';
-import { EPOCH_MS, type Incarnation } from '../machine.js';
+import type { Incarnation } from '../machine.js';
 import type { Scheduler } from '../scheduler.js';
 
 /** Maximum lead of a busy process's clock. A script that took 20 ms could move to a real worker thread. */
@@ -23,6 +23,8 @@ export class InterruptibleProcess {
   onMessage: ((moment: MessageMoment) => void) | undefined;
   /** The CPU time that a byte from another node takes. The tick's output, and all later events, wait for that time. */
   cpuUsPerByte = 0;
+  /** Whether requests of clients run during a pause, and so before the timers and messages that reveal it. */
+  servesWhilePaused = false;
   readonly world: World;
   #owedUs = 0;
   #nowUs = 0;
@@ -36,9 +38,10 @@ export class InterruptibleProcess {
     world: World,
     private readonly clockReadUs: number,
   ) {
+    const epochMs = (): number => world.clock.nowMs() - Math.floor(scheduler.nowUs / 1000);
     this.world = {
       ...world,
-      clock: { nowMs: () => EPOCH_MS + Math.floor(this.#readClock() / 1000), monotonicUs: () => this.#readClock() },
+      clock: { nowMs: () => epochMs() + Math.floor(this.#readClock() / 1000), monotonicUs: () => this.#readClock() },
       timers: this.#timersOn(world.timers),
       transport: this.#transportOn(world.transport),
     };

@@ -28,7 +28,7 @@ test.serial('a SET at any primary takes one round trip, and survives the loss of
       t.is(value, 'OK');
       t.true(endedUs - sentUs < 3 * DELAY_US, `${endedUs - sentUs} µs`);
     }
-    for (const machine of [leader, origin]) stage.cluster.crash(machine, 'process');
+    for (const machine of [leader, origin]) machine.crash('process');
     network.reset(leader.host, third.host);
     origin.start();
     await stage.sleep(10_000_000);
@@ -50,7 +50,7 @@ test.serial('a SET whose origin cannot store it is acknowledged by the other two
     origin.isDiskLow = true;
     t.is((await written).value, 'OK');
     t.is(stage.cluster.paths['plain put, completed by its origin'], 1);
-    stage.cluster.crash(leader, 'process');
+    leader.crash('process');
     network.reset(leader.host, third.host);
     t.is((await (await stage.connect([third])).call('GET', key)).value, 'a value that needs more space');
   });
@@ -60,7 +60,7 @@ test.serial('an MSET needs only W nodes, as a SET does', async (t) => {
   await onHealthyCluster(5, SEED, async (stage) => {
     const [origin, , ...failing] = stage.cluster.small.machines;
     const client = await stage.connect([origin]);
-    for (const machine of failing) stage.cluster.crash(machine, 'process');
+    for (const machine of failing) machine.crash('process');
     for (const pauseUs of [0, 500_000, 3_000_000, 10_000_000]) {
       await stage.sleep(pauseUs);
       const commands = Array.from({ length: 20 }, () => ['MSET', ...keysOf(stage, 3).flatMap((key) => [key, 1])]);

@@ -32,6 +32,11 @@ export interface Fault<Kind = FaultKind> {
   recoveredUs: number;
 }
 
+/** Whether the reply is an error that failed nodes, links or disks can cause. */
+export function isCausedByFault({ error = '' }: Reply): boolean {
+  return CLUSTER_ERROR.test(error) || NO_SPACE.test(error);
+}
+
 /** Returns the kind of violation, if any. `faults` are those that overlapped the request. */
 export function replyViolation(
   { error, isLost, machine, sentUs, endedUs, mixesTypes }: Reply,

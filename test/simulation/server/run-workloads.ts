@@ -1,7 +1,8 @@
 /** Starts a simulated cluster of whole servers, runs workloads on it, and collects their violations. */
-import type { LeadersOptions, LeadersResult } from '../leaders.js';
+
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
+import type { SimulationResult } from '../simulation.js';
 import { type Configuration, describeConfiguration } from './configuration.js';
 import { derivedStateChecker, derivedStateErrors } from './derived-state.js';
 import { type Burst, stallLink } from './faults.js';
@@ -12,32 +13,44 @@ import { RESTRICTED_USER, Stage, type Workload } from './stage.js';
 const BURST_US = 6_000;
 const RUN_US_MAX = 180_000_000;
 
-export interface ServerResult extends Omit<LeadersResult, 'done'> {
-  readonly summary: string;
-  readonly simulatedMs: number;
-  /** How often each write path and recovery path ran. */
-  readonly paths: Readonly<Record<string, number>>;
+export interface RunOptions {
+  readonly seed: number;
+  /** Called with every line of the trace. */
+  readonly print?: ((line: string) => void) | undefined;
 }
+
+export type ServerResult = Required<Omit<SimulationResult, 'seed'>>;
 
 export type CreateWorkload = (stage: Stage) => Workload;
 
-interface Plan extends Pick<LeadersOptions, 'print'> {
+export interface Plan extends Pick<RunOptions, 'print'> {
   readonly random: Prng;
   readonly configuration: Configuration;
   readonly faults: readonly FaultKind[];
   readonly workloads: readonly CreateWorkload[];
+  /** Describes the faults of a profile, in place of `faults`. */
+  readonly title?: string;
+  /** Whether a key may have two leaders at once. */
+  readonly mayPartition?: boolean;
+  /** Recomputing derived state between events costs too much for a run with many events and rows. */
+  readonly verifiesOnlyAtEnd?: true;
+  /** Extends the time after which the run counts as stuck. */
+  readonly durationMs?: number;
 }
 
+/** Runs one step of a random workload, on a new connection to one of `machines`. */
+export type Step = (machines: readonly Machine[]) => Promise<void>;
+
 /** Starts the bursts of clients and the faults of a run. */
-type Schedule = (stage: Stage, burst: Burst) => Promise<void>;
+type Schedule = (stage: Stage, burst: Burst, step: Step) => Promise<void>;
 
 export async function runWorkloads(plan: Plan, schedule: Schedule): Promise<ServerResult> {
-  const { random, configuration, faults, print } = plan;
+  const { random, configuration, faults, print, title = faults.join(', '), durationMs = 0 } = plan;
   const cluster = new ServerCluster(configuration, random.fork(), print);
   const { scheduler, trace, violations, machines } = cluster.small;
-  const stage = new Stage(cluster, configuration, random.fork(), faults);
+  const stage = new Stage(cluster, configuration, random.fork(), faults, plan.mayPartition);
   const names = plan.workloads.map(({ name }) => name).join(', ');
-  const summary = `${names}; ${faults.join(', ') || 'no fault'}; ${describeConfiguration(configuration)}`;
+  const summary = `${names}; ${title || 'no fault'}; ${describeConfiguration(configuration)}`;
   trace.line('run', summary);
   for (const machine of machines) machine.start();
 
@@ -54,11 +67,11 @@ export async function runWorkloads(plan: Plan, schedule: Schedule): Promise<Serv
   process.on('unhandledRejection', crashed);
   const check = derivedStateChecker(machines, random.fork(), (error) => stage.report(error));
   const betweenEvents = (): boolean => {
-    check();
+    if (!plan.verifiesOnlyAtEnd) check();
     return isOver;
   };
-  await scheduler.run(RUN_US_MAX, betweenEvents).catch(crashed);
-  for (const error of machines.flatMap(derivedStateErrors)) stage.report(error);
+  await scheduler.run(RUN_US_MAX + durationMs * 1_000, betweenEvents).catch(crashed);
+  for (const error of cluster.small.machines.flatMap(derivedStateErrors)) stage.report(error);
   process.off('unhandledRejection', crashed);
   if (!isOver) stage.report(`stuck: ${stage.awaited.join('; ') || 'the cluster has not recovered'}`);
   return {
@@ -81,7 +94,7 @@ async function play(stage: Stage, workloads: readonly Workload[], schedule: Sche
     await first.call('ACL', 'SETUSER', name, 'on', `>${password}`, '+@all', '~{*', '~group:*', '&{*', '&group:*');
   for (const workload of workloads) await workload.prepare?.(first);
 
-  const step = async (machines: readonly Machine[]): Promise<void> => {
+  const step: Step = async (machines) => {
     await stage.sleep(random.below(BURST_US));
     const client = await stage.connectUser(machines);
     stallLink(stage);
@@ -90,7 +103,7 @@ async function play(stage: Stage, workloads: readonly Workload[], schedule: Sche
   };
   const burst: Burst = (machines = stage.origins) =>
     Promise.all(Array.from({ length: random.between(3, 7) }, () => step(machines)));
-  await schedule(stage, burst);
+  await schedule(stage, burst, step);
 
   // Without overlapping quorums, the final reads need every replica to have every write.
   await stage.sleep(50_000 + configuration.stallUsMax);

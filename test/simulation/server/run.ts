@@ -1,11 +1,10 @@
 /** One run of the whole server. The seed draws a configuration, a few workloads, and up to three successive faults, a slow node, or the loss of a zone or a machine. */
 
-import type { LeadersOptions } from '../leaders.js';
 import { Prng } from '../prng.js';
 import { buffered, drawConfiguration } from './configuration.js';
 import { drawDomains, loseDomain } from './domain-faults.js';
 import { drawFaults, injectFault } from './faults.js';
-import { type CreateWorkload, runWorkloads, type ServerResult } from './run-workloads.js';
+import { type CreateWorkload, type RunOptions, runWorkloads, type ServerResult } from './run-workloads.js';
 import { slowDownOneNode } from './slowdowns.js';
 import { blockedClients } from './workloads/blocked-clients.js';
 import { chains } from './workloads/chains.js';
@@ -46,7 +45,7 @@ function drawWorkloads(random: Prng): CreateWorkload[] {
   return [...new Set(Array.from({ length: random.pick([1, 1, 1, 2, 3]) }, () => random.pick(WORKLOADS)))];
 }
 
-export function simulateServer({ seed, print }: Pick<LeadersOptions, 'seed' | 'print'>): Promise<ServerResult> {
+export function simulateServer({ seed, print }: RunOptions): Promise<ServerResult> {
   const random = new Prng(seed);
   if (seed % DOMAIN_SEED_PERIOD === 0) {
     const { configuration, kind } = drawDomains(random);

@@ -92,7 +92,7 @@ for (let seed = SEED; seed < SEED + byMode(2, 20); seed++) {
         for (const set of sets) await check(stage, [set.readAll()]);
       };
       const restart = async (machine: Machine, isClean: boolean): Promise<void> => {
-        await (isClean ? cluster.stop(machine) : cluster.crash(machine, 'process'));
+        await (isClean ? cluster.stop(machine) : machine.crash('process'));
         await stage.sleep(3 * SECOND_US);
         await work();
         await start(stage, machine);
@@ -168,7 +168,7 @@ test.serial('the next leader has the index of a large set before it takes over',
     await stage.sleep(15 * SECOND_US);
     for (let left = 30; left > 0; left--) await check(stage, [board.step()]);
     const scanned = rowsScanned(stage.cluster.small.cluster.primariesOf(board.key, 2));
-    stage.cluster.crash(stage.leaderOf(board.key), 'process');
+    stage.leaderOf(board.key).crash('process');
     await stage.sleep(2 * SECOND_US);
     await check(stage, [board.readAll()]);
     t.is(scanned(), 0);
@@ -182,7 +182,7 @@ test.serial('an index survives a clean restart, is rebuilt after a crash, and is
     const leader = stage.leaderOf(board.key);
     for (const isClean of [true, true, false]) {
       for (let left = 20; left > 0; left--) await check(stage, [board.step()]);
-      await (isClean ? cluster.stop(leader) : cluster.crash(leader, 'process'));
+      await (isClean ? cluster.stop(leader) : leader.crash('process'));
       await stage.sleep(3 * SECOND_US);
       for (let left = 20; left > 0; left--) await check(stage, [board.step()]);
       await start(stage, leader);

@@ -17,8 +17,6 @@ const UNTHROTTLED_RATE = 50_000;
 export interface RunningServer {
   readonly machine: Machine;
   readonly process: InterruptibleProcess;
-  /** Called when the process has ended. */
-  readonly onExit: (() => void)[];
   accept(socket: ClientSocket): void;
   /** Completes the requests in flight and closes the connections. */
   close(): Promise<void>;
@@ -34,12 +32,12 @@ export class ServerCluster {
   readonly #nodes: ClusterNode[] = [];
 
   constructor(configuration: Configuration, random: Prng, print: ((line: string) => void) | undefined) {
-    const { keyspace, clockReadUs, backgroundRate } = configuration;
+    const { keyspace, clockReadUs, backgroundRate, unreplicatedPrefixes = [] } = configuration;
     this.small = new SmallCluster({
       ...configuration,
       random,
       print,
-      keyspaces: [keyspace],
+      keyspaces: [keyspace, ...unreplicatedPrefixes.map((prefix) => ({ ...keyspace, prefix, n: 1, r: 1, w: 1 }))],
       machineOption: (host) => machineOption(configuration, host),
       placementPatterns: ['group:*:'],
       tampering: {
@@ -95,19 +93,12 @@ export class ServerCluster {
     return sums;
   }
 
-  crash(machine: Machine, lost: 'process' | 'power'): void {
-    const server = this.#withdraw(machine);
-    machine.crash(lost);
-    for (const notify of server.onExit) notify();
-  }
-
   /** Shuts the process down cleanly. */
   async stop(machine: Machine): Promise<void> {
     const server = this.#withdraw(machine);
     await server.close();
     await machine.drain();
     await new Promise<void>((stopped) => machine.stop(stopped));
-    for (const notify of server.onExit) notify();
   }
 
   /** Runs anti-entropy between all nodes, as if `exchange-period-ms` had passed. */
@@ -134,11 +125,14 @@ export class ServerCluster {
     this.#nodes.push(node);
     const { server, listener } = simulatedServer(process.world, node);
     await node.whenUsersSynced();
+    const { incarnation } = process;
+    if (!incarnation.alive) return;
+    incarnation.onExit.push(() => this.#running.delete(machine));
+    incarnation.shutDown = () => this.stop(machine);
     let isClosing = false;
     this.#running.set(machine, {
       machine,
       process,
-      onExit: [],
       accept: (socket) => void (isClosing ? socket.destroy() : listener.adopt(socket)),
       async close() {
         isClosing = true;

@@ -2,7 +2,7 @@ import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import { Client, type Command, type Reply } from './client.js';
 import { type Configuration, survivesLeaderChange } from './configuration.js';
-import { type Fault, type FaultKind, replyViolation } from './reply-checker.js';
+import { type Fault, type FaultKind, isCausedByFault, replyViolation } from './reply-checker.js';
 import type { ServerCluster } from './server-cluster.js';
 
 const POLL_US = { min: 2_000, max: 50_000 };
@@ -28,6 +28,10 @@ export class Stage {
   /** Leads more keys, and suffers more faults, than the other machines. */
   readonly focus: Machine;
   readonly origins: Machine[];
+  /** Set while a profile injects faults, which `faults` does not list. Says whether they may cause this error. */
+  excuses: ((reply: Reply) => boolean) | undefined;
+  /** How many commands and transactions have succeeded. */
+  successes = 0;
   readonly #clients: Client[] = [];
   #uniqueCount = 0;
 
@@ -36,13 +40,14 @@ export class Stage {
     readonly configuration: Configuration,
     readonly random: Prng,
     faults: readonly FaultKind[],
+    mayPartition = false,
   ) {
     const { machines } = cluster.small;
     // A lost link changes no leader.
     const losesOnlyLinks = faults.every((kind) => kind === 'link loss');
     // Two nodes that fail together may be the only ones with a write that is in doubt.
     const losesSeveral = configuration.nodes > (configuration.zones ?? configuration.machines ?? configuration.nodes);
-    this.isOrdered = faults.length === 0 || losesOnlyLinks || (survivesLeaderChange(configuration) && !losesSeveral);
+    this.isOrdered = !mayPartition && (losesOnlyLinks || (survivesLeaderChange(configuration) && !losesSeveral));
     this.focus = random.pick(machines);
     this.origins = machines.slice(0, configuration.origins);
   }
@@ -67,7 +72,7 @@ export class Stage {
   }
 
   isHealthySince(sinceUs: number): boolean {
-    return this.faultsSince(sinceUs).length === 0;
+    return this.excuses === undefined && this.faultsSince(sinceUs).length === 0;
   }
 
   /** Returns a word that differs from all earlier ones. */
@@ -124,6 +129,23 @@ export class Stage {
     return Promise.all(Array.from({ length: count }, () => this.connectUser()));
   }
 
+  /** Sends one command on a connection of its own. */
+  async callAt(machine: Machine, command: Command): Promise<Reply> {
+    const client = await this.connect([machine]);
+    const reply = await client.call(...command);
+    client.close();
+    return reply;
+  }
+
+  /** Returns the items of a reply, and reports a violation unless all nodes give the same. */
+  async readEverywhere(...command: Command): Promise<string[]> {
+    const replies = await Promise.all(this.cluster.small.machines.map((machine) => this.callAt(machine, command)));
+    const all = replies.map(({ value }) => [value ?? []].flat(3).map(String));
+    const texts = all.map((items) => `${command[0] === 'LRANGE' ? items : items.toSorted()}`);
+    if (new Set(texts).size > 1) this.report(`nodes disagree: ${shown(command)}`);
+    return all[0];
+  }
+
   sleep(us: number): Promise<void> {
     return new Promise((resolve) => void this.cluster.small.scheduler.after(us, undefined, resolve));
   }
@@ -143,6 +165,8 @@ export class Stage {
     const { machine, command, sentUs, error, value } = reply;
     const text = `${client} ${shown(command)} (sent at ${sentUs} µs): ${error ?? shown([JSON.stringify(value)])}`;
     this.cluster.small.trace.line(machine.host, text);
+    if (error === undefined && value !== 'QUEUED' && command[0] !== 'MULTI') this.successes++;
+    if (this.excuses?.(reply) && isCausedByFault(reply)) return;
     const kind = error && replyViolation(reply, this.faultsSince(sentUs), this.configuration);
     if (kind) this.report(`${kind}: ${machine.host} ${text}`);
   }

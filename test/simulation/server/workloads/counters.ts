@@ -2,7 +2,7 @@
 import { type Client, type Command, itemsOf, type Reply } from '../client.js';
 import type { Stage, Workload } from '../stage.js';
 
-const TRANSFER = `redis.call('SET', KEYS[1], (redis.call('GET', KEYS[1]) or 0) - ARGV[1])
+export const TRANSFER = `redis.call('SET', KEYS[1], (redis.call('GET', KEYS[1]) or 0) - ARGV[1])
 redis.call('SET', KEYS[2], (redis.call('GET', KEYS[2]) or 0) + ARGV[1])
 return 1`;
 /** Larger than any reply that can be recovered. The reply to `APPEND` is only its length. */

@@ -27,12 +27,16 @@ interface Planned {
   readonly value: string | undefined;
 }
 
-export function transactions(stage: Stage): Workload {
+export function undeclaredScripts(stage: Stage): Workload {
+  return transactions(stage, ['undeclared']);
+}
+
+export function transactions(stage: Stage, allowed: readonly (typeof FORMS)[number][] = FORMS): Workload {
   const { random } = stage;
   const keys = stage.keys('t', random.between(2, 5));
   const stringShare = random.pick([0, 0.5, 1]);
   const strings = new Set(keys.filter(() => random.chance(stringShare)));
-  const forms = stage.someOf(FORMS);
+  const forms = stage.someOf(allowed);
   const history: Transaction[] = [];
 
   const commandOf = ({ key, value }: Planned): Command => {

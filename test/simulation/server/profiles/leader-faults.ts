@@ -1,31 +1,26 @@
 /**
  * Fault cases that could give a key two leaders at once. During each, clients on all nodes run transfers, appends,
- * increments and locks on the same keys (`leader-clients.ts`). Every node is the first primary of some keys, a later
+ * increments and locks on the same keys (`serialized-updates.ts`). Every node is the first primary of some keys, a later
  * primary of others, and a fallback for the rest.
  */
-import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
-import { LeaderClients } from './leader-clients.js';
-import { Prng } from './prng.js';
-import { Scenario } from './scenario.js';
-import { ROW } from './small-cluster.js';
+import { Prng } from '../../prng.js';
+import { Scenario } from '../../scenario.js';
+import type { Stage } from '../stage.js';
+import { serializedUpdates } from '../workloads/serialized-updates.js';
+import { LEADER_LOAD } from './leader-events.js';
+import { runProfile, underLoad } from './run-profile.js';
 
 const SECOND_MS = 1_000;
 /** Makes updates reach some nodes later than others. */
 const JITTER_US = 2_000;
-const DONE_MIN = 100;
-const LOGGED = { ...ROW, durability: 'log' } as const;
-const ROWS = [LOGGED];
 
 export interface FaultCase {
-  /** Seed for the clients, if only a few seeds expose the bug. */
-  readonly seed?: number;
   /** Default: 5. */
   readonly nodes?: number;
-  /** Default: `ROWS`. */
-  readonly rows?: readonly KeyspaceRow[];
+  readonly unreplicatedPrefixes?: readonly string[];
   /** Runs before the clients start. */
   readonly before?: (scenario: Scenario) => Promise<void>;
-  readonly inject: (scenario: Scenario) => Promise<void>;
+  readonly inject: (scenario: Scenario, stage: Stage) => Promise<void>;
   /** Whether clients may get errors. */
   readonly mayFail?: boolean;
   /**
@@ -41,18 +36,17 @@ export const FAULT_CASES: Readonly<Record<string, FaultCase>> = {
     async inject(scenario) {
       scenario.slow(scenario.node(3));
       scenario.join();
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
     },
   },
   'while a node takes over partitions from a stalled peer that becomes eligible before its links leave probation': {
-    seed: 3,
     nodes: 3,
     mayFail: true,
     async inject(scenario) {
       scenario.join();
-      await scenario.advance(0.6 * SECOND_MS);
+      await scenario.sleep(0.6 * SECOND_MS);
       scenario.node(3).freeze(1.2 * SECOND_MS * 1_000);
-      await scenario.advance(2.5 * SECOND_MS);
+      await scenario.sleep(2.5 * SECOND_MS);
     },
   },
   'while two nodes join at once': {
@@ -60,30 +54,31 @@ export const FAULT_CASES: Readonly<Record<string, FaultCase>> = {
     async inject(scenario) {
       scenario.join();
       scenario.join();
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
     },
   },
   'while a node joins and some keys have only one replica': {
     nodes: 3,
-    rows: [...ROWS, ...['a1', 't1', 'n1', 'l1'].map((prefix) => ({ ...LOGGED, prefix, n: 1, r: 1, w: 1 }))],
+    unreplicatedPrefixes: ['a1', 't1', 'n1', 'l1'],
     async inject(scenario) {
       scenario.join();
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
     },
   },
   'while a node leaves': {
-    seed: 4,
     async inject(scenario) {
       scenario.leave(scenario.node(1));
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
     },
   },
   'while a node restarts with an empty disk': {
-    seed: 4,
     mayFail: true,
     async inject(scenario) {
-      await scenario.emptyDisk(scenario.node(3), SECOND_MS);
-      await scenario.advance(5 * SECOND_MS);
+      scenario.node(3).crash('power');
+      scenario.node(3).replaceDisk(undefined);
+      await scenario.sleep(SECOND_MS);
+      scenario.node(3).start();
+      await scenario.sleep(5 * SECOND_MS);
     },
   },
   'while a node dies as it moves its keys to two new nodes': {
@@ -91,11 +86,11 @@ export const FAULT_CASES: Readonly<Record<string, FaultCase>> = {
     async inject(scenario) {
       scenario.join();
       scenario.join();
-      await scenario.advance(SECOND_MS / 2);
+      await scenario.sleep(SECOND_MS / 2);
       scenario.node(1).crash('process');
-      await scenario.advance(2 * SECOND_MS);
+      await scenario.sleep(2 * SECOND_MS);
       scenario.node(1).start();
-      await scenario.advance(SECOND_MS);
+      await scenario.sleep(SECOND_MS);
     },
   },
   'while a node that stalled for a minute considers its peers down': {
@@ -103,31 +98,30 @@ export const FAULT_CASES: Readonly<Record<string, FaultCase>> = {
     mayFail: true,
     async before(scenario) {
       scenario.node(1).freeze(60 * SECOND_MS * 1_000);
-      await scenario.advance(59 * SECOND_MS);
+      await scenario.sleep(59 * SECOND_MS);
     },
     async inject(scenario) {
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
     },
   },
   'while one node after another stalls long enough to be replaced': {
-    seed: 3,
     mayFail: true,
     async inject(scenario) {
       for (const at of [1, 2, 3]) {
         scenario.node(at).freeze(1.5 * SECOND_MS * 1_000);
-        await scenario.advance(3 * SECOND_MS);
+        await scenario.sleep(3 * SECOND_MS);
       }
     },
   },
   'while stalled nodes get occasional slices of CPU time': {
     // These nodes run client requests immediately, still believing that their links are up and that they are leaders.
-    seed: 2005,
     mayFail: true,
-    async inject(scenario) {
-      scenario.small.servesWhileFrozen = true;
+    async inject(scenario, { cluster }) {
+      for (const { process } of scenario.machines.flatMap((machine) => cluster.serverOn(machine) ?? []))
+        process.servesWhilePaused = true;
       for (const at of [1, 2, 3]) {
         scenario.node(at).freeze(1.5 * SECOND_MS * 1_000);
-        await scenario.advance(3 * SECOND_MS);
+        await scenario.sleep(3 * SECOND_MS);
       }
     },
   },
@@ -135,7 +129,7 @@ export const FAULT_CASES: Readonly<Record<string, FaultCase>> = {
     mayFail: true,
     async inject(scenario) {
       scenario.node(1).crash('process');
-      await scenario.advance(SECOND_MS);
+      await scenario.sleep(SECOND_MS);
     },
   },
   'while nodes learn at different times that one has died': {
@@ -143,66 +137,65 @@ export const FAULT_CASES: Readonly<Record<string, FaultCase>> = {
     async inject(scenario) {
       scenario.cut(scenario.node(1), scenario.node(2));
       scenario.cut(scenario.node(1), scenario.node(3));
-      await scenario.advance(SECOND_MS / 10);
+      await scenario.sleep(SECOND_MS / 10);
       scenario.node(1).crash('process');
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
     },
   },
   'while a stalled node resumes and at first reaches only one peer': {
     mayFail: true,
     async before(scenario) {
       scenario.node(1).freeze(20 * SECOND_MS * 1_000);
-      await scenario.advance(19 * SECOND_MS);
+      await scenario.sleep(19 * SECOND_MS);
       for (const other of [2, 3, 4]) scenario.cut(scenario.node(1), scenario.node(other));
     },
     async inject(scenario) {
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
       scenario.heal();
-      await scenario.advance(2 * SECOND_MS);
+      await scenario.sleep(2 * SECOND_MS);
     },
   },
   'while a stalled node resumes and cannot reach one of its peers': {
     mayFail: true,
     async before(scenario) {
       scenario.node(1).freeze(3 * SECOND_MS * 1_000);
-      await scenario.advance(2 * SECOND_MS);
+      await scenario.sleep(2 * SECOND_MS);
       scenario.cut(scenario.node(1), scenario.node(2));
     },
     async inject(scenario) {
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
       scenario.heal();
-      await scenario.advance(2 * SECOND_MS);
+      await scenario.sleep(2 * SECOND_MS);
     },
   },
   'while a node comes back from a restart': {
     async before(scenario) {
       scenario.node(1).crash('process');
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
     },
     async inject(scenario) {
-      await scenario.advance(SECOND_MS / 2);
+      await scenario.sleep(SECOND_MS / 2);
       scenario.node(1).start();
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
     },
   },
   'while a node is cut off from all others, and comes back': {
-    seed: 4,
     mayFail: true,
     transfer: false,
     async inject(scenario) {
       scenario.cutOff(scenario.node(1));
-      await scenario.advance(3 * SECOND_MS);
+      await scenario.sleep(3 * SECOND_MS);
       scenario.heal();
-      await scenario.advance(2 * SECOND_MS);
+      await scenario.sleep(2 * SECOND_MS);
     },
   },
   'while two nodes can’t see each other, and the others see both': {
     mayFail: true,
     async inject(scenario) {
       scenario.cut(scenario.node(1), scenario.node(2));
-      await scenario.advance(4 * SECOND_MS);
+      await scenario.sleep(4 * SECOND_MS);
       scenario.heal();
-      await scenario.advance(2 * SECOND_MS);
+      await scenario.sleep(2 * SECOND_MS);
     },
   },
   'while requests from one node to another are delayed': {
@@ -214,26 +207,28 @@ export const FAULT_CASES: Readonly<Record<string, FaultCase>> = {
         [3, 1],
       ] as const) {
         scenario.delay(scenario.node(from), scenario.node(to), 0.7 * SECOND_MS);
-        await scenario.advance(SECOND_MS);
+        await scenario.sleep(SECOND_MS);
       }
     },
   },
 };
 
 /** Runs a fault case and returns the violations. */
-export async function runFaultCase(faultCase: FaultCase): Promise<readonly string[]> {
-  const { nodes, rows = ROWS, before, inject } = faultCase;
-  const { mayFail = false, transfer, seed = 1 } = faultCase;
-  const more = { isElastic: true, jitterUs: JITTER_US };
-  const scenario = await Scenario.begin(rows, nodes, more);
-  const clients = await LeaderClients.open(scenario.small);
-  await before?.(scenario);
-  clients.begin(new Prng(seed), transfer);
-  await scenario.advance(SECOND_MS / 5);
-  await inject(scenario);
-  const violations = await clients.end();
-  if (clients.done < DONE_MIN) violations.push(`only ${clients.done} requests took effect`);
-  return mayFail
-    ? violations
-    : [...violations, ...[...clients.failures].map(([code, count]) => `failed: ${count} by ${code}`)];
+export async function runFaultCase(faultCase: FaultCase, seed: number): Promise<readonly string[]> {
+  const { nodes = 5, unreplicatedPrefixes = [], before, inject, mayFail = false, transfer = true } = faultCase;
+  const plan = {
+    random: new Prng(seed),
+    settings: { nodes, unreplicatedPrefixes, isElastic: true, jitterUs: JITTER_US },
+    workloads: [serializedUpdates({ inFlight: 0, arePaused: !transfer })],
+    excuses: () => mayFail,
+  };
+  const { violations } = await runProfile(plan, async (stage, step) => {
+    const scenario = new Scenario(stage.cluster.small);
+    await before?.(scenario);
+    await underLoad(stage, step, LEADER_LOAD, async () => {
+      await scenario.sleep(SECOND_MS / 5);
+      await inject(scenario, stage);
+    });
+  });
+  return violations;
 }

@@ -9,7 +9,7 @@ export interface CollectionCommands {
   add(key: string, number: number): { readonly words: Words; element(reply: string): Entry };
   update?(key: string, name: string, value: string): Words;
   increment?(key: string, name: string, by: number): Words;
-  /** The reply is `:1` if the element was removed. */
+  /** The reply is 1 if the element was removed. */
   remove(key: string, name: string): Words;
   read(key: string): Words;
   parse(reply: Words): Entry[];
@@ -17,9 +17,8 @@ export interface CollectionCommands {
 
 const PRESENT = 'present';
 
-/** The first and last word of each group of `size` words. Integers lose their colon. */
-function entriesOf(reply: Words, size: number): Entry[] {
-  const words = reply.map((word) => word.replace(/^:/, ''));
+/** The first and last word of each group of `size` words. */
+function entriesOf(words: Words, size: number): Entry[] {
   return Array.from({ length: words.length / size }, (_, at) => [words[at * size], words[(at + 1) * size - 1]]);
 }
 

@@ -1,12 +1,18 @@
 /**
- * Two sides of a network partition change collections of every type, which may grow past the size of one row and shrink again. After the
- * partition has ended, every node must show every acknowledged write. Only a removal may be undone, and only if both sides grew the collection.
+ * Two sides of a network partition change collections of every type, which may grow past the size of one row and shrink
+ * again. Afterwards, every node must show every acknowledged write. Only a removal may be undone, and only if both
+ * sides grew the collection.
  */
-import { mayHaveRows } from '../../cluster/collections/key-state.js';
+import { mayHaveRows } from '../../../../cluster/collections/key-state.js';
+import type { Machine } from '../../machine.js';
+import { Prng } from '../../prng.js';
+import { Scenario } from '../../scenario.js';
+import { ROW } from '../../small-cluster.js';
+import { type Command, itemsOf } from '../client.js';
+import type { RunOptions, ServerResult } from '../run-workloads.js';
+import type { Stage } from '../stage.js';
 import { COLLECTION_COMMANDS, type CollectionCommands } from './growth-commands.js';
-import type { Machine } from './machine.js';
-import { Prng } from './prng.js';
-import { REFUSED, Scenario } from './scenario.js';
+import { runProfile } from './run-profile.js';
 
 const STEPS = 150;
 const KEYS_PER_TYPE = 2;
@@ -15,21 +21,12 @@ const DETECTION_MS = 5_000;
 const REPAIR_MS = 30_000;
 /** Longer than the clocks of the nodes differ, so that the later of two writes has the newer timestamp. */
 const STEP_MS = 20;
-
-export interface GrowthRun {
-  readonly seed: number;
-  /** Maximum number of elements stored in one row. */
-  readonly rowElementsMax: number;
-}
-
-export interface GrowthResult {
-  readonly violations: readonly string[];
-  /** Additions that were rejected, although each side has W nodes. */
-  readonly rejections: readonly string[];
-  readonly acknowledged: number;
-  /** How many collections grew from one row to many during the partition. */
-  readonly grown: number;
-}
+const SUCCESSES_MIN = 50;
+/** Limits on the elements of one row, against collections of 3 to about 20 elements. */
+const NEVER_GROWS = 512;
+const GROWS = 8;
+const ALREADY_LARGE = 1;
+const ROW_LIMITS = [NEVER_GROWS, GROWS, ALREADY_LARGE];
 
 /** What one side has done to a collection. */
 interface Side {
@@ -53,25 +50,25 @@ interface Model {
 
 const COUNTER = 'counter';
 
-export async function simulateGrowth({ seed, rowElementsMax }: GrowthRun): Promise<GrowthResult> {
-  const scenario = await Scenario.begin(undefined, 4, { smallElementsMax: rowElementsMax });
-  return new GrowthSimulation(scenario, new Prng(seed)).run();
+export function simulateGrowth({ seed, print }: RunOptions): Promise<ServerResult> {
+  const settings = { nodes: 4, keyspace: ROW, smallElementsMax: ROW_LIMITS[seed % ROW_LIMITS.length] };
+  const plan = { random: new Prng(seed), settings, workloads: [], title: 'a network partition', print };
+  return runProfile(plan, (stage) => new GrowthSimulation(stage).run());
 }
 
 class GrowthSimulation {
-  readonly #scenario: Scenario;
+  readonly #stage: Stage;
   readonly #random: Prng;
-  readonly #rejections: string[] = [];
-  #acknowledged = 0;
   #lastNumber = 0;
 
-  constructor(scenario: Scenario, random: Prng) {
-    this.#scenario = scenario;
-    this.#random = random;
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.#random = stage.random;
   }
 
-  async run(): Promise<GrowthResult> {
-    const scenario = this.#scenario;
+  async run(): Promise<void> {
+    const stage = this.#stage;
+    const scenario = new Scenario(stage.cluster.small);
     const [first, ...others] = scenario.machines;
     const left = [first, this.#random.pick(others)];
     const right = others.filter((machine) => !left.includes(machine));
@@ -81,40 +78,42 @@ class GrowthSimulation {
         models.push(await this.#create(`${type}:${this.#random.below(1_000)}:${count}`, commands, [left, right]));
       }
     }
-    await scenario.advance(DETECTION_MS);
+    await scenario.sleep(DETECTION_MS);
     for (const one of left) for (const other of right) scenario.cut(one, other);
-    await scenario.advance(DETECTION_MS);
+    await scenario.sleep(DETECTION_MS);
+    const successesMin = stage.successes + SUCCESSES_MIN;
     for (let step = 0; step < STEPS; step++) {
       const model = this.#random.pick(models);
       await this.#change(model, this.#random.pick(model.sides), step);
-      await scenario.advance(STEP_MS);
+      await scenario.sleep(STEP_MS);
     }
+    if (stage.successes <= successesMin) stage.report('little progress: most writes were refused');
     scenario.heal();
-    await scenario.advance(REPAIR_MS);
+    await scenario.sleep(REPAIR_MS);
     const violations: string[] = [];
     for (const model of models) {
       // The first write after the merge may be one that rewrites only the header.
       if (this.#random.chance(0.5)) await this.#expire(this.#random.pick(scenario.machines), model.key);
       for (const machine of scenario.machines) violations.push(...(await this.#check(model, machine)));
     }
-    const grown = models.filter(({ sides }) => sides.some(({ hasGrown }) => hasGrown)).length;
-    violations.push(...scenario.small.violations);
-    return { violations, rejections: this.#rejections, acknowledged: this.#acknowledged, grown };
+    const hasGrown = models.some(({ sides }) => sides.some((side) => side.hasGrown));
+    if (stage.configuration.smallElementsMax === GROWS && !hasGrown) stage.report('little progress: nothing has grown');
+    for (const violation of violations) stage.report(violation);
   }
 
   async #create(key: string, commands: CollectionCommands, sides: readonly (readonly Machine[])[]): Promise<Model> {
-    const machine = this.#scenario.node(1);
+    const [machine] = this.#stage.origins;
     const initial = new Map<string, string>();
     for (let count = this.#random.between(3, 7); count > 0; count--) {
       const { words, element } = commands.add(key, ++this.#lastNumber);
-      initial.set(...element(await this.#scenario.run(machine, ...words)));
+      initial.set(...element(`${await this.#send(machine, words)}`));
     }
-    if (commands.increment) await this.#scenario.run(machine, ...commands.increment(key, COUNTER, 1));
+    if (commands.increment) await this.#send(machine, commands.increment(key, COUNTER, 1));
     return {
       key,
       commands,
       initial,
-      wasLarge: this.#isLarge(key, this.#scenario.machines),
+      wasLarge: this.#isLarge(key, this.#stage.origins),
       sum: 1,
       sides: sides.map((machines) => ({ machines, elements: new Map(initial), changes: new Map(), hasGrown: false })),
     };
@@ -142,14 +141,14 @@ class GrowthSimulation {
       // The last element stays, so that the key is never deleted.
       const names = [...side.elements.keys()].filter((name) => name !== existing && random.chance(0.3));
       for (const name of names) {
-        if ((await this.#send(machine, commands.remove(key, name))) === ':1') record(name, undefined);
+        if ((await this.#send(machine, commands.remove(key, name))) === '1') record(name, undefined);
       }
     } else {
       for (let count = random.between(1, 3); count > 0; count--) {
         const { words, element } = commands.add(key, ++this.#lastNumber);
         const reply = await this.#send(machine, words);
-        if (reply === undefined) this.#rejections.push(`${words.join(' ')} at ${machine.host}`);
-        else record(...element(reply));
+        if (reply !== undefined) record(...element(reply));
+        else if (model.wasLarge) this.#stage.report(`refused by W nodes: ${words.join(' ')} at ${machine.host}`);
       }
     }
     side.hasGrown ||= !model.wasLarge && this.#isLarge(key, side.machines);
@@ -161,31 +160,26 @@ class GrowthSimulation {
    */
   #isLarge(key: string, machines: readonly Machine[]): boolean {
     return machines.some((machine) => {
-      const record = this.#scenario.small.cluster.recordInMemory(machine, key);
+      const record = this.#stage.cluster.small.cluster.recordInMemory(machine, key);
       return record && mayHaveRows(record);
     });
   }
 
   /** The reply, or undefined if the command was rejected. No node fails during a command, so none is in doubt. */
-  async #send(machine: Machine, words: readonly string[]): Promise<string | undefined> {
-    const reply = await this.#scenario.tryRun(machine, ...words);
-    if (reply === REFUSED) return undefined;
-    if (reply.startsWith('-')) throw new Error(`${words.join(' ')}: ${reply}`);
-    this.#acknowledged++;
-    return reply;
+  async #send(machine: Machine, command: Command): Promise<string | undefined> {
+    const { outcome, value } = await this.#stage.callAt(machine, command);
+    return outcome === 'ok' ? `${value}` : undefined;
   }
 
   /** Sets or removes an expiry far in the future. */
   async #expire(machine: Machine, key: string): Promise<void> {
-    const expiryMs = this.#random.chance(0.7) ? Math.floor(this.#scenario.nowMs) + HOUR_MS : 0;
-    const request = this.#scenario.change(machine, key, { kind: 'expire', condition: 0, expiryMs });
-    await this.#scenario.until('the expiry', () => request.answer !== undefined);
+    await this.#send(machine, this.#random.chance(0.7) ? ['pexpire', key, HOUR_MS] : ['persist', key]);
   }
 
   async #check({ key, commands, initial, sides, sum }: Model, machine: Machine): Promise<string[]> {
-    const reply = await this.#scenario.tryRun(machine, ...commands.read(key));
-    if (reply === REFUSED) return [`${key} cannot be read at ${machine.host}`];
-    const entries = commands.parse(reply.split(' '));
+    const { outcome, value } = await this.#stage.callAt(machine, commands.read(key));
+    if (outcome !== 'ok') return [`unreadable: ${key} at ${machine.host}`];
+    const entries = commands.parse(itemsOf(value).flat(2).map(String));
     const found = new Map(entries);
     const expected = new Map<string, string | undefined>(initial);
     if (commands.increment) expected.set(COUNTER, `${sum}`);
@@ -200,6 +194,6 @@ class GrowthSimulation {
       if (found.get(name) === expected.get(name) || (isRemoved && mayReturn)) continue;
       violations.push(`${name} is ${found.get(name) ?? 'missing'}, expected ${expected.get(name) ?? 'none'}`);
     }
-    return violations.map((violation) => `${key} at ${machine.host}: ${violation}`);
+    return violations.map((violation) => `wrong merge: ${key} at ${machine.host}: ${violation}`);
   }
 }
