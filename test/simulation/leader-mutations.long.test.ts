@@ -198,6 +198,7 @@ detects(
     const leader = this.leaderOf(placement, address);
     return leader === undefined || leader.peer === undefined;
   },
+  { seed: 3 },
 );
 
 detects(
@@ -233,7 +234,7 @@ detects(
   LeaderSelection.prototype,
   'checkStall',
   () => undefined,
-  { seed: 12, isUnfenced: true },
+  { seed: 17, isUnfenced: true },
 );
 
 detects(

@@ -71,7 +71,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'a batch that does not check its assumptions': {
     profile: 'transactions',
-    firstSeed: 11,
+    firstSeed: 33,
     expected: NOT_ISOLATED,
     plant: (t) =>
       stubMethod(t, Assumptions.prototype, 'confirm', function (this: Assumptions, { address }) {

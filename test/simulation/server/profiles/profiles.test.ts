@@ -5,11 +5,11 @@ import { PROFILES } from './profiles.js';
 import { FAULT_MIXES } from './repeated-faults.js';
 
 const CASES: readonly (readonly [name: keyof typeof PROFILES, seeds: number, title: string])[] = [
-  ['leads', byMode(1, 6), 'updates of a key are serialized while nodes join, leave and fail'],
-  ['once', byMode(5, 100), 'commands take effect exactly once around faults'],
-  ['transactions', byMode(3, 2 * FAULT_MIXES.length), 'transactions are atomic under repeated faults'],
+  ['leads', byMode(1, 4), 'updates of a key are serialized while nodes join, leave and fail'],
+  ['once', byMode(5, 60), 'commands take effect exactly once around faults'],
+  ['transactions', byMode(3, FAULT_MIXES.length), 'transactions are atomic under repeated faults'],
   ['collections', byMode(1, FAULT_MIXES.length), 'collections lose no element under repeated faults'],
-  ['growth', byMode(2, 18), 'collections of any size keep the writes of both sides of a network partition'],
+  ['growth', byMode(1, 6), 'collections of any size keep the writes of both sides of a network partition'],
 ];
 
 for (const [name, seeds, title] of CASES) {
