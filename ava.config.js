@@ -21,6 +21,7 @@ export default {
   files: ['dist/test/**/*.{test,group}.js'],
   // xxh3.js has a top-level await. Unless it is loaded first, grouped test files that import it declare their tests too late.
   require: [
+    ...(process.env.TEST_SOURCE_MAPS === 'no' ? ['./dist/test/skip-source-maps.js'] : []),
     ...(process.env.TEST_MODE === 'portable' ? ['./dist/test/hide-linux.js'] : []),
     './dist/test/seed-properties.js',
     './dist/cluster/versioning/xxh3.js',

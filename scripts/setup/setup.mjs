@@ -18,7 +18,7 @@ const LIBRARIES = '@harperfast';
 /** Records the compiler configuration and the input files of the last build. */
 const BUILD_STAMP = join(DIST, '.built-of');
 /** Directories and files that a build depends on, other than packages. */
-const SOURCES = ['server', 'cluster', 'test', 'scripts', 'tsconfig.json', 'package.json', 'package-lock.json'];
+export const SOURCES = ['server', 'cluster', 'test', 'scripts', 'tsconfig.json', 'package.json', 'package-lock.json'];
 const INPUTS = [...SOURCES, 'node_modules/.package-lock.json'];
 
 /**
