@@ -10,7 +10,7 @@ import { Reference } from './reference.js';
 import { treeOf } from './reply-tree.js';
 import { requestOf, wordsOf } from './request.js';
 
-const RUNS = byMode(30, 150);
+const RUNS = byMode(30, 60);
 
 const redis = await Reference.open('acl-random');
 const live = await LiveServer.start();

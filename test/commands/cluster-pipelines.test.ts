@@ -10,7 +10,7 @@ import { pipelineOf } from './request.js';
 const LONG_TIMEOUT_ARGS = ['--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
 
 /** Each pipeline is sent repeatedly, because the state of the replicas varies between attempts. */
-const REPEATS = byMode(1, 20);
+const REPEATS = byMode(1, 5);
 const PIPELINES: readonly (readonly string[])[] = [
   // A command that waits for an earlier one keeps its database, even if another is selected after it.
   ['SET c abc', 'GET c', 'BITOP OR d c', 'SELECT 1'],

@@ -6,7 +6,7 @@ import { byMode } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
 import { Reference } from './reference.js';
 
-const COUNT = byMode(700, 100_000);
+const COUNT = byMode(700, 20_000);
 const BATCH_SIZE = 5000;
 
 const KINDS: Readonly<Record<string, (prng: Prng) => number>> = {

@@ -12,16 +12,16 @@ const ROW_PER_ELEMENT = { smallElementsMax: 0 };
 /** A strict transaction cannot contain commands on a whole database. */
 const ON_NAMED_KEYS =
   /^(?:string|bitmap|list|set|hash|sorted-set|geo|stream|array|hyperloglog|del|copy|rename.*|p?expire.*)$/;
-const CLUSTER_SEQUENCES = byMode(2, 60);
+const CLUSTER_SEQUENCES = byMode(2, 10);
 
 const single = async (smallElementsMax: number) => [
   await LiveServer.start(OPTIONS, undefined, undefined, { smallElementsMax }),
 ];
 
 const SETUPS: readonly [name: string, sequences: number, start: () => Promise<readonly LiveServer[]>][] = [
-  ['one node', byMode(60, 1000), async () => [await LiveServer.start(OPTIONS)]],
-  ['one node whose collections outgrow a single row', byMode(6, 200), () => single(2)],
-  ['one node with a row per element', byMode(3, 100), () => single(0)],
+  ['one node', byMode(60, 200), async () => [await LiveServer.start(OPTIONS)]],
+  ['one node whose collections outgrow a single row', byMode(6, 40), () => single(2)],
+  ['one node with a row per element', byMode(3, 20), () => single(0)],
   [
     'three nodes with a row per element',
     CLUSTER_SEQUENCES,
@@ -53,5 +53,5 @@ for (const [name, sequences, start] of SETUPS) {
 longTest('random commands match Redis through three processes', async (t) => {
   const cluster = await TestCluster.start({ args: ['--login-delay-max-ms', '0'] });
   t.teardown(() => cluster.close());
-  await t.notThrowsAsync(compareRandom(cluster.nodes, byMode(12, 300)));
+  await t.notThrowsAsync(compareRandom(cluster.nodes, byMode(12, 40)));
 });

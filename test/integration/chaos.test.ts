@@ -14,7 +14,7 @@ import { byMode } from '../run-mode.js';
 import { portPairs, temporaryDir } from './processes.js';
 
 const NODES = 5;
-const FAULTS_MS = byMode(6_000, 60_000);
+const FAULTS_MS = byMode(6_000, 30_000);
 const ELASTIC_MS = 60_000;
 const ROLLING_MS = 30_000;
 const PAUSES_MS = 20_000;

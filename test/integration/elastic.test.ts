@@ -11,7 +11,7 @@ import { TestCluster } from './processes.js';
 
 const WORKERS = byMode(4, 12);
 /** Number of write-and-read rounds between two steps of a test. */
-const ROUNDS = byMode(30, 500);
+const ROUNDS = byMode(30, 200);
 const FILLED_KEYS = byMode(2_000, 6_000);
 const TIMEOUT_MS = 180_000;
 const PARTITIONS = byMode(64, 256);

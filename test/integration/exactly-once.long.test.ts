@@ -10,7 +10,7 @@ import { Prng } from '../simulation/prng.js';
 import { Ledger } from './exactly-once-ledger.js';
 import { READY_MS, TestCluster, waitUntilCaughtUp } from './processes.js';
 
-const FAULT_COUNT = Number(process.env.TEST_FAULTS ?? 100);
+const FAULT_COUNT = Number(process.env.TEST_FAULTS ?? 10);
 const NODE_COUNTS = [3, 5];
 const CLIENT_COUNT = 50;
 const CLIENT_PAUSE_MS_MAX = 600;

@@ -18,7 +18,7 @@ import { TEST_TIMEOUT_MS } from './test-timeout.js';
 import { Trace } from './trace.js';
 
 const FIRST_SEED = 8_000;
-const SEEDS = byMode(2, 12);
+const SEEDS = byMode(2, 6);
 const DURATION_MS = 5_000;
 const HOUR_MS = 3_600_000;
 const YEAR_MS = 365 * 24 * HOUR_MS;

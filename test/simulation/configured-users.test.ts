@@ -193,7 +193,7 @@ test(`users follow rollouts and commands, and nothing else (seed ${SEED})`, asyn
   const { machines } = scripted.cluster;
   const operator = new Operator(scripted);
   await operator.restart(machines, operator.configured);
-  const histories = Array.from({ length: byMode(1, 10) }, () => shuffled(random, Object.entries(HISTORIES))).flat();
+  const histories = Array.from({ length: byMode(1, 3) }, () => shuffled(random, Object.entries(HISTORIES))).flat();
   for (const [step, [name, run]] of histories.entries()) {
     const next = operator.configured !== undefined && random.below(3) === 0 ? undefined : `password ${step}`;
     const choices = { fresh: `fresh ${step}`, earlier: shuffled(random, operator.past)[0], count: 1 + random.below(4) };

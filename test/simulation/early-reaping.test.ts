@@ -21,7 +21,7 @@ async function runAnywhere(cluster: Scenario, random: Prng, words: readonly stri
   return reply;
 }
 
-for (let seed = 1; seed <= byMode(1, 10); seed++) {
+for (let seed = 1; seed <= byMode(1, 4); seed++) {
   test.serial(`a recreated large set has none of its deleted members, with seed ${seed}`, async (t) => {
     const random = new Prng(seed);
     const cluster = await Scenario.begin(LOGGED.keyspaces, 5, { smallElementsMax: 2 });

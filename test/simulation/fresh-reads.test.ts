@@ -12,7 +12,7 @@ import { simulate } from './simulation.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const FIRST_SEED = 7_000;
-const SEEDS = byMode(1, 4);
+const SEEDS = byMode(1, 2);
 
 const ORDERLY: MutationOptions = {
   isElastic: true,

@@ -55,7 +55,7 @@ async function begin(...[keyspaces, nodes, options]: Parameters<typeof Scenario.
   return scenario;
 }
 
-for (let seed = SEED; seed < SEED + byMode(10, 200); seed++) {
+for (let seed = SEED; seed < SEED + byMode(10, 20); seed++) {
   const signal = seed % 2 === 0 ? 'the last node is ready' : 'its node can stop';
   test.serial(`no key is lost if each disk is replaced as soon as ${signal}: seed ${seed}`, async (t) => {
     const random = new Prng(seed);

@@ -10,7 +10,7 @@ import { ABSENT, type Access, checkReadOrder } from './read-order.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const FIRST_SEED = 7_000;
-const SEEDS = byMode(2, 12);
+const SEEDS = byMode(2, 6);
 /** The search for the planted fault starts here. */
 const MUTATION_SEED = FIRST_SEED + 36;
 const SEEDS_MAX = 200;

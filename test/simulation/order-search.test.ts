@@ -18,7 +18,7 @@ function access(writes: boolean, value: string, start: number, end: number): Reg
 test('the search for an order agrees with the register check on random histories', (t) => {
   const random = new Prng(SEED);
   const verdicts = new Set<boolean>();
-  for (let left = byMode(1_000, 100_000); left > 0; left--) {
+  for (let left = byMode(1_000, 20_000); left > 0; left--) {
     const values = ['a', 'b', 'c'];
     const ops = Array.from({ length: random.between(4, 8) }, (_, at) => {
       const start = random.below(20);

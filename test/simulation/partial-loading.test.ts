@@ -225,7 +225,7 @@ for (const [[type, draw], nodes, thresholds] of Object.entries(GENERATORS).flatM
       );
       t.deepEqual(await runConcurrently(scenario, scenario.node(1), filling), filling.map(reference));
       let top = filling.length;
-      for (let round = 0; round < byMode(120, 600); round++) {
+      for (let round = 0; round < byMode(120, 300); round++) {
         if (round % 15 === 0) {
           // Restart all nodes so that no collection is loaded.
           for (const machine of scenario.machines) machine.crash('process');

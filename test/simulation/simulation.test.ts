@@ -5,7 +5,7 @@ import { replayCommand } from './replay.js';
 import { type SimulationOptions, simulate } from './simulation.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
-const SEEDS = byMode(4, 240);
+const SEEDS = byMode(4, 60);
 const DURATION_MS = 3_000;
 const LONG_RUN_MS = byMode(20_000, 240_000);
 

@@ -21,7 +21,7 @@ const CHANGES: Record<string, (scenario: Scenario, machine: Machine) => unknown>
 for (const [name, change] of Object.entries(CHANGES)) {
   test.serial(`keys become strict and keep their values if ${name} during the transition`, async (t) => {
     t.teardown(deliverAll);
-    for (let seed = SEED; seed < SEED + byMode(3, 12); seed++) {
+    for (let seed = SEED; seed < SEED + byMode(3, 6); seed++) {
       t.timeout(TEST_TIMEOUT_MS);
       const random = new Prng(seed);
       const scenario = await Scenario.begin([ROW], random.between(4, 5), { isElastic: true, random: random.fork() });

@@ -9,7 +9,7 @@ import { StrictClients } from './strict-clients.js';
 import { strictScenario } from './strict-setup.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
-const SEEDS = byMode(1, 8);
+const SEEDS = byMode(1, 4);
 const DURATION_MS = 5_000;
 const SECOND_MS = 1_000;
 

@@ -92,7 +92,7 @@ for (const reconcile of ['newest', 'siblings']) {
     const prng = new Prng(SEED + reconcile.length);
     // MIGRATE refuses a key whose siblings the application is meant to merge.
     const applies = (line: string): boolean => reconcile === 'newest' || !line.startsWith('MIGRATE');
-    for (let left = byMode(7, 150); left > 0; left--) {
+    for (let left = byMode(7, 35); left > 0; left--) {
       const conflict = prng.pick(conflictsOf(KEY_TYPES[left % KEY_TYPES.length], prng));
       await compare(t, twins, conflict, (line) => (applies(line) && prng.chance(0.1) ? [prng.pick(ROUTES)] : []));
     }

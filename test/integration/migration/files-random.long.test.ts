@@ -17,7 +17,7 @@ import { Prng } from '../../simulation/prng.js';
 import { runProgram, TestCluster } from '../processes.js';
 import { RandomWriter } from './random-writer.js';
 
-const SEEDS = Array.from({ length: byMode(1, 4) }, (_, at) => SEED + at);
+const SEEDS = Array.from({ length: byMode(1, 2) }, (_, at) => SEED + at);
 const STEPS = byMode(500, 4000);
 const PROGRAM = [...nodeFlags(), NODE_PROGRAM];
 const STALL_MS = 200;

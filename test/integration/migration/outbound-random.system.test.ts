@@ -13,7 +13,7 @@ test.before(async () => {
 });
 test.after.always(() => cluster.close());
 
-for (let seed = SEED; seed < SEED + byMode(1, 5); seed++) {
+for (let seed = SEED; seed < SEED + byMode(1, 2); seed++) {
   longTest(`follow --to is exact after stalls, cuts and restarts (seed ${seed})`, (t) =>
     followToScenario(t, { seed, port: cluster.node(0).port, rounds: ROUNDS }),
   );

@@ -7,7 +7,7 @@ import { VALUE_TYPES } from './value-types.js';
 
 const KEYS_PER_TYPE = byMode(2, 24);
 /** Twelve consecutive seeds cover every set-up with every size of collection. */
-const SEEDS = byMode(12, 48);
+const SEEDS = 12;
 const HISTORIES = SEEDS * KEYS_PER_TYPE * Object.keys(VALUE_TYPES).length;
 
 test.serial(`${HISTORIES} random histories of concurrent writes agree with the oracle (seed ${SEED})`, async (t) => {

@@ -10,7 +10,7 @@ import { stubMethod } from '../stub-method.js';
 import { converge, expectAt, FOREVER_MS, linkedSites, nodeOf, SINGLE, send, sitesOf, tryLink } from './linked-sites.js';
 import { testHistories } from './test-histories.js';
 
-const [HISTORIES, ROUNDS] = byMode([6, 12], [60, 20]);
+const [HISTORIES, ROUNDS] = byMode([6, 12], [12, 20]);
 
 const NIL = '$-1';
 

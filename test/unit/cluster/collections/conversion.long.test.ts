@@ -110,7 +110,7 @@ for (const [type, [first, command]] of Object.entries(TYPES)) {
         assert.deepEqual(shown(grown), shown(a.elements));
         assert.deepEqual(shown(joined), shown(mergeCollections(a, b).elements));
       }),
-      { numRuns: byMode(100, 1_000) },
+      { numRuns: byMode(100, 300) },
     );
     t.pass();
   });

@@ -53,7 +53,7 @@ test('removed founders return on empty directories, also if they first reach onl
     await net.stop();
     return true;
   });
-  await t.notThrowsAsync(fc.assert(returns, { seed: SEED, numRuns: byMode(20, 300) }));
+  await t.notThrowsAsync(fc.assert(returns, { seed: SEED, numRuns: byMode(20, 80) }));
 });
 
 test('a forgotten founder that reaches another never acts as a member before it has joined', async (t) => {

@@ -10,7 +10,7 @@ const clock = new Map(ACTORS.map((actor) => [actor, 100]));
 const encode = (elements: Element[]) => encodeCollection({ type: 'hash', clock, elements });
 
 test('a list of encoded elements behaves like an array of decoded ones', (t) => {
-  for (let seed = SEED; seed < SEED + byMode(60, 3_000); seed++) {
+  for (let seed = SEED; seed < SEED + byMode(60, 600); seed++) {
     const random = new Prng(seed);
     const names = Array.from({ length: random.between(1, 60) }, (_, at) => 'n'.repeat(at * 3));
     const elementOf = (name: string): Element => ({

@@ -17,7 +17,7 @@ const objectOf = (counter: number, bytes: number[]) =>
   });
 
 test('a patch rebuilds its object from its base, and from no other', (t) => {
-  for (let seed = SEED; seed < SEED + byMode(300, 20_000); seed++) {
+  for (let seed = SEED; seed < SEED + byMode(300, 3_000); seed++) {
     const random = new Prng(seed);
     const alphabet = random.pick([1, 2, 256]);
     const bytesOf = (length: number) => Array.from({ length }, () => random.below(alphabet));

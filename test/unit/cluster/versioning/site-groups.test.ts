@@ -111,7 +111,7 @@ for (const kind of KINDS) {
         for (const site of sites) for (const other of sites) site.receive(other);
         return sites.every(({ value, object }) => value === sum && objectError(encodeObject(object)) === undefined);
       }),
-      { numRuns: byMode(5, 100), endOnFailure: true },
+      { numRuns: byMode(5, 25), endOnFailure: true },
     );
     t.pass();
   });

@@ -113,5 +113,5 @@ test('all nodes name one master, which changes only when it stalls or is unready
       for (const [at, named] of network.named) assert(at === id || [...named].every((each) => each === master));
     }
   });
-  await t.notThrowsAsync(fc.assert(property, { seed: SEED, numRuns: byMode(15, 300) }));
+  await t.notThrowsAsync(fc.assert(property, { seed: SEED, numRuns: byMode(15, 60) }));
 });

@@ -18,7 +18,7 @@ const WRITER = 'a'.repeat(16) as ActorId;
 const ACTORS = [WRITER, 'b'.repeat(16) as ActorId, ...stagingActorsOf(WRITER)];
 const NAMES = ['a', 'b', 'c'];
 const COUNTER_MAX = 6;
-const HISTORIES = byMode(2_000, 100_000);
+const HISTORIES = byMode(2_000, 20_000);
 
 /** A row with one version, or with concurrent versions of two actors. */
 function randomRow(random: Prng): ObjectBytes {

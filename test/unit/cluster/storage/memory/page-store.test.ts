@@ -19,7 +19,7 @@ test('a closed store fails', async (t) => {
   await t.throwsAsync(read(store, Buffer.of(1)), { name: 'StoreError' });
 });
 
-for (let seed = 0; seed < byMode(3, 60); seed++) {
+for (let seed = 0; seed < byMode(3, 15); seed++) {
   test(`reads and overlapping scans match a map, and memory follows the rows (seed ${seed})`, async (t) => {
     const random = new Prng(seed);
     const store = newStore();

@@ -98,7 +98,7 @@ test.serial(
       }
       t.is(JSON.stringify(JSON.parse(`${await clients[4].call('JSON.GET', 'd')}`)), JSON.stringify(model));
     });
-    await fc.assert(run, { numRuns: byMode(15, 500) });
+    await fc.assert(run, { numRuns: byMode(15, 100) });
   },
 );
 

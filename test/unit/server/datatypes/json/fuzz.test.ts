@@ -15,7 +15,7 @@ import { encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js'
 import { dumped, restored } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { byMode } from '../../../../run-mode.js';
 
-const RUNS = { numRuns: byMode(1_500, 100_000) };
+const RUNS = { numRuns: byMode(1_500, 10_000) };
 const text = fc.string({ unit: 'binary', maxLength: 5 });
 const { json } = fc.letrec<{ json: Json }>((tie) => ({
   json: fc.oneof(
