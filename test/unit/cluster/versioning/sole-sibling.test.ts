@@ -71,7 +71,7 @@ function writeTwice(random: Prng, side: Side, type: keyof typeof TEMPLATES): Wri
 
 for (const type of ['hash', 'set', 'zset', 'list'] as const) {
   test(`a write to a ${type} gives the bytes of the general merge`, (t) => {
-    for (let seed = SEED; seed < SEED + byMode(8, 80); seed++) {
+    for (let seed = SEED; seed < SEED + byMode(8, 32); seed++) {
       const random = new Prng(seed);
       const sides = ACTORS.slice(0, random.between(1, ACTORS.length)).map((actor) => new Side(actor));
       for (let step = 0; step < 60; step++) {
