@@ -50,7 +50,10 @@ export const SHORT_FORMS = {
   'simulation/cleanup-pace': [],
   'simulation/client-caching': [],
   'simulation/collection-copy': [],
-  'simulation/collection-scenarios': ['an element pushed while another node pops *', 'a node that reconnects late does not resurrect *'],
+  'simulation/collection-scenarios': [
+    'an element pushed while another node pops *',
+    'a node that reconnects late does not resurrect *',
+  ],
   'simulation/complete-scans': [],
   'simulation/configured-users': [],
   'simulation/deleted-collections': [],
