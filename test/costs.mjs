@@ -81,6 +81,8 @@ export const SHORT_FORMS = {
   'simulation/server/late-rows': [],
   'simulation/server/order/mutations': [],
   'simulation/server/order/run': ['*--workload histories --during nothing', '*--workload fullOrder --during nothing'],
+  'simulation/server/profiles/leader-faults': [],
+  'simulation/server/profiles/profiles': ['commands take effect exactly once around faults'],
   'simulation/server/run': ['a node that steps down while it announces its view *'],
   'simulation/server/scaling': [],
   'simulation/server/slow-nodes': ['a node with a slow disk hands over its keys, *'],
@@ -125,9 +127,10 @@ export const SHORT_FORMS = {
 
 /** Estimates of the time that a file adds to the long run. Only their ratios matter. The first match applies. */
 const LONG_RUN_WEIGHTS = [
+  [/^simulation\/merging\/bounds$/, 600],
   [/^integration\/(exactly-once|installed)\.long$/, 400],
   [/^integration\/(chaos|elastic|(experiments|rolling-upgrade|sites\/(large|upgrade))\.long)$/, 250],
-  [/^simulation\/(merging\/(random|bounds)|server\/(order\/)?run)$/, 250],
+  [/^simulation\/(merging\/random|server\/(order\/)?run)$/, 250],
   [/^commands\/(random|large-key-cost|siblings\/siblings)$/, 250],
   [/mutations/, 100],
   [/^(commands|simulation\/sites)\/|\.(long|system)$/, 30],

@@ -6,7 +6,7 @@ import { caughtUp, LOGGED, linkedSites, restartAll, rowsAt, SINGLE } from '../si
 import { TEST_TIMEOUT_MS } from '../test-timeout.js';
 
 const FIRST_UPDATES = 1_000;
-const [UPDATES, RESTARTS] = byMode([4_000, 2], [15_000, 20]);
+const [UPDATES, RESTARTS] = byMode([4_000, 2], [100_000, 20]);
 /** Each site updates each key this often per step. */
 const PIPELINE = byMode(5, 10);
 const STEP_MS = 200;
