@@ -19,7 +19,8 @@ const V8_FLAGS = [
 export default {
   // `npm test` writes the groups, and names the files to run: see scripts/setup/test-groups.mjs.
   files: ['dist/test/**/*.{test,group}.js'],
-  // xxh3.js has a top-level await. Unless it is loaded first, grouped test files that import it declare their tests too late.
+  // xxh3.js has a top-level await. Unless it is loaded first, grouped test files that import it declare their tests too
+  // late.
   require: [
     ...(process.env.TEST_SOURCE_MAPS === 'no' ? ['./dist/test/skip-source-maps.js'] : []),
     ...(process.env.TEST_MODE === 'portable' ? ['./dist/test/hide-linux.js'] : []),

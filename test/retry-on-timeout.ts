@@ -1,6 +1,9 @@
 const ATTEMPTS_MAX = 60;
 
-/** Repeats a status query that timed out. The product allows two seconds, and a busy machine can stall a node for longer. */
+/**
+ * Repeats a status query that timed out. The product allows two seconds, and a busy machine can stall a node for
+ * longer.
+ */
 export async function retryOnTimeout<T>(request: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {

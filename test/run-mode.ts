@@ -1,4 +1,7 @@
-/** `npm test` runs the short forms of scenarios with fixed seeds. `npm run test:long` runs the long forms with fresh seeds. */
+/**
+ * `npm test` runs the short forms of scenarios with fixed seeds. `npm run test:long` runs the long forms with fresh
+ * seeds.
+ */
 import { randomInt } from 'node:crypto';
 
 const FIXED_SEED = 1;

@@ -21,7 +21,9 @@ export class SharedState {
   readonly following: ReplicatedConfig;
   readonly strictRules: ReplicatedConfig;
 
-  /** Must be constructed before any other listener for links, so that the database state is each link's first message. */
+  /**
+   * Must be constructed before any other listener for links, so that the database state is each link's first message.
+   */
   constructor({ counters, hybridClock, membership, options, peers, queries, replica, store, stored, world }: NodeBase) {
     const shared = { world, store, peers, hybridClock, self: membership.self.id };
     this.keyspaceAgreement = new KeyspaceAgreement(world.log, options.keyspaces);

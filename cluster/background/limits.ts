@@ -61,7 +61,9 @@ export const PULL_ROWS_MAX = 512;
 export const PULL_BYTES_MAX = 1024 * 1024;
 export const PULL_SCANNED_MAX = 8_192;
 
-/** Rows that count as one unit of the throttle when they are copied in bulk, which costs far less than repairing each. */
+/**
+ * Rows that count as one unit of the throttle when they are copied in bulk, which costs far less than repairing each.
+ */
 export const BULK_ROWS_PER_UNIT = 8;
 /** Bytes that count as one unit in a refill, so that large rows lose that discount. */
 export const REFILL_BYTES_PER_UNIT = 16 * 1024;

@@ -15,7 +15,9 @@ export function allocWithMargins(length: number): Buffer {
   return unclaimed.value;
 }
 
-/** Returns `length` bytes that contain `value` at offset `at`. The others are uninitialised, and belong to the caller. */
+/**
+ * Returns `length` bytes that contain `value` at offset `at`. The others are uninitialised, and belong to the caller.
+ */
 export function surround(value: Uint8Array, at: number, length: number): Buffer {
   if (unclaimed?.value === value && at <= MARGIN_BYTES && length - at - value.length <= MARGIN_BYTES) {
     const { memory } = unclaimed;

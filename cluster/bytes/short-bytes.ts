@@ -1,6 +1,6 @@
 /**
- * HOT PATH. Allocates, copies, compares and converts short byte strings. The methods of `Buffer` check their arguments, create views and call
- * into C++, which costs more than a loop over a few bytes.
+ * HOT PATH. Allocates, copies, compares and converts short byte strings. The methods of `Buffer` check their arguments,
+ * create views and call into C++, which costs more than a loop over a few bytes.
  */
 import { BufferView } from './buffer-view.js';
 

@@ -80,8 +80,8 @@ export class Absorber {
   }
 
   /**
-   * Replaces the absorbed versions of a key with one header, once they are settled. Resolves to whether the rows are now
-   * the only version.
+   * Replaces the absorbed versions of a key with one header, once they are settled. Resolves to whether the rows are
+   * now the only version.
    */
   async consolidate(key: Locked): Promise<boolean> {
     const merged = largeIn(this.#stateOf(key.address, key.object));
@@ -109,8 +109,8 @@ export class Absorber {
   }
 
   /**
-   * A header can cross a link before the rows of its base. They are then taken from the base, unless that is so old that
-   * a missing row may be a reaped tombstone: a new link sets the horizon back.
+   * A header can cross a link before the rows of its base. They are then taken from the base, unless that is so old
+   * that a missing row may be a reaped tombstone: a new link sets the horizon back.
    */
   #mayLackRows(address: Address, { at }: BaseVersions): boolean {
     const { hybridClock, site } = this.quorum;

@@ -81,7 +81,9 @@ export class CollectionDumps {
     private readonly options: CollectionOptions,
   ) {}
 
-  /** The key must be locked, and its rows verified. Returns no bytes if this node cannot serve the piece. Never rejects. */
+  /**
+   * The key must be locked, and its rows verified. Returns no bytes if this node cannot serve the piece. Never rejects.
+   */
   async read(key: DumpedKey, need: DumpNeed): Promise<Buffer> {
     const { thresholds, world } = this.node;
     // The first piece may be requested of two leaders. Each names its own snapshot, so that their pieces cannot mix.

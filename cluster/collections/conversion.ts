@@ -67,7 +67,8 @@ export function supersededRows(
 
 /**
  * A key's clock that is full may have dropped the writers of replaced headers. Returns the time before which their rows
- * are obsolete: the collection was created later, and no header for them is in flight. Returns 0 unless the clock is full.
+ * are obsolete: the collection was created later, and no header for them is in flight. Returns 0 unless the clock is
+ * full.
  */
 export function forgottenBefore(
   { clockEntriesMax, horizon }: Pick<QuorumDependencies, 'clockEntriesMax' | 'horizon'>,

@@ -60,7 +60,10 @@ export type GapNeed =
   | { readonly kind: 'gap'; readonly name: string; readonly isReverse: boolean; readonly skip: number }
   /** The elements of these names, if they exist. */
   | { readonly kind: 'entries'; readonly names: readonly string[] }
-  /** A search of the elements before `name`. `begin` is called after the rollback, and returns undefined if none is needed. */
+  /**
+   * A search of the elements before `name`. `begin` is called after the rollback, and returns undefined if none is
+   * needed.
+   */
   | { readonly kind: 'search'; readonly name: string; begin(): Search | undefined };
 
 /** What a command needs of a sorted set: its order, these members and these blocks of the score index. */
@@ -113,8 +116,8 @@ export interface DataType<T = unknown> {
   /** Sets elements without logging them. Unless `areNew`, they are being loaded, or restored by a rollback. */
   applyChanges?(value: T, changes: ElementChanges, areNew: boolean): void;
   /**
-   * Sets the unloaded part. Lists, streams and indexed sorted sets throw `NotLoaded` on access to it; other types only add its count to
-   * their size.
+   * Sets the unloaded part. Lists, streams and indexed sorted sets throw `NotLoaded` on access to it; other types only
+   * add its count to their size.
    */
   setGap?(value: T, gap: Gap | undefined): void;
   /** Returns a function that passes the results of searches on to a fresh load of the same, unchanged collection. */

@@ -101,7 +101,9 @@ export class GapLoader {
     return isFar ? this.#skip(hole, isReverse, skip) : this.#extend(hole, isReverse);
   }
 
-  /** Loads the rows that may hold `name` and, if `goesOn`, a few beyond it. The ranks of their elements stay unknown. */
+  /**
+   * Loads the rows that may hold `name` and, if `goesOn`, a few beyond it. The ranks of their elements stay unknown.
+   */
   async #jumpTo(name: string, isReverse: boolean, goesOn = true): Promise<Failure | undefined> {
     const holes = this.#holes;
     const [from, to] = [rowBefore(name, holes.reach), `${name}\0`];

@@ -192,7 +192,10 @@ export class Growth {
     );
   }
 
-  /** The rows of an unknown actor are live if they belong to a header that the leader has missed, as it may with R + W <= N. */
+  /**
+   * The rows of an unknown actor are live if they belong to a header that the leader has missed, as it may with R + W
+   * <= N.
+   */
   async #forgotten(growing: Growing, stored: VersionVector): Promise<{ before: number; keyClock: VersionVector }> {
     const { quorum } = this;
     const { address, born, clock, isStrict, keyClock } = growing;
@@ -243,8 +246,9 @@ export class Growth {
   }
 
   /**
-   * Keeps several steps in flight. The first rows go through the journals, as the header will. Later ones are bulk writes
-   * (`cluster/storage/replica/bulk-writes.ts`), which bypass them and are synced at the end: a power loss must not leave the header without its rows.
+   * Keeps several steps in flight. The first rows go through the journals, as the header will. Later ones are bulk
+   * writes (`cluster/storage/replica/bulk-writes.ts`), which bypass them and are synced at the end: a power loss must
+   * not leave the header without its rows.
    */
   async #putAll(steps: Iterable<RowPut[]>, onStep?: (rows: readonly RowPut[]) => void): Promise<Failure | undefined> {
     let failed: Failure | undefined;

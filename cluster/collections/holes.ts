@@ -77,7 +77,10 @@ export class Holes {
     return next === undefined ? this.count : next.before;
   }
 
-  /** Records that `count` elements were loaded at one edge of the hole, up to the row `last`. Without `last`, it is filled. */
+  /**
+   * Records that `count` elements were loaded at one edge of the hole, up to the row `last`. Without `last`, it is
+   * filled.
+   */
   shrink(hole: Hole, isReverse: boolean, count: number, last: string | undefined): void {
     const at = this.all.indexOf(hole);
     this.count -= count;

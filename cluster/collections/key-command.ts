@@ -30,7 +30,9 @@ export interface DumpEncoder {
 
 export const DUMP_ID_BYTES = 8;
 
-/** One piece of a dump (`collection-dumps.ts`). The first has number 0. Later ones have the `id` that `begin` was given. */
+/**
+ * One piece of a dump (`collection-dumps.ts`). The first has number 0. Later ones have the `id` that `begin` was given.
+ */
 export interface DumpNeed {
   readonly kind: 'dump';
   readonly id: string;
@@ -110,7 +112,9 @@ export interface KeyCommand {
   /** Set for the pop of a blocking command. The key's leader then passes `mayTake` to `run`. */
   readonly turn?: PopTurn | undefined;
   need(): Need;
-  /** Returns the reply. A command that fails rolls back its writes. `live` is undefined if the key holds another type. */
+  /**
+   * Returns the reply. A command that fails rolls back its writes. `live` is undefined if the key holds another type.
+   */
   run(live: LiveValue | undefined, key: KeyContext, mayTake?: MayTake): Buffer | Work<Buffer>;
 }
 

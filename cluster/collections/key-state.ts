@@ -47,12 +47,16 @@ export function hideByHeader(elements: Elements, address: Address, { newest }: K
   if (newest?.kind === LARGE) elements.hide(address, decodeHeader(newest.value).hidden);
 }
 
-/** Whether any sibling is the header of a large collection, visible or not. Another sibling can renew an expired one. */
+/**
+ * Whether any sibling is the header of a large collection, visible or not. Another sibling can renew an expired one.
+ */
 export function mayHaveRows(object: ObjectBytes): boolean {
   return hasKind(object, LARGE) || (siblingCount(object) > 1 && someHistory(object, keepsHeader));
 }
 
-/** The large collection that the key holds if rows have arrived since its deletion. A newer value of another type wins. */
+/**
+ * The large collection that the key holds if rows have arrived since its deletion. A newer value of another type wins.
+ */
 export function awaitingIn({ values: [newest], stored, nowMs }: KeyState): MergedCollection | undefined {
   const merged = withAwaitedHeader(stored.map(asPart), nowMs);
   if (merged === undefined || !isLive(merged.fold(), nowMs)) return undefined;

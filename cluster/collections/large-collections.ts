@@ -271,7 +271,8 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const rows = (await this.#loadUnverified(key, needs)) ?? (await this.#loadVerified(key, needs));
     if (current !== undefined && !('code' in rows)) current.isInUse = false;
     if ('code' in rows) return rows;
-    // An addition and its removal may both be late here. The rows then matched the leader's only before the first arrived.
+    // An addition and its removal may both be late here. The rows then matched the leader's only before the first
+    // arrived.
     const isChecked = key.remoteLeader !== undefined && key.summary !== undefined;
     if (!isChecked || this.verifiedSummary(key) !== undefined) return this.#use(key, rows);
     this.checkIn(rows, false);

@@ -28,8 +28,9 @@ export const PARTIAL_LOAD_FACTOR = 20;
 /** Elements are loaded by name only if the unloaded elements outnumber the requested ones by this factor. */
 export const BY_NAME_FACTOR = 4;
 /**
- * A partially loaded list or stream starts with `END_SHARE` of the one-row element limit at each end, or `END_BYTES`. Each
- * further load at the same place is `GAP_LOAD_FACTOR` times larger, and so is every load after `SCATTERED_LOADS_PER_LEVEL`.
+ * A partially loaded list or stream starts with `END_SHARE` of the one-row element limit at each end, or `END_BYTES`.
+ * Each further load at the same place is `GAP_LOAD_FACTOR` times larger, and so is every load after
+ * `SCATTERED_LOADS_PER_LEVEL`.
  */
 export const END_SHARE = 0.25;
 export const END_BYTES = 32 * 1024;
@@ -45,7 +46,9 @@ export const LOADS_BY_NAME_MAX = 32;
 export const INDEXED_LOADS_MAX = 800;
 /** A batch that reads a score index is taken to cost as much as loading this many members. */
 export const INDEXED_COST_ELEMENTS = 32;
-/** The approximate memory by which a packed member of a sorted set is smaller than its cached row, and its least size. */
+/**
+ * The approximate memory by which a packed member of a sorted set is smaller than its cached row, and its least size.
+ */
 export const PACKING_SAVES_BYTES = 128;
 export const PACKED_MEMBER_BYTES_MIN = 64;
 /** Collections above this fraction of `loadedElementsMax` are loaded one at a time. */
@@ -130,7 +133,9 @@ export const CACHED_ROW_COMMITS_MAX = 64;
 /** Beyond this many rows, a deletion writes only a clock (`row-removal.ts`). */
 export const REMOVED_ROWS_MAX = SMALL_ELEMENTS_MAX * PARTIAL_LOAD_FACTOR;
 
-/** A piece of a dump ends after this many bytes of rows. A node keeps at most `DUMPS_MAX` dumps, each until it is idle. */
+/**
+ * A piece of a dump ends after this many bytes of rows. A node keeps at most `DUMPS_MAX` dumps, each until it is idle.
+ */
 export const DUMP_PIECE_BYTES = 1024 * 1024;
 export const DUMPS_MAX = 256;
 export const DUMP_IDLE_MS = 60_000;

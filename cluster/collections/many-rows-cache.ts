@@ -73,7 +73,10 @@ export class ManyRowsCache {
     return !this.node.replica.health.isDiskShort && this.isTooLarge(address);
   }
 
-  /** HOT PATH. Whether the collection has accumulated so much more than its commands need that it should be loaded afresh. */
+  /**
+   * HOT PATH. Whether the collection has accumulated so much more than its commands need that it should be loaded
+   * afresh.
+   */
   isOversized({ chargedBytes, neededBytes, runs }: ManyRows, factor = 1): boolean {
     const unneededMax = runs === undefined ? this.collectionBytesMax : this.#budget * QUEUE_SHARE_MAX;
     return chargedBytes > factor * Math.max(unneededMax, 2 * neededBytes);
@@ -135,8 +138,8 @@ export class ManyRowsCache {
   }
 
   /**
-   * Evicts collections that were deleted, or are idle or oversized, and marks the others as idle until their next use. Called
-   * periodically.
+   * Evicts collections that were deleted, or are idle or oversized, and marks the others as idle until their next use.
+   * Called periodically.
    */
   prune(): void {
     const { replica, world } = this.node;

@@ -63,7 +63,9 @@ export class ManyRows extends LiveValue {
   isInUse = false;
   /** Whether a command, on this node or another, has visited all elements. The collection is then worth preloading. */
   isFullyUsed = false;
-  /** Set once a command has read a sorted set's order. If the set outgrows the cache, it stays until its index is built. */
+  /**
+   * Set once a command has read a sorted set's order. If the set outgrows the cache, it stays until its index is built.
+   */
   index: 'wanted' | 'building' | 'built' | undefined;
   /** How often the batch has loaded elements by name. */
   loadsByName = 0;

@@ -25,7 +25,9 @@ export function possibleHolders(node: ReadDependencies, address: Address): Peer[
   return holders.flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
 }
 
-/** While a primary is down, any node that coordinates a write counts its own copy. With W = 1 that may be the only one. */
+/**
+ * While a primary is down, any node that coordinates a write counts its own copy. With W = 1 that may be the only one.
+ */
 export function mayBeAnywhere(node: ReadDependencies, address: Address): boolean {
   const { w, sloppy } = node.keyspaces.ofRow(address);
   return sloppy && w === 1;
@@ -56,14 +58,18 @@ export async function fetchHintedRows(
   }
 }
 
-/** Whether no reachable primary is caught up, so that acknowledged rows may be only on fallbacks, even without hints. */
+/**
+ * Whether no reachable primary is caught up, so that acknowledged rows may be only on fallbacks, even without hints.
+ */
 export function mayBeOnlyOnFallbacks(node: ReadDependencies, address: Address): boolean {
   const { targets, n } = placementOf(node, address);
   if (targets.length <= n || !node.keyspaces.ofRow(address).sloppy) return false;
   return !targets.slice(0, n).some((target) => isReachable(target) && node.leaders.isNodeCaughtUp(target));
 }
 
-/** Merges the element rows of the reachable fallbacks. Resolves to false after a timeout, or if a row was not stored. */
+/**
+ * Merges the element rows of the reachable fallbacks. Resolves to false after a timeout, or if a row was not stored.
+ */
 export async function fetchFallbackRows(node: ReadDependencies, owner: Address): Promise<boolean> {
   const { targets, n } = placementOf(node, owner);
   const primaries = targets.slice(0, n).map(({ peer }) => peer);
@@ -107,7 +113,9 @@ function joinCopies(copies: readonly (ReplicaResult | CallError)[]): ObjectBytes
 interface HeaderSearch {
   /** `unknown`: the nodes that do not answer could have acknowledged one. */
   readonly missed: 'found' | 'none' | 'unknown';
-  /** The key's clock. If the other nodes have no unseen version, it includes the dropped writers that they still list. */
+  /**
+   * The key's clock. If the other nodes have no unseen version, it includes the dropped writers that they still list.
+   */
   readonly clock: VersionVector;
 }
 

@@ -1,4 +1,7 @@
-/** HOT PATH. A value that is stored in the key's own row, and the cache that keeps streams, arrays and documents decoded between commands. */
+/**
+ * HOT PATH. A value that is stored in the key's own row, and the cache that keeps streams, arrays and documents decoded
+ * between commands.
+ */
 
 import { chunksOf } from '../bytes/chunks.js';
 import { copyOf, hasSameBytes } from '../bytes/short-bytes.js';
@@ -83,7 +86,9 @@ interface CachedRow {
   bytes: number;
 }
 
-/** An entry is used only if the key's object is still the same, so other writes to the replica need not invalidate it. */
+/**
+ * An entry is used only if the key's object is still the same, so other writes to the replica need not invalidate it.
+ */
 export class OneRowCache {
   /** Keyed by address name, oldest first. FIFO is enough, because evicting a hot entry costs only one decode. */
   readonly #entries = new Map<string, CachedRow>();

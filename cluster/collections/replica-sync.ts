@@ -44,7 +44,9 @@ import {
 import { loadRows, storeFailure } from './row-source.js';
 import { JOINED_CLOCK, NAMES, queryCollection, SUMMARY } from './summary-message.js';
 
-/** The result of exchanging rows with a peer. `ahead`: this node has the peer's rows, but the peer did not store some. */
+/**
+ * The result of exchanging rows with a peer. `ahead`: this node has the peer's rows, but the peer did not store some.
+ */
 type Exchange = 'exchanged' | 'ahead' | 'failed';
 
 export class ReplicaSync {
@@ -58,7 +60,9 @@ export class ReplicaSync {
   readonly #fetchedIn = new Map<string, number>();
   /** Address names of the collections that were synced without some nodes that may hold acknowledged rows. */
   readonly #partial = new Set<string>();
-  /** Address names of the collections whose latest rows may be on none of the R - 1 primaries that are compared first. */
+  /**
+   * Address names of the collections whose latest rows may be on none of the R - 1 primaries that are compared first.
+   */
   readonly #missed = new Set<string>();
 
   constructor(quorum: QuorumDependencies) {
@@ -76,12 +80,18 @@ export class ReplicaSync {
     return this.#comparedIn.get(address.name) === ledSinceUs;
   }
 
-  /** Whether unreachable nodes may hold acknowledged rows that this node lacks. The collection must then not be deleted as empty. */
+  /**
+   * Whether unreachable nodes may hold acknowledged rows that this node lacks. The collection must then not be deleted
+   * as empty.
+   */
   mayLackRows(address: Address): boolean {
     return this.#partial.has(address.name) || !this.#reachesAllWrites(address);
   }
 
-  /** Whether fewer than W of the primaries and their fallbacks are unreachable, so that every acknowledged write is on a reachable node. */
+  /**
+   * Whether fewer than W of the primaries and their fallbacks are unreachable, so that every acknowledged write is on a
+   * reachable node.
+   */
   #reachesAllWrites(address: Address): boolean {
     const { targets, n, written } = placementOf(this.#node, address);
     const { w, sloppy } = this.#node.keyspaces.ofRow(address);
@@ -188,7 +198,10 @@ export class ReplicaSync {
       if (peer?.reachable() === true) await this.#compare(peer, address, true, false);
   }
 
-  /** Exchanges differing rows with one peer, and resolves to whether this node now has all of the peer's. Rejects with `StoreError`. */
+  /**
+   * Exchanges differing rows with one peer, and resolves to whether this node now has all of the peer's. Rejects with
+   * `StoreError`.
+   */
   syncWithPeer(address: Address, peer: Peer): Promise<boolean> {
     return this.#compare(peer, address, true, true);
   }

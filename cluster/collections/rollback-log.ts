@@ -104,7 +104,9 @@ export class RollbackLog {
     this.#append({ name: before.name, dot: this.dot, before, after: undefined, intent: undefined });
   }
 
-  /** Logs that the whole value is replaced, and returns the dot of that write. Only for types that are not kept decoded. */
+  /**
+   * Logs that the whole value is replaced, and returns the dot of that write. Only for types that are not kept decoded.
+   */
   replaced(): Dot {
     this.#append({ name: '', dot: this.dot, before: undefined, after: undefined, intent: undefined });
     return this.dot;

@@ -1,6 +1,6 @@
 /**
- * Loads element rows into a live value: all of them, the named ones of a hash, set, sorted set or array, or parts of a list or
- * stream (`gap-loader.ts`).
+ * Loads element rows into a live value: all of them, the named ones of a hash, set, sorted set or array, or parts of a
+ * list or stream (`gap-loader.ts`).
  */
 
 import assert from 'node:assert/strict';
@@ -82,8 +82,8 @@ export class RowLoader {
   }
 
   /**
-   * Starts loading by name, with all `count` elements unloaded. `miscountedRows` must be in memory. Returns false if the
-   * collection must be loaded completely.
+   * Starts loading by name, with all `count` elements unloaded. `miscountedRows` must be in memory. Returns false if
+   * the collection must be loaded completely.
    */
   beginByName(count: number): boolean {
     const { address, runs, source } = this.rows;

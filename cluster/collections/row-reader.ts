@@ -14,7 +14,9 @@ import { APPLIED_PER_STEP, LOAD_BATCH_BYTES, LOAD_BATCH_SIZE } from './limits.js
 import type { LiveValue } from './live-value.js';
 import { type RowSource, rangeAfter } from './row-source.js';
 
-/** The collection is too large to load completely. Commands that name their elements, or stay near an end, still work. */
+/**
+ * The collection is too large to load completely. Commands that name their elements, or stay near an end, still work.
+ */
 export const TOO_MANY = {
   code: 'Refused',
   reason: 'this key has too many elements for the memory of its node: spread them over several keys',

@@ -1,7 +1,7 @@
 /**
  * Decides what the deletion of a large collection hides (rule 1). A clock cannot express that only some of a writer's
- * rows have arrived, nor remove part of a subtotal. If the key may be written elsewhere, the clock therefore covers other
- * writers only up to the horizon, and the rows that need more get tombstones in the same commit.
+ * rows have arrived, nor remove part of a subtotal. If the key may be written elsewhere, the clock therefore covers
+ * other writers only up to the horizon, and the rows that need more get tombstones in the same commit.
  */
 
 import type { Failure } from '../failure.js';
@@ -77,7 +77,10 @@ export async function listRemoval(key: RemovedKey, horizon: number, source: RowS
   return failure ?? { clock, isAwaiting, rows };
 }
 
-/** Rule 4, for a hash whose header must stay: the tombstones of its absent fields, except the `changed` ones. Never rejects. */
+/**
+ * Rule 4, for a hash whose header must stay: the tombstones of its absent fields, except the `changed` ones. Never
+ * rejects.
+ */
 export async function listExpired(
   key: RemovedKey,
   source: RowSource,

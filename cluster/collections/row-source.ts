@@ -123,7 +123,9 @@ export async function forEachVisibleRow(
   return undefined;
 }
 
-/** Yields the rows of a range in pages of bounded size. With `firstLimit`, the pages start small. A failure is the last. */
+/**
+ * Yields the rows of a range in pages of bounded size. With `firstLimit`, the pages start small. A failure is the last.
+ */
 export async function* pagesIn(
   source: RowSource,
   range: Omit<ElementRange, 'limit' | 'bytesMax'>,

@@ -109,7 +109,9 @@ export class ScoreIndexes {
     return all;
   }
 
-  /** Call before any row is written, and only if none has changed since `stop`. Returns false if `saved` is no index. */
+  /**
+   * Call before any row is written, and only if none has changed since `stop`. Returns false if `saved` is no index.
+   */
   restore(address: Address, header: Buffer, saved: Buffer): boolean {
     const rows = this.node.replica.elements.knownRows(address);
     const index = new ScoreIndex(this.#blocks, this.#total);

@@ -73,7 +73,10 @@ interface LeaderPart {
 export class Batch {
   /** Keyed by address name. */
   readonly slots = new Map<string, Slot>();
-  /** The slots that were filled from the local replica alone. Another replica must confirm them before the batch takes effect. */
+  /**
+   * The slots that were filled from the local replica alone. Another replica must confirm them before the batch takes
+   * effect.
+   */
   readonly unverified: Slot[] = [];
   /** The keyspace and replica set shared by all unverified slots. */
   #checked: { readonly keyspace: KeyspaceRow; readonly group: number } | undefined;
@@ -171,8 +174,8 @@ export class Batch {
 
   /**
    * Locks keys at their leaders. 'wait' queues at one leader at a time in a global order, and requires that the batch
-   * holds no later locks. 'try' contacts all leaders in parallel, and fails with `LOCKS_TAKEN` instead of waiting. Never
-   * rejects.
+   * holds no later locks. 'try' contacts all leaders in parallel, and fails with `LOCKS_TAKEN` instead of waiting.
+   * Never rejects.
    */
   async lock(wanted: readonly WantedKey[], mode: 'wait' | 'try', waitMs?: number): Promise<Failure | undefined> {
     const mayLockNow = mode === 'try' || wanted.length === 1;

@@ -1,4 +1,6 @@
-/** HOT PATH. The rows that a batch writes: each changed row is encoded once, as a final object under its leader's actor. */
+/**
+ * HOT PATH. The rows that a batch writes: each changed row is encoded once, as a final object under its leader's actor.
+ */
 
 import assert from 'node:assert/strict';
 import { chunksByBytes, chunksOf } from '../bytes/chunks.js';
@@ -284,8 +286,8 @@ export class CommitRows {
   }
 
   /**
-   * An actor rewrites the header once a second while it writes rows. A concurrent deletion that has not seen these rows then becomes a
-   * sibling of the header, instead of replacing it.
+   * An actor rewrites the header once a second while it writes rows. A concurrent deletion that has not seen these rows
+   * then becomes a sibling of the header, instead of replacing it.
    */
   #encodeHeader(slot: Slot): Failure | undefined {
     // A header that is dated after a flush would bring the key back.

@@ -10,7 +10,9 @@ import { STORED } from '../storage/cache/waiters.js';
 
 type Keys = Iterable<{ readonly address: Address }>;
 
-/** HOT PATH. Returns whether the caller must wait. If so, `done` is called once the writes are stored or have failed. */
+/**
+ * HOT PATH. Returns whether the caller must wait. If so, `done` is called once the writes are stored or have failed.
+ */
 export function awaitsEarlyWrites(
   quorum: QuorumDependencies,
   keys: Keys,

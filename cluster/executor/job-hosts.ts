@@ -1,6 +1,6 @@
 /**
- * Moves a program whose keys have several leaders to another node, the *host*, which takes the remote locks instead. The
- * origin then need not copy a large collection, and programs of many origins on a contended key share one batch.
+ * Moves a program whose keys have several leaders to another node, the *host*, which takes the remote locks instead.
+ * The origin then need not copy a large collection, and programs of many origins on a contended key share one batch.
  */
 
 import type { Need } from '../collections/key-command.js';

@@ -185,7 +185,10 @@ export class KeyReader {
     return !isPrimary && firstReachable(targets, n) === undefined;
   }
 
-  /** Merges a one-row sibling of format 10 into a many-row collection, and adds the row metadata that the lock request asks for. */
+  /**
+   * Merges a one-row sibling of format 10 into a many-row collection, and adds the row metadata that the lock request
+   * asks for.
+   */
   async #resolveRows(
     { address, isStrict, rows }: LockRequest,
     key: LockedKey,

@@ -110,7 +110,10 @@ export interface Keys {
    * rerun.
    */
   readonly isStuck: boolean;
-  /** Ends this run early. It is rerun once the `missing` keys are locked. If there are none, it rolls back with `failure`. */
+  /**
+   * Ends this run early. It is rerun once the `missing` keys are locked. If there are none, it rolls back with
+   * `failure`.
+   */
   abortRun(failure?: Failure): void;
   /**
    * Long-running work must call this. Returns true if no other job waits for it. Otherwise the caller should stop
@@ -138,8 +141,8 @@ export interface Keys {
   /** The wall-clock time in ms that decides which values have expired. It is constant during a run of a transaction. */
   nowMs(): number;
   /**
-   * Maps a client's database number to its stored database, which all other methods take. The mapping is constant during
-   * a run of a transaction.
+   * Maps a client's database number to its stored database, which all other methods take. The mapping is constant
+   * during a run of a transaction.
    */
   storedDatabase(number: number): number;
   /** Returns the address of `key` in the stored database `db`. */
@@ -163,7 +166,10 @@ export interface Keys {
    * complete.
    */
   elementsClock(address: Address): VersionVector;
-  /** In a transaction: the type of the key's collection, if that is decoded and cannot expire. Otherwise the caller must read the key. */
+  /**
+   * In a transaction: the type of the key's collection, if that is decoded and cannot expire. Otherwise the caller must
+   * read the key.
+   */
   liveType?(address: Address): CollectionType | undefined;
   /** In a transaction: the keys that may have uncommitted writes. */
   writtenKeys?(): readonly WrittenKey[];
@@ -183,8 +189,8 @@ export interface Keys {
    * Runs a multi-key operation atomically: earlier updates of the keys finish first, and later ones wait. `run`
    * accesses the keys through `tx` and then calls `end`, after which its writes commit together. `done` receives a
    * failure if the operation could not run or may not have taken effect. `mayNeedMore` allows undeclared keys; a
-   * client's operations with this flag run in sequence. With `portable`, the operation may run at the leader of its keys
-   * instead of `run`.
+   * client's operations with this flag run in sequence. With `portable`, the operation may run at the leader of its
+   * keys instead of `run`.
    */
   transact(
     wanted: readonly WantedKey[],

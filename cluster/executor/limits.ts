@@ -4,7 +4,10 @@ import { GROUP_ROWS_MAX } from '../quorum/limits.js';
  * Time slice of a batch. When it runs out, the batch starts no more jobs and commits, so that other requests can run.
  */
 export const BATCH_MS_MAX = 20;
-/** After this many loads from score indexes, a batch starts no more jobs. With twice as many, it may load the whole sets. */
+/**
+ * After this many loads from score indexes, a batch starts no more jobs. With twice as many, it may load the whole
+ * sets.
+ */
 export const SHARED_ORDER_LOADS_MAX = 16;
 /**
  * The current tick's batch accepts no more jobs once it has this many writes. It also rejects commands with more
@@ -70,7 +73,10 @@ export const COMMIT_MS_MAX = 8_000;
 /** A commit prefetches the memory of this many element rows at a time. */
 export const PREFETCHED_ROWS = 64;
 
-/** How long programs on a large collection or a contended key go straight to its host, and how many such keys a node remembers. */
+/**
+ * How long programs on a large collection or a contended key go straight to its host, and how many such keys a node
+ * remembers.
+ */
 export const HOSTED_MS = { large: 60_000, contended: 1_000 } as const;
 export const HOSTED_KEYS_MAX = 4_096;
 /** A job may try a host for its contended keys, one for the large collections known so far, and one for all of them. */

@@ -1,7 +1,7 @@
 /**
  * The locks that one batch holds on keys that this node leads. The batch runs locally, or on another node through
- * `remote-locks/`. The order is: lock the key, confirm leadership, read R replicas. The read therefore sees every earlier
- * job, and no later job can overtake it.
+ * `remote-locks/`. The order is: lock the key, confirm leadership, read R replicas. The read therefore sees every
+ * earlier job, and no later job can overtake it.
  */
 
 import { chunksOf } from '../bytes/chunks.js';

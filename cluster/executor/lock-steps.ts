@@ -1,4 +1,6 @@
-/** Locks any number of keys in steps of bounded size, between which both this node and the leaders serve other requests. */
+/**
+ * Locks any number of keys in steps of bounded size, between which both this node and the leaders serve other requests.
+ */
 
 import { addTo } from '../bytes/add-to.js';
 import { chunksByBytes } from '../bytes/chunks.js';

@@ -19,7 +19,9 @@ export class SizeGuard {
 
   constructor(private readonly freeHeapBytes: () => number) {}
 
-  /** HOT PATH. Call it for each access to a key. Returns the reason why a batch of `keyCount` keys must stop, if any. */
+  /**
+   * HOT PATH. Call it for each access to a key. Returns the reason why a batch of `keyCount` keys must stop, if any.
+   */
   refusal(keyCount: number): Failure | undefined {
     if (keyCount <= SHARED_KEYS_MAX) return undefined;
     if (keyCount > TRANSACTION_KEYS_MAX) return TOO_MANY_KEYS;

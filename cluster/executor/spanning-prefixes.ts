@@ -1,4 +1,6 @@
-/** Finds the key prefixes whose programs often need several leaders, so that the operator can place their keys together. */
+/**
+ * Finds the key prefixes whose programs often need several leaders, so that the operator can place their keys together.
+ */
 
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { leaderOf } from '../quorum/key-placement.js';

@@ -101,7 +101,9 @@ export class Tx implements Keys {
   readonly #nowMs: number;
   readonly #storedDatabases: readonly number[];
   #missed: Map<string, Address> | undefined;
-  /** Identifies the blocks of a score index on which the run is stuck, and those of the commands that it has skipped. */
+  /**
+   * Identifies the blocks of a score index on which the run is stuck, and those of the commands that it has skipped.
+   */
   #lackedBlocks: string | undefined;
   #skipped: Set<string> | undefined;
 
@@ -491,8 +493,8 @@ export class Tx implements Keys {
   }
 
   /**
-   * Whether the element rows, and therefore their clock, are complete, as a deletion requires. If not, the job must be rerun
-   * once they are.
+   * Whether the element rows, and therefore their clock, are complete, as a deletion requires. If not, the job must be
+   * rerun once they are.
    */
   #hasAllRows(slot: Slot): boolean {
     if (!slot.isManyRows || this.#batch.deps.large.hasRowClock(slot)) return true;
@@ -500,7 +502,9 @@ export class Tx implements Keys {
     return false;
   }
 
-  /** Whether it is known what a deletion of the many-row collection removes. If not, the job must be rerun once it is. */
+  /**
+   * Whether it is known what a deletion of the many-row collection removes. If not, the job must be rerun once it is.
+   */
   #mayRemove(slot: Slot): boolean {
     const { deps, strict } = this.#batch;
     const { horizon } = deps.quorum;
@@ -555,7 +559,8 @@ export class Tx implements Keys {
 
   /**
    * Whether a single-key command may proceed without a read quorum, because it is additive and will merge with whatever
-   * the unreachable replicas hold. A deletion may also proceed if a full disk has kept the key's versions from being merged.
+   * the unreachable replicas hold. A deletion may also proceed if a full disk has kept the key's versions from being
+   * merged.
    */
   #merges(address: Address, failure: Failure, use: Update | KeyCommand | 'overwrites' | undefined): boolean {
     if (!this.#isSingleKey || typeof use !== 'object') return false;

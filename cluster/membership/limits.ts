@@ -43,7 +43,9 @@ assert(ADOPTION_HOLD_MS > 2 * GOSSIP_PERIOD_MS);
 assert(DEGRADED_SEED_ROUNDS <= SEED_ROUNDS);
 assert(GOSSIP_BYTES_MAX > 4 * TEXT_BYTES_MAX);
 
-/** How long an empty node without peers waits to be dialled at its start: three of its former peers' retry intervals. */
+/**
+ * How long an empty node without peers waits to be dialled at its start: three of its former peers' retry intervals.
+ */
 export const LONE_DIAL_WAIT_MS = 900;
 /** How long it then waits for their membership log. */
 export const LONE_ADOPTION_WAIT_MS = 30_000;

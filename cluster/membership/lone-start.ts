@@ -1,6 +1,6 @@
 /**
- * An empty node with neither peers nor seeds may be a new cluster, or the first node of a grown cluster that has lost its
- * disk. In the second case the other members keep dialling it, so it listens for them before it serves clients.
+ * An empty node with neither peers nor seeds may be a new cluster, or the first node of a grown cluster that has lost
+ * its disk. In the second case the other members keep dialling it, so it listens for them before it serves clients.
  */
 import { Pause } from '../background/pause.js';
 import type { Timers } from '../ports/timers.js';

@@ -1,5 +1,6 @@
 /**
- * The rule that two machines have a write before it is acknowledged. It matters only if W >= 2 and nodes share machines.
+ * The rule that two machines have a write before it is acknowledged. It matters only if W >= 2 and nodes share
+ * machines.
  *
  * ```
  *   machines of the primaries   machines of the nodes that may acknowledge   second machine
@@ -20,7 +21,10 @@ export type SecondMachine = 'ignored' | 'awaited' | 'required';
 type Replicas = Pick<Placement, 'targets' | 'n' | 'written' | 'sharedMachines'>;
 type WriteRule = Pick<KeyspaceRow, 'w' | 'sloppy'>;
 
-/** A fallback keeps its copy only until the primary that it replaces has it. That primary's machine is the `destination`. */
+/**
+ * A fallback keeps its copy only until the primary that it replaces has it. That primary's machine is the
+ * `destination`.
+ */
 export interface Copy {
   readonly machine: string;
   readonly destination: string;

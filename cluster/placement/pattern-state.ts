@@ -1,9 +1,14 @@
-/** What a node stores and announces about its placement patterns, and whose patterns prevail if two nodes differ. Pure. */
+/**
+ * What a node stores and announces about its placement patterns, and whose patterns prevail if two nodes differ. Pure.
+ */
 import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode, FLAG, fieldsOf, listOf, TEXT, U8, U32, where } from '../bytes/codecs.js';
 import { PATTERNS_MAX, patternError } from '../ring/key-pattern.js';
 
-/** A node's patterns gain rank as it starts, stores rows and meets another node. Adopting those of a site ranks higher still. */
+/**
+ * A node's patterns gain rank as it starts, stores rows and meets another node. Adopting those of a site ranks higher
+ * still.
+ */
 export const RANK = { starting: 0, alone: 1, holding: 2, linked: 3 } as const;
 
 export interface PatternState {
@@ -44,7 +49,10 @@ export function haveSamePatterns(a: Pick<PatternState, 'patterns'>, b: Pick<Patt
   return patternsText(a.patterns) === patternsText(b.patterns);
 }
 
-/** Whether a node in state `b` should adopt the patterns of `a`. In a tie the fewer win, because dropping is easier than adding. */
+/**
+ * Whether a node in state `b` should adopt the patterns of `a`. In a tie the fewer win, because dropping is easier than
+ * adding.
+ */
 export function prevails(a: PatternState, b: PatternState): boolean {
   const order = Number(a.isFixed) - Number(b.isFixed) || a.rank - b.rank || b.patterns.length - a.patterns.length;
   return order === 0 ? patternsText(a.patterns) < patternsText(b.patterns) : order > 0;

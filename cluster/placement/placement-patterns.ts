@@ -126,7 +126,10 @@ export class PlacementPatterns implements PatternCheck {
     return `one side has the placement patterns ${one}, the other ${other}: restart the newer node on an empty directory`;
   }
 
-  /** Call on each new link. A node whose patterns have prevailed in the handshake learns only now that they were adopted. */
+  /**
+   * Call on each new link. A node whose patterns have prevailed in the handshake learns only now that they were
+   * adopted.
+   */
   confirmWith(peer: Peer): void {
     if (!this.areConfirmed) void this.#exchange(peer, this.announce());
   }

@@ -55,8 +55,8 @@ export interface Placement {
   /** Undefined if each target has a machine of its own, or if all primaries are on one. */
   readonly sharedMachines?: MachineCounts | undefined;
   /**
-   * Maintained by `cluster/quorum/eligibility/leader-selection.ts`: the version of its state at which this node was last found to lead any
-   * of these keys, and the monotonic time since which it has led them.
+   * Maintained by `cluster/quorum/eligibility/leader-selection.ts`: the version of its state at which this node was
+   * last found to lead any of these keys, and the monotonic time since which it has led them.
    */
   ledAt: number;
   ledSinceUs: number;

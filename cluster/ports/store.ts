@@ -13,8 +13,8 @@ export interface StoreRow {
 /** Iterates over rows in key order, or in reverse, from a snapshot taken when the scan was opened. */
 export interface StoreScan {
   /**
-   * Returns up to `count` further rows. Fewer than `count` means that this was the end. With `bytesMax`, a page of large
-   * values ends at about that size, and only an empty page means the end. Rejects with `StoreError`.
+   * Returns up to `count` further rows. Fewer than `count` means that this was the end. With `bytesMax`, a page of
+   * large values ends at about that size, and only an empty page means the end. Rejects with `StoreError`.
    */
   next(count: number, bytesMax?: number): Promise<StoreRow[]>;
   /** Frees the snapshot. Must be called once, also after an error. */
@@ -56,13 +56,13 @@ export interface Store {
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void;
   /**
    * Applies the writes atomically, except that journal rows and other rows form separate atomic parts, so a crash may
-   * keep only one part. On a disk, the batch survives a process crash, and with `sync` also a power loss. Batches apply in call
-   * order. Keys and values are copied during the call.
+   * keep only one part. On a disk, the batch survives a process crash, and with `sync` also a power loss. Batches apply
+   * in call order. Keys and values are copied during the call.
    */
   write(writes: readonly StoreWrite[], sync: boolean, done: (error: StoreError | undefined) => void): void;
   /**
-   * Opens a scan of the keys in [from, to). A reverse scan stops with an error at corrupt data. With `skipsTombstones`, it
-   * may omit records that have no value.
+   * Opens a scan of the keys in [from, to). A reverse scan stops with an error at corrupt data. With `skipsTombstones`,
+   * it may omit records that have no value.
    */
   scan(from: Buffer, to: Buffer, isReverse?: boolean, skipsTombstones?: boolean): StoreScan;
   /** Waits for running writes, then closes the store. */

@@ -17,7 +17,9 @@ export interface LinkEvents {
 /** One ordered, reliable byte stream between two nodes. */
 export interface Link {
   readonly remoteAddress: string;
-  /** The time spent resolving the host name so far, if any. Handshake timeouts exclude it, and the transport bounds it. */
+  /**
+   * The time spent resolving the host name so far, if any. Handshake timeouts exclude it, and the transport bounds it.
+   */
   readonly lookupUs?: number;
   /**
    * Sends `bytes`. Returns true if the caller may reuse the buffer now, or false if the transport keeps it until it is

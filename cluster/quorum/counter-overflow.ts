@@ -6,8 +6,8 @@ import type { ReadDependencies } from './dependencies.js';
 const LOG_PERIOD_US = 10_000_000;
 
 /**
- * HOT PATH. Whether to reject `counter` because it is too close to overflowing. Its object must be neither stored nor returned.
- * Rejections are counted, and logged at a limited rate. `source`: the sender.
+ * HOT PATH. Whether to reject `counter` because it is too close to overflowing. Its object must be neither stored nor
+ * returned. Rejections are counted, and logged at a limited rate. `source`: the sender.
  */
 export function rejectsCounter(
   node: Pick<ReadDependencies, 'counters' | 'world'>,

@@ -67,7 +67,10 @@ export interface ReadDependencies extends PlacementDependencies {
   readonly hedges: HedgeQueue;
   readonly leaders: LeaderView;
   readonly getLatency: LatencyRecorder;
-  /** A fallback's objects that are older than this are not passed to primaries (see `mayBeReaped`). At most the tombstone grace period. */
+  /**
+   * A fallback's objects that are older than this are not passed to primaries (see `mayBeReaped`). At most the
+   * tombstone grace period.
+   */
   readonly strayCopyMaxMs: number;
 }
 

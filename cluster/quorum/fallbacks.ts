@@ -72,7 +72,10 @@ export class Fallbacks {
   }
 }
 
-/** The primary for which this node acts as a fallback: an unreachable one, if possible in its zone or on its machine, or else the first. */
+/**
+ * The primary for which this node acts as a fallback: an unreachable one, if possible in its zone or on its machine, or
+ * else the first.
+ */
 export function primaryCoveredLocally(placement: Placement, needsZones: boolean): NodeId | undefined {
   const { targets, ownPosition } = placement;
   const down = unreachablePrimaries(placement);
@@ -87,8 +90,9 @@ function unreachablePrimaries({ targets, n }: Placement): Target[] {
 }
 
 /**
- * Whether the local replica counts towards R. It does if this node is a primary, a retiring holder (which receives every put), or a
- * fallback for an unreachable primary. Otherwise the request was misrouted, and the replica lacks recent writes.
+ * Whether the local replica counts towards R. It does if this node is a primary, a retiring holder (which receives
+ * every put), or a fallback for an unreachable primary. Otherwise the request was misrouted, and the replica lacks
+ * recent writes.
  */
 export function localReplicaCounts(placement: Placement): boolean {
   const { isPrimary, isOwn, n, ownPosition, targets } = placement;

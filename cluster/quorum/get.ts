@@ -1,8 +1,9 @@
 /**
- * HOT PATH. One get (Dynamo §4.5). Reads the local replica and R - 1 others, returns the merge of their objects, and repairs replicas that
- * differ. The reply waits for that if a later read could otherwise miss its result (`linearizable.ts`).
- * Requests carry the fingerprint of the local version, and a replica that has the same version sends no value.
- * One more replica is read for each that fails or is late. Fallbacks replace unreachable primaries (Dynamo §4.6, sloppy quorum).
+ * HOT PATH. One get (Dynamo §4.5). Reads the local replica and R - 1 others, returns the merge of their objects, and
+ * repairs replicas that differ. The reply waits for that if a later read could otherwise miss its result
+ * (`linearizable.ts`). Requests carry the fingerprint of the local version, and a replica that has the same version
+ * sends no value. One more replica is read for each that fails or is late. Fallbacks replace unreachable primaries
+ * (Dynamo §4.6, sloppy quorum).
  */
 
 import { copyOf } from '../bytes/short-bytes.js';
@@ -178,7 +179,10 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     this.#advance();
   }
 
-  /** A replica that has lost its data lacks writes that it has acknowledged, and serves no reads until it has received them. */
+  /**
+   * A replica that has lost its data lacks writes that it has acknowledged, and serves no reads until it has received
+   * them.
+   */
   #isLocalReadable(): boolean {
     return this.#localFailure === undefined && this.node.replica.serves(this.address.partition);
   }
@@ -317,7 +321,10 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     this.done(this.state, failure, result);
   }
 
-  /** Replies once enough replicas have the result. It goes to those that lack it and, if they are too few, to the others. */
+  /**
+   * Replies once enough replicas have the result. It goes to those that lack it and, if they are too few, to the
+   * others.
+   */
   #writeBack(result: ObjectBytes): void {
     const { isOwn, targets, written } = this.placement;
     const lacking: Peer[] = [];
@@ -391,8 +398,8 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   }
 
   /**
-   * Removes flushed siblings. They may have been read before this node learned of the flush, or from a node that does not know
-   * of it yet, and must neither be returned nor used for repair.
+   * Removes flushed siblings. They may have been read before this node learned of the flush, or from a node that does
+   * not know of it yet, and must neither be returned nor used for repair.
    */
   #unflushed(object: ObjectBytes | null): ObjectBytes | null {
     return object === null ? null : (this.node.replica.survivorsOf(this.address.db, object) ?? null);

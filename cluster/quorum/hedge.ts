@@ -1,7 +1,7 @@
 /**
- * HOT PATH (`add`). Notifies operations when a replica is late, which means slower than its recent p99. One timer wheel serves all
- * operations, and runs only while one waits. Tick t is kept in slot t mod SLOTS. An operation is notified in the first tick after its
- * deadline, whether or not the replica has responded.
+ * HOT PATH (`add`). Notifies operations when a replica is late, which means slower than its recent p99. One timer wheel
+ * serves all operations, and runs only while one waits. Tick t is kept in slot t mod SLOTS. An operation is notified in
+ * the first tick after its deadline, whether or not the replica has responded.
  */
 import type { Clock } from '../ports/clock.js';
 import type { Timer, Timers } from '../ports/timers.js';

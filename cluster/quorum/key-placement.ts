@@ -27,7 +27,10 @@ export function coordinatorOf(node: PlacementNode, address: Address, tried: read
   return firstReachable(targets, node.keyspaces.ofRow(address).sloppy ? targets.length : n, tried);
 }
 
-/** The claimant of the key's prefix, or else the first eligible primary. If there is none, the first reachable node leads, and can run the commands that merge. */
+/**
+ * The claimant of the key's prefix, or else the first eligible primary. If there is none, the first reachable node
+ * leads, and can run the commands that merge.
+ */
 export function leaderOf(node: LeaderNode, address: Address): Target | undefined {
   return node.leaders.leaderOf(placementOf(node, address), address) ?? coordinatorOf(node, address, []);
 }

@@ -39,8 +39,8 @@ export const WRITE_TIMEOUT_SHARE = 0.25;
 export const WRITE_LIMIT_BACKOFF = 0.7;
 export const WRITE_LIMIT_GROWTH = 16 * 1024;
 /**
- * Bounds of the limit on writes in flight, whatever their size. A node starts with a low limit, because it is slow at first. The
- * minimum leaves capacity for other writes while some wait for a locked key.
+ * Bounds of the limit on writes in flight, whatever their size. A node starts with a low limit, because it is slow at
+ * first. The minimum leaves capacity for other writes while some wait for a locked key.
  */
 export const WRITES_IN_FLIGHT_MAX = 16_384;
 export const WRITES_IN_FLIGHT_MIN = 256;

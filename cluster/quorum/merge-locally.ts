@@ -5,7 +5,10 @@ import { highestCounter } from '../versioning/encoded.js';
 import type { WriteDependencies } from './dependencies.js';
 import type { FinalRow } from './write-all.js';
 
-/** Merges rows into the local replica in one step. `merged` is called when local reads include them, `done` when they are durable. */
+/**
+ * Merges rows into the local replica in one step. `merged` is called when local reads include them, `done` when they
+ * are durable.
+ */
 export function mergeLocally(
   { replica, hybridClock }: Pick<WriteDependencies, 'replica' | 'hybridClock'>,
   rows: readonly FinalRow[],

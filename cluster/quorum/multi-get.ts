@@ -1,8 +1,9 @@
 /**
- * HOT PATH. Reads several keys for one client request. Each other replica gets one request with the fingerprints of all keys that it is to
- * check (`same-versions.ts`). If it has the same version of a key, two replicas have been read.
+ * HOT PATH. Reads several keys for one client request. Each other replica gets one request with the fingerprints of all
+ * keys that it is to check (`same-versions.ts`). If it has the same version of a key, two replicas have been read.
  *
- * Every other case falls back to a `GetOperation` per key: one whose version differs, and all of them if the replica fails or is late.
+ * Every other case falls back to a `GetOperation` per key: one whose version differs, and all of them if the replica
+ * fails or is late.
  */
 
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';

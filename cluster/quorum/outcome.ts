@@ -26,7 +26,10 @@ export function isRetryable(failure: Failure): boolean {
   return failure.code === 'ReadQuorumNotMet' || (failure.code === 'WriteQuorumNotMet' && !failure.attempted);
 }
 
-/** Whether a node has refused a write because its disk is nearly full. On the wire that is a failed quorum with `needed` 0. */
+/**
+ * Whether a node has refused a write because its disk is nearly full. On the wire that is a failed quorum with `needed`
+ * 0.
+ */
 export function isDiskFull(failure: Failure): boolean {
   if (failure.code === 'StoreFailed') return failure.isDiskFull === true && isRetryable(failure);
   return failure.code === 'WriteQuorumNotMet' && failure.needed === 0;

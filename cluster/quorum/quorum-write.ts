@@ -1,12 +1,13 @@
 /**
- * HOT PATH. One write of a row or a group of rows (Dynamo §4.5). The local replica stores the objects, the other primaries receive them,
- * and the write ends when W have acknowledged. The object is its own callback, which saves allocating closures.
+ * HOT PATH. One write of a row or a group of rows (Dynamo §4.5). The local replica stores the objects, the other
+ * primaries receive them, and the write ends when W have acknowledged. The object is its own callback, which saves
+ * allocating closures.
  *
- * The next reachable node of the preference list replaces a primary that is unreachable or fails before that, and keeps a hint (Dynamo
- * §4.6, sloppy quorum). If no such fallback is left, the coordinator keeps the hint.
+ * The next reachable node of the preference list replaces a primary that is unreachable or fails before that, and keeps
+ * a hint (Dynamo §4.6, sloppy quorum). If no such fallback is left, the coordinator keeps the hint.
  *
- * While a partition moves, receivers and retiring holders get the objects too (see `tally.ts`). No fallback replaces one that fails; a
- * retiring holder gets hints.
+ * While a partition moves, receivers and retiring holders get the objects too (see `tally.ts`). No fallback replaces
+ * one that fails; a retiring holder gets hints.
  */
 
 import type { Failure } from '../failure.js';
@@ -149,7 +150,10 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     return true;
   }
 
-  /** A put without a context replaces a damaged row that has no other replica. Otherwise the key could never be written again. */
+  /**
+   * A put without a context replaces a damaged row that has no other replica. Otherwise the key could never be written
+   * again.
+   */
   #replacesDamage(failure: Failure): boolean {
     const isDamage = failure.code === 'StoreFailed' && failure.isCorruption === true;
     const replaces = isDamage && this.rows[0].context === undefined && this.placement.targets.length === 1;
@@ -218,8 +222,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   /** Sends the objects to the other replicas, unless the local replica has rejected them. */
   #wroteLocally(status: StoreResult): void {
     this.#tally.expect(1);
-    // If the local replica has rejected the objects, no other node may have them. This actor's next dot for the key would
-    // claim to have seen this one, and merges would drop it.
+    // If the local replica has rejected the objects, no other node may have them. This actor's next dot for the key
+    // would claim to have seen this one, and merges would drop it.
     if (status !== REFUSED || this.policy.mustReplicate === true) {
       // The local replica counts once the hints are as durable as the objects.
       if (this.#coveredPrimary !== undefined)
@@ -269,8 +273,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   }
 
   /**
-   * A node has not stored the objects. Until W is reached, a fallback replaces it. `failed` is false if the node only rejected this
-   * request, for example under load; a fallback is then used only if W cannot be reached without it.
+   * A node has not stored the objects. Until W is reached, a fallback replaces it. `failed` is false if the node only
+   * rejected this request, for example under load; a fallback is then used only if W cannot be reached without it.
    */
   #missed(id: NodeId, failed: boolean): void {
     this.node.site.onMissed(id);
@@ -283,8 +287,9 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     if (primary !== this.#coveredPrimary && role !== 'receiver') {
       const needed = role !== 'retiring' && (failed || this.#needsZones || this.#tally.attainable - 1 < this.#w);
       if (needed && !this.#finished && this.keyspace.sloppy && this.#sendToFallback(primary)) return;
-      // Hints are only for nodes that are down; anti-entropy repairs a slow node. A retiring holder gets them because it becomes a
-      // primary again at once if the ring changes back. A receiver needs none: it fetches the whole partition.
+      // Hints are only for nodes that are down; anti-entropy repairs a slow node. A retiring holder gets them because
+      // it becomes a primary again at once if the ring changes back. A receiver needs none: it fetches the whole
+      // partition.
       if (!isReachable(targets[position])) for (const { address } of this.rows) this.node.hints.note(primary, address);
     }
     this.#count(false);
@@ -299,7 +304,9 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     return true;
   }
 
-  /** If all nodes have responded and the loss of one machine could lose the objects, sends them to a further fallback. */
+  /**
+   * If all nodes have responded and the loss of one machine could lose the objects, sends them to a further fallback.
+   */
   #trySecondMachine(): boolean {
     const { lacksMachine, outstanding, successes } = this.#tally;
     if (!lacksMachine || outstanding > 0 || successes < this.#w) return false;
@@ -371,7 +378,9 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     this.node.writes.end(this.#objects.valueBytes);
   }
 
-  /** A fallback's own replica does not count while all primaries are reachable, because no later read would include it. */
+  /**
+   * A fallback's own replica does not count while all primaries are reachable, because no later read would include it.
+   */
   #countLocal(): void {
     const { isPrimary, isOwn, ownPosition, targets } = this.placement;
     if (this.#needsZones && ownPosition >= 0 && (isOwn || this.#isFallback))
@@ -382,7 +391,10 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     else this.#count(isPrimary || this.#isFallback);
   }
 
-  /** A fallback deletes its objects once the primary that it `replaces` has them, so it counts only if both share a zone. */
+  /**
+   * A fallback deletes its objects once the primary that it `replaces` has them, so it counts only if both share a
+   * zone.
+   */
   #countZone(id: NodeId, replaces: NodeId | undefined): void {
     const zone = zoneOf(this.placement, id);
     if (replaces === undefined || zone === zoneOf(this.placement, replaces)) this.#tally.countZone(zone);

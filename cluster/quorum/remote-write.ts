@@ -1,6 +1,6 @@
 /**
- * Writes decided rows of which this node is no replica straight to their primaries. A `QuorumWrite` would also store each
- * row here, with a hint, and hand it off later.
+ * Writes decided rows of which this node is no replica straight to their primaries. A `QuorumWrite` would also store
+ * each row here, with a hint, and hand it off later.
  */
 
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
@@ -18,8 +18,8 @@ interface RowGroupWrite {
 }
 
 /**
- * Returns false, without side effects, unless all primaries are other nodes and reachable, and any W of them will do. If
- * one fails, `writeWithHints` takes over. Calls `done` once.
+ * Returns false, without side effects, unless all primaries are other nodes and reachable, and any W of them will do.
+ * If one fails, `writeWithHints` takes over. Calls `done` once.
  */
 export function tryWriteRemotely(
   { keyspace, placement, rows }: RowGroupWrite,

@@ -16,7 +16,8 @@ export const PROBE_INTERVAL_US = 500_000;
 const SLOW_FACTOR = 4;
 
 /**
- * Replicas with a lower rank are read first. `expectedUs`: the expected response time; `outstanding`: requests in flight.
+ * Replicas with a lower rank are read first. `expectedUs`: the expected response time; `outstanding`: requests in
+ * flight.
  */
 export function rankOf(expectedUs: number, outstanding: number): number {
   const queue = 1 + outstanding;
@@ -44,8 +45,8 @@ export function nextPrimary({ n, targets }: Placement, queriedMask: number, nowU
 }
 
 /**
- * Like the first choice of `nextPrimary`, for a request about many keys. It alternates between equally fast replicas, because one that
- * sees no reads considers its keys unused and evicts them.
+ * Like the first choice of `nextPrimary`, for a request about many keys. It alternates between equally fast replicas,
+ * because one that sees no reads considers its keys unused and evicts them.
  */
 export function anyPrimary(placement: Placement, nowUs: number): number {
   const first = nextPrimary(placement, 0, nowUs);
@@ -56,8 +57,8 @@ export function anyPrimary(placement: Placement, nowUs: number): number {
 }
 
 /**
- * The index of a primary that has been skipped as slow and is due for a probe. It is read in addition to the quorum, so the get
- * does not wait for it. -1: none.
+ * The index of a primary that has been skipped as slow and is due for a probe. It is read in addition to the quorum, so
+ * the get does not wait for it. -1: none.
  */
 export function primaryToProbe({ n, targets }: Placement, queriedMask: number, nowUs: number): number {
   let queriedUs = 0;

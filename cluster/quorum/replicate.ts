@@ -17,8 +17,8 @@ import { tryWriteRemotely } from './remote-write.js';
 import { addValueBytes, type Policy, type ReplicateDone, type RowPut } from './row-put.js';
 
 /**
- * Writes rows, each group in one step. Keys that are not in memory are loaded first. Calls `done` once all rows are written
- * or have failed, with the first failure. That may be during this call.
+ * Writes rows, each group in one step. Keys that are not in memory are loaded first. Calls `done` once all rows are
+ * written or have failed, with the first failure. That may be during this call.
  */
 export function replicate(node: WriteDependencies, rows: readonly RowPut[], policy: Policy, done: ReplicateDone): void {
   if (rows.length === 1) {

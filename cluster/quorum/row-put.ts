@@ -42,8 +42,8 @@ export interface Policy {
   /** Called when the local replica has accepted `count` rows, before the write is acknowledged. */
   readonly storedLocally?: (count: number) => void;
   /**
-   * A primary that is sent nothing, and counts as having acknowledged. The caller must pass it the objects, and only that
-   * node may report success, once it has stored them.
+   * A primary that is sent nothing, and counts as having acknowledged. The caller must pass it the objects, and only
+   * that node may report success, once it has stored them.
    */
   readonly lastReplica?: Peer | undefined;
   /** No write may begin after this time on the monotonic clock. */

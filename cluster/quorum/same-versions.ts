@@ -1,6 +1,6 @@
 /**
- * HOT PATH. The request that checks whether a replica holds the same versions of some keys: the body of `QUERY_KIND.sameVersions`.
- * Little-endian.
+ * HOT PATH. The request that checks whether a replica holds the same versions of some keys: the body of
+ * `QUERY_KIND.sameVersions`. Little-endian.
  *
  * ```
  *   request:  rows      row: partition u16 | db u8 | fingerprint u32 | key bytes u32 | key

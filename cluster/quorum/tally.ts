@@ -1,4 +1,7 @@
-/** HOT PATH. Counts the responses to one quorum read or write. It sends nothing, and does not know what is read or written. */
+/**
+ * HOT PATH. Counts the responses to one quorum read or write. It sends nothing, and does not know what is read or
+ * written.
+ */
 
 import { areIndependent, type Copy, type SecondMachine } from '../placement/machines.js';
 
@@ -11,9 +14,9 @@ export const QUORUM_FAILED = 2;
 export type Verdict = typeof QUORUM_MET | typeof QUORUM_PENDING | typeof QUORUM_FAILED;
 
 /**
- * While a partition moves, a write also goes to its *transitional* replicas: receivers and retiring holders. It waits for one more
- * acknowledgement for each of them that is reachable, as long as that is possible. Any N of the old and new replicas then include W that
- * have the write (see `placement/placement.ts`).
+ * While a partition moves, a write also goes to its *transitional* replicas: receivers and retiring holders. It waits
+ * for one more acknowledgement for each of them that is reachable, as long as that is possible. Any N of the old and
+ * new replicas then include W that have the write (see `placement/placement.ts`).
  */
 export class Tally {
   #outstanding = 0;

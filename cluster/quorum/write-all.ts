@@ -1,6 +1,7 @@
 /**
- * Replicates the final objects of a batch. Once a part of a multi-key batch is written, all of it must be: a failed write is retried, also
- * after the client has been told that the outcome is in doubt. Merging a final object twice changes nothing.
+ * Replicates the final objects of a batch. Once a part of a multi-key batch is written, all of it must be: a failed
+ * write is retried, also after the client has been told that the outcome is in doubt. Merging a final object twice
+ * changes nothing.
  */
 
 import { mergeRow } from '../background/replica-calls.js';
@@ -113,8 +114,8 @@ export function writeAll(
 }
 
 /**
- * Gives decided rows that lack a write quorum to the primaries that are up. With R < W those still serve reads, which would
- * otherwise see only the share of the witnesses that had the record.
+ * Gives decided rows that lack a write quorum to the primaries that are up. With R < W those still serve reads, which
+ * would otherwise see only the share of the witnesses that had the record.
  */
 async function writeToReachable(node: QuorumDependencies, steps: readonly (readonly RowPut[])[]): Promise<void> {
   const isStored = async ({ address, final }: RowPut): Promise<boolean> => {

@@ -1,10 +1,10 @@
 /**
- * HOT PATH. Backpressure for client writes. A put is in flight from its start until its client has the reply and every peer, not only W of
- * them, has responded or timed out. New writes wait while the limit is reached, so that peer links, stores and memory are not overrun. The
- * local replica bounds its own backlog.
+ * HOT PATH. Backpressure for client writes. A put is in flight from its start until its client has the reply and every
+ * peer, not only W of them, has responded or timed out. New writes wait while the limit is reached, so that peer links,
+ * stores and memory are not overrun. The local replica bounds its own backlog.
  *
- * The limit adapts: it shrinks while writes that use most of it are acknowledged slowly, and otherwise grows slowly. A write that waits
- * here has no timeout, whereas one that waits for its replicas fails after the request timeout.
+ * The limit adapts: it shrinks while writes that use most of it are acknowledged slowly, and otherwise grows slowly. A
+ * write that waits here has no timeout, whereas one that waits for its replicas fails after the request timeout.
  */
 import { Semaphore } from '../background/semaphore.js';
 import type { Replica } from '../storage/replica/replica.js';
@@ -132,7 +132,9 @@ export class WritesInFlight {
     this.#onCapacity = listener;
   }
 
-  /** Registers a waiting write. A lagging local replica can catch up without a callback, so the caller must also poll. */
+  /**
+   * Registers a waiting write. A lagging local replica can catch up without a callback, so the caller must also poll.
+   */
   awaitCapacity(): void {
     this.#isAwaited = true;
   }

@@ -1,4 +1,7 @@
-/** HOT PATH. The objects of one write: how they are built from its rows, stored and sent. `quorum-write.ts` decides which nodes get them. */
+/**
+ * HOT PATH. The objects of one write: how they are built from its rows, stored and sent. `quorum-write.ts` decides
+ * which nodes get them.
+ */
 
 import { bufferPool, POOLED_BYTES_MIN, type PooledBlock } from '../bytes/buffer-pool.js';
 import type { Failure } from '../failure.js';

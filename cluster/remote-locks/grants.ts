@@ -69,7 +69,8 @@ export class Grants {
 
   /**
    * 'take' and 'next' wait for the locks, and keep their queue position if they are resent. 'add' and 'more' lock only
-   * free keys. 'next' and 'more' require that the batch still holds locks here. Resolves to undefined if nothing was locked.
+   * free keys. 'next' and 'more' require that the batch still holds locks here. Resolves to undefined if nothing was
+   * locked.
    */
   async lock(
     kind: 'take' | 'next' | 'add' | 'more',
@@ -162,7 +163,9 @@ export class Grants {
     return true;
   }
 
-  /** The sender of a record with `keepsLocks` has stopped waiting for its replicas. This node may be one of the slower. */
+  /**
+   * The sender of a record with `keepsLocks` has stopped waiting for its replicas. This node may be one of the slower.
+   */
   recordWritten(owner: NodeId, id: number): void {
     const grant = this.#held(owner, id);
     if (grant?.isStored === true) this.unlock(owner, id);

@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { COMMIT_MS_MAX } from '../executor/limits.js';
 import { LOCK_LEASE_MS } from '../quorum/eligibility/limits.js';
 
-/** A leader revokes the locks of a batch that has not renewed them for this long. That is longer than any script runs. */
+/**
+ * A leader revokes the locks of a batch that has not renewed them for this long. That is longer than any script runs.
+ */
 export const GRANT_MS_MAX = 10_000;
 /** How often a leader checks for batches whose origin node is down, and how many consecutive checks must agree. */
 export const GRANTS_CHECK_MS = 400;

@@ -1,4 +1,7 @@
-/** A lock grant includes the ends of a large list, so that a node that is not a replica can push and pop without fetching rows. */
+/**
+ * A lock grant includes the ends of a large list, so that a node that is not a replica can push and pop without
+ * fetching rows.
+ */
 
 import { type Codec, fieldsOf, listOf, maybe, where } from '../bytes/codecs.js';
 import { keyStateOf } from '../collections/key-state.js';

@@ -78,8 +78,8 @@ export class LockClient implements RemoteLeaders {
   }
 
   /**
-   * Repeats a message until the peer has it, or would have revoked the locks anyway. If there is no direct link, `relay`
-   * must succeed first.
+   * Repeats a message until the peer has it, or would have revoked the locks anyway. If there is no direct link,
+   * `relay` must succeed first.
    */
   async deliver(peer: Peer, message: TransactionQuery, relay?: Relay): Promise<void> {
     const { leaders, world } = this.quorum;

@@ -121,7 +121,9 @@ export async function pullPartition(
   }
 }
 
-/** The throttle's charge for rows that restore a missing copy. It is low because the data is at risk until they arrive. */
+/**
+ * The throttle's charge for rows that restore a missing copy. It is low because the data is at risk until they arrive.
+ */
 export function refillUnits(rows: readonly PulledRow[]): number {
   const bytes = rows.reduce((sum, { object }) => sum + object.length, 0);
   return Math.min(rows.length, Math.ceil(Math.max(rows.length / BULK_ROWS_PER_UNIT, bytes / REFILL_BYTES_PER_UNIT)));

@@ -15,8 +15,8 @@ import { ReplicatedState, type ReplicationDependencies } from './replicated-stat
 const ROW_NAME = 'cluster keys';
 const SCAN_KEY_BYTES = 16;
 /**
- * The row, the request and the response. `since` is the hybrid time of the derivation. `generation` counts how often the
- * keys gave way to those of an older node during an upgrade to release 1.1.0.
+ * The row, the request and the response. `since` is the hybrid time of the derivation. `generation` counts how often
+ * the keys gave way to those of an older node during an upgrade to release 1.1.0.
  */
 const KEYS = fieldsOf({ generation: U64, since: U64, token: rawOf(32), scan: rawOf(SCAN_KEY_BYTES) });
 

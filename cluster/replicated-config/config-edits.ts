@@ -59,7 +59,9 @@ export function backdate(before: ConfigState, read: ConfigState, history: Config
   return { flushedUpTo: 0, versions };
 }
 
-/** Records the changes in a running node's `file` that are already in effect. Returns `configured` itself if none are. */
+/**
+ * Records the changes in a running node's `file` that are already in effect. Returns `configured` itself if none are.
+ */
 export function follow(configured: ConfigState, file: ConfigEntries, shared: ConfigState, node: NodeId): ConfigState {
   const changes = new Map<string, EntryVersion>();
   for (const name of new Set([...configured.versions.keys(), ...file.keys()])) {
@@ -70,7 +72,9 @@ export function follow(configured: ConfigState, file: ConfigEntries, shared: Con
   return changes.size === 0 ? configured : { flushedUpTo: 0, versions: new Map([...configured.versions, ...changes]) };
 }
 
-/** Returns the configuration after the entries in effect were written to it. That is no edit, so they keep their dates. */
+/**
+ * Returns the configuration after the entries in effect were written to it. That is no edit, so they keep their dates.
+ */
 export function rewrite(configured: ConfigState, texts: ConfigEntries, shared: ConfigState, node: NodeId): ConfigState {
   const versions = new Map<string, EntryVersion>();
   for (const name of new Set([...configured.versions.keys(), ...texts.keys()]))

@@ -1,6 +1,6 @@
 /**
- * The users in this node's configuration, which compete with the replicated ones: the newer wins. An edit applies on this
- * node, and is replicated once a majority of the members has made it (README.md).
+ * The users in this node's configuration, which compete with the replicated ones: the newer wins. An edit applies on
+ * this node, and is replicated once a majority of the members has made it (README.md).
  */
 import { withTimeout } from '../background/deadline.js';
 import type { Failure } from '../failure.js';
@@ -135,8 +135,8 @@ export class LocalConfig {
   }
 
   /**
-   * Call once, before serving clients. Waits for all `peerCount` peers that are known to be up, because the first one to
-   * answer may have an empty disk too.
+   * Call once, before serving clients. Waits for all `peerCount` peers that are known to be up, because the first one
+   * to answer may have an empty disk too.
    */
   async catchUp(peerCount: number): Promise<void> {
     const { log, timers } = this.#deps.world;

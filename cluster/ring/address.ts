@@ -71,7 +71,9 @@ export class Address {
   }
 }
 
-/** `Address.name`. In database 0 it is nearly always the key itself, which saves building and hashing a second string. */
+/**
+ * `Address.name`. In database 0 it is nearly always the key itself, which saves building and hashing a second string.
+ */
 export function addressName(db: number, key: string): string {
   return db === 0 && key !== '' && key[0] !== ESCAPE ? key : ESCAPE + String.fromCharCode(db) + key;
 }

@@ -1,4 +1,6 @@
-/** HOT PATH. Maps keys to partitions, by their hash tag, by the part that a placement pattern matches, or as a whole. */
+/**
+ * HOT PATH. Maps keys to partitions, by their hash tag, by the part that a placement pattern matches, or as a whole.
+ */
 import { hashOfShort, isTextOf, textOf } from '../bytes/short-bytes.js';
 import { Address } from './address.js';
 import { KeyPattern } from './key-pattern.js';

@@ -71,7 +71,8 @@ export class ClientOrder extends KeyOrder {
   }
 
   /**
-   * Resolves to the distinct keys once their earlier operations have ended, and blocks later ones. `all` comes from `orderingKeys`.
+   * Resolves to the distinct keys once their earlier operations have ended, and blocks later ones. `all` comes from
+   * `orderingKeys`.
    */
   holdAll(all: readonly string[]): Promise<ReadonlySet<string>> {
     return new Promise((resolve) => {

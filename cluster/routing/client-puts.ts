@@ -234,7 +234,10 @@ export class ClientPuts {
     return isStarted;
   }
 
-  /** The rows that this node can write together. If any key is locked there are none, so each waits only for its own lock. */
+  /**
+   * The rows that this node can write together. If any key is locked there are none, so each waits only for its own
+   * lock.
+   */
   #localRows(rows: readonly ClientPut[]): RowPut[] {
     const { quorum, table } = this.#routing;
     if (!table.isEmpty && rows.some(({ address }) => table.isLocked(address.name))) return [];

@@ -113,7 +113,9 @@ export class ClientReads {
     this.#start(address, undefined, (_state, failure, object) => this.#deliver(queued, failure, object));
   }
 
-  /** A reader of a large collection continues at the leader, and may see later writes. Those after it must read again. */
+  /**
+   * A reader of a large collection continues at the leader, and may see later writes. Those after it must read again.
+   */
   #deliver({ address, readers }: QueuedReads, failure: Failure | undefined, object: ObjectBytes | undefined): void {
     if (readers.length > 1 && object !== undefined && (mayHaveRows(object) || someHistory(object, refersToRows))) {
       const rest = new QueuedReads(address, readers.splice(1));

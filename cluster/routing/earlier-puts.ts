@@ -1,6 +1,6 @@
 /**
- * HOT PATH. Counts the puts that a session has coordinated up to some moment, while they lack their quorum. A lock request
- * follows them on the same link, but a job that is sent to a host could overtake them.
+ * HOT PATH. Counts the puts that a session has coordinated up to some moment, while they lack their quorum. A lock
+ * request follows them on the same link, but a job that is sent to a host could overtake them.
  */
 export class EarlierPuts {
   inFlight = 0;

@@ -137,7 +137,9 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
   }
 }
 
-/** Whether read and write quorums overlap. Otherwise only the first primary is sure to have the client's earlier writes. */
+/**
+ * Whether read and write quorums overlap. Otherwise only the first primary is sure to have the client's earlier writes.
+ */
 function anyPrimaryMayCoordinate({ keyspaces }: QuorumDependencies, address: Address): boolean {
   const { r, w, n } = keyspaces.ofRow(address);
   return r + w > n;

@@ -44,7 +44,9 @@ export function putAsLeader(
   });
 }
 
-/** Stores the origin's copy. If that fails, an ordinary write of the same object supplies the missing acknowledgement. */
+/**
+ * Stores the origin's copy. If that fails, an ordinary write of the same object supplies the missing acknowledgement.
+ */
 export function completePut(
   quorum: QuorumDependencies,
   address: Address,

@@ -1,4 +1,7 @@
-/** The origin's side of exactly-once forwarding: gives requests their ids, and finds the outcome of one whose reply is lost. */
+/**
+ * The origin's side of exactly-once forwarding: gives requests their ids, and finds the outcome of one whose reply is
+ * lost.
+ */
 
 import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
@@ -22,7 +25,10 @@ export interface OpenTicket extends Ticket {
   isClosed: boolean;
 }
 
-/** The reply of a request that has committed. `not run`: it has had no effect and never will, so it may be sent again under a new id. */
+/**
+ * The reply of a request that has committed. `not run`: it has had no effect and never will, so it may be sent again
+ * under a new id.
+ */
 export type RequestOutcome = Buffer | 'not run' | 'unknown';
 
 export class OpenRequests {

@@ -11,7 +11,8 @@ const PROGRAM: Codec<{ id: number; client: number; mayNeedMore: boolean; request
 export const PROGRAMS = fieldsOf({ counter: U64, confirmed: U64, programs: listOf(PROGRAM, U8) });
 
 /** Only `committed` and `unknown` may have had an effect. After `unsuited` the leader would probably decline the same program
- * again. After `wrong host`, another node has more of its large collections. After `busy`, its keys are still locked. */
+ * again. After `wrong host`, another node has more of its large collections. After `busy`, its keys are still locked.
+ * */
 const RESULT = fieldsOf({
   status: enumOf(['committed', 'declined', 'unsuited', 'unknown', 'wrong host', 'busy']),
   reply: BYTES,

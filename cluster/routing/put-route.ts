@@ -9,9 +9,11 @@ import type { Address } from '../ring/address.js';
 import type { RoutingDependencies } from './dependencies.js';
 
 /**
- * - `unordered`: any primary coordinates it (Dynamo §4.5). The key need not be linearizable, or has no reachable leader.
+ * - `unordered`: any primary coordinates it (Dynamo §4.5). The key need not be linearizable, or has no reachable
+ *   leader.
  * - `here`: this node leads the key, and no job uses it, so a quorum write that starts now is in order.
- * - `leader`: it is sent to the leader (`leader-put.ts`), which may be this node. If a job uses the key, it waits as a job.
+ * - `leader`: it is sent to the leader (`leader-put.ts`), which may be this node. If a job uses the key, it waits as a
+ *   job.
  */
 export type PutRoute = 'unordered' | 'here' | 'leader';
 

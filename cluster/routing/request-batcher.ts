@@ -1,6 +1,7 @@
 /**
- * HOT PATH. Sends single-key jobs to their leaders: one frame per leader and tick, with a separate reply for each request. The commands of
- * all clients on one key become one request, and clients that send the same long read share its answer.
+ * HOT PATH. Sends single-key jobs to their leaders: one frame per leader and tick, with a separate reply for each
+ * request. The commands of all clients on one key become one request, and clients that send the same long read share
+ * its answer.
  */
 
 import { FieldWriter } from '../bytes/byte-fields.js';

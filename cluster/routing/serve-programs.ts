@@ -79,7 +79,9 @@ class ReceivedJob extends Job implements ProgramResult {
     return this.status === 'unsuited';
   }
 
-  /** The origin predicts undeclared keys, so it locks those of other leaders faster, unless it lacks a large collection. */
+  /**
+   * The origin predicts undeclared keys, so it locks those of other leaders faster, unless it lacks a large collection.
+   */
   #mayLock(keys: readonly WantedKey[], { slots }: Batch): boolean {
     const { executor } = this.node;
     if (keys.length > SHARED_KEYS_MAX) return false;
@@ -132,7 +134,8 @@ export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramD
     quorum.hybridClock.observe(counter);
     const peersKnown = quorum.leaders.peersKnownTo(origin);
     const jobs: ReceivedJob[] = [];
-    // A job that is sent back loses its place in the queue. It stays unless it delays a reply or would miss its deadline.
+    // A job that is sent back loses its place in the queue. It stays unless it delays a reply or would miss its
+    // deadline.
     const timer = quorum.world.timers.every(BUSY_MS, () => {
       if (left === jobs.length && !isPast(notAfterUs - BUSY_MS * 1000, quorum)) return;
       for (const job of jobs.filter(({ state }) => state === 'waiting')) {

@@ -1,4 +1,7 @@
-/** HOT PATH. Runs a request at this node: a get or a put as its coordinator, an update or commands as a job at the key's leader. */
+/**
+ * HOT PATH. Runs a request at this node: a get or a put as its coordinator, an update or commands as a job at the key's
+ * leader.
+ */
 
 import type { FieldWriter } from '../bytes/byte-fields.js';
 import { mayHaveRows } from '../collections/key-state.js';
@@ -32,7 +35,10 @@ const REPLY_BUFFER = Buffer.allocUnsafeSlow(REPLY_BUFFER_BYTES);
 
 type Respond = (reply: ForwardedReply) => void;
 
-/** This node must be a primary of the key, or in a sloppy keyspace a fallback. No write starts after `notAfterUs` (monotonic). */
+/**
+ * This node must be a primary of the key, or in a sloppy keyspace a fallback. No write starts after `notAfterUs`
+ * (monotonic).
+ */
 export function coordinate(
   node: RoutingDependencies,
   request: GetOrPut,
@@ -201,8 +207,8 @@ function commandsJob(
 }
 
 /**
- * Whether this node coordinates a get or a put that another node has forwarded. It does as a primary; as a retiring holder, which the other
- * node may still take for a primary; and as a fallback that reaches no primary.
+ * Whether this node coordinates a get or a put that another node has forwarded. It does as a primary; as a retiring
+ * holder, which the other node may still take for a primary; and as a fallback that reaches no primary.
  */
 export function acceptsForwarded(node: PlacementDependencies, address: Address): boolean {
   const placement = placementOf(node, address);

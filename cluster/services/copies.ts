@@ -1,8 +1,8 @@
 /**
- * The definition of a complete copy, on which the health signals rest. A node has a complete copy of a replication group
- * if it holds the group, can be reached, and has caught up on the writes that it missed. Only the node itself knows the
- * other conditions: its store works, it has recovered the writes that it rejected, it has validated the partition, and it
- * is a voter for any strict keys.
+ * The definition of a complete copy, on which the health signals rest. A node has a complete copy of a replication
+ * group if it holds the group, can be reached, and has caught up on the writes that it missed. Only the node itself
+ * knows the other conditions: its store works, it has recovered the writes that it rejected, it has validated the
+ * partition, and it is a voter for any strict keys.
  */
 import type { Membership } from '../membership/membership.js';
 import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
@@ -75,8 +75,8 @@ export class Copies {
   }
 
   /**
-   * With weak quorums, a read can miss a key instead of failing. Returns undefined while that is likely, and otherwise a
-   * number that grows whenever a node returns. It is always 0 without such keyspaces.
+   * With weak quorums, a read can miss a key instead of failing. Returns undefined while that is likely, and otherwise
+   * a number that grows whenever a node returns. It is always 0 without such keyspaces.
    */
   readEpoch({ withoutCopy, nodes }: MissingCopies): number | undefined {
     const { keyspaces, leaders, membership } = this.deps;

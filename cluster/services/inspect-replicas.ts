@@ -12,8 +12,8 @@ import { join, type VersionedObject } from '../versioning/object.js';
 import { type CallError, getFrom } from '../wire/peer-calls.js';
 
 /**
- * Why a node's object is unknown. `refused`: after a long downtime the node has not validated its data yet. `failed`: the local store
- * could not read it.
+ * Why a node's object is unknown. `refused`: after a long downtime the node has not validated its data yet. `failed`:
+ * the local store could not read it.
  */
 export type ReplicaError = CallError | 'failed';
 

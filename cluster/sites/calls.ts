@@ -1,4 +1,6 @@
-/** The calls of the link protocol. Codes are never reused. Rows carry no partition, because the rings of sites differ. */
+/**
+ * The calls of the link protocol. Codes are never reused. Rows carry no partition, because the rings of sites differ.
+ */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
 import {

@@ -1,4 +1,7 @@
-/** Carries published messages to other sites, at most once. Publishers never wait for a link, so a slow one drops messages. */
+/**
+ * Carries published messages to other sites, at most once. Publishers never wait for a link, so a slow one drops
+ * messages.
+ */
 
 import { chunksByBytes } from '../bytes/chunks.js';
 import type { ValueOf } from '../bytes/codecs.js';

@@ -49,7 +49,10 @@ interface PendingCall {
 export class SiteConnection implements LinkEvents, FrameHandler {
   /** Set once the other site's greeting is accepted. */
   site: SiteId | undefined;
-  /** Set while the greeting and its checks are in flight. The other end's calls can arrive before they end, and must wait. */
+  /**
+   * Set while the greeting and its checks are in flight. The other end's calls can arrive before they end, and must
+   * wait.
+   */
   greeted: Promise<unknown> | undefined;
   isAuthenticated = false;
   /** Set at the dialler by the handshake. */

@@ -43,8 +43,9 @@ export class Homes {
   }
 
   /**
-   * Stops all writes to the prefix, waits until all sites have the earlier ones, and then enables the new home. Without a
-   * `name`, clears the home. Rejects with `LinkError`. After a failure midway, the prefix is read-only until a move succeeds.
+   * Stops all writes to the prefix, waits until all sites have the earlier ones, and then enables the new home. Without
+   * a `name`, clears the home. Rejects with `LinkError`. After a failure midway, the prefix is read-only until a move
+   * succeeds.
    */
   async move(prefix: string, name: string | undefined, isForced: boolean): Promise<void> {
     const { calls, keyspaces, registry } = this.node;

@@ -21,7 +21,10 @@ export const WINDOW_BYTES = 16 * 2 ** 20;
 /** Estimated memory of a change log entry, without its key. */
 export const LOG_ENTRY_BYTES = 128;
 export const STANDBY_BYTES_MAX = 16 * 2 ** 20;
-/** The rows from links that a node merges at once. A batch that waits for a lock or a retry stops counting after `MERGING_HOLD_MS`. */
+/**
+ * The rows from links that a node merges at once. A batch that waits for a lock or a retry stops counting after
+ * `MERGING_HOLD_MS`.
+ */
 export const MERGING_BYTES_MAX = 256 * 1024;
 export const MERGING_HOLD_MS = 1_000;
 /** The receiving site retries rows for about five seconds before it refuses them. */
@@ -32,7 +35,10 @@ export const MERGE_RETRY_MS = 200;
 export function reportPeriodMs(nodeCount: number): number {
   return Math.max(100, 20 * nodeCount);
 }
-/** Unless a client or operator has asked for progress within `HURRIED_PERIODS`, nodes skip some periods to save CPU time. */
+/**
+ * Unless a client or operator has asked for progress within `HURRIED_PERIODS`, nodes skip some periods to save CPU
+ * time.
+ */
 export const PERIODS_PER_REPORT = 3;
 export const HURRIED_PERIODS = 30;
 /** A report, or a missed write, counts for this many report periods. */

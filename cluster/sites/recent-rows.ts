@@ -1,6 +1,6 @@
 /**
- * HOT PATH. The rows written since a sender's last batch. They are encoded at once, while they are in the CPU's cache, which costs
- * much less than looking them up later.
+ * HOT PATH. The rows written since a sender's last batch. They are encoded at once, while they are in the CPU's cache,
+ * which costs much less than looking them up later.
  */
 
 import { FieldWriter } from '../bytes/byte-fields.js';

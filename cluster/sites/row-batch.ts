@@ -1,4 +1,7 @@
-/** HOT PATH. The request of a `merge` call. Rows are encoded straight from the cache, which may reuse their memory afterwards. */
+/**
+ * HOT PATH. The request of a `merge` call. Rows are encoded straight from the cache, which may reuse their memory
+ * afterwards.
+ */
 
 import { FieldWriter } from '../bytes/byte-fields.js';
 import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../quorum/limits.js';

@@ -152,7 +152,10 @@ export class Sender {
     return rows >= WINDOW_ROWS || bytes >= WINDOW_BYTES;
   }
 
-  /** Reads a partition's changed rows in one step, so that commits stay together. Returns undefined if some must be loaded. */
+  /**
+   * Reads a partition's changed rows in one step, so that commits stay together. Returns undefined if some must be
+   * loaded.
+   */
   #take(partition: Partition, backlog: Backlog): RowBatch | undefined {
     const [addresses] = chunksOf(backlog.rows.values(), GROUP_ROWS_MAX);
     const part = new RowBatch(backlog.since, addresses.length);

@@ -1,4 +1,7 @@
-/** The Merkle tree of a slot range: the XOR of its partitions' trees, for all N, without local keys. Sites with different rings can compare it. */
+/**
+ * The Merkle tree of a slot range: the XOR of its partitions' trees, for all N, without local keys. Sites with
+ * different rings can compare it.
+ */
 
 import type { ValueOf } from '../bytes/codecs.js';
 import { firstReachable } from '../placement/target.js';

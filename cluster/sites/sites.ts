@@ -124,7 +124,10 @@ export class Sites implements BackgroundTask {
     return this.#node.site.writeRefusal({ key });
   }
 
-  /** Fetches the site table from the reachable peers. A node that is new, or was down, must know the homes before it serves. */
+  /**
+   * Fetches the site table from the reachable peers. A node that is new, or was down, must know the homes before it
+   * serves.
+   */
   async syncWithPeers(): Promise<void> {
     const { peers, registry } = this.#node;
     await Promise.all(Array.from(peers.values(), (peer) => peer.reachable() && registry.syncWith(peer)));
@@ -144,7 +147,10 @@ export class Sites implements BackgroundTask {
     await Promise.all([this.#running, this.#node.registry.stop()]);
   }
 
-  /** Links this site to the one at `address`, and to all that it is linked to. Resolves to all these sites as they were before, or to the reason for a refusal. */
+  /**
+   * Links this site to the one at `address`, and to all that it is linked to. Resolves to all these sites as they were
+   * before, or to the reason for a refusal.
+   */
   async add(address: PeerAddress, merges: boolean): Promise<SiteSummary[] | string> {
     const { membership, pause, registry } = this.#node;
     const joined = await this.#admission.join(address, merges).catch(asLinkError);
@@ -156,7 +162,9 @@ export class Sites implements BackgroundTask {
     return joined;
   }
 
-  /** Removes a site from the mesh. Unless it `isLost`, its link is drained first. Resolves to the reason for a refusal. */
+  /**
+   * Removes a site from the mesh. Unless it `isLost`, its link is drained first. Resolves to the reason for a refusal.
+   */
   async remove(name: string, isLost: boolean): Promise<string | undefined> {
     const { registry } = this.#node;
     const { removedBy, table } = registry.state;
@@ -171,7 +179,10 @@ export class Sites implements BackgroundTask {
     return errorTextOf(registry.remove(site));
   }
 
-  /** Makes the named site the only one that writes keys with this prefix, or clears its home. Resolves to the reason for a failure. */
+  /**
+   * Makes the named site the only one that writes keys with this prefix, or clears its home. Resolves to the reason for
+   * a failure.
+   */
   moveHome(prefix: string, name: string | undefined, isForced: boolean): Promise<string | undefined> {
     return errorTextOf(this.#homes.move(prefix, name, isForced));
   }
@@ -185,7 +196,9 @@ export class Sites implements BackgroundTask {
     if (!isDrained()) throw new LinkError('the link is still catching up');
   }
 
-  /** Waits until `count` other sites have all writes that this site has acknowledged. Resolves to how many have them. */
+  /**
+   * Waits until `count` other sites have all writes that this site has acknowledged. Resolves to how many have them.
+   */
   async waitForSites(count: number, timeoutMs: number, isCancelled: () => boolean = () => false): Promise<number> {
     let upTo = Number.POSITIVE_INFINITY;
     void this.#siteTime().then((time) => {
@@ -196,7 +209,9 @@ export class Sites implements BackgroundTask {
     return reached();
   }
 
-  /** Runs a flush or swap at all sites. It is refused while one is unreachable, whose unsent writes it would destroy. */
+  /**
+   * Runs a flush or swap at all sites. It is refused while one is unreachable, whose unsent writes it would destroy.
+   */
   async atAllSites(change: () => Promise<Failure | undefined>): Promise<Failure | undefined> {
     const greetAll = (): Promise<string | undefined> => errorTextOf(this.#mesh.greetAll());
     const unreachable = await greetAll();

@@ -1,6 +1,6 @@
 /**
- * Rows cross links unchanged, and releases before 1.1.0 cannot read them. A node of release 1.1.0 has *switched* once all
- * nodes of all sites run that release. Until then, it gets no rows, because it would pass them on.
+ * Rows cross links unchanged, and releases before 1.1.0 cannot read them. A node of release 1.1.0 has *switched* once
+ * all nodes of all sites run that release. Until then, it gets no rows, because it would pass them on.
  */
 import type { SeedPeer } from '../wire/seed-peer.js';
 import { READS_ALL_ROWS, UPGRADE_STAGE, type UpgradeStage } from './calls.js';

@@ -1,4 +1,7 @@
-/** Periodic changes to the site's state: link tokens, progress, the site's addresses, and removals that bound its disk use. */
+/**
+ * Periodic changes to the site's state: link tokens, progress, the site's addresses, and removals that bound its disk
+ * use.
+ */
 
 import { encode } from '../bytes/codecs.js';
 import type { SiteId } from '../versioning/actor.js';
@@ -50,7 +53,10 @@ export class Upkeep {
     await registry.update({ tokens: new Map([[site, token]]) });
   }
 
-  /** Removes the sites for which too much deleted data is kept. The alternative would be to refuse writes on a full disk. */
+  /**
+   * Removes the sites for which too much deleted data is kept. The alternative would be to refuse writes on a full
+   * disk.
+   */
   async limitRetention(): Promise<void> {
     const { hybridClock, registry, site: view, world } = this.node;
     const retention = this.reports.retention();

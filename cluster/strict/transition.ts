@@ -117,7 +117,10 @@ export class Transition implements Bootstrap {
     await this.#publish(changedRules(NO_RULES, true, this.#rules.wanted, this.node.hybridClock.next()));
   }
 
-  /** Gives the voters the rows that were written without a vote, such as those from another site. Returns what blocks that, or ''. */
+  /**
+   * Gives the voters the rows that were written without a vote, such as those from another site. Returns what blocks
+   * that, or ''.
+   */
   async syncReplicas(): Promise<string> {
     return this.#hintsLeft() || this.#compare();
   }
@@ -168,7 +171,8 @@ export class Transition implements Bootstrap {
       await this.#change('settled', encode(U64, id));
       return '';
     }
-    // Leaders can change during any step, and a partition that has voters finishes moving only if its leader has an epoch.
+    // Leaders can change during any step, and a partition that has voters finishes moving only if its leader has an
+    // epoch.
     if (steps > 0) for (const n of this.#rules.bootstrapped.keys()) await this.parts.bootstrap(n);
     if (id !== this.#rules.id) return '';
     if (this.#own.steps === steps && (await this.#step(id, steps))) return '';

@@ -93,8 +93,8 @@ export function wasDeletedSince({ siblings }: UpdatedKey, counter: number): bool
 }
 
 /**
- * If so, the outcome of an earlier attempt is unknown. The later write may follow that attempt, or derive from the value
- * that it should have changed, as `INCR` and `SADD` do.
+ * If so, the outcome of an earlier attempt is unknown. The later write may follow that attempt, or derive from the
+ * value that it should have changed, as `INCR` and `SADD` do.
  */
 export function wasWrittenSince({ live }: UpdatedKey, counter: number): boolean {
   return live.some(({ dot }) => dot.counter > counter);

@@ -80,8 +80,8 @@ export class Upgrade implements Features {
   }
 
   /**
-   * Call before any record is written. If the directory is empty, or its cluster had not finished its upgrade to release
-   * 1.1.0, this marks it as finished, unless `checkPeers` rejects.
+   * Call before any record is written. If the directory is empty, or its cluster had not finished its upgrade to
+   * release 1.1.0, this marks it as finished, unless `checkPeers` rejects.
    */
   async makeCurrent(checkPeers: (isNew: boolean) => Promise<void>): Promise<void> {
     if (this.#isCurrent) return;
@@ -97,8 +97,8 @@ export class Upgrade implements Features {
   }
 
   /**
-   * Finalizes the highest version that all other nodes use, once they are reachable or one has finalized it. A new cluster
-   * needs only a majority, because a founder that has yet to start has no earlier release to go back to.
+   * Finalizes the highest version that all other nodes use, once they are reachable or one has finalized it. A new
+   * cluster needs only a majority, because a founder that has yet to start has no earlier release to go back to.
    */
   watch(peers: PeerSet): void {
     const newPeers = new Set<Peer>();

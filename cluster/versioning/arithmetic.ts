@@ -1,4 +1,6 @@
-/** Adds the numbers in strings, hash fields, scores and JSON documents. Amounts are text, so that decimals stay exact. */
+/**
+ * Adds the numbers in strings, hash fields, scores and JSON documents. Amounts are text, so that decimals stay exact.
+ */
 import { addDecimals, decimalText, parseDecimal } from './decimal.js';
 import { JSON_TYPE } from './json-type.js';
 

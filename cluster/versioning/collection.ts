@@ -140,7 +140,9 @@ export function writeElement(
   return row === undefined ? at : writeText(row, bytes, writeLength(bytes, at, row.length));
 }
 
-/** Decodes a value validated by `collectionError`. Element values are slices of the input. Throws if it is truncated. */
+/**
+ * Decodes a value validated by `collectionError`. Element values are slices of the input. Throws if it is truncated.
+ */
 export function decodeCollection(value: Buffer): Collection {
   const reader = new CollectionReader(value);
   const type = collectionTypeOf(value);
@@ -256,7 +258,9 @@ export function decodeSeen(value: Buffer): VersionVector {
   return new Map(readClock(value, 0));
 }
 
-/** Concurrent deletions can leave an array with only its cursor, or a document without its root. Both count as empty. */
+/**
+ * Concurrent deletions can leave an array with only its cursor, or a document without its root. Both count as empty.
+ */
 export function isEmptyCollection({ type, elements }: Pick<Collection, 'type' | 'elements'>): boolean {
   if (type === JSON_TYPE) return documentRoot(elements) === undefined;
   return elements.every(({ name }) => type === 'array' && name === ARRAY_CURSOR);

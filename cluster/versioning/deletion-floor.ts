@@ -1,6 +1,7 @@
 /**
- * A clock hides the rows of a deleted large collection, but only its 255 newest entries can be encoded. A clock that nears
- * this size gets a *floor*: one entry that covers the rows of all actors up to its counter, and so of those that are dropped.
+ * A clock hides the rows of a deleted large collection, but only its 255 newest entries can be encoded. A clock that
+ * nears this size gets a *floor*: one entry that covers the rows of all actors up to its counter, and so of those that
+ * are dropped.
  */
 import type { ActorId } from './actor.js';
 import { type Dot, hasSeen, type VersionVector } from './object.js';

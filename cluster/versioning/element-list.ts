@@ -1,6 +1,6 @@
 /**
- * HOT PATH. An editable sequence of elements. Those of a stored collection stay encoded: a command decodes only the ones
- * that it touches, and a write copies the others as bytes.
+ * HOT PATH. An editable sequence of elements. Those of a stored collection stay encoded: a command decodes only the
+ * ones that it touches, and a write copies the others as bytes.
  */
 import { allocWithMargins } from '../bytes/margins.js';
 import { binaryText, copyBytes, isTextOf, partOf } from '../bytes/short-bytes.js';
@@ -62,8 +62,8 @@ export class ElementList implements Iterable<Element> {
   }
 
   /**
-   * Opens a valid collection, whose bytes must not change afterwards. `keeps` filters the elements. It sees at least those
-   * with an expiry, and those with a counter up to `flushedUpTo`.
+   * Opens a valid collection, whose bytes must not change afterwards. `keeps` filters the elements. It sees at least
+   * those with an expiry, and those with a counter up to `flushedUpTo`.
    */
   static open(stored: Buffer, flushedUpTo = 0, keeps?: (element: Element) => boolean): ElementList {
     const items = new Array<Item>(elementCount(stored));

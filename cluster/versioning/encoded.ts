@@ -267,7 +267,9 @@ export function joinBytes(local: ObjectBytes, incoming: ObjectBytes): ObjectByte
   return joined;
 }
 
-/** Whether the clock of `object` has seen every sibling of `other`. Only the header and the clock of `object` are read. */
+/**
+ * Whether the clock of `object` has seen every sibling of `other`. Only the header and the clock of `object` are read.
+ */
 export function hasSeenSiblings(object: ObjectBytes, other: ObjectBytes): boolean {
   for (let left = siblingCount(other), at = siblingsOffset(other); left > 0; left--) {
     if (!hasSeenDot(object, other, at)) return false;

@@ -14,8 +14,8 @@ export const LARGE = 4;
 export const SUMMED = 5;
 
 /**
- * Validators by the code in a sibling's flags (`codec.ts`). Codes must not change, and 0 and 1 are reserved. Every value
- * starts with a u8 length and the text that a plain read returns.
+ * Validators by the code in a sibling's flags (`codec.ts`). Codes must not change, and 0 and 1 are reserved. Every
+ * value starts with a u8 length and the text that a plain read returns.
  */
 export const VALIDATORS: ReadonlyMap<number, (value: Buffer) => string | undefined> = new Map([
   [COUNTER, counterError],

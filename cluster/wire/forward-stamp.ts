@@ -71,7 +71,10 @@ export function stampHandler(deadlines: DeadlineTracker): QueryResponder {
   };
 }
 
-/** HOT PATH. How long a peer may take to start a request. A lagging one gets longer, because a resend would add to its load. */
+/**
+ * HOT PATH. How long a peer may take to start a request. A lagging one gets longer, because a resend would add to its
+ * load.
+ */
 export function startWindowMs({ withinMs }: Pick<Stamp, 'withinMs'>, peer: Peer, nowUs: number): number {
   return Math.floor(withinMs * peer.stretch(nowUs));
 }
@@ -84,7 +87,10 @@ export function isPast(us: number, node: { readonly world: { readonly clock: Clo
   return us !== NEVER_US && node.world.clock.monotonicUs() > us;
 }
 
-/** How far the clocks of a coordinator and of this node may have drifted apart since they last exchanged stamps (`stamp-rounds.ts`). */
+/**
+ * How far the clocks of a coordinator and of this node may have drifted apart since they last exchanged stamps
+ * (`stamp-rounds.ts`).
+ */
 const CLOCK_DRIFT_MAX_MS = 20;
 
 /**

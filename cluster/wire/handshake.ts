@@ -31,11 +31,17 @@ const GREETING_BYTES = 96;
 const MAGIC = Buffer.from('CTWHEEL\n', 'latin1');
 /** Feature bits. Receivers ignore those that they do not know. Bit 0 is obsolete but always set. */
 const FEATURES = 1;
-/** Set by a dialler with several secrets, whose PROOF has one MAC for each. Release 1.1.0 expects the listener to echo it. */
+/**
+ * Set by a dialler with several secrets, whose PROOF has one MAC for each. Release 1.1.0 expects the listener to echo
+ * it.
+ */
 const SEVERAL_PROOFS = 2;
 const HAS_PATTERNS = 4;
 const FEATURES_AT = 12;
-/** Precedes the patterns. Earlier releases read it as the default peer timeout, or as an invalid time, and ignore the rest. */
+/**
+ * Precedes the patterns. Earlier releases read it as the default peer timeout, or as an invalid time, and ignore the
+ * rest.
+ */
 const PATTERNS_MARK = Buffer.from('0000ffffffffffff', 'hex');
 const PATTERNS_LENGTH_BYTES = 2;
 /**
@@ -61,7 +67,9 @@ const ROLE_LISTENER = 2;
 /** Compares the placement patterns of the two sides, once the other side is authenticated. */
 export interface PatternCheck {
   announce(): Buffer;
-  /** Takes both announcements, of which an earlier release sends none. Returns the reason if the link must be refused. */
+  /**
+   * Takes both announcements, of which an earlier release sends none. Returns the reason if the link must be refused.
+   */
   check(sent: Buffer, received: Buffer | undefined): string | undefined;
 }
 

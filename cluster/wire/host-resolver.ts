@@ -16,7 +16,10 @@ type LookupCallback = (result: LookupResult) => void;
 export class HostResolver {
   /** The dials that wait for each lookup in flight. */
   readonly #waiting = new Map<string, Set<LookupCallback>>();
-  /** The last answer for each name, oldest first. An outdated one is safe, because the handshake identifies the other end. */
+  /**
+   * The last answer for each name, oldest first. An outdated one is safe, because the handshake identifies the other
+   * end.
+   */
   readonly #known = new Map<string, HostAddress[]>();
 
   constructor(

@@ -1,6 +1,6 @@
 /**
- * How long a link's messages wait at its two ends, measured with PINGs. A PING needs no work, so whatever it takes beyond
- * the link's shortest round trip is spent waiting for a CPU or behind other messages. Pure.
+ * How long a link's messages wait at its two ends, measured with PINGs. A PING needs no work, so whatever it takes
+ * beyond the link's shortest round trip is spent waiting for a CPU or behind other messages. Pure.
  */
 import { PATIENCE } from './limits.js';
 

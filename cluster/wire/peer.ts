@@ -80,7 +80,9 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   active = false;
   /** Whether the last dial reached a different node at this address. */
   reachedWrongNode = false;
-  /** Whether the latest established link was reset, which suggests a crash rather than a stall or a network partition. */
+  /**
+   * Whether the latest established link was reset, which suggests a crash rather than a stall or a network partition.
+   */
   wasReset = false;
   #connection: PeerConnection | undefined;
   /** The connection, from the end of its handshake until it is lost. */
@@ -504,7 +506,10 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     }
   }
 
-  /** How long a request may take, if that is longer than the timeout: this node has stalled, or the peer is busy but responds. */
+  /**
+   * How long a request may take, if that is longer than the timeout: this node has stalled, or the peer is busy but
+   * responds.
+   */
   #patienceUs(nowUs: number): number {
     const { monitor } = this;
     const ready = this.#ready;

@@ -1,5 +1,6 @@
 /**
- * The versions of the peer protocol. Two nodes speak the highest that both know; `PROTOCOL.md` describes how to add one.
+ * The versions of the peer protocol. Two nodes speak the highest that both know; `PROTOCOL.md` describes how to add
+ * one.
  */
 
 export const VERSION_MIN = 15;

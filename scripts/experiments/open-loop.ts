@@ -18,7 +18,9 @@ const SLOW_US = 100_000;
  * is compiled.
  */
 const WARM_UP_RATE = 3_000;
-/** The warm-up lasts this many times as long as a measurement. Five nodes on two cores compile for about twenty seconds. */
+/**
+ * The warm-up lasts this many times as long as a measurement. Five nodes on two cores compile for about twenty seconds.
+ */
 const WARM_UP_FACTOR = 3;
 
 /** An encoded request, the port of its target node, and the statistics that record its latency. */

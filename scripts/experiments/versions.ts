@@ -1,4 +1,6 @@
-/** How many versions reads see (Dynamo, section 6.3): clients read carts, merge them, and write them with their context. */
+/**
+ * How many versions reads see (Dynamo, section 6.3): clients read carts, merge them, and write them with their context.
+ */
 import { Redis } from 'ioredis';
 import { barChart, type Chart } from '../harness/chart.js';
 import { pause } from '../harness/processes/wait.js';

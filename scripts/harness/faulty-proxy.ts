@@ -10,7 +10,10 @@ export class FaultyProxy {
   targetPort: number;
   /** Bytes forwarded in both directions. */
   forwardedBytes = 0;
-  /** Called with each chunk from a client before it is forwarded. It may call `stall` or `cut`, which then apply to that chunk. */
+  /**
+   * Called with each chunk from a client before it is forwarded. It may call `stall` or `cut`, which then apply to that
+   * chunk.
+   */
   onRequest: (chunk: Buffer) => void = () => undefined;
   /** The local ports of all connections that the proxy has made to a target. */
   readonly sourcePorts = new Set<number | undefined>();

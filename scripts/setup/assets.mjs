@@ -24,7 +24,10 @@ export function writeLuaModules(dir) {
   }
 }
 
-/** Embeds the Lua interpreter's WebAssembly binary in a module, so that the bundle needs no separate file. Returns its path. */
+/**
+ * Embeds the Lua interpreter's WebAssembly binary in a module, so that the bundle needs no separate file. Returns its
+ * path.
+ */
 export function writeLuaInterpreter() {
   const binary = require.resolve('wasmoon-lua5.1/dist/liblua5.1.wasm');
   const bytes = readFileSync(binary, 'base64');

@@ -1,6 +1,6 @@
 /**
- * For the bundler. V8 assumes that a module's imports, functions and `var`s may change, so optimised code loads and checks them at every use.
- * Within a function it sees that they never do, and treats them as constants.
+ * For the bundler. V8 assumes that a module's imports, functions and `var`s may change, so optimised code loads and
+ * checks them at every use. Within a function it sees that they never do, and treats them as constants.
  */
 
 const IMPORT = /^import (?:(\{[^}]*\}|\* as [\w$]+|[\w$]+) from )?["'][^"']+["'];/gm;

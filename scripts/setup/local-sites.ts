@@ -37,7 +37,9 @@ export function sitePlans({ dir, nodeArgs, ports }: ClusterPlan, count: number):
   });
 }
 
-/** Links each site that has no links to the first. Resolves to the refusals, as for a site that the user has removed. */
+/**
+ * Links each site that has no links to the first. Resolves to the refusals, as for a site that the user has removed.
+ */
 export async function linkSites([first, ...others]: readonly ClusterPlan[]): Promise<string[]> {
   const refusals: string[] = [];
   for (const { ports } of others) {

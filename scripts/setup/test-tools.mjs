@@ -1,4 +1,7 @@
-/** Installs the programs and libraries that tests and benchmarks need but npm does not provide. A tool that cannot be installed is an error. */
+/**
+ * Installs the programs and libraries that tests and benchmarks need but npm does not provide. A tool that cannot be
+ * installed is an error.
+ */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
@@ -80,7 +83,10 @@ export function ensureReferenceSystems() {
   };
 }
 
-/** Returns the path in `variable`, or else installs conda-forge's package `spec` and returns the path of its program `name`. */
+/**
+ * Returns the path in `variable`, or else installs conda-forge's package `spec` and returns the path of its program
+ * `name`.
+ */
 function ensureCondaProgram(variable, name, spec, cacheName) {
   if (process.env[variable] !== undefined) return process.env[variable];
   const prefix = join(ROOT, 'node_modules', '.cache', cacheName);

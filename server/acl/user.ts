@@ -79,7 +79,9 @@ export class User {
     return flags;
   }
 
-  /** Returns a text that is equal for users with the same passwords and permissions, however their rules are written. */
+  /**
+   * Returns a text that is equal for users with the same passwords and permissions, however their rules are written.
+   */
   describeEffect(): string {
     return JSON.stringify([this.flags(), this.passwords, this.#effects()]);
   }

@@ -39,7 +39,9 @@ async function checkStored(store: BackupStore, name: string): Promise<void> {
   throw new Error(`${name} was damaged when it was read back, and has been deleted`);
 }
 
-/** Returns whether the cluster has recorded the event. A backup is worth more than its metric, so a refusal only warns. */
+/**
+ * Returns whether the cluster has recorded the event. A backup is worth more than its metric, so a refusal only warns.
+ */
 async function report(event: BackupEvent, { address, timeoutMs }: FileOptions, warn: Warn): Promise<boolean> {
   const client = await NodeClient.open(address, undefined, timeoutMs);
   const reply = await withRetries(() => client.call('DYNAMO', 'BACKUP', event)).finally(() => client.close());

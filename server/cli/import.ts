@@ -34,7 +34,10 @@ type Warn = (text: string) => void;
 
 const print = (label: string, count: number): void => void process.stdout.write(`${label}: ${countText(count)}\n`);
 
-/** Returns the exit code: 0 if every key of the file is in the cluster with the same value and nothing is left behind, otherwise 1. */
+/**
+ * Returns the exit code: 0 if every key of the file is in the cluster with the same value and nothing is left behind,
+ * otherwise 1.
+ */
 export async function runImport(argv: readonly string[], command: ImportCommand = 'import'): Promise<number> {
   const warn: Warn = (text) => printError(`cartwheel ${command}`, text);
   const options = readFileOptions(argv, process.env, command);

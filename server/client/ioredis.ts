@@ -116,7 +116,8 @@ async function supersede(
   const set = (...options: Argument[]): Promise<unknown> =>
     client.call('set', key, value, 'CONTEXT', token, ...options);
   if (ttl !== KEEP_TTL || expiryMs === 0) await set(...ttl);
-  // KEEPTTL respects a concurrent EXPIRE, but would make a key permanent that has expired or been deleted since the read.
+  // KEEPTTL respects a concurrent EXPIRE, but would make a key permanent that has expired or been deleted since the
+  // read.
   else if ((await set('KEEPTTL', 'XX')) === null) await set('PXAT', expiryMs);
 }
 

@@ -1,4 +1,6 @@
-/** Parses `redis://user:password@host:port`. No error text repeats any part of the URL, because it may hold a password. */
+/**
+ * Parses `redis://user:password@host:port`. No error text repeats any part of the URL, because it may hold a password.
+ */
 
 const DEFAULT_PORT = 6379;
 const EXPECTED = 'expected an address such as redis://10.0.0.5:6379';

@@ -158,7 +158,8 @@ export class BlockingAttempts {
       // No leader sees the pops of a transaction. On a contested key, a pop only shows whether there are elements.
       const sources = sourcesOf(attempt);
       const contested = await this.#contested(sources);
-      // Idle workers must not lock the keys that producers write. Only a transaction rejects a mixture with strict keys.
+      // Idle workers must not lock the keys that producers write. Only a transaction rejects a mixture with strict
+      // keys.
       const maySkip = !isWaiting && !attempt.addresses.some((address) => call.server.node.strict.covers(address));
       if (maySkip && sources.every(({ key }) => contested.get(key) === 'empty')) return { attempt, result: undefined };
       turnAt = ({ key }) =>

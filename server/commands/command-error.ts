@@ -27,7 +27,9 @@ export class CommandError {
   ) {}
 }
 
-/** Ends the command with an error. A callback that runs after its handler has returned needs `respondWith` to catch it. */
+/**
+ * Ends the command with an error. A callback that runs after its handler has returned needs `respondWith` to catch it.
+ */
 export function fail(text: string, encoding?: 'utf8' | 'latin1'): never {
   throw new CommandError(text, encoding);
 }

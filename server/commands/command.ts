@@ -102,7 +102,9 @@ export function always(reply: Reply): Handler {
   return ({ slot }) => respond(slot, reply);
 }
 
-/** The definition of a command that answers every call with `error`. `reason` appears in `COMMAND DOCS` and the manual. */
+/**
+ * The definition of a command that answers every call with `error`. `reason` appears in `COMMAND DOCS` and the manual.
+ */
 export function alwaysRefused(name: string, reason: string, error: string): CommandRow {
   return { name, summary: `Always refused: ${reason}`, isAlwaysRefused: true, run: () => fail(error) };
 }

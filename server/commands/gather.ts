@@ -25,7 +25,10 @@ export class Gather<T> implements Schedulable {
   /** Combined outcome of a write command, since some parts may take effect even if another fails. */
   readonly #written: CombinedOutcome | undefined;
 
-  /** `reply` is called once all `count` parts have succeeded, and may throw a `CommandError`. If a part fails, its failure is the reply. */
+  /**
+   * `reply` is called once all `count` parts have succeeded, and may throw a `CommandError`. If a part fails, its
+   * failure is the reply.
+   */
   constructor(call: Call, count: number, reply: (results: readonly (T | undefined)[]) => Reply) {
     this.#call = call;
     this.#count = count;

@@ -21,7 +21,10 @@ const MULTI_REQUEST_WRITES: readonly string[] = ['mset', 'del', 'unlink', 'sort'
 /** These are flagged as writes, but only read unless they have a destination key. */
 const OPTIONAL_WRITES: readonly string[] = ['georadius', 'georadiusbymember'];
 
-/** Runs the command as a transaction if its keys or its connection require it. Returns false if the caller should run it normally. */
+/**
+ * Runs the command as a transaction if its keys or its connection require it. Returns false if the caller should run it
+ * normally.
+ */
 export function tryAsTransaction(command: Command<Handler>, call: Call): boolean {
   const wanted = isMultiRequest(command, call) && !call.job.holdsLocks ? keysToLock(command, call) : undefined;
   if (wanted !== undefined) runAsTransaction(command, isLargeJob(call, wanted) ? call : retainCall(call), wanted);

@@ -1,6 +1,6 @@
 /**
- * HOT PATH. Consecutive commands of a client on one key. If they are of different kinds, each would wait for a round trip
- * of the one before it, so they run as one job instead.
+ * HOT PATH. Consecutive commands of a client on one key. If they are of different kinds, each would wait for a round
+ * trip of the one before it, so they run as one job instead.
  */
 
 import { binaryText, hasSameBytes } from '../../cluster/bytes/short-bytes.js';

@@ -7,7 +7,10 @@ import { NO_MEMORY_FOR_KEYS } from '../../cluster/executor/size-guard.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Call } from './command.js';
 
-/** Release 1.1.0 ran requests up to these sizes without locks, which needs little memory. They must not fail for lack of it. */
+/**
+ * Release 1.1.0 ran requests up to these sizes without locks, which needs little memory. They must not fail for lack of
+ * it.
+ */
 export const UNLOCKED_MAX = { arguments: 256 * 1024, commands: 100_000 } as const;
 
 interface LargeJob {

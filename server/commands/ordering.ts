@@ -69,7 +69,9 @@ export function delay(
   );
 }
 
-/** The keys of a command that can start after later requests were read, because it does not use the connection's state. */
+/**
+ * The keys of a command that can start after later requests were read, because it does not use the connection's state.
+ */
 export function delayableKeys({ server, connection, args }: Call, command: Command): Buffer[] | undefined {
   const { row } = command;
   if (command.orderClass === undefined || !isPortable(command) || row.flags.includes('blocking')) return undefined;

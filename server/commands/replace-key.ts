@@ -48,7 +48,10 @@ export const AS_SCORED: Inserter<Member> = {
   },
 };
 
-/** Replaces the key by a collection of these items, or deletes it if there are none. Members must be distinct. Returns their number. */
+/**
+ * Replaces the key by a collection of these items, or deletes it if there are none. Members must be distinct. Returns
+ * their number.
+ */
 export function* replaceKey<T>(
   keys: Keys,
   address: Address,

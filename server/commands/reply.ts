@@ -4,8 +4,8 @@ import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 
 /**
- * Numbers are integers, strings and buffers are bulk strings, `undefined` is null, and an object or a `Map` is a map. A function writes any other
- * reply itself.
+ * Numbers are integers, strings and buffers are bulk strings, `undefined` is null, and an object or a `Map` is a map. A
+ * function writes any other reply itself.
  */
 export type Reply =
   | number

@@ -9,7 +9,10 @@ type Setting = (typeof KEYSPACE_SETTINGS)[number];
 
 const SYNTAX_HINT = `expected ${KEYSPACE_SYNTAX}, as in 'cart: n=3 r=2 w=2'`;
 
-/** The default keyspace and one for each `keyspace` line; a later line for the same prefix replaces the earlier one. Throws ConfigError. */
+/**
+ * The default keyspace and one for each `keyspace` line; a later line for the same prefix replaces the earlier one.
+ * Throws ConfigError.
+ */
 export function parseKeyspaces(options: OptionValues): readonly KeyspaceRow[] {
   const { n, r, w, sloppy, reconcile, durability, strict } = options;
   const defaults = withZones(

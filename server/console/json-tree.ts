@@ -1,6 +1,7 @@
 /**
  * Splits the compact text of a JSON document into tree nodes, one level at a time. It does not convert values, so
- * numbers and member order stay as stored. The text is a latin1 byte string and may be truncated. Used by the browser code.
+ * numbers and member order stay as stored. The text is a latin1 byte string and may be truncated. Used by the browser
+ * code.
  */
 import type { Excerpt } from './api-types.js';
 import { ELEMENT_BYTES_MAX, TREE_CHILDREN_MAX } from './limits.js';

@@ -247,7 +247,10 @@ export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): Com
   };
 }
 
-/** Builds a pseudo-command that inspects a collection of any type: `ALL_ELEMENTS`, `DUMP_PIECE`, `SAMPLE`, `MOMENT` or `CHECKSUM`. */
+/**
+ * Builds a pseudo-command that inspects a collection of any type: `ALL_ELEMENTS`, `DUMP_PIECE`, `SAMPLE`, `MOMENT` or
+ * `CHECKSUM`.
+ */
 function inspection(name: string, args: readonly Buffer[], bytes: Buffer, includesFacts: boolean): KeyCommand {
   const common = { bytes, argumentCount: args.length, type: undefined, merges: false, visitsAll: false };
   // These responses can end in any byte, so a requested facts byte must always be appended to avoid ambiguity.

@@ -70,7 +70,10 @@ export class LoadedOrder implements MemberOrder {
   }
 }
 
-/** The committed members, minus the overridden ones, plus the loaded ones. Methods throw `NotLoaded` for a missing block. */
+/**
+ * The committed members, minus the overridden ones, plus the loaded ones. Methods throw `NotLoaded` for a missing
+ * block.
+ */
 export class IndexedOrder implements MemberOrder {
   constructor(
     private readonly loaded: LoadedOrder,

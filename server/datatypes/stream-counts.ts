@@ -27,8 +27,8 @@ export interface WriterSpan {
   /** At least the ID of its last entry. */
   lastId: string;
   /**
-   * Its first entry, with `HIGHEST_ID` if there is none yet. Undefined if the span may stand for other writers too: after
-   * `XSETID`, or if a release before 1.1.0 wrote it.
+   * Its first entry, with `HIGHEST_ID` if there is none yet. Undefined if the span may stand for other writers too:
+   * after `XSETID`, or if a release before 1.1.0 wrote it.
    */
   first: { readonly number: number; readonly id: string } | undefined;
 }

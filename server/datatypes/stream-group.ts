@@ -93,8 +93,8 @@ export class Group {
   }
 
   /**
-   * Call after the writes of another node. Only changed entries, and those between the old and the new `lastId`, can have
-   * become late. `between` returns undefined if they are not loaded.
+   * Call after the writes of another node. Only changed entries, and those between the old and the new `lastId`, can
+   * have become late. `between` returns undefined if they are not loaded.
    */
   updateLate(
     before: LateEntries | undefined,

@@ -1,6 +1,6 @@
 /**
- * Two questions about a stream's entries up to an ID, answered by reading backwards from there. The spans of the writers
- * (`stream-counts.ts`) usually settle them after a few entries. Without spans, all entries must be read.
+ * Two questions about a stream's entries up to an ID, answered by reading backwards from there. The spans of the
+ * writers (`stream-counts.ts`) usually settle them after a few entries. Without spans, all entries must be read.
  */
 
 import type { Search } from '../../cluster/collections/data-type.js';
@@ -13,7 +13,10 @@ export type Spans = ReadonlyMap<string, Readonly<WriterSpan>>;
 /** For each writer, the sequence number up to which its entries count as read. */
 export type Marks = ReadonlyMap<string, number>;
 
-/** Returns the spans that may still have entries, or undefined if they do not account for all. `head` is the first entry. */
+/**
+ * Returns the spans that may still have entries, or undefined if they do not account for all. `head` is the first
+ * entry.
+ */
 export function spansFrom(all: Spans, head: Element | undefined): Spans | undefined {
   if (head === undefined) return new Map();
   const [id, writer] = [entryId(head), entryWriter(head)];

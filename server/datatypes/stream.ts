@@ -157,7 +157,10 @@ export class Stream implements LoadedCollection {
     return this.#entries.get(PART.entry + id);
   }
 
-  /** Call before `entry` for many IDs, so that they are loaded together. `ids` is evaluated only if some may be unloaded. */
+  /**
+   * Call before `entry` for many IDs, so that they are loaded together. `ids` is evaluated only if some may be
+   * unloaded.
+   */
   require(ids: () => Iterable<string>): void {
     if (!this.#entries.isComplete) this.#entries.require(Array.from(ids(), (id) => PART.entry + id));
   }

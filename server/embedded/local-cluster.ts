@@ -1,4 +1,7 @@
-/** The nodes of one `start()`, and the faults that a test has asked for. Changes take effect in the order of their calls. */
+/**
+ * The nodes of one `start()`, and the faults that a test has asked for. Changes take effect in the order of their
+ * calls.
+ */
 import { rmSync } from 'node:fs';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import { ChildNode } from './child-node.js';

@@ -24,7 +24,10 @@ export interface Node {
   readonly port: number;
   /** Ends the node as a crash would. Resolves before the other nodes have taken over. */
   readonly kill: () => Promise<void>;
-  /** Starts the node again, after a clean shutdown if it is running. In an otherwise healthy cluster, resolves once it has caught up. */
+  /**
+   * Starts the node again, after a clean shutdown if it is running. In an otherwise healthy cluster, resolves once it
+   * has caught up.
+   */
   readonly restart: () => Promise<void>;
 }
 
@@ -32,8 +35,8 @@ export interface Node {
 export interface Cluster extends Pick<Node, 'url' | 'host' | 'port'> {
   readonly nodes: readonly Node[];
   /**
-   * Drops all traffic between the groups, in place of any earlier partition. The nodes that are not listed form one more
-   * group. Clients can still reach every node. Resolves once the nodes have noticed.
+   * Drops all traffic between the groups, in place of any earlier partition. The nodes that are not listed form one
+   * more group. Clients can still reach every node. Resolves once the nodes have noticed.
    */
   readonly partition: (...groups: readonly (readonly Node[])[]) => Promise<void>;
   /** Ends the partition. If all nodes are running, resolves once they have exchanged the writes that they missed. */
@@ -42,7 +45,9 @@ export interface Cluster extends Pick<Node, 'url' | 'host' | 'port'> {
   readonly stop: () => Promise<void>;
 }
 
-/** Resolves once all nodes are ready. If it rejects, for example because of an invalid option, nothing is left running. */
+/**
+ * Resolves once all nodes are ready. If it rejects, for example because of an invalid option, nothing is left running.
+ */
 export async function start(options: StartOptions = {}): Promise<Cluster> {
   const cluster = await LocalCluster.start(options);
   const nodes = cluster.addresses.map(

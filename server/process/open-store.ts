@@ -53,7 +53,9 @@ export function openStore(config: Config, lost: () => void): OpeningStore {
   return { log, timers, files, store };
 }
 
-/** Loads the native library, which a memory node never does, and opens the store in `dir`. Rejects with `StoreError`. */
+/**
+ * Loads the native library, which a memory node never does, and opens the store in `dir`. Rejects with `StoreError`.
+ */
 export async function openDiskStore(
   { dir }: Config,
   timers: Timers,

@@ -1,6 +1,6 @@
 /**
- * Forces garbage collections that V8 would delay. It collects only under allocation pressure, so an idle node would never
- * release the memory of deleted records, and a busy one lets 64 MB of dead buffers pile up.
+ * Forces garbage collections that V8 would delay. It collects only under allocation pressure, so an idle node would
+ * never release the memory of deleted records, and a busy one lets 64 MB of dead buffers pile up.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { measureMemory, runInNewContext } from 'node:vm';
@@ -9,8 +9,8 @@ import { usageNow } from '../monitoring/node/memory-meter.js';
 
 const POLL_PERIOD_MS = 2_000;
 /**
- * Garbage collection marks the whole heap, so it runs only if usage has dropped by both this many bytes and this fraction
- * of its peak.
+ * Garbage collection marks the whole heap, so it runs only if usage has dropped by both this many bytes and this
+ * fraction of its peak.
  */
 const FREED_BYTES_MIN = 8 * 1024 * 1024;
 const FREED_SHARE_MIN = 0.5;
@@ -62,7 +62,10 @@ function memoryUse(): MemoryUse {
   return { bufferBytes, heapBytes, pageBytes, residentBytes: () => usageNow().rss };
 }
 
-/** Calls `collect` whenever buffers pile up in a process that already takes more than the sizing guide gives for `maxmemory`. */
+/**
+ * Calls `collect` whenever buffers pile up in a process that already takes more than the sizing guide gives for
+ * `maxmemory`.
+ */
 export function startBufferLimiter(
   timers: Pick<Timers, 'every'>,
   maxmemory: () => number,
@@ -82,9 +85,9 @@ export function startBufferLimiter(
 }
 
 /**
- * Calls `collect` when a node falls idle after its heap or buffers have grown, as in a burst of clients. It replaces V8's
- * memory reducer, which also discards optimised code. Node.js 22 and 24 keep freed pages in a pool, so `release` follows if
- * much was freed and the process has not shrunk.
+ * Calls `collect` when a node falls idle after its heap or buffers have grown, as in a burst of clients. It replaces
+ * V8's memory reducer, which also discards optimised code. Node.js 22 and 24 keep freed pages in a pool, so `release`
+ * follows if much was freed and the process has not shrunk.
  */
 export function startIdleCollector(
   timers: Pick<Timers, 'every'>,

@@ -22,7 +22,8 @@ export function linkSecrets(path: string, log: Log): Secrets {
 
 /**
  * Releases before 1.1.0 use the whole text as one secret, even if it has several lines, as long Base64 does. The whole
- * text therefore stays valid. If its lines are not secrets, it may also be written as one line, so that it can be rotated.
+ * text therefore stays valid. If its lines are not secrets, it may also be written as one line, so that it can be
+ * rotated.
  */
 export function clusterSecrets({ clusterSecret, clusterSecretFile: path }: Config, log: Log): Secrets {
   const lines = uncommented(clusterSecret);
@@ -35,7 +36,9 @@ export function clusterSecrets({ clusterSecret, clusterSecretFile: path }: Confi
   );
 }
 
-/** A reload refuses a third line. The text before it stays valid, so that a restart does not isolate the node either. */
+/**
+ * A reload refuses a third line. The text before it stays valid, so that a restart does not isolate the node either.
+ */
 function formsOfWhole(text: string): string[] {
   const previous = text.replace(/\n[^\n]*$/, '').trim();
   const lines = uncommented(previous);

@@ -62,8 +62,8 @@ export class LongScripts {
   }
 
   /**
-   * Registers a long script with a time limit of `msMax` (0 means `SCRIPT_MS_MAX`) plus `graceMs`. `end` is called with an error if it
-   * must be aborted. Returns a function that unregisters the script and returns its remaining ms.
+   * Registers a long script with a time limit of `msMax` (0 means `SCRIPT_MS_MAX`) plus `graceMs`. `end` is called with
+   * an error if it must be aborted. Returns a function that unregisters the script and returns its remaining ms.
    */
   watch(
     { functionName }: Script,

@@ -1,4 +1,6 @@
-/** HOT PATH. Copies of the short Lua strings, and texts of the numbers, that scripts pass to commands again and again. */
+/**
+ * HOT PATH. Copies of the short Lua strings, and texts of the numbers, that scripts pass to commands again and again.
+ */
 import { bytesOfText, copyOf } from '../../cluster/bytes/short-bytes.js';
 import { doubleText } from '../protocol/resp/number-text.js';
 

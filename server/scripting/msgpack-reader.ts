@@ -1,4 +1,7 @@
-/** HOT PATH. Decodes MessagePack for `cmsgpack`, from a Lua string straight onto Lua's stack. Job queues pass their options this way. */
+/**
+ * HOT PATH. Decodes MessagePack for `cmsgpack`, from a Lua string straight onto Lua's stack. Job queues pass their
+ * options this way.
+ */
 import type { LuaMachine } from './lua-machine.js';
 
 /** The stack limit and error texts of the C library `cmsgpack`. */
@@ -13,7 +16,10 @@ const VALUES_MAX = 100_000;
 /** How many bytes of a number or a length follow each code from 0xc0 on; 0 for constants and unsupported types. */
 const OPERAND_BYTES = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4];
 
-/** A table that is being filled. A map has two items per entry. `used` counts what the C library would have on its stack below it. */
+/**
+ * A table that is being filled. A map has two items per entry. `used` counts what the C library would have on its stack
+ * below it.
+ */
 interface OpenTable {
   readonly isMap: boolean;
   readonly items: number;
@@ -48,7 +54,10 @@ export class MsgpackReader {
     return error === undefined ? 2 : 1;
   }
 
-  /** Pushes the next value, or returns an error. It does not recurse, because tables may nest deeper than V8's stack allows. */
+  /**
+   * Pushes the next value, or returns an error. It does not recurse, because tables may nest deeper than V8's stack
+   * allows.
+   */
   #pushValue(used: number): string | undefined {
     const { lua, L } = this.machine;
     this.#open = undefined as OpenTable | undefined;

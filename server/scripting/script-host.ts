@@ -37,7 +37,10 @@ export interface LibraryFunction {
 export interface ScriptHost {
   /** Runs a command. Returns its RESP reply, or the reason why the script must stop. */
   call(args: Buffer[], resp: 2 | 3, canPause?: boolean): Buffer | Stop;
-  /** After a `call` with `canPause` has returned 'again': whether the script should pause instead, and repeat the call when it resumes. */
+  /**
+   * After a `call` with `canPause` has returned 'again': whether the script should pause instead, and repeat the call
+   * when it resumes.
+   */
   readonly isWaiting?: boolean;
   /** Whether the user may run the command. Returns undefined for an unknown command. */
   mayRun(args: readonly Buffer[]): boolean | 'arity' | undefined;

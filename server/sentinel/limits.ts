@@ -4,7 +4,10 @@ import type { RequestLimits } from '../protocol/resp/limits.js';
 export const CHECK_PERIOD_MS = 100;
 /** An unchanged state is announced again after this many checks, in case a message was lost. */
 export const CHECKS_PER_REPEAT = 30;
-/** A node disconnects its clients after this long without a quorum. A brief stall should not cost them their connections. */
+/**
+ * A node disconnects its clients after this long without a quorum. A brief stall should not cost them their
+ * connections.
+ */
 export const ISOLATED_MS = 2_000;
 /** Delay of `+switch-master` after a crash. It must outlast a client's reconnection, even on an overloaded machine. */
 export const SWITCH_DELAY_MS = 10_000;

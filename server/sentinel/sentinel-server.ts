@@ -12,7 +12,8 @@ import { SentinelConnection } from './sentinel-connection.js';
 
 /**
  * Listens on `sentinel-port`, and tells clients when the master changes. Without a master it closes all connections:
- * node-redis, Predis and Lettuce ask their next Sentinel after a connection error, but not after a reply without a master.
+ * node-redis, Predis and Lettuce ask their next Sentinel after a connection error, but not after a reply without a
+ * master.
  */
 export class SentinelServer {
   readonly #choice: MasterChoice;

@@ -1,6 +1,6 @@
 /**
- * Runs every command on an uncached large collection, and checks that it reads little of it unless the command reference
- * says otherwise.
+ * Runs every command on an uncached large collection, and checks that it reads little of it unless the command
+ * reference says otherwise.
  */
 
 import { readFileSync } from 'node:fs';

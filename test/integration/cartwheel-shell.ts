@@ -1,7 +1,10 @@
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
 import { type ProgramResult, runProgram } from './processes.js';
 
-/** Runs a Bash script in `dir`. It can use `cartwheel`, and `send PORT COMMAND`, which waits for the reply and discards it. */
+/**
+ * Runs a Bash script in `dir`. It can use `cartwheel`, and `send PORT COMMAND`, which waits for the reply and discards
+ * it.
+ */
 export function shell(dir: string, script: string): Promise<ProgramResult> {
   const program = [process.execPath, ...nodeFlags(), NODE_PROGRAM].map((word) => `'${word}'`).join(' ');
   const preamble = `set -o pipefail

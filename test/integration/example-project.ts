@@ -1,4 +1,7 @@
-/** An application outside the checkout, made of the TypeScript examples in `server/docs/siblings.md` and the tests in `embedding.md`. */
+/**
+ * An application outside the checkout, made of the TypeScript examples in `server/docs/siblings.md` and the tests in
+ * `embedding.md`.
+ */
 import assert from 'node:assert';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

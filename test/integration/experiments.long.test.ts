@@ -11,7 +11,8 @@ import { LONG_TIMEOUTS_ENV } from './processes.js';
 const PROGRAM = fileURLToPath(new URL('../../scripts/experiments/main.js', import.meta.url));
 
 /**
- * Serial, because each experiment runs up to five nodes. They share one harness, so the short form runs only the cheapest.
+ * Serial, because each experiment runs up to five nodes. They share one harness, so the short form runs only the
+ * cheapest.
  */
 for (const name of byMode<readonly string[]>(['table2'], EXPERIMENTS)) {
   test.serial(`npm run experiments -- ${name} writes a table and a chart`, (t) => {

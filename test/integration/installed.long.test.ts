@@ -1,4 +1,6 @@
-/** Packs, installs and runs the npm package on each supported major version of Node.js, and uses it in an application. */
+/**
+ * Packs, installs and runs the npm package on each supported major version of Node.js, and uses it in an application.
+ */
 import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { delimiter, dirname, join } from 'node:path';
@@ -238,7 +240,9 @@ test.serial('two writers of the cart example lose no item during a join and a ne
   for (const writer of writers) t.teardown(() => writer.disconnect());
   const keys = ['cart:a', 'cart:b', 'cart:c', 'siblings:a', 'siblings:b', 'siblings:c'];
   const added: string[] = [];
-  /** Each writer adds an item to every cart. Commands may fail until the nodes notice a partition, so they are retried. */
+  /**
+   * Each writer adds an item to every cart. Commands may fail until the nodes notice a partition, so they are retried.
+   */
   const addRound = () =>
     Promise.all(
       writers.flatMap((writer) => {

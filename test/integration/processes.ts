@@ -38,7 +38,9 @@ export const LONG_TIMEOUTS_ENV = Object.fromEntries(
 /** Restores the default one-second failure detection. For tests that freeze a node, or assert that no node stalls. */
 export const DEFAULT_PEER_TIMEOUT = ['--peer-timeout-ms', `${SILENT_MAX_MS}`];
 
-/** The nodes of the short run end before the optimising compiler pays off. The long run uses only the product's flags. */
+/**
+ * The nodes of the short run end before the optimising compiler pays off. The long run uses only the product's flags.
+ */
 const RUNTIME_FLAGS = byMode(['--no-opt'], []);
 
 export interface ClusterOptions {
@@ -128,7 +130,10 @@ export class TestCluster {
     await this.revive(index);
   }
 
-  /** Starts this build on the data directory of a node that was killed or stopped, and waits until all nodes are connected. */
+  /**
+   * Starts this build on the data directory of a node that was killed or stopped, and waits until all nodes are
+   * connected.
+   */
   async upgrade(index: number, args: readonly string[] = []): Promise<void> {
     this.#nodes[index] = withProgram(withArgs(this.node(index), args), NODE_PROGRAM);
     await this.revive(index);
@@ -157,7 +162,10 @@ export class TestCluster {
     await this.revive(index);
   }
 
-  /** Silently drops all traffic between these nodes and the others for `ms`, or stops doing so if it is 0. Needs `enable-debug-command`. */
+  /**
+   * Silently drops all traffic between these nodes and the others for `ms`, or stops doing so if it is 0. Needs
+   * `enable-debug-command`.
+   */
   async dropTraffic(side: readonly NodeProcess[], ms: number): Promise<void> {
     const others = this.nodes.filter((node) => !side.includes(node));
     const ids = await Promise.all(others.map(({ port }) => sendCommand(port, 'CLUSTER', 'MYID')));

@@ -51,7 +51,9 @@ export async function startReleased(
   return nodes;
 }
 
-/** After downtime longer than the tombstone grace period, a node rejects reads until it has validated its partitions. */
+/**
+ * After downtime longer than the tombstone grace period, a node rejects reads until it has validated its partitions.
+ */
 function waitUntilValidated(port: number): Promise<void> {
   return waitUntil(`node ${port} has validated its partitions`, READY_MS, async () => {
     const remaining = await infoField(port, 'healing', 'partitions_unsettled');

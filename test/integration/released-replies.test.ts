@@ -1,4 +1,6 @@
-/** The data directories of 0.3.0 to 1.1.0 (disk formats 8 to 11) open without loss. `released/README.md` describes them. */
+/**
+ * The data directories of 0.3.0 to 1.1.0 (disk formats 8 to 11) open without loss. `released/README.md` describes them.
+ */
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { Redis } from 'ioredis';

@@ -1,4 +1,6 @@
-/** A cluster of an earlier release is upgraded to this build under load, one node at a time, as the manual describes. */
+/**
+ * A cluster of an earlier release is upgraded to this build under load, one node at a time, as the manual describes.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -81,7 +83,10 @@ for (const [release, shutdown] of [
       const load = new UpgradeLoad(ports, workloads, prng);
       t.teardown(() => load.close());
 
-      /** Keeps the cluster in its state until these nodes have served every operation, and a small list has become large. */
+      /**
+       * Keeps the cluster in its state until these nodes have served every operation, and a small list has become
+       * large.
+       */
       async function serve(through: readonly number[], count: number): Promise<void> {
         const key = lists.growNext();
         await load.serve(through, count);
@@ -98,7 +103,8 @@ for (const [release, shutdown] of [
         const others = ports.filter((other) => other !== port);
         await serve(others, REQUESTS_ONE_DOWN);
         await cluster.upgrade(index);
-        // Requests count for the mixed state only once the upgraded node has caught up and does its full share of the work.
+        // Requests count for the mixed state only once the upgraded node has caught up and does its full share of the
+        // work.
         await waitUntilCaughtUp(ports);
         await serve(ports, REQUESTS_ALL_UP);
         await assertBuilds(t, cluster, release, index + 1);

@@ -1,4 +1,7 @@
-/** One three-node cluster for all tests of a process that need no special options. Each test finds it empty, with all nodes up. */
+/**
+ * One three-node cluster for all tests of a process that need no special options. Each test finds it empty, with all
+ * nodes up.
+ */
 import test from 'ava';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { runOneAtATime } from '../one-at-a-time.js';

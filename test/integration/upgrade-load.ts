@@ -44,7 +44,9 @@ export class UpgradeLoad {
     });
   }
 
-  /** Stops sending, and waits until the nodes have answered all requests, including those that timed out at the client. */
+  /**
+   * Stops sending, and waits until the nodes have answered all requests, including those that timed out at the client.
+   */
   async drain(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#workers);

@@ -1,4 +1,7 @@
-/** The workloads of the rolling upgrade test. Each records the outcome of its requests, and checks a node's data against them. */
+/**
+ * The workloads of the rolling upgrade test. Each records the outcome of its requests, and checks a node's data against
+ * them.
+ */
 import type { Redis } from 'ioredis';
 import type { Prng } from '../simulation/prng.js';
 
@@ -57,7 +60,9 @@ interface Transfer {
   readonly receipt: string;
 }
 
-/** Reads and then sets the balances, so that a lack of isolation loses an update. Keys missing from KEYS come from ARGV. */
+/**
+ * Reads and then sets the balances, so that a lack of isolation loses an update. Keys missing from KEYS come from ARGV.
+ */
 const TRANSFER_SCRIPT = `
 local from, to, receipt = KEYS[1] or ARGV[2], KEYS[2] or ARGV[3], KEYS[3] or ARGV[4]
 redis.call('SET', from, (redis.call('GET', from) or 0) - ARGV[1])

@@ -1,4 +1,7 @@
-/** Prefix claims move leadership while clients of all nodes use the keys. Serial, because the tests replace methods on all nodes. */
+/**
+ * Prefix claims move leadership while clients of all nodes use the keys. Serial, because the tests replace methods on
+ * all nodes.
+ */
 import test, { type ExecutionContext } from 'ava';
 import { ReplicaSync } from '../../cluster/collections/replica-sync.js';
 import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';

@@ -1,4 +1,6 @@
-/** Scripted scenarios: a client writes keys with a short TTL, far faster than the throttle's rate could clean them up. */
+/**
+ * Scripted scenarios: a client writes keys with a short TTL, far faster than the throttle's rate could clean them up.
+ */
 import assert from 'node:assert/strict';
 import test from 'ava';
 import { byMode } from '../run-mode.js';

@@ -1,4 +1,6 @@
-/** Declares a scripted history. One that names a protocol rule in `needs` runs again without that rule, and must fail. */
+/**
+ * Declares a scripted history. One that names a protocol rule in `needs` runs again without that rule, and must fail.
+ */
 
 import assert from 'node:assert/strict';
 import test from 'ava';

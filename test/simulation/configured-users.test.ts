@@ -94,7 +94,9 @@ function definitionAt(machine: Machine): Definition {
   return nodeOf(machine).configuredUsers.effective().get(USER)?.toString();
 }
 
-/** `fresh` is a password that was never used. `next` is another, or the user's removal. `earlier` was configured before. */
+/**
+ * `fresh` is a password that was never used. `next` is another, or the user's removal. `earlier` was configured before.
+ */
 type History = (
   operator: Operator,
   machines: Machine[],

@@ -1,6 +1,6 @@
 /**
- * Mutation tests for rebalancing (see `mutations.long.test.ts`). Each injected bug that loses data of a moving partition
- * must be detected within a few seeds.
+ * Mutation tests for rebalancing (see `mutations.long.test.ts`). Each injected bug that loses data of a moving
+ * partition must be detected within a few seeds.
  */
 import test from 'ava';
 import { type ElasticMembership, isElastic } from '../../cluster/membership/membership.js';

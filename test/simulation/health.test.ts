@@ -1,4 +1,6 @@
-/** An operator who acts on the health signals, at the earliest moment that they allow, loses no key and no availability. */
+/**
+ * An operator who acts on the health signals, at the earliest moment that they allow, loses no key and no availability.
+ */
 import assert from 'node:assert';
 import test from 'ava';
 import { isElastic } from '../../cluster/membership/membership.js';

@@ -1,4 +1,7 @@
-/** A leader that has stalled may consider its peers unreachable while they still reach it. Their clients must not notice. */
+/**
+ * A leader that has stalled may consider its peers unreachable while they still reach it. Their clients must not
+ * notice.
+ */
 import assert from 'node:assert/strict';
 import test from 'ava';
 import { REFUSED_MS_MAX, RETRY_MS } from '../../cluster/executor/limits.js';

@@ -155,7 +155,10 @@ async function withKeyDeletedByFallback(): Promise<[Scenario, string]> {
   return [scenario, key];
 }
 
-/** Leaves the primaries of an old key with a set of one member, and with some rows of a set whose header is on a fallback. */
+/**
+ * Leaves the primaries of an old key with a set of one member, and with some rows of a set whose header is on a
+ * fallback.
+ */
 async function withStalledHandoff(count: number, begin = withDeletedOldKey) {
   const [scenario, key] = await begin();
   const { cluster } = scenario.small;

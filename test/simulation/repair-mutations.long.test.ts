@@ -1,6 +1,6 @@
 /**
- * Mutation tests for repair and reaping (see `mutations.long.test.ts`). They patch class prototypes, so they run serially in
- * their own process.
+ * Mutation tests for repair and reaping (see `mutations.long.test.ts`). They patch class prototypes, so they run
+ * serially in their own process.
  */
 import test, { type ExecutionContext } from 'ava';
 import { MerkleForest } from '../../cluster/repair/anti-entropy/merkle-forest.js';

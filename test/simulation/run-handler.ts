@@ -27,8 +27,8 @@ const BARE_REPLIES = ['get', 'incrby', 'append', 'setrange', 'setbit'];
 type Done = (failure: Failure | undefined, reply: string) => void;
 
 /**
- * Runs a command on one key. `done` receives the cluster's failure, or the reply as flattened by `wordsOf`. A command on
- * a collection goes straight to its function at the leader, even if it only reads, and has the form that the leader
+ * Runs a command on one key. `done` receives the cluster's failure, or the reply as flattened by `wordsOf`. A command
+ * on a collection goes straight to its function at the leader, even if it only reads, and has the form that the leader
  * receives.
  */
 export function runCommand(keys: Keys, words: readonly string[], done: Done): void {

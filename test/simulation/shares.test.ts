@@ -1,4 +1,7 @@
-/** A node hands over its keys before it stops, and takes them back step by step. Serial, because `begin` replaces a method. */
+/**
+ * A node hands over its keys before it stops, and takes them back step by step. Serial, because `begin` replaces a
+ * method.
+ */
 import test from 'ava';
 import { SHARE } from '../../cluster/quorum/eligibility/limits.js';
 import { begin, Pipelines } from './leader-pipelines.js';

@@ -1,4 +1,6 @@
-/** A cluster is founded, or upgraded from protocol 15. Until all nodes speak the latest version, any node can go back. */
+/**
+ * A cluster is founded, or upgraded from protocol 15. Until all nodes speak the latest version, any node can go back.
+ */
 import test from 'ava';
 import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
 import { VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';

@@ -380,7 +380,9 @@ export class FakePeer {
     });
   }
 
-  /** Answers each pending read of one key, as a GET or as a comparison of versions: this peer holds the same version. */
+  /**
+   * Answers each pending read of one key, as a GET or as a comparison of versions: this peer holds the same version.
+   */
   replySameToReads(): void {
     for (const get of this.gets) if (!get.isAnswered) get.replySame();
     for (const query of this.queries) {

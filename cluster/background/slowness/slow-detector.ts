@@ -1,4 +1,6 @@
-/** Finds out whether this node is much slower than its peers. It queries them only while one of its own delays is long. */
+/**
+ * Finds out whether this node is much slower than its peers. It queries them only while one of its own delays is long.
+ */
 
 import { tryDecode } from '../../bytes/byte-fields.js';
 import { decode, encode } from '../../bytes/codecs.js';

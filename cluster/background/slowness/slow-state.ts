@@ -1,4 +1,7 @@
-/** Decides from a series of windows when a node is slow and when it has recovered, so that leadership does not flap. Pure. */
+/**
+ * Decides from a series of windows when a node is slow and when it has recovered, so that leadership does not flap.
+ * Pure.
+ */
 import type { SlowCause } from './delays.js';
 import { SLOW } from './limits.js';
 
@@ -10,7 +13,10 @@ export class SlowState {
   #recoveredMs = Number.NEGATIVE_INFINITY;
   #recoveryMs: number = SLOW.recoveryMsMin;
 
-  /** Records a window that ended at the monotonic time `nowMs`. Returns whether the node has become slow or has recovered. */
+  /**
+   * Records a window that ended at the monotonic time `nowMs`. Returns whether the node has become slow or has
+   * recovered.
+   */
   record(outlier: SlowCause | undefined, nowMs: number): boolean {
     this.#recent = [...this.#recent, outlier !== undefined].slice(-SLOW.windows);
     const count = this.#recent.filter(Boolean).length;

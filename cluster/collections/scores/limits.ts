@@ -15,9 +15,14 @@ export const SORTED_RUN_BYTES = 2 * 2 ** 20;
 /** The approximate memory of an index without blocks, and of a directory entry or a change without its key. */
 export const INDEX_BYTES = 1024;
 export const ENTRY_BYTES = 128;
-/** Directories may take this fraction of `maxmemory`, or this many bytes. A large one is exempt if its set cannot be loaded. */
+/**
+ * Directories may take this fraction of `maxmemory`, or this many bytes. A large one is exempt if its set cannot be
+ * loaded.
+ */
 export const DIRECTORIES = { share: 1 / 8, bytesMin: 4 * 2 ** 20, exemptFrom: 32 * 1024 } as const;
-/** Above `written` bytes of changes, a node writes them to their blocks. Above `max`, it drops the index with the most. */
+/**
+ * Above `written` bytes of changes, a node writes them to their blocks. Above `max`, it drops the index with the most.
+ */
 export const CHANGE_BYTES = { written: 4 * 2 ** 20, max: 32 * 2 ** 20 } as const;
 assert(CHANGE_BYTES.written < CHANGE_BYTES.max);
 

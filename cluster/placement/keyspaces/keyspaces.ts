@@ -7,7 +7,10 @@ export interface KeyspaceRow {
   readonly n: number;
   readonly r: number;
   readonly w: number;
-  /** The number of zones that must have a write before it is acknowledged. At least 2, or undefined if zones do not matter. */
+  /**
+   * The number of zones that must have a write before it is acknowledged. At least 2, or undefined if zones do not
+   * matter.
+   */
   readonly writeZones?: number;
   /** Whether fallbacks may replace unreachable primaries for reads and writes (sloppy quorum). */
   readonly sloppy: boolean;

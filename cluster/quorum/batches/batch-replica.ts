@@ -36,7 +36,10 @@ type Respond = (verdict: BatchVerdict) => void;
 export interface WitnessHost {
   /** Whether the node responds, directly or through a relay. */
   reaches(id: NodeId): boolean;
-  /** Releases the record's locks at this node, now or once it has its quorum. Returns false if this node lacks their rows. */
+  /**
+   * Releases the record's locks at this node, now or once it has its quorum. Returns false if this node lacks their
+   * rows.
+   */
   unlock(sender: NodeId, record: BatchMessage, stored: readonly FinalRow[]): boolean;
 }
 

@@ -58,8 +58,8 @@ export class Completion {
   }
 
   /**
-   * A quorum does not wait for the slowest replica, which would then block on its backlog until it counts as down. A peer
-   * answers this empty query after the puts that were sent before it.
+   * A quorum does not wait for the slowest replica, which would then block on its backlog until it counts as down. A
+   * peer answers this empty query after the puts that were sent before it.
    */
   #awaitReplicas(rows: readonly FinalRow[]): Promise<unknown> {
     const { peers } = routeOf(this.node, addReplicaSets(this.node, [], rows), () => true);
@@ -104,8 +104,8 @@ export class Completion {
   }
 
   /**
-   * The remaining steps may wait for a replica for minutes. Before the keys are unlocked, this node therefore stores all
-   * steps, so that no reader sees only some of them.
+   * The remaining steps may wait for a replica for minutes. Before the keys are unlocked, this node therefore stores
+   * all steps, so that no reader sees only some of them.
    */
   async #doubt(failure: Failure): Promise<void> {
     this.#isInDoubt = true;

@@ -34,7 +34,10 @@ export class IntentLog {
     private readonly store: Store,
   ) {}
 
-  /** Resolves once the record would survive a power loss. After a failure with `wroteNothing`, startup does not complete it. */
+  /**
+   * Resolves once the record would survive a power loss. After a failure with `wroteNothing`, startup does not complete
+   * it.
+   */
   async add(id: number, steps: readonly Buffer[]): Promise<Failure | undefined> {
     const count = Buffer.alloc(COUNT_BYTES);
     count.writeUInt32LE(steps.length);

@@ -29,14 +29,19 @@ export class Patcher {
     return patched;
   }
 
-  /** A resent record arrives after later ones, so a lagging witness of a busy key would otherwise never have the base. */
+  /**
+   * A resent record arrives after later ones, so a lagging witness of a busy key would otherwise never have the base.
+   */
   noteMissedBase(rows: readonly FinalRow[]): void {
     if (this.#missed.size > MISSED_BASES_MAX) this.#missed.clear();
     for (const { address, base } of rows) if (base !== undefined) this.#missed.add(address.name);
   }
 }
 
-/** Calls `done` with the whole rows, or with undefined if this node lacks a base. It does so at once if they are in memory. */
+/**
+ * Calls `done` with the whole rows, or with undefined if this node lacks a base. It does so at once if they are in
+ * memory.
+ */
 export function applyPatches(
   { paths, replica }: QuorumDependencies,
   rows: readonly FinalRow[],

@@ -53,7 +53,9 @@ export interface LeaderView {
   isInEpoch(epoch: number): boolean;
   /** HOT PATH. Whether that epoch of another node is known to have ended. */
   hasEnded(id: NodeId, epoch: number): boolean;
-  /** A number that changes whenever the node becomes eligible or ineligible, and so loses the locks that it has granted. */
+  /**
+   * A number that changes whenever the node becomes eligible or ineligible, and so loses the locks that it has granted.
+   */
   termOf(id: NodeId): number;
   /** How many stalls `checkStall` has detected. */
   readonly stalls: number;
@@ -73,7 +75,10 @@ export interface LeaderView {
   checkStall(): void;
   /** Makes this node ineligible for a while, for example because its store is failing. */
   stepDown(): void;
-  /** HOT PATH. Whether this node and all reachable nodes are caught up. A read that includes a primary then needs only R responses. */
+  /**
+   * HOT PATH. Whether this node and all reachable nodes are caught up. A read that includes a primary then needs only R
+   * responses.
+   */
   readonly areAllCaughtUp: boolean;
   /**
    * Whether a write that was acknowledged with W = `w` may be on none of the `responders`, which are among the

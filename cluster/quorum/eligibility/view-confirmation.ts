@@ -111,8 +111,8 @@ export class ViewConfirmation {
   }
 
   /**
-   * Announces a change that this node has made, also if an earlier announcement is in flight. Until then, a node that has
-   * given up keys and their next leader refer requests to each other, and neither waits for confirmation.
+   * Announces a change that this node has made, also if an earlier announcement is in flight. Until then, a node that
+   * has given up keys and their next leader refer requests to each other, and neither waits for confirmation.
    */
   announceChange(): void {
     this.#dueVersion = this.version;

@@ -115,7 +115,10 @@ export class AntiEntropy implements BackgroundTask {
     return fault === undefined && trees.length === all && [...partitions.values()].every(({ failed }) => failed === 0);
   }
 
-  /** Runs `compareAll` with every reachable node that shares rows. Resolves to the number of comparisons that did not finish. */
+  /**
+   * Runs `compareAll` with every reachable node that shares rows. Resolves to the number of comparisons that did not
+   * finish.
+   */
   async compareWithAll(): Promise<number> {
     const results = await Promise.all(this.#partners().map((peer) => this.compareAll(peer)));
     return results.filter((isSame) => !isSame).length + (this.status().every(({ built }) => built) ? 0 : 1);

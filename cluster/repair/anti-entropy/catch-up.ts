@@ -27,7 +27,10 @@ interface CatchUpDependencies {
   readonly coverage: Pick<SyncCoverage, 'dueRecord' | 'isEnough' | 'keep' | 'needsAllPeers' | 'needsFallbacks'>;
   /** Resolves to whether this node has compared its membership and ownership with a peer's. */
   readonly gossip: (peer: Peer) => Promise<boolean>;
-  /** Compares all rows that this node and another one share, and repairs what differs. Resolves to whether they are the same now. */
+  /**
+   * Compares all rows that this node and another one share, and repairs what differs. Resolves to whether they are the
+   * same now.
+   */
   readonly compare: (peer: Peer) => Promise<boolean>;
 }
 
@@ -64,8 +67,8 @@ export class CatchUp implements BackgroundTask {
   }
 
   /**
-   * Call when the local replica rejects a write, or lacks one of its own that `isInDoubt`. Hints do not cover it, because
-   * the node is reachable. Resolves once it is recovered.
+   * Call when the local replica rejects a write, or lacks one of its own that `isInDoubt`. Hints do not cover it,
+   * because the node is reachable. Resolves once it is recovered.
    */
   missedWrite(isInDoubt = false): Promise<void> | undefined {
     this.#isInDoubt ||= isInDoubt;
@@ -182,9 +185,9 @@ export class CatchUp implements BackgroundTask {
   }
 
   /**
-   * Without a caught-up primary, a write's only reachable copies may be on fallbacks: as orphans, or on their way to a peer
-   * that is catching up too. A fallback counts only once it has delivered this node's orphans, and such a peer only through
-   * a comparison after it has received its own.
+   * Without a caught-up primary, a write's only reachable copies may be on fallbacks: as orphans, or on their way to a
+   * peer that is catching up too. A fallback counts only once it has delivered this node's orphans, and such a peer
+   * only through a comparison after it has received its own.
    */
   async #isEnough(synced: Synced): Promise<boolean> {
     const { compare, coverage, others, selfId } = this.deps;

@@ -32,7 +32,10 @@ export interface Compared {
   readonly differing: readonly LeafKeys[];
 }
 
-/** Compares these trees with those of the peer. Without `pause` leaves are compared once only. Rejects with `ExchangeError`. */
+/**
+ * Compares these trees with those of the peer. Without `pause` leaves are compared once only. Rejects with
+ * `ExchangeError`.
+ */
 export async function compareTrees(
   forest: MerkleForest,
   peer: TreePeer,

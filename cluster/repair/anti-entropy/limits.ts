@@ -35,7 +35,9 @@ assert(THROTTLE_WAIT_MS < RECHECK_MS && RECHECK_MS < RECENT_MS);
 
 /** Retry interval for catch-up while too few peers are reachable or in sync with this node. */
 export const CATCH_UP_RETRY_MS = 200;
-/** A node that has rejected writes syncs after this long without a rejection. The wait doubles after each failed sync. */
+/**
+ * A node that has rejected writes syncs after this long without a rejection. The wait doubles after each failed sync.
+ */
 export const RESYNC_WAIT_MS_MIN = 1_000;
 export const RESYNC_WAIT_MS_MAX = 16_000;
 /** How often a node checks whether its record of catch-up (`sync-record.ts`) is outdated. */

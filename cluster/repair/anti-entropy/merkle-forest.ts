@@ -5,8 +5,8 @@
  * the tree for its N. Nodes at positions i and j of a preference list compare the trees with N > max(i, j), whose keys
  * they both replicate.
  *
- * A partition's trees are usable once all its records have been scanned. Until then, the trees that a clean shutdown has
- * saved take their place, and follow the same changes.
+ * A partition's trees are usable once all its records have been scanned. Until then, the trees that a clean shutdown
+ * has saved take their place, and follow the same changes.
  *
  * ```
  *   nothing --begin--> building --complete--> built
@@ -42,7 +42,9 @@ export class MerkleForest implements RecordObserver {
   readonly #hasSingleN: boolean;
   readonly #hasLocalKeys: boolean;
   readonly #states: Uint8Array;
-  /** Indexed by the position of N in `ns`, then by partition. The trees of local keys follow. Trees are created lazily. */
+  /**
+   * Indexed by the position of N in `ns`, then by partition. The trees of local keys follow. Trees are created lazily.
+   */
   readonly #trees: Trees;
   /** Undefined unless trees were restored. */
   #saved: Trees | undefined;

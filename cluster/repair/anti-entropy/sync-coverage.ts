@@ -18,7 +18,9 @@ interface CoverageDependencies {
   readonly keyspaces: Pick<Keyspaces, 'rows'>;
   readonly routes: Pick<Routes, 'own' | 'placement'>;
   readonly agreement: Pick<KeyspaceAgreement, 'writeZonesOf'>;
-  /** Whether the upgrade is finalized. Nodes of release 1.1.0 neither wait for a second machine nor announce their rule. */
+  /**
+   * Whether the upgrade is finalized. Nodes of release 1.1.0 neither wait for a second machine nor announce their rule.
+   */
   readonly isFinalized: () => boolean;
   /** The length of the membership log. */
   readonly eventCount: () => number;
@@ -72,7 +74,8 @@ export class SyncCoverage {
     if (!canAcknowledge(absent, { w: weakestRule(this.#rows).w })) return true;
     const rule = this.#currentRule();
     if (canAcknowledge(absent, rule)) return false;
-    // Earlier writes may be in one zone or on one machine. A caught-up primary has them, as does a node with a valid record.
+    // Earlier writes may be in one zone or on one machine. A caught-up primary has them, as does a node with a valid
+    // record.
     if (this.#hasSources(synced)) return true;
     const { record } = this;
     return record?.events === eventCount() && !canAcknowledge(absent, weakestRule([rule, { ...record, w: rule.w }]));

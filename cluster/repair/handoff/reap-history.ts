@@ -1,4 +1,6 @@
-/** Asks primaries how far back they still know of every deletion, which tells whether an old orphan is safe to deliver. */
+/**
+ * Asks primaries how far back they still know of every deletion, which tells whether an old orphan is safe to deliver.
+ */
 import type { Partition } from '../../ring/slots.js';
 import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import type { Peer } from '../../wire/peer.js';

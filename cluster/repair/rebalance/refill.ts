@@ -49,7 +49,9 @@ export class Refill {
     return { received, total: received + missing.length, isBlocked };
   }
 
-  /** Stores whether this node is refilling. Must precede each declaration of new partitions. Rejects with `StoreError`. */
+  /**
+   * Stores whether this node is refilling. Must precede each declaration of new partitions. Rejects with `StoreError`.
+   */
   async save(): Promise<void> {
     const isRefilling = this.progress() !== undefined;
     if (isRefilling === this.#isStored) return;

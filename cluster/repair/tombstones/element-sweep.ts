@@ -165,7 +165,10 @@ export class ElementSweep extends BackgroundLoop {
     if (isEmptied && this.#isLeader(owner)) await this.#deleteIfEmpty(owner);
   }
 
-  /** Deletes the hashes whose last field has expired. Deleting their rows first would take long, because it is throttled. */
+  /**
+   * Deletes the hashes whose last field has expired. Deleting their rows first would take long, because it is
+   * throttled.
+   */
   async #sweepDueHashes(): Promise<void> {
     const { replica, world } = this.node;
     while (await this.pause.sleep(DELETED_POLL_MS)) {
@@ -452,7 +455,9 @@ export class ElementSweep extends BackgroundLoop {
     return { examined: page.elements.length, deleted: rows.length, next: page.next };
   }
 
-  /** Under a full clock, the rows of unknown actors count as obsolete. Their header may still be on a fallback, though. */
+  /**
+   * Under a full clock, the rows of unknown actors count as obsolete. Their header may still be on a fallback, though.
+   */
   async #mayAwaitHandoff(owner: Address, header: ObjectBytes | null): Promise<boolean> {
     if (header === null || isConclusive(header)) return false;
     const keyClock = clockIn(header);

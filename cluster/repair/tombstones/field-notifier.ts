@@ -1,9 +1,9 @@
 /**
  * Announces expired hash fields. Every replica notices them, and the key's leader announces them.
  *
- * A field of a large hash has a row, and is noticed when that row is replaced. The fields of a small hash expire without
- * any write, so their deadlines are remembered when the hash is written or loaded. A short TTL can have
- * passed by then.
+ * A field of a large hash has a row, and is noticed when that row is replaced. The fields of a small hash expire
+ * without any write, so their deadlines are remembered when the hash is written or loaded. A short TTL can have passed
+ * by then.
  */
 
 import { ElementExpiries } from '../../collections/element-expiries.js';

@@ -17,7 +17,9 @@ export const FIRST_LINK_MS_MAX = 3_000;
 export const FIRST_LINK_POLL_MS = 20;
 /** Maximum clients of one wait queue that are woken concurrently. */
 export const WAKE_WINDOW_MAX = 128;
-/** Maximum time for which a leader holds back a pop or a response for the clients ahead. Far below the request timeout. */
+/**
+ * Maximum time for which a leader holds back a pop or a response for the clients ahead. Far below the request timeout.
+ */
 export const HOLD_MS_MAX = 100;
 /** How long after its timeout a command still waits for the clients ahead, which may leave it an element. */
 export const OVERDUE_MS_MAX = 10_000;

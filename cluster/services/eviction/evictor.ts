@@ -307,7 +307,8 @@ export class Evictor extends BackgroundLoop {
       this.#evictLarge(address, bytes);
       return;
     }
-    // The lock's holder writes as the same actor, so one of the two writes would replace the other without having seen it.
+    // The lock's holder writes as the same actor, so one of the two writes would replace the other without having seen
+    // it.
     if (!node.table.isFree(address.name)) return;
     const dated = new HybridClock(clock, { floor: highestCounter(record), atUs: 0 });
     const written = { tombstone: true, expiryMs: clock.nowMs(), value: Buffer.alloc(0) };

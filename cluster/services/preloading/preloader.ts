@@ -79,7 +79,9 @@ export class Preloader implements Preloading {
   /** Both maps are keyed by address name. */
   readonly #preloaded = new Map<string, Preloaded>();
   readonly #loads = new Map<string, Load>();
-  /** The collections that this node will lead once it has received their partition, and whether they are loaded by now. */
+  /**
+   * The collections that this node will lead once it has received their partition, and whether they are loaded by now.
+   */
   readonly #due = new Map<Partition, Map<string, Address>>();
   readonly #prepared = new Map<Partition, boolean>();
   /** The end of the queue of background loads and list updates. */

@@ -1,6 +1,7 @@
 /**
- * Memory limit for all windows of a node: a share of `maxmemory`, with a floor. Above it, the least recently used windows
- * are dropped until usage falls to `WINDOWS_SHARE_KEPT` of the limit. The keys of one window may take `WINDOW_SHARE` of it.
+ * Memory limit for all windows of a node: a share of `maxmemory`, with a floor. Above it, the least recently used
+ * windows are dropped until usage falls to `WINDOWS_SHARE_KEPT` of the limit. The keys of one window may take
+ * `WINDOW_SHARE` of it.
  */
 export const WINDOWS_MEMORY_SHARE = 1 / 8;
 export const WINDOWS_BYTES_MIN = 32 * 1024 * 1024;

@@ -65,8 +65,8 @@ export function mergePages(received: readonly ReceivedPage[]): MergedPage {
 }
 
 /**
- * Like `mergePages`, but keeps only keys that may have siblings, for a read to decide. That includes keys whose replicas
- * hold different writes, because no replica has both values until the first read or repair.
+ * Like `mergePages`, but keeps only keys that may have siblings, for a read to decide. That includes keys whose
+ * replicas hold different writes, because no replica has both values until the first read or repair.
  */
 export function siblingCandidates(received: readonly ReceivedPage[]): MergedPage {
   const agreed = new Map<string, string>();

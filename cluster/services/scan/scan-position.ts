@@ -32,7 +32,10 @@ const HASHES = HASH_MAX + 1;
 
 assert(SLOT_COUNT * HASHES - 1 <= Number.MAX_SAFE_INTEGER);
 
-/** Returns the hash function that all nodes use to order keys. Clients do not know `key`, so they cannot craft collisions. */
+/**
+ * Returns the hash function that all nodes use to order keys. Clients do not know `key`, so they cannot craft
+ * collisions.
+ */
 export function hashOfCluster(key: Buffer): HashOf {
   return (text) => sipHash39(key, text) || 1;
 }

@@ -336,7 +336,8 @@ export class Entry implements ObservedKey {
 
   /**
    * Returns the buffer for a new record, which the caller must fill immediately. A record of the same length is
-   * overwritten in place to avoid garbage, so a view that outlives its tick may show a later record, but always a whole one.
+   * overwritten in place to avoid garbage, so a view that outlives its tick may show a later record, but always a whole
+   * one.
    */
   replaceRecord(bytes: number): Buffer {
     const { row, from, memory } = this;

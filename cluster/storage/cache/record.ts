@@ -92,8 +92,8 @@ export function recordExpiryMs(record: Buffer): number {
 }
 
 /**
- * Whether the row counts as live: some sibling is not a tombstone. A field does not, if that sibling has only changed the
- * TTL of a value that another has removed.
+ * Whether the row counts as live: some sibling is not a tombstone. A field does not, if that sibling has only changed
+ * the TTL of a value that another has removed.
  */
 export function isLiveRecord(record: Buffer): boolean {
   if (newestLiveSibling(record, 0) < 0) return false;

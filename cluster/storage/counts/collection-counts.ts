@@ -59,7 +59,9 @@ export interface HiddenRows {
   readonly bytes: number;
 }
 
-/** Called for each live row that is added (1) or removed (-1), even a hidden one. `row` is valid only during the call. */
+/**
+ * Called for each live row that is added (1) or removed (-1), even a hidden one. `row` is valid only during the call.
+ */
 export type RowWatcher = (name: string, row: ObjectBytes, change: 1 | -1) => void;
 
 const UNCOUNTED = 0;
@@ -261,7 +263,9 @@ export class CollectionCounts {
     if (this.watchers.size > 0) this.watchers.get(this.#ownerOf(element).name)?.(elementName(element), row, change);
   }
 
-  /** A tombstone is a change even if the row was absent, because it may have overtaken a batch's own write of the row. */
+  /**
+   * A tombstone is a change even if the row was absent, because it may have overtaken a batch's own write of the row.
+   */
   addTombstone(element: RowCursor): void {
     const collection = this.table.get(this.#ownerOf(element));
     collection?.reportChange(element);

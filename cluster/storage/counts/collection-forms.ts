@@ -1,4 +1,7 @@
-/** Converts a collection's counts to the *packed* form, which stays in memory, and to the *saved* form for the next start. */
+/**
+ * Converts a collection's counts to the *packed* form, which stays in memory, and to the *saved* form for the next
+ * start.
+ */
 import {
   type Codec,
   decode,

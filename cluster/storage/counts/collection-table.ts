@@ -22,7 +22,9 @@ type Owner = Pick<Address, 'partition' | 'db' | 'name'>;
 interface Shard {
   readonly unpacked: Map<string, Collection>;
   packed: PackedCounts | undefined;
-  /** The trackers of packed collections. A tracker that nothing else refers to has no reader, so it may be collected. */
+  /**
+   * The trackers of packed collections. A tracker that nothing else refers to has no reader, so it may be collected.
+   */
   readonly trackers: Map<string, (WeakRef<ChangedRows> | undefined)[]>;
 }
 

@@ -5,8 +5,8 @@
  *   whole --a header hides rows, or a row is staged--> split
  * ```
  *
- * A *whole* collection has one tally. A *split* one has a second tally for its visible rows. Either total may be unknown
- * until a scan finds it.
+ * A *whole* collection has one tally. A *split* one has a second tally for its visible rows. Either total may be
+ * unknown until a scan finds it.
  */
 import { elementName, type RowCursor } from '../../ring/address.js';
 import type { ActorId } from '../../versioning/actor.js';

@@ -21,7 +21,9 @@ export const COUNTS_SAVED_MS = 60_000;
 export const SAVED_COLLECTIONS_MAX = 10_000;
 export const SAVED_ROWS_MIN = 1_024;
 
-/** Maximum rows with siblings that are remembered by name. With more, a list or stream can only be loaded completely. */
+/**
+ * Maximum rows with siblings that are remembered by name. With more, a list or stream can only be loaded completely.
+ */
 export const IRREGULAR_ROWS_MAX = 1_024;
 
 /** Maximum size of a partition's packed counts. Further collections stay on the heap. */

@@ -59,8 +59,8 @@ export class RunStats {
   }
 
   /**
-   * Returns undefined if the element counts may be wrong, because of many siblings or because a deletion or flush removed
-   * part of a run.
+   * Returns undefined if the element counts may be wrong, because of many siblings or because a deletion or flush
+   * removed part of a run.
    */
   reach(hidden: VersionVector, flushedUpTo: number): number | undefined {
     for (const [actor, counter] of this.oldest) {

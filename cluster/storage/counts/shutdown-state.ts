@@ -1,6 +1,7 @@
 /**
- * What a clean shutdown saves (`Identity.shutdownState`), so that the next start need not read a million rows before the
- * first command on a collection, nor all rows before it compares its replicas. Earlier releases write and read only the collections.
+ * What a clean shutdown saves (`Identity.shutdownState`), so that the next start need not read a million rows before
+ * the first command on a collection, nor all rows before it compares its replicas. Earlier releases write and read only
+ * the collections.
  *
  * ```
  *   count u32 | count × collection | count × details | Merkle trees, to the end (`cluster/repair/anti-entropy/merkle-forest.ts`)

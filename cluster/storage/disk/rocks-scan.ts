@@ -34,7 +34,9 @@ export class RocksScan {
     this.#areBoundsExact = from.length <= BOUND_BYTES_MAX && to.length <= BOUND_BYTES_MAX;
   }
 
-  /** Returns the next row, if any. A corrupt block yields one row with an empty value. Other RocksDB errors are thrown. */
+  /**
+   * Returns the next row, if any. A corrupt block yields one row with an empty value. Other RocksDB errors are thrown.
+   */
   take(): StoreRow | undefined {
     for (let row = this.#next(); row !== undefined; row = this.#next()) {
       if (this.#areBoundsExact || row.value === DAMAGED) return row;
@@ -62,7 +64,8 @@ export class RocksScan {
       this.#areBoundsExact = false;
       this.#from = this.#firstReadableAfter(key);
       this.#rows = this.#rowsFrom(this.#from);
-      // An overlay may have the lower bound's key, and would replace the marker. After a row, it replaces that row instead.
+      // An overlay may have the lower bound's key, and would replace the marker. After a row, it replaces that row
+      // instead.
       return { key: this.#hasRead ? key : Buffer.concat([key, Buffer.of(0)]), value: DAMAGED };
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Gives each scan a snapshot as of its call, although the scan thread opens the iterator later. Writes in between do not
- * wait: the scan undoes them in its results. See "Scans" in the README.
+ * Gives each scan a snapshot as of its call, although the scan thread opens the iterator later. Writes in between do
+ * not wait: the scan undoes them in its results. See "Scans" in the README.
  */
 
 import { type RocksDatabase, Transaction } from '@harperfast/rocksdb-js';

@@ -163,7 +163,8 @@ export class WriteQueue {
 
   /**
    * Writes the current records of the entries `ids` atomically, in one journal row. Atomicity holds across retries and
-   * later overwrites. Without a waiter, the write may be deferred to the next flush. With `maySplit`, entries can bypass the journal instead.
+   * later overwrites. Without a waiter, the write may be deferred to the next flush. With `maySplit`, entries can
+   * bypass the journal instead.
    */
   writeTogether(
     ids: readonly number[],

@@ -1,6 +1,6 @@
 /**
- * HOT PATH. Consecutive rows in one buffer outside V8's heap. Rows are packed in key order from the front, and their end
- * offsets from the back:
+ * HOT PATH. Consecutive rows in one buffer outside V8's heap. Rows are packed in key order from the front, and their
+ * end offsets from the back:
  *
  * ```
  *   | key length u32 | key | value | key length u32 | key | value | ... free ... | end 1 u32 | end 0 u32 |

@@ -98,7 +98,9 @@ export class SortedPages {
   }
 }
 
-/** Reads `pages` from last to first, and releases each one, so that a slow scan retains only what it has yet to read. */
+/**
+ * Reads `pages` from last to first, and releases each one, so that a slow scan retains only what it has yet to read.
+ */
 function* takeRows(pages: Page[], from: Buffer, to: Buffer, isReverse: boolean): Generator<StoreRow, void> {
   for (let page = pages.at(-1); page !== undefined; page = pages.at(-1)) {
     const [first, end] = [page.rank(from), page.rank(to)];

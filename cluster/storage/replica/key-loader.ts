@@ -52,7 +52,8 @@ export class KeyLoader {
 
   /**
    * `apply` runs a waiting write once its entry is loaded. `onDataLoss` is called when a corrupt stored record is about
-   * to be overwritten. `onReadFailure` is called when a read fails for another reason, which also fails the key's writes.
+   * to be overwritten. `onReadFailure` is called when a read fails for another reason, which also fails the key's
+   * writes.
    */
   constructor(
     world: Pick<World, 'clock' | 'latencies' | 'log'>,

@@ -5,7 +5,9 @@ import { JOURNAL_SHARE_MAX } from '../journal/limits.js';
  * writers wait for the store.
  */
 export const PINNED_SHARE_MAX = 0.8;
-/** Client writes wait while journaled records exceed `memoryBytesMax` by this much, because checkpoints are too slow. */
+/**
+ * Client writes wait while journaled records exceed `memoryBytesMax` by this much, because checkpoints are too slow.
+ */
 export const JOURNAL_EXCESS_BYTES_MAX = 32 * 1024 * 1024;
 /** Fraction of `memoryBytesMax` for dirty records. Above it, writes are rejected. */
 export const DIRTY_SHARE_MAX = 1;

@@ -411,7 +411,10 @@ export class RecordWriter {
     if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint, record, isFromLink);
   }
 
-  /** Counts a record that is added (1), with its size in `bytes`, or removed (-1). `fingerprint` is that of the record, or 0. */
+  /**
+   * Counts a record that is added (1), with its size in `bytes`, or removed (-1). `fingerprint` is that of the record,
+   * or 0.
+   */
   #countElement(row: Address, record: Buffer | undefined, change: 1 | -1, bytes: number, fingerprint = 0): void {
     const left = record && this.#watermarks.survivorsOf(row.db, record);
     if (left === undefined) return;

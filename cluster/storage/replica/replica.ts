@@ -189,7 +189,9 @@ export class Replica {
     this.#soonMs = clock.nowMs() + SOON_MS;
   }
 
-  /** Returns an object without its trailer, in memory that no write changes. It may have just been returned by `peek`. */
+  /**
+   * Returns an object without its trailer, in memory that no write changes. It may have just been returned by `peek`.
+   */
   retain(address: Address, object: ObjectBytes): ObjectBytes {
     const length = objectLength(object);
     // A view of a smaller record would keep a whole shared slab alive.
@@ -231,7 +233,8 @@ export class Replica {
 
   /**
    * Switches these keys to a new actor, so that a late write under the old actor becomes a sibling instead of appearing
-   * superseded. All keys must be known to `peek`. With `isContinued`, they get the actor of an earlier call, or a later one.
+   * superseded. All keys must be known to `peek`. With `isContinued`, they get the actor of an earlier call, or a later
+   * one.
    */
   renewActor(addresses: readonly Address[], isContinued = false): void {
     if (!isContinued) this.#identity.requireNewEpoch();

@@ -2,8 +2,9 @@
  * HOT PATH (`get`, `write`). A store wrapper that keeps deleted records in a range of their own, so that reading a
  * collection or listing keys does not step through a day of tombstones. Callers see all records under the kind `data`.
  *
- * A key's `data` row, if it has one, hides its `tombstone` row. Writing a value therefore costs nothing extra, and a read
- * that checks `data` first needs no snapshot: the tombstone that it finds was current at some time between its two steps.
+ * A key's `data` row, if it has one, hides its `tombstone` row. Writing a value therefore costs nothing extra, and a
+ * read that checks `data` first needs no snapshot: the tombstone that it finds was current at some time between its two
+ * steps.
  */
 import type { DiskSpace, Store, StoreError, StoreScan, StoreWrite } from '../../ports/store.js';
 import { newestLiveSibling } from '../../versioning/encoded.js';

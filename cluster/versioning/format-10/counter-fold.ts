@@ -79,7 +79,9 @@ export function startingAt(epoch: Dot | undefined): Counter {
   return { epoch, scale: 0, base: 0n, totals: new Map(), expirySetAt: 0 };
 }
 
-/** Adds a counter that began on a missing key to the newest value, if that value's epoch may have been reaped by then. */
+/**
+ * Adds a counter that began on a missing key to the newest value, if that value's epoch may have been reaped by then.
+ */
 function attachToReaped(values: FoldedSibling[], nowMs: number): void {
   const at = values.findLastIndex(({ counter }) => counter?.reapedBefore !== undefined);
   if (at < 1) return;

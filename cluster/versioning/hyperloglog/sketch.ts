@@ -37,7 +37,9 @@ export function isSketch(value: Buffer): boolean {
   return startsLikeSketch(value, 0) && Sketch.of(value) instanceof Sketch;
 }
 
-/** Returns the union of `value` and the HyperLogLogs among `others`, or `value` itself if it is another kind of string. */
+/**
+ * Returns the union of `value` and the HyperLogLogs among `others`, or `value` itself if it is another kind of string.
+ */
 export function uniteSketches(value: Buffer, others: readonly Buffer[]): Buffer {
   const sketch = others.length === 0 ? undefined : Sketch.of(value);
   if (!(sketch instanceof Sketch)) return value;

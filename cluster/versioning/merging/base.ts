@@ -167,8 +167,8 @@ export function decodeSet({ bytes }: Base): ElementSet {
 }
 
 /**
- * Drops a header's base once it is settled. The version stays the same, so each replica does this by itself, and `WATCH`
- * sees no change. Returns the same buffer if there is nothing to drop.
+ * Drops a header's base once it is settled. The version stays the same, so each replica does this by itself, and
+ * `WATCH` sees no change. Returns the same buffer if there is nothing to drop.
  */
 export function withoutSettledBase(object: ObjectBytes, settled: number): ObjectBytes {
   if (siblingCount(object) !== 1 || !someHistory(object, refersToRows)) return object;

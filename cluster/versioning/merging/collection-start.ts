@@ -1,4 +1,6 @@
-/** The state from which a write to a small collection starts: the merged siblings, or what their deletion leaves. Pure. */
+/**
+ * The state from which a write to a small collection starts: the merged siblings, or what their deletion leaves. Pure.
+ */
 
 import { type CollectionType, collectionClock, decodeSeen } from '../collection.js';
 import { withFloor } from '../deletion-floor.js';

@@ -233,7 +233,10 @@ function mayBeRenewed(entries: readonly Entry[], { nowMs, renewable }: Revision)
   return entries.some((entry) => !isMarker(entry) && endOfUse(entry) >= renewable);
 }
 
-/** A clock with a floor or a staging actor hides the rows of an earlier large collection, which may not have been swept yet. */
+/**
+ * A clock with a floor or a staging actor hides the rows of an earlier large collection, which may not have been swept
+ * yet.
+ */
 function pruned(
   type: CollectionType,
   marked: MarkedClock,

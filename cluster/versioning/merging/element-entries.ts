@@ -28,7 +28,9 @@ export interface ElementWrite {
   readonly intent: Intent | undefined;
 }
 
-/** Whether a write can leave some of an element's entries in place. In other types, a row's siblings are its entries. */
+/**
+ * Whether a write can leave some of an element's entries in place. In other types, a row's siblings are its entries.
+ */
 export function carriesEntries(type: CollectionType): boolean {
   return type === 'hash' || type === 'zset';
 }
@@ -55,7 +57,9 @@ export function survivingValueEntries(type: ValueType, a: EntrySet, b: EntrySet)
   return survivingEntries(...withCombinedTotals(type, a, b));
 }
 
-/** The newest assignment plus all increments, of the entries from the counter `cutoff` on. Undefined if there are none. */
+/**
+ * The newest assignment plus all increments, of the entries from the counter `cutoff` on. Undefined if there are none.
+ */
 export function mergedValue(type: ValueType, entries: readonly Entry[], cutoff: number): Buffer | undefined {
   const data = entries.filter(isData).filter(({ dot }) => dot.counter >= cutoff);
   if (data.length === 0) return undefined;

@@ -80,7 +80,8 @@ export interface Replaced {
 export interface History {
   /**
    * The write by which the sibling is ordered among others. A string without one applies to whichever origin is newest.
-   * A collection has one if its last write did not change the elements, and a JSON document if that write kept its root.
+   * A collection has one if its last write did not change the elements, and a JSON document if that write kept its
+   * root.
    */
   readonly origin?: Dot | undefined;
   /** With the sibling's expiry, these two form its inherited TTL. */
@@ -97,7 +98,10 @@ export interface History {
   readonly untouched?: Untouched | undefined;
   readonly base?: Base | undefined;
   readonly replaced?: Replaced | undefined;
-  /** The header of a collection whose last element was removed, and which could not be deleted. It has no TTL to pass on. */
+  /**
+   * The header of a collection whose last element was removed, and which could not be deleted. It has no TTL to pass
+   * on.
+   */
   readonly isVacant?: boolean | undefined;
 }
 
@@ -177,7 +181,9 @@ export function encodeHistory(history: History, dot: Dot, visible?: Buffer): Buf
   return to.finish();
 }
 
-/** Undefined if the sibling has no valid history of a key. With `touched`, the other elements may be left `untouched`. */
+/**
+ * Undefined if the sibling has no valid history of a key. With `touched`, the other elements may be left `untouched`.
+ */
 export function historyOf({ dot, value, history }: Sibling, touched?: readonly Named[]): History | undefined {
   if (history === undefined || isRowHistory(history)) return undefined;
   return tryDecode(() => {
@@ -240,7 +246,9 @@ export function readElementHistories(from: FieldReader): ElementHistories {
   return elements;
 }
 
-/** Decodes only the touched histories, unless an element is absent: any write may drop those. Throws `MalformedFields`. */
+/**
+ * Decodes only the touched histories, unless an element is absent: any write may drop those. Throws `MalformedFields`.
+ */
 function splitElementHistories(bytes: Buffer, touched: readonly Named[]): Pick<History, 'elements' | 'untouched'> {
   const elements = new Map<string, ElementHistory>();
   const stretches: Buffer[] = [];
@@ -286,7 +294,9 @@ export function refersToRows(history: Buffer): boolean {
   return (flagsIn(history) & (HAS.base | HAS.replaced)) !== 0;
 }
 
-/** Whether the history holds only a creation time and set TTLs, so that a write to the elements can keep it as it is. */
+/**
+ * Whether the history holds only a creation time and set TTLs, so that a write to the elements can keep it as it is.
+ */
 export function holdsOnlyTtls(history: Buffer): boolean {
   return (flagsIn(history) & ~(HAS.ahead | HAS.entries)) === 0;
 }

@@ -1,4 +1,6 @@
-/** Rule 6: each `SET` or `DEL` of a string starts an origin, and the siblings of one origin merge into one value. Pure. */
+/**
+ * Rule 6: each `SET` or `DEL` of a string starts an origin, and the siblings of one origin merge into one value. Pure.
+ */
 
 import { encodeCounter } from '../format-10/counter.js';
 import { type FoldedSibling, foldCounters } from '../format-10/counter-fold.js';

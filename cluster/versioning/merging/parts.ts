@@ -15,7 +15,9 @@ export interface Part {
   readonly history: History;
   /** `kept`: the replica has replaced the expired value by a tombstone that still holds it. `stripped`: it is gone. */
   readonly form: 'stored' | 'kept' | 'stripped';
-  /** Whether the replica had found the value expired. False if it is kept, and a sibling's earlier deadline ended it. */
+  /**
+   * Whether the replica had found the value expired. False if it is kept, and a sibling's earlier deadline ended it.
+   */
   readonly hasEnded: boolean;
   /** The rank of the TTL that the sibling has inherited. */
   readonly rank: number;
@@ -52,7 +54,9 @@ export function keyLifetime(parts: readonly Part[], own: EntrySet, nowMs: number
   return lifetimeOf(ttls, nowMs, resets);
 }
 
-/** Whether the replica has found the value expired. It then stays so until another version arrives, whatever the time. */
+/**
+ * Whether the replica has found the value expired. It then stays so until another version arrives, whatever the time.
+ */
 export function wasFoundExpired(parts: readonly Part[]): boolean {
   return parts.length === 1 && parts[0].hasEnded;
 }

@@ -25,8 +25,8 @@ import type { Revision } from './revision.js';
 
 /**
  * The actor for tombstones that no client has asked for, shared by all nodes. It writes nothing else, so its dots never
- * supersede an element that the writer has not seen. The row therefore need not be in memory, and may have changed since
- * it was read.
+ * supersede an element that the writer has not seen. The row therefore need not be in memory, and may have changed
+ * since it was read.
  */
 export const SWEEPER = 'fffffffe00000000' as ActorId;
 
@@ -71,7 +71,9 @@ export function elementOfRow(
     : { name, dot, expiryMs, value };
 }
 
-/** Encodes the sibling with the dot `revision.dot` that replaces `before`. `element` is the visible value of `entries`. */
+/**
+ * Encodes the sibling with the dot `revision.dot` that replaces `before`. `element` is the visible value of `entries`.
+ */
 export function writtenRow(
   type: CollectionType,
   before: MarkedClock,

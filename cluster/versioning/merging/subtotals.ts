@@ -66,7 +66,9 @@ export function withoutSpentMarkers(entries: readonly Entry[], { dot, settled }:
   return [...entries.filter((entry) => !isMarker(entry)), ...markers.filter(hasSubtotal), ...awaited];
 }
 
-/** The marker that reaches furthest. The dot breaks ties, or two writers could each drop the one that the other keeps. */
+/**
+ * The marker that reaches furthest. The dot breaks ties, or two writers could each drop the one that the other keeps.
+ */
 function markerOf(entries: readonly Entry[], owner: string, start: number): Marker | undefined {
   let best: Marker | undefined;
   for (const entry of entries) {

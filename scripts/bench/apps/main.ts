@@ -1,4 +1,7 @@
-/** `npm run bench -- apps`: runs unmodified libraries on Redis and on clusters, checks their results and compares their speed. */
+/**
+ * `npm run bench -- apps`: runs unmodified libraries on Redis and on clusters, checks their results and compares their
+ * speed.
+ */
 
 import { integer, someOf, text, UsageError, ValueFlag, type Values } from '../../harness/flags.js';
 import { defineScript, saveJson } from '../../harness/script.js';

@@ -49,7 +49,10 @@ export class Generation {
     );
   }
 
-  /** Runs the fill, warm-up and measurement. Calls `measuring` when the warm-up ends, and measures at least until it resolves. */
+  /**
+   * Runs the fill, warm-up and measurement. Calls `measuring` when the warm-up ends, and measures at least until it
+   * resolves.
+   */
   async run(measuring: () => unknown): Promise<Tally> {
     const { connections, rate, warmUpSeconds, seconds, fill } = this.#traffic;
     await this.#connections.open(connections);

@@ -15,7 +15,8 @@ export function measureCpu(testbed: Testbed, load: Load): Promise<Verdict> {
     await Promise.all(sites.map((site) => testbed.warmUp(site, load)));
     const results: CpuRound[][] = [[], []];
     for (let round = 0; round < rounds; round++) {
-      // Both sites run at once, so that changes in the machine's speed, and the receiving site's use of its caches, affect both.
+      // Both sites run at once, so that changes in the machine's speed, and the receiving site's use of its caches,
+      // affect both.
       const beforeUs = sites.map(cpuUsOf);
       const served = await Promise.all(sites.map((site) => offerLoad(site.ports, load, seconds)));
       if (round === rounds - 1) await drain(writer);

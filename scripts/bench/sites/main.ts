@@ -14,7 +14,9 @@ import type { Verdict } from './verdicts.js';
 import { measureVisibility } from './visibility.js';
 
 const PIPELINE_DEPTH = 16;
-/** The full rate nearly saturates a node's main thread, which leaves no time for a second loaded site or for a catch-up. */
+/**
+ * The full rate nearly saturates a node's main thread, which leaves no time for a second loaded site or for a catch-up.
+ */
 const HALF_LOAD = 0.5;
 
 function measurementsOf(testbed: Testbed): Record<MeasurementName, () => Promise<Verdict>> {

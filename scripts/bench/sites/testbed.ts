@@ -17,7 +17,9 @@ export class Testbed {
 
   constructor(readonly options: Options) {}
 
-  /** Runs `work` with two sites that are not linked yet, checks that their link used the proxies, and stops all sites. */
+  /**
+   * Runs `work` with two sites that are not linked yet, checks that their link used the proxies, and stops all sites.
+   */
   async withSites<T>(work: (writer: RemoteSite, reader: RemoteSite, dir: string) => Promise<T>): Promise<T> {
     const dir = scratchDir();
     try {

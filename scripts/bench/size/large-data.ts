@@ -95,7 +95,10 @@ async function fillCollections(cluster: SizedCluster, count: number, elementByte
   await Promise.all(commands.map(fill));
 }
 
-/** Reads and acknowledges entries until `until` are seen, or none is left. After an error it reads its pending ones first. */
+/**
+ * Reads and acknowledges entries until `until` are seen, or none is left. After an error it reads its pending ones
+ * first.
+ */
 async function readGroup(client: Redis, seen: Set<string>, until: number): Promise<void> {
   for (let from = '>'; seen.size < until; ) {
     try {

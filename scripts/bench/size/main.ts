@@ -1,4 +1,6 @@
-/** `npm run bench:size`: checks that cost depends on neither the size nor the age of the data. Exits with 1 if it does. */
+/**
+ * `npm run bench:size`: checks that cost depends on neither the size nor the age of the data. Exits with 1 if it does.
+ */
 
 import { integer, text, UsageError } from '../../harness/flags.js';
 import { defineScript } from '../../harness/script.js';

@@ -1,4 +1,7 @@
-/** Runs `Churn` at a share of the cluster's capacity for many tombstone grace periods, and checks that its cost levels off. */
+/**
+ * Runs `Churn` at a share of the cluster's capacity for many tombstone grace periods, and checks that its cost levels
+ * off.
+ */
 import { cpuTimeUs } from '../../harness/processes/cpu-time.js';
 import { infoField } from '../../harness/processes/send-command.js';
 import { pause } from '../../harness/processes/wait.js';

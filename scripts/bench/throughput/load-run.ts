@@ -63,7 +63,10 @@ export async function runLoad(
   return meter(() => runRequests(targetPort, load, test, requests));
 }
 
-/** Divides the connections and requests among the ports, and sends to all at once. The run lasts as long as its slowest part. */
+/**
+ * Divides the connections and requests among the ports, and sends to all at once. The run lasts as long as its slowest
+ * part.
+ */
 export function runSpread(
   ports: readonly number[],
   load: Load,

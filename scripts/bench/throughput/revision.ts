@@ -10,7 +10,10 @@ import { ScriptError } from '../../harness/script.js';
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 const LOCK = 'package-lock.json';
 const PACKAGES = 'node_modules';
-/** The module that exports `build`, in current and in older revisions. `npm run build` would reinstall the shared packages. */
+/**
+ * The module that exports `build`, in current and in older revisions. `npm run build` would reinstall the shared
+ * packages.
+ */
 const SETUP_MODULES = ['./scripts/setup/setup.mjs', './scripts/setup.mjs'];
 /** The unbundled server entry point, which exists in every revision. */
 const PROGRAM = 'dist/server/main.js';

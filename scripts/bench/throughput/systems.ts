@@ -1,4 +1,7 @@
-/** `--systems`: Redis, Valkey, Kvrocks and clusters with default options, side by side. Clients use all of a cluster's nodes. */
+/**
+ * `--systems`: Redis, Valkey, Kvrocks and clusters with default options, side by side. Clients use all of a cluster's
+ * nodes.
+ */
 import { Cluster, scratchDir } from '../../harness/processes/launcher.js';
 import { REFERENCE_SYSTEMS, ReferenceSystem } from '../../harness/processes/reference-systems.js';
 import { textTable } from '../../harness/text-table.js';

@@ -1,6 +1,6 @@
 /**
- * Transactions, which redis-benchmark can't send. Each client writes `MULTI`, two `SET`s of random keys and `EXEC` at once, and
- * waits for the answers before it sends the next.
+ * Transactions, which redis-benchmark can't send. Each client writes `MULTI`, two `SET`s of random keys and `EXEC` at
+ * once, and waits for the answers before it sends the next.
  */
 import { nowUs } from '../../harness/load/arrivals.js';
 import { type OnReply, RequestPipe, requestOf } from '../../harness/load/request-pipe.js';

@@ -32,8 +32,8 @@ export function randomTokens(nodeCount: number, tokensPerNode: number, prng: Prn
 }
 
 /**
- * Strategy 1: the ranges between neighbouring tokens are the partitions. The primaries of a range are the first `n` nodes
- * that a clockwise walk from its upper end meets.
+ * Strategy 1: the ranges between neighbouring tokens are the partitions. The primaries of a range are the first `n`
+ * nodes that a clockwise walk from its upper end meets.
  *
  * @param tokens sorted by position
  * @returns the load of each node

@@ -26,7 +26,10 @@ export function nodeFlags(program = NODE_PROGRAM): readonly string[] {
   return nodeStart(program).flags;
 }
 
-/** `#! … NAME=value node --a --b=1 …` → `{ NAME: 'value' }` and `['--a', '--b=1']`; a plain `#!/usr/bin/env node` has neither. */
+/**
+ * `#! … NAME=value node --a --b=1 …` → `{ NAME: 'value' }` and `['--a', '--b=1']`; a plain `#!/usr/bin/env node` has
+ * neither.
+ */
 export function parseShebang(header: string): RuntimeSettings {
   const [, settings = '', flags = ''] = /^#!.*?((?:\w+=\S+ )*)node((?: --\S+)*)/s.exec(header) ?? [];
   const pairs = wordsOf(settings).map((word): [string, string] => {

@@ -98,7 +98,9 @@ export function waitUntilLive(sites: readonly RemoteSite[], deadlineMs: number, 
   return waitUntil('the links are live', deadlineMs, check, POLL_MS);
 }
 
-/** Runs `work` while nothing arrives between the sites, not even a close. That is how dropped packets look above TCP. */
+/**
+ * Runs `work` while nothing arrives between the sites, not even a close. That is how dropped packets look above TCP.
+ */
 export async function whileDropping<T>(sites: readonly RemoteSite[], work: () => Promise<T>): Promise<T> {
   const proxies = sites.flatMap((site) => site.proxies);
   for (const proxy of proxies) proxy.stall();

@@ -3,7 +3,9 @@ export class DeadlineError extends Error {}
 
 const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 400;
-/** A poll takes CPU from the processes that it waits for, so the pause after it is this many times as long as the poll. */
+/**
+ * A poll takes CPU from the processes that it waits for, so the pause after it is this many times as long as the poll.
+ */
 const PAUSE_FACTOR = 20;
 
 /**

@@ -4,8 +4,8 @@
  */
 
 /**
- * How a write ended. `without effect`: a delete that found nothing to delete. `unknown`: it may have taken effect, or still
- * take effect at any later time.
+ * How a write ended. `without effect`: a delete that found nothing to delete. `unknown`: it may have taken effect, or
+ * still take effect at any later time.
  */
 export type Outcome = 'in flight' | 'acknowledged' | 'without effect' | 'refused' | 'unknown';
 

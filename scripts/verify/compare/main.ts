@@ -1,4 +1,7 @@
-/** Sends random commands to real nodes and to Redis 8.8, and compares every reply and keyspace event. Exits with 1 on any mismatch. */
+/**
+ * Sends random commands to real nodes and to Redis 8.8, and compares every reply and keyspace event. Exits with 1 on
+ * any mismatch.
+ */
 
 import { randomMismatches } from '../../../test/commands/random/compare.js';
 import { SEQUENCE_COMMANDS } from '../../../test/commands/random/sequences.js';

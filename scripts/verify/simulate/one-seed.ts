@@ -15,8 +15,8 @@ const OCCASIONAL_PROFILES = [
 ] as const;
 
 /**
- * Runs all simulations of a seed: one under every kind of fault and, unless `faults` is set, one of the whole server and
- * one that checks for stale reads under short pauses. Some seeds also run profiles of the whole server.
+ * Runs all simulations of a seed: one under every kind of fault and, unless `faults` is set, one of the whole server
+ * and one that checks for stale reads under short pauses. Some seeds also run profiles of the whole server.
  */
 export async function runSeed(options: SimulationOptions): Promise<SimulationResult> {
   if (options.only === 'server') return { ...(await simulateServer(options)), seed: options.seed };

@@ -7,7 +7,10 @@ const USAGE = `Usage: cartwheel pod start [--option value …]   run the node of
 
 The Helm chart runs both commands, and sets the variables that they need.`;
 
-/** `cartwheel pod`. Exits with 1 on failure. Only `start` loads the server, because the hook shares the node's memory limit. */
+/**
+ * `cartwheel pod`. Exits with 1 on failure. Only `start` loads the server, because the hook shares the node's memory
+ * limit.
+ */
 export async function runPod([action, ...options]: readonly string[]): Promise<void> {
   try {
     if (action === '--help' || options.includes('--help')) print(USAGE);

@@ -5,8 +5,8 @@ import { fieldOf, readObject } from './kubernetes-api.js';
 import { requiredVariable } from './pod.js';
 
 /**
- * Returns the zone label of the pod's Kubernetes node, or undefined if zones are off. Saves it in `dir`, if any, so that a
- * restart does not depend on the API. Rejects if the zone is unknown.
+ * Returns the zone label of the pod's Kubernetes node, or undefined if zones are off. Saves it in `dir`, if any, so
+ * that a restart does not depend on the API. Rejects if the zone is unknown.
  */
 export async function readZone(environment: Environment, dir: string | undefined): Promise<string | undefined> {
   const label = environment.POD_ZONE_LABEL;

@@ -24,7 +24,9 @@ export function runGetKeysInSlot(call: Call): void {
   replyAfter(call, listed, () => respond(call.slot, keys.map(binary)));
 }
 
-/** Visits the existing keys that are stored in the slot, in order, while `take` returns true. Rejects with `StoreError`. */
+/**
+ * Visits the existing keys that are stored in the slot, in order, while `take` returns true. Rejects with `StoreError`.
+ */
 function scanSlot({ server, job }: Call, wanted: HashSlot, take: (key: string) => boolean): Promise<void> {
   const { partitioner } = server.node.routes;
   return server.node.replica.scans.scanDatabase(partitionOf(wanted, partitioner.partitionCount), job.db, (rows) =>

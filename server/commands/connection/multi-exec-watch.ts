@@ -215,7 +215,9 @@ function runTransaction(
   else run(connection.clusterSession, finish);
 }
 
-/** Takes the replies of a transaction that has run at its leader, and accounts for its commands as the dispatcher would. */
+/**
+ * Takes the replies of a transaction that has run at its leader, and accounts for its commands as the dispatcher would.
+ */
 function collectReplies(
   { server, connection, job }: Call,
   requests: readonly Request[],

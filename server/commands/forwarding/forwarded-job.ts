@@ -142,7 +142,10 @@ export class ForwardedJob implements ForwardableProgram {
   }
 }
 
-/** Runs the call's command as a transaction. If it runs at the leader instead, this sends the reply and does not call `done`. */
+/**
+ * Runs the call's command as a transaction. If it runs at the leader instead, this sends the reply and does not call
+ * `done`.
+ */
 export function transactCommand(
   call: Call,
   wanted: readonly WantedKey[],

@@ -5,7 +5,9 @@ import type { Command } from '../../protocol/catalog/command-table.js';
 import { repliesSynchronously } from '../../protocol/catalog/described-command.js';
 import type { Server } from '../server.js';
 
-/** Number of calls that run at the origin after a job proves unsuited to forwarding. Doubles with each failed attempt. */
+/**
+ * Number of calls that run at the origin after a job proves unsuited to forwarding. Doubles with each failed attempt.
+ */
 const BACKOFF_CALLS_MIN = 16;
 const BACKOFF_CALLS_MAX = 4_096;
 const BACKOFF_JOBS_MAX = 1_000;

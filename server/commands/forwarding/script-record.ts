@@ -87,7 +87,10 @@ export class ScriptRecord {
     return { ran, failed, rejected, errors: this.#errors, shown: this.#shown };
   }
 
-  /** Updates statistics and feeds monitors when the script ends. `by` is the command that ran the script, and `reply` the start of its reply. */
+  /**
+   * Updates statistics and feeds monitors when the script ends. `by` is the command that ran the script, and `reply`
+   * the start of its reply.
+   */
   ended(by: Command | undefined, reply: Buffer): void {
     const { commands, monitors, statistics } = this.server;
     statistics.commandsProcessed += this.#ran.length;

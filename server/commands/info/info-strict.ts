@@ -1,6 +1,9 @@
 import type { Server } from '../server.js';
 
-/** Strict-keyspace status for `INFO` and `DYNAMO STRICT`. Partition counts cover the replication groups led by this node. */
+/**
+ * Strict-keyspace status for `INFO` and `DYNAMO STRICT`. Partition counts cover the replication groups led by this
+ * node.
+ */
 export function strictFields({ node }: Server): (readonly [name: string, value: string | number])[] {
   const { keyspaces, waitsFor, groups, withoutMajority, shortOfVoters, openVotes, epochsBegun } = node.strict.stats();
   const isTransitioning = waitsFor !== '' || keyspaces.some(({ isServed }) => !isServed);

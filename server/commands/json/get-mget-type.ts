@@ -1,4 +1,6 @@
-/** The JSON commands that read values of any type: `JSON.GET`, `JSON.MGET`, `JSON.TYPE`, `JSON.RESP` and `JSON.DEBUG`. */
+/**
+ * The JSON commands that read values of any type: `JSON.GET`, `JSON.MGET`, `JSON.TYPE`, `JSON.RESP` and `JSON.DEBUG`.
+ */
 
 import { isInt64 } from '../../../cluster/versioning/decimal.js';
 import type { Budget } from '../../datatypes/json/budget.js';

@@ -104,7 +104,9 @@ export class JsonCall {
     return this.matches(path).map((match) => this.edit.nodeAt(match));
   }
 
-  /** JSONPath gets a reply for each match, and a legacy path for the first. `read` returns undefined for a wrong type. */
+  /**
+   * JSONPath gets a reply for each match, and a legacy path for the first. `read` returns undefined for a wrong type.
+   */
   readEach(path: Path, read: (value: Json) => Reply, legacy: { wrongType?: string; allowsNoMatch?: boolean }): Reply {
     if (path.isLegacy && legacy.allowsNoMatch && !isValid(path)) return undefined;
     const matches = this.matches(path);

@@ -33,8 +33,8 @@ export function* dumpVersion(call: Call, keys: Keys, address: Address, version: 
 }
 
 /**
- * `DUMP key VERSION n CURSOR cursor`. The reply ends with the next cursor, or with 0. The payloads of all replies join to
- * one without a checksum. The first has the expiry, and the first with a payload has the losses.
+ * `DUMP key VERSION n CURSOR cursor`. The reply ends with the next cursor, or with 0. The payloads of all replies join
+ * to one without a checksum. The first has the expiry, and the first with a payload has the losses.
  */
 export function* dumpPiece(
   call: Call,

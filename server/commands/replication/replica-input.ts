@@ -1,4 +1,7 @@
-/** Reads what a replica sends after `SYNC`: `REPLCONF ACK <offset>` every second, and newlines while it loads the dump file. */
+/**
+ * Reads what a replica sends after `SYNC`: `REPLCONF ACK <offset>` every second, and newlines while it loads the dump
+ * file.
+ */
 
 /** An acknowledgement as a RESP array or inline. */
 const ACK = /\bACK(?:\r\n\$\d+\r\n| )(\d+)\r?\n/gi;

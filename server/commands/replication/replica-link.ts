@@ -69,7 +69,10 @@ export class ReplicaLink implements CopyTarget {
     return `state=${state},offset=${this.input.offset},lag=${lag},${keys}`;
   }
 
-  /** Rejects when the replica is gone or silent, or needs a new dump file. `client`: the id of its connection, for the log. */
+  /**
+   * Rejects when the replica is gone or silent, or needs a new dump file. `client`: the id of its connection, for the
+   * log.
+   */
   async run(server: Server, client: number, source: CopySource, sendFile: () => Promise<SentFile>): Promise<never> {
     const ended = new AbortController();
     const early = new Set<string>();

@@ -9,7 +9,9 @@ import { entriesReadAt } from '../../datatypes/stream-lag.js';
 import { entryId } from '../../datatypes/stream-parts.js';
 import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
 
-/** A read that finds nothing updates the consumer's seen time at most this often, because that is a replicated write. */
+/**
+ * A read that finds nothing updates the consumer's seen time at most this often, because that is a replicated write.
+ */
 const SEEN_INTERVAL_MS = 1000;
 
 type Run = (stream: Stream, group: Group, call: KeyCall) => void;

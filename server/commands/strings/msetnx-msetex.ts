@@ -42,7 +42,10 @@ const msetex: Handler = (call) => {
   setAtomically(call, pairsIn(job, args.slice(2, end)), { condition, keepTtl, expiryMs });
 };
 
-/** Runs an `MSET` that is too large for one `putMany` as a transaction. Returns false if its keys need none, or cannot share one. */
+/**
+ * Runs an `MSET` that is too large for one `putMany` as a transaction. Returns false if its keys need none, or cannot
+ * share one.
+ */
 export function trySetAtomically(call: Call): boolean {
   const pairs = pairsIn(call.job, call.args.slice(1));
   const isOrdered = call.connection.clusterSession.ordersPuts(pairs);

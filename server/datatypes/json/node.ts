@@ -232,7 +232,9 @@ export class Children {
     return { nodes, wasInText };
   }
 
-  /** Leaves a hole in the text, so that the indexes of the other children stay. The last of them takes all holes along. */
+  /**
+   * Leaves a hole in the text, so that the indexes of the other children stay. The last of them takes all holes along.
+   */
   erase(index: number): void {
     const { names, values } = this.text;
     if (index >= values.length) return;
@@ -310,7 +312,9 @@ class Top extends JsonNode {
   }
 }
 
-/** Returns the parent of the roots, and the written nodes by ID. Elements whose parent is gone stay outside the tree. */
+/**
+ * Returns the parent of the roots, and the written nodes by ID. Elements whose parent is gone stay outside the tree.
+ */
 export function treeOf(elements: readonly Element[]): { top: JsonNode; written: Map<string, WrittenNode> } {
   const top = new Top();
   const ofKind = (...kinds: string[]): Element[] => elements.filter(({ name }) => kinds.includes(name[0]));

@@ -138,8 +138,9 @@ function compileSteps(source: string, form: Form): number {
 }
 
 /**
- * The work of matching varies a hundredfold for the same sizes, because RE2 builds the states of its DFA on demand. Each
- * new transition is therefore charged as it is built, and a search for which the DFA gives up is charged its worst case.
+ * The work of matching varies a hundredfold for the same sizes, because RE2 builds the states of its DFA on demand.
+ * Each new transition is therefore charged as it is built, and a search for which the DFA gives up is charged its worst
+ * case.
  */
 function compiled(pattern: string, budget: Meter): RE2JS | undefined {
   let regex: RE2JS;

@@ -57,8 +57,8 @@ export function skipModule(reader: RdbReader): string {
 }
 
 /**
- * Skips the data that a module stores outside keys, and describes it. Returns undefined if it holds only zeros, which is
- * what an unused module writes.
+ * Skips the data that a module stores outside keys, and describes it. Returns undefined if it holds only zeros, which
+ * is what an unused module writes.
  */
 export function skipModuleData(reader: RdbReader): string | undefined {
   const name = readTypeName(reader);

@@ -1,6 +1,6 @@
 /**
- * Builds the payload of `versioned-payload.ts` without holding the collection. A first pass over the elements finds what
- * the header needs, and a second one encodes them. The footer has no checksum.
+ * Builds the payload of `versioned-payload.ts` without holding the collection. A first pass over the elements finds
+ * what the header needs, and a second one encodes them. The footer has no checksum.
  */
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';

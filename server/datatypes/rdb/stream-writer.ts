@@ -86,7 +86,9 @@ function* writeGroup(to: PayloadWriter, group: Group, version: number): Work<voi
   });
 }
 
-/** Redis before 8.8 rejects a pending entry without an owner, so released entries go to a consumer with an empty name. */
+/**
+ * Redis before 8.8 rejects a pending entry without an owner, so released entries go to a consumer with an empty name.
+ */
 function owners(group: Group): readonly Consumer[] {
   const consumers = group.consumers();
   if (group.delivered.released === 0) return consumers;

@@ -70,8 +70,8 @@ const packed = (type: CollectionType, elements: (bytes: Buffer) => Buffer[], isC
 
 const TYPE_STRING = 0;
 /**
- * The type bytes that Cartwheel writes. Redis 7.0 reads all except arrays and documents, and picks its own in-memory encoding on
- * load.
+ * The type bytes that Cartwheel writes. Redis 7.0 reads all except arrays and documents, and picks its own in-memory
+ * encoding on load.
  */
 export const WRITTEN_TYPES: Readonly<Record<RdbValue['type'], number>> = {
   string: 0,

@@ -1,4 +1,6 @@
-/** Tracks refetched keys whose values are ahead of the replication stream, so that no command is applied to them twice. */
+/**
+ * Tracks refetched keys whose values are ahead of the replication stream, so that no command is applied to them twice.
+ */
 import { AHEAD_KEYS_MAX } from './limits.js';
 import { type DbKey, keyId, keyOfId } from './touched-keys.js';
 

@@ -1,8 +1,9 @@
 /**
  * Detects commands that run on a key or hash field that expired in the cluster while the command was in transit.
  *
- * A Redis replica keeps expired keys until its master deletes them. Cartwheel expires them by its own clock, so a late `INCR` would start from
- * zero. A command that depends on a key that may have a TTL is therefore preceded by a probe in the same transaction.
+ * A Redis replica keeps expired keys until its master deletes them. Cartwheel expires them by its own clock, so a late
+ * `INCR` would start from zero. A command that depends on a key that may have a TTL is therefore preceded by a probe in
+ * the same transaction.
  */
 
 import type { NodeReply } from '../../client/node-client.js';
@@ -69,7 +70,10 @@ export class ExpiryGuard {
     this.#keys.isFull ||= this.#hashes.isFull || /\bexpires=[1-9]/.test(keyspaceInfo);
   }
 
-  /** Returns the probes that must precede a command, and records the TTLs that it sets. Call it for every command, in stream order. */
+  /**
+   * Returns the probes that must precede a command, and records the TTLs that it sets. Call it for every command, in
+   * stream order.
+   */
   probesFor(name: string, words: readonly Buffer[], keys: readonly Buffer[]): Probe[] {
     const overwrites = name === 'set' ? !optionsOf(words, 3).some(isConditional) : OVERWRITES.includes(name);
     const probes: Probe[] = overwrites ? [] : keys.filter((key) => this.#keys.has(key)).map(keyProbe);

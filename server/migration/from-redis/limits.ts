@@ -5,7 +5,9 @@ export const BATCH_COMMANDS_MAX = 1000;
 export const BATCH_BYTES_MAX: number = 1024 * 1024;
 export const BATCHES_IN_FLIGHT_MAX = 4;
 
-/** Stale keys are refetched when the stream is idle, when this many have accumulated, or after this much of the stream. */
+/**
+ * Stale keys are refetched when the stream is idle, when this many have accumulated, or after this much of the stream.
+ */
 export const STALE_KEYS_MAX = 10_000;
 export const STALE_STREAM_BYTES_MAX: number = 4 * 1024 * 1024;
 

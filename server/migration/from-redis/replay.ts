@@ -1,9 +1,9 @@
 /**
  * Applies the replication stream to the cluster: each command once, in order.
  *
- * Commands that arrive together run as one transaction, which is faster and keeps the source's transactions atomic. A command is never retried. If
- * it fails, or may have another effect here, its keys are read from the source instead. Such a value is ahead of the stream, so the commands that it
- * already includes are skipped.
+ * Commands that arrive together run as one transaction, which is faster and keeps the source's transactions atomic. A
+ * command is never retried. If it fails, or may have another effect here, its keys are read from the source instead.
+ * Such a value is ahead of the stream, so the commands that it already includes are skipped.
  */
 import { isSearchCommand } from '../import-export/left-behind.js';
 import { AheadKeys } from './ahead-keys.js';
@@ -198,7 +198,9 @@ export class Replay {
     return { name, bytes, db, keys, probes: target.expiry.probesFor(name, words, names) };
   }
 
-  /** Adds the safe commands of one step (a command or transaction) to the batch. `end` is the stream offset after it. */
+  /**
+   * Adds the safe commands of one step (a command or transaction) to the batch. `end` is the stream offset after it.
+   */
   async #queueStep(step: readonly PlannedCommand[], end: number, after: Checkpoint): Promise<void> {
     const { target, shard } = this.#parts;
     const commands: PlannedCommand[] = [];

@@ -1,6 +1,7 @@
 /**
- * Buffers what the source sends. A source disconnects a replica that reads too slowly, so everything is read at once: into memory first, and then
- * into an unlinked file. If the file can't be written, the spool asks for backpressure instead.
+ * Buffers what the source sends. A source disconnects a replica that reads too slowly, so everything is read at once:
+ * into memory first, and then into an unlinked file. If the file can't be written, the spool asks for backpressure
+ * instead.
  */
 import { randomUUID } from 'node:crypto';
 import { closeSync, ftruncateSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';

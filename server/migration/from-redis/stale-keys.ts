@@ -39,7 +39,9 @@ export class StaleKeys {
     for (const { db, name } of keys) this.#stale.set(keyId({ db, name }), { db, name: Buffer.from(name) });
   }
 
-  /** Reads and writes the stale keys. Some stay stale if a node dies meanwhile. Rejects if the source can't be reached. */
+  /**
+   * Reads and writes the stale keys. Some stay stale if a node dies meanwhile. Rejects if the source can't be reached.
+   */
   async refresh(): Promise<void> {
     if (this.has(FUNCTIONS)) {
       await writeLibraries(this.#target, await this.#reader.call('FUNCTION', 'DUMP'));

@@ -31,7 +31,10 @@ export async function eraseCopy(target: ClusterTarget): Promise<void> {
   await deleteCopiedLibraries(target);
 }
 
-/** Replaces the copied libraries with `payload`, the source's reply to `FUNCTION DUMP`. A refusal is recorded in `target.refused`. */
+/**
+ * Replaces the copied libraries with `payload`, the source's reply to `FUNCTION DUMP`. A refusal is recorded in
+ * `target.refused`.
+ */
 export function writeLibraries(target: ClusterTarget, payload: NodeReply): Promise<void> {
   return target.refused.rewrite([FUNCTIONS], async () => {
     const merges = target.own !== undefined;
@@ -55,7 +58,9 @@ async function* listKeys(target: ClusterTarget): AsyncGenerator<readonly DbKey[]
   }
 }
 
-/** A library is identified by its code, so one that the source has overwritten no longer counts as the cluster's own. */
+/**
+ * A library is identified by its code, so one that the source has overwritten no longer counts as the cluster's own.
+ */
 async function listLibraries(target: ClusterTarget): Promise<{ readonly name: Buffer; readonly identity: DbKey }[]> {
   const libraries = accepted(await target.call(0, 'FUNCTION', 'LIST', 'WITHCODE')) as Buffer[][];
   return libraries.map((fields) => {

@@ -1,4 +1,6 @@
-/** The cluster that receives the copy: connections that are reopened when a node dies, and what is known about its keys. */
+/**
+ * The cluster that receives the copy: connections that are reopened when a node dies, and what is known about its keys.
+ */
 
 import { setTimeout } from 'node:timers/promises';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';

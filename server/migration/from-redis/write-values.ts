@@ -7,7 +7,10 @@ import { FatalFollowError } from './errors.js';
 import type { ClusterTarget } from './target.js';
 import type { ReadValue } from './value-reader.js';
 
-/** Resolves to false if the connection was lost and the outcome is unknown. Keys that the cluster refuses go to `target.refused`. */
+/**
+ * Resolves to false if the connection was lost and the outcome is unknown. Keys that the cluster refuses go to
+ * `target.refused`.
+ */
 export function writeValues(target: ClusterTarget, values: readonly ReadValue[]): Promise<boolean> {
   return target.exclusively(async () => {
     const keys = await target.keys();

@@ -1,4 +1,6 @@
-/** Detects a flush or a swap of databases during an export or an import. Neither shows in the replies for single keys. */
+/**
+ * Detects a flush or a swap of databases during an export or an import. Neither shows in the replies for single keys.
+ */
 
 import { withRetries } from '../../client/retry.js';
 import type { CommandClient } from './export-keys.js';

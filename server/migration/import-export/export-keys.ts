@@ -61,7 +61,9 @@ export class KeyExport {
   onOtherHome: ((db: number, name: Buffer, reason: string) => void) | undefined;
   /** Discards the output from this length on, if a large key is interrupted halfway. */
   truncate: ((length: number) => Promise<void>) | undefined;
-  /** For an output that cannot be truncated: opens a temporary file, in which a large key waits until it is complete. */
+  /**
+   * For an output that cannot be truncated: opens a temporary file, in which a large key waits until it is complete.
+   */
   openSpool: (() => Promise<FileHandle>) | undefined;
   /** Runs before the checksum is written. If it rejects, every reader sees the output as truncated. */
   beforeChecksum: (() => Promise<void>) | undefined;

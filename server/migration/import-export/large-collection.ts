@@ -1,6 +1,7 @@
 /**
- * Writes a large collection in steps, so that its node keeps serving other clients. Until it is complete the key has a provisional TTL. So an
- * interrupted import leaves no partial collection for long, and a key that was deleted or evicted between two steps is noticed.
+ * Writes a large collection in steps, so that its node keeps serving other clients. Until it is complete the key has a
+ * provisional TTL. So an interrupted import leaves no partial collection for long, and a key that was deleted or
+ * evicted between two steps is noticed.
  */
 
 import { chunksOf } from '../../../cluster/bytes/chunks.js';

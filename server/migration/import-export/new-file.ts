@@ -14,8 +14,8 @@ export type Fill<T> = (
 export const UNFINISHED = '.unfinished';
 
 /**
- * Creates `path` with what `fill` writes. The name appears only when the content is complete, and both survive a power loss once this resolves.
- * Rejects if `path` exists.
+ * Creates `path` with what `fill` writes. The name appears only when the content is complete, and both survive a power
+ * loss once this resolves. Rejects if `path` exists.
  */
 export async function writeNewFile<T>(path: string, fill: Fill<T>): Promise<T> {
   const unfinished = path + UNFINISHED;

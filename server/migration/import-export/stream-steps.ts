@@ -1,6 +1,6 @@
 /**
- * Divides a stream of an RDB file into commands of bounded size. Its groups are restored first, on an empty stream, so that
- * each knows which of the added entries it has read. Throws `MalformedData`.
+ * Divides a stream of an RDB file into commands of bounded size. Its groups are restored first, on an empty stream, so
+ * that each knows which of the added entries it has read. Throws `MalformedData`.
  */
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';

@@ -31,7 +31,10 @@ export class Connections {
     this.lost.catch(() => undefined);
   }
 
-  /** The shared connection to a database. Rejects if the server can't be reached, or with `Refused` if it has no such database. */
+  /**
+   * The shared connection to a database. Rejects if the server can't be reached, or with `Refused` if it has no such
+   * database.
+   */
   to(address: NodeAddress, db: number): Promise<NodeClient> {
     const id = `${address.host}:${address.port}/${db}`;
     const opening = this.#shared.get(id) ?? this.#openDatabase(address, db);

@@ -1,4 +1,7 @@
-/** Copies a cluster to a Redis until it is stopped. After a lost connection it reconnects, to other nodes if necessary, and compares all keys. */
+/**
+ * Copies a cluster to a Redis until it is stopped. After a lost connection it reconnects, to other nodes if necessary,
+ * and compares all keys.
+ */
 import { setTimeout } from 'node:timers/promises';
 import { type NodeAddress, RemoteServerError } from '../../client/connection-options.js';
 import { durationText } from '../../monitoring/status/format.js';

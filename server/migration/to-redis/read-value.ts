@@ -30,7 +30,8 @@ export interface SentValue extends KeySnapshot {
 }
 
 /**
- * Reads a key for a Redis of this RDB version. Resolves to undefined if there is no such key. Rejects with `Refused` if it can't be read.
+ * Reads a key for a Redis of this RDB version. Resolves to undefined if there is no such key. Rejects with `Refused` if
+ * it can't be read.
  */
 export async function readKey(client: CommandClient, name: Buffer, version: number): Promise<SentValue | undefined> {
   const read = async (wanted: number): Promise<KeySnapshot | undefined> => {

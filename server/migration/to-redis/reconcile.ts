@@ -1,6 +1,7 @@
 /**
- * Makes the replicas of the cluster agree before the copy ends. A write that was in flight when a node died may be on one replica only, and
- * a fallback may hold hints. A quorum read can miss both, and repair would add them to the cluster after the copy has ended.
+ * Makes the replicas of the cluster agree before the copy ends. A write that was in flight when a node died may be on
+ * one replica only, and a fallback may hold hints. A quorum read can miss both, and repair would add them to the
+ * cluster after the copy has ended.
  */
 import { setTimeout } from 'node:timers/promises';
 import type { NodeAddress } from '../../client/connection-options.js';
@@ -13,8 +14,8 @@ import type { Source } from './source.js';
 const RETRY_PAUSE_MS = 250;
 
 /**
- * Runs `DYNAMO SYNC ALL` on all nodes until none has anything pending. Resolves to a warning for each node that could not take part.
- * Rejects with `FatalCopyError` after `reconcileMs`.
+ * Runs `DYNAMO SYNC ALL` on all nodes until none has anything pending. Resolves to a warning for each node that could
+ * not take part. Rejects with `FatalCopyError` after `reconcileMs`.
  */
 export async function reconcile(source: Source, timeouts: Timeouts): Promise<readonly string[]> {
   const connections = new Connections(timeouts);

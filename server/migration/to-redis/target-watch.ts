@@ -8,8 +8,8 @@ export class TargetWatch {
   readonly #baselines = new Map<string, { readonly evicted: number; readonly wipes: number }>();
 
   /**
-   * `info` has the sections replication, stats and commandstats of the master `server`. The first call sets its baseline. Throws `FatalCopyError`
-   * if it evicts keys, and another error if a new full pass can repair the loss.
+   * `info` has the sections replication, stats and commandstats of the master `server`. The first call sets its
+   * baseline. Throws `FatalCopyError` if it evicts keys, and another error if a new full pass can repair the loss.
    */
   check(server: string, info: string): void {
     assertMaster(server, info);

@@ -214,7 +214,10 @@ async function featuresOf(master: NodeClient): Promise<{ hasFieldTtls: boolean; 
   return { hasFieldTtls, rdbVersion: isRedis88 ? RDB_VERSION.redis88 : RDB_VERSION.redis74 };
 }
 
-/** Throws `FatalCopyError` if no key can be written, `Refused` if this one can't, and another error if reconnecting may help. */
+/**
+ * Throws `FatalCopyError` if no key can be written, `Refused` if this one can't, and another error if reconnecting may
+ * help.
+ */
 function checked(reply: NodeReply): NodeReply {
   if (!(reply instanceof Error)) return reply;
   if (FATAL.test(reply.message)) throw new FatalCopyError(`the target refuses writes: ${reply.message}`);

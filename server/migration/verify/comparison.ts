@@ -37,7 +37,10 @@ export class Comparison {
     this.#report = report;
   }
 
-  /** Rejects at the first failure that leaves the comparison incomplete. Closing the datasets then stops the remaining work. */
+  /**
+   * Rejects at the first failure that leaves the comparison incomplete. Closing the datasets then stops the remaining
+   * work.
+   */
   run(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#fail = reject;

@@ -1,4 +1,7 @@
-/** One side of a comparison: a single Redis or Valkey, all masters of a Redis Cluster, or a Cartwheel cluster. Read-only. */
+/**
+ * One side of a comparison: a single Redis or Valkey, all masters of a Redis Cluster, or a Cartwheel cluster.
+ * Read-only.
+ */
 
 import { slotOf } from '../../../cluster/ring/slots.js';
 import type { NodeAddress } from '../../client/connection-options.js';
@@ -53,7 +56,8 @@ export class Dataset {
       if (dataset.isCartwheel) return dataset;
       if (info.get('cluster_enabled') === '1') await dataset.#openMasters(address);
       else assertLinked(seed, info);
-      // Keeps the reads from changing which keys Redis evicts. Redis before 7.2 refuses it, which does not affect the result.
+      // Keeps the reads from changing which keys Redis evicts. Redis before 7.2 refuses it, which does not affect the
+      // result.
       await Promise.all(dataset.#servers.map((server) => server.request(0, ['CLIENT', 'NO-TOUCH', 'ON'])));
       return dataset;
     } catch (error) {

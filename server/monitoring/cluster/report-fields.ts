@@ -33,8 +33,8 @@ export interface HistoryReport extends Report {
   readonly p99Us: Series;
   readonly p999Us: Series;
   /**
-   * Error replies of the selected node, for all commands. Availability errors are `NOREPLICAS`, `CLUSTERDOWN`, `INDOUBT`,
-   * `TRYAGAIN`, `IOERR` and `OOM`. All others are client errors.
+   * Error replies of the selected node, for all commands. Availability errors are `NOREPLICAS`, `CLUSTERDOWN`,
+   * `INDOUBT`, `TRYAGAIN`, `IOERR` and `OOM`. All others are client errors.
    */
   readonly availabilityErrorsPerSecond: Series;
   readonly clientErrorsPerSecond: Series;

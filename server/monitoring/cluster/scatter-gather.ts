@@ -1,7 +1,7 @@
 /**
- * Scatter-gather queries over the cluster links. A `QUERY_KIND.insight` request is the JSON `[name, request, true]`, and
- * the response is the JSON `[result]`, or `[]` after a failure. A node that does not know the kind or the name sends an
- * empty response. Releases before 1.1.0 omit the `true`, and expect an empty response after a failure too.
+ * Scatter-gather queries over the cluster links. A `QUERY_KIND.insight` request is the JSON `[name, request, true]`,
+ * and the response is the JSON `[result]`, or `[]` after a failure. A node that does not know the kind or the name
+ * sends an empty response. Releases before 1.1.0 omit the `true`, and expect an empty response after a failure too.
  */
 
 import type { ClusterNode } from '../../../cluster/node.js';

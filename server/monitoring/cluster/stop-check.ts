@@ -1,6 +1,6 @@
 /**
- * Decides whether this node can stop: every partition must keep a quorum of complete copies on other nodes. Each peer is
- * asked for its copies, because this node may not have noticed yet that the peer has died or lost its disk. Every
+ * Decides whether this node can stop: every partition must keep a quorum of complete copies on other nodes. Each peer
+ * is asked for its copies, because this node may not have noticed yet that the peer has died or lost its disk. Every
  * remaining node must reach that quorum over its own links.
  */
 import type { ClusterNode } from '../../../cluster/node.js';
@@ -69,7 +69,9 @@ interface View {
   readonly from?: NodeId;
 }
 
-/** All remaining nodes, and then those that each node with a lost link still reaches. Either end may report the loss. */
+/**
+ * All remaining nodes, and then those that each node with a lost link still reaches. Either end may report the loss.
+ */
 function viewsOf(remaining: ReadonlySet<NodeId>, reports: Reports): View[] {
   const lacks = (one: NodeId, other: NodeId): boolean => reports.get(one)?.unlinked?.includes(other) === true;
   const views = [...remaining].map((from) => ({

@@ -56,7 +56,9 @@ export interface NodeStatus {
   readonly state: string;
   /** Whether the queried node can reach this node. */
   readonly reachable: boolean;
-  /** When a node that lost this one last heard from it (ISO 8601). Null if it is reachable or no responding node knows. */
+  /**
+   * When a node that lost this one last heard from it (ISO 8601). Null if it is reachable or no responding node knows.
+   */
   readonly downSince: string | null;
   /** Whether the node responded to the status request. If not, its self-reported fields are null. */
   readonly answered: boolean;

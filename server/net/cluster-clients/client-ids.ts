@@ -47,7 +47,9 @@ export function isClusterWideId(id: number): boolean {
   return id >= TICKS_MIN * TAGS && Number.isSafeInteger(id);
 }
 
-/** In the order of their ids, nodes take the first free tag from their hash on. A membership change rarely moves one. */
+/**
+ * In the order of their ids, nodes take the first free tag from their hash on. A membership change rarely moves one.
+ */
 function tagOf(self: NodeId, nodes: readonly { readonly id: NodeId }[]): number {
   const earlier = nodes.map(({ id }) => id).filter((id) => id < self);
   const taken = new Set<number>();

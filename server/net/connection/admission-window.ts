@@ -1,6 +1,7 @@
 /**
- * HOT PATH. Limits the commands in flight while the cluster lags. A command that has started must meet the timeouts between
- * nodes, whereas one that waits here cannot fail. The limit halves at each long lag, and grows while the lag is short.
+ * HOT PATH. Limits the commands in flight while the cluster lags. A command that has started must meet the timeouts
+ * between nodes, whereas one that waits here cannot fail. The limit halves at each long lag, and grows while the lag is
+ * short.
  */
 import type { Timers } from '../../../cluster/ports/timers.js';
 import { WINDOW } from './limits.js';
@@ -42,7 +43,9 @@ export class AdmissionWindow {
     return this.#limit === UNLIMITED ? undefined : this.#limit;
   }
 
-  /** Returns true if the client's next command must wait. The client is then resumed later, unless it calls `withdraw`. */
+  /**
+   * Returns true if the client's next command must wait. The client is then resumed later, unless it calls `withdraw`.
+   */
   holds(client: WaitingClient, name?: Buffer): boolean {
     if (this.#limit === UNLIMITED) return false;
     if (!this.#isFull && (this.#waiting.size === 0 || client === this.#admitted)) return false;

@@ -74,7 +74,9 @@ export class JobContext {
     return this.keys.missing !== undefined;
   }
 
-  /** Whether a command with this many keys may pause. Scripts and short transactions need their replies synchronously. */
+  /**
+   * Whether a command with this many keys may pause. Scripts and short transactions need their replies synchronously.
+   */
   mayPause(keyCount: number): boolean {
     return !this.holdsLocks || (this.kind === 'transaction' && keyCount > UNBATCHED_KEYS_MAX);
   }

@@ -152,7 +152,9 @@ export const WINDOW = {
   growth: 1.5,
   /** Growth waits until the last peak has decayed, by this factor at each sample, because single samples are noisy. */
   lagDecay: 0.8,
-  /** A command stops counting after this many samples. It probably waits for a lock or an element, and costs nothing. */
+  /**
+   * A command stops counting after this many samples. It probably waits for a lock or an element, and costs nothing.
+   */
   countedAge: 6,
   /** The limit is lifted after this many samples in which it was not needed. */
   unneededAge: 24,

@@ -172,7 +172,10 @@ export class RequestQueue implements Schedulable {
     if (this.#reader.bufferedBytes <= BLOCKED_INPUT_BYTES_MAX) this.#socket.resume();
   }
 
-  /** Switches from `suspendAttempt` to the behavior of `suspendBlocked`, when the command starts a possibly unbounded wait. */
+  /**
+   * Switches from `suspendAttempt` to the behavior of `suspendBlocked`, when the command starts a possibly unbounded
+   * wait.
+   */
   markBlocked(): void {
     this.#isBlocked = true;
     if (this.#inputEnded) this.ended();

@@ -1,4 +1,6 @@
-/** The TCP transport between sites. It uses mutual TLS if that is configured. Plaintext needs loopback or `tls-link no`. */
+/**
+ * The TCP transport between sites. It uses mutual TLS if that is configured. Plaintext needs loopback or `tls-link no`.
+ */
 import { connect, type Socket } from 'node:net';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../../../cluster/ports/transport.js';
 import type { World } from '../../../cluster/ports/world.js';

@@ -2,13 +2,17 @@ interface Position {
   publish: (() => void) | undefined;
 }
 
-/** Publishes one client's events in request order, as a single server would, although its requests finish in any order. */
+/**
+ * Publishes one client's events in request order, as a single server would, although its requests finish in any order.
+ */
 export class EventOrder {
   readonly #positions: Position[] = [];
   /** Set while a postponed request starts. */
   #placeholder: Position | undefined;
 
-  /** Reserves the next position. Call the result exactly once; its argument runs after those of all earlier positions. */
+  /**
+   * Reserves the next position. Call the result exactly once; its argument runs after those of all earlier positions.
+   */
   reserve(): (publish: () => void) => void {
     const positions = this.#positions;
     const position: Position = { publish: undefined };

@@ -81,7 +81,9 @@ export interface DescribedCommand<Run = unknown> {
   /** The number of arguments, including the command and container names. -N means at least N. */
   readonly arity: number;
   readonly flags: readonly CommandFlag[];
-  /** For a command whose arity is variable only because of our own options: whether the arguments are one of its forms. */
+  /**
+   * For a command whose arity is variable only because of our own options: whether the arguments are one of its forms.
+   */
   readonly hasValidForm?: (args: readonly Buffer[]) => boolean;
   /** Absent if the command takes no keys. */
   readonly keys?: KeySpec;

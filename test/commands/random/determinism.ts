@@ -101,8 +101,8 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
 }
 
 /**
- * Our decimal increments are exact, while Redis rounds to a long double. The results agree for small binary fractions, so
- * a sequence has either decimal increments or huge numbers in strings and hashes, whichever comes first.
+ * Our decimal increments are exact, while Redis rounds to a long double. The results agree for small binary fractions,
+ * so a sequence has either decimal increments or huge numbers in strings and hashes, whichever comes first.
  */
 export class PrecisionGuard {
   #has: 'decimals' | 'huge numbers' | undefined;

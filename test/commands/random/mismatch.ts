@@ -95,7 +95,9 @@ function sessionText({ commands }: Step, received: string): string {
   return isUnordered ? replies.split('\r\n').sort().join() : replies;
 }
 
-/** Commands on different keys run concurrently in a pipeline or a cluster, so there only each key's events are ordered. */
+/**
+ * Commands on different keys run concurrently in a pipeline or a cluster, so there only each key's events are ordered.
+ */
 function eventText(steps: readonly Step[], events: readonly string[], isCluster: boolean): string {
   const lines = steps.flatMap(({ commands }) => commands.map(lineOf));
   const normalized = eventDifferences

@@ -9,7 +9,9 @@ export interface Example {
   readonly mismatch: Mismatch;
 }
 
-/** Removes ever smaller runs of commands, and then the transactions and scripts around them, while the mismatch stays. */
+/**
+ * Removes ever smaller runs of commands, and then the transactions and scripts around them, while the mismatch stays.
+ */
 export async function shrink(
   example: Example,
   check: (sequence: Sequence) => Promise<Mismatch | undefined>,

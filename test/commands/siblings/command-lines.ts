@@ -1,6 +1,6 @@
 /**
- * At least one request for each command that takes a key. `$key` has siblings, `$new` is missing, and `$names` is a list
- * that holds the word `key`, so that the pattern `$*` names `$key`.
+ * At least one request for each command that takes a key. `$key` has siblings, `$new` is missing, and `$names` is a
+ * list that holds the word `key`, so that the pattern `$*` names `$key`.
  */
 
 export type KeyType = 'string' | 'hash' | 'set' | 'zset' | 'list' | 'stream' | 'array';

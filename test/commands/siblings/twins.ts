@@ -1,4 +1,6 @@
-/** Runs a request on a key with siblings in database 0, and on its twin in database 1: the same value without siblings. */
+/**
+ * Runs a request on a key with siblings in database 0, and on its twin in database 1: the same value without siblings.
+ */
 import assert from 'node:assert';
 import type { ReplyTree } from '../reply-tree.js';
 import { TYPE_SCRIPT } from './command-lines.js';

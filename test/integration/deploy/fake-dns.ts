@@ -1,4 +1,7 @@
-/** Preloaded into a node's process. Resolves names only from the JSON file in `FAKE_DNS_FILE`, so no lookup leaves the machine. */
+/**
+ * Preloaded into a node's process. Resolves names only from the JSON file in `FAKE_DNS_FILE`, so no lookup leaves the
+ * machine.
+ */
 import dns, { type LookupOptions } from 'node:dns';
 import { readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

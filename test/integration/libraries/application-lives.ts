@@ -1,4 +1,6 @@
-/** The short form of `npm run bench -- apps`: checks the applications' results on five nodes, and ignores their speed. */
+/**
+ * The short form of `npm run bench -- apps`: checks the applications' results on five nodes, and ignores their speed.
+ */
 import test from 'ava';
 import { problemsOf, runApplication } from '../../../scripts/bench/apps/application-run.js';
 import type { Application } from '../../../scripts/bench/apps/applications.js';

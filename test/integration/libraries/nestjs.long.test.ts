@@ -9,7 +9,10 @@ import { cluster } from '../shared-cluster.js';
 import { Stock, startStock } from './nestjs-service.js';
 
 const VICTIM = 0;
-/** NestJS does not await its `PUBLISH`. If ioredis gave up on one that is in flight at the kill, the rejection would be unhandled. */
+/**
+ * NestJS does not await its `PUBLISH`. If ioredis gave up on one that is in flight at the kill, the rejection would be
+ * unhandled.
+ */
 const RETRIES = { retryAttempts: 100_000, retryDelay: 50, maxRetriesPerRequest: null };
 /** Timeout after which a request is retried. */
 const RETRY_MS = 1000;

@@ -1,4 +1,7 @@
-/** Python and Ruby libraries from Debian's packages, which `npm run test:system` installs. Each program checks its results and exits non-zero if one is wrong. */
+/**
+ * Python and Ruby libraries from Debian's packages, which `npm run test:system` installs. Each program checks its
+ * results and exits non-zero if one is wrong.
+ */
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';

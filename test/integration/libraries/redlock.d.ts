@@ -1,6 +1,6 @@
 /**
- * Types for the part of Redlock that tests and benchmarks use. The package ships types, but its `exports` hide them from the
- * compiler.
+ * Types for the part of Redlock that tests and benchmarks use. The package ships types, but its `exports` hide them
+ * from the compiler.
  */
 declare module 'redlock' {
   import type { Cluster, Redis } from 'ioredis';

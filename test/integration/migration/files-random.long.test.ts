@@ -60,8 +60,9 @@ async function fill(port: number, seed: number, redis8: boolean): Promise<void> 
 }
 
 /**
- * Runs a command three times through a proxy. Each run stalls once. The first two are also cut or killed at a random byte of their requests, and
- * must fail with a message unless they were killed. The last run must succeed. The offsets stay below `bounds`.
+ * Runs a command three times through a proxy. Each run stalls once. The first two are also cut or killed at a random
+ * byte of their requests, and must fail with a message unless they were killed. The last run must succeed. The offsets
+ * stay below `bounds`.
  */
 async function runWithFaults(t: ExecutionContext, random: Prng, port: number, bounds: number[], words: string[]) {
   const faults = random.chance(0.5) ? ['cut', 'kill', 'none'] : ['kill', 'cut', 'none'];

@@ -1,4 +1,7 @@
-/** `cartwheel follow` and `REPLICAOF` with a source that is a replica, is full, stalls, dies, fails over or requires TLS. */
+/**
+ * `cartwheel follow` and `REPLICAOF` with a source that is a replica, is full, stalls, dies, fails over or requires
+ * TLS.
+ */
 import test from 'ava';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';

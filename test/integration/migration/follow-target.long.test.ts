@@ -1,4 +1,7 @@
-/** `cartwheel follow` and `REPLICAOF` with a cluster that has keys, special keyspaces or limits, and with a copy that falls behind. */
+/**
+ * `cartwheel follow` and `REPLICAOF` with a cluster that has keys, special keyspaces or limits, and with a copy that
+ * falls behind.
+ */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';

@@ -71,7 +71,10 @@ export class JsonMaster {
     return this.#stream.length;
   }
 
-  /** Runs commands as a transaction that starts in database 0. Words are separated by spaces. Failed commands are not propagated. */
+  /**
+   * Runs commands as a transaction that starts in database 0. Words are separated by spaces. Failed commands are not
+   * propagated.
+   */
   write(...lines: readonly string[]): Promise<void> {
     return this.#exclusively(async () => {
       const propagated = ['MULTI'];

@@ -77,7 +77,10 @@ export const REDIS_8_CASES: readonly DifferenceCase[] = [
   ['ARINSERT K a', 'ARSEEK K 9', /^next insert index: 1 at the source, 9 in/],
 ];
 
-/** Asserts that the cases are equal at first, and that each is listed once with its reason after the cluster has changed. */
+/**
+ * Asserts that the cases are equal at first, and that each is listed once with its reason after the cluster has
+ * changed.
+ */
 export async function assertFindsEach(
   t: ExecutionContext,
   source: number,

@@ -53,8 +53,8 @@ test.serial('the rules and the dashboard name only metrics that exist', async (t
   const texts = ['alerts.yml', 'grafana-dashboard.json', '../../../server/docs/monitoring.md'].map(read);
   const named = new Set(texts.join().match(/\b(?:cartwheel|redis)_\w+(?![\w*])/g));
   t.true(named.size > 40);
-  // Expected exceptions: these nodes have no certificates or links, and the manual also mentions redis_exporter, a histogram's
-  // base name and an omitted metric.
+  // Expected exceptions: these nodes have no certificates or links, and the manual also mentions redis_exporter, a
+  // histogram's base name and an omitted metric.
   const absent =
     /^redis_(?:exporter|commands_latencies_usec|config_io_threads)$|^cartwheel_site_|_certificate_expiry_timestamp_seconds$/;
   t.deepEqual(

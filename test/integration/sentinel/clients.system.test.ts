@@ -1,4 +1,6 @@
-/** Stock clients with the settings of the manual. Each asks the master's own Sentinel first, which is the worst case. */
+/**
+ * Stock clients with the settings of the manual. Each asks the master's own Sentinel first, which is the worst case.
+ */
 
 import assert from 'node:assert';
 import { spawn } from 'node:child_process';

@@ -1,4 +1,7 @@
-/** Two linked sites of the release that introduced sites are upgraded one after the other, under load. The link pauses while one is too old. */
+/**
+ * Two linked sites of the release that introduced sites are upgraded one after the other, under load. The link pauses
+ * while one is too old.
+ */
 import { join } from 'node:path';
 import test from 'ava';
 import { buildRevision } from '../../../scripts/bench/throughput/revision.js';

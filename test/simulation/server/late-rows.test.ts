@@ -1,4 +1,6 @@
-/** Tests a replica that runs jobs under a remote lock, while other nodes' rows of the collection reach it out of order. */
+/**
+ * Tests a replica that runs jobs under a remote lock, while other nodes' rows of the collection reach it out of order.
+ */
 import test from 'ava';
 import { LocalRows } from '../../../cluster/collections/row-source.js';
 import type { Machine } from '../machine.js';

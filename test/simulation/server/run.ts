@@ -1,4 +1,7 @@
-/** One run of the whole server. The seed draws a configuration, a few workloads, and up to three successive faults, a slow node, or the loss of a zone or a machine. */
+/**
+ * One run of the whole server. The seed draws a configuration, a few workloads, and up to three successive faults, a
+ * slow node, or the loss of a zone or a machine.
+ */
 
 import { Prng } from '../prng.js';
 import { buffered, drawConfiguration } from './configuration.js';

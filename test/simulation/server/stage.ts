@@ -85,7 +85,10 @@ export class Stage {
     return Array.from({ length: this.random.pick([1, 2, all.length]) }, () => this.random.pick(all));
   }
 
-  /** Returns new key names. They share a hash tag or a pattern's match, or have the focus as their leader, or are placed at random. */
+  /**
+   * Returns new key names. They share a hash tag or a pattern's match, or have the focus as their leader, or are placed
+   * at random.
+   */
   keys(prefix: string, count: number): string[] {
     const { random, focus } = this;
     const placement = random.pick(['tag', 'focus', 'focus', 'anywhere', 'anywhere']);

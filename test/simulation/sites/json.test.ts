@@ -1,4 +1,6 @@
-/** Random histories of one JSON document at three sites, against an oracle that keeps every write and what it had seen. */
+/**
+ * Random histories of one JSON document at three sites, against an oracle that keeps every write and what it had seen.
+ */
 import assert from 'node:assert/strict';
 
 import { Edit } from '../../../server/datatypes/json/edit.js';

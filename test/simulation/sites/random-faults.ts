@@ -1,4 +1,6 @@
-/** The faults of a random run. Each round has crashes and short cuts at random steps, a cut of days, and then reaping. */
+/**
+ * The faults of a random run. Each round has crashes and short cuts at random steps, a cut of days, and then reaping.
+ */
 import { addTo } from '../../../cluster/bytes/add-to.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Scenario } from '../scenario.js';

@@ -1,4 +1,7 @@
-/** Fifty workers, each with its own connection, that are blocked in `BRPOP`, `BRPOPLPUSH` or `XREADGROUP` when their jobs arrive. */
+/**
+ * Fifty workers, each with its own connection, that are blocked in `BRPOP`, `BRPOPLPUSH` or `XREADGROUP` when their
+ * jobs arrive.
+ */
 import type { Redis } from 'ioredis';
 import { pause } from '../../../harness/processes/wait.js';
 import { JobTally, NO_FAULTS } from './job-tally.js';

@@ -32,7 +32,9 @@ export class JobTally {
     else if (high.size > this.slots) this.#early++;
   }
 
-  /** Returns the faults since the last call. Workers may have taken `takenBefore` low jobs before the high ones arrived. */
+  /**
+   * Returns the faults since the last call. Workers may have taken `takenBefore` low jobs before the high ones arrived.
+   */
   takeFaults(takenBefore = 0): typeof NO_FAULTS {
     const faults = { repeated: this.#repeated, outOfPriority: Math.max(0, this.#early - takenBefore) };
     this.#repeated = 0;

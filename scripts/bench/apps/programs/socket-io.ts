@@ -1,4 +1,6 @@
-/** Socket.IO with its Redis adapter. Each server has one client, which must get every server's events once and in order. */
+/**
+ * Socket.IO with its Redis adapter. Each server has one client, which must get every server's events once and in order.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

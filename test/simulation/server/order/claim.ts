@@ -6,7 +6,9 @@ import type { Stage } from '../stage.js';
 
 const DELAY_US_MAX = 40_000;
 
-/** A node claims a prefix of half of the keys and releases it, without the traffic that would normally make it do so. */
+/**
+ * A node claims a prefix of half of the keys and releases it, without the traffic that would normally make it do so.
+ */
 export async function claimPrefix(stage: Stage): Promise<void> {
   const leaders = leadersAt(stage.random.pick(stage.origins));
   assert(leaders instanceof LeaderSelection);

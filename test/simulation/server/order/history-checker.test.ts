@@ -2,7 +2,10 @@ import test from 'ava';
 import { checkHistory } from './history-checker.js';
 import type { Operation } from './operation.js';
 
-/** A line has the connection, the start and end, the request and its replies. `EXEC a:` is a transaction that watches `a`. */
+/**
+ * A line has the connection, the start and end, the request and its replies. `EXEC a:` is a transaction that watches
+ * `a`.
+ */
 function operationOf(line: string, sequence: number): Operation {
   const [, connection, sent, ended, watched, text, replies] =
     /^(\w) (\d+)-(\d+) (?:EXEC ?(\w?): )?(.*) → (.*)$/.exec(line) ?? [];

@@ -52,7 +52,9 @@ export function checkHistory(initial: Data, requests: readonly Operation[], isFu
   return { violation: broken && explain(initial, shrink(initial, broken)) };
 }
 
-/** Plain reads may see a transaction's write to one key before its write to another, so each claim has those of one key. */
+/**
+ * Plain reads may see a transaction's write to one key before its write to another, so each claim has those of one key.
+ */
 function claimsOf(ops: readonly Operation[]): Claim[] {
   const isCommittedWatch = (op: Operation): boolean =>
     op.form === 'watch' && ops.find((exec) => exec.watched && inConnection(op, exec))?.replies !== null;

@@ -1,4 +1,6 @@
-/** Plants one bug at a time. The seeds draw their own workloads and events, as in `npm run simulate -- --only order`. */
+/**
+ * Plants one bug at a time. The seeds draw their own workloads and events, as in `npm run simulate -- --only order`.
+ */
 import test, { type ExecutionContext } from 'ava';
 import { isReachable } from '../../../../cluster/placement/target.js';
 import { BatchReplica } from '../../../../cluster/quorum/batches/batch-replica.js';

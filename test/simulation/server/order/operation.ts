@@ -44,7 +44,9 @@ export function partsOf(op: Operation, isFullOrder: boolean): Operation[] {
   return name === 'DEL' || name === 'EXISTS' ? parts.map((part) => ({ ...part, partCount: keys.length })) : [op];
 }
 
-/** Returns undefined if Redis would have replied otherwise. A key whose `WATCH` is left out may or may not have changed. */
+/**
+ * Returns undefined if Redis would have replied otherwise. A key whose `WATCH` is left out may or may not have changed.
+ */
 export function apply(state: State, op: Operation): State | undefined {
   const { connection, commands, replies, watched = [] } = op;
   const watches = { ...state.watches };

@@ -2,7 +2,9 @@
 import type { Prng } from '../../prng.js';
 import { TTL_UNIT_S, type Words } from './redis-model.js';
 
-/** `k` and `j` are keys, `v` is a new number, `w` a new word, `m` a member and `t` a TTL. A part in brackets repeats. */
+/**
+ * `k` and `j` are keys, `v` is a new number, `w` a new word, `m` a member and `t` a TTL. A part in brackets repeats.
+ */
 const FAMILIES = {
   register: ['GET k', 'GET k', 'SET k v'],
   string: [

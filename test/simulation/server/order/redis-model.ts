@@ -210,7 +210,9 @@ export function keysOf([name, ...args]: Words): Words {
   return ['MGET', 'EXISTS', 'DEL', 'RENAME', 'RPOPLPUSH', 'WATCH'].includes(name) ? args : [args[0]];
 }
 
-/** Removes from a server's reply what the model leaves open: error texts, elapsed time and the order of a hash or set. */
+/**
+ * Removes from a server's reply what the model leaves open: error texts, elapsed time and the order of a hash or set.
+ */
 export function normalized([name]: Words, reply: unknown): unknown {
   if (reply instanceof Error) return `-${reply.message.split(' ')[0]}`;
   if (name === 'TTL' && Number(reply) > 0) return Math.ceil(Number(reply) / TTL_UNIT_S) * TTL_UNIT_S;

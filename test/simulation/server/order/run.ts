@@ -1,4 +1,6 @@
-/** One run that checks that a healthy cluster behaves as one Redis. Links have uneven delays, and stall all the time. */
+/**
+ * One run that checks that a healthy cluster behaves as one Redis. Links have uneven delays, and stall all the time.
+ */
 import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { Prng } from '../../prng.js';
 import type { SimulationOptions } from '../../simulation.js';

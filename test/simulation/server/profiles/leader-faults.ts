@@ -1,7 +1,7 @@
 /**
  * Fault cases that could give a key two leaders at once. During each, clients on all nodes run transfers, appends,
- * increments and locks on the same keys (`serialized-updates.ts`). Every node is the first primary of some keys, a later
- * primary of others, and a fallback for the rest.
+ * increments and locks on the same keys (`serialized-updates.ts`). Every node is the first primary of some keys, a
+ * later primary of others, and a fallback for the rest.
  */
 import { Prng } from '../../prng.js';
 import { Scenario } from '../../scenario.js';

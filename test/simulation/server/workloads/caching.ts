@@ -1,4 +1,6 @@
-/** Clients cache what they read while others write. Once the writes have ended, every stale entry must be invalidated. */
+/**
+ * Clients cache what they read while others write. Once the writes have ended, every stale entry must be invalidated.
+ */
 import { type Client, type Command, itemsOf, stringsOf } from '../client.js';
 import { randomCommands } from '../order/random-commands.js';
 import { isRead, keysOf, normalized, type Words } from '../order/redis-model.js';

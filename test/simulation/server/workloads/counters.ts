@@ -1,4 +1,6 @@
-/** "Counters add up": each increment counts once and gets its own result, and transfers keep the sum of the balances. */
+/**
+ * "Counters add up": each increment counts once and gets its own result, and transfers keep the sum of the balances.
+ */
 import { type Client, type Command, itemsOf, type Reply } from '../client.js';
 import type { Stage, Workload } from '../stage.js';
 

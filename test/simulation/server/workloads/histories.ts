@@ -1,4 +1,6 @@
-/** Each step is a short history: a few clients mix all kinds of requests on shared keys, and one Redis must explain it. */
+/**
+ * Each step is a short history: a few clients mix all kinds of requests on shared keys, and one Redis must explain it.
+ */
 import type { Prng } from '../../prng.js';
 import { checkHistory } from '../order/history-checker.js';
 import type { Operation } from '../order/operation.js';

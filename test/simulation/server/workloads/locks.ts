@@ -1,4 +1,6 @@
-/** Clients increment a value under a lock. They pipeline the read after the acquire, and the release after the write. */
+/**
+ * Clients increment a value under a lock. They pipeline the read after the acquire, and the release after the write.
+ */
 import type { Client, Command } from '../client.js';
 import { scriptOf } from '../order/scripts.js';
 import type { Stage, Workload } from '../stage.js';

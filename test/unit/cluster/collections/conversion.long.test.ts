@@ -55,7 +55,10 @@ function shown(elements: readonly Element[]): string[] {
   return elements.map(({ name, value }) => `${JSON.stringify(name)}: ${value.toString('hex')}`).sort();
 }
 
-/** Grows the collection of `side` on a node, joins `sibling` with the rows, and returns what readers see after each step. */
+/**
+ * Grows the collection of `side` on a node, joins `sibling` with the rows, and returns what readers see after each
+ * step.
+ */
 async function growAndJoin(side: Side, sibling: Collection): Promise<{ grown: Element[]; joined: Element[] }> {
   const { core, node, world } = await ScriptedNode.open({ nodes: 1, keyspace: { n: 1, r: 1, w: 1 } });
   const rows = core.large.localRows(ADDRESS);

@@ -2,7 +2,10 @@ import test from 'ava';
 import fc from 'fast-check';
 import { QUORUM_FAILED, QUORUM_MET, QUORUM_PENDING, Tally } from '../../../../cluster/quorum/tally.js';
 
-/** One letter for each request. Regular replicas: `a` acknowledged, `f` failed, `?` outstanding. Transitional ones: `A`, `F` and `!`. */
+/**
+ * One letter for each request. Regular replicas: `a` acknowledged, `f` failed, `?` outstanding. Transitional ones: `A`,
+ * `F` and `!`.
+ */
 function tallyOf(responses: string, isSloppy = true): Tally {
   const tally = new Tally(isSloppy);
   tally.expect(responses.length);

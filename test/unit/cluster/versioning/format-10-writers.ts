@@ -124,8 +124,8 @@ function isEncodable(totals: Sums['totals']): boolean {
 }
 
 /**
- * Prepares a number for an increment by an actor of `site`. The sum of the totals does not change. A new group starts at
- * `firstRank`, which must exceed the ranks of any earlier group in the same epoch.
+ * Prepares a number for an increment by an actor of `site`. The sum of the totals does not change. A new group starts
+ * at `firstRank`, which must exceed the ranks of any earlier group in the same epoch.
  */
 function admitActor<Total>(
   number: Grouped<Total>,

@@ -6,9 +6,9 @@ const ATTEMPTS_MAX = 100;
 /**
  * Copies the directory of an open store as a kill of the process would leave it.
  *
- * RocksDB flushes and compacts on its own threads, so a plain copy can pair a manifest with a directory that no longer has the
- * tables it names. RocksDB deletes a table or log only after it has appended that change to the manifest. The copy is
- * therefore consistent if the manifest is the same before and after it; otherwise it is repeated.
+ * RocksDB flushes and compacts on its own threads, so a plain copy can pair a manifest with a directory that no longer
+ * has the tables it names. RocksDB deletes a table or log only after it has appended that change to the manifest. The
+ * copy is therefore consistent if the manifest is the same before and after it; otherwise it is repeated.
  *
  * @param beforeFile called before each file is copied
  */

@@ -1,4 +1,6 @@
-/** Tools parse `INFO`, so it must have the fields of Redis 8.8 in the same order, except those that the manual excludes. */
+/**
+ * Tools parse `INFO`, so it must have the fields of Redis 8.8 in the same order, except those that the manual excludes.
+ */
 import test from 'ava';
 import { LiveServer } from '../live-server.js';
 

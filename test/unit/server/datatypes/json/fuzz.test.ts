@@ -1,4 +1,6 @@
-/** Seeded fuzzing of JSON text, paths and both RDB encodings. Valid input round-trips, and damaged input gets an error. */
+/**
+ * Seeded fuzzing of JSON text, paths and both RDB encodings. Valid input round-trips, and damaged input gets an error.
+ */
 import test from 'ava';
 import { encode, Token, Type } from 'cborg';
 import fc from 'fast-check';

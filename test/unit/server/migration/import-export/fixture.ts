@@ -1,4 +1,7 @@
-/** Runs `cartwheel import`, `restore`, `export`, `backup`, `follow` and `verify` inside the test's process, against in-memory servers. */
+/**
+ * Runs `cartwheel import`, `restore`, `export`, `backup`, `follow` and `verify` inside the test's process, against
+ * in-memory servers.
+ */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -54,7 +57,9 @@ export interface Fixture {
   readonly file: string;
   /** Sends a command and returns its reply with buffers converted to strings. Throws on an error reply. */
   ask(...words: readonly Word[]): Promise<unknown>;
-  /** Runs a command through a proxy that holds back the first request containing `marker` until `fault` has finished. */
+  /**
+   * Runs a command through a proxy that holds back the first request containing `marker` until `fault` has finished.
+   */
   disturbed(
     marker: string,
     fault: (proxy: FaultyProxy) => unknown,
