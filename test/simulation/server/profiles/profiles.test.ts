@@ -2,12 +2,12 @@ import test from 'ava';
 import { byMode } from '../../../run-mode.js';
 import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
 import { PROFILES } from './profiles.js';
-import { FAULT_MIXES } from './repeated-faults.js';
+import { FAULT_MIXES, TRANSACTION_SEEDS } from './repeated-faults.js';
 
 const CASES: readonly (readonly [name: keyof typeof PROFILES, seeds: number, title: string])[] = [
   ['leads', byMode(1, 4), 'updates of a key are serialized while nodes join, leave and fail'],
   ['once', byMode(5, 60), 'commands take effect exactly once around faults'],
-  ['transactions', byMode(3, FAULT_MIXES.length), 'transactions are atomic under repeated faults'],
+  ['transactions', byMode(3, TRANSACTION_SEEDS), 'transactions are atomic under repeated faults'],
   ['collections', byMode(1, FAULT_MIXES.length), 'collections lose no element under repeated faults'],
   ['growth', byMode(1, 6), 'collections of any size keep the writes of both sides of a network partition'],
 ];

@@ -50,6 +50,8 @@ const TRANSACTIONS: Subject = {
 
 const UNDECLARED: Subject = { ...TRANSACTIONS, workloads: [undeclaredScripts] };
 const UNDECLARED_SEED_PERIOD = 3;
+/** This many consecutive seeds run every mix of faults with both declared and undeclared keys. */
+export const TRANSACTION_SEEDS = UNDECLARED_SEED_PERIOD * FAULT_MIXES.length;
 
 const COLLECTIONS: Subject = {
   workloads: [members, pushesAndPops, increments('field'), increments('score'), recreatedSet, markedWords],

@@ -20,6 +20,7 @@ const RUN_UNDECLARED = `-- undeclared\n${RUN_ARGUMENTS}`;
 const RUN_ARGUMENTS_SHA = createHash('sha1').update(RUN_ARGUMENTS).digest('hex');
 
 const FORMS = ['multi', 'multi', 'eval', 'evalsha', 'undeclared', 'single'] as const;
+const STRING_SHARES = [0, 0.5, 1];
 
 /** An append, or a read if `value` is undefined. */
 interface Planned {
@@ -28,13 +29,18 @@ interface Planned {
 }
 
 export function undeclaredScripts(stage: Stage): Workload {
-  return transactions(stage, ['undeclared']);
+  // With two leaders only lists can be checked, so a run on strings would check nothing.
+  return transactions(stage, ['undeclared'], stage.isOrdered ? STRING_SHARES : [0]);
 }
 
-export function transactions(stage: Stage, allowed: readonly (typeof FORMS)[number][] = FORMS): Workload {
+export function transactions(
+  stage: Stage,
+  allowed: readonly (typeof FORMS)[number][] = FORMS,
+  stringShares = STRING_SHARES,
+): Workload {
   const { random } = stage;
   const keys = stage.keys('t', random.between(2, 5));
-  const stringShare = random.pick([0, 0.5, 1]);
+  const stringShare = random.pick(stringShares);
   const strings = new Set(keys.filter(() => random.chance(stringShare)));
   const forms = stage.someOf(allowed);
   const history: Transaction[] = [];
