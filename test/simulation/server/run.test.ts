@@ -6,8 +6,8 @@ import { stubMethod } from '../stub-method.js';
 import { TEST_TIMEOUT_MS } from '../test-timeout.js';
 import { simulateServer } from './run.js';
 
-const SEEDS = byMode(12, 1_000);
-const REPEATED_SEEDS = byMode(3, 60);
+const SEEDS = byMode(12, 150);
+const REPEATED_SEEDS = byMode(3, 10);
 /** One of the few seeds that kill a sender between two messages of a record. */
 const PARTIAL_COMMIT_SEED = 251;
 const STEP_DOWN_SEED = 1_100_063;

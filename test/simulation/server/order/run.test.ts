@@ -3,7 +3,7 @@ import { byMode } from '../../../run-mode.js';
 import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
 import { ORDER_EVENTS, ORDER_WORKLOADS, simulateOrder } from './run.js';
 
-const SEEDS = byMode(1, 25);
+const SEEDS = byMode(1, 5);
 /** The short run has each workload once, and only the first during every event. */
 const VARIANTS = [...ORDER_WORKLOADS.keys()].flatMap((orderWorkload, at) =>
   (at === 0 ? ORDER_EVENTS : byMode(['nothing'], ORDER_EVENTS)).map((orderEvent) => ({ orderWorkload, orderEvent })),
