@@ -46,7 +46,7 @@ export class LongRun {
   #options;
   #recordPath;
   #digest = digestOfSources();
-  /** The seed, and for each entry point that has passed, its files, tests and time, and the digest of the sources. */
+  /** The seed, the shard's files, and for each entry point that has passed, its files, tests, time and digest. */
   #record;
   #finished = [];
 
@@ -63,9 +63,11 @@ export class LongRun {
 
   /** Returns the result of each entry point of the shard, recorded or new. */
   async run() {
+    const entries = this.#ownEntries();
+    this.#record.assigned = entries.flatMap(({ files }) => files);
     this.#save();
     const pending = [];
-    for (const entry of shardsOf(entryPoints(), this.#options.shardCount)[this.#options.shard - 1]) {
+    for (const entry of entries) {
       const recorded = this.#record.entries[entry.path];
       if (entry.files.every((file) => recorded?.files.includes(file))) this.#finished.push(recorded);
       else pending.push(entry);
@@ -87,6 +89,16 @@ export class LongRun {
     for (const result of sorted) console.log(headingOf(result));
     const outdated = sorted.filter(({ digest }) => digest !== this.#digest).length;
     if (outdated > 0) console.log(`${outdated} of these passed on other code, and did not run again.`);
+  }
+
+  /** Adding or removing a file moves others between shards. A shard keeps those that it has not passed yet. */
+  #ownEntries() {
+    const { assigned = [], entries } = this.#record;
+    const passed = Object.values(entries).flatMap(({ files }) => files);
+    const owed = assigned.filter((file) => !passed.includes(file));
+    const all = entryPoints();
+    const share = shardsOf(all, this.#options.shardCount)[this.#options.shard - 1];
+    return [...new Set([...share, ...all.filter(({ files }) => files.some((file) => owed.includes(file)))])];
   }
 
   async #runEntry(entry) {
@@ -146,9 +158,9 @@ function shardsOf(entries, count) {
   return shards;
 }
 
-/** Includes the manual, because tests run its examples. */
+/** Includes the version of Node.js, and the manual, because tests run its examples. */
 function digestOfSources() {
-  const hash = createHash('sha256');
+  const hash = createHash('sha256').update(process.version);
   const add = (name) => {
     const path = join(ROOT, name);
     const stat = statSync(path, { throwIfNoEntry: false });

@@ -117,3 +117,11 @@ test('a long run counts the results of other code only on request, and says so',
   t.like(run(['--long', '--resume']), { status: 1, titles: '' });
   t.like(run(['--long']), { status: 0, titles: 'a,b,c' });
 });
+
+test('a resumed shard repeats its failed file, even if a new file has moved that to another shard', (t) => {
+  const { run, addFile } = createProject(t, { b: ['b'], c: ['c'] });
+  const shard = ['--long', '--shard', '2/2'];
+  t.like(run(shard, { FAIL: 'c' }), { status: 1, titles: 'c' });
+  addFile('a', ['a']);
+  t.like(run([...shard, '--resume'], { FAIL: 'c' }), { status: 1, titles: 'b,c' });
+});
