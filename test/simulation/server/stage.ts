@@ -32,6 +32,8 @@ export class Stage {
   excuses: ((reply: Reply) => boolean) | undefined;
   /** How many commands and transactions have succeeded. */
   successes = 0;
+  /** A reply that takes longer is a violation, even during a fault. */
+  replyUsMax = Number.POSITIVE_INFINITY;
   readonly #clients: Client[] = [];
   #uniqueCount = 0;
 
@@ -169,6 +171,7 @@ export class Stage {
     const text = `${client} ${shown(command)} (sent at ${sentUs} µs): ${error ?? shown([JSON.stringify(value)])}`;
     this.cluster.small.trace.line(machine.host, text);
     if (error === undefined && value !== 'QUEUED' && command[0] !== 'MULTI') this.successes++;
+    if (reply.endedUs - sentUs > this.replyUsMax) this.report(`late reply: ${machine.host} ${text}`);
     if (this.excuses?.(reply) && isCausedByFault(reply)) return;
     const kind = error && replyViolation(reply, this.faultsSince(sentUs), this.configuration);
     if (kind) this.report(`${kind}: ${machine.host} ${text}`);

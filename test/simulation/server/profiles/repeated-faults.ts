@@ -25,6 +25,7 @@ export const FAULT_MIXES: readonly (readonly InjectorKind[])[] = [
 
 /** The first fault finds requests in flight. */
 const LEAD_IN_US = 50_000;
+const REPLY_US_MAX = 30_000_000;
 
 interface Subject {
   readonly workloads: readonly CreateWorkload[];
@@ -80,6 +81,7 @@ function simulate(subject: Subject, { seed, print }: RunOptions): Promise<Server
   const mayPartition = faults.some((kind) => !INJECTORS[kind].isSteady);
   const plan = { random, settings, workloads: subject.workloads, title: faults.join(', '), mayPartition, print };
   return runProfile(plan, async (stage, step) => {
+    stage.replyUsMax = REPLY_US_MAX;
     await underLoad(stage, step, subject.load, async () => {
       await stage.sleep(LEAD_IN_US);
       for (const kind of faults) INJECTORS[kind].begin(stage.cluster.small, random.fork());
