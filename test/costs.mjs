@@ -17,8 +17,14 @@ export const SHORT_FORMS = {
   'commands/table': ['*: replies match Redis (RESP3)'],
 
   'integration/always-writable': ['* while one of three gets SIGKILL'],
+  'integration/boot': [
+    'a single node serves with default quorums *',
+    'an unknown option is named on standard error, with *',
+  ],
   'integration/cart': [],
   'integration/chaos': [],
+  'integration/console/port': ['bad requests get an error message and leave the *'],
+  'integration/deploy/pre-stop': ['the denial of an expired token is reported as *'],
   'integration/dns/tls': [],
   'integration/durability': ['* acknowledged writes survive SIGKILL of all three nodes'],
   'integration/embedded': ['instances are independent, *', 'invalid arguments reject the promise'],
@@ -26,10 +32,18 @@ export const SHORT_FORMS = {
   'integration/health': [],
   'integration/ioredis': [],
   'integration/libraries/applications': [],
+  'integration/libraries/bullmq': [
+    'BullMQ: jobs run by priority, then in FIFO order, *',
+    'BullMQ: getWorkers() finds the workers of all nodes *',
+  ],
   'integration/libraries/cache-manager': [],
   'integration/libraries/ioredis-collections': [],
   'integration/libraries/ioredis-scripts': [],
   'integration/libraries/locks': [],
+  'integration/libraries/node-redis': [
+    'node-redis: a plain client sets, gets, counts, *',
+    'node-redis: binary values round-trip',
+  ],
   'integration/libraries/node-redis-collections': [],
   'integration/libraries/rate-limiter-flexible': [],
   'integration/libraries/socket-io-streams': [],
@@ -49,11 +63,16 @@ export const SHORT_FORMS = {
   'simulation/claims': ['a claim ends when keys under its prefix become strict'],
   'simulation/cleanup-pace': [],
   'simulation/client-caching': [],
+  'simulation/clock-skew': [
+    'the later of two writes wins only because nodes *',
+    'a node with a wrong clock uses the time of its *',
+  ],
   'simulation/collection-copy': [],
   'simulation/collection-scenarios': [
     'an element pushed while another node pops *',
     'a node that reconnects late does not resurrect *',
   ],
+  'simulation/commit-histories': ['a request is in doubt if the only replica that *'],
   'simulation/complete-scans': [],
   'simulation/configured-users': [],
   'simulation/deleted-collections': [],
@@ -66,6 +85,7 @@ export const SHORT_FORMS = {
   'simulation/leader-scenarios': ['a leader that is cut off does not overwrite *'],
   'simulation/merging/bounds': [],
   'simulation/merging/examples': ['the examples of conflicts hold with small collections'],
+  'simulation/merging/histories': ['sites: a key that is refilled before the row *'],
   'simulation/merging/random': [],
   'simulation/missed-writes': ['a leader sees what a fallback has committed *'],
   'simulation/old-collections': ['a conversion keeps the rows of an old key *'],
@@ -74,8 +94,16 @@ export const SHORT_FORMS = {
   'simulation/preloading': ['the next leader preloads a sorted set that replaces *'],
   'simulation/readiness': ['a restarted node becomes ready only when *'],
   'simulation/replicas-down': [],
+  'simulation/returning-primaries': [
+    'a large collection is complete before its orphans *',
+    'a collection that was deleted as empty returns with *',
+  ],
   'simulation/server/backlog': [],
   'simulation/server/client-ids': [],
+  'simulation/server/connection-order': [
+    'DYNAMO ORDER overrides command-order for one *',
+    'a long pipeline takes a few round trips, in either *',
+  ],
   'simulation/server/hosts': ['jobs on a large collection and visits wait *'],
   'simulation/server/large-jobs': ['a script that finds each key in the previous one *'],
   'simulation/server/late-rows': [],
@@ -85,6 +113,10 @@ export const SHORT_FORMS = {
   'simulation/server/profiles/profiles': ['commands take effect exactly once around faults'],
   'simulation/server/run': ['a node that steps down while it announces its view *'],
   'simulation/server/scaling': [],
+  'simulation/server/score-index': [
+    'the next leader has the index of a large set before *',
+    'an index survives a clean restart, is rebuilt after *',
+  ],
   'simulation/server/slow-nodes': ['a node with a slow disk hands over its keys, *'],
   'simulation/server/upkeep': ['an idle collection stays packed *'],
   'simulation/shared-machines': ['on machines aab, *'],
@@ -93,6 +125,7 @@ export const SHORT_FORMS = {
   'simulation/sites/json': ['sites: JSON increments that overflow *', 'sites: a change to a JSON document *'],
   'simulation/sites/late-expiry': [],
   'simulation/sites/random': [],
+  'simulation/sites/replication': ['sites: a write that a running sender has missed is *'],
   'simulation/sites/upgrade': [],
   'simulation/strict': ['strict keys behave as on one server, under all faults'],
   'simulation/strict-transition': ['keys become strict * if a node restarts during the transition'],
@@ -102,27 +135,117 @@ export const SHORT_FORMS = {
   'simulation/zone-outage': ['two zones that were cut off from each other catch up *'],
 
   'unit/cluster/collections/long-commands': [],
+  'unit/cluster/collections/packed/packed-elements': [
+    'the memory of a packed queue depends only on its *',
+    'PackedMap behaves like a Map',
+  ],
+  'unit/cluster/repair/rebalance/rebalancer': [
+    'a joining node receives each row once, and the *',
+    'empty partitions move too',
+  ],
   'unit/cluster/storage/counts/collection-counts-random': [],
+  'unit/cluster/storage/disk/journal-loss': [
+    'a synced journal row is not trimmed until the row *',
+    'a synced journal row is not trimmed until the large *',
+  ],
+  'unit/cluster/storage/disk/journal-store': [
+    'the journal store satisfies the store contract',
+    'after a restart, journal rows are returned in *',
+  ],
+  'unit/cluster/storage/disk/value-collector': [
+    'the space of overwritten values is reclaimed once *',
+    'the larger window for a backlog reads many wide *',
+  ],
+  'unit/cluster/storage/disk/value-crash': [],
+  'unit/cluster/storage/disk/value-store': [
+    'the value store satisfies the store contract for *',
+    'RocksDB gets the reference to a large value only at *',
+  ],
   'unit/cluster/storage/journal/damaged-log': [],
+  'unit/cluster/storage/replica/bulk-writes': [
+    'bulk inserts and deletes bypass the cache and the *',
+    'listeners learn which rows come from another site, *',
+  ],
+  'unit/cluster/storage/replica/elements': ['finding the head of a queue stays cheap after *'],
+  'unit/cluster/storage/replica/write-together': [
+    'a kill at any moment leaves all rows of an atomic *',
+    'after a store failure, rewriting one row of an *',
+  ],
+  'unit/cluster/versioning/codec': [
+    'an object survives being encoded and decoded',
+    'the encoding does not depend on the insertion order *',
+  ],
+  'unit/cluster/versioning/sole-sibling': ['a write to a list gives the bytes of the general merge'],
   'unit/scripts/test-suites': [],
+  'unit/server/acl/user-store': [
+    'by default there is one unrestricted user without a *',
+    'a default user configured only by requirepass gets *',
+  ],
+  'unit/server/commands/admin/server': [
+    'COMMAND lists as many commands as COMMAND COUNT reports',
+    'COMMAND DOCS documents arguments and subcommands',
+  ],
   'unit/server/commands/cluster/slot-admin-stubs': [],
   'unit/server/commands/collections-in-transactions': [],
+  'unit/server/commands/forwarded-jobs': [
+    'a forwarded function publishes once, before what *',
+    'after the leader has lost a script, the origin *',
+  ],
+  'unit/server/commands/functions': [
+    'a slow function does not block other clients, and *',
+    'FUNCTION STATS shows a running function, and *',
+  ],
   'unit/server/commands/hashes/hexpire-httl': [],
   'unit/server/commands/hashes/large-replies': [],
+  'unit/server/commands/info/info-values': [
+    'slow log totals survive SLOWLOG RESET, and do not *',
+    'failed saves are counted until one succeeds',
+  ],
   'unit/server/commands/json/documents': ['a document has a type, a TTL, *'],
   'unit/server/commands/key-listings': [],
   'unit/server/commands/keys/cluster-scan': [],
+  'unit/server/commands/large-collections': [
+    'a transaction loads a large collection only if a *',
+    'a transaction deletes an unloaded large collection, *',
+  ],
   'unit/server/commands/large-key-loads': [],
   'unit/server/commands/large-requests': [],
   'unit/server/commands/linsert-names': [],
   'unit/server/commands/observed-scripts': [],
+  'unit/server/commands/pipelines': [
+    'a pipeline spanning several socket reads stays *',
+    'requests that arrive in chunks during a client *',
+  ],
+  'unit/server/commands/pubsub/cross-node': [
+    'each message reaches every subscriber of the *',
+    'patterns and shard channels work across nodes, with *',
+  ],
   'unit/server/commands/pubsub/expired-keys': ['each expiry is published once per cluster, *'],
+  'unit/server/commands/pubsub/keyspace-events': ['each keyspace event is delivered once to the *'],
   'unit/server/commands/pubsub/short-ttls': [],
   'unit/server/commands/replaced-collections': [],
+  'unit/server/commands/replication/send-rdb': [
+    'an rdb-only client gets all databases and *',
+    'rdb-filter-only selects only the libraries, or nothing',
+  ],
+  'unit/server/commands/scripting': [
+    'scripts see the same Redis version as clients',
+    'a slow script does not block other clients, and *',
+  ],
+  'unit/server/commands/scripts-on-remote-keys': ['a script runs while the leader of its keys pauses *'],
   'unit/server/commands/sets/spop-srandmember': [],
   'unit/server/datatypes/json/fuzz': ['a value survives as text, *', 'any path gives an error or matches *'],
   'unit/server/datatypes/rdb/older-streams': [],
+  'unit/server/migration/import-export/backup-content': [
+    'a plain DUMP and RESTORE keep field TTLs and the *',
+    'a backup defaults to the oldest RDB version that *',
+  ],
   'unit/server/migration/import-export/large-keys': [],
+  'unit/server/migration/import-export/restore-target': [
+    'existing keys and libraries that differ are *',
+    'a key that a client writes into an empty database *',
+  ],
+  'unit/server/scripting/lua-libraries': ['the Lua libraries match redis-server on random input'],
 };
 
 /** Estimates of the time that a file adds to the long run. Only their ratios matter. The first match applies. */
