@@ -2,13 +2,10 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../ports/transport.js';
-import { DirectWriter } from './direct-writes.js';
 import { TimedLookup } from './node-lookup.js';
 import { connectShared, readingShared } from './shared-reads.js';
 
 const BACKLOG = 128;
-/** Write completions are ignored, because callers poll `queuedBytes` instead. */
-const IGNORE_RESULT = (): void => undefined;
 
 /** A link over a socket: TCP, or TLS on top of it. */
 export class SocketLink implements Link {
@@ -16,16 +13,13 @@ export class SocketLink implements Link {
   #reason: string | undefined;
   /** The reason if the other side has ended the connection. */
   endText = 'the other end closed the connection';
-  readonly #direct: DirectWriter;
 
   constructor(
     private readonly socket: net.Socket,
     readonly remoteAddress: string,
     private readonly lookup?: TimedLookup,
     private readonly formatError = errorText,
-  ) {
-    this.#direct = new DirectWriter(socket);
-  }
+  ) {}
 
   get lookupUs(): number {
     return this.lookup?.elapsedUs ?? 0;
@@ -48,15 +42,13 @@ export class SocketLink implements Link {
   write(bytes: Buffer): boolean {
     const { socket } = this;
     if (socket.destroyed || socket.writableEnded) return true;
-    const isSent = this.#direct.write(bytes, IGNORE_RESULT);
-    if (isSent !== undefined) return isSent;
     socket.write(bytes);
     // Node writes at once. If nothing is queued, the kernel has copied everything.
     return socket.writableLength === 0;
   }
 
   queuedBytes(): number {
-    return Math.max(this.socket.writableLength, this.#direct.queuedBytes);
+    return this.socket.writableLength;
   }
 
   pause(): void {

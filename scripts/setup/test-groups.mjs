@@ -16,7 +16,7 @@ const NEEDS_OWN_PROCESS = [
   // Ava starts once the first file has declared its tests, and does not wait for a top-level await in another.
   /^(const .*)?await /m,
   // These modules measure, patch or depend on the state of the whole process.
-  /\/(heap-bytes|power-loss|direct-writes)\.js['"]/,
+  /\/(heap-bytes|power-loss)\.js['"]/,
 ];
 
 /** Returns the names of all test files. The name of `test/fuzz/lua-fuzz.long.test.ts` is `fuzz/lua-fuzz.long`. */

@@ -27,8 +27,6 @@ const NODE_PACKAGE =
 /** The command from the systemd unit. */
 const [, COMMAND = ''] =
   /^ExecStart=(.+)$/m.exec(readFileSync(join(ROOT, 'scripts/deploy/cartwheel.service'), 'utf8')) ?? [];
-/** Direct writes rely on a Node.js internal. If a version changes it, they would silently become slower. */
-const DIRECT_WRITES_TEST = join(ROOT, 'dist/test/unit/cluster/wire/direct-writes.test.js');
 /** Link targets that the package omits: code, its folders and the linter's configuration. */
 const SOURCE_CODE = /\.(?:tsx?|mjs|lua)$|^[^.]*$|^\.biome/;
 const RUNNERS = ['bullmq@6', 'jest@30', 'vitest@3'];
@@ -118,7 +116,6 @@ for (const major of byMode([Number.parseInt(process.versions.node, 10)], [20, 22
       // All output must be info-level log lines, so Node.js printed no warning about its flags.
       for (const text of printed().trimEnd().split('\n')) t.regex(text, /^\{"level":30,/);
     }
-    await run(t, path, 'node', join(ROOT, 'node_modules/ava/entrypoints/cli.mjs'), DIRECT_WRITES_TEST);
   });
 }
 

@@ -2,7 +2,6 @@
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
-import { DirectWriter } from '../../../cluster/wire/direct-writes.js';
 import type { ClientScheduler } from './client-scheduler.js';
 
 /** Writes to a socket one chunk at a time, because a socket reports progress only when an entire write completes. */
@@ -11,15 +10,8 @@ export class SocketWriter {
   #progressUs = 0;
   #unsent = 0;
   #writesPending = 0;
-  readonly #direct: DirectWriter;
-  /** Whether the current chunk bypassed the stream. If so, stream callbacks refer to earlier chunks. */
-  #isDirect = false;
   #discards = false;
   readonly #written = (error?: Error | null): void => this.#writeDone(error);
-  readonly #onDirectSent = (): void => {
-    this.#unsent = 0;
-    this.onSent();
-  };
 
   /**
    * @param onSent called when the kernel has accepted the rest of a chunk that `write` could not send synchronously.
@@ -28,9 +20,7 @@ export class SocketWriter {
     private readonly socket: Duplex,
     private readonly clock: Clock,
     private readonly onSent: () => void,
-  ) {
-    this.#direct = new DirectWriter(socket);
-  }
+  ) {}
 
   /** Size of the chunk still being written. The next chunk may be written only when this is 0. */
   get unsentBytes(): number {
@@ -50,9 +40,9 @@ export class SocketWriter {
     if (this.#discards) return true;
     // A destroyed socket silently drops writes. Count the bytes as unsent, so that no more replies are produced.
     if (!this.socket.destroyed) {
-      this.#isDirect = true;
-      const isTaken = this.#direct.write(bytes, this.#onDirectSent) ?? this.#writeToStream(bytes);
-      if (isTaken) return true;
+      this.#writesPending++;
+      this.socket.write(bytes, this.#written);
+      if (this.socket.writableLength === 0) return true;
     }
     this.#unsent = bytes.length;
     this.#progressUs = this.clock.monotonicUs();
@@ -65,16 +55,9 @@ export class SocketWriter {
     this.#unsent = 0;
   }
 
-  #writeToStream(bytes: Buffer): boolean {
-    this.#isDirect = false;
-    this.#writesPending++;
-    this.socket.write(bytes, this.#written);
-    return this.socket.writableLength === 0;
-  }
-
   #writeDone(error?: Error | null): void {
     this.#writesPending--;
-    if (error || this.#isDirect) return;
+    if (error) return;
     // Ignore late callbacks for writes that completed synchronously.
     if (this.#writesPending > 0 || this.#unsent === 0) return;
     this.#unsent = 0;

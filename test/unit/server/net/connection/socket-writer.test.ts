@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
-import { DirectWriter } from '../../../../../cluster/wire/direct-writes.js';
 import { SocketWriter } from '../../../../../server/net/connection/socket-writer.js';
 
 test('a write to a failed socket stays unsent and never triggers the sent callback', async (t) => {
@@ -18,7 +17,7 @@ test('a write to a failed socket stays unsent and never triggers the sent callba
   t.is(writer.unsentBytes, 1_000_000);
 });
 
-test('the sent callback fires once, after the whole chunk is sent, even if the previous write used the stream', async (t) => {
+test('the sent callback fires once, after the whole chunk is sent, even right after a short write', async (t) => {
   const server = createServer();
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -32,10 +31,9 @@ test('the sent callback fires once, after the whole chunk is sent, even if the p
   let sent = 0;
   const writer = new SocketWriter(here, { nowMs: () => 0, monotonicUs: () => 0 }, () => {
     sent++;
-    t.is(here.destroyed ? 0 : new DirectWriter(here).queuedBytes, 0);
+    t.is(here.writableLength, 0);
   });
-  // A process's first write goes through the stream, to learn how to make direct writes. Its callback fires after the
-  // second write has started.
+  // The first write's callback fires after the second write has started.
   t.true(writer.write(Buffer.from('first')));
   t.false(writer.write(Buffer.alloc(20_000_000)));
   await setImmediate();
