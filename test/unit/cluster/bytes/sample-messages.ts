@@ -35,7 +35,7 @@ const ADDRESS = new Address(PARTITION, 3, KEY);
 const CURSOR = { db: 3, key: KEY };
 const US = 1_700_000_000_000_000;
 
-/** Stands in for a dependency of which the code uses only these members. */
+/** A stub for a dependency of which the code uses only these members. */
 const partial = <T>(members: object): T => members as T;
 
 function sample<T>(value: T, write: (value: T) => Buffer | Promise<Buffer>, read: Sample['read']): Sample {

@@ -34,7 +34,7 @@ test('--compare passes the revision through unchanged', (t) => {
 });
 
 test('the throughput benchmark reports invalid options', (t) => {
-  t.throws(() => read('--only', 'nobody'), { message: /^--only: expected one of buffer3,/ });
+  t.throws(() => read('--only', 'absent'), { message: /^--only: expected one of buffer3,/ });
   t.throws(() => read('--loads', 'none'), { message: /^--loads: expected some of plain,/ });
   t.throws(() => read('--loads', 'plain,--cluster'), { message: /^--loads: expected some of plain,/ });
   t.throws(() => read('--rounds', '0'), { message: /^--rounds/ });
