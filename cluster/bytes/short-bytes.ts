@@ -63,7 +63,7 @@ export function textOf(bytes: Uint8Array, start = 0, end = bytes.length): string
 }
 
 /** Caches of recent strings and copies, indexed by `hashOfShort`. Each cached copy keeps its pool allocated. */
-const RECENT = 512;
+const RECENT = 1024;
 const texts: string[] = Array.from({ length: RECENT }, () => '');
 const copies: Buffer[] = Array.from({ length: RECENT }, () => Buffer.alloc(0));
 

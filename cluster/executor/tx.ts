@@ -28,7 +28,7 @@ import { isBlind } from '../updates/set.js';
 import type { Update } from '../updates/update.js';
 import { applyRetry, applyUpdate } from '../updates/update.js';
 import type { UpdateOutcome } from '../updates/update-kind.js';
-import { tombstoneOf } from '../updates/update-kind.js';
+import { tombstoneOf, unchanged } from '../updates/update-kind.js';
 import type { Written } from '../versioning/codec.js';
 import { type CollectionType, collectionTypeOf } from '../versioning/collection.js';
 import { keyExpiryMs } from '../versioning/key-expiry.js';
@@ -375,6 +375,7 @@ export class Tx implements Keys {
     // A TTL for a collection without elements would later hide the concurrent writes of others.
     const object = change.kind === 'expire' && isOnlyHeader(this.#batch, slot) ? null : slot.object;
     if (ranSince !== undefined) return applyRetry(object, change, slot.updateContext(), ranSince);
+    if (object === null && change.kind === 'delete') return unchanged(undefined);
     const { hybridClock } = this.#batch.deps.quorum;
     const isFast = change.kind === 'increment' && object !== null;
     const fast = isFast ? tryFastIncrement(object, change, slot.actorId, this.#nowMs, hybridClock.nowUs()) : undefined;

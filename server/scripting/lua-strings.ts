@@ -4,7 +4,8 @@
 import { bytesOfText, copyOf } from '../../cluster/bytes/short-bytes.js';
 import { doubleText } from '../protocol/resp/number-text.js';
 
-const SLOTS = 512;
+/** The scripts of a job queue use hundreds of constants, and two that share a slot are copied at every use. */
+const SLOTS = 2048;
 const NUMBER_SLOTS = 64;
 const SLOT_WORDS = 16;
 const WORD_BYTES = 4;

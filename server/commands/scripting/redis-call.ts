@@ -6,7 +6,6 @@ import type { ClientConnection } from '../../net/connection/connection.js';
 import { Caller, type JobContext } from '../../net/connection/job-context.js';
 import { ReplySlot } from '../../net/connection/reply-queue.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
-import { KEY_LISTINGS, repliesSynchronously } from '../../protocol/catalog/described-command.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { InterruptPoint, ScriptHost, Stop } from '../../scripting/script-host.js';
 import type { TimeBudget } from '../../scripting/time-budget.js';
@@ -20,8 +19,6 @@ import { KeyListings } from './key-listings.js';
 
 const WRONG_COUNT = 'ERR Wrong number of args calling Redis command from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
-/** These commands have side effects, so read-only scripts may not call them. */
-const PUBLISHING: readonly string[] = ['publish', 'spublish'];
 const LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
 
 /** A script's permissions beyond ACL rules, and the collectors for its side effects. */
@@ -37,18 +34,6 @@ export interface ScriptRights {
   /** Set if another node has forwarded the script. */
   readonly remote: RemoteCaller | undefined;
 }
-
-/** Cached command properties that are checked on every call from a script. */
-interface Traits {
-  readonly run: Handler;
-  readonly isAllowed: boolean;
-  readonly listsKeys: boolean;
-  readonly writes: boolean;
-  readonly publishes: boolean;
-  readonly needsMemory: boolean;
-}
-
-const TRAITS = new WeakMap<Command, Traits>();
 
 /** Captures the replies of a script's commands. */
 class ScriptSlot extends ReplySlot {
@@ -88,8 +73,8 @@ export class ScriptCalls extends Caller implements ScriptHost {
     this.isWaiting = false;
     const command = server.commands.resolve(args);
     if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
-    const traits = TRAITS.get(command) ?? this.#traits(command, args);
-    const refusal = this.#refusal(command, traits, args) ?? unconfirmedPatternError(server, command.row, args);
+    const traits = command.scriptTraits;
+    const refusal = this.#refusal(command, args) ?? unconfirmedPatternError(server, command.row, args);
     if (job.keys.isStuck) return 'again';
     if (refusal !== undefined) return this.#reject(command, refusal);
     const elsewhere = homeRefusal(server, command.row, args);
@@ -111,7 +96,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
     const call = { server, connection, caller: this, job: observed, args, slot };
     const undo = canPause && job.keys.mayWait === true && this.budget.mayPause() ? this.#savepoint() : undefined;
     if (traits.listsKeys) this.#listKeys(command, call);
-    else traits.run(call);
+    else (traits.run as Handler)(call);
     const { sent } = slot;
     slot.sent = undefined;
     this.isWaiting = undo !== undefined && job.keys.missing?.length !== 0;
@@ -179,25 +164,9 @@ export class ScriptCalls extends Caller implements ScriptHost {
     return Buffer.from(`-${error.replace(/[\r\n]/g, ' ')}\r\n`, 'latin1');
   }
 
-  #traits(command: Command, args: readonly Buffer[]): Traits {
-    const { flags, name } = command.row;
-    const container = this.server.commands.find(args[0]);
-    const listsKeys = KEY_LISTINGS.includes(command.fullName);
-    const traits = {
-      run: command.row.run as Handler,
-      listsKeys,
-      isAllowed: listsKeys || [command, container].some((each) => each && repliesSynchronously(each.row)),
-      writes: flags.includes('write'),
-      publishes: PUBLISHING.includes(name),
-      needsMemory: flags.includes('denyoom'),
-    };
-    TRAITS.set(command, traits);
-    return traits;
-  }
-
-  #refusal(command: Command, traits: Traits, args: readonly Buffer[]): string | undefined {
+  #refusal(command: Command, args: readonly Buffer[]): string | undefined {
     if (!command.matchesArity(args.length)) return WRONG_COUNT;
-    const { isAllowed, writes, publishes, needsMemory } = traits;
+    const { isAllowed, writes, publishes, needsMemory } = command.scriptTraits;
     if (!isAllowed) return NOT_ALLOWED;
     if (this.rights.isReadonly && (writes || publishes))
       return 'ERR Write commands are not allowed from read-only scripts.';

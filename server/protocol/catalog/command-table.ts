@@ -4,6 +4,7 @@ import type { LatencyRecorder } from '../../../cluster/ports/latency.js';
 import { ARGUMENTS_MAX, FEW_ARGUMENTS } from '../resp/limits.js';
 import type { DescribedCommand } from './described-command.js';
 import { ACQUIRE, hasNxOption, type OrderClass, orderClassOf } from './order-class.js';
+import { type ScriptTraits, scriptTraitsOf } from './script-traits.js';
 
 /** A command's latency histogram, which monitoring/ provides. "Current" is the interval being recorded. */
 interface CommandLatencies extends LatencyRecorder {
@@ -27,6 +28,7 @@ export class Command<Run = unknown> {
   readonly argumentsMax: number;
   /** Undefined for a command without keys. */
   readonly orderClass: OrderClass | undefined;
+  readonly scriptTraits: ScriptTraits<Run>;
   /** Copied from `row`, because rows have many object shapes, which makes property access slow in V8. */
   readonly #arity: number;
   /** Number of calls to the handler. */
@@ -42,14 +44,15 @@ export class Command<Run = unknown> {
   /** The latency histogram. Undefined before the first call. */
   recording: CommandLatencies | undefined = undefined;
 
-  constructor(row: DescribedCommand<Run>, container?: string) {
+  constructor(row: DescribedCommand<Run>, container?: DescribedCommand) {
     this.row = row;
     this.#arity = row.arity;
     this.orderClass = orderClassOf(row);
-    this.fullName = container === undefined ? row.name : `${container}|${row.name}`;
+    this.scriptTraits = scriptTraitsOf(row, container);
+    this.fullName = container === undefined ? row.name : `${container.name}|${row.name}`;
     this.argumentsMax = row.takesMany === true || row.keys?.last === -1 ? ARGUMENTS_MAX : FEW_ARGUMENTS;
     this.subcommands =
-      row.subcommands && new NameIndex(row.subcommands.map((subcommand) => new Command(subcommand, row.name)));
+      row.subcommands && new NameIndex(row.subcommands.map((subcommand) => new Command(subcommand, row)));
   }
 
   orderClassFor(args: readonly Buffer[]): OrderClass | undefined {
