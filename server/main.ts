@@ -1,13 +1,19 @@
-#!/usr/bin/env -S GLIBC_TUNABLES=glibc.malloc.hugetlb=1 node --max-semi-space-size=16 --use-largepages=silent --v8-pool-size=1 --no-memory-reducer
+#!/usr/bin/env -S GLIBC_TUNABLES=glibc.malloc.hugetlb=1 node --max-semi-space-size=16 --initial-old-space-size=128 --use-largepages=silent --v8-pool-size=1 --no-memory-reducer
 // The shebang enables huge pages on Linux, because startup touches hundreds of megabytes and each new page costs a page
 // fault. It also limits V8 to one background thread for compilation and GC: on a small machine, four per node take CPU
 // from requests. V8's memory reducer is off, because it makes an idle node lose its optimised code.
+// V8 does not collect an old generation well below its initial size. A busy node with a small heap would otherwise mark
+// the whole program every few seconds, and recompile its closures each time.
 import { setFlagsFromString } from 'node:v8';
 import { subcommandOf } from './config/load-config.js';
 import { helpText } from './config/option-table.js';
 import { EMBEDDED } from './embedded/messages.js';
 import { versionText } from './protocol/product-version.js';
 
+// Only the main thread needs that size. Worker threads read the flag when they start.
+setFlagsFromString('--initial-old-space-size=0');
+// Few young objects survive, so coordinating a second thread costs more than copying them.
+setFlagsFromString('--no-parallel-scavenge');
 // Free young buffers synchronously. The background sweeper may be starved of CPU, and V8 marks the whole heap if too
 // many buffers pile up.
 setFlagsFromString('--no-concurrent-array-buffer-sweeping');
