@@ -153,7 +153,8 @@ export class ClientListener {
 
   #acceptPlain(accepted: net.Socket, path?: string): void {
     const socket = readingShared(accepted, true, (from, bytes) => {
-      from.emit('data', bytes);
+      // A socket that could not be replaced has emitted the event itself.
+      if (from !== accepted) from.emit('data', bytes);
     });
     this.#accept(socket, path);
     socket.resume();
