@@ -6,6 +6,11 @@ import { TimedLookup } from './node-lookup.js';
 import { connectShared, readingShared } from './shared-reads.js';
 
 const BACKLOG = 128;
+/**
+ * A socket joins its waiting writes into one, and counts all of it until the last byte is sent. Giving it about this
+ * much at a time keeps `queuedBytes` accurate. It must exceed the socket's high-water mark, so that 'drain' follows.
+ */
+const SOCKET_BYTES_MAX = 1024 * 1024;
 
 /** A link over a socket: TCP, or TLS on top of it. */
 export class SocketLink implements Link {
@@ -13,13 +18,18 @@ export class SocketLink implements Link {
   #reason: string | undefined;
   /** The reason if the other side has ended the connection. */
   endText = 'the other end closed the connection';
+  /** Writes that wait for the socket to drain. */
+  readonly #waiting: Buffer[] = [];
+  #waitingBytes = 0;
 
   constructor(
     private readonly socket: net.Socket,
     readonly remoteAddress: string,
     private readonly lookup?: TimedLookup,
     private readonly formatError = errorText,
-  ) {}
+  ) {
+    socket.on('drain', () => this.#writeWaiting());
+  }
 
   get lookupUs(): number {
     return this.lookup?.elapsedUs ?? 0;
@@ -42,13 +52,18 @@ export class SocketLink implements Link {
   write(bytes: Buffer): boolean {
     const { socket } = this;
     if (socket.destroyed || socket.writableEnded) return true;
+    if (this.#waiting.length > 0 || socket.writableLength >= SOCKET_BYTES_MAX) {
+      this.#waiting.push(bytes);
+      this.#waitingBytes += bytes.length;
+      return false;
+    }
     socket.write(bytes);
     // Node writes at once. If nothing is queued, the kernel has copied everything.
     return socket.writableLength === 0;
   }
 
   queuedBytes(): number {
-    return this.socket.writableLength;
+    return this.socket.writableLength + this.#waitingBytes;
   }
 
   pause(): void {
@@ -69,6 +84,19 @@ export class SocketLink implements Link {
     // Node holds a TLS write until the previous one completes, a tick later. It may carry the reason for closing.
     socket.removeAllListeners('data').end();
     setImmediate(() => socket.destroy());
+  }
+
+  #writeWaiting(): void {
+    const { socket } = this;
+    let count = 0;
+    socket.cork();
+    while (count < this.#waiting.length && socket.writableLength < SOCKET_BYTES_MAX) {
+      const bytes = this.#waiting[count++];
+      this.#waitingBytes -= bytes.length;
+      socket.write(bytes);
+    }
+    this.#waiting.splice(0, count);
+    socket.uncork();
   }
 }
 

@@ -1,3 +1,6 @@
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import net from 'node:net';
 import test from 'ava';
 import { nodeClock } from '../../../../cluster/ports/node-clock.js';
 import { nodeRandom } from '../../../../cluster/ports/node-random.js';
@@ -193,4 +196,34 @@ test('end-of-tick callbacks marked as last run after all others in the same tick
   });
   await until(() => order.length === 5);
   t.deepEqual(order, ['worked', 'sent', 'also sent', 'next tick', 'tick over']);
+});
+
+test('a link with a backlog keeps the order, and does not count what the peer has received', async (t) => {
+  const MIB = 2 ** 20;
+  const server = net.createServer().listen(0, HOST);
+  t.teardown(() => server.close());
+  await once(server, 'listening');
+  const { link } = dialled((server.address() as net.AddressInfo).port);
+  const [socket] = await once(server, 'connection');
+  const [written, read] = [createHash('md5'), createHash('md5')];
+  let [count, unread, excess] = [0, 0, 0];
+  const fill = () => {
+    while (unread < 24 * MIB && count < 500) {
+      const bytes = Buffer.alloc(2 ** (count % 21), count++);
+      written.update(bytes);
+      unread += bytes.length;
+      link.write(bytes);
+    }
+  };
+  fill();
+  t.true(link.queuedBytes() > MIB);
+  for await (const bytes of socket) {
+    read.update(bytes);
+    unread -= bytes.length;
+    fill();
+    excess = Math.max(excess, link.queuedBytes() - unread);
+    if (unread === 0) break;
+  }
+  t.is(read.digest('hex'), written.digest('hex'));
+  t.true(excess <= 2 * MIB, `${excess} bytes too many`);
 });
