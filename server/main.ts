@@ -2,15 +2,15 @@
 // The shebang enables huge pages on Linux, because startup touches hundreds of megabytes and each new page costs a page
 // fault. It also limits V8 to one background thread for compilation and GC: on a small machine, four per node take CPU
 // from requests. V8's memory reducer is off, because it makes an idle node lose its optimised code.
-// V8 does not collect an old generation well below its initial size. A busy node with a small heap would otherwise mark
-// the whole program every few seconds, and recompile its closures each time.
+// The initial size of the old generation makes full collections rarer. A busy node with a small heap would otherwise
+// run one every few seconds.
 import { setFlagsFromString } from 'node:v8';
 import { subcommandOf } from './config/load-config.js';
 import { helpText } from './config/option-table.js';
 import { EMBEDDED } from './embedded/messages.js';
 import { versionText } from './protocol/product-version.js';
 
-// Only the main thread needs that size. Worker threads read the flag when they start.
+// Reset this flag of the shebang, so that worker threads keep the default size.
 setFlagsFromString('--initial-old-space-size=0');
 // Few young objects survive, so coordinating a second thread costs more than copying them.
 setFlagsFromString('--no-parallel-scavenge');
