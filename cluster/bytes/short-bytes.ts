@@ -2,7 +2,6 @@
  * HOT PATH. Allocates, copies, compares and converts short byte strings. The methods of `Buffer` check their arguments,
  * create views and call into C++, which costs more than a loop over a few bytes.
  */
-import { BufferView } from './buffer-view.js';
 
 const LOOP_BYTES_MAX = 64;
 const COPY_LOOP_MAX = 32;
@@ -21,7 +20,7 @@ export function allocBytes(length: number): Buffer {
     poolUsed = 0;
   }
   poolUsed += length;
-  return new BufferView(pool, poolUsed - length, length);
+  return Buffer.from(pool, poolUsed - length, length);
 }
 
 /** Copies `from[start .. end)` to `to`, which must be long enough. Returns the offset after the copy. */
@@ -41,7 +40,7 @@ export function copyOf(from: Uint8Array, start = 0, end = from.length): Buffer {
 
 /** Like `from.subarray(start, end)`. The range must lie within `from`. */
 export function partOf(from: Uint8Array, start: number, end: number): Buffer {
-  return new BufferView(from.buffer, from.byteOffset + start, end - start);
+  return Buffer.from(from.buffer, from.byteOffset + start, end - start);
 }
 
 /** Whether `bytes` equals `from[start .. end)`. */
@@ -52,14 +51,9 @@ export function hasSameBytes(bytes: Buffer, from: Uint8Array, start = 0, end = f
   return true;
 }
 
-/**
- * The method behind `Buffer.toString('latin1')`. Calling it directly skips checks that cost more than the conversion.
- */
-const { latin1Slice } = Buffer.prototype as { latin1Slice(this: Uint8Array, start: number, end: number): string };
-
-/** Like `bytes.toString('latin1', start, end)`. The range must lie within `bytes`. */
-export function textOf(bytes: Uint8Array, start = 0, end = bytes.length): string {
-  return latin1Slice.call(bytes, start, end);
+/** One character per byte. */
+export function textOf(bytes: Buffer, start = 0, end = bytes.length): string {
+  return bytes.toString('latin1', start, end);
 }
 
 /** Caches of recent strings and copies, indexed by `hashOfShort`. Each cached copy keeps its pool allocated. */

@@ -5,7 +5,6 @@
  * ready sockets have been read (`ports/node-timers.ts`).
  */
 import net from 'node:net';
-import { BufferView } from '../bytes/buffer-view.js';
 import { afterReads } from '../ports/node-timers.js';
 
 /** Matches libuv's read size. */
@@ -46,7 +45,7 @@ function deliverReads(): void {
   if (isDelivering || count === 0) return;
   isDelivering = true;
   for (let i = 0, start = READ_BYTES; i < count; start = ends[i++]) {
-    receivers[i]?.(new BufferView(gatheredMemory, start, ends[i] - start));
+    receivers[i]?.(Buffer.from(gatheredMemory, start, ends[i] - start));
     receivers[i] = undefined;
   }
   count = 0;

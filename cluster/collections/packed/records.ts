@@ -6,7 +6,6 @@
  *   length, index:  varints of 7 bits per byte, least significant first; the high bit marks a continuation
  * ```
  */
-import { BufferView } from '../../bytes/buffer-view.js';
 import { type FieldReader, FieldWriter, MalformedFields, readEach } from '../../bytes/byte-fields.js';
 import { copyBytes, textOf, writeText } from '../../bytes/short-bytes.js';
 import type { ActorId } from '../../versioning/actor.js';
@@ -248,7 +247,7 @@ export class Records {
   #view({ bytes, memory }: Slab): Buffer {
     const length = this.#length(bytes);
     this.#at += length;
-    return length === 0 ? EMPTY : new BufferView(memory, this.#at - length, length);
+    return length === 0 ? EMPTY : Buffer.from(memory, this.#at - length, length);
   }
 
   #double({ view }: Slab): number {

@@ -8,7 +8,6 @@
  *   chunk   | entry i32 | bytes u32 | bytes |
  * ```
  */
-import { BufferView } from '../../bytes/buffer-view.js';
 import { readU32, readWord, writeU32 } from '../../bytes/words.js';
 import { SLAB_BYTES, SLAB_LIVE_SHARE_MIN, SLABS_COMPACTED_MAX } from './limits.js';
 
@@ -76,7 +75,7 @@ export class RecordMemory {
     this.#lastViewSlab = held;
     this.#lastViewAt = at;
     // `subarray` would ask the engine for the underlying memory each time.
-    this.#lastView = new BufferView(this.#memory[slab], at, bytes);
+    this.#lastView = Buffer.from(this.#memory[slab], at, bytes);
     return this.#lastView;
   }
 

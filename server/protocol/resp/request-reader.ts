@@ -1,6 +1,5 @@
 /** HOT PATH. */
 import RedisParser from 'redis-parser';
-import { BufferView } from '../../../cluster/bytes/buffer-view.js';
 import { splitInline } from './inline-command.js';
 import type { RequestLimits } from './limits.js';
 import { FEW_ARGUMENTS, PARSED_AHEAD_BYTES, RUN_REQUESTS_MAX } from './limits.js';
@@ -288,7 +287,7 @@ export class RequestRun extends Uint8Array<ArrayBuffer> {
   override slice(start = 0, end = this.length): Buffer<ArrayBuffer> {
     const length = end - start;
     if (length <= WORD_BYTES_MAX) return this.#intern(start, length);
-    return new BufferView(this.#memory, this.#from + start, length);
+    return Buffer.from(this.#memory, this.#from + start, length);
   }
 
   #intern(start: number, length: number): Buffer<ArrayBuffer> {
@@ -297,8 +296,8 @@ export class RequestRun extends Uint8Array<ArrayBuffer> {
     const index = hash & (INTERN_TABLE_SIZE - 1);
     const known = interned[index];
     if (known !== undefined && this.#hasAt(start, length, known)) return known;
-    const word = new BufferView(this.#memory, this.#from + start, length);
-    if (missed[index] === hash) interned[index] = new BufferView(new Uint8Array(word).buffer, 0, length);
+    const word = Buffer.from(this.#memory, this.#from + start, length);
+    if (missed[index] === hash) interned[index] = Buffer.from(new Uint8Array(word).buffer, 0, length);
     else missed[index] = hash;
     return word;
   }
