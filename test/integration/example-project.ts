@@ -3,9 +3,11 @@
  * `embedding.md`.
  */
 import assert from 'node:assert';
+import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 import type { Redis } from 'ioredis';
 import { runProgram } from './processes.js';
 
@@ -43,7 +45,9 @@ export class ExampleProject {
   static async install(dir: string, ...packages: readonly string[]): Promise<ExampleProject> {
     mkdirSync(dir);
     writeFileSync(join(dir, 'package.json'), '{ "private": true }');
-    await runIn(dir, 'npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', '@types/node@20', ...packages);
+    const args = ['install', '--no-audit', '--no-fund', '--prefer-offline', '@types/node@20', ...packages];
+    // This may download and compile, which takes as long as the network and the machine need.
+    await promisify(execFile)('npm', args, { cwd: dir });
     return new ExampleProject(dir);
   }
 
