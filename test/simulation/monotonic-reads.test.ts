@@ -2,6 +2,7 @@ import test from 'ava';
 import type { World } from '../../cluster/ports/world.js';
 import { decodeStamp, encodeStamp, STAMP_BYTES } from '../../cluster/wire/forward-stamp.js';
 import type { Peer, QueryHandler } from '../../cluster/wire/peer.js';
+import { FEATURE_VERSIONS } from '../../cluster/wire/versions.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import type { Machine, Tampering } from './machine.js';
@@ -12,7 +13,7 @@ import { TEST_TIMEOUT_MS } from './test-timeout.js';
 const FIRST_SEED = 7_000;
 const SEEDS = byMode(2, 6);
 /** The search for the planted fault starts here. */
-const MUTATION_SEED = FIRST_SEED + 36;
+const MUTATION_SEED = FIRST_SEED + 44;
 const SEEDS_MAX = 200;
 const DURATION_MS = 5_000;
 const WITHIN_MS = 500;
@@ -68,9 +69,12 @@ test.serial('no read goes back in time while several nodes stall briefly at once
 longTest('forwarding a write to a second coordinator while the first may still respond is detected', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   for (let seed = MUTATION_SEED; seed < MUTATION_SEED + SEEDS_MAX; seed++) {
-    const { violations } = await simulateMonotonicReads({ seed, durationMs: DURATION_MS, tampering: HEDGED_FORWARDS });
+    // As during an upgrade, any primary coordinates. Otherwise only the leader would accept the write.
+    const options = { seed, durationMs: DURATION_MS, protocolVersionMax: FEATURE_VERSIONS.ordering - 1 };
+    const { violations } = await simulateMonotonicReads({ ...options, tampering: HEDGED_FORWARDS });
     if (violations.length === 0) continue;
     t.regex(violations[0] ?? '', /^wrong order/);
+    t.deepEqual((await simulateMonotonicReads(options)).violations, []);
     t.log(`seed ${seed}`);
     return;
   }

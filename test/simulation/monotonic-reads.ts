@@ -25,6 +25,7 @@ export interface MonotonicReadsOptions {
   readonly wrongClocks?: boolean;
   /** Kills and restarts nodes, one at a time. */
   readonly nodesDie?: boolean;
+  readonly protocolVersionMax?: number;
   readonly tampering?: Tampering;
 }
 
@@ -49,6 +50,7 @@ export async function simulateMonotonicReads(options: MonotonicReadsOptions): Pr
     random,
     jitterUs,
     keyspaces: [nodesDie ? STRICT_ROW : ROW],
+    protocolVersionMax: options.protocolVersionMax,
     tampering,
   });
   const { cluster, scheduler, violations } = small;

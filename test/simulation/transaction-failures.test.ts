@@ -1,6 +1,7 @@
 /** Scenarios in which participants of a transaction are isolated, crash or cannot write before the commit completes. */
 import test from 'ava';
 import type { Keys } from '../../cluster/executor/keys.js';
+import { TRANSFER_MS_MAX, WAIT_TO_LEAD_MS } from '../../cluster/quorum/eligibility/limits.js';
 import { STABLE_MS } from '../../cluster/wire/limits.js';
 import { longTest } from '../long-test.js';
 import { read } from './read-siblings.js';
@@ -146,7 +147,8 @@ longTest('a key is unlocked soon after the only replica of another key in its tr
   const beganMs = scenario.nowMs;
   await scenario.until('the other key', () => next.answer !== undefined);
   t.is(next.answer, 'done');
-  t.true(scenario.nowMs - beganMs < DETECTION_MS);
+  // The leaders change, and wait as long as they may for the write that cannot finish.
+  t.true(scenario.nowMs - beganMs < TRANSFER_MS_MAX + WAIT_TO_LEAD_MS);
   await scenario.until('the answer', () => request.answer !== undefined);
   t.is(request.answer, 'WriteQuorumNotMet');
   t.deepEqual(await scenario.read(leaderOfX, x), ['next']);
