@@ -71,7 +71,9 @@ longTest(
     const [port = 0] = cluster.ports;
     await cluster.node(2).kill();
     const client = new Redis({ port });
-    const keys = Array.from({ length: 8000 }, (_, k) => `k${k}`);
+    t.teardown(() => client.disconnect());
+    // Each of the two leaders keeps the hints of its own keys.
+    const keys = Array.from({ length: 16_000 }, (_, k) => `k${k}`);
     await Promise.all(keys.map((key) => client.set(key, 'v')));
     t.notRegex(await client.info('healing'), /^hints_dropped_full:0\r?$/m);
     await cluster.revive(2);
@@ -84,7 +86,6 @@ longTest(
       const versions = (await client.call('DYNAMO', 'VERSIONS', key)) as unknown[];
       t.is(versions[versions.indexOf('equal') + 1], 1, key);
     }
-    client.disconnect();
   },
 );
 

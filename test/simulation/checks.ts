@@ -156,12 +156,21 @@ function seenIn(get: Request, ledger: Ledger): ReadonlySet<DotName> {
   return new Set([...ledger.historyOf(get.key, get.object), ...ledger.excusedOf(get.key)]);
 }
 
-/** Of the puts that a session has queued on a key, only the last is written. All of them return its object. */
+/**
+ * Of the puts that a session has queued on a key, only the last is written. All of them return its object, unless that
+ * is too large for a leader's reply.
+ */
 function writtenAs(put: Request, { requests }: History, ledger: Ledger): Request {
   const dot = put.object?.siblings[0]?.dot;
-  if (put.kind !== 'put' || dot === undefined || ledger.dotsOf(put.id).length > 0) return put;
-  const isWritten = ({ id, kind, session, startedAt }: Request): boolean =>
-    kind === 'put' && session === put.session && startedAt > put.startedAt && ledger.dotsOf(id).includes(dotName(dot));
+  if (put.kind !== 'put' || ledger.dotsOf(put.id).length > 0) return put;
+  const isQueuedAfter = ({ kind, key, session, startedAt }: Request): boolean =>
+    kind === 'put' &&
+    key === put.key &&
+    session === put.session &&
+    startedAt > put.startedAt &&
+    startedAt < (put.endedAt ?? 0);
+  const isWritten = (other: Request): boolean =>
+    isQueuedAfter(other) && ledger.dotsOf(other.id).some((name) => dot === undefined || name === dotName(dot));
   return requests.find(isWritten) ?? put;
 }
 

@@ -31,8 +31,8 @@ export function dotName({ actor, counter }: Dot): DotName {
   return `${actor}:${counter}`;
 }
 
-function rowName(address: Address, object: ObjectBytes): string {
-  return `${nameOfRow(address)} ${object.toString('latin1')}`;
+function rowName(row: Address | string, object: ObjectBytes): string {
+  return `${typeof row === 'string' ? row : nameOfRow(row)} ${object.toString('latin1')}`;
 }
 
 /**
@@ -93,6 +93,8 @@ export class Ledger {
    * written.
    */
   readonly #sent = new Map<string, () => void>();
+  /** The `rowName` of every written object. */
+  readonly #records = new Set<string>();
   #order = 0;
   /** For each key, the reaped writes and everything they superseded. */
   readonly #reaped = new Map<string, Set<DotName>>();
@@ -127,7 +129,7 @@ export class Ledger {
   watch(host: string, node: ClusterNode, owns: (key: string) => boolean, graceMs: number, nowMs: () => number): void {
     const { clock, replica } = node;
     BUILT_ON.set(replica, this.#builtOn);
-    /** The keys of the put in progress that repeat a row of a batch. They need no new dot. */
+    /** The keys of the put in progress that repeat a leader's row. They need no new dot. */
     let repeated: readonly string[] = [];
     watchBatches(replica, {
       sent: ({ address, object }) => {
@@ -143,9 +145,10 @@ export class Ledger {
       accepted: ({ address, object }) => this.#sent.get(rowName(address, object))?.(),
       putting: (rows) => {
         repeated = rows.flatMap(({ address, final }) => {
-          const mint = final && this.#sent.get(rowName(address, final));
-          mint?.();
-          return mint === undefined ? [] : nameOfRow(address);
+          if (!final) return [];
+          const name = rowName(address, final);
+          this.#sent.get(name)?.();
+          return this.#records.has(name) ? nameOfRow(address) : [];
         });
       },
     });
@@ -273,7 +276,9 @@ export class Ledger {
     return sameSibling(minted.sibling, sibling) ? undefined : `${dotName(sibling.dot)} is not what was written`;
   }
 
-  #mint(host: string, atMs: number, key: string, before: ObjectBytes | undefined, record: ObjectBytes): void {
+  #mint(host: string, atMs: number, key: string, held: ObjectBytes | undefined, record: ObjectBytes): void {
+    let before = held;
+    this.#records.add(rowName(key, record));
     const after = decodeObject(record);
     let minted = this.#minted.get(key);
     if (minted === undefined) {
@@ -284,6 +289,7 @@ export class Ledger {
       const earlier = minted.has(dotName(dot)) ? undefined : this.#builtOn.get(`${key} ${dotName(dot)}`);
       if (earlier === undefined) continue;
       this.#mint(host, atMs, key, before, earlier);
+      before = earlier;
       break;
     }
     const fresh = after.siblings.filter(({ dot }) => !minted.has(dotName(dot)));
