@@ -28,7 +28,7 @@ import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { Assumptions } from './assumptions.js';
 import { LeaderSample } from './leader-sample.js';
-import { COMMIT_MS_MAX, RENEW_MS } from './limits.js';
+import { COMMIT_MS_MAX, CONFIRMATIONS_MAX, RENEW_MS } from './limits.js';
 import type { LockDependencies } from './lock-set.js';
 import { LockSet } from './lock-set.js';
 import type { LockedKey, LockRequest, WantedKey } from './locked-key.js';
@@ -349,10 +349,10 @@ export class Batch {
    * Whether all leaders still grant the locks. A leader that briefly lost contact with this node may have revoked them.
    */
   async holdsLocks(): Promise<boolean> {
-    while (this.#unconfirmedMs > LOCK_LEASE_MS) {
+    for (let left = CONFIRMATIONS_MAX; left > 0 && this.#unconfirmedMs > LOCK_LEASE_MS; left--) {
       if (this.isTooSlow || !(await this.#renew())) return false;
     }
-    return this.hasSameLeaders;
+    return !this.isTooSlow && this.hasSameLeaders;
   }
 
   /** Registers the batch as spanning several nodes. */

@@ -65,6 +65,11 @@ export const BUSY_CHECK_MS = 100;
 /** How often a working batch renews its locks at other leaders. */
 export const RENEW_MS = 1_000;
 /**
+ * How often a batch asks for its locks to be confirmed before it commits. On a slow link, every confirmation is outdated
+ * when it arrives. The batch then relies on fencing, as it does if its record is delayed.
+ */
+export const CONFIRMATIONS_MAX = 3;
+/**
  * A batch does not start writing if its locks have been unconfirmed for longer than this, because they may soon be
  * revoked.
  */

@@ -261,7 +261,7 @@ longTest('a replica that has missed the bulk writes of a copy, or of its deletio
 const SLOW_MS = 600;
 const MINUTE_MS = 60_000;
 
-longTest('a large COPY over slow links finishes within a minute', async (t) => {
+longTest('a large COPY over slow links finishes within two minutes', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin(undefined, 3);
   const [from, copying, ...others] = scenario.key();
@@ -272,7 +272,8 @@ longTest('a large COPY over slow links finishes within a minute', async (t) => {
   }
   await scenario.advance(DETECTION_MS);
   const copied = copy(scenario, copying, from, to);
-  for (let passedMs = 0; passedMs < MINUTE_MS && copied.answer === undefined; passedMs += SLOW_MS) {
+  // The node finds itself slow and gives up its keys, so the copy runs again under another leader's locks.
+  for (let passedMs = 0; passedMs < 2 * MINUTE_MS && copied.answer === undefined; passedMs += SLOW_MS) {
     for (const other of others) scenario.delay(copying, other, SLOW_MS);
     await scenario.advance(SLOW_MS);
   }

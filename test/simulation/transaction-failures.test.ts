@@ -1,7 +1,7 @@
 /** Scenarios in which participants of a transaction are isolated, crash or cannot write before the commit completes. */
 import test from 'ava';
 import type { Keys } from '../../cluster/executor/keys.js';
-import { TRANSFER_MS_MAX, WAIT_TO_LEAD_MS } from '../../cluster/quorum/eligibility/limits.js';
+import { LOCK_LEASE_MS, TRANSFER_MS_MAX, WAIT_TO_LEAD_MS } from '../../cluster/quorum/eligibility/limits.js';
 import { STABLE_MS } from '../../cluster/wire/limits.js';
 import { longTest } from '../long-test.js';
 import { read } from './read-siblings.js';
@@ -302,4 +302,18 @@ test.serial('a transaction restarts if it needs more keys after losing its first
     t.deepEqual([other.answer, request.answer], ['done', 'done']);
     for (const key of [...keys, more]) t.deepEqual(await scenario.read(slow, key), ['other slow'], `${keys}: ${key}`);
   }
+});
+
+test.serial('a transaction commits although each confirmation of its locks arrives late', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([STRICT_ROW], 3, { delayUs: 0.6 * LOCK_LEASE_MS * 1000 });
+  await scenario.advance(DETECTION_MS);
+  const [key, leader, origin] = scenario.key();
+  const request = scenario.transact(origin, [key], async (within) => {
+    await scenario.sleep(2 * LOCK_LEASE_MS);
+    put(within, key, 'new');
+  });
+  await scenario.until('the answer', () => request.answer !== undefined);
+  t.is(request.answer, 'done');
+  t.deepEqual(await scenario.read(leader, key), ['new']);
 });
