@@ -11,7 +11,7 @@ import type { Failure } from '../failure.js';
 import { endOfTick } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { READ_FRESH_MS, READ_TRIES_MAX } from '../quorum/eligibility/limits.js';
-import { placementOf } from '../quorum/key-placement.js';
+import { confirmLeadership, placementOf } from '../quorum/key-placement.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import { joinBytes } from '../versioning/encoded.js';
@@ -77,7 +77,7 @@ export class LockSet implements LockHolder {
     // before their commit instead.
     for (let tries = wanted.length === 1 ? READ_TRIES_MAX : 1; tries > 0; tries--) {
       for (const { address } of wanted)
-        if (!this.#isLeaderNow(address) && !(await this.#confirmLeadership(address))) return NOT_LEADER;
+        if (!this.#isLeaderNow(address) && !(await confirmLeadership(quorum, address))) return NOT_LEADER;
       if (wanted[0]?.isStrict === true && strictGrant === undefined) {
         strictGrant = (await strict.grant(wanted.map(({ address }) => address))) ?? LEADER_GONE;
         if ('code' in strictGrant) return strictGrant;
@@ -197,12 +197,5 @@ export class LockSet implements LockHolder {
     const { quorum } = this.deps;
     quorum.leaders.checkStall();
     return quorum.leaders.canLead(placementOf(quorum, address), address);
-  }
-
-  #confirmLeadership(address: Address): Promise<boolean> {
-    const { leaders } = this.deps.quorum;
-    return new Promise((resolve) =>
-      leaders.begin({ address, begin: () => resolve(true), redirect: () => resolve(false) }),
-    );
   }
 }

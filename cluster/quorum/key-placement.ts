@@ -41,6 +41,13 @@ export function isLeader(node: LeaderNode, address: Address): boolean {
   return leader !== undefined && leader.peer === undefined;
 }
 
+/** Resolves to whether this node may act as the key's leader. If so, no earlier leader still holds its lock. */
+export function confirmLeadership({ leaders }: LeaderNode, address: Address): Promise<boolean> {
+  return new Promise((resolve) =>
+    leaders.begin({ address, begin: () => resolve(true), redirect: () => resolve(false) }),
+  );
+}
+
 /** Returns a quorum failure if too few replicas are reachable to write the key now. */
 export function unreachableQuorum(node: PlacementNode, address: Address): Failure | undefined {
   return missingWriters(placementOf(node, address), node.keyspaces.ofRow(address));

@@ -23,7 +23,7 @@ import type { Failure } from '../../failure.js';
 import type { KeyspaceRow } from '../../placement/keyspaces/keyspaces.js';
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import { GetOperation } from '../../quorum/get.js';
-import { isLeader } from '../../quorum/key-placement.js';
+import { confirmLeadership, isLeader } from '../../quorum/key-placement.js';
 import { replicate } from '../../quorum/replicate.js';
 import { finalRow, type RowPut } from '../../quorum/row-put.js';
 import type { Address } from '../../ring/address.js';
@@ -391,8 +391,8 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   /**
-   * Runs `use` with the key locked. Returns undefined instead if the key is strict and this node may lack committed
-   * writes.
+   * Runs `use` with the key locked. Returns undefined instead unless this node is the confirmed leader. A job could
+   * otherwise hold the lock at another node, and its staged rows would look abandoned.
    */
   async #withLock<T>(owner: Address, use: () => Promise<T>): Promise<T | undefined> {
     const { strict, table } = this.locks;
@@ -400,7 +400,8 @@ export class ElementSweep extends BackgroundLoop {
     if (isStrict && !(await strict.touch(owner))) return this.#abort(owner);
     await new Promise<void>((resolve) => table.lock(owner.name, resolve));
     try {
-      return isStrict && !strict.isLeader(owner) ? this.#abort(owner) : await use();
+      const leads = isStrict ? strict.isLeader(owner) : await confirmLeadership(this.node, owner);
+      return leads ? await use() : this.#abort(owner);
     } finally {
       table.unlock(owner.name);
     }
@@ -443,7 +444,7 @@ export class ElementSweep extends BackgroundLoop {
     // Read only one page: commands are waiting for the lock, and an earlier sweep may have left a million tombstones
     // here.
     const page = await node.replica.elements.page(owner, from, GROWTH_ROWS_PER_STEP).catch(storeFailure);
-    if ('code' in page) return this.#abort(owner);
+    if ('code' in page || !isLeader(node, owner)) return this.#abort(owner);
     const mint = sweepCounters(node.hybridClock);
     const rows: RowPut[] = [];
     for (const { name, object } of page.elements) {
