@@ -4,13 +4,11 @@ import type { Reply } from './client.js';
 import { type Configuration, recoversReplies, writesWithoutDomain } from './configuration.js';
 
 /** Errors that the workloads provoke, and check themselves. */
-const PROVOKED = /^(?:NOPERM |NOSCRIPT |ERR no such key|ERR ACL failure|EXECABORT .* previous errors)/;
+const PROVOKED = /^(?:NOPERM |NOSCRIPT |ERR no such key|ERR ACL failure|ERR The client ID |EXECABORT .* previous errors)/;
 /** Errors that depend on the value of a key. */
 const TYPE_ERROR = /^(?:WRONGTYPE |ERR value is not an integer)/;
 const CLUSTER_ERROR = /^(?:NOREPLICAS|CLUSTERDOWN|TRYAGAIN|INDOUBT) /;
 const NO_SPACE = /^(?:IOERR|OOM) /;
-/** The target of `REDIRECT` counts as missing while its node is down or unreachable. */
-const NO_TARGET = /^ERR The client ID you want redirect to does not exist/;
 /** After this time, a node with a full disk has passed on its keys. */
 const YIELD_US = 200_000;
 /** Clients of other nodes may be refused for this long after a fault begins or ends: twice `peer-timeout-ms`. */
@@ -49,7 +47,6 @@ export function replyViolation(
   if (mixesTypes && TYPE_ERROR.test(error)) return undefined;
   // A client may send on a connection long after its node has ended.
   if (isLost) return undefined;
-  if (NO_TARGET.test(error) && faults.some(({ kind }) => kind !== 'full disk')) return undefined;
   const full = faults.find(({ kind }) => kind === 'full disk');
   const { n, w } = configuration.keyspace;
   // No fallback replaces a primary that is up.

@@ -5,6 +5,7 @@ import { type Client, type Command, itemsOf, stringsOf } from '../client.js';
 import { randomCommands } from '../order/random-commands.js';
 import { isRead, keysOf, normalized, type Words } from '../order/redis-model.js';
 import { scriptOf } from '../order/scripts.js';
+import type { Fault } from '../reply-checker.js';
 import type { Stage, Workload } from '../stage.js';
 
 const ROUNDS = 3;
@@ -33,11 +34,14 @@ class Cache {
     listener.onPush = (push) => this.#invalidate(push.at(-1));
   }
 
-  async track(mode: Command): Promise<void> {
+  /** Resolves to whether the listener was found. */
+  async track(mode: Command): Promise<boolean> {
     const { client, listener } = this;
     const start = listener === client ? ['HELLO', 3] : ['SUBSCRIBE', '__redis__:invalidate'];
     const [id] = await listener.pipeline([['CLIENT', 'ID'], start]);
-    await client.call('CLIENT', 'TRACKING', 'ON', ...mode, ...(listener === client ? [] : ['REDIRECT', `${id.value}`]));
+    const redirect = listener === client ? [] : ['REDIRECT', `${id.value}`];
+    const { error = '' } = await client.call('CLIENT', 'TRACKING', 'ON', ...mode, ...redirect);
+    return !error.startsWith('ERR The client ID ');
   }
 
   async read(words: Words, send: Send): Promise<void> {
@@ -67,11 +71,15 @@ export function caching(stage: Stage): Workload {
   const { random } = stage;
 
   const openCache = async (): Promise<Cache> => {
+    const startUs = stage.nowUs;
     const mode = random.pick(MODES);
     // `BCAST` would reveal the names of keys that the restricted user may not read.
     const client = await (mode.includes('BCAST') ? stage.connect() : stage.connectUser());
     const cache = new Cache(client, random.chance(0.6) ? client : await stage.connect());
-    await cache.track(mode);
+    const separates = ({ kind, victim }: Fault): boolean =>
+      kind !== 'full disk' && (victim === client.machine || victim === cache.listener.machine);
+    if (!(await cache.track(mode)) && !stage.faultsSince(startUs).some(separates))
+      stage.report(`missing client: ${client.machine.host} cannot redirect to ${cache.listener.machine.host}`);
     return cache;
   };
   const repeat = async (count: number, action: () => Promise<unknown>): Promise<void> => {
