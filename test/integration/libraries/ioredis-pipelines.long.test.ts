@@ -70,7 +70,8 @@ for (const { name, connect } of AUTOMATIC) {
     await runWithNodeKill(cluster, VICTIM, (index) =>
       round(index).catch((error: Error) => {
         // ioredis resends a pipeline only if it has received none of its replies. Otherwise the app must retry.
-        if (error.name !== 'AbortError') throw error;
+        // It also refuses to send a queued pipeline whose slots a new map has spread over several nodes.
+        if (error.name !== 'AbortError' && !/same slots allocation group/.test(error.message)) throw error;
         return round(index);
       }),
     );
