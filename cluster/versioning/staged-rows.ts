@@ -54,6 +54,12 @@ export function stagedDots(hidden: VersionVector): VersionVector {
   return new Map([...hidden].flatMap(([actor, counter]) => (isStagingActor(actor) ? [[actor, counter + 1]] : [])));
 }
 
+/** Whether the writer of a staged row has written its key since. Its header has then committed, or never will. */
+export function hasStagingEnded(keyClock: VersionVector, { actor, counter }: Dot): boolean {
+  for (const [writer, last] of keyClock) if (last >= counter && stagingActorsOf(writer).includes(actor)) return true;
+  return false;
+}
+
 export function isStagingActor(actor: ActorId): boolean {
   return actor[0] === STAGING_PREFIX[0] && actor.startsWith(STAGING_PREFIX);
 }

@@ -1,11 +1,11 @@
 /** Rows that wait for their header must survive the sweep, whichever node leads their key meanwhile. */
 import test from 'ava';
-import { Growth } from '../../cluster/collections/growth.js';
 import { RENEW_MS } from '../../cluster/executor/limits.js';
 import { ShareRamp } from '../../cluster/quorum/eligibility/shares.js';
 import { SWEEP_PERIOD_MS } from '../../cluster/repair/tombstones/limits.js';
+import { holdHeader } from './hold-header.js';
 import { begin } from './leader-pipelines.js';
-import { stubGetter, stubMethod } from './stub-method.js';
+import { stubGetter } from './stub-method.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const MEMBERS = Array.from({ length: 1_500 }, (_, at) => `member${at}`);
@@ -16,15 +16,9 @@ test.serial('a long write keeps its elements when another node leads its key for
   const [key, leader, other] = scenario.key();
   // The nodes announce their views while they catch up, which would revoke the lock.
   await scenario.advance(SWEEP_PERIOD_MS);
-  const { grow } = Growth.prototype;
-  let [isStaged, isHeld] = [false, true];
-  stubMethod(t, Growth.prototype, 'grow', async function (this: Growth, ...args) {
-    const grown = await grow.apply(this, args);
-    for (isStaged = true; isHeld; await scenario.sleep(RENEW_MS)) Reflect.get(this, 'keepAlive')();
-    return grown;
-  });
+  const hold = holdHeader(t, scenario);
   const request = scenario.command(leader, 'sadd', key, ...MEMBERS);
-  await scenario.until('the rows', () => isStaged);
+  await scenario.until('the rows', () => hold.isStaged);
   leadersAt(leader).setSlow(true);
   await scenario.until('the sweep', () => Boolean(other.node?.counters.coordinated_puts));
   // The leader takes back its whole share at once, because this small key is swept quickly.
@@ -32,7 +26,7 @@ test.serial('a long write keeps its elements when another node leads its key for
   leadersAt(leader).setSlow(false);
   leadersAt(leader).setClaims([]);
   await scenario.advance(RENEW_MS);
-  isHeld = false;
+  hold.isHeld = false;
   await scenario.until('the reply', () => request.answer !== undefined);
   t.is(request.answer, `:${MEMBERS.length}`);
   for (const machine of scenario.machines) t.is(await scenario.run(machine, 'scard', key), `:${MEMBERS.length}`);

@@ -42,8 +42,8 @@ export const ELIGIBLE_DELAY_MS = 300;
 assert(STALL_MS < SILENT_MAX_MS && READ_FRESH_MS < REACH_MS_MAX);
 
 /**
- * Locks are guaranteed to be valid for this long after they were requested from the leader, plus the same again to
- * cover a commit.
+ * Locks stay valid for this long after they were requested from the leader, plus the same again to cover a commit. A
+ * later commit may be fenced.
  */
 export const LOCK_LEASE_MS = 200;
 

@@ -12,7 +12,7 @@ import { hiddenBy, valueOwningRows } from '../../collections/element-rows.js';
 import type { KeyCommand } from '../../collections/key-command.js';
 import { mayHaveRows } from '../../collections/key-state.js';
 import type { LargeCollections } from '../../collections/large-collections.js';
-import { GROWTH_ROWS_PER_STEP, STAGED_MS_MAX } from '../../collections/limits.js';
+import { GROWTH_ROWS_PER_STEP } from '../../collections/limits.js';
 import { findMissedHeader } from '../../collections/missed-rows.js';
 import { storeFailure } from '../../collections/row-source.js';
 import { expiredField, newestClientWrite, sweepCounters, withoutObsolete } from '../../collections/row-tombstones.js';
@@ -34,7 +34,6 @@ import { decodeCollection, decodeSeen } from '../../versioning/collection.js';
 import { isDeleted } from '../../versioning/deletion-floor.js';
 import { hasKind, siblingCount, someHistory } from '../../versioning/encoded.js';
 import { firstExpiryMs } from '../../versioning/expired.js';
-import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import { decodeHeader } from '../../versioning/large-collection.js';
 import { withoutSettledBase } from '../../versioning/merging/base.js';
@@ -53,6 +52,7 @@ import {
   SWEEP_PAUSE_MS,
   SWEEP_PERIOD_MS,
 } from './limits.js';
+import { isHeaderOverdue, sparedFilter } from './pending-headers.js';
 import { SettledKeys } from './settled-keys.js';
 import { SweepPace, SweepPool } from './sweep-pace.js';
 
@@ -329,7 +329,8 @@ export class ElementSweep extends BackgroundLoop {
     for (let next: string | undefined = ''; next !== undefined; ) {
       const from: string = next;
       const wanted = this.node.replica.elements.knownRows(owner) ?? GROWTH_ROWS_PER_STEP;
-      const step: Step = (await this.#step(owner, wanted, (rows) => this.#deletePages(owner, from, rows))) ?? ENDED;
+      const use = (rows: number) => this.#deletePages(owner, from, rows, this.node.hybridClock.next());
+      const step: Step = (await this.#step(owner, wanted, use)) ?? ENDED;
       if (!this.#isMemoryLow && !(await this.#pace.pay('flushing', step.examined, step.deleted))) return;
       next = step.next;
     }
@@ -359,11 +360,11 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   /** Sweeps enough pages for `rows` rows, but stops after one that had nothing to delete. */
-  async #deletePages(owner: Address, from: string, rows: number): Promise<Step> {
-    const page = (await this.#deletePage(owner, from)) ?? ENDED;
+  async #deletePages(owner: Address, from: string, rows: number, lockedAt: number): Promise<Step> {
+    const page = (await this.#deletePage(owner, from, lockedAt)) ?? ENDED;
     if (rows <= GROWTH_ROWS_PER_STEP || page.deleted === 0 || page.next === undefined || this.pause.isStopped)
       return page;
-    const rest = await this.#deletePages(owner, page.next, rows - GROWTH_ROWS_PER_STEP);
+    const rest = await this.#deletePages(owner, page.next, rows - GROWTH_ROWS_PER_STEP, lockedAt);
     return { examined: page.examined + rest.examined, deleted: page.deleted + rest.deleted, next: rest.next };
   }
 
@@ -427,7 +428,7 @@ export class ElementSweep extends BackgroundLoop {
    * Deletes the obsolete rows of one page, starting at element `from`. Returns undefined if there is nothing to
    * sweep, or if the sweep was aborted.
    */
-  async #deletePage(owner: Address, from: string): Promise<Step | undefined> {
+  async #deletePage(owner: Address, from: string, lockedAt: number): Promise<Step | undefined> {
     const node = this.node;
     const keyspace = node.keyspaces.ofRow(owner);
     const isStrict = this.locks.strict.covers(owner);
@@ -444,11 +445,12 @@ export class ElementSweep extends BackgroundLoop {
     // Read only one page: commands are waiting for the lock, and an earlier sweep may have left a million tombstones
     // here.
     const page = await node.replica.elements.page(owner, from, GROWTH_ROWS_PER_STEP).catch(storeFailure);
-    if ('code' in page || !isLeader(node, owner)) return this.#abort(owner);
+    if ('code' in page) return this.#abort(owner);
+    const isSpared = sparedFilter(node, owner, header, hidden, lockedAt);
     const mint = sweepCounters(node.hybridClock);
     const rows: RowPut[] = [];
     for (const { name, object } of page.elements) {
-      const left = withoutObsolete((dot) => isObsolete(dot, name), object, mint);
+      const left = withoutObsolete((dot) => isObsolete(dot, name) && !isSpared(dot), object, mint);
       if (left !== undefined) rows.push(finalRow(owner.element(name), left));
     }
     const failure = await new Promise((resolve) => replicate(node, rows, { merges: true }, resolve));
@@ -493,14 +495,11 @@ export class ElementSweep extends BackgroundLoop {
     hidden: VersionVector,
     isFirst: boolean,
   ): ((dot: Dot, name: string) => boolean) | undefined {
-    const { hybridClock, replica, site, world } = this.node;
+    const { hybridClock, replica, world } = this.node;
     const nowMs = world.clock.nowMs();
     // Counters may differ widely from wall-clock time, so get their age from the hybrid clock.
     const ageMs = (counter: number): number => hybridClock.ageMs(counter);
-    const isLate = (dot: Dot): boolean =>
-      awaitsHeader(hidden, dot) &&
-      ageMs(dot.counter) > STAGED_MS_MAX &&
-      dot.counter + STAGED_MS_MAX * COUNTERS_PER_MS < site.horizonOf(owner);
+    const isLate = (dot: Dot): boolean => awaitsHeader(hidden, dot) && isHeaderOverdue(this.node, owner, dot);
     const newest = this.#valueOwningRows(owner, header, nowMs);
     const hidesByClock = newest?.tombstone ? newest.value.length > 0 : newest?.kind === LARGE && isLive(newest, nowMs);
     if (!hidesByClock && !this.#settled.isSettled(owner, header, !isFirst)) return undefined;
