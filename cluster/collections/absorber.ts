@@ -32,6 +32,7 @@ import { joinedRows, withRemovedEntries } from './joined-rows.js';
 import { awaitingIn, hideByHeader, keyStateOf, mayHaveRows } from './key-state.js';
 import type { LargeCollections } from './large-collections.js';
 import { SAMPLE_ROWS, SYNCED_MAX } from './limits.js';
+import { withoutPendingRows } from './pending-rows.js';
 import { isInFlight } from './row-removal.js';
 import type { RowSource } from './row-source.js';
 
@@ -194,7 +195,8 @@ export class Absorber {
   #revision({ address, object, actor }: Locked): Revision {
     const { horizon, hybridClock, replica, world } = this.quorum;
     const dot = { actor: readActor(actor, 0), counter: hybridClock.next() };
-    const hiddenRows = { clock: joinClocks(clockIn(object), replica.elements.clock(address)), isAwaiting: false };
+    const rows = withoutPendingRows(replica.elements.clock(address), object, dot.actor, world.clock.nowMs());
+    const hiddenRows = { clock: joinClocks(clockIn(object), rows), isAwaiting: false };
     const key = { absentOrigin: undefined, reapedBefore: undefined, hiddenRows, isManyRows: true };
     return { ...horizon.settling(address, dot.counter), dot, nowMs: world.clock.nowMs(), key };
   }

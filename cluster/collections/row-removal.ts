@@ -25,6 +25,7 @@ import { EVERY_ACTOR, isHidden, stagedDots, stagingActorsOf } from '../versionin
 import { elementsIn, runIn } from './element-rows.js';
 import { writtenRun } from './element-runs.js';
 import { REMOVED_ROWS_MAX } from './limits.js';
+import { seenPart } from './pending-rows.js';
 import type { DotSource } from './rollback-log.js';
 import type { RowSource } from './row-source.js';
 import { forEachVisibleRow } from './row-source.js';
@@ -39,12 +40,12 @@ export interface RemovedKey extends DotSource {
   readonly address: Address;
   readonly actorId: ActorId;
   readonly header: LargeHeader;
-  /** The clocks of the key's own row, and of its element rows. */
+  /** The clocks of the key's own row, and of the element rows that a deletion may cover. */
   readonly keyClock: VersionVector;
-  readonly rowClock: VersionVector;
+  readonly removableClock: VersionVector;
   successor(
     before: ObjectBytes,
-    context: undefined,
+    context: VersionVector | undefined,
     written: readonly Written[],
     counter: number,
   ): ObjectBytes | Failure;
@@ -53,7 +54,7 @@ export interface RemovedKey extends DotSource {
 /** Returns undefined if the rows must be read (`listRemoval`). With `isHuge`, there are too many for that. */
 export function removalByClock(key: RemovedKey, horizon: number, isHuge: boolean): Removal | undefined {
   const { clock, isAwaiting } = upToHorizon(key, horizon);
-  if (isHuge) return { clock: joinClocks(clock, key.rowClock), isAwaiting, rows: [] };
+  if (isHuge) return { clock: joinClocks(clock, key.removableClock), isAwaiting, rows: [] };
   return isAwaiting || carriesEntries(key.header.type) ? undefined : { clock, isAwaiting, rows: [] };
 }
 
@@ -67,8 +68,9 @@ export async function listRemoval(key: RemovedKey, horizon: number, source: RowS
   const withAbsent = isAwaiting && key.header.type === 'hash';
   const visit = (name: string, stored: ObjectBytes): Failure | undefined => {
     if (withAbsent && !mustBeRemoved(stored, key.header, rows.length)) return undefined;
-    const written = tombstoneFor(stored, key.header, hidden, revision);
-    const object = written && key.successor(stored, undefined, [written], revision.dot.counter);
+    const { row, context } = seenPart(stored, key.header.hidden);
+    const written = row === null ? undefined : tombstoneFor(row, key.header, hidden, revision);
+    const object = written && key.successor(stored, context, [written], revision.dot.counter);
     if (object === undefined || 'code' in object) return object;
     rows.push({ address: key.address.element(name), object });
     return undefined;
@@ -92,8 +94,9 @@ export async function listExpired(
   const visit = (name: string, stored: ObjectBytes): Failure | undefined => {
     if (rows.length >= REMOVED_ROWS_MAX || changed.has(name) || !mustBeRemoved(stored, header, 0)) return undefined;
     if (elementsIn(name, stored, header, revision.nowMs).elements.length > 0) return undefined;
-    const written = tombstoneFor(stored, header, NO_MARKS, revision) ?? DELETED;
-    const object = key.successor(stored, undefined, [written], revision.dot.counter);
+    const { row, context } = seenPart(stored, header.hidden);
+    const written = (row && tombstoneFor(row, header, NO_MARKS, revision)) ?? DELETED;
+    const object = key.successor(stored, context, [written], revision.dot.counter);
     if ('code' in object) return object;
     rows.push({ address: address.element(name), object });
     return undefined;
@@ -108,13 +111,13 @@ function mustBeRemoved(stored: ObjectBytes, { type, hidden }: LargeHeader, liste
   return entries.some((entry) => !isMarker(entry) && !isHidden(hidden, entry.dot));
 }
 
-function upToHorizon({ actorId, header, keyClock, rowClock }: RemovedKey, horizon: number): HiddenRows {
+function upToHorizon({ actorId, header, keyClock, removableClock }: RemovedKey, horizon: number): HiddenRows {
   // Rule 4: the rows that a passed deadline hides go too. They are not listed, because they are not visible.
   const othersUpTo = Math.max(horizon - 1, header.hidden.get(EVERY_ACTOR) ?? 0);
   const own = [actorId, SWEEPER, ...stagingActorsOf(actorId)];
   const clock = new Map<ActorId, number>();
   let isAwaiting = false;
-  for (const [actor, counter] of joinClocks(keyClock, rowClock)) {
+  for (const [actor, counter] of joinClocks(keyClock, removableClock)) {
     const upTo = own.includes(actor) ? counter : Math.min(counter, othersUpTo);
     isAwaiting ||= upTo < counter;
     if (upTo > 0) clock.set(actor, upTo);

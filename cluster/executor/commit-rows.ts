@@ -7,6 +7,7 @@ import { chunksByBytes, chunksOf } from '../bytes/chunks.js';
 import { mayHaveRows } from '../collections/key-state.js';
 import { HEADER_REFRESH_MS } from '../collections/limits.js';
 import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
+import { seenPart } from '../collections/pending-rows.js';
 import { listExpired } from '../collections/row-removal.js';
 import { KEEPS_CHANGING } from '../collections/row-source.js';
 import { writtenOver } from '../collections/row-writes.js';
@@ -251,15 +252,22 @@ export class CommitRows {
     if (changed.size > 0 && dirty.some(({ name }) => changed.has(name))) return KEEPS_CHANGING;
     const before = this.rows.length;
     const fresh = slot.nextDot();
+    const mayConflict = this.batch.deps.quorum.horizon.mayConflict(slot.address);
     for (let at = 0; at < dirty.length; at++) {
       if (at % PREFETCHED_ROWS === 0 && dirty.length - at >= PREFETCHED_ROWS / 8)
         this.#prefetch(dirty.slice(at, at + PREFETCHED_ROWS));
       const { address, element } = dirty[at];
       const [stored, dot] = [source.peek(address), element?.dot ?? fresh];
+      const seen = stored && mayConflict ? seenPart(stored, rows.header.hidden) : undefined;
       const object =
         stored === undefined
           ? undefined
-          : slot.successor(stored, undefined, [writtenOver(stored, dirty[at], rows.header, dot, slot)], dot.counter);
+          : slot.successor(
+              stored,
+              seen?.context,
+              [writtenOver(seen ? seen.row : stored, dirty[at], rows.header, dot, slot)],
+              dot.counter,
+            );
       if (object === undefined || 'code' in object) {
         this.rows.length = before;
         return object ?? 'slow';

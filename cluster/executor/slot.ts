@@ -10,6 +10,7 @@ import { keyStateOf, mayHaveRows } from '../collections/key-state.js';
 import type { LargeKey } from '../collections/large-key.js';
 import type { ManyRows } from '../collections/many-rows.js';
 import type { OneRow } from '../collections/one-row.js';
+import { withoutPendingRows } from '../collections/pending-rows.js';
 import type { Removal, RemovedKey } from '../collections/row-removal.js';
 import type { RowSource } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
@@ -116,7 +117,7 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   }
 
   get hiddenRows(): HiddenRows {
-    return this.removal ?? { clock: joinClocks(this.keyClock, this.rowClock), isAwaiting: false };
+    return this.removal ?? { clock: joinClocks(this.keyClock, this.removableClock), isAwaiting: false };
   }
 
   /** The tombstones to commit, if the many-row collection has been deleted or replaced. */
@@ -193,6 +194,12 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   get rowClock(): VersionVector {
     const clock = this.leaderRows?.clock() ?? this.quorum.replica.elements.clock(this.address);
     return this.clockAtPeers === undefined ? clock : joinClocks(clock, this.clockAtPeers);
+  }
+
+  /** The part of `rowClock` that a deletion may cover. */
+  get removableClock(): VersionVector {
+    if (!this.quorum.horizon.mayConflict(this.address)) return this.rowClock;
+    return withoutPendingRows(this.rowClock, this.key.object, this.actorId, this.nowMs);
   }
 
   get rowChecksum(): number | undefined {

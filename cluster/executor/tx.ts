@@ -438,7 +438,7 @@ export class Tx implements Keys {
       if (failure !== undefined) return this.#fail(failure);
       if (!slot.isManyRows) return OneRow.open(type, slot.held, slot);
       if (!this.#hasAllRows(slot) || !this.#mayRemove(slot)) return undefined;
-      return OneRow.open(type, { ...slot.held, seen: deletionClock(slot.header, slot.rowClock) }, slot);
+      return OneRow.open(type, { ...slot.held, seen: deletionClock(slot.header, slot.removableClock) }, slot);
     }
     if (!slot.isManyRows) return this.#oneRow(slot, type);
     const { manyRows, held } = slot;
@@ -466,7 +466,7 @@ export class Tx implements Keys {
     if (object === null) {
       // In a cache, tombstones are reaped early. Rows of a deleted collection may remain, and must stay
       // hidden. The staging actor keeps this clock from being pruned.
-      const rows = type?.name !== undefined && isCache() ? slot.rowClock : undefined;
+      const rows = type?.name !== undefined && isCache() ? slot.removableClock : undefined;
       const seen = rows?.size ? joinClocks(rows, new Map([[stagingActorsOf(slot.actorId)[0], 1]])) : held.seen;
       return type && OneRow.open(type, seen === held.seen ? held : { ...held, seen }, slot);
     }

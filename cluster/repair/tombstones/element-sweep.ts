@@ -14,6 +14,7 @@ import { mayHaveRows } from '../../collections/key-state.js';
 import type { LargeCollections } from '../../collections/large-collections.js';
 import { GROWTH_ROWS_PER_STEP } from '../../collections/limits.js';
 import { findMissedHeader } from '../../collections/missed-rows.js';
+import { seenPart } from '../../collections/pending-rows.js';
 import { storeFailure } from '../../collections/row-source.js';
 import { expiredField, newestClientWrite, sweepCounters, withoutObsolete } from '../../collections/row-tombstones.js';
 import type { Executor } from '../../executor/executor.js';
@@ -191,7 +192,8 @@ export class ElementSweep extends BackgroundLoop {
     const nowMs = world.clock.nowMs();
     const hidden = hiddenBy(replica.peek(owner) ?? null, nowMs) ?? NOTHING;
     const rows = elements.flatMap((address): RowPut[] => {
-      const object = replica.peek(address);
+      const stored = replica.peek(address) ?? null;
+      const object = hidden === NOTHING ? stored : seenPart(stored, hidden).row;
       const written = object && expiredField(object, hidden, nowMs, renewable);
       // The context covers only the expired version, so concurrent writes survive.
       return object && written ? [{ address, context: decodeObject(object).clock, written: [written] }] : [];

@@ -8,7 +8,7 @@ import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import type { Dot, VersionVector } from '../../versioning/object.js';
 import { awaitsHeader, hasStagingEnded } from '../../versioning/staged-rows.js';
 
-type SweepingNode = Pick<QuorumDependencies, 'horizon' | 'hybridClock' | 'site'>;
+type SweepingNode = Pick<QuorumDependencies, 'horizon' | 'hybridClock'>;
 
 /**
  * Returns a predicate for the writes whose header may still come, because the sweep's lock does not exclude their
@@ -31,8 +31,6 @@ export function sparedFilter(
 }
 
 export function isHeaderOverdue(node: SweepingNode, owner: Address, { counter }: Dot): boolean {
-  const { hybridClock, site } = node;
-  return (
-    hybridClock.ageMs(counter) > STAGED_MS_MAX && counter + STAGED_MS_MAX * COUNTERS_PER_MS < site.horizonOf(owner)
-  );
+  const { horizon, hybridClock } = node;
+  return hybridClock.ageMs(counter) > STAGED_MS_MAX && counter + STAGED_MS_MAX * COUNTERS_PER_MS < horizon.of(owner);
 }

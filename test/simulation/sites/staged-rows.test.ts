@@ -47,6 +47,65 @@ for (const [[state, before], [written, meanwhile]] of sampledVariants(VARIANTS, 
   });
 }
 
+const FIELDS = `${namesOf('new').replaceAll(' ', ' 1 ')} 1`;
+const HASHES = [`hset source ${FIELDS}`, 'copy source k'];
+
+for (const [change, before, meanwhile] of sampledVariants<[string, string[], string]>(
+  [
+    ['deletes the key', [], 'del k'],
+    ['adds a field after the key has expired', ['expire k 5'], 'hset k other 1'],
+    ['sweeps an expired field', ['hexpire k 5 fields 1 new1'], 'hlen k'],
+    ['sets the TTL of a field', [], 'hexpire k 9000 fields 1 new1'],
+    ['deletes a field', [], 'hdel k new1'],
+    ['deletes all fields', [], `hdel k ${namesOf('new')}`],
+  ],
+  2,
+)) {
+  test.serial(`a long RENAME over a hash keeps its fields while another site ${change}`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [, a, b] = await linkedSites([SITE, SITE]);
+    for (const line of [...HASHES, 'hset k old 1', ...before]) await send(a, line);
+    const hold = holdHeader(t, a);
+    const request = a.command(a.node(1), 'rename', 'source', 'k');
+    await a.until('the rows', () => hold.isStaged);
+    // The horizon passes the staged rows.
+    await a.advance(SWEEPS_MS);
+    await send(b, meanwhile);
+    hold.isHeld = false;
+    await a.until('the reply', () => request.answer !== undefined);
+    await a.advance(SWEEPS_MS);
+    for (const site of [a, b]) {
+      const fields = await send(site, 'hkeys k');
+      t.is(fields.match(/new/g)?.length, COUNT);
+      t.false(fields.includes('old'));
+    }
+  });
+}
+
+test.serial('a header is not overdue beyond a network partition, however long that lasts', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const [area, site] = await linkedSites([{ nodes: 5, ...LOGGED }]);
+  const [key, leader, second, third] = site.key();
+  const source = `{${key}}source`;
+  await site.run(leader, 'sadd', source, ...namesOf('new').split(' '));
+  await site.run(leader, 'sadd', key, ...namesOf('old').split(' '));
+  await site.advance(SWEEPS_MS);
+  const hold = holdHeader(t, site);
+  const request = site.command(leader, 'copy', source, key, 'replace');
+  await site.until('the rows', () => hold.isStaged);
+  await site.advance(300);
+  const far = [third, site.another(leader, second, third)];
+  for (const machine of site.machines) if (!far.includes(machine)) for (const other of far) site.cut(machine, other);
+  hold.isHeld = false;
+  await site.advance(SWEEP_PERIOD_MS);
+  t.is(request.answer, ':1');
+  await area.skip(STAGED_MS_MAX);
+  await site.advance(SWEEPS_MS);
+  site.heal();
+  await site.advance(SWEEPS_MS);
+  t.is((await site.run(leader, 'smembers', key)).match(/new/g)?.length, COUNT);
+});
+
 test.serial('all sites delete the rows of an abandoned write once its header is overdue', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const [area, a, b] = await linkedSites([SITE, SITE]);
