@@ -65,8 +65,8 @@ export const BUSY_CHECK_MS = 100;
 /** How often a working batch renews its locks at other leaders. */
 export const RENEW_MS = 1_000;
 /**
- * How often a batch asks for its locks to be confirmed before it commits. On a slow link, every confirmation is outdated
- * when it arrives. The batch then relies on fencing, as it does if its record is delayed.
+ * How often a batch asks for its locks to be confirmed before it commits. On a slow link, every confirmation is
+ * outdated when it arrives. The batch then relies on fencing, as it does if its record is delayed.
  */
 export const CONFIRMATIONS_MAX = 3;
 /**

@@ -4,7 +4,8 @@ import type { Reply } from './client.js';
 import { type Configuration, recoversReplies, writesWithoutDomain } from './configuration.js';
 
 /** Errors that the workloads provoke, and check themselves. */
-const PROVOKED = /^(?:NOPERM |NOSCRIPT |ERR no such key|ERR ACL failure|ERR The client ID |EXECABORT .* previous errors)/;
+const PROVOKED =
+  /^(?:NOPERM |NOSCRIPT |ERR no such key|ERR ACL failure|ERR The client ID |EXECABORT .* previous errors)/;
 /** Errors that depend on the value of a key. */
 const TYPE_ERROR = /^(?:WRONGTYPE |ERR value is not an integer)/;
 const CLUSTER_ERROR = /^(?:NOREPLICAS|CLUSTERDOWN|TRYAGAIN|INDOUBT) /;
