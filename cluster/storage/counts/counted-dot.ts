@@ -1,16 +1,16 @@
 import { type ObjectBytes, siblingsIn } from '../../versioning/codec.js';
 import { newestDot, siblingCount } from '../../versioning/encoded.js';
 import type { Dot, VersionVector } from '../../versioning/object.js';
-import { isObsolete } from '../../versioning/staged-rows.js';
+import { isHidden, isObsolete } from '../../versioning/staged-rows.js';
 
 /**
- * HOT PATH. The dot that decides whether a header hides a live element row. A deletion that covers the newest version
- * must not hide an older, concurrent one.
+ * HOT PATH. The dot that decides whether a header hides a live element row. The row is visible if any version is: the
+ * newest may be deleted, or may await a header that never arrives.
  */
 export function countedDot(row: ObjectBytes, hidden: VersionVector): Dot {
   if (siblingCount(row) === 1) return newestDot(row);
   const dots = liveDots(row);
-  return dots.find((dot) => !isObsolete(hidden, dot)) ?? dots[0];
+  return dots.find((dot) => !isHidden(hidden, dot)) ?? dots.find((dot) => !isObsolete(hidden, dot)) ?? dots[0];
 }
 
 export function liveDots(row: ObjectBytes): Dot[] {

@@ -120,3 +120,34 @@ test.serial('all sites delete the rows of an abandoned write once its header is 
   await a.advance(SWEEPS_MS);
   t.is(await countRows(), 0);
 });
+
+const ENTRIES = Array.from({ length: COUNT }, (_, at) => `xadd k 1-${at + 1} new ${at}`);
+
+for (const [change, before, meanwhile, read, count] of sampledVariants<[string, string[], string[], string, number]>(
+  [
+    ['deletes a stream entry', ENTRIES, ['xdel k 1-1'], 'xrange k - +', COUNT - 1],
+    ['replaces a set', [ADD], ['del k', ADD_OTHERS], 'smembers k', COUNT],
+    ['writes a set again', [ADD], ['del k', ADD], 'smembers k', COUNT],
+    ['deletes a field', [`hset k ${FIELDS}`], ['hdel k new1'], 'hgetall k', COUNT - 1],
+  ],
+  4,
+)) {
+  test.serial(`an abandoned COPY of the same elements has no effect while another site ${change}`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [area, a, b] = await linkedSites([SITE, SITE]);
+    for (const key of [' source ', ' k ']) for (const line of before) await send(a, line.replace(' k ', key));
+    await caughtUp(a, b);
+    const hold = holdHeader(t, a);
+    a.command(a.node(1), 'copy', 'source', 'k', 'replace');
+    await a.until('the rows', () => hold.isStaged);
+    await caughtUp(a, b);
+    a.node(1).crash('process');
+    for (const line of meanwhile) await send(b, line);
+    await a.small.open();
+    for (const skippedMs of [0, STAGED_MS_MAX]) {
+      await area.skip(skippedMs);
+      await a.advance(SWEEPS_MS);
+      for (const site of [a, b]) t.is((await send(site, read)).match(/new|other/g)?.length, count);
+    }
+  });
+}
