@@ -25,8 +25,8 @@ import {
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
 import { newestDot, siblingCount } from '../../versioning/encoded.js';
-import { type Dot, isSameDot, type VersionVector } from '../../versioning/object.js';
-import { awaitsHeader, isHidden } from '../../versioning/staged-rows.js';
+import type { Dot, VersionVector } from '../../versioning/object.js';
+import { isHidden } from '../../versioning/staged-rows.js';
 import type { ChangedRows } from './changed-rows.js';
 import { Collection, CollectionRead, type Found, type Span, WarmUpCount } from './collection.js';
 import { fromSaved, toSaved } from './collection-forms.js';
@@ -188,13 +188,7 @@ export class CollectionCounts {
   wroteRow(element: RowCursor, row: ObjectBytes, isLive: boolean, bytes = 0): void {
     this.wrote(element, newestDot(row), isLive, bytes);
     if (!isLive || siblingCount(row) === 1) return;
-    const collection = this.#collectionOf(this.#ownerOf(element));
-    const counted = countedDot(row, collection.hidden);
-    for (const dot of liveDots(row)) {
-      this.wrote(element, dot, true);
-      // The tally of the staged rows will lack this one.
-      if (awaitsHeader(collection.hidden, dot) && !isSameDot(dot, counted)) collection.ahead = undefined;
-    }
+    for (const dot of liveDots(row)) this.wrote(element, dot, true);
   }
 
   /** HOT PATH. The dot by which a live row is counted. */
@@ -243,15 +237,15 @@ export class CollectionCounts {
 
   /**
    * HOT PATH for elements. Counts an element as added (1) or removed (-1). `fingerprint` and `dot` identify its
-   * version. For `extra`, see `Counted`.
+   * version. For `extra`, see `Counted`. `row` is required if it has several versions.
    */
-  add(element: RowCursor, change: 1 | -1, fingerprint: number, dot: Dot, extra = 0): void {
+  add(element: RowCursor, change: 1 | -1, fingerprint: number, dot: Dot, extra = 0, row?: ObjectBytes): void {
     const owner = this.#ownerOf(element);
     const collection = this.#collectionOf(owner);
     const flushes = this.table.flushesOf(owner);
     const { visible } = collection;
     if (change === 1) this.writtenRows++;
-    collection.add(element, change, checksumTerm(element, fingerprint), dot, extra, flushes);
+    collection.add(element, change, checksumTerm(element, fingerprint), dot, extra, flushes, row);
     if (change === -1 && visible.count(flushes) === 0) {
       this.#emptied.set(owner.name, owner);
     }

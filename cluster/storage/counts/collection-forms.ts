@@ -50,6 +50,7 @@ const FIELDS = {
   staged: maybe(CLOCK),
   aheadDot: maybe(fieldsOf<Dot>({ actor: ACTOR, counter: NUMBER })),
   ahead: COUNTED,
+  shared: NUMBER,
   runs: maybe(
     fieldsOf<{ reachMax: number; oldest: VersionVector; irregular: readonly string[] }>({
       reachMax: NUMBER,
@@ -75,6 +76,7 @@ export function toPacked(collection: Collection, flushes: number): Buffer {
     visible: collection.visible.counted(flushes),
     aheadDot: ahead?.dot,
     ahead: ahead?.tally.counted(flushes),
+    shared: ahead?.shared ?? 0,
     runs: runs && { reachMax: runs.reachMax, oldest: runs.oldest, irregular: [...runs.irregular] },
     hidden,
     clock,
@@ -115,6 +117,7 @@ export function fromSaved(saved: SavedCollectionCount, flushes: number): Collect
     staged: undefined,
     aheadDot: undefined,
     ahead: undefined,
+    shared: 0,
     runs: { reachMax: reach, oldest: oldestInRuns, irregular },
     sampledRows: rowBytes > 0 ? all.count : 0,
     sampledBytes: all.count * rowBytes,
@@ -122,14 +125,14 @@ export function fromSaved(saved: SavedCollectionCount, flushes: number): Collect
 }
 
 function collectionOf(fields: Fields): Collection {
-  const { flushes, staged, aheadDot, runs } = fields;
+  const { flushes, staged, aheadDot, shared, runs } = fields;
   const collection = new Collection(ElementTally.of(fields.all, flushes));
   if (fields.isSplit) collection.split(fields.visible, flushes);
   collection.hidden = fields.hidden;
   for (const [actor, counter] of fields.clock) collection.clock.set(actor, counter);
   for (const [actor, counter] of fields.oldest) collection.oldest.set(actor, counter);
   collection.staged = staged && new Map(staged);
-  collection.ahead = aheadDot && { dot: aheadDot, tally: ElementTally.of(fields.ahead, flushes) };
+  collection.ahead = aheadDot && { dot: aheadDot, tally: ElementTally.of(fields.ahead, flushes), shared };
   collection.runs = runs && new RunStats(runs.reachMax, new Map(runs.oldest), new Set(runs.irregular));
   collection.first = fields.first;
   collection.last = fields.last;

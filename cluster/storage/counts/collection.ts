@@ -10,10 +10,12 @@
  */
 import { elementName, type RowCursor } from '../../ring/address.js';
 import type { ActorId } from '../../versioning/actor.js';
+import type { ObjectBytes } from '../../versioning/codec.js';
 import { floorOf } from '../../versioning/deletion-floor.js';
 import { covers, type Dot, isSameDot, type VersionVector } from '../../versioning/object.js';
 import { awaitsHeader, EVERY_ACTOR, isHidden, isObsolete } from '../../versioning/staged-rows.js';
 import type { ChangedRows } from './changed-rows.js';
+import { hasSiblingAt } from './counted-dot.js';
 import type { RunStats } from './runs.js';
 import { type Counted, countIn, ElementTally, EMPTY } from './tally.js';
 
@@ -43,8 +45,8 @@ export class Collection implements Span {
   staged: Map<ActorId, number> | undefined;
   /** Undefined if every row seen had one version of one element. */
   runs: RunStats | undefined;
-  /** Rows written ahead of their header, all with the same dot. */
-  ahead: { readonly dot: Dot; readonly tally: ElementTally } | undefined;
+  /** The rows with a version at `dot`, which awaits its header. `shared` of them also have a visible version. */
+  ahead: { readonly dot: Dot; readonly tally: ElementTally; shared: number } | undefined;
   /** Bounds on the names of live elements. */
   first: string | undefined;
   last: string | undefined;
@@ -98,11 +100,12 @@ export class Collection implements Span {
       if (this.state === 'whole') this.split(known, flushes);
       return;
     }
-    if (ahead !== undefined && !awaitsHeader(hidden, ahead.dot)) this.ahead = undefined;
+    const staysHidden = ahead?.shared === 0 && isSuperset && awaited.length === 0 && awaitsHeader(hidden, ahead.dot);
+    if (!staysHidden) this.ahead = undefined;
     this.split(undefined, flushes);
     // When a collection grows, the rows written ahead become visible in addition to the elements that kept their dots.
     const isGrowth =
-      ahead !== undefined && awaited.length === 1 && isSameDot(awaited[0], ahead.dot) && !isHidden(hidden, ahead.dot);
+      ahead?.shared === 0 && awaited.length === 1 && isSameDot(awaited[0], ahead.dot) && !isHidden(hidden, ahead.dot);
     const added = isGrowth && isSuperset && hidesNoOther ? ahead.tally.counted(flushes) : undefined;
     if (known !== undefined && added !== undefined && ahead !== undefined) {
       const both = { count: known.count + added.count, sum: known.sum ^ added.sum, extra: known.extra + added.extra };
@@ -142,7 +145,7 @@ export class Collection implements Span {
 
   /** Unless the partition `isCounted`, unscanned rows with this dot may exist. */
   beginAhead(dot: Dot, isCounted: boolean, flushes: number): void {
-    this.ahead = { dot, tally: ElementTally.of(isCounted ? EMPTY : undefined, flushes) };
+    this.ahead = { dot, tally: ElementTally.of(isCounted ? EMPTY : undefined, flushes), shared: 0 };
     if (this.state === 'whole') this.split(this.all.counted(flushes), flushes);
   }
 
@@ -165,8 +168,16 @@ export class Collection implements Span {
   }
 
   /** HOT PATH. See `CollectionCounts.add`. */
-  add(element: RowCursor, change: 1 | -1, term: number, dot: Dot, extra: number, flushes: number): void {
-    const { all, hidden } = this;
+  add(
+    element: RowCursor,
+    change: 1 | -1,
+    term: number,
+    dot: Dot,
+    extra: number,
+    flushes: number,
+    row?: ObjectBytes,
+  ): void {
+    const { ahead, all, hidden } = this;
     this.cleanUntilMs = 0;
     if (change === 1) {
       const name = elementName(element);
@@ -176,10 +187,12 @@ export class Collection implements Span {
       if (this.reads.size > 0) for (const read of this.reads) widen(read, name);
     }
     all.add(change, term, extra);
-    if (isHidden(hidden, dot)) {
-      const { ahead } = this;
-      if (ahead?.dot.counter === dot.counter && ahead.dot.actor === dot.actor) ahead.tally.add(change, term, extra);
-    } else {
+    const isVisible = !isHidden(hidden, dot);
+    if (ahead !== undefined && (isSameDot(dot, ahead.dot) || (row !== undefined && hasSiblingAt(row, ahead.dot)))) {
+      ahead.tally.add(change, term, extra);
+      if (isVisible) ahead.shared += change;
+    }
+    if (isVisible) {
       this.#visible?.add(change, term, extra);
       this.reportChange(element);
     }
@@ -195,7 +208,9 @@ export class Collection implements Span {
     const all = this.all.count(flushes);
     const visible = this.visible.count(flushes);
     if (all !== undefined && visible === undefined) return undefined;
-    return (all ?? 0) - (visible ?? 0) - (this.ahead?.tally.count(flushes) ?? 0);
+    const shared = this.ahead?.shared ?? 0;
+    const onlyStaged = (this.ahead?.tally.count(flushes) ?? shared) - shared;
+    return (all ?? 0) - (visible ?? 0) - onlyStaged;
   }
 
   /** Estimates the size of `rows` rows of this collection. */

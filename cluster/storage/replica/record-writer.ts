@@ -431,6 +431,7 @@ export class RecordWriter {
       (left === record && fingerprint) || versionFingerprint(left),
       dot,
       extraElementsIn(left),
+      left,
     );
   }
 

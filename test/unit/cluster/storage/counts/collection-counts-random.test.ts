@@ -49,7 +49,7 @@ test(`a known summary equals a recount after any rows, headers and packing (seed
     const add = (name: string, row: ObjectBytes, change: 1 | -1): void => {
       const element = OWNER.element(name);
       if (change === 1) counts.wroteRow(element, row, true);
-      counts.add(element, change, versionFingerprint(row), counts.dotOf(element, row));
+      counts.add(element, change, versionFingerprint(row), counts.dotOf(element, row), 0, row);
     };
     for (let step = 0; step < 12; step++) {
       if (random.chance(0.6)) {
