@@ -37,6 +37,7 @@ import {
 import { isHidden, isObsolete, withoutCutoff } from '../versioning/staged-rows.js';
 import { rowOfElement } from './conversion.js';
 import { LOAD_BATCH_SIZE } from './limits.js';
+import { seenPart } from './pending-rows.js';
 import type { RowSource } from './row-source.js';
 import { forEachVisibleRow, KEEPS_CHANGING } from './row-source.js';
 
@@ -134,14 +135,17 @@ function asSiblings(
 
 function rewritten(
   quorum: QuorumDependencies,
-  stored: ObjectBytes | null,
+  whole: ObjectBytes | null,
   base: BaseElement,
   join: RowJoin,
 ): ObjectBytes | Failure | undefined {
   const { type, clock, converted, revision } = join;
   const hidden = withoutCutoff(join.hidden);
+  const part = quorum.horizon.mayConflict(join.owner) ? seenPart(whole, hidden) : undefined;
+  const stored = part === undefined ? whole : part.row;
   const row = entriesOfRow(type, stored === null ? [] : siblingsIn(stored), hidden);
-  const rowClock = joinClocks(joinClocks(row.clock, converted), stored === null ? NO_MARKS : impliedClock(stored));
+  const implied = stored === null ? (part?.context ?? NO_MARKS) : impliedClock(stored);
+  const rowClock = joinClocks(joinClocks(row.clock, converted), implied);
   const visible = row.entries.filter((entry) => isMarker(entry) || !isHidden(hidden, entry.dot));
   const entries = survivingValueEntries(type, { clock: rowClock, entries: visible }, { clock, entries: base.entries });
   // A sibling that the header hides has not removed the entries that it still holds.
@@ -159,7 +163,7 @@ function rewritten(
   const element = storedElement(base.name, entries, join);
   const isRevived = element !== undefined && stored !== null && !isLiveRecord(stored);
   if (!isRevived && areSameEntries(entries, visible) && covers(rowClock, seen)) return undefined;
-  if (stored === null && element !== undefined && arePlain(type, entries, element) && seen.size === 1)
+  if (whole === null && element !== undefined && arePlain(type, entries, element) && seen.size === 1)
     return rowOfElement(element, seen);
   const written = writtenRow(
     type,
@@ -169,7 +173,7 @@ function rewritten(
     revision,
   );
   const { actor, counter } = revision.dot;
-  return successorOf(quorum, stored, undefined, [written], actorBytes(actor), undefined, counter) ?? TOO_MANY_ACTORS;
+  return successorOf(quorum, whole, part?.context, [written], actorBytes(actor), undefined, counter) ?? TOO_MANY_ACTORS;
 }
 
 /** The row of an expired field stays live if a deadline or a deletion of the key can hide the TTL that has ended it. */

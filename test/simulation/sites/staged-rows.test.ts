@@ -151,3 +151,28 @@ for (const [change, before, meanwhile, read, count] of sampledVariants<[string, 
     }
   });
 }
+
+const GROW = `hset k ${FIELDS.replaceAll('new', 'other')}`;
+
+for (const [change, before, meanwhile, value] of sampledVariants(
+  [
+    ['an increment', 'hset k old 1', 'hincrby k new1 5', '6'],
+    ['a TTL', 'hset k new1 2', 'hexpire k 9000 fields 1 new1', '1'],
+    ['a deleted count', 'hincrby k new1 2', 'hdel k new1', '1'],
+  ],
+  3,
+)) {
+  test.serial(`a long COPY keeps its fields while another site converts a hash with ${change}`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [, a, b] = await linkedSites([SITE, SITE]);
+    for (const line of [HASHES[0], before]) await send(a, line);
+    const hold = holdHeader(t, a);
+    a.command(a.node(1), 'copy', 'source', 'k', 'replace');
+    await a.until('the rows', () => hold.isStaged);
+    await caughtUp(a, b);
+    for (const line of [meanwhile, GROW]) await send(b, line);
+    hold.isHeld = false;
+    await a.advance(SWEEPS_MS);
+    for (const site of [a, b]) t.is(await send(site, 'hget k new1'), value);
+  });
+}
