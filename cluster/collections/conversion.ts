@@ -19,10 +19,10 @@ import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
 import type { Dot, Sibling, VersionVector } from '../versioning/object.js';
 import { hasSeen, isLive, joinClocks, newerDotFirst, observeDot } from '../versioning/object.js';
-import { stagingActorsOf } from '../versioning/staged-rows.js';
+import { awaitsHeader, stagingActorsOf } from '../versioning/staged-rows.js';
 import type { KeyState } from './data-type.js';
 import { writtenOf } from './element-rows.js';
-import { HEADER_REFRESH_MS, ROW_CLOCK_ENTRIES_MAX } from './limits.js';
+import { HEADER_REFRESH_MS, ROW_CLOCK_ENTRIES_MAX, STAGED_MS_MAX } from './limits.js';
 
 /** Encodes an element as a row. `clock` is the clock of its one-row collection. */
 export function rowOfElement(element: Element, clock: VersionVector): ObjectBytes {
@@ -38,13 +38,14 @@ export function rowOfElement(element: Element, clock: VersionVector): ObjectByte
 /**
  * For a key that now holds a one-row collection, returns a clock covering its obsolete element rows: those that the
  * collection has seen, even if it still contains the element, and those of headers that it replaced. `stored` is the
- * clock of the stored rows, and `before` the result of `forgottenBefore`.
+ * clock of the stored rows, `before` the result of `forgottenBefore`, and `horizon` the key's horizon.
  */
 export function supersededRows(
   key: VersionVector,
   collection: VersionVector,
   stored: VersionVector,
   before: number,
+  horizon: number,
 ): VersionVector {
   const superseded = new Map(collection);
   for (const [actor, counter] of key) {
@@ -59,8 +60,12 @@ export function supersededRows(
     const lastRow = Math.min(stored.get(actor) ?? 0, counter + 2 * HEADER_REFRESH_MS * COUNTERS_PER_MS);
     superseded.set(actor, Math.max(counter, lastRow));
   }
-  for (const [actor, counter] of stored)
-    if (counter < before && !key.has(actor)) observeDot(superseded, { actor, counter });
+  for (const [actor, counter] of stored) {
+    // The horizon can pass staged rows long before their header is written. Without it, they are invisible anyway.
+    const dot = { actor, counter };
+    const isPending = awaitsHeader(superseded, dot) && counter + STAGED_MS_MAX * COUNTERS_PER_MS >= horizon;
+    if (counter < before && !key.has(actor) && !isPending) observeDot(superseded, dot);
+  }
   // A floor also hides the older rows of a site that is linked later, so it is set only if there are rows to hide.
   return [...stored.values()].some((counter) => counter < before) ? withFloor(superseded, before) : superseded;
 }

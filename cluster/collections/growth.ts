@@ -123,7 +123,8 @@ export class Growth {
     if ('code' in stored) return beforeWriting(stored);
     const { removed } = growing;
     const { before, keyClock } = await this.#forgotten(growing, stored);
-    const own = removed?.isAwaiting ? clock : supersededRows(keyClock, clock, stored, before);
+    const horizon = this.quorum.horizon.of(address);
+    const own = removed?.isAwaiting ? clock : supersededRows(keyClock, clock, stored, before, horizon);
     const superseded = removed === undefined ? own : joinClocks(own, removed.clock);
     const special = new Set(growing.withEntries.map(({ name }) => name));
     const kept = await this.#keptElements(growing, special, superseded);

@@ -497,7 +497,7 @@ export class ElementSweep extends BackgroundLoop {
     hidden: VersionVector,
     isFirst: boolean,
   ): ((dot: Dot, name: string) => boolean) | undefined {
-    const { hybridClock, replica, world } = this.node;
+    const { horizon, hybridClock, replica, world } = this.node;
     const nowMs = world.clock.nowMs();
     // Counters may differ widely from wall-clock time, so get their age from the hybrid clock.
     const ageMs = (counter: number): number => hybridClock.ageMs(counter);
@@ -536,7 +536,7 @@ export class ElementSweep extends BackgroundLoop {
     const { clock, elements } = decodeCollection(value);
     const keyClock = clockIn(header);
     const before = forgottenBefore(this.node, owner, keyClock, historyOf(newest)?.born ?? 0);
-    const superseded = supersededRows(keyClock, clock, replica.elements.clock(owner), before);
+    const superseded = supersededRows(keyClock, clock, replica.elements.clock(owner), before, horizon.of(owner));
     const names = new Set(elements.map(({ name }) => name));
     return (written, name) => (isDeleted(superseded, written) && !names.has(name)) || isLate(written);
   }

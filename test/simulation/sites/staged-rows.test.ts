@@ -176,3 +176,26 @@ for (const [change, before, meanwhile, value] of sampledVariants(
     for (const site of [a, b]) t.is(await send(site, 'hget k new1'), value);
   });
 }
+
+test.serial('a long write keeps its elements while another site converts a key with a full clock', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const [, a, b] = await linkedSites([SITE, SITE]);
+  const clockEntriesMax = 3;
+  b.node(1).options = { ...b.node(1).options, clockEntriesMax };
+  await send(b, `sadd k ${namesOf('old')}`);
+  for (let writers = 0; writers < clockEntriesMax; writers++) {
+    await restartAll(b);
+    await send(b, 'set k 1');
+  }
+  await send(b, 'del k');
+  await caughtUp(a, b);
+  const hold = holdHeader(t, a);
+  a.command(a.node(1), ...ADD.split(' '));
+  await a.until('the rows', () => hold.isStaged);
+  // The horizon passes the staged rows.
+  await a.advance(SWEEPS_MS);
+  await send(b, ADD_OTHERS);
+  hold.isHeld = false;
+  await a.advance(SWEEPS_MS);
+  for (const site of [a, b]) t.is(await send(site, 'scard k'), `:${2 * COUNT}`);
+});
