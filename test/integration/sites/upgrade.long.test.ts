@@ -22,11 +22,11 @@ const ROUNDS_PER_STATE = 60;
 const TEST_MS = 900_000;
 
 test('two sites of release 1.0.0 with unmerged writes are upgraded one after the other, and lose nothing', async (t) => {
-  t.timeout(TEST_MS);
   const buildDir = temporaryDir();
   t.teardown(() => removeDir(buildDir));
   const { program: released } = await buildRevision(RELEASE_1_0, join(buildDir, '1.0.0'));
   const { program: previous } = await buildRevision(RELEASE_1_1, join(buildDir, '1.1.0'));
+  t.timeout(TEST_MS);
   const sites = [await startSite(t, 'fra', [], released), await startSite(t, 'nyc', [], released)];
   await addLink(sites[1], sites[0].linkPort);
   const nodes = sites.map(({ node }) => node);
