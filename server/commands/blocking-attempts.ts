@@ -157,10 +157,13 @@ export class BlockingAttempts {
     else if (attempt.skipsTransaction !== true || !this.#areGated(attempt.addresses)) {
       // No leader sees the pops of a transaction. On a contested key, a pop only shows whether there are elements.
       const sources = sourcesOf(attempt);
+      // The query can overtake the connection's earlier writes.
+      const isCurrent = call.connection.replies.isFirst(call.slot);
       const contested = await this.#contested(sources);
       // Idle workers must not lock the keys that producers write. Only a transaction rejects a mixture with strict
       // keys.
-      const maySkip = !isWaiting && !attempt.addresses.some((address) => call.server.node.strict.covers(address));
+      const maySkip =
+        isCurrent && !isWaiting && !attempt.addresses.some((address) => call.server.node.strict.covers(address));
       if (maySkip && sources.every(({ key }) => contested.get(key) === 'empty')) return { attempt, result: undefined };
       turnAt = ({ key }) =>
         contested.has(key) ? { ...turn, counterMax: 0 } : counterMax === undefined ? undefined : turn;

@@ -68,3 +68,22 @@ test('a worker that has left during a slow first attempt takes no job that is pu
     t.is((await pusher.call('LLEN', 'low')).value, 1);
   });
 });
+
+test('a blocking command does not block on a key to which its pipeline has just given another type', async (t) => {
+  const many = Array.from({ length: QUEUES }, (_, at) => `empty${at}`).join(' ');
+  const pops = ['BLPOP %', 'BZPOPMIN a %', 'BLPOP a b %', `BLPOP ${many} %`, 'BRPOPLPUSH % a'];
+  const writes = ['SET % v', 'APPEND % v', 'SADD % v', 'MSET % v other v'];
+  for (const nodeCount of [1, 5]) {
+    await onHealthyCluster(nodeCount, SEED, async (stage) => {
+      const client = await stage.connect();
+      client.mixesTypes = true;
+      for (const [at, lines] of writes.flatMap((write) => pops.map((pop) => [write, `${pop} 1`])).entries()) {
+        const unlock = await lockKey(stage, `key${at}`);
+        const [, popped] = lines.map((line) => client.call(...line.replace('%', `key${at}`).split(' ')));
+        await stage.sleep(DELAY_US);
+        unlock();
+        t.regex(`${(await popped).error}`, /^WRONGTYPE/, `${nodeCount} nodes: ${lines}`);
+      }
+    });
+  }
+});
