@@ -19,7 +19,7 @@ import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
 import type { Dot, Sibling, VersionVector } from '../versioning/object.js';
 import { hasSeen, isLive, joinClocks, newerDotFirst, observeDot } from '../versioning/object.js';
-import { awaitsHeader, stagingActorsOf } from '../versioning/staged-rows.js';
+import { awaitsHeader, isHidden, stagingActorsOf } from '../versioning/staged-rows.js';
 import type { KeyState } from './data-type.js';
 import { writtenOf } from './element-rows.js';
 import { HEADER_REFRESH_MS, ROW_CLOCK_ENTRIES_MAX, STAGED_MS_MAX } from './limits.js';
@@ -103,7 +103,7 @@ export function hiddenExcept(superseded: VersionVector, kept: readonly { readonl
 export function isSwept(stored: ObjectBytes, { dot }: Element, superseded: VersionVector): boolean {
   const { clock, siblings } = decodeObject(stored);
   const isCurrent = (sibling: Sibling): boolean =>
-    !sibling.tombstone && (newerDotFirst(sibling.dot, dot) === 0 || !isDeleted(superseded, sibling.dot));
+    !sibling.tombstone && (newerDotFirst(sibling.dot, dot) === 0 || !isHidden(superseded, sibling.dot));
   return hasSeen(clock, dot) && !siblings.some(isCurrent);
 }
 

@@ -199,3 +199,32 @@ test.serial('a long write keeps its elements while another site converts a key w
   await a.advance(SWEEPS_MS);
   for (const site of [a, b]) t.is(await send(site, 'scard k'), `:${2 * COUNT}`);
 });
+
+for (const [type, add, remove, elementsOf, read] of [
+  ['set', 'sadd', 'srem', (names: string) => names, 'sismember'],
+  ['hash', 'hset', 'hdel', (names: string) => `${names.replaceAll(' ', ' 1 ')} 1`, 'hexists'],
+] as const) {
+  test.serial(`a growing ${type} keeps an element whose deleted row has a pending version`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [area, a, b] = await linkedSites([SITE, SITE]);
+    const grow = `${add} k ${elementsOf(namesOf('other'))}`;
+    await send(a, `${add} source ${elementsOf(namesOf('new'))}`);
+    await send(a, `${add} k ${elementsOf('new1')}`);
+    await caughtUp(a, b);
+    // The string forgets the removal, so the newer small version keeps the element.
+    area.cut(a, b, SWEEP_PERIOD_MS);
+    for (const line of [grow, `${remove} k new1`, 'set k 1']) await send(a, line);
+    await a.advance(1_000);
+    await send(b, `${add} k ${elementsOf('late')}`);
+    await a.advance(SWEEPS_MS);
+    const hold = holdHeader(t, a);
+    a.command(a.node(1), 'copy', 'source', 'k', 'replace');
+    await a.until('the rows', () => hold.isStaged);
+    await caughtUp(a, b);
+    await restartAll(a);
+    t.is(await send(b, `${read} k new1`), ':1');
+    await send(b, grow);
+    await a.advance(SWEEPS_MS);
+    for (const site of [a, b]) t.is(await send(site, `${read} k new1`), ':1');
+  });
+}
