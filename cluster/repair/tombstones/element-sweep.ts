@@ -184,16 +184,17 @@ export class ElementSweep extends BackgroundLoop {
 
   /** Returns the number of deleted rows. */
   async #deleteExpired(elements: readonly Address[]): Promise<number> {
-    const { replica, world } = this.node;
+    const { horizon, replica, world } = this.node;
     const [{ owner }] = elements;
     // The TTL of a field also ends its versions in a small sibling, so it must be kept for as long as that is.
     const isOnlyVersion = this.locks.strict.covers(owner) || (await this.locks.reader.consolidate(owner));
     const renewable = isOnlyVersion ? replica.expiry.renewable(elements[0]) : 0;
     const nowMs = world.clock.nowMs();
     const hidden = hiddenBy(replica.peek(owner) ?? null, nowMs) ?? NOTHING;
+    const sparesPending = hidden !== NOTHING || horizon.mayConflict(owner);
     const rows = elements.flatMap((address): RowPut[] => {
       const stored = replica.peek(address) ?? null;
-      const object = hidden === NOTHING ? stored : seenPart(stored, hidden).row;
+      const object = sparesPending ? seenPart(stored, hidden).row : stored;
       const written = object && expiredField(object, hidden, nowMs, renewable);
       // The context covers only the expired version, so concurrent writes survive.
       return object && written ? [{ address, context: decodeObject(object).clock, written: [written] }] : [];

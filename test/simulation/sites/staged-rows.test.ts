@@ -228,3 +228,27 @@ for (const [type, add, remove, elementsOf, read] of [
     for (const site of [a, b]) t.is(await send(site, `${read} k new1`), ':1');
   });
 }
+
+for (const [state, before, meanwhile] of sampledVariants<[string, string[], string[]]>(
+  [
+    ['has expired', [`pexpire k ${SWEEPS_MS + 2_000}`], []],
+    ['has become a string', [], ['set k 1']],
+    ['has become a small hash', [], ['del k', 'hset k other 1']],
+  ],
+  3,
+)) {
+  test.serial(`a long RENAME keeps a field whose old version expires after the key ${state}`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [, a, b] = await linkedSites([SITE, SITE]);
+    for (const line of [...HASHES, `hpexpire k ${SWEEPS_MS + 4_000} fields 1 new1`, ...before]) await send(a, line);
+    const hold = holdHeader(t, a);
+    a.command(a.node(1), 'rename', 'source', 'k');
+    await a.until('the rows', () => hold.isStaged);
+    await a.advance(SWEEPS_MS);
+    for (const line of meanwhile) await send(b, line);
+    await a.advance(SWEEPS_MS);
+    hold.isHeld = false;
+    await a.advance(SWEEPS_MS);
+    for (const site of [a, b]) t.is(await send(site, 'hget k new1'), '1');
+  });
+}
