@@ -66,6 +66,13 @@ interface Step {
   readonly next: string | undefined;
 }
 
+interface SweptHeader {
+  readonly owner: Address;
+  readonly header: Buffer;
+  /** The result of `#newestOverdue` when the sweep began. */
+  readonly overdue: number;
+}
+
 const ENDED: Step = { examined: 0, deleted: 0, next: undefined };
 
 /** A no-op command that loads the collection. Its job deletes the key if the collection is empty. */
@@ -89,7 +96,7 @@ interface SweepLocks extends Pick<LockDependencies, 'reader' | 'strict' | 'table
 
 export class ElementSweep extends BackgroundLoop {
   /** The header with which each large collection was last swept. An unchanged header needs no new sweep. */
-  readonly #sweptHeaders = new Map<string, { readonly owner: Address; readonly header: Buffer }>();
+  readonly #sweptHeaders = new Map<string, SweptHeader>();
   readonly #pace: SweepPace;
   readonly #settled: SettledKeys;
   readonly #deadlines = new HashDeadlines();
@@ -322,7 +329,17 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   #wasSwept(owner: Address, header: Buffer): boolean {
-    return this.#sweptHeaders.get(owner.name)?.header.equals(header) === true;
+    const swept = this.#sweptHeaders.get(owner.name);
+    // The counts do not show an abandoned version in a row that also has a visible one.
+    return swept?.header.equals(header) === true && this.#newestOverdue(owner, header) <= swept.overdue;
+  }
+
+  /** The highest counter of the staged rows whose own header is overdue, or 0. */
+  #newestOverdue(owner: Address, header: Buffer): number {
+    const { hidden } = decodeHeader(header);
+    const dots = Array.from(this.node.replica.elements.clock(owner), ([actor, counter]) => ({ actor, counter }));
+    const overdue = dots.filter((dot) => awaitsHeader(hidden, dot) && isHeaderOverdue(this.node, owner, dot));
+    return Math.max(0, ...overdue.map(({ counter }) => counter));
   }
 
   /** Only scanning is throttled. Deleting rows is not, because it completes a client's command and frees memory. */
@@ -523,12 +540,12 @@ export class ElementSweep extends BackgroundLoop {
     }
     if (kind === LARGE) {
       const { elements } = replica;
-      const areLate = [...elements.clock(owner)].some(([actor, counter]) => isLate({ actor, counter }));
+      const overdue = this.#newestOverdue(owner, value);
       // An unchanged header does not hide rows that were written after the last sweep.
-      const isTidy = this.#wasSwept(owner, value) && !(areLate && elements.hasHidden(owner));
+      const isTidy = this.#wasSwept(owner, value) && !(overdue > 0 && elements.hasHidden(owner));
       if (isFirst && isTidy) return undefined;
       // Record the header only in the first step: one that arrives mid-sweep may hide rows that were already scanned.
-      if (isFirst) this.#sweptHeaders.set(owner.name, { owner, header: Buffer.from(value) });
+      if (isFirst) this.#sweptHeaders.set(owner.name, { owner, header: Buffer.from(value), overdue });
       return (written) => isDeleted(hidden, written) || isLate(written);
     }
     if (header === null || kind !== COLLECTION) return (written) => written.counter < dot.counter || isLate(written);

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { STAGED_MS_MAX } from '../../../cluster/collections/limits.js';
 import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
-import { newestLiveSibling } from '../../../cluster/versioning/encoded.js';
+import { newestLiveSibling, siblingCount } from '../../../cluster/versioning/encoded.js';
 import { sampledVariants } from '../../run-mode.js';
 import { holdHeader } from '../hold-header.js';
 import { TEST_TIMEOUT_MS } from '../test-timeout.js';
@@ -252,3 +252,21 @@ for (const [state, before, meanwhile] of sampledVariants<[string, string[], stri
     for (const site of [a, b]) t.is(await send(site, 'hget k new1'), '1');
   });
 }
+
+test.serial('an abandoned COPY is swept even if all its rows also have a visible version', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const [area, a, b] = await linkedSites([SITE, SITE]);
+  const countShared = async () => [...(await rowsAt(b)).values()].filter((row) => siblingCount(row) > 1).length;
+  for (const line of HASHES) await send(a, line);
+  const hold = holdHeader(t, a);
+  a.command(a.node(1), 'copy', 'source', 'k', 'replace');
+  await a.until('the rows', () => hold.isStaged);
+  await restartAll(a);
+  await a.advance(SWEEPS_MS);
+  t.is(await send(a, 'hlen k'), `:${COUNT}`);
+  t.is(await countShared(), COUNT);
+  await area.skip(STAGED_MS_MAX);
+  await a.advance(SWEEPS_MS);
+  t.is(await countShared(), 0);
+  for (const site of [a, b]) t.is(await send(site, 'hlen k'), `:${COUNT}`);
+});
