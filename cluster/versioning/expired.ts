@@ -14,20 +14,33 @@ import {
   siblingExpiryMs,
   siblingHistory,
   siblingIsTombstone,
+  siblingsIn,
 } from './codec.js';
 import { decodeCollection, encodeCollection } from './collection.js';
-import { dotAt, hasHistory, highestCounter, siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
+import {
+  dotAt,
+  hasHistory,
+  highestCounter,
+  newestLiveSibling,
+  siblingCount,
+  siblingEnd,
+  siblingsOffset,
+  someHistory,
+} from './encoded.js';
 import { foldSiblings } from './folded.js';
 import { COUNTERS_PER_MS } from './hybrid-clock.js';
 import { COLLECTION } from './kinds.js';
+import { isTtl } from './merging/entries.js';
 import {
   decodeExpired,
   encodeExpired,
   encodeHistory,
   historyOf,
+  isRowHistory,
   keepsField,
   keptSinceMs,
   NO_HISTORY,
+  rowHistoryOf,
 } from './merging/history.js';
 import { isLive, type Sibling } from './object.js';
 
@@ -44,7 +57,15 @@ export function firstExpiryMs(object: ObjectBytes): number {
     if (expiryMs !== 0 && (firstMs === 0 || expiryMs < firstMs)) firstMs = expiryMs;
     at = siblingEnd(object, at);
   }
-  return firstMs;
+  return firstMs === 0 && siblingCount(object) > 1 ? detachedDeadlineMs(object) : firstMs;
+}
+
+/** The TTL of a field moves into a tombstone when its value is swept, and still applies to a concurrent value. */
+function detachedDeadlineMs(row: ObjectBytes): number {
+  if (!someHistory(row, isRowHistory) || newestLiveSibling(row, 0) < 0) return 0;
+  const entries = siblingsIn(row).flatMap((sibling) => (sibling.tombstone && rowHistoryOf(sibling)?.entries) || []);
+  const deadlines = entries.flatMap((entry) => (isTtl(entry) && entry.deadlineMs > 0 ? [entry.deadlineMs] : []));
+  return deadlines.length === 0 ? 0 : Math.min(...deadlines);
 }
 
 function freeableAtMs(object: ObjectBytes, at: number): number {

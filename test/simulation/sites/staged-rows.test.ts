@@ -270,3 +270,15 @@ test.serial('an abandoned COPY is swept even if all its rows also have a visible
   t.is(await countShared(), 0);
   for (const site of [a, b]) t.is(await send(site, 'hlen k'), `:${COUNT}`);
 });
+
+test.serial('a field is swept when a TTL ends that was set concurrently with a COPY over its hash', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const [area, a, b] = await linkedSites([SITE, SITE]);
+  for (const line of HASHES) await send(a, line);
+  await a.advance(SWEEPS_MS);
+  area.cut(a, b, SWEEP_PERIOD_MS);
+  await send(a, 'copy source k replace');
+  await send(b, `hpexpire k ${SWEEPS_MS} fields 1 new1`);
+  await a.advance(3 * SWEEPS_MS);
+  for (const site of [a, b]) t.is(await send(site, 'hlen k'), `:${COUNT - 1}`);
+});
