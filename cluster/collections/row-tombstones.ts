@@ -15,7 +15,7 @@ import {
 } from '../versioning/encoded.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
 import { hasRunningTtl, readElement } from '../versioning/merging/element-entries.js';
-import { isData, isMarker } from '../versioning/merging/entries.js';
+import { isData, isMarker, isTtl } from '../versioning/merging/entries.js';
 import { keepsField, rowHistoryOf } from '../versioning/merging/history.js';
 import { NO_MARKED_ENTRIES } from '../versioning/merging/idle-actors.js';
 import { absentRow, DELETED, entriesOfRow, freedRow, SWEEPER } from '../versioning/merging/row-entries.js';
@@ -48,6 +48,9 @@ export function withoutObsolete(
   // A tombstone's history or clock removes entries from the other siblings, and no header hides markers.
   const isLeft = (sibling: Sibling): boolean => {
     const { dot, tombstone, value, history } = sibling;
+    // An obsolete TTL that an earlier sweep has kept would leave the row due for expiry forever.
+    const ttls = dot.actor === SWEEPER ? rowHistoryOf(sibling)?.entries.filter(isTtl) : undefined;
+    if (ttls?.some((ttl) => isSwept(dot) || isSwept(ttl.dot))) return false;
     if (tombstone) return !isSwept(dot) || history !== undefined || value.length > 0;
     // A write that has changed only the TTL leaves nothing if the value is obsolete.
     return (

@@ -42,6 +42,7 @@ import {
   NO_HISTORY,
   rowHistoryOf,
 } from './merging/history.js';
+import { NEVER } from './merging/lifetime.js';
 import { isLive, type Sibling } from './object.js';
 
 /** How long after its expiry a replica first checks whether kept data can be freed. */
@@ -57,15 +58,17 @@ export function firstExpiryMs(object: ObjectBytes): number {
     if (expiryMs !== 0 && (firstMs === 0 || expiryMs < firstMs)) firstMs = expiryMs;
     at = siblingEnd(object, at);
   }
-  return firstMs === 0 && siblingCount(object) > 1 ? detachedDeadlineMs(object) : firstMs;
+  if (siblingCount(object) === 1) return firstMs;
+  const detachedMs = detachedDeadlineMs(object);
+  return detachedMs < (firstMs || NEVER) ? detachedMs : firstMs;
 }
 
 /** The TTL of a field moves into a tombstone when its value is swept, and still applies to a concurrent value. */
 function detachedDeadlineMs(row: ObjectBytes): number {
-  if (!someHistory(row, isRowHistory) || newestLiveSibling(row, 0) < 0) return 0;
+  if (!someHistory(row, isRowHistory) || newestLiveSibling(row, 0) < 0) return NEVER;
   const entries = siblingsIn(row).flatMap((sibling) => (sibling.tombstone && rowHistoryOf(sibling)?.entries) || []);
   const deadlines = entries.flatMap((entry) => (isTtl(entry) && entry.deadlineMs > 0 ? [entry.deadlineMs] : []));
-  return deadlines.length === 0 ? 0 : Math.min(...deadlines);
+  return Math.min(NEVER, ...deadlines);
 }
 
 function freeableAtMs(object: ObjectBytes, at: number): number {

@@ -3,6 +3,7 @@ import test from 'ava';
 import { STAGED_MS_MAX } from '../../../cluster/collections/limits.js';
 import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
 import { newestLiveSibling, siblingCount } from '../../../cluster/versioning/encoded.js';
+import { firstExpiryMs } from '../../../cluster/versioning/expired.js';
 import { sampledVariants } from '../../run-mode.js';
 import { holdHeader } from '../hold-header.js';
 import { TEST_TIMEOUT_MS } from '../test-timeout.js';
@@ -281,4 +282,35 @@ test.serial('a field is swept when a TTL ends that was set concurrently with a C
   await send(b, `hpexpire k ${SWEEPS_MS} fields 1 new1`);
   await a.advance(3 * SWEEPS_MS);
   for (const site of [a, b]) t.is(await send(site, 'hlen k'), `:${COUNT - 1}`);
+});
+
+/** Leaves the TTL of a field of `k` in a tombstone, beside a copied value. It ends `SWEEPS_MS` later. */
+async function withDetachedTtl(...before: readonly string[]) {
+  const [area, a, b] = await linkedSites([SITE, SITE]);
+  for (const line of [...HASHES, ...before]) await send(a, line);
+  await a.advance(SWEEPS_MS);
+  area.cut(a, b, SWEEP_PERIOD_MS);
+  await send(a, 'copy source k replace');
+  await send(b, `hpexpire k ${2 * SWEEPS_MS} fields 1 new1`);
+  await a.advance(SWEEPS_MS);
+  return [a, b];
+}
+
+test.serial('a field with a longer TTL of its own is swept when a TTL in a tombstone ends', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const [a, b] = await withDetachedTtl('hexpire source 9000 fields 1 new1');
+  await a.advance(3 * SWEEPS_MS);
+  for (const site of [a, b]) t.is(await send(site, 'hlen k'), `:${COUNT - 1}`);
+});
+
+test.serial('a COPY removes a TTL in a tombstone', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const [a, b] = await withDetachedTtl();
+  await send(a, 'copy source k replace');
+  t.is(await send(a, 'httl k fields 1 new1'), ':-1');
+  await a.advance(2 * SWEEPS_MS);
+  for (const site of [b, a]) {
+    t.is(await send(site, 'hget k new1'), '1');
+    t.is([...(await rowsAt(site)).values()].filter((row) => firstExpiryMs(row) !== 0).length, 0);
+  }
 });
