@@ -17,6 +17,7 @@ import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
+import { SWEEPER } from '../versioning/merging/row-entries.js';
 import type { Dot, Sibling, VersionVector } from '../versioning/object.js';
 import { hasSeen, isLive, joinClocks, newerDotFirst, observeDot } from '../versioning/object.js';
 import { awaitsHeader, isHidden, stagingActorsOf } from '../versioning/staged-rows.js';
@@ -102,8 +103,13 @@ export function hiddenExcept(superseded: VersionVector, kept: readonly { readonl
 /** Whether the stored row would supersede this element, because a sweep deleted the element under an earlier header. */
 export function isSwept(stored: ObjectBytes, { dot }: Element, superseded: VersionVector): boolean {
   const { clock, siblings } = decodeObject(stored);
+  const removals = siblings.flatMap((sibling) => (sibling.tombstone ? [sibling.dot] : []));
+  // Rows can overtake their header. A client's removal under that header must not be undone.
+  if (removals.some((removal) => removal.actor !== SWEEPER && !isDeleted(superseded, removal))) return false;
+  // If no tombstone has replaced the element, a staged version has, and so its header has committed.
+  const isVoid = removals.length > 0 ? isHidden : isDeleted;
   const isCurrent = (sibling: Sibling): boolean =>
-    !sibling.tombstone && (newerDotFirst(sibling.dot, dot) === 0 || !isHidden(superseded, sibling.dot));
+    !sibling.tombstone && (newerDotFirst(sibling.dot, dot) === 0 || !isVoid(superseded, sibling.dot));
   return hasSeen(clock, dot) && !siblings.some(isCurrent);
 }
 

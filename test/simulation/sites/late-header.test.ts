@@ -1,0 +1,44 @@
+/** A site makes a collection large after it has received the rows, but not the header, of another site's conversion. */
+import test from 'ava';
+import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
+import { isElement } from '../../../cluster/ring/address.js';
+import { sampledVariants } from '../../run-mode.js';
+import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { caughtUp, holdBack, LOGGED, linkedSites, SINGLE, send } from './linked-sites.js';
+
+const COUNT = 600;
+const SITE = { ...SINGLE, ...LOGGED };
+const SWEEPS_MS = 3 * SWEEP_PERIOD_MS;
+const TYPES = [
+  { add: 'sadd', element: '%', remove: 'srem', count: 'scard', list: 'smembers k' },
+  { add: 'hset', element: '% 1', remove: 'hdel', count: 'hlen', list: 'hkeys k' },
+  { add: 'zadd', element: '1 %', remove: 'zrem', count: 'zcard', list: 'zrange k 0 -1' },
+];
+const VARIANTS = TYPES.flatMap((type) => [false, true].map((isCopied) => ({ ...type, isCopied })));
+
+for (const { add, element, remove, count, list, isCopied } of sampledVariants(VARIANTS, 3)) {
+  test.serial(`a conversion does not undo ${remove} under the late header of ${isCopied ? 'copy' : add}`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [area, a, b] = await linkedSites([SITE, SITE]);
+    const many = (prefix: string) =>
+      Array.from({ length: COUNT }, (_, at) => element.replace('%', prefix + at)).join(' ');
+    const removed = element.replace('%', 'removed');
+    await send(a, `${add} source ${removed} ${many('copied')}`);
+    await send(a, `${add} k ${removed}`);
+    await caughtUp(a, b);
+    const release = holdBack((address) => !isElement(address));
+    t.teardown(release);
+    await send(a, `${add} k ${many('a')}`);
+    await send(a, isCopied ? 'copy source k replace' : `${remove} k removed`);
+    await a.advance(SWEEPS_MS);
+    area.cut(a, b, SWEEP_PERIOD_MS);
+    await send(b, `${add} k ${many('b')}`);
+    await send(a, `${remove} k removed`);
+    release();
+    await a.advance(2 * SWEEPS_MS);
+    for (const site of [a, b]) {
+      t.is(await send(site, `${count} k`), `:${2 * COUNT}`);
+      t.false((await send(site, list)).includes('removed'));
+    }
+  });
+}
