@@ -6,6 +6,7 @@ import { caughtUp, LOGGED, linkedSites, restartAll, rowsAt, SINGLE } from '../si
 import { TEST_TIMEOUT_MS } from '../test-timeout.js';
 
 const FIRST_UPDATES = 1_000;
+/** A restart's old actor stays in the clocks until it is settled, so restarts are tens of seconds apart. */
 const [UPDATES, RESTARTS] = byMode([4_000, 2], [100_000, 20]);
 /** Each site updates each key this often per step. */
 const PIPELINE = byMode(5, 10);
