@@ -117,7 +117,7 @@ export function startIdleCollector(
   });
 }
 
-/** Starts an incremental collection, as a side effect of a measurement. Unlike `gc()`, it keeps optimised code. */
+/** Starts an incremental collection by means of a measurement. Unlike `gc()`, it usually keeps optimised code. */
 function collectGradually(): Promise<unknown> {
   const { emitWarning } = process;
   // Node.js would print that the function is experimental, in the middle of the JSON log.

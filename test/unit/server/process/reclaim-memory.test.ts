@@ -106,15 +106,20 @@ test('the collection of an idle node frees memory silently, and keeps optimised 
     globalThis.serve = function serve(size) { globalThis.last = new Request(size); return sizeOf(last); };
     for (let size = 0; size < 1e6; size++) serve(size);
     (() => { globalThis.burst = new Array(2e7).fill(0); })();
+    // As on an idle node, no collection may be in progress: a request for another would finish it in one step.
+    gc();
     const timer = setInterval(() => {
       if (process.memoryUsage().heapUsed < 5e7) return clearInterval(timer);
       globalThis.last = globalThis.burst = undefined;
       poll();
     }, 50);`;
   const flags = [
+    '--expose-gc',
     '--no-memory-reducer',
     '--retain-maps-for-n-gc=1000000',
     '--no-concurrent-recompilation',
+    // V8 may finish while a preempted marking thread still has work, and then retains fewer maps.
+    '--no-concurrent-marking',
     '--trace-deopt',
   ];
   const { stdout, stderr } = await promisify(execFile)(
