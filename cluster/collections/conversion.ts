@@ -113,6 +113,11 @@ export function isSwept(stored: ObjectBytes, { dot }: Element, superseded: Versi
   return hasSeen(clock, dot) && !siblings.some(isCurrent);
 }
 
+/** Whether a sweep has deleted the row so recently that the deletion of the key may still be on its way. */
+export function isSweptAhead(stored: ObjectBytes, horizon: number): boolean {
+  return siblingsIn(stored).some(({ dot }) => dot.actor === SWEEPER && dot.counter >= horizon);
+}
+
 /** Returns the elements of a one-row sibling that the many-row collection has neither converted nor deleted. */
 export function unseenElements({ hidden, grownFrom }: LargeHeader, { elements }: Collection): Element[] {
   return elements.filter(({ dot }) => !hasSeen(hidden, dot) && !hasSeen(grownFrom, dot));

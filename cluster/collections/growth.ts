@@ -34,6 +34,7 @@ import {
   forgottenBefore,
   hiddenExcept,
   isSwept,
+  isSweptAhead,
   rowOfElement,
   supersededRows,
   unseenElements,
@@ -131,7 +132,7 @@ export class Growth {
     if ('code' in kept) return beforeWriting(kept);
     const overRows = kept.flatMap((element) => {
       const row = this.source.peek(address.element(element.name));
-      const wasSwept = Boolean(row && isSwept(row, element, superseded));
+      const wasSwept = Boolean(row && growing.hasEntries && isSwept(row, element, superseded));
       return row && (wasSwept || hasHistory(row)) ? [{ element, wasSwept }] : [];
     });
     const merged = new Set(overRows.map(({ element }) => element));
@@ -226,9 +227,12 @@ export class Growth {
     }
     const rows = old.map(({ name }) => address.element(name));
     const failure = await this.source.load(rows);
+    const horizon = this.quorum.horizon.of(address);
     const keepsDot = (element: Element, at: number): boolean => {
       const stored = this.source.peek(rows[at]);
-      return !stored || growing.hasEntries || !isSwept(stored, element, superseded);
+      if (!stored || growing.hasEntries) return true;
+      // A new dot would survive the deletion for which the row was swept.
+      return !isSwept(stored, element, superseded) || isSweptAhead(stored, horizon);
     };
     return failure ?? old.filter(keepsDot);
   }

@@ -16,29 +16,58 @@ const TYPES = [
 ];
 const VARIANTS = TYPES.flatMap((type) => [false, true].map((isCopied) => ({ ...type, isCopied })));
 
+const many = (element: string, prefix: string) =>
+  Array.from({ length: COUNT }, (_, at) => element.replace('%', prefix + at)).join(' ');
+
 for (const { add, element, remove, count, list, isCopied } of sampledVariants(VARIANTS, 3)) {
   test.serial(`a conversion does not undo ${remove} under the late header of ${isCopied ? 'copy' : add}`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const [area, a, b] = await linkedSites([SITE, SITE]);
-    const many = (prefix: string) =>
-      Array.from({ length: COUNT }, (_, at) => element.replace('%', prefix + at)).join(' ');
     const removed = element.replace('%', 'removed');
-    await send(a, `${add} source ${removed} ${many('copied')}`);
+    await send(a, `${add} source ${removed} ${many(element, 'copied')}`);
     await send(a, `${add} k ${removed}`);
     await caughtUp(a, b);
     const release = holdBack((address) => !isElement(address));
     t.teardown(release);
-    await send(a, `${add} k ${many('a')}`);
+    await send(a, `${add} k ${many(element, 'a')}`);
     await send(a, isCopied ? 'copy source k replace' : `${remove} k removed`);
     await a.advance(SWEEPS_MS);
     area.cut(a, b, SWEEP_PERIOD_MS);
-    await send(b, `${add} k ${many('b')}`);
+    await send(b, `${add} k ${many(element, 'b')}`);
     await send(a, `${remove} k removed`);
     release();
     await a.advance(2 * SWEEPS_MS);
     for (const site of [a, b]) {
       t.is(await send(site, `${count} k`), `:${2 * COUNT}`);
       t.false((await send(site, list)).includes('removed'));
+    }
+  });
+}
+
+const LIST = { add: 'rpush', element: '%', list: 'lrange k 0 -1' };
+const KEY_REMOVALS = [LIST, ...TYPES].flatMap((type) =>
+  ['del k', 'copy source k replace'].map((removal) => ({ ...type, removal })),
+);
+
+for (const { add, element, list, removal } of sampledVariants(KEY_REMOVALS, 3)) {
+  test.serial(`a conversion by ${add} does not undo a late ${removal} whose rows were swept`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [area, a, b] = await linkedSites([SITE, SITE]);
+    await send(a, `${add} source ${many(element, 'copied')}`);
+    await send(a, `${add} k ${element.replace('%', 'removed')}`);
+    await caughtUp(a, b);
+    const release = holdBack((address) => !isElement(address));
+    t.teardown(release);
+    for (const line of [`${add} k ${many(element, 'a')}`, removal]) await send(a, line);
+    await a.advance(SWEEPS_MS);
+    area.cut(a, b, SWEEP_PERIOD_MS);
+    await send(b, `${add} k ${many(element, 'kept')}`);
+    release();
+    await a.advance(2 * SWEEPS_MS);
+    for (const site of [a, b]) {
+      const elements = await send(site, list);
+      t.false(elements.includes('removed'));
+      t.is(elements.match(/kept/g)?.length, COUNT);
     }
   });
 }
