@@ -55,7 +55,10 @@ export function elementsIn(
   // A replaced collection may have left a hidden run (a multi-element row) under the same name as a single element.
   if (siblings.some(({ kind, dot }) => kind === COLLECTION && !isHidden(hidden, dot)))
     return runIn(siblings, header, nowMs);
-  if (siblings.some(({ history }) => history !== undefined && isRowHistory(history))) {
+  // A copied field has a TTL but no history. Rule 3 decides whether that TTL ends a concurrent value.
+  const hasEntries = ({ history, kind, expiryMs }: Sibling): boolean =>
+    history === undefined ? type === 'hash' && kind === undefined && expiryMs !== 0 : isRowHistory(history);
+  if (siblings.some(hasEntries)) {
     const element = elementOfRow(type, name, siblings, hidden, nowMs);
     return element !== undefined && isOfType(element, type, canDecode) ? { elements: [element] } : NO_ELEMENTS;
   }

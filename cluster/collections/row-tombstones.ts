@@ -51,6 +51,7 @@ export function withoutObsolete(
     // An obsolete TTL that an earlier sweep has kept would leave the row due for expiry forever.
     const ttls = dot.actor === SWEEPER ? rowHistoryOf(sibling)?.entries.filter(isTtl) : undefined;
     if (ttls?.some((ttl) => isSwept(dot) || isSwept(ttl.dot))) return false;
+    if (tombstone && hasOnlyObsoleteTtls(sibling, isSwept)) return false;
     if (tombstone) return !isSwept(dot) || history !== undefined || value.length > 0;
     // A write that has changed only the TTL leaves nothing if the value is obsolete.
     return (
@@ -75,6 +76,16 @@ export function withoutObsolete(
   const dot = { actor: SWEEPER, counter: mint(highestCounter(object)) };
   const kept = { dot, ...absentRow({ ...NO_MARKED_ENTRIES, entries: rest }) };
   return encodeObject({ clock: new Map(clock).set(SWEEPER, dot.counter), siblings: [kept, ...left] });
+}
+
+/** Whether the tombstone of an expired field keeps and removes only obsolete entries, apart from markers. */
+function hasOnlyObsoleteTtls(tombstone: Sibling, isSwept: (dot: Dot) => boolean): boolean {
+  const { clock, entries } = rowHistoryOf(tombstone) ?? NO_MARKED_ENTRIES;
+  return (
+    entries.some(isTtl) &&
+    entries.every((entry) => isMarker(entry) || isSwept(entry.dot)) &&
+    [...clock].every(([actor, counter]) => isSwept({ actor, counter }))
+  );
 }
 
 /** Merges can fill a row's clock, to which the sweep adds its own entry. */
