@@ -21,10 +21,21 @@ interface KeyTransactions {
   count: number;
 }
 
+/** Queues a transaction after the given position, and returns its own. */
+type Submit = (after: QueuePosition | undefined) => QueuePosition;
+
+/** Consecutive transactions that wait for their keys, and are then queued together. */
+interface WaitingGroup {
+  readonly keys: Set<string>;
+  readonly members: Submit[];
+}
+
 /** Keys are identified by `orderingKey`. */
 export class ClientOrder extends KeyOrder {
   readonly #lastQueued = new Map<string, Queued>();
   readonly #transactions = new Map<string, KeyTransactions>();
+  /** For each key, the waiting group behind which no request has queued. */
+  readonly #lastGroups = new Map<string, WaitingGroup>();
 
   /** Whether a new request on the key can start immediately. */
   isUnused(address: Address): boolean {
@@ -34,13 +45,14 @@ export class ClientOrder extends KeyOrder {
   override waits(held: string, retry: () => void): boolean {
     if (!super.waits(held, retry)) return false;
     this.#lastQueued.delete(held);
+    this.#lastGroups.delete(held);
     return true;
   }
 
   /** Like `waits`. Until the request starts, or another queues behind it, `lastQueuedOn` returns it. */
   queues(request: Queued, retry: () => void): boolean {
     const held = orderingKey(request.address);
-    const waits = super.waits(held, retry);
+    const waits = this.waits(held, retry);
     if (waits) this.#lastQueued.set(held, request);
     else if (this.lastQueuedOn(request.address) === request) this.#lastQueued.delete(held);
     return waits;
@@ -104,6 +116,35 @@ export class ClientOrder extends KeyOrder {
       if (last === undefined || position.at > last.at) last = position;
     }
     return last ?? 'anywhere';
+  }
+
+  /** Calls `submit` once the earlier requests on the keys have ended and `load` has resolved. */
+  async submitWhenFree(all: readonly string[], submit: Submit, load?: () => Promise<unknown>): Promise<void> {
+    const whenHeld = this.holdAll(all);
+    const group: WaitingGroup = { keys: new Set(all), members: [submit] };
+    for (const held of all) this.#lastGroups.set(held, group);
+    await whenHeld;
+    if (load !== undefined) await load();
+    for (const held of group.keys) if (this.#lastGroups.get(held) === group) this.#lastGroups.delete(held);
+    let position: QueuePosition | undefined;
+    for (const member of group.members) position = member(position);
+  }
+
+  /**
+   * Adds a transaction to the group of `submitWhenFree` that it directly follows, if there is one. If it waited for
+   * that group's end instead, so would all later ones, and a busy client's transactions would run one at a time.
+   */
+  joinsGroup(all: readonly string[], submit: Submit): boolean {
+    const used = all.filter((held) => !this.isFree(held));
+    const group = this.#lastGroups.get(used[0]);
+    if (group === undefined || used.some((held) => this.#lastGroups.get(held) !== group)) return false;
+    for (const held of all) {
+      if (this.isFree(held)) this.hold(held);
+      group.keys.add(held);
+      this.#lastGroups.set(held, group);
+    }
+    group.members.push(submit);
+    return true;
   }
 
   /** Registers a transaction queued at `position`, and holds its keys until `endTransaction`. */

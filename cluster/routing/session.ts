@@ -312,25 +312,28 @@ export class Session implements Keys, JobClient {
       order.beginTransaction(held, undefined);
       return;
     }
-    const submit = (after: QueuePosition | undefined): void => {
+    const submit = (after: QueuePosition | undefined): QueuePosition => {
       if (portable?.spansLeaders === true) job.earlierPuts = this.#puts.takeInFlight();
       // Behind the enclosing job, this one would wait forever.
-      const at = after ?? (this.isWithinJob ? executor.newPosition() : undefined);
-      order.beginTransaction(held, executor.submitProgram(job, at));
+      const at = executor.submitProgram(job, after ?? (this.isWithinJob ? executor.newPosition() : undefined));
+      order.beginTransaction(held, at);
+      return at;
     };
     const unloaded = isStrict ? [] : job.keys.filter(({ address }) => this.#mayWaitUnsent(address));
-    const position = unloaded.length > 0 ? undefined : order.positionAfter(held);
-    // Wait and retry the fast path instead of queueing. If this job queued, all later ones would too, and a busy client
-    // would never get back to the per-tick batch.
-    const retries = mayRunNow && !isFree && wanted.length > 0;
-    if (position !== undefined && !retries) {
-      submit(position === 'anywhere' ? undefined : position);
+    const load =
+      unloaded.length > 0 ? () => Promise.all(unloaded.map(({ address }) => this.#loaded(address))) : undefined;
+    if (!mayRunNow || isFree || wanted.length === 0) {
+      const position = load === undefined ? order.positionAfter(held) : undefined;
+      if (position !== undefined) submit(position === 'anywhere' ? undefined : position);
+      else if (load !== undefined || !order.joinsGroup(held, submit)) void order.submitWhenFree(held, submit, load);
       return;
     }
+    // Wait and retry the fast path instead of queueing. If this job queued, all later ones would too, and a busy client
+    // would never get back to the per-tick batch.
     void order.holdAll(held).then(async (distinct) => {
-      if (unloaded.length > 0) await Promise.all(unloaded.map(({ address }) => this.#loaded(address)));
-      const ranLate = retries ? executor.runNow(job, wanted[0].address) : 'no';
-      if (ranLate === 'no') return submit(undefined);
+      if (load !== undefined) await load();
+      const ranLate = executor.runNow(job, wanted[0].address);
+      if (ranLate === 'no') return void submit(undefined);
       if (ranLate === 'paused') return order.beginTransaction(held, undefined);
       release = undefined;
       for (const key of distinct) order.release(key);

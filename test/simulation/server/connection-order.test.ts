@@ -52,6 +52,25 @@ test.serial('a long pipeline takes a few round trips, in either order and on one
   });
 });
 
+test.serial('scripts that follow a command on their key share their round trips, and keep their order', async (t) => {
+  await onHealthyCluster(5, 1, async (stage) => {
+    const declared = "return redis.call('incr', KEYS[1])";
+    const undeclared = "redis.call('set', KEYS[1] .. ARGV[1], 1) return redis.call('incr', KEYS[1])";
+    const client = await stage.connect(stage.origins.filter((machine) => machine !== stage.leaderOf('{k}')));
+    spread(stage);
+    for (const script of [declared, undeclared]) {
+      const scripts = repeated(30, (at) => [['EVAL', script, 2, '{k}', `{k}other${at % 7}`, at]]);
+      const results = await client.pipeline([['SET', '{k}', 0], ...scripts, ['INCR', '{k}'], ...scripts]);
+      t.deepEqual(
+        results.map(({ value }) => value),
+        results.map((_, at) => at || 'OK'),
+      );
+      const roundTrips = (results[results.length - 1].endedUs - results[0].sentUs) / (2 * DELAY_US);
+      t.true(roundTrips < 30, `${roundTrips} round trips`);
+    }
+  });
+});
+
 test.serial('an unlock that waits for an earlier write still runs if its client is disconnected', async (t) => {
   await onHealthyCluster(3, 1, async (stage) => {
     const client = await stage.connect();
