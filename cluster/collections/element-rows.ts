@@ -56,8 +56,10 @@ export function elementsIn(
   if (siblings.some(({ kind, dot }) => kind === COLLECTION && !isHidden(hidden, dot)))
     return runIn(siblings, header, nowMs);
   // A copied field has a TTL but no history. Rule 3 decides whether that TTL ends a concurrent value.
-  const hasEntries = ({ history, kind, expiryMs }: Sibling): boolean =>
-    history === undefined ? type === 'hash' && kind === undefined && expiryMs !== 0 : isRowHistory(history);
+  const hasEntries = ({ dot, history, kind, expiryMs }: Sibling): boolean =>
+    history === undefined
+      ? type === 'hash' && kind === undefined && expiryMs !== 0 && !isHidden(hidden, dot)
+      : isRowHistory(history);
   if (siblings.some(hasEntries)) {
     const element = elementOfRow(type, name, siblings, hidden, nowMs);
     return element !== undefined && isOfType(element, type, canDecode) ? { elements: [element] } : NO_ELEMENTS;

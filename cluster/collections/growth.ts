@@ -232,7 +232,7 @@ export class Growth {
       const stored = this.source.peek(rows[at]);
       if (!stored || growing.hasEntries) return true;
       // A new dot would survive the deletion for which the row was swept.
-      return !isSwept(stored, element, superseded) || isSweptAhead(stored, horizon);
+      return !isSwept(stored, element, superseded) || isSweptAhead(stored, element, growing.keyClock, horizon);
     };
     return failure ?? old.filter(keepsDot);
   }

@@ -1,0 +1,34 @@
+/** A value of another type forgets a deletion, so a small version that wins keeps elements whose rows were swept. */
+import test from 'ava';
+import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
+import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { caughtUp, LOGGED, linkedSites, SINGLE, send } from './linked-sites.js';
+
+const COUNT = 600;
+const SITE = { ...SINGLE, ...LOGGED };
+const SWEEPS_MS = 3 * SWEEP_PERIOD_MS;
+const FOREVER_MS = 3_000_000;
+
+const many = (prefix: string) => Array.from({ length: COUNT }, (_, at) => prefix + at).join(' ');
+
+for (const [add, count] of Object.entries({ sadd: 'scard k', rpush: 'llen k' })) {
+  test.serial(`a conversion by ${add} keeps an element that has outlived a type conflict`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [area, a, b, c] = await linkedSites([SITE, SITE, SITE]);
+    await send(a, `${add} k old`);
+    await caughtUp(a, b, c);
+    // The horizon stops.
+    for (const site of [a, b]) area.cut(site, c, FOREVER_MS);
+    area.cut(a, b, SWEEP_PERIOD_MS);
+    for (const line of [`${add} k ${many('a')}`, 'del k', 'set k 1']) {
+      await send(a, line);
+      await a.advance(1_000);
+    }
+    await send(b, `${add} k late`);
+    await a.advance(2 * SWEEPS_MS);
+    for (const site of [a, b]) t.is(await send(site, count), ':2');
+    await send(b, `${add} k ${many('b')}`);
+    await a.advance(SWEEPS_MS);
+    for (const site of [a, b]) t.is(await send(site, count), `:${COUNT + 2}`);
+  });
+}
