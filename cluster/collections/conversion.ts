@@ -123,7 +123,8 @@ export function isSweptAhead(stored: ObjectBytes, element: Element, key: Version
   const later = [...clock].filter(
     ([actor, counter]) => counter > element.dot.counter && actor !== SWEEPER && !isStagingActor(actor),
   );
-  return later.length === 0 || !covers(key, new Map(later));
+  // An absorbed row has no later entry, so both cases look alike. Keeping the element is the error that loses nothing.
+  return !covers(key, new Map(later));
 }
 
 /** Returns the elements of a one-row sibling that the many-row collection has neither converted nor deleted. */

@@ -31,4 +31,27 @@ for (const [add, count] of Object.entries({ sadd: 'scard k', rpush: 'llen k' }))
     await a.advance(SWEEPS_MS);
     for (const site of [a, b]) t.is(await send(site, count), `:${COUNT + 2}`);
   });
+
+  test.serial(`a conversion by ${add} keeps an absorbed element that has outlived a type conflict`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [area, a, b, c] = await linkedSites([SITE, SITE, SITE]);
+    // The horizon stops, and site c never sees the large collection.
+    area.cut(b, c, FOREVER_MS);
+    area.cut(a, b, SWEEP_PERIOD_MS);
+    await send(b, `${add} k ${many('b')}`);
+    await send(a, `${add} k old`);
+    await a.advance(2_000);
+    area.cut(a, c, 3 * SWEEPS_MS);
+    await a.advance(SWEEPS_MS);
+    await send(a, 'del k');
+    await a.advance(SWEEPS_MS);
+    await send(a, 'set k 1');
+    await a.advance(1_000);
+    await send(c, `${add} k late`);
+    await a.advance(2 * SWEEPS_MS);
+    for (const site of [a, c]) t.is(await send(site, count), ':2');
+    await send(a, `${add} k ${many('a')}`);
+    await a.advance(SWEEPS_MS);
+    for (const site of [a, c]) t.is(await send(site, count), `:${COUNT + 2}`);
+  });
 }
