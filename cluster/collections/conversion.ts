@@ -19,8 +19,8 @@ import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
 import { SWEEPER } from '../versioning/merging/row-entries.js';
 import type { Dot, Sibling, VersionVector } from '../versioning/object.js';
-import { covers, hasSeen, isLive, joinClocks, newerDotFirst, observeDot } from '../versioning/object.js';
-import { awaitsHeader, isHidden, isStagingActor, stagingActorsOf } from '../versioning/staged-rows.js';
+import { hasSeen, isLive, joinClocks, newerDotFirst, observeDot } from '../versioning/object.js';
+import { awaitsHeader, isHidden, stagingActorsOf } from '../versioning/staged-rows.js';
 import type { KeyState } from './data-type.js';
 import { writtenOf } from './element-rows.js';
 import { HEADER_REFRESH_MS, ROW_CLOCK_ENTRIES_MAX, STAGED_MS_MAX } from './limits.js';
@@ -111,20 +111,6 @@ export function isSwept(stored: ObjectBytes, { dot }: Element, superseded: Versi
   const isCurrent = (sibling: Sibling): boolean =>
     !sibling.tombstone && (newerDotFirst(sibling.dot, dot) === 0 || !isVoid(superseded, sibling.dot));
   return hasSeen(clock, dot) && !siblings.some(isCurrent);
-}
-
-/**
- * Whether the deletion for which a row was swept may still be on its way. If the key has seen the conversion that wrote
- * the row and is small nevertheless, a value of another type has replaced that header, and no deletion will follow.
- */
-export function isSweptAhead(stored: ObjectBytes, element: Element, key: VersionVector, horizon: number): boolean {
-  const { clock, siblings } = decodeObject(stored);
-  if (!siblings.some(({ dot }) => dot.actor === SWEEPER && dot.counter >= horizon)) return false;
-  const later = [...clock].filter(
-    ([actor, counter]) => counter > element.dot.counter && actor !== SWEEPER && !isStagingActor(actor),
-  );
-  // An absorbed row has no later entry, so both cases look alike. Keeping the element is the error that loses nothing.
-  return !covers(key, new Map(later));
 }
 
 /** Returns the elements of a one-row sibling that the many-row collection has neither converted nor deleted. */

@@ -34,7 +34,6 @@ import {
   forgottenBefore,
   hiddenExcept,
   isSwept,
-  isSweptAhead,
   rowOfElement,
   supersededRows,
   unseenElements,
@@ -132,7 +131,7 @@ export class Growth {
     if ('code' in kept) return beforeWriting(kept);
     const overRows = kept.flatMap((element) => {
       const row = this.source.peek(address.element(element.name));
-      const wasSwept = Boolean(row && growing.hasEntries && isSwept(row, element, superseded));
+      const wasSwept = Boolean(row && isSwept(row, element, superseded));
       return row && (wasSwept || hasHistory(row)) ? [{ element, wasSwept }] : [];
     });
     const merged = new Set(overRows.map(({ element }) => element));
@@ -227,12 +226,9 @@ export class Growth {
     }
     const rows = old.map(({ name }) => address.element(name));
     const failure = await this.source.load(rows);
-    const horizon = this.quorum.horizon.of(address);
     const keepsDot = (element: Element, at: number): boolean => {
       const stored = this.source.peek(rows[at]);
-      if (!stored || growing.hasEntries) return true;
-      // A new dot would survive the deletion for which the row was swept.
-      return !isSwept(stored, element, superseded) || isSweptAhead(stored, element, growing.keyClock, horizon);
+      return !stored || growing.hasEntries || !isSwept(stored, element, superseded);
     };
     return failure ?? old.filter(keepsDot);
   }

@@ -1,4 +1,4 @@
-/** A value of another type forgets a deletion, so a small version that wins keeps elements whose rows were swept. */
+/** After a type conflict, a small collection can hold elements whose rows were swept. Its conversion keeps them. */
 import test from 'ava';
 import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
 import { TEST_TIMEOUT_MS } from '../test-timeout.js';
@@ -53,5 +53,22 @@ for (const [add, count] of Object.entries({ sadd: 'scard k', rpush: 'llen k' }))
     await send(a, `${add} k ${many('a')}`);
     await a.advance(SWEEPS_MS);
     for (const site of [a, c]) t.is(await send(site, count), `:${COUNT + 2}`);
+  });
+
+  test.serial(`a conversion by ${add} keeps an element that only the header of a hash has hidden`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [area, a, b, c, hub] = await linkedSites([SITE, SITE, SITE, SITE]);
+    for (const site of [b, c]) area.cut(a, site, FOREVER_MS);
+    area.cut(b, c, FOREVER_MS);
+    await send(hub, `${add} k old`);
+    await send(b, 'hset k f 1');
+    await a.advance(2_000);
+    await send(c, `${add} k ${many('c')}`);
+    await a.advance(1_000);
+    await send(b, `hset k ${many('f').replaceAll(' ', ' 1 ')} 1`);
+    await a.advance(SWEEPS_MS);
+    t.is(await send(a, count), ':1');
+    await send(a, `${add} k ${many('a')}`);
+    t.regex(await send(a, add === 'sadd' ? 'smembers k' : 'lrange k 0 -1'), /old/);
   });
 }

@@ -44,8 +44,8 @@ for (const { add, element, remove, count, list, isCopied } of sampledVariants(VA
   });
 }
 
-const LIST = { add: 'rpush', element: '%', list: 'lrange k 0 -1' };
-const KEY_REMOVALS = [LIST, ...TYPES].flatMap((type) =>
+/** A swept member of a set gets a new dot, which the deletion does not cover (`forgotten-deletion.test.ts`). */
+const KEY_REMOVALS = TYPES.filter(({ add }) => add !== 'sadd').flatMap((type) =>
   ['del k', 'copy source k replace'].map((removal) => ({ ...type, removal })),
 );
 
