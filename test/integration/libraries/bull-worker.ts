@@ -4,6 +4,8 @@ import Queue from 'bull';
 const [, , port, name] = process.argv;
 const settings = { lockDuration: 1000, stalledInterval: 200 };
 const queue = new Queue(name ?? '', { redis: { port: Number(port) }, settings });
+// Its own periodic checks could take a job away from this worker before it has locked it.
+Object.assign(queue, { startMoveUnlockedJobsToWait: () => undefined });
 void queue.process(() => {
   process.stdout.write('has one\n');
   return new Promise(() => undefined);

@@ -15,11 +15,14 @@ const REPEAT_MS = 100;
 /** A lock duration longer than any test, so that a slow worker never loses its job. */
 const LONG_MS = 600_000;
 const SHORT_LOCK_MS = 10_000;
-/** Interval between checks for stalled jobs. */
+/**
+ * Interval between checks for stalled jobs, in the tests that need them. Bull locks a job only after it has taken it,
+ * so two checks in between make it run twice, also on Redis.
+ */
 const CHECK_MS = 200;
 
 function open(t: ExecutionContext, name: string, index: number, options: QueueOptions = {}): Queue.Queue {
-  const settings = { lockDuration: LONG_MS, stalledInterval: CHECK_MS };
+  const settings = { lockDuration: LONG_MS, stalledInterval: LONG_MS };
   const queue = new Queue(name, { redis: { port: cluster.node(index).port }, settings, ...options });
   t.teardown(() => queue.close(true));
   return queue;
@@ -111,7 +114,8 @@ test.serial('Bull: another worker takes over the job of a killed worker', async 
   worker.kill('SIGKILL');
   await once(worker, 'exit');
 
-  void open(t, 'orphans', 2).process((taken: Job) => Promise.resolve(taken.data));
+  const settings = { lockDuration: LONG_MS, stalledInterval: CHECK_MS };
+  void open(t, 'orphans', 2, { settings }).process((taken: Job) => Promise.resolve(taken.data));
   t.deepEqual(await job.finished(), { of: 'an orphan' });
 });
 
