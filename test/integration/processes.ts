@@ -27,7 +27,7 @@ const LEAVE_MS = 240_000;
 /** Timeout for a graceful shutdown. */
 export const STOP_MS = 60_000;
 export const CATCH_UP_MS = 300_000;
-const PROGRAM_MS = 300_000;
+const SILENCE_MS = 300_000;
 /** Long timeouts, because a node can stall for seconds when many processes share a core. */
 export const TIMEOUTS = { 'request-timeout-ms': 10_000, 'peer-timeout-ms': PEER_TIMEOUT_MS_MAX };
 export const LONG_TIMEOUTS = Object.entries(TIMEOUTS).flatMap(([name, ms]) => [`--${name}`, `${ms}`]);
@@ -264,10 +264,16 @@ export interface ProgramResult {
   readonly errorOutput: string;
 }
 
-/** Runs a program to completion, killing it after five minutes. */
+/**
+ * Runs a program to completion, and kills it if it prints nothing for five minutes. Its total time is not limited,
+ * because that depends on how many tests share the machine.
+ */
 export function runProgram(program: string, args: readonly (string | number)[], input = ''): Promise<ProgramResult> {
   return new Promise((resolve, reject) => {
-    const child = spawn(program, args.map(String), { timeout: PROGRAM_MS, killSignal: 'SIGKILL' });
+    const child = spawn(program, args.map(String));
+    const silence = setTimeout(() => child.kill('SIGKILL'), SILENCE_MS).unref();
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', () => silence.refresh());
+    child.on('close', () => clearTimeout(silence));
     const printed = { output: '', errorOutput: '' };
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
       printed.output += text;
