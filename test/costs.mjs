@@ -17,6 +17,7 @@ export const SHORT_FORMS = {
   'commands/table': ['*: replies match Redis (RESP3)'],
 
   'integration/always-writable': ['* while one of three gets SIGKILL'],
+  'integration/backup': [],
   'integration/boot': [
     'a single node serves with default quorums *',
     'an unknown option is named on standard error, with *',
@@ -27,6 +28,7 @@ export const SHORT_FORMS = {
   'integration/deploy/pre-stop': ['the denial of an expired token is reported as *'],
   'integration/dns/tls': [],
   'integration/durability': ['* acknowledged writes survive SIGKILL of all three nodes'],
+  'integration/elastic': [],
   'integration/embedded': ['instances are independent, *', 'invalid arguments reject the promise'],
   'integration/example-users': [],
   'integration/health': [],
@@ -60,6 +62,7 @@ export const SHORT_FORMS = {
   'integration/upgrade': [],
   'integration/users': [],
 
+  'simulation/array-scenarios': ['writes to a small array on both sides of a network *'],
   'simulation/claims': ['a claim ends when keys under its prefix become strict'],
   'simulation/cleanup-pace': [],
   'simulation/client-caching': [],
@@ -81,6 +84,10 @@ export const SHORT_FORMS = {
   'simulation/first-commands': [],
   'simulation/flush-mutations': [],
   'simulation/fresh-reads': [],
+  'simulation/full-disk': [
+    'a write that needs space runs exactly once on *',
+    'elements can be removed when all disks are nearly full, *',
+  ],
   'simulation/health': ['no key is lost if each disk *: seed 1', 'with one node down, another can stop *'],
   'simulation/leader-scenarios': ['a leader that is cut off does not overwrite *'],
   'simulation/merging/bounds': [],
@@ -122,10 +129,17 @@ export const SHORT_FORMS = {
   'simulation/shared-machines': ['on machines aab, *'],
   'simulation/shares': ['a node that joins under load announces no shares'],
   'simulation/simulation': ['clusters with seeds * uphold their guarantees'],
+  'simulation/sites/forgotten-deletion': ['a conversion by sadd keeps an element that has outlived *'],
   'simulation/sites/json': ['sites: JSON increments that overflow *', 'sites: a change to a JSON document *'],
   'simulation/sites/late-expiry': [],
+  'simulation/sites/late-header': ['a conversion does not undo srem under the late header of sadd'],
   'simulation/sites/random': [],
+  'simulation/sites/renamed-fields': ['a renamed field of a small hash takes the longer TTL *'],
   'simulation/sites/replication': ['sites: a write that a running sender has missed is *'],
+  'simulation/sites/staged-rows': [
+    'a long write to a missing key keeps * writes nothing',
+    'all sites delete the rows of an abandoned write *',
+  ],
   'simulation/sites/upgrade': [],
   'simulation/strict': ['strict keys behave as on one server, under all faults'],
   'simulation/strict-transition': ['keys become strict * if a node restarts during the transition'],
@@ -175,6 +189,7 @@ export const SHORT_FORMS = {
     'an object survives being encoded and decoded',
     'the encoding does not depend on the insertion order *',
   ],
+  'unit/cluster/versioning/site-groups': ['INCRBY at three sites adds up, *', 'truncated site fields are rejected'],
   'unit/cluster/versioning/sole-sibling': ['a write to a list gives the bytes of the general merge'],
   'unit/scripts/test-suites': [],
   'unit/server/acl/user-store': [
@@ -234,6 +249,10 @@ export const SHORT_FORMS = {
   ],
   'unit/server/commands/scripts-on-remote-keys': ['a script runs while the leader of its keys pauses *'],
   'unit/server/commands/sets/spop-srandmember': [],
+  'unit/server/commands/several-leaders': [
+    'a job pushes to and pops from a large list at *',
+    'a founder that has met no other node refuses *',
+  ],
   'unit/server/datatypes/json/fuzz': ['a value survives as text, *', 'any path gives an error or matches *'],
   'unit/server/datatypes/rdb/older-streams': [],
   'unit/server/migration/import-export/backup-content': [
