@@ -4,7 +4,7 @@ import Queue from 'bull';
 const [, , port, name] = process.argv;
 const settings = { lockDuration: 1000, stalledInterval: 200 };
 const queue = new Queue(name ?? '', { redis: { port: Number(port) }, settings });
-// Its own periodic checks could take a job away from this worker before it has locked it.
+// Turn off Bull's periodic checks for stalled jobs, which could take a job away before this worker locks it.
 Object.assign(queue, { startMoveUnlockedJobsToWait: () => undefined });
 void queue.process(() => {
   process.stdout.write('has one\n');

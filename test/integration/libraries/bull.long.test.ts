@@ -17,7 +17,7 @@ const LONG_MS = 600_000;
 const SHORT_LOCK_MS = 10_000;
 /**
  * Interval between checks for stalled jobs, in the tests that need them. Bull locks a job only after it has taken it,
- * so two checks in between make it run twice, also on Redis.
+ * so two checks in between make the job run twice, also on Redis.
  */
 const CHECK_MS = 200;
 
