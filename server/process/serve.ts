@@ -7,6 +7,7 @@ import { ConfigError } from '../config/config-lines.js';
 import { loadConfig } from '../config/load-config.js';
 import { ListenError } from '../net/listen-error.js';
 import { TlsError } from '../net/tls/tls-files.js';
+import { enableBatchScheduling } from './batch-scheduling.js';
 import { openStore } from './open-store.js';
 import { printError } from './print-error.js';
 import type { RunningServer, TakeFaults } from './run-server.js';
@@ -48,6 +49,7 @@ export async function serve(
   process.on('SIGHUP', () => server?.reload());
   try {
     const config = loadConfig({ argv, environment, files: filesOnDisk });
+    enableBatchScheduling();
     const opening = openStore(config, storeLost);
     const { runServer } = await import('./run-server.js');
     server = await runServer(config, opening, shutDown, takeFaults);
