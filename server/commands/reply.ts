@@ -1,7 +1,8 @@
 /** Represents RESP replies as plain JavaScript values. */
 
 import type { ReplySlot } from '../net/connection/reply-queue.js';
-import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
+import { ReplyBuffer, type RespVersion } from '../protocol/resp/reply-buffer.js';
+import { BufferPool } from '../protocol/resp/reply-memory.js';
 
 /**
  * Numbers are integers, strings and buffers are bulk strings, `undefined` is null, and an object or a `Map` is a map. A
@@ -52,6 +53,22 @@ export function setOf(items: readonly Reply[]): Reply {
 /** Wraps bytes that are already RESP-encoded. */
 export function encoded(bytes: Buffer): Reply {
   return (out) => out.raw(bytes);
+}
+
+/** For a large reply that never changes. It is built and encoded once per RESP version, on first use. */
+export function encodedOnce(build: () => Reply): Reply {
+  const encodings = new Map<RespVersion, Buffer>();
+  return (out) => {
+    let bytes = encodings.get(out.resp);
+    if (bytes === undefined) {
+      const buffer = new ReplyBuffer(new BufferPool());
+      buffer.resp = out.resp;
+      writeReply(buffer, build());
+      bytes = buffer.takeAll();
+      encodings.set(out.resp, bytes);
+    }
+    out.raw(bytes);
+  };
 }
 
 export function writeReply(out: ReplyBuffer, reply: Reply): void {

@@ -4,12 +4,30 @@ import { compileGlob } from '../../protocol/catalog/glob.js';
 import { keyword } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
-import { type Reply, respond } from '../reply.js';
+import { encodedOnce, type Reply, respond } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { docsReply, infoReply, statuses } from './command-replies.js';
 
+/** The replies that describe all commands of a server. */
+interface Catalog {
+  readonly info: Reply;
+  readonly docs: Reply;
+}
+
+/** Clients such as redis-cli request these whenever they connect, and building one takes tens of milliseconds. */
+const catalogs = new WeakMap<readonly Command[], Catalog>();
+
+function catalogOf(commands: readonly Command[]): Catalog {
+  const catalog = catalogs.get(commands) ?? {
+    info: encodedOnce(() => commands.map(infoReply)),
+    docs: encodedOnce(() => docsReply(commands)),
+  };
+  catalogs.set(commands, catalog);
+  return catalog;
+}
+
 function all({ server, slot }: Call) {
-  respond(slot, server.commands.all.map(infoReply));
+  respond(slot, catalogOf(server.commands.all).info);
 }
 
 function info(call: Call) {
@@ -26,9 +44,9 @@ function count({ server, slot }: Call) {
 }
 
 function docs({ server, args, slot }: Call) {
+  if (args.length === 2) return respond(slot, catalogOf(server.commands.all).docs);
   const named = args.slice(2).map((name) => server.commands.findFull(name.toString('latin1')));
-  const commands = args.length === 2 ? server.commands.all : named.filter((command) => command !== undefined);
-  respond(slot, docsReply(commands));
+  respond(slot, docsReply(named.filter((command) => command !== undefined)));
 }
 
 function list({ server, args, slot }: Call) {

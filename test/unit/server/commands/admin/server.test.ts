@@ -17,6 +17,25 @@ test('COMMAND lists as many commands as COMMAND COUNT reports', async (t) => {
   t.true((await client.ask('COMMAND LIST')).includes(bulk('client|setname')));
 });
 
+test('the descriptions of all commands are built once per RESP version', async (t) => {
+  const client = await t.context.connect();
+  const { all } = t.context.server.commands;
+  const names = all.map(({ fullName }) => fullName).join(' ');
+  const first = all[0];
+  const row = first.row;
+  let reads = 0;
+  Object.defineProperty(first, 'row', { get: () => ++reads && row });
+  for (const [round, version] of [2, 3, 2, 3].entries()) {
+    await client.ask(`HELLO ${version}`);
+    for (const line of ['COMMAND INFO', 'COMMAND DOCS']) {
+      const expected = await client.ask(`${line} ${names}`);
+      reads = 0;
+      t.true((await client.ask(line)) === expected, `${line} in RESP${version}`);
+      t.is(reads > 0, round < 2);
+    }
+  }
+});
+
 test('COMMAND DOCS documents arguments and subcommands', async (t) => {
   const client = await t.context.connect();
   await client.ask('HELLO 3');
