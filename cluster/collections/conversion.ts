@@ -1,7 +1,7 @@
 /**
  * Pure functions that convert a one-row collection into element rows. They are used when a collection outgrows one row,
  * and to merge a one-row sibling into a many-row collection. Elements keep their dots, so a conversion never overrides
- * a concurrent write.
+ * a concurrent write. The exception is an element whose row a sweep has deleted (`isSwept`).
  */
 
 import type { QuorumDependencies } from '../quorum/dependencies.js';
