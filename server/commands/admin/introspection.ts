@@ -27,7 +27,7 @@ function catalogOf(commands: readonly Command[]): Catalog {
 }
 
 function all({ server, slot }: Call) {
-  respond(slot, catalogOf(server.commands.all).info);
+  respond(slot, catalogOf(server.commands.enabled).info);
 }
 
 function info(call: Call) {
@@ -40,18 +40,20 @@ function info(call: Call) {
 }
 
 function count({ server, slot }: Call) {
-  respond(slot, server.commands.all.length);
+  respond(slot, server.commands.enabled.length);
 }
 
 function docs({ server, args, slot }: Call) {
-  if (args.length === 2) return respond(slot, catalogOf(server.commands.all).docs);
+  if (args.length === 2) return respond(slot, catalogOf(server.commands.enabled).docs);
   const named = args.slice(2).map((name) => server.commands.findFull(name.toString('latin1')));
   respond(slot, docsReply(named.filter((command) => command !== undefined)));
 }
 
 function list({ server, args, slot }: Call) {
   const matches = listFilter(args) ?? fail(SYNTAX_ERROR);
-  const names = [...server.commands.withSubcommands()].filter(matches).map(({ fullName }) => fullName);
+  const names = [...server.commands.withSubcommands(server.commands.enabled)]
+    .filter(matches)
+    .map(({ fullName }) => fullName);
   respond(slot, names);
 }
 

@@ -149,6 +149,8 @@ function sameName(name: Buffer, known: Buffer): boolean {
 
 /** All commands of a server. */
 export class CommandTable<Run = unknown> {
+  /** The top-level commands that are not disabled. */
+  readonly enabled: readonly Command<Run>[];
   readonly #named = new Map<string, Command<Run>>();
   readonly #index: NameIndex<Command<Run>>;
 
@@ -158,6 +160,7 @@ export class CommandTable<Run = unknown> {
       rows.map((row) => new Command(row)),
       renames,
     );
+    this.enabled = this.all.filter(({ fullName }) => renames?.get(fullName) !== '');
   }
 
   /** Looks up a top-level command, ignoring case. */
@@ -192,8 +195,8 @@ export class CommandTable<Run = unknown> {
   }
 
   /** Commands, each followed by its subcommands. */
-  *withSubcommands(): Generator<Command<Run>> {
-    for (const command of this.#index.all) {
+  *withSubcommands(commands = this.all): Generator<Command<Run>> {
+    for (const command of commands) {
       yield command;
       if (command.subcommands !== undefined) yield* command.subcommands.all;
     }

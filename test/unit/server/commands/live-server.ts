@@ -98,7 +98,7 @@ export class LiveServer {
     const timers = new NodeTimers();
     const latencies = new LatencyRegistry(timers);
     const world = { clock: nodeClock, timers, random: nodeRandom, transport: nodeTransport, latencies, log };
-    const config = completeConfig({ port: 0, ...given });
+    const config = { ...completeConfig({ port: 0, ...given }), foreign: { ...(given.foreign as object) } };
     const alone = { host: '127.0.0.1', port: 1, peerPort: 2 };
     const membership = members ?? new StaticMembership(alone, [], config.partitions);
     const isDebugged = config.enableDebugCommand !== 'no';

@@ -17,6 +17,19 @@ test('COMMAND lists as many commands as COMMAND COUNT reports', async (t) => {
   t.true((await client.ask('COMMAND LIST')).includes(bulk('client|setname')));
 });
 
+test('COMMAND omits disabled commands, and lists renamed ones by their original name', async (t) => {
+  const renamed = await LiveServer.start({ foreign: { 'rename-command': 'keys  config  get fetch' } });
+  t.teardown(() => renamed.stop());
+  const [client, ordinary] = [await renamed.connect(), await t.context.connect()];
+  const count = Number((await ordinary.ask('COMMAND COUNT')).slice(1)) - 2;
+  t.is(await client.ask('COMMAND COUNT'), `:${count}\r\n`);
+  t.true((await client.ask('COMMAND')).startsWith(`*${count}\r\n`));
+  t.true((await client.ask('COMMAND DOCS')).startsWith(`*${count * 2}\r\n`));
+  const list = await client.ask('COMMAND LIST');
+  const listed = ['keys', 'config', 'config|get', 'get', 'fetch'].filter((name) => list.includes(bulk(name)));
+  t.deepEqual(listed, ['get']);
+});
+
 test('the descriptions of all commands are built once per RESP version', async (t) => {
   const client = await t.context.connect();
   const { all } = t.context.server.commands;
