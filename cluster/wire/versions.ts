@@ -4,7 +4,7 @@
  */
 
 export const VERSION_MIN = 15;
-export const VERSION_MAX = 16;
+export const VERSION_MAX = 17;
 
 /** What some supported version lacks, with the version that adds it. A row goes once `VERSION_MIN` has reached it. */
 export const FEATURE_VERSIONS = {
