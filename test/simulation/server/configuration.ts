@@ -36,6 +36,8 @@ export interface Configuration {
   readonly keyspace: KeyspaceRow;
   /** Keys with these prefixes have N = 1. */
   readonly unreplicatedPrefixes?: readonly string[];
+  /** A second keyspace, with R + W <= N. */
+  readonly cacheKeyspace?: KeyspaceRow;
   /** Clients connect to this many of the nodes. */
   readonly origins: number;
   /** Whether nodes can join. */
@@ -133,9 +135,9 @@ export function machineOption({ machines }: Configuration, host: string): string
   return machines === undefined ? undefined : `machine-${Number.parseInt(host.slice(1), 10) % machines}`;
 }
 
-export function describeConfiguration({ keyspace, thresholds, ...rest }: Configuration): string {
+export function describeConfiguration({ keyspace, cacheKeyspace, thresholds, ...rest }: Configuration): string {
   const { n, r, w, durability, sloppy } = keyspace;
-  return Object.entries({ ...rest, n, r, w, durability, sloppy, ...thresholds })
+  return Object.entries({ ...rest, n, r, w, durability, sloppy, cacheN: cacheKeyspace?.n, ...thresholds })
     .flatMap(([name, value]) => (value === undefined ? [] : `${name} ${value}`))
     .join(', ');
 }

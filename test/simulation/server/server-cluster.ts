@@ -32,12 +32,13 @@ export class ServerCluster {
   readonly #nodes: ClusterNode[] = [];
 
   constructor(configuration: Configuration, random: Prng, print: ((line: string) => void) | undefined) {
-    const { keyspace, clockReadUs, backgroundRate, unreplicatedPrefixes = [] } = configuration;
+    const { keyspace, cacheKeyspace = [], clockReadUs, backgroundRate, unreplicatedPrefixes = [] } = configuration;
+    const unreplicated = unreplicatedPrefixes.map((prefix) => ({ ...keyspace, prefix, n: 1, r: 1, w: 1 }));
     this.small = new SmallCluster({
       ...configuration,
       random,
       print,
-      keyspaces: [keyspace, ...unreplicatedPrefixes.map((prefix) => ({ ...keyspace, prefix, n: 1, r: 1, w: 1 }))],
+      keyspaces: [keyspace, cacheKeyspace, unreplicated].flat(),
       machineOption: (host) => machineOption(configuration, host),
       placementPatterns: ['group:*:'],
       tampering: {

@@ -17,6 +17,7 @@ import { messages } from '../workloads/messages.js';
 import { consumerGroups, workerPools } from '../workloads/worker-pools.js';
 import { claimPrefix } from './claim.js';
 import { joinDuring } from './join.js';
+import { changeShare, withCacheKeyspace } from './share.js';
 
 /** Each workload with its weight. `--workload` takes the name of its function. */
 const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
@@ -34,8 +35,8 @@ const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: wei
 export const ORDER_WORKLOADS = new Map(WEIGHTS.map(([create]) => [create.name, create]));
 
 /** What happens in the middle of a run. A join or a fault makes it several times as expensive. */
-export const ORDER_EVENTS = ['nothing', 'join', 'fault', 'claim'];
-const EVENTS = [...ORDER_EVENTS, 'claim', 'claim', 'fault', ...Array.from({ length: 17 }, () => 'nothing')];
+export const ORDER_EVENTS = ['nothing', 'join', 'fault', 'claim', 'share'];
+const EVENTS = [...ORDER_EVENTS, 'claim', 'claim', 'fault', 'share', ...Array.from({ length: 17 }, () => 'nothing')];
 const DISTANCES_US = [0, 0, 500, 3_000];
 
 export function simulateOrder({
@@ -47,7 +48,8 @@ export function simulateOrder({
   const random = new Prng(seed);
   const drawnEvent = random.pick(EVENTS);
   const event = orderEvent ?? drawnEvent;
-  const configuration = { ...drawOverlappingQuorums(random), isElastic: event === 'join' };
+  const overlapping = { ...drawOverlappingQuorums(random), isElastic: event === 'join' };
+  const configuration = event === 'share' ? withCacheKeyspace(random, overlapping) : overlapping;
   const faults = drawFaults(random, configuration, event === 'fault' ? 1 : 0);
   const drawn = [...new Set([random.pick(WORKLOADS), random.pick(WORKLOADS)])];
   const chosen = ORDER_WORKLOADS.get(orderWorkload ?? '');
@@ -61,6 +63,7 @@ export function simulateOrder({
     const stalledBurst: Burst = (machines) => withStalls(stage, burst(machines));
     await Promise.all([stalledBurst(), event === 'claim' && claimPrefix(stage)]);
     if (event === 'join') await joinDuring(stage, stalledBurst);
+    if (event === 'share') await changeShare(stage, stalledBurst);
     for (const kind of faults) await injectFault(stage, kind, burst);
     if (event === 'join' || event === 'fault' || random.chance(0.25)) await stalledBurst();
   });
