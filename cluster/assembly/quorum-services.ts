@@ -76,7 +76,7 @@ export class QuorumServices {
           replica.health.isDiskShort &&
           keyspaces.rows().every(({ n }) => routes.own(n).every((partition) => routes.placement(partition, n).n > 1)),
         hintCountFor: (id) => this.hints.hintCountFor(id),
-        allowsShares: () => keyspaces.rows().every(({ n, r, w }) => r + w > n),
+        hasShareScopes: () => upgrade.has('shareScopes'),
         hasOrdering: () => upgrade.has('ordering'),
         hasClientTraffic: () => this.throttle.load().isBusy,
         hasHeavyKeys: (prefix) => hasHeavyKeys(replica, prefix),

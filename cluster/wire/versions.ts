@@ -20,6 +20,8 @@ export const FEATURE_VERSIONS = {
   patches: 16,
   /** A node that keeps its own tombstones for the grace period refuses to reap early for others. */
   reapingConsent: 16,
+  /** A node's share of its partitions may apply to only some keyspaces. */
+  shareScopes: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -136,7 +136,7 @@ export class ClaimPolicy {
     for (const address of keys) {
       const placement = this.deps.placementOf(address);
       if (this.leaders.claimOn(placement, address) !== undefined) return false;
-      const leader = this.leaders.leaderOf(placement)?.id;
+      const leader = this.leaders.leaderOf(placement, address)?.id;
       leaders.add(leader);
       moves ||= placement.isPrimary && leader !== this.deps.self;
     }

@@ -2,6 +2,7 @@
 import type { Placement } from '../../placement/placement.js';
 import type { Target } from '../../placement/target.js';
 import type { NodeId } from '../../ring/ring.js';
+import type { ShareScope } from './shares.js';
 
 /** Every claimed prefix ends with this character. */
 export const SEPARATOR = ':';
@@ -19,6 +20,8 @@ export interface ClaimList {
   readonly list: readonly Claim[];
   /** Set while the node leads only a part of its partitions (`shares.ts`). */
   readonly share?: number | undefined;
+  /** Set with a share that does not apply to all keys. It is the same throughout an epoch. */
+  readonly scope?: ShareScope | undefined;
 }
 
 export interface LiveClaim extends Claim {

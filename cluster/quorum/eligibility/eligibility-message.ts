@@ -10,6 +10,8 @@
  *                    protocol 15: a note with shares
  *             u8 7 | the same | counter u64
  *                    protocol 16: a note with the sender's highest counter
+ *             u8 9 | the same, and after each share: 0, or 1 | count u32 | count × (prefix text, applies u8)
+ *                    protocol 17: a note with the keyspaces to which each share applies
  *   response  a note. last 1: confirmed; 0: the nodes must synchronize their membership first
  *   reach     u8 2 | node 20        can the receiver reach that node?
  *   response  u8: 1 if it can
@@ -43,9 +45,12 @@ import type { Eligibility, EligibilityTable } from './eligibility-table.js';
 
 const ELIGIBILITY = { node: NODE_ID, epoch: U64, revoked: U64, caughtUp: U64 };
 const CLAIM_LIST = { version: U64, list: listOf(fieldsOf<Claim>({ prefix: TEXT, number: U64 })) };
-const CLAIMS = fieldsOf<Omit<ClaimList, 'share'>>(CLAIM_LIST);
-const SHARES = fieldsOf<ClaimList>({ ...CLAIM_LIST, share: maybe(U8) });
+const CLAIMS = fieldsOf<Omit<ClaimList, 'share' | 'scope'>>(CLAIM_LIST);
+const SHARES = fieldsOf<Omit<ClaimList, 'scope'>>({ ...CLAIM_LIST, share: maybe(U8) });
+const SCOPE = listOf(fieldsOf({ prefix: TEXT, applies: FLAG }));
+const SCOPES = fieldsOf<ClaimList>({ ...CLAIM_LIST, share: maybe(U8), scope: maybe(SCOPE) });
 const WITH_SHARES = listOf(fieldsOf<Eligibility>({ ...ELIGIBILITY, claims: maybe(SHARES) }));
+const WITH_SCOPES = listOf(fieldsOf<Eligibility>({ ...ELIGIBILITY, claims: maybe(SCOPES) }));
 const NOTE = { isLast: FLAG, members: rawOf(16) };
 const MESSAGE = oneOf('kind', {
   note: [1, { ...NOTE, eligibility: listOf(fieldsOf<Omit<Eligibility, 'claims'>>(ELIGIBILITY)) }],
@@ -56,6 +61,7 @@ const MESSAGE = oneOf('kind', {
   busy: [6, {}],
   clock: [7, { ...NOTE, eligibility: WITH_SHARES, counter: U64 }],
   owedTo: [8, { node: NODE_ID }],
+  scopes: [9, { ...NOTE, eligibility: WITH_SCOPES, counter: U64 }],
 });
 
 export type EligibilityMessage = ValueOf<typeof MESSAGE>;
@@ -72,6 +78,8 @@ export function encodeNote(
   counter?: number,
 ): Buffer {
   const changed = eligibility.changedSince(after);
+  if (changed.some(({ claims }) => claims?.scope !== undefined))
+    return encode(MESSAGE, { kind: 'scopes', isLast, members, eligibility: changed, counter: counter ?? 0 });
   if (counter !== undefined) return encode(MESSAGE, { kind: 'clock', isLast, members, eligibility: changed, counter });
   const lists = changed.flatMap(({ claims }) => claims ?? []);
   const kind = lists.some(({ share }) => share !== undefined) ? 'shares' : lists.length > 0 ? 'claims' : 'note';

@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../ring/ring.js';
 import type { ClaimList, LiveClaim } from './claims.js';
+import type { ShareScope } from './shares.js';
 
 export interface Eligibility {
   readonly node: NodeId;
@@ -83,6 +84,11 @@ export class EligibilityTable {
   /** HOT PATH. Undefined for a full share. */
   shareOf(node: NodeId): number | undefined {
     return this.#byNode.get(node)?.claims?.share;
+  }
+
+  /** HOT PATH. Undefined unless the node has a share that exempts some keys. */
+  scopeOf(node: NodeId): ShareScope | undefined {
+    return this.#byNode.get(node)?.claims?.scope;
   }
 
   /** The claims of a node, if it is eligible. */

@@ -20,14 +20,14 @@ import type { Peer } from '../../wire/peer.js';
 import type { QueryResponder } from '../../wire/queries.js';
 import { canAcknowledge } from '../write-rule.js';
 import { type ClaimDependencies, ClaimPolicy } from './claim-policy.js';
-import { ClaimIndex, type LiveClaim, primaryOf } from './claims.js';
+import { ClaimIndex, type ClaimList, type LiveClaim, primaryOf } from './claims.js';
 import { encodeHintCount, readEligibilityMessage } from './eligibility-message.js';
 import { EligibilityTable, type EligibilityUpdate } from './eligibility-table.js';
 import type { LeaderView, LeaderWaiter, ProgramKey } from './leader-view.js';
 import { type LeaderWork, whenTransferred } from './leadership-transfer.js';
 import { ELIGIBLE_DELAY_MS, LINK_POLL_MS, STALL_CHECK_MS, STALL_MS, STEP_DOWN_MS } from './limits.js';
 import { LostLinks } from './lost-links.js';
-import { isInShare, ShareRamp } from './shares.js';
+import { isInScope, isInShare, ShareRamp, type ShareScope, shareScopeOf } from './shares.js';
 import { type KnownMembers, ViewConfirmation } from './view-confirmation.js';
 
 interface Peers {
@@ -53,8 +53,8 @@ interface SelectionDependencies extends ClaimDependencies {
   readonly lacksSpace: () => boolean;
   /** The number of hints held for a node, or undefined until hints are loaded. */
   readonly hintCountFor: (id: NodeId) => number | undefined;
-  /** Whether every keyspace has R + W > N, so that a new leader sees earlier writes. */
-  readonly allowsShares: () => boolean;
+  /** Whether every node understands a share that applies to only some keyspaces. */
+  readonly hasShareScopes: () => boolean;
   /** Whether every node speaks protocol 16. */
   readonly hasOrdering: () => boolean;
   readonly hasClientTraffic: () => boolean;
@@ -63,6 +63,9 @@ interface SelectionDependencies extends ClaimDependencies {
 export class LeaderSelection implements LeaderView {
   readonly #eligibility = new EligibilityTable();
   #claims = new ClaimIndex([]);
+  /** Whether all keys of a placement have the same leader, because there is no claim and no share with a scope. */
+  #isUniform = true;
+  readonly #scope: ShareScope | undefined;
   readonly #policy: ClaimPolicy;
   /** Set if this node has started under load, or has been slow. */
   #ramp: ShareRamp | undefined;
@@ -93,6 +96,7 @@ export class LeaderSelection implements LeaderView {
     private readonly work: () => LeaderWork,
   ) {
     this.#checkedUs = deps.world.clock.monotonicUs();
+    this.#scope = shareScopeOf(deps.keyspaces.rows());
     this.#policy = new ClaimPolicy(deps, this);
     this.#lostLinks = new LostLinks(deps, {
       isEligible: (id) => this.#eligibility.isEligible(id),
@@ -112,7 +116,7 @@ export class LeaderSelection implements LeaderView {
    */
   start(isUnready: () => boolean = () => false, isGradual = false): void {
     const { memberCount, others, world } = this.deps;
-    if (isGradual) this.#ramp = new ShareRamp(world.clock.monotonicUs() / 1000);
+    if (isGradual && this.#allowsShares) this.#ramp = new ShareRamp(world.clock.monotonicUs() / 1000);
     this.#timer = world.timers.every(STALL_CHECK_MS, () => {
       this.checkStall();
       if (this.#hasResigned || this.#isSlow) return;
@@ -146,8 +150,8 @@ export class LeaderSelection implements LeaderView {
 
   /** Before a shutdown: gives this node's keys to the other primaries. Resolves once its work on them has ended. */
   async resign(): Promise<void> {
-    const { allowsShares, self, world } = this.deps;
-    this.#hasResigned = allowsShares();
+    const { self, world } = this.deps;
+    this.#hasResigned = this.#allowsShares;
     if (!this.#hasResigned || !this.#eligibility.isEligible(self)) return;
     this.setClaims([]);
     await this.#view.announceToAll();
@@ -156,7 +160,7 @@ export class LeaderSelection implements LeaderView {
 
   /** A slow node gives its keys to the other primaries. Once it has recovered, it takes them back step by step. */
   setSlow(isSlow: boolean): void {
-    if (!this.deps.allowsShares() || this.isStopped) return;
+    if (!this.#allowsShares || this.isStopped) return;
     this.#isSlow = isSlow;
     if (isSlow) this.setClaims([]);
     else this.#ramp = new ShareRamp(this.deps.world.clock.monotonicUs() / 1000);
@@ -198,7 +202,7 @@ export class LeaderSelection implements LeaderView {
     const list = prefixes.map(
       (prefix) => claims?.list.find((old) => old.prefix === prefix) ?? { prefix, number: version },
     );
-    this.#publish({ node: self, epoch: last, claims: { version, list, share: this.#share } });
+    this.#publish({ node: self, epoch: last, claims: this.#claimList(version, list) });
   }
 
   /** HOT PATH. The claim that decides who leads the key. */
@@ -220,6 +224,7 @@ export class LeaderSelection implements LeaderView {
       const target = targets[position];
       if (target === undefined || !this.#eligibility.isEligible(target.id)) continue;
       if (isInShare(partition, this.#eligibility.shareOf(target.id))) return target;
+      if (address !== undefined && this.#isExempt(address, target.id)) return target;
       lastResort ??= target;
     }
     return lastResort;
@@ -270,7 +275,7 @@ export class LeaderSelection implements LeaderView {
   }
 
   canLead(placement: Placement, address: Address): boolean {
-    if (placement.ledAt === this.#stamp) return this.#claims.isEmpty || this.#isLeader(placement, address);
+    if (placement.ledAt === this.#stamp) return this.#isUniform || this.#isLeader(placement, address);
     if (!this.#isLeader(placement, address) || !this.#view.isConfirmed) return false;
     placement.ledAt = this.#stamp;
     placement.ledSinceUs = this.deps.world.clock.monotonicUs();
@@ -388,7 +393,7 @@ export class LeaderSelection implements LeaderView {
       return;
     }
     if (message.kind === 'busy') {
-      answer(Buffer.of(Number(this.deps.allowsShares() && this.deps.hasClientTraffic())));
+      answer(Buffer.of(Number(this.#allowsShares && this.deps.hasClientTraffic())));
       return;
     }
     if (message.kind === 'owedTo') {
@@ -410,6 +415,21 @@ export class LeaderSelection implements LeaderView {
 
   get #share(): number | undefined {
     return this.#hasResigned || this.#isSlow ? 0 : this.#ramp?.share;
+  }
+
+  get #allowsShares(): boolean {
+    return this.#scope === undefined || (this.deps.hasShareScopes() && this.#scope.some(({ applies }) => applies));
+  }
+
+  #claimList(version: number, list: ClaimList['list']): ClaimList {
+    const share = this.#share;
+    return { version, list, share, scope: share === undefined ? undefined : this.#scope };
+  }
+
+  /** HOT PATH. Whether the node leads the key regardless of its share. Strict keys have one leader per partition. */
+  #isExempt(address: Address, id: NodeId): boolean {
+    const scope = this.#eligibility.scopeOf(id);
+    return scope !== undefined && !isInScope(ownerKey(address), scope) && !this.deps.strict().covers(address);
   }
 
   #refreshCaughtUp(): void {
@@ -466,8 +486,8 @@ export class LeaderSelection implements LeaderView {
     const { hybridClock, self } = this.deps;
     const { epoch: last, revoked } = this.#eligibility.of(self);
     this.#isIneligibleSinceStart = false;
-    const [epoch, share] = [Math.max(hybridClock.next(), last + 1, revoked + 1), this.#share];
-    this.#publish({ node: self, epoch, claims: share === undefined ? undefined : { version: 1, list: [], share } });
+    const epoch = Math.max(hybridClock.next(), last + 1, revoked + 1);
+    this.#publish({ node: self, epoch, claims: this.#share === undefined ? undefined : this.#claimList(1, []) });
     this.#onEligible();
   }
 
@@ -488,9 +508,9 @@ export class LeaderSelection implements LeaderView {
       if (change === 'share') formerShares.set(update.node, share);
     }
     if (changed.length + formerShares.size === 0) return;
-    this.#claims = new ClaimIndex(
-      this.#eligibility.changedSince(0).flatMap(({ node }) => this.#eligibility.claimsOf(node)),
-    );
+    const eligible = this.#eligibility.changedSince(0).filter(({ node }) => this.#eligibility.isEligible(node));
+    this.#claims = new ClaimIndex(eligible.flatMap(({ node }) => this.#eligibility.claimsOf(node)));
+    this.#isUniform = this.#claims.isEmpty && eligible.every(({ claims }) => claims?.scope === undefined);
     if (this.#isIneligibleSinceStart) this.#becomeEligibleIfPeersLag();
     this.#view.version++;
     if (changed.length > 0) this.#stamp++;

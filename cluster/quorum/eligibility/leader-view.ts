@@ -27,7 +27,7 @@ export interface LeaderView {
   isNewerPeer(id: NodeId, known: number): boolean;
   readonly isStopped: boolean;
   /**
-   * HOT PATH. Returns the leader of the key, or of the placement's unclaimed keys if `address` is omitted. Returns
+   * HOT PATH. Returns the leader of the key, or of the placement's strict keys if `address` is omitted. Returns
    * undefined if no primary is eligible.
    */
   leaderOf(placement: Placement, address?: Address): Target | undefined;

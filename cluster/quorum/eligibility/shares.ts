@@ -2,6 +2,7 @@
  * A node's share of its partitions (see `README.md`). A node that starts under load raises its share step by step,
  * because its cache is empty and V8 has not compiled its code yet. Pure.
  */
+import type { KeyspaceRow } from '../../placement/keyspaces/keyspaces.js';
 import type { Partition } from '../../ring/slots.js';
 import { SHARE, STALL_CHECK_MS } from './limits.js';
 
@@ -11,6 +12,24 @@ const GOLDEN_RATIO = 0x9e3779b1;
 export function isInShare(partition: Partition, share: number | undefined): boolean {
   // Multiplicative hashing, so that the parts do not line up with the order in which the ring deals out partitions.
   return share === undefined || ((Math.imul(partition, GOLDEN_RATIO) >>> 0) / 2 ** 32) * SHARE.parts < share;
+}
+
+/**
+ * The keyspaces of a node, longest prefix first, and whether its share applies to each. The node announces them with
+ * its share, so that all nodes agree on the leaders even while their configurations differ.
+ */
+export type ShareScope = readonly { readonly prefix: string; readonly applies: boolean }[];
+
+/** A share applies where R + W > N, so that a new leader sees earlier writes. Undefined if that is everywhere. */
+export function shareScopeOf(rows: readonly KeyspaceRow[]): ShareScope | undefined {
+  const scope = rows.map(({ prefix, n, r, w }) => ({ prefix, applies: r + w > n }));
+  return scope.every(({ applies }) => applies) ? undefined : scope;
+}
+
+/** HOT PATH. Whether a share with this scope applies to the key (binary string). */
+export function isInScope(key: string, scope: ShareScope): boolean {
+  for (const { prefix, applies } of scope) if (key.startsWith(prefix)) return applies;
+  return true;
 }
 
 /** Decides when a starting node's share grows. */

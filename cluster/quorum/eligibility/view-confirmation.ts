@@ -171,7 +171,7 @@ export class ViewConfirmation {
         return false;
       }
       // A leader overwrites keys without reading them, so its writes must be newer than those of its predecessors.
-      if (answer.kind === 'clock') this.deps.hybridClock.observe(answer.counter);
+      if ('counter' in answer) this.deps.hybridClock.observe(answer.counter);
       this.leader.merge(answer.eligibility);
       // The view has changed meanwhile, so this confirmation is outdated.
       if (version !== this.version) return true;

@@ -51,6 +51,7 @@ export class EligibilityNode {
   readonly counters = new Counters();
   /** Whether all keys are strict. */
   isStrict = false;
+  hasShareScopes = true;
   readonly #routes: Routes;
 
   constructor(nodes = 3, members?: KnownMembers) {
@@ -80,7 +81,7 @@ export class EligibilityNode {
         memberCount: () => nodes,
         evicts: () => false,
         lacksSpace: () => false,
-        allowsShares: () => true,
+        hasShareScopes: () => this.hasShareScopes,
         hasOrdering: () => false,
         hasClientTraffic: () => false,
         hintCountFor: () => 0,
