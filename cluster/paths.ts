@@ -6,6 +6,8 @@ export function newPathCounts() {
     'plain put, for another node': 0,
     'plain put, completed by its origin': 0,
     'plain put, as a job': 0,
+    'read near a deadline, sent to the leader': 0,
+    'read near a deadline, as a job': 0,
     'batch, one replica': 0,
     'batch, W = 1': 0,
     record: 0,

@@ -28,11 +28,13 @@ import type { Databases } from '../replicated-config/databases/databases.js';
 import type { NodeId } from '../ring/ring.js';
 import { DeferredReplies } from '../routing/deferred-replies.js';
 import type { Forwarding } from '../routing/dependencies.js';
+import { ExpiryReads } from '../routing/expiry-reads.js';
 import { forwardPrograms } from '../routing/forward-programs.js';
 import { InboundRequests } from '../routing/inbound-requests.js';
 import { OpenRequests } from '../routing/open-requests.js';
 import { PopGate } from '../routing/pop-gate.js';
 import { RequestBatcher } from '../routing/request-batcher.js';
+import { serveExpiryReads } from '../routing/serve-expiry.js';
 import { type ProgramDecoder, servePrograms } from '../routing/serve-programs.js';
 import type { SessionDependencies } from '../routing/session.js';
 import { Session } from '../routing/session.js';
@@ -49,6 +51,8 @@ export interface CoreOptions
   readonly databases: Pick<Databases, 'stored' | 'storedNumbers'>;
   readonly forwarding: Forwarding;
   readonly features: Features;
+  /** See `WallClock.skewMs`. */
+  readonly clockSkewMs: () => number;
   readonly store: Store;
 }
 
@@ -109,7 +113,8 @@ export class Core<S extends StrictKeys = StrictKeys> {
     this.strict = strict;
     this.large = large;
     this.reader = locking.reader;
-    this.routing = { ...routing, batcher: new RequestBatcher(routing), strict, databases };
+    const expiryReads = new ExpiryReads(routing, options.clockSkewMs);
+    this.routing = { ...routing, batcher: new RequestBatcher(routing), expiryReads, strict, databases };
     this.leading = {
       writes: quorum.writes,
       revoke: (matches) => table.revoke(matches),
@@ -139,8 +144,11 @@ export class Core<S extends StrictKeys = StrictKeys> {
   /** Registers the core's query handlers, and returns the handler for all requests from peers. */
   serve(queries: Queries): InboundRequests {
     const { quorum, large, valueBytesMax } = this.#deps;
-    const { deferredReplies } = this.routing;
-    queries.on(QUERY_KIND.transaction, lockQueryHandler({ ...this.#deps, grants: this.#grants, deferredReplies }));
+    const { deferredReplies, features } = this.routing;
+    queries.on(
+      QUERY_KIND.transaction,
+      lockQueryHandler({ ...this.#deps, grants: this.#grants, deferredReplies, features }),
+    );
     queries.on(QUERY_KIND.batch, this.#batchReplica.answer);
     queries.on(QUERY_KIND.fence, this.#grants.fences.answer);
     queries.on(QUERY_KIND.outcome, this.routing.receipts.answer);
@@ -148,6 +156,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
       QUERY_KIND.programs,
       servePrograms(this.routing, (request) => this.decodeProgram?.(request)),
     );
+    queries.on(QUERY_KIND.expiryRead, serveExpiryReads(this.routing));
     queries.on(QUERY_KIND.rows, rowsQueryHandler(this.#deps));
     queries.on(
       QUERY_KIND.collection,

@@ -48,6 +48,7 @@ export function assembleRequestPath(
     freeHeapBytes: options.freeHeapBytes ?? (() => Number.POSITIVE_INFINITY),
     isCache: () => replica.space.isEvicting || replica.storeMemory !== undefined,
     features: upgrade,
+    clockSkewMs: () => world.clock.skewMs,
     store,
   };
   const core = new Core(quorum, coreOptions, makeStrict);

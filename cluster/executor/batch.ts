@@ -27,6 +27,7 @@ import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { Assumptions } from './assumptions.js';
+import { BatchClock } from './batch-clock.js';
 import { LeaderSample } from './leader-sample.js';
 import { COMMIT_MS_MAX, CONFIRMATIONS_MAX, RENEW_MS } from './limits.js';
 import type { LockDependencies } from './lock-set.js';
@@ -89,6 +90,7 @@ export class Batch {
   /** Set once a large batch has all its keys. Its commit checks their leaders whenever a node announces its view. */
   sample: LeaderSample | undefined;
   readonly guard: SizeGuard;
+  readonly clock: BatchClock;
   readonly #undo: Undo[] = [];
   /** How often jobs have lacked the order of a sorted set. */
   orderLoads = 0;
@@ -109,6 +111,7 @@ export class Batch {
     private readonly kind?: 'tick' | 'checked',
   ) {
     this.guard = new SizeGuard(deps.freeHeapBytes);
+    this.clock = new BatchClock(deps.quorum.world.clock);
     if (kind === 'tick') deps.table.tick = { keys: this.slots, adopt: (address) => this.locks.adopt(address) };
     this.#startedUs = this.#renewedUs = this.#confirmedUs = deps.quorum.world.clock.monotonicUs();
   }
@@ -181,6 +184,7 @@ export class Batch {
     const mayLockNow = mode === 'try' || wanted.length === 1;
     const parts = this.#byLeader(mayLockNow ? wanted.filter(({ address }) => !this.lockNow(address)) : wanted);
     if ('code' in parts) return parts;
+    if (mayLockNow) this.clock.noteLock();
     if (mode === 'try') return (await Promise.all(parts.map((part) => this.#lockAt(part, mode)))).find(Boolean);
     for (const part of parts.sort((a, b) => (a.leader.id < b.leader.id ? -1 : 1))) {
       const failure = await this.#lockAt(part, mode, waitMs);
@@ -456,6 +460,7 @@ export class Batch {
     if (granted === undefined) return mode === 'try' ? LOCKS_TAKEN : LEADER_GONE;
     if ('code' in granted) return granted;
     if (this.strict?.addGrant(leader, granted.epochConfig) === false) return LEADER_GONE;
+    this.clock.noteLock(granted.nowMs);
     for (const [at, key] of granted.keys.entries()) {
       const slot = this.#addSlot(key, leader, wanted[at].reads);
       if (peer !== undefined && wanted[at].rows === 'asked') slot.leaderRows = remote?.rowsAt(peer, key);

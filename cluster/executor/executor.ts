@@ -220,10 +220,11 @@ export class Executor {
   /** Adds a job that has run to its batch, or rolls it back. */
   #keepOrRollBack(tick: TickBatch, job: Job, tx: Tx, savepoint: number): boolean {
     const { counters } = this.deps.quorum;
-    if (!tx.isClean) {
+    const { isOutdated } = tx;
+    if (!tx.isClean || isOutdated) {
       tick.batch.rollback(savepoint);
       tick.batch.clearAssumptions();
-      job.addKeys(tx.missing);
+      job.addKeys(isOutdated ? tx.used.map(({ address }) => address) : tx.missing);
       job.isLong = tx.needsOwnBatch;
       return false;
     }

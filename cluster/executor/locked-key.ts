@@ -107,4 +107,6 @@ export interface Granted {
   readonly counter: number;
   readonly keys: readonly LockedKey[];
   readonly epochConfig?: Buffer | undefined;
+  /** The wall clock of another node when it sent this grant. */
+  readonly nowMs?: number;
 }

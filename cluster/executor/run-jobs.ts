@@ -6,7 +6,7 @@
 
 import type { Need } from '../collections/key-command.js';
 import type { Failure } from '../failure.js';
-import { endOfTick } from '../ports/timers.js';
+import { endOfTick, sleep } from '../ports/timers.js';
 import { noQuorum } from '../quorum/key-placement.js';
 import { isPast } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
@@ -71,7 +71,7 @@ export async function runJobs(batch: Batch, jobs: readonly Job[], hosts: JobHost
         end = at;
         continue;
       }
-      if (tx?.isClean === false) speculative.push({ at, savepoint, tx });
+      if (tx !== undefined && (!tx.isClean || tx.isOutdated)) speculative.push({ at, savepoint, tx });
       started = Math.max(started, ++at);
     } else if (speculative.length > 0) {
       const rerun = await resolve(batch, jobs, speculative.splice(0), hosts);
@@ -82,6 +82,8 @@ export async function runJobs(batch: Batch, jobs: readonly Job[], hosts: JobHost
       if (!rerun.canContinue) end = at;
     }
   }
+  const behindMs = batch.remote === undefined ? 0 : batch.clock.leadersBehindMs(batch.slots.values());
+  if (behindMs > 0) await sleep(batch.deps.quorum.world.timers, behindMs);
   return { count: at, isLate };
 }
 
@@ -126,14 +128,19 @@ async function resolve(
     !runs[0].tx.isLockedOut && (more.length === 0 || (await lockKeys(batch, more, 'try')) === undefined);
   batch.clearAssumptions();
   const isValid = ({ tx }: SpeculativeRun): boolean =>
-    !tx.isStuck && tx.needs === undefined && tx.missing.every(({ name }) => batch.slots.get(name)?.isAssumed === true);
+    !tx.isStuck &&
+    tx.needs === undefined &&
+    tx.missing.every(({ name }) => batch.slots.get(name)?.isAssumed === true) &&
+    !tx.isOutdated;
   const first = runs.findIndex((run) => !isValid(run));
   if (first < 0) return undefined;
   const { at, savepoint, tx } = runs[first];
   const job = jobs[at];
+  // A loaded collection keeps the fields that were live when it was loaded, so the rerun needs a new batch.
+  const isOutdated = tx.isOutdated && !tx.isStuck;
   rollback(batch, savepoint, jobs.slice(at));
   if (batch.isLarge) await endOfTick(batch.deps.quorum.world.timers);
-  job.addKeys(tx.awaited?.concat(tx.missing) ?? tx.missing);
+  job.addKeys(isOutdated ? tx.used.map(({ address }) => address) : (tx.awaited?.concat(tx.missing) ?? tx.missing));
   // The key that could not be locked may belong to a later job. Declare those jobs' keys too, or every retry would fail
   // in the same way.
   if (!areLocked)
@@ -142,7 +149,7 @@ async function resolve(
     job.end(tx.failure);
     return { at, canContinue: true };
   }
-  if (++job.misses >= TRANSACTION_RUNS_MAX || !areLocked || tx.failure?.code === 'RowsChanged')
+  if (++job.misses >= TRANSACTION_RUNS_MAX || !areLocked || isOutdated || tx.failure?.code === 'RowsChanged')
     return { at, canContinue: false };
   const hostOf = (run: SpeculativeRun): Peer | undefined => hosts.hostAfterRun(jobs[run.at], batch, run.tx.needs);
   job.host = hostOf(runs[first]);

@@ -68,6 +68,8 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   isAssumed = false;
   /** The wall-clock time of the job that is using the slot. */
   nowMs = 0;
+  /** The last run that has listed this slot among those that it uses. */
+  listedBy: object | undefined;
   #actorId: ActorId | undefined;
   #position = -1;
   #held: KeyState | undefined;

@@ -95,6 +95,8 @@ export class Tx implements Keys {
   onEnd: (() => void) | undefined;
   /** The slot of the most recently accessed key. */
   lastSlot: Slot | undefined;
+  /** The slots that a program has accessed. */
+  readonly used: Slot[] = [];
   readonly #batch: Batch;
   readonly #isSingleKey: boolean;
   readonly #isAlone: boolean;
@@ -112,13 +114,18 @@ export class Tx implements Keys {
     this.#batch = batch;
     this.#isSingleKey = job.address !== undefined;
     this.#isAlone = isAlone;
-    this.#nowMs = batch.deps.quorum.world.clock.nowMs();
+    this.#nowMs = batch.clock.nowMs();
     this.#storedDatabases = batch.deps.databases.storedNumbers;
   }
 
   /** Whether the run is valid without further locks or loads. */
   get isClean(): boolean {
     return this.missing.length === 0 && !this.isStuck;
+  }
+
+  /** Whether the run saw a key or field that had expired by the time its last key was locked. It must then be repeated. */
+  get isOutdated(): boolean {
+    return this.#batch.clock.hasExpiredSince(this.#nowMs, this.used);
   }
 
   end(): void {
@@ -524,7 +531,10 @@ export class Tx implements Keys {
     if (this.isTooLarge) return undefined;
     let slot = this.lastSlot;
     if (slot?.address !== address) slot = batch.slots.get(address.name);
-    slot ??= batch.lockNow(address);
+    if (slot === undefined) {
+      slot = batch.lockNow(address);
+      if (slot !== undefined) batch.clock.noteLock();
+    }
     if (slot === undefined) {
       this.#miss(address);
       slot = batch.assume(address);
@@ -542,6 +552,10 @@ export class Tx implements Keys {
     if (readFailure !== undefined && !this.#merges(address, readFailure, use))
       return this.#fail(beforeWriting(readFailure));
     slot.nowMs = this.#nowMs;
+    if (!this.#isSingleKey && slot.listedBy !== this) {
+      slot.listedBy = this;
+      this.used.push(slot);
+    }
     if (slot.mayShowExpired) {
       const failure = batch.materialize(slot);
       if (failure !== undefined) return this.#fail(failure);

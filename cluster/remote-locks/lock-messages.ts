@@ -12,6 +12,7 @@
  *                  4: followed by length u32 | row clock; 8: followed by rows u64 | elements u64 | length u32 | reach, in decimal;
  *                  64: followed by the ends of a list (`list-ends.ts`)
  *                  after strict keys: length u32 | epoch configuration (`../strict/queries.ts`)
+ *                  since protocol 17, at the end: the leader's time u64
  *                  if too large for a frame: a handle for fetching it (`../routing/deferred-replies.ts`)
  *   abandon   u8 2 | id u64 | 9 zero bytes           the keys were written without this leader
  *   release   u8 3 | count u32 | count × id u64      unlocks
@@ -98,7 +99,7 @@ export function failureIn(response: Buffer): Failure | undefined {
   return response[0] === 0 ? undefined : decode(FAILURE, response);
 }
 
-export function encodeGranted({ counter, keys, epochConfig }: Granted, isDiskShort = false): Buffer {
+export function encodeGranted({ counter, keys, epochConfig, nowMs }: Granted, isDiskShort = false): Buffer {
   const writer = new FieldWriter().u8(0).u64(counter);
   for (const { object, actor, absentOrigin, summary, atLeader, mayLackRows } of keys) {
     const ofRows =
@@ -116,6 +117,7 @@ export function encodeGranted({ counter, keys, epochConfig }: Granted, isDiskSho
     if (atLeader?.ends !== undefined) LIST_ENDS.write(writer, atLeader.ends);
   }
   if (epochConfig !== undefined) writer.bytes(epochConfig);
+  if (nowMs !== undefined) writer.u64(nowMs);
   return writer.finish();
 }
 
@@ -143,8 +145,9 @@ export function decodeGranted(response: Buffer, wanted: readonly LockRequest[]):
     };
   });
   const epochConfig = wanted[0]?.isStrict === true ? reader.bytes() : undefined;
+  const granted = reader.isAtEnd() ? { counter, keys } : { counter, keys, nowMs: reader.u64() };
   reader.end();
-  return epochConfig === undefined ? { counter, keys } : { counter, keys, epochConfig };
+  return epochConfig === undefined ? granted : { ...granted, epochConfig };
 }
 
 function readExtent(reader: FieldReader): Extent {

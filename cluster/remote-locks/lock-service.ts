@@ -12,6 +12,7 @@ import { FRAME_HEADER_BYTES } from '../wire/frames.js';
 import { frameBytesMax } from '../wire/limits.js';
 import type { QueryResponder } from '../wire/queries.js';
 import { RateLimitedLog } from '../wire/rate-limited-log.js';
+import type { Features } from '../wire/versions.js';
 import type { Grants } from './grants.js';
 import { ENDS_KEYS_MAX } from './limits.js';
 import { withListEnds } from './list-ends.js';
@@ -23,6 +24,7 @@ const DONE = Buffer.of(0);
 export interface LockServiceDependencies
   extends Pick<BatchDependencies, 'quorum' | 'strict' | 'large' | 'valueBytesMax'> {
   readonly grants: Grants;
+  readonly features: Features;
   readonly deferredReplies: DeferredReplies;
 }
 
@@ -31,6 +33,7 @@ export function lockQueryHandler({
   strict,
   large,
   grants,
+  features,
   deferredReplies,
   valueBytesMax,
 }: LockServiceDependencies): QueryResponder {
@@ -39,7 +42,8 @@ export function lockQueryHandler({
   const encodeGrant = (granted: Granted | Failure | undefined): Buffer => {
     if (granted === undefined) return EMPTY;
     if ('code' in granted) return encode(FAILURE, granted);
-    const reply = encodeGranted(granted, quorum.replica.health.isDiskShort);
+    const timed = features.has('leaderExpiry') ? { ...granted, nowMs: quorum.world.clock.nowMs() } : granted;
+    const reply = encodeGranted(timed, quorum.replica.health.isDiskShort);
     if (reply.length + FRAME_HEADER_BYTES <= frameBytesMax(valueBytesMax)) return reply;
     return (
       deferredReplies.inlineOrHandle(reply) ?? encode(FAILURE, { code: 'Overloaded', reason: TOO_MANY_LARGE_REPLIES })

@@ -13,6 +13,10 @@ export const PROGRAM_REPLY_BYTES_MAX = 64 * 1024;
 /** Minimum start deadline of a forwarded put. With less, ordinary delays would cause too many declines. */
 export const PUT_DEADLINE_MS_MIN = 20;
 
+/** How many keys a node adds to the expiries that it remembers as decided before it forgets older ones, and their size. */
+export const DECIDED_KEYS_MAX = 4_096;
+export const DECIDED_NAME_BYTES_MAX = 256;
+
 /** How many of its last written keys a session remembers for `WAIT`. */
 export const LAST_WRITES_MAX = 32;
 

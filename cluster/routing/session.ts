@@ -38,6 +38,7 @@ import { ClientPuts } from './client-puts.js';
 import { ClientReads } from './client-reads.js';
 import { ClientUpdates } from './client-updates.js';
 import type { RoutingDependencies } from './dependencies.js';
+import type { ExpiryReads } from './expiry-reads.js';
 import { LastWrites } from './last-writes.js';
 import { putRouteOf } from './put-route.js';
 import type { RequestBatcher } from './request-batcher.js';
@@ -45,6 +46,7 @@ import { type Done, StrictQueue } from './strict-queue.js';
 
 export interface SessionDependencies extends RoutingDependencies {
   readonly batcher: RequestBatcher;
+  readonly expiryReads: ExpiryReads;
   readonly strict: StrictKeys;
   readonly databases: Pick<Databases, 'stored'>;
 }
@@ -67,7 +69,7 @@ export class Session implements Keys, JobClient {
   ) {
     this.#node = routing.quorum;
     this.#updates = new ClientUpdates(routing.batcher, this.#order);
-    this.#reads = new ClientReads(routing, this.#order, this);
+    this.#reads = new ClientReads(routing, routing.expiryReads, this.#order, this);
     this.#puts = new ClientPuts(routing.batcher, this.#order);
   }
 
@@ -97,7 +99,7 @@ export class Session implements Keys, JobClient {
   }
 
   nowMs(): number {
-    return this.#node.world.clock.nowMs();
+    return this.#reads.evaluatedAtMs || this.#node.world.clock.nowMs();
   }
 
   /** Maps a client-visible database number to its stored database, which all other methods expect. */
@@ -145,10 +147,13 @@ export class Session implements Keys, JobClient {
     else this.#reads.get(address, state, done);
   }
 
-  /** Like `get`, but never waits for a job: a strict key gets a plain quorum read, which may miss a write in flight. */
+  /**
+   * Like `get`, but never waits for a job. A strict key gets a plain quorum read, which may miss a write in flight, and
+   * this node's clock decides what has expired.
+   */
   getWithoutWaiting<T>(address: Address, state: T, done: ReadDone<T>): void {
     if (this.#isStrict(address)) new GetOperation(this.#node, address, state, done).start();
-    else this.get(address, state, done);
+    else this.#reads.get(address, state, done, false);
   }
 
   getMany(addresses: readonly Address[], done: ReadDone<number>): void {

@@ -177,6 +177,29 @@ export function mayHaveKeyExpiry(value: Uint8Array): boolean {
   return elementCount(value) === 0 || (value[elementsOffset(value) + FLAGS_AT] & HAS_EXPIRY) !== 0;
 }
 
+/**
+ * HOT PATH. Returns the latest expiry of a field that is not after `upToMs`, or 0 if there is none. The validated
+ * collection begins at `start`, and may have any type.
+ */
+export function lastFieldExpiryMs(bytes: Buffer, start: number, upToMs: number): number {
+  if (TYPES[bytes[start + 1] % HAS_ROWS] !== 'hash') return 0;
+  let lastMs = 0;
+  let at = start + HEADER_BYTES + bytes[start + 2] * CLOCK_ENTRY_BYTES + 4;
+  for (let left = readU32(bytes, at - 4); left > 0; left--) {
+    const flags = bytes[at + FLAGS_AT];
+    at += FLAGS_AT + 1;
+    if ((flags & HAS_EXPIRY) !== 0) {
+      const expiryMs = readU64(bytes, at);
+      if (expiryMs > lastMs && expiryMs <= upToMs) lastMs = expiryMs;
+      at += EXPIRY_BYTES;
+    }
+    at = skipBytes(bytes, skipBytes(bytes, at));
+    if ((flags & HAS_SUMS) !== 0) at = skipBytes(bytes, at);
+    if ((flags & HAS_ROW) !== 0) at = skipBytes(bytes, at);
+  }
+  return lastMs;
+}
+
 /** Returns the greatest element name and each actor's oldest element write. Much faster than `decodeCollection`. */
 export function outlineOf(value: Buffer): { readonly last: string; readonly oldest: readonly Dot[] } {
   const reader = new CollectionReader(value);

@@ -50,6 +50,7 @@ export const QUERY_KIND = {
   finalizedVersion: 48,
   clients: 49,
   delays: 50,
+  expiryRead: 51,
 } as const;
 
 /**

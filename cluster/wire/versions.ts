@@ -22,6 +22,8 @@ export const FEATURE_VERSIONS = {
   reapingConsent: 16,
   /** A node's share of its partitions may apply to only some keyspaces. */
   shareScopes: 17,
+  /** A key's leader decides whether the key has expired, for reads, for jobs at other nodes and for events. */
+  leaderExpiry: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -209,6 +209,7 @@ export class ScriptedNode {
       isCache: () => false,
       freeHeapBytes: () => Number.POSITIVE_INFINITY,
       features: { has: () => false },
+      clockSkewMs: () => 0,
       store: opened.store,
       ...options.core,
     };

@@ -33,6 +33,7 @@ export class WallClock implements Clock {
   #isUndecided = false;
   #hasOthers = false;
   #isConfirmed = true;
+  #skewMs = 0;
 
   constructor(private readonly machine: Clock) {
     this.#systemOffsetUs = this.#readMachine();
@@ -47,6 +48,11 @@ export class WallClock implements Clock {
   /** HOT PATH. */
   monotonicUs(): number {
     return this.machine.monotonicUs();
+  }
+
+  /** HOT PATH. The most by which a peer's wall clock may differ from this one, including the error of measurement. */
+  get skewMs(): number {
+    return this.#skewMs;
   }
 
   get verdict(): ClockVerdict {
@@ -120,10 +126,20 @@ export class WallClock implements Clock {
     }
     const wasUs = this.#offsetUs;
     if (this.#usesSystemClock) this.#offsetUs = this.#systemOffsetUs;
+    this.#skewMs = Math.ceil(this.#skewUs() / 1000);
     if (!this.#hasOthers) return;
     if (this.#isUndecided) this.#isConfirmed = false;
     else if (others.length > 0) this.#isConfirmed = true;
     else if (Math.abs(this.#offsetUs - wasUs) > SKEW_US_MAX) this.#isConfirmed = false;
+  }
+
+  /** Each node stays within `SKEW_US_MAX` of the median, even if its system clock does not. */
+  #skewUs(): number {
+    if (this.#samples.size === 0) return this.#hasOthers ? SKEW_US_MAX : 0;
+    const boundOf = ({ offsetUs, roundTripUs }: Sample): number =>
+      Math.abs(offsetUs - this.#offsetUs) + roundTripUs / 2;
+    const bounds = Array.from(this.#samples.values(), (samples) => Math.min(...samples.map(boundOf)));
+    return Math.min(2 * SKEW_US_MAX, Math.max(...bounds) + 2 * RESOLUTION_US);
   }
 
   #recentOffsets(): number[] {

@@ -1,0 +1,55 @@
+/**
+ * HOT PATH. The time of a batch's jobs. A key's leader decides when the key expires, so a job must agree with what the
+ * leader tells readers before it locks the key, and after it unlocks it.
+ */
+
+import { SKEW_US_MAX } from '../membership/clocks/limits.js';
+import type { Clock } from '../ports/clock.js';
+import { lastDeadlineMs } from '../versioning/deadlines.js';
+import type { Slot } from './slot.js';
+
+/** Two clocks that differ by more than this are not both right, and the local one is used. */
+const DIFFERENCE_MS_MAX = (2 * SKEW_US_MAX) / 1000;
+
+export class BatchClock {
+  /** The latest time at which a leader has locked a key, by that leader's clock. */
+  #lockedMs = 0;
+  /** The most by which a leader's clock may be behind the local one. */
+  #lagMs = 0;
+
+  constructor(private readonly clock: Clock) {}
+
+  /** The time for a job that starts now. */
+  nowMs(): number {
+    return Math.max(this.clock.nowMs(), this.#lockedMs);
+  }
+
+  /** Call after locking keys that a run may have used already. `leaderMs` is the time of another node's grant. */
+  noteLock(leaderMs?: number): void {
+    const ownMs = this.clock.nowMs();
+    const lockedMs = leaderMs === undefined || Math.abs(leaderMs - ownMs) > DIFFERENCE_MS_MAX ? ownMs : leaderMs;
+    this.#lockedMs = Math.max(this.#lockedMs, lockedMs);
+    this.#lagMs = Math.max(this.#lagMs, ownMs - lockedMs);
+  }
+
+  /** Whether one of the keys, or a field, expired after a run's time, but before the batch had all its locks. */
+  hasExpiredSince(runMs: number, slots: readonly Slot[]): boolean {
+    const lockedMs = this.#lockedMs;
+    if (lockedMs <= runMs) return false;
+    return slots.some(
+      ({ key: { object }, manyRows }) =>
+        (object !== null && lastDeadlineMs(object, lockedMs) > runMs) ||
+        (manyRows !== undefined && manyRows.expiries.firstMs <= lockedMs),
+    );
+  }
+
+  /** How long the locks must be kept, until every leader has reached the deadlines that the jobs saw as passed. */
+  leadersBehindMs(slots: Iterable<Slot>): number {
+    const slowestMs = this.clock.nowMs() - this.#lagMs;
+    let passedMs = 0;
+    for (const { key, nowMs } of slots) {
+      if (key.object !== null && nowMs > slowestMs) passedMs = Math.max(passedMs, lastDeadlineMs(key.object, nowMs));
+    }
+    return Math.max(0, passedMs - slowestMs);
+  }
+}

@@ -1,0 +1,171 @@
+/** Tests that reads and jobs on all nodes agree with a key's leader about when the key or a field expires. */
+import test from 'ava';
+import { SEED } from '../../run-mode.js';
+import type { Machine } from '../machine.js';
+import type { Command } from './client.js';
+import { onHealthyCluster } from './healthy-cluster.js';
+import { holdJob } from './held-job.js';
+import type { Stage } from './stage.js';
+
+const MS = 1_000;
+const SENT = 'read near a deadline, sent to the leader';
+const AS_JOB = 'read near a deadline, as a job';
+
+function otherThan(stage: Stage, leader: Machine): Machine {
+  return stage.cluster.small.machines.find((machine) => machine !== leader) ?? leader;
+}
+
+async function onAll(stage: Stage, command: Command): Promise<unknown[]> {
+  const replies = await Promise.all(stage.cluster.small.machines.map((machine) => stage.callAt(machine, command)));
+  return replies.map(({ value, error }) => error ?? value);
+}
+
+/** Waits until the nodes have compared their clocks. */
+async function skew(stage: Stage, machine: Machine, ms: number): Promise<void> {
+  machine.skewMs += ms;
+  await stage.sleep(6_000 * MS);
+}
+
+const SET: Command[] = [['SET', 'k', 'v', 'PX', 200]];
+const HASH: Command[] = [
+  ['HSET', 'k', 'f', 'v', 'g', 'w'],
+  ['HPEXPIRE', 'k', 200, 'FIELDS', 1, 'f'],
+];
+const RENEWALS: readonly [name: string, setUp: Command[], renewal: string[], read: Command, seen: unknown][] = [
+  ['string', SET, ['persist', 'k'], ['GET', 'k'], 'v'],
+  ['string among others', SET, ['pexpire', 'k', '60000'], ['MGET', 'k', 'other'], ['v', null]],
+  [
+    'counter',
+    [
+      ['INCR', 'k'],
+      ['PEXPIRE', 'k', 200],
+    ],
+    ['persist', 'k'],
+    ['GET', 'k'],
+    '1',
+  ],
+  [
+    'set',
+    [
+      ['SADD', 'k', 'a', 'b'],
+      ['PEXPIRE', 'k', 200],
+    ],
+    ['persist', 'k'],
+    ['SCARD', 'k'],
+    2,
+  ],
+  [
+    'large set',
+    [
+      ['SADD', 'k', ...Array.from({ length: 600 }, (_, at) => at)],
+      ['PEXPIRE', 'k', 200],
+    ],
+    ['persist', 'k'],
+    ['SCARD', 'k'],
+    600,
+  ],
+  ['field', HASH, ['hpersist', 'k', 'FIELDS', '1', 'f'], ['HGET', 'k', 'f'], 'v'],
+  [
+    'field of a hash that is sent as a patch',
+    [['HSET', 'k', ...Array.from({ length: 400 }, (_, at) => `text${at}`)], ...HASH, ['PEXPIRE', 'k', 250]],
+    ['persist', 'k'],
+    ['HLEN', 'k'],
+    201,
+  ],
+];
+
+for (const [name, setUp, renewal, read, seen] of RENEWALS) {
+  test.serial(`no read misses a ${name} that a job renews in time but commits late`, async (t) => {
+    for (const [nodes, isAtLeader] of [
+      [1, true],
+      [4, true],
+      [4, false],
+    ] as const) {
+      await onHealthyCluster(nodes, SEED, async (stage) => {
+        const leader = stage.leaderOf('k');
+        await (await stage.connect([leader])).pipeline(setUp);
+        const finish = await holdJob(isAtLeader ? leader : otherThan(stage, leader), 'k');
+        await stage.sleep(300 * MS);
+        const reads = onAll(stage, read);
+        // Long enough for every replica's sweep to strip the value.
+        await stage.sleep(6_000 * MS);
+        await finish(renewal);
+        for (const value of [...(await reads), ...(await onAll(stage, read))]) t.deepEqual(value, seen);
+      });
+    }
+  });
+}
+
+for (const aheadMs of [-200, 200]) {
+  test.serial(`a key expires by its leader's clock for a node that is ${aheadMs} ms ahead`, async (t) => {
+    await onHealthyCluster(3, SEED, async (stage) => {
+      const leader = stage.leaderOf('k');
+      const other = otherThan(stage, leader);
+      await skew(stage, other, aheadMs);
+      await stage.callAt(leader, ['SET', 'k', 'v', 'PX', 500]);
+      await stage.sleep(400 * MS);
+      t.deepEqual(await onAll(stage, ['GET', 'k']), ['v', 'v', 'v']);
+      await stage.sleep(150 * MS);
+      t.deepEqual(await onAll(stage, ['GET', 'k']), [null, null, null]);
+    });
+  });
+}
+
+test.serial('a job on a node with a slow clock does not revive a key that has expired', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('k');
+    const other = otherThan(stage, leader);
+    await skew(stage, other, -200);
+    await (await stage.connect([leader])).pipeline(HASH);
+    await stage.sleep(250 * MS);
+    t.is((await stage.callAt(leader, ['HGET', 'k', 'f'])).value, null);
+    t.deepEqual(await (await holdJob(other, 'k'))(['hpersist', 'k', 'FIELDS', '1', 'f']), [':-2']);
+  });
+});
+
+test.serial('a key that a job on a node with a fast clock saw as expired stays expired', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('k');
+    const other = otherThan(stage, leader);
+    await skew(stage, other, 200);
+    await stage.callAt(leader, ['SET', 'k', 'v', 'PX', 100]);
+    t.deepEqual(await (await holdJob(other, 'k'))(['get', 'k']), ['']);
+    t.is((await stage.callAt(leader, ['GET', 'k'])).value, null);
+  });
+});
+
+test.serial('a job does not revive an undeclared field that has expired since the job began', async (t) => {
+  for (const nodes of [1, 3]) {
+    await onHealthyCluster(nodes, SEED, async (stage) => {
+      for (const machine of stage.cluster.small.machines) {
+        await (await stage.connect()).pipeline(HASH);
+        const finish = await holdJob(machine, 'declared');
+        await stage.sleep(300 * MS);
+        t.is((await stage.callAt(machine, ['HGET', 'k', 'f'])).value, null);
+        t.deepEqual(await finish(['hpersist', 'k', 'FIELDS', '1', 'f']), [':-2']);
+      }
+    });
+  }
+});
+
+test.serial('only a read near a deadline asks the leader, which answers without a job, and only once', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('k');
+    await stage.callAt(leader, ['SET', 'k', 'v', 'PX', 2_000]);
+    await onAll(stage, ['GET', 'k']);
+    t.is(stage.cluster.paths[SENT], 0);
+    await stage.sleep(2_100 * MS);
+    for (let round = 0; round < 3; round++) await onAll(stage, ['GET', 'k']);
+    t.like(stage.cluster.paths, { [SENT]: 2, [AS_JOB]: 0 });
+  });
+});
+
+test.serial('an expired key can be read while its leader is down', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('k');
+    await stage.callAt(leader, SET[0]);
+    await stage.sleep(300 * MS);
+    leader.crash('process');
+    t.like(await stage.callAt(otherThan(stage, leader), ['GET', 'k']), { value: null, error: undefined });
+  });
+});

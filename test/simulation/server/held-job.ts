@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import type { Keys } from '../../../cluster/executor/keys.js';
+import { toRead } from '../../../cluster/executor/locked-key.js';
+import { call } from '../commit-stage.js';
+import type { Machine } from '../machine.js';
+
+type Commands = readonly (readonly string[])[];
+
+/** Lets a held job run the commands and commit. Resolves to the replies of its last run. */
+type Finish = (...commands: Commands) => Promise<string[]>;
+
+/** Starts a job on `machine` that locks `key` and fixes its time, and then pauses as a long script would. */
+export function holdJob(machine: Machine, key: string): Promise<Finish> {
+  const session = machine.node?.openSession();
+  assert(session !== undefined);
+  let proceed: (commands: Commands) => void;
+  let ended: (replies: string[]) => void;
+  const commands = new Promise<Commands>((resolve) => {
+    proceed = resolve;
+  });
+  const finish: Finish = (...all) =>
+    new Promise((resolve) => {
+      ended = resolve;
+      proceed(all);
+    });
+  let replies: string[] = [];
+  return new Promise((resolve) => {
+    const run = async (tx: Keys): Promise<void> => {
+      resolve(finish);
+      replies = [];
+      for (const words of await commands) replies.push(await call(tx, ...words));
+    };
+    session.transact(
+      [toRead(session.addressOf(0, Buffer.from(key)))],
+      (tx, end) => (tx.requireOwnBatch() ? void run(tx).then(end) : end()),
+      (failure) => ended(failure === undefined ? replies : [failure.code]),
+      true,
+    );
+  });
+}
