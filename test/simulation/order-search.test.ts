@@ -6,7 +6,7 @@ import { Prng } from './prng.js';
 
 const REGISTER: Specification<{ value: string }, RegisterOp> = {
   initial: { value: '' },
-  apply: (state, { writes, value }) => (writes ? { value } : value === state.value ? state : undefined),
+  apply: (state, { writes, value }) => (writes ? [{ value }] : value === state.value ? [state] : []),
   fingerprint: ({ value }) => value,
   mustPrecede: (first, second) => first.end < second.start,
 };

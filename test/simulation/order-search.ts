@@ -7,8 +7,8 @@ const VISITS_MAX = 500_000;
 
 export interface Specification<State, Op> {
   readonly initial: State;
-  /** Returns the next state, or undefined if the reply would differ. Only a pure read may return `state` itself. */
-  apply(state: State, op: Op): State | undefined;
+  /** Returns the possible next states, or none if the reply would differ. Only a pure read may return `state` itself. */
+  apply(state: State, op: Op): readonly State[];
   /** Equal only for equal states. */
   fingerprint(state: State): string;
   mustPrecede(first: Op, second: Op): boolean;
@@ -40,8 +40,7 @@ export function findOrder<State, Op>(ops: readonly Op[], specification: Specific
     if (visited.add(name).size > VISITS_MAX) throw new RangeError(`${ops.length} operations have too many orders`);
     const moves = ops.flatMap((op, at) => {
       const isReady = (placed & bits[at]) === 0n && (placed & predecessors[at]) === predecessors[at];
-      const next = isReady ? apply(state, op) : undefined;
-      return next === undefined ? [] : { at, next };
+      return isReady ? apply(state, op).map((next) => ({ at, next })) : [];
     });
     // Nothing is gained by postponing a read that fits.
     const read = moves.find(({ next }) => next === state);

@@ -11,7 +11,7 @@ import type { Incarnation } from '../machine.js';
 import type { Scheduler } from '../scheduler.js';
 
 /** Maximum lead of a busy process's clock. A script that took 20 ms could move to a real worker thread. */
-const LEAD_US_MAX = 8_000;
+export const LEAD_US_MAX = 8_000;
 
 /** A read costs as much as this many bytes. Larger reads than the maximum consist of values, which are only copied. */
 const READ_BYTES = { fixed: 50, max: 32_768 };
@@ -21,6 +21,8 @@ export type MessageMoment = 'before sending' | 'between two sends' | 'before rec
 export class InterruptibleProcess {
   /** Called around each write to, and each read from, a link to another node. */
   onMessage: ((moment: MessageMoment) => void) | undefined;
+  /** Called before each reading of the clock, which scripts do as they run. */
+  onClockRead: (() => void) | undefined;
   /** The CPU time that a byte from another node takes. The tick's output, and all later events, wait for that time. */
   cpuUsPerByte = 0;
   /** Whether requests of clients run during a pause, and so before the timers and messages that reveal it. */
@@ -78,6 +80,7 @@ export class InterruptibleProcess {
   }
 
   #readClock(): number {
+    this.onClockRead?.();
     const eventUs = this.#eventUs;
     this.#nowUs = Math.min(Math.max(this.#nowUs + this.clockReadUs, eventUs), eventUs + LEAD_US_MAX);
     return this.#nowUs;

@@ -1,7 +1,17 @@
 /** Decides whether a history keeps the promise that a healthy cluster behaves as one Redis. */
 import { findOrder, type Order } from '../../order-search.js';
-import { apply, describe, fingerprint, isReadOnly, keysIn, type Operation, partsOf, type State } from './operation.js';
-import type { Data } from './redis-model.js';
+import type { Data, Entry } from './model-database.js';
+import {
+  apply,
+  describe,
+  fingerprint,
+  isReadOnly,
+  keysIn,
+  type Operation,
+  partsOf,
+  type Rules,
+  type State,
+} from './operation.js';
 
 const [ACQUIRE, ORDINARY, RELEASE] = [0, 1, 2];
 const ACQUIRES = ['SETNX', 'MSETNX', 'HSETNX', 'WATCH'];
@@ -16,6 +26,12 @@ interface Claim {
   readonly mustPrecede: Precedence;
 }
 
+/** What all claims about one history share. */
+interface Premise {
+  readonly initial: State;
+  readonly rules: Rules;
+}
+
 export interface Verdict {
   readonly violation?: string;
   /** The final data, if one order explains the whole history. */
@@ -23,7 +39,7 @@ export interface Verdict {
 }
 
 function classOf({ form, commands: [[name, ...args]] }: Operation): number {
-  if (form === 'transaction' || form === 'script' || RELEASES.includes(name)) return RELEASE;
+  if ((form !== 'command' && form !== 'watch') || RELEASES.includes(name)) return RELEASE;
   return ACQUIRES.includes(name) || (name === 'SET' && args.includes('NX')) ? ACQUIRE : ORDINARY;
 }
 
@@ -39,17 +55,30 @@ const byLocks: Precedence = (a, b) => byKey(a, b) || byClass(a, b);
 const inDefaultOrder: Precedence = (a, b) =>
   inRealTime(a, b) || byClass(a, b) || (inConnection(a, b) && shareKey(a, b));
 
-export function checkHistory(initial: Data, requests: readonly Operation[], isFullOrder: boolean): Verdict {
-  const ops = requests.flatMap((op) => partsOf(op, isFullOrder)).sort((a, b) => a.endedUs - b.endedUs);
+export function checkHistory(data: Data, requests: readonly Operation[], rules: Rules): Verdict {
+  const { ops, premise } = prepare(data, requests, rules);
   const whole: Claim = {
     violation: 'not in full order',
     ops,
-    mustPrecede: isFullOrder ? inFullOrder : inDefaultOrder,
+    mustPrecede: rules.isFullOrder ? inFullOrder : inDefaultOrder,
   };
-  const { isComplete, state } = search(initial, whole);
+  const { isComplete, state } = search(premise, whole);
   if (isComplete) return { data: state.data };
-  const broken = (isFullOrder ? [whole] : claimsOf(ops)).find((claim) => !search(initial, claim).isComplete);
-  return { violation: broken && explain(initial, shrink(initial, broken)) };
+  const broken = (rules.isFullOrder ? [whole] : claimsOf(ops)).find((claim) => !search(premise, claim).isComplete);
+  return { violation: broken && explain(premise, shrink(premise, broken)) };
+}
+
+/** Checks only the writes, transactions and scripts, which is all that holds while a leader fails. */
+export function checkWrites(data: Data, requests: readonly Operation[], rules: Rules): string | undefined {
+  const { ops, premise } = prepare(data, requests, rules);
+  const [claim] = claimsOf(ops);
+  return search(premise, claim).isComplete ? undefined : explain(premise, shrink(premise, claim));
+}
+
+function prepare(data: Data, requests: readonly Operation[], rules: Rules): { ops: Operation[]; premise: Premise } {
+  const ops = requests.flatMap((op) => partsOf(op, rules)).sort((a, b) => a.endedUs - b.endedUs);
+  const expiries = ops.some(({ form }) => form === 'events') ? {} : undefined;
+  return { ops, premise: { initial: { data, watches: {}, counts: {}, clocksMs: {}, expiries }, rules } };
 }
 
 /**
@@ -70,27 +99,27 @@ function claimsOf(ops: readonly Operation[]): Claim[] {
   ];
 }
 
-function search(data: Data, { ops, mustPrecede }: Claim): Order<State, Operation> {
-  return findOrder(ops, { initial: { data, watches: {}, counts: {} }, apply, fingerprint, mustPrecede });
+function search({ initial, rules }: Premise, { ops, mustPrecede }: Claim): Order<State, Operation> {
+  return findOrder(ops, { initial, apply: (state, op) => apply(state, op, rules), fingerprint, mustPrecede });
 }
 
 /** Drops the operations that no other depends on, as long as the claim stays broken. */
-function shrink(initial: Data, claim: Claim): Claim {
+function shrink(premise: Premise, claim: Claim): Claim {
   let { ops } = claim;
   for (const op of claim.ops.toReversed()) {
     const rest = ops.filter((other) => other !== op);
     const isLast = rest.every((other) => !shareKey(other, op) || claim.mustPrecede(other, op));
     const hasNoEffect = isReadOnly(op) && op.watched === undefined;
-    if ((isLast || hasNoEffect) && !search(initial, { ...claim, ops: rest }).isComplete) ops = rest;
+    if ((isLast || hasNoEffect) && !search(premise, { ...claim, ops: rest }).isComplete) ops = rest;
   }
   return { ...claim, ops };
 }
 
-function explain(initial: Data, claim: Claim): string {
-  const { ops, state } = search(initial, claim);
+function explain(premise: Premise, claim: Claim): string {
+  const { ops, state } = search(premise, claim);
   const indented = (op: Operation): string => `  ${describe(op)}`;
   return [
-    `${claim.violation}: from ${describeData(initial)}, the longest valid order is`,
+    `${claim.violation}: from ${describeData(premise.initial.data)}, the longest valid order is`,
     ...ops.map(indented),
     `which leaves ${describeData(state.data)}, and does not explain`,
     ...claim.ops.filter((op) => !ops.includes(op)).map(indented),
@@ -98,8 +127,11 @@ function explain(initial: Data, claim: Claim): string {
 }
 
 function describeData(data: Data): string {
-  const keys = Object.entries(data).flatMap(([key, entry]) =>
-    entry ? `${key} = ${entry.type} ${entry.items.join(' ')}${entry.ttl < 0 ? '' : ` (TTL ${entry.ttl})`}` : [],
-  );
+  const keys = Object.entries(data).flatMap(([key, entry]) => (entry ? `${key} = ${describeEntry(entry)}` : []));
   return keys.join(', ') || 'no keys';
+}
+
+function describeEntry({ type, items, deadlines }: Entry): string {
+  const ends = Object.entries(deadlines).map(([name, at]) => `(${name || 'key'} until ${at?.minMs}..${at?.maxMs} ms)`);
+  return [type, ...items, ...ends].join(' ');
 }

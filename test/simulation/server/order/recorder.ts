@@ -1,7 +1,8 @@
 /** Sends the requests of one connection, and records them as operations. Requests of one instant form a pipeline. */
 import { type Client, type Command, itemsOf, type Reply } from '../client.js';
+import type { Words } from './model-database.js';
 import type { Operation } from './operation.js';
-import { normalized, type Words } from './redis-model.js';
+import { normalized } from './redis-model.js';
 
 export class Recorder {
   #sequence = 0;

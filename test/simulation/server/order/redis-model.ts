@@ -1,73 +1,36 @@
-/** A sequential model of Redis that shares no code with the server. No time passes in it, so no key expires. */
+/** The commands of a sequential model of Redis that shares no code with the server. */
+import type { Interval } from './instant.js';
+import {
+  ErrorReply,
+  type Handler,
+  type ModelDatabase,
+  nameIn,
+  pairsOf,
+  type Type,
+  WHOLE_KEY,
+  type Words,
+} from './model-database.js';
 
-/** Commands use multiples of this TTL, which is longer than any run. */
+/** Histories without a clock use multiples of this TTL, which is longer than any run. */
 export const TTL_UNIT_S = 10_000;
+/** The only payload of `RESTORE` that the model knows. Its checksum happens to be ASCII. */
+export const DUMP = { value: 'restored1876', payload: '\0\frestored1876\t\0]#>BqJ#}' };
 
-export type Words = readonly string[];
-type Type = 'string' | 'list' | 'hash' | 'set' | 'zset';
+const [NO_DEADLINE, MISSING] = [-1, -2];
 
-interface Entry {
-  readonly type: Type;
-  /** A string is one item. Hashes and sorted sets have `name=value` items. Only lists are unsorted. */
-  readonly items: Words;
-  readonly ttl: number;
-}
-
-export type Data = Readonly<Record<string, Entry | undefined>>;
-
-/** Thrown instead of an `Error`, whose stack trace would dominate the search. */
-class ErrorReply {
-  constructor(readonly code: string) {}
-}
-
-export class RedisModel {
-  /** The keys whose watchers Redis would abort. */
-  readonly touched = new Set<string>();
-
-  constructor(public data: Data) {}
-
-  /** Returns the reply in the form of `normalized`. */
-  run([name, key, ...args]: Words): unknown {
-    try {
-      return (READS[name] ?? WRITES[name])(this, key, args);
-    } catch (error) {
-      if (error instanceof ErrorReply) return `-${error.code}`;
-      throw error;
-    }
-  }
-
-  has(key: string): boolean {
-    return this.data[key] !== undefined;
-  }
-
-  items(key: string, type: Type): Words {
-    const entry = this.data[key];
-    if (entry !== undefined && entry.type !== type) throw new ErrorReply('WRONGTYPE');
-    return entry?.items ?? [];
-  }
-
-  put(key: string, entry: Entry | undefined): void {
-    this.data = { ...this.data, [key]: entry };
-    this.touched.add(key);
-  }
-
-  /** Returns the number of items. Without any, the key is deleted. */
-  store(key: string, type: Type, items: Words, ttl = this.data[key]?.ttl ?? -1): number {
-    this.put(key, items.length === 0 ? undefined : { type, items: type === 'list' ? items : items.toSorted(), ttl });
-    return items.length;
+/** Returns the reply in the form of `normalized`. See `Handler` for `replied`. */
+export function run(db: ModelDatabase, [name, key, ...args]: Words, replied?: unknown): unknown {
+  try {
+    return (READS[name] ?? WRITES[name])(db, key, args, replied);
+  } catch (error) {
+    if (error instanceof ErrorReply) return `-${error.code}`;
+    throw error;
   }
 }
 
-type Handler = (db: RedisModel, key: string, args: Words) => unknown;
-
-const nameIn = (item: string): string => item.split('=')[0];
 const valueIn = (item: string): string => item.split('=')[1];
-const get = (db: RedisModel, key: string): string | null => db.items(key, 'string')[0] ?? null;
+const get = (db: ModelDatabase, key: string): string | null => db.items(key, 'string')[0] ?? null;
 const byScore = (items: Words): Words => items.toSorted((a, b) => Number(valueIn(a)) - Number(valueIn(b)));
-
-function pairsOf(words: Words): Words[] {
-  return words.flatMap((word, at) => (at % 2 === 0 ? [[word, words[at + 1]]] : []));
-}
 
 function lookUp(items: Words, name: string): string | null {
   const item = items.find((each) => nameIn(each) === name);
@@ -79,30 +42,50 @@ function incremented(text: string | null): number {
   return Number(text) + 1;
 }
 
-function add(db: RedisModel, key: string, type: Type, added: Words): number {
+function add(db: ModelDatabase, key: string, type: Type, added: Words): number {
   const old = db.items(key, type);
   if (type !== 'hash' && added.every((item) => old.includes(item))) return 0;
   const byName = new Map([...old, ...added].map((item) => [nameIn(item), item]));
   return db.store(key, type, [...byName.values()]) - old.length;
 }
 
-function remove(db: RedisModel, key: string, type: Type, names: Words): number {
+function remove(db: ModelDatabase, key: string, type: Type, names: Words): number {
   const old = db.items(key, type);
   const kept = old.filter((item) => !names.includes(nameIn(item)));
+  for (const name of names) db.setDeadline(key, name, undefined);
   return kept.length === old.length ? 0 : old.length - db.store(key, type, kept);
 }
 
-function pop(db: RedisModel, key: string, type: Type, at: number): string | null {
+function pop(db: ModelDatabase, key: string, type: Type, at: number): string | null {
   const items = db.items(key, type);
   if (items.length > 0) db.store(key, type, items.toSpliced(at, 1));
   return items.at(at) ?? null;
 }
 
-function setTtl(db: RedisModel, key: string, ttl: number): number {
-  const entry = db.data[key];
-  if (entry === undefined || (ttl < 0 && entry.ttl < 0)) return 0;
-  db.put(key, { ...entry, ttl });
-  return 1;
+function setString(db: ModelDatabase, key: string, value: string, deadline?: Interval): 'OK' {
+  db.store(key, 'string', [value], deadline ? { [WHOLE_KEY]: deadline } : {});
+  return 'OK';
+}
+
+function remainingMs(db: ModelDatabase, key: string, name: string, replied: unknown): number {
+  const deadline = db.data[key]?.deadlines[name];
+  return deadline ? db.now.remainingMs(deadline, Number(replied) || 0) : NO_DEADLINE;
+}
+
+/** The words after `FIELDS count`. */
+function fieldWords(args: Words): Words {
+  return args.slice(args.indexOf('FIELDS') + 2);
+}
+
+function perField(db: ModelDatabase, key: string, args: Words, reply: (field: string, at: number) => number): number[] {
+  const items = db.items(key, 'hash');
+  return fieldWords(args).map((field, at) => (lookUp(items, field) === null ? MISSING : reply(field, at)));
+}
+
+function setFields(db: ModelDatabase, key: string, pairs: Words, deadline?: Interval): number {
+  const added = add(db, key, 'hash', fieldsOf(pairs));
+  for (const [field] of pairsOf(pairs)) db.setDeadline(key, field, deadline);
+  return added;
 }
 
 /** Range commands always return the whole collection. */
@@ -112,7 +95,14 @@ const READS: Readonly<Record<string, Handler>> = {
   MGET: (db, key, more) => [key, ...more].map((each) => (db.data[each]?.type === 'string' ? get(db, each) : null)),
   EXISTS: (db, key, more) => [key, ...more].filter((each) => db.has(each)).length,
   TYPE: (db, key) => db.data[key]?.type ?? 'none',
-  TTL: (db, key) => db.data[key]?.ttl ?? -2,
+  /** Only for histories without a clock. */
+  TTL(db, key) {
+    const ms = Number(READS.PTTL(db, key, []));
+    return ms < 0 ? ms : ms / 1_000;
+  },
+  PTTL: (db, key, _, replied) => (db.has(key) ? remainingMs(db, key, WHOLE_KEY, replied) : MISSING),
+  HPTTL: (db, key, args, replied) =>
+    perField(db, key, args, (field, at) => remainingMs(db, key, field, [replied].flat()[at])),
   HGET: (db, key, [field]) => lookUp(db.items(key, 'hash'), field),
   HGETALL: (db, key) => db.items(key, 'hash'),
   HLEN: (db, key) => db.items(key, 'hash').length,
@@ -130,13 +120,23 @@ const WRITES: Readonly<Record<string, Handler>> = {
   SET(db, key, [value, ...options]) {
     const isSkipped = options.includes(db.has(key) ? 'NX' : 'XX');
     const reply = options.includes('GET') ? get(db, key) : isSkipped ? null : 'OK';
-    const ttl = options.includes('EX') ? Number(options[options.indexOf('EX') + 1]) : -1;
-    if (!isSkipped) db.store(key, 'string', [value], options.includes('KEEPTTL') ? undefined : ttl);
+    const deadline = options.includes('KEEPTTL') ? db.data[key]?.deadlines[WHOLE_KEY] : db.deadlineIn(options);
+    if (!isSkipped) setString(db, key, value, deadline);
     return reply;
+  },
+  PSETEX: (db, key, [ttlMs, value]) => setString(db, key, value, db.deadlineIn(['PX', ttlMs])),
+  /** Only with `REPLACE`. */
+  RESTORE: (db, key, [ttlMs]) => setString(db, key, DUMP.value, db.deadlineIn(['PX', ttlMs])),
+  MSETEX(db, count, args) {
+    const [pairs, options] = [pairsOf(args).slice(0, Number(count)), args.slice(2 * Number(count))];
+    if (pairs.some(([key]) => options.includes(db.has(key) ? 'NX' : 'XX'))) return 0;
+    const deadline = db.deadlineIn(options);
+    for (const [key, value] of pairs) setString(db, key, value, deadline);
+    return 1;
   },
   SETNX: (db, key, args) => WRITES.MSETNX(db, key, args),
   MSET(db, first, args) {
-    for (const [key, value] of pairsOf([first, ...args])) db.store(key, 'string', [value], -1);
+    for (const [key, value] of pairsOf([first, ...args])) setString(db, key, value);
     return 'OK';
   },
   MSETNX(db, first, args) {
@@ -160,8 +160,17 @@ const WRITES: Readonly<Record<string, Handler>> = {
     return text.length;
   },
   GETDEL: (db, key) => pop(db, key, 'string', 0),
-  EXPIRE: (db, key, [seconds]) => setTtl(db, key, Number(seconds)),
-  PERSIST: (db, key) => setTtl(db, key, -1),
+  GETEX(db, key, options) {
+    const value = get(db, key);
+    db.setDeadline(key, WHOLE_KEY, db.deadlineIn(options));
+    return value;
+  },
+  EXPIRE: (db, key, [seconds]) => WRITES.PEXPIRE(db, key, [`${Number(seconds) * 1_000}`]),
+  PEXPIRE(db, key, [ttlMs, condition]) {
+    if (condition === (db.data[key]?.deadlines[WHOLE_KEY] ? 'NX' : 'XX')) return 0;
+    return Number(db.setDeadline(key, WHOLE_KEY, db.deadlineIn(['PX', ttlMs])));
+  },
+  PERSIST: (db, key) => Number(db.setDeadline(key, WHOLE_KEY, undefined)),
   RENAME(db, key, [target]) {
     if (!db.has(key)) throw new ErrorReply('ERR');
     if (target === key) return 'OK';
@@ -169,7 +178,24 @@ const WRITES: Readonly<Record<string, Handler>> = {
     db.put(key, undefined);
     return 'OK';
   },
-  HSET: (db, key, args) => add(db, key, 'hash', fieldsOf(args)),
+  HSET: (db, key, args) => setFields(db, key, args),
+  HSETEX(db, key, args) {
+    const [items, pairs] = [db.items(key, 'hash'), fieldWords(args)];
+    if (pairsOf(pairs).some(([field]) => args.includes(lookUp(items, field) === null ? 'FXX' : 'FNX'))) return 0;
+    setFields(db, key, pairs, db.deadlineIn(args));
+    return 1;
+  },
+  HGETEX(db, key, args) {
+    const deadline = db.deadlineIn(args);
+    perField(db, key, args, (field) => Number(db.setDeadline(key, field, deadline)));
+    return fieldWords(args).map((field) => READS.HGET(db, key, [field]));
+  },
+  HPEXPIRE(db, key, [ttlMs, ...args]) {
+    const deadline = db.deadlineIn(['PX', ttlMs]);
+    return perField(db, key, args, (field) => Number(db.setDeadline(key, field, deadline)));
+  },
+  HPERSIST: (db, key, args) =>
+    perField(db, key, args, (field) => (db.setDeadline(key, field, undefined) ? 1 : NO_DEADLINE)),
   HSETNX: (db, key, args) => (READS.HGET(db, key, args) === null ? WRITES.HSET(db, key, args) : 0),
   HINCRBY(db, key, [field]) {
     const sum = incremented(lookUp(db.items(key, 'hash'), field));
@@ -206,6 +232,7 @@ export function isRead([name]: Words): boolean {
 }
 
 export function keysOf([name, ...args]: Words): Words {
+  if (name === 'MSETEX') return keysOf(['MSET', ...args.slice(1, 1 + 2 * Number(args[0]))]);
   if (name.startsWith('MSET')) return pairsOf(args).map(([key]) => key);
   return ['MGET', 'EXISTS', 'DEL', 'RENAME', 'RPOPLPUSH', 'WATCH'].includes(name) ? args : [args[0]];
 }

@@ -11,6 +11,7 @@ import type { Stage } from '../stage.js';
 import { blockedClients } from '../workloads/blocked-clients.js';
 import { caching } from '../workloads/caching.js';
 import { contextWrites } from '../workloads/context-writes.js';
+import { EVENT_CLASSES } from '../workloads/expiry-events.js';
 import { fullOrder, histories, polledKeys } from '../workloads/histories.js';
 import { locks } from '../workloads/locks.js';
 import { messages } from '../workloads/messages.js';
@@ -18,6 +19,7 @@ import { consumerGroups, workerPools } from '../workloads/worker-pools.js';
 import { claimPrefix } from './claim.js';
 import { joinDuring } from './join.js';
 import { changeShare, withCacheKeyspace } from './share.js';
+import { drawSoloRun, faultsOf, SOLO_RUNS } from './solo-runs.js';
 
 /** Each workload with its weight. `--workload` takes the name of its function. */
 const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
@@ -32,7 +34,9 @@ const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
   [messages, 2],
 ];
 const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));
-export const ORDER_WORKLOADS = new Map(WEIGHTS.map(([create]) => [create.name, create]));
+export const ORDER_WORKLOADS = new Map(
+  [...WORKLOADS, ...SOLO_RUNS.map(({ create }) => create)].map((create) => [create.name, create]),
+);
 
 /** What happens in the middle of a run. A join or a fault makes it several times as expensive. */
 export const ORDER_EVENTS = ['nothing', 'join', 'fault', 'claim', 'share'];
@@ -47,12 +51,14 @@ export function simulateOrder({
 }: Pick<SimulationOptions, 'seed' | 'print' | 'orderWorkload' | 'orderEvent'>): Promise<ServerResult> {
   const random = new Prng(seed);
   const drawnEvent = random.pick(EVENTS);
-  const event = orderEvent ?? drawnEvent;
-  const overlapping = { ...drawOverlappingQuorums(random), isElastic: event === 'join' };
+  const solo = drawSoloRun(seed, orderWorkload);
+  const event = orderEvent ?? (solo?.faults?.length ? 'fault' : drawnEvent);
+  const overlapping = { ...drawOverlappingQuorums(random), ...solo?.settings, isElastic: event === 'join' };
   const configuration = event === 'share' ? withCacheKeyspace(random, overlapping) : overlapping;
-  const faults = drawFaults(random, configuration, event === 'fault' ? 1 : 0);
+  const drawnFaults = drawFaults(random, configuration, event === 'fault' ? 1 : 0);
+  const faults = faultsOf(solo, drawnFaults, random);
   const drawn = [...new Set([random.pick(WORKLOADS), random.pick(WORKLOADS)])];
-  const chosen = ORDER_WORKLOADS.get(orderWorkload ?? '');
+  const chosen = solo?.create ?? ORDER_WORKLOADS.get(orderWorkload ?? '');
   // Pools assume that nothing fails.
   const workloads = (chosen ? [chosen] : drawn).map((create) =>
     event === 'fault' && [workerPools, consumerGroups].includes(create) ? blockedClients : create,
@@ -90,7 +96,7 @@ function drawOverlappingQuorums(random: Prng): Configuration {
 async function enableEvents(stage: Stage): Promise<void> {
   for (const machine of stage.origins) {
     const client = await stage.connect([machine]);
-    await client.call('CONFIG', 'SET', 'notify-keyspace-events', 'KEA');
+    await client.call('CONFIG', 'SET', 'notify-keyspace-events', EVENT_CLASSES);
     await client.call('SUBSCRIBE', '__keyspace@0__:unused');
   }
 }

@@ -2,8 +2,9 @@
  * Clients cache what they read while others write. Once the writes have ended, every stale entry must be invalidated.
  */
 import { type Client, type Command, itemsOf, stringsOf } from '../client.js';
+import type { Words } from '../order/model-database.js';
 import { randomCommands } from '../order/random-commands.js';
-import { isRead, keysOf, normalized, type Words } from '../order/redis-model.js';
+import { isRead, keysOf, normalized } from '../order/redis-model.js';
 import { scriptOf } from '../order/scripts.js';
 import type { Fault } from '../reply-checker.js';
 import type { Stage, Workload } from '../stage.js';

@@ -1,0 +1,44 @@
+/** Workloads that have a run to themselves, because they need special settings or stall the nodes of the others. */
+import { Prng } from '../../prng.js';
+import type { Configuration } from '../configuration.js';
+import type { NodeFaultKind } from '../reply-checker.js';
+import type { CreateWorkload } from '../run-workloads.js';
+import { evictedKeys } from '../workloads/evicted-keys.js';
+import { expiryEvents } from '../workloads/expiry-events.js';
+import { failingLeaders } from '../workloads/failing-leaders.js';
+import { shortTtls } from '../workloads/timed-histories.js';
+
+const SALT = 0x5010;
+
+export interface SoloRun {
+  readonly create: CreateWorkload;
+  /** Its share of all seeds. */
+  readonly percent: number;
+  readonly settings?: Partial<Configuration>;
+  /** If set, one of these happens in the run, instead of the event that the seed draws. If empty, no fault does. */
+  readonly faults?: readonly NodeFaultKind[];
+}
+
+/** All nodes agree on the time. */
+const WITH_CLOCK = { settings: { clockReadUs: 0 }, faults: [] };
+
+export const SOLO_RUNS: readonly SoloRun[] = [
+  { create: shortTtls, percent: 12, ...WITH_CLOCK },
+  { create: expiryEvents, percent: 4, ...WITH_CLOCK },
+  { create: evictedKeys, percent: 4, settings: { evicts: true } },
+  { create: failingLeaders, percent: 6, faults: ['crash', 'crash', 'pause'] },
+];
+
+/** Uses a generator of its own, so that the table does not affect the runs of other seeds. */
+export function drawSoloRun(seed: number, workload: string | undefined): SoloRun | undefined {
+  if (workload !== undefined) return SOLO_RUNS.find(({ create }) => create.name === workload);
+  const byPercent = SOLO_RUNS.flatMap((run) => Array.from({ length: run.percent }, () => run));
+  return byPercent[new Prng(seed ^ SALT).below(100)];
+}
+
+/** Replaces the faults that a seed has drawn by those that its solo run allows. */
+export function faultsOf(solo: SoloRun | undefined, drawn: NodeFaultKind[], random: Prng): NodeFaultKind[] {
+  const kinds = solo?.faults;
+  if (kinds === undefined) return drawn;
+  return kinds.length === 0 ? [] : drawn.map(() => random.pick(kinds));
+}
