@@ -38,6 +38,7 @@ import { vacantHeader } from '../versioning/merging/header-write.js';
 import type { VersionVector } from '../versioning/object.js';
 import { joinClocks } from '../versioning/object.js';
 import { stagingActorsOf } from '../versioning/staged-rows.js';
+import { startTtl } from '../versioning/ttl.js';
 import type { KeyPrefetcher } from '../wire/messages.js';
 import type { Batch } from './batch.js';
 import { isHuge, isKnownEmpty, isOnlyHeader, mayBeEmpty, mayDelete, mayDeleteAfterRead } from './empty-collections.js';
@@ -230,7 +231,8 @@ export class Tx implements Keys {
 
   put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void {
     const slot = this.#slot(address, 'overwrites');
-    const failure = slot === undefined || !this.#mayWrite(slot) ? STUCK : this.#batch.write(slot, context, [written]);
+    const values = [startTtl(written, this.#nowMs)];
+    const failure = slot === undefined || !this.#mayWrite(slot) ? STUCK : this.#batch.write(slot, context, values);
     done(state, failure, failure === undefined ? (slot?.object ?? undefined) : undefined);
   }
 

@@ -13,7 +13,7 @@ export interface RowPut {
    * coordinator.
    */
   readonly context: VersionVector | undefined;
-  /** One value, or several that become siblings. */
+  /** One value, or several that become siblings. Only a single value may have a relative TTL. */
   readonly written: readonly Written[];
   /** An already versioned object. If set, replicas merge it and no new version is created. */
   readonly final?: ObjectBytes | undefined;

@@ -11,6 +11,7 @@ import { mergeTogether } from '../storage/replica/when-known.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { highestCounter, replacingBytes } from '../versioning/encoded.js';
 import type { RowGroup } from '../versioning/row-group.js';
+import { startTtl } from '../versioning/ttl.js';
 import { ZERO_COPY_BYTES_MIN } from '../wire/limits.js';
 import type { Peer, PutHandler } from '../wire/peer.js';
 import type { WriteDependencies } from './dependencies.js';
@@ -133,7 +134,8 @@ export class WrittenObjects {
     if (this.valueBytes >= POOLED_BYTES_MIN && this.rows.length === 1 && this.policy.reusesMemory === true) {
       this.#memory = bufferPool.acquire(replacingBytes(current ?? undefined, actor, written[0]));
     }
-    const object = successorOf(node, current, context, written, actor, this.#memory);
+    const values = written[0].ttlMs === undefined ? written : [startTtl(written[0], node.world.clock.nowMs())];
+    const object = successorOf(node, current, context, values, actor, this.#memory);
     if (object === undefined) return TOO_MANY_ACTORS;
     this.all[at] = object;
     return siblingsRefusal(object, current, node.objectBytesMax);

@@ -210,7 +210,7 @@ export class ClientPuts {
       kind: 'put',
       address,
       context,
-      written,
+      written: this.#routing.features.has('relativeTtls') ? written : { ...written, ttlMs: undefined },
       acceptedAt: this.#routing.quorum.hybridClock.next(),
     } as const;
     this.order.hold(held);

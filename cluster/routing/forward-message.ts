@@ -13,6 +13,8 @@
  *   flags in the kind of an update:
  *     RETRY    it may have run before
  *     TRACKED  its fields are preceded by a ticket: id u64 | confirmed u64
+ *   flag in the kind of an update or a put:
+ *     HAS_TTL  its fields, and any ticket, are preceded by a relative TTL in ms: u64
  *   key, bytes: length u32, then that many bytes;  optional bytes: u8 0, or u8 1 and bytes
  * ```
  */
@@ -23,7 +25,7 @@ import { conflict, type Failure, isConflict } from '../failure.js';
 import type { Ticket } from '../quorum/batches/receipts.js';
 import type { Address } from '../ring/address.js';
 import { readContext, writeContext } from '../updates/context-field.js';
-import { kindOf, kindWithCode, type Update } from '../updates/update.js';
+import { kindOf, kindWithCode, ttlOf, type Update } from '../updates/update.js';
 import { decodeFlags, flagsOf, type ObjectBytes, valueError, type Written } from '../versioning/codec.js';
 import { withoutTrailer } from '../versioning/encoded.js';
 import type { VersionVector } from '../versioning/object.js';
@@ -84,6 +86,7 @@ const RETRY = 0x80;
 const APPLIED_AND_WRITTEN = 2;
 const AWAITS_ORIGIN = 3;
 const TRACKED = 0x10;
+const HAS_TTL = 0x20;
 
 // Failure codes are part of the wire format: only append new ones.
 const WIRE_FAILURE = oneOf('code', {
@@ -132,8 +135,11 @@ export function appendRequest(writer: FieldWriter, request: Modification, partit
 }
 
 function writeRequest(writer: FieldWriter, request: ForwardedRequest, partitionCount: number): void {
-  writeAddress(writer.u8(kindByte(request)), request.address, partitionCount);
+  const ttlMs =
+    request.kind === 'get' ? undefined : request.kind === 'put' ? request.written.ttlMs : ttlOf(request.change);
+  writeAddress(writer.u8(kindByte(request) + (ttlMs === undefined ? 0 : HAS_TTL)), request.address, partitionCount);
   if (request.kind === 'get') return;
+  if (ttlMs !== undefined) writer.u64(ttlMs);
   if (request.kind === 'put') {
     const { context, written } = request;
     writeContext(writer, context);
@@ -190,22 +196,22 @@ function readRequest(reader: FieldReader, partitionCount: number): ForwardedRequ
 
 function readOperation(reader: FieldReader, kind: number, address: Address): ForwardedRequest {
   if (kind === KIND_GET) return { kind: 'get', address };
-  if (kind === KIND_PUT) {
-    return {
-      kind: 'put',
-      address,
-      context: readContext(reader),
-      written: decodeWritten(reader),
-      acceptedAt: reader.u64(),
-    };
+  const ttlMs = (kind & HAS_TTL) === 0 ? undefined : reader.u64();
+  if ((kind & ~HAS_TTL) === KIND_PUT) {
+    const context = readContext(reader);
+    return { kind: 'put', address, context, written: withTtl(decodeWritten(reader), ttlMs), acceptedAt: reader.u64() };
   }
   const isRetry = (kind & RETRY) !== 0;
   const ticket = (kind & TRACKED) === 0 ? undefined : { id: reader.u64(), confirmed: reader.u64() };
-  const change = kindWithCode(kind & ~RETRY & ~TRACKED).decode(reader, isRetry);
+  const change = withTtl(kindWithCode(kind & ~RETRY & ~TRACKED & ~HAS_TTL).decode(reader, isRetry), ttlMs);
   const acceptedAt = reader.u64();
   return ticket
     ? { kind: 'modify', address, change, acceptedAt, isRetry, ticket }
     : { kind: 'modify', address, change, acceptedAt, isRetry };
+}
+
+function withTtl<T>(write: T, ttlMs: number | undefined): T {
+  return ttlMs === undefined ? write : { ...write, ttlMs };
 }
 
 function decodeWritten(reader: FieldReader): Written {

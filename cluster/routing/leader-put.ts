@@ -28,14 +28,14 @@ import { bareReply, type ForwardedReply } from './forward-message.js';
 export function putAsLeader(
   quorum: QuorumDependencies,
   address: Address,
-  { value, expiryMs }: SetUpdate,
+  { value, expiryMs, ttlMs }: SetUpdate,
   { origin, notAfterUs }: { readonly origin: NodeId; readonly notAfterUs: number },
   respond: (reply: ForwardedReply) => void,
 ): void {
   const isSmall = value.length <= quorum.thresholds.replyObjectBytesMax;
   // Replicas store a large value in parallel.
   const lastReplica = isSmall ? reachablePrimary(quorum, address, origin) : undefined;
-  const row = { address, context: undefined, written: [{ tombstone: false, expiryMs, value }] };
+  const row = { address, context: undefined, written: [{ tombstone: false, expiryMs, ttlMs, value }] };
   quorum.paths[lastReplica === undefined ? 'plain put, for another node' : 'plain put, completed by its origin']++;
   replicate(quorum, [row], { notAfterUs, reusesMemory: true, lastReplica }, (failure, [object]) => {
     if (failure !== undefined) return respond(bareReply(failure));

@@ -31,7 +31,7 @@ import { isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/cache/waiters.js';
 import { DISK_FULL } from '../storage/replica/write-health.js';
-import { isPlainSet, type Update } from '../updates/update.js';
+import { isPlainSet, type Update, withoutTtl } from '../updates/update.js';
 import { highestCounter } from '../versioning/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
@@ -219,14 +219,16 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
 /** Updates that are in flight together may run in any order. */
 export class UpdateRequest extends LeaderRequest {
   protected readonly onlyReads = false;
+  readonly change: Update;
 
   constructor(
     transport: Transport,
     address: Address,
-    readonly change: Update,
+    change: Update,
     private readonly done: (reply: ForwardedReply) => void,
   ) {
     super(transport, address);
+    this.change = this.node.features.has('relativeTtls') ? change : withoutTtl(change);
   }
 
   protected ended(reply: ForwardedReply): void {

@@ -6,6 +6,7 @@
 import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { type Decimal, decimalText, isInt64, parseDecimal, unitsAt } from '../versioning/decimal.js';
 import type { Sibling } from '../versioning/object.js';
+import { type Expiring, expiryAt } from '../versioning/ttl.js';
 import { applyIncrement } from './increment.js';
 import { type Operation, type OperationUpdate, operate } from './operation.js';
 import { refused, type UpdateOutcome, unchanged } from './update-kind.js';
@@ -13,7 +14,7 @@ import { refused, type UpdateOutcome, unchanged } from './update-kind.js';
 // Indexes are sent on the wire, so only append.
 const EXPIRIES = ['kept', 'given', 'given if none'] as const;
 
-export interface BoundedIncrement {
+export interface BoundedIncrement extends Expiring {
   readonly by: Decimal;
   readonly isFloat: boolean;
   readonly min: Decimal;
@@ -21,8 +22,6 @@ export interface BoundedIncrement {
   /** If true, an out-of-range result is clamped to the nearest bound. If false, the number is left unchanged. */
   readonly saturates: boolean;
   readonly expiry: (typeof EXPIRIES)[number];
-  /** Unix time in ms, or 0 for no expiry. */
-  readonly expiryMs: number;
 }
 
 const CODE = 8;
@@ -31,11 +30,12 @@ const SATURATES = 2;
 
 /** The response is the new value and the amount added, separated by a space. */
 export function boundedIncrement(update: BoundedIncrement): OperationUpdate {
-  const { by, isFloat, min, max, saturates, expiry, expiryMs } = update;
+  const { by, isFloat, min, max, saturates, expiry, expiryMs, ttlMs } = update;
   const writer = new FieldWriter().u8((isFloat ? FLOAT : 0) | (saturates ? SATURATES : 0));
   for (const number of [by, min, max]) writer.text(decimalText(number));
   return {
     ...operate(CODE, writer.u8(EXPIRIES.indexOf(expiry)).u64(expiryMs)),
+    ttlMs,
     notifyAs: { for: isFloat ? 'incrbyfloat' : 'incrby', expiry, expiryMs },
   };
 }
@@ -74,7 +74,7 @@ export const BOUNDED_INCREMENT: Operation = {
     reader.end();
     return 0;
   },
-  apply(state, args, env): UpdateOutcome {
+  apply(state, args, env, ttlMs): UpdateOutcome {
     const { by, isFloat, min, max, saturates, expiry, expiryMs } = read(new FieldReader(args));
     const zero: Decimal = { units: 0n, scale: 0 };
     // Adding zero reads the current value and checks that it is numeric.
@@ -88,7 +88,12 @@ export const BOUNDED_INCREMENT: Operation = {
     const added = sum(clamped, { units: -oldValue.units, scale: oldValue.scale });
     if (!isFloat && !isInt64(added.units / 10n ** BigInt(SCALE))) return refused('applied increment would overflow');
     const keeps = expiry === 'kept' || (expiry === 'given if none' && (state.live[0]?.expiryMs ?? 0) !== 0);
-    const outcome = applyIncrement(state, { by: added, isFloat }, env, keeps ? undefined : expiryMs);
+    const outcome = applyIncrement(
+      state,
+      { by: added, isFloat },
+      env,
+      keeps ? undefined : expiryAt({ expiryMs, ttlMs }, env.nowMs),
+    );
     if (outcome.refusal !== undefined) return outcome;
     return { ...outcome, previous: Buffer.from(`${outcome.previous?.toString('latin1')} ${decimalText(added)}`) };
   },

@@ -8,6 +8,7 @@ import { expireCollection } from '../versioning/merging/collection-write.js';
 import { expireHeader } from '../versioning/merging/header-write.js';
 import { writeString } from '../versioning/merging/string-write.js';
 import type { Sibling } from '../versioning/object.js';
+import { type Expiring, mayBeExpiryOf, startTtl } from '../versioning/ttl.js';
 import {
   changed,
   refused,
@@ -31,16 +32,16 @@ export const EXPIRE_IF_LESS = 8;
 /** For `GETEX`: fail with `WRONGTYPE` unless the key is a string. */
 export const EXPIRE_IF_STRING = 16;
 /**
- * Not a condition: the client gave a positive TTL. If it has passed when the update runs, the key still expires instead
- * of being deleted, so that it gets its `expired` event.
+ * Not a condition: replaces `ttlMs` before protocol 17. If the TTL has passed when the update runs, the key still
+ * expires instead of being deleted, so that it gets its `expired` event.
  */
 export const EXPIRE_AFTER_TTL = 32;
 
-export interface ExpireUpdate {
+export interface ExpireUpdate extends Expiring {
   readonly kind: 'expire';
   /** A combination of `EXPIRE_*` flags, or 0 for no condition. */
   readonly condition: number;
-  /** Unix time in ms. 0 removes the expiry (`PERSIST`), and a time in the past deletes the key. */
+  /** 0 removes the expiry (`PERSIST`), and a time in the past deletes the key. */
   readonly expiryMs: number;
 }
 
@@ -51,7 +52,7 @@ export const EXPIRE: UpdateKind<ExpireUpdate> = {
   bytesMax: () => 0,
   apply(state, given, env) {
     const isLate = (given.condition & EXPIRE_AFTER_TTL) !== 0 && isPast(given, env);
-    const update = isLate ? { ...given, expiryMs: env.nowMs + 1 } : given;
+    const update = isLate ? { ...given, expiryMs: env.nowMs + 1 } : startTtl(given, env.nowMs);
     const [newest] = state.live;
     if (newest?.kind !== undefined && (update.condition & EXPIRE_IF_STRING) !== 0) return refused(WRONG_TYPE);
     if (newest === undefined || !meetsCondition(keyExpiryMs(newest), update)) return unchanged(newest?.value);
@@ -59,10 +60,15 @@ export const EXPIRE: UpdateKind<ExpireUpdate> = {
   },
   applyRetry(state, update, env, sinceCounter) {
     const { live } = state;
-    if (isPast(update, env)) {
+    if (update.ttlMs === undefined && isPast(update, env)) {
       if (live.length === 0 && wasDeletedSince(state, sinceCounter)) return changed(undefined, [TOMBSTONE]);
-    } else if (live.length > 0 && live.every((value) => keyExpiryMs(value) === update.expiryMs)) {
-      return setExpiry(state, update, env);
+    } else if (live.length > 0) {
+      const expiryMs = keyExpiryMs(live[0]);
+      const isOwn =
+        mayBeExpiryOf(update, expiryMs, env.nowMs) &&
+        (update.ttlMs === undefined || wasWrittenSince(state, sinceCounter));
+      if (isOwn && live.every((value) => keyExpiryMs(value) === expiryMs))
+        return setExpiry(state, { ...update, expiryMs }, env);
     }
     return wasWrittenSince(state, sinceCounter) ? undefined : EXPIRE.apply(state, update, env);
   },

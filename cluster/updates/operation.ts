@@ -25,6 +25,8 @@ export interface OperationUpdate {
   readonly kind: 'operate';
   readonly code: number;
   readonly args: Buffer;
+  /** A relative TTL, which replaces the expiry in `args`. */
+  readonly ttlMs?: number | undefined;
   /**
    * The command whose keyspace events to emit, if the name of the invoked command does not determine them. Not sent on
    * the wire.
@@ -36,7 +38,7 @@ export interface Operation {
   /** Returns the maximum length of the resulting value. Throws `MalformedFields` if the arguments are invalid. */
   bytesMax(args: Buffer): number;
   /** Pure. Returns the response in `previous`, in an operation-specific encoding. */
-  apply(state: UpdatedKey, args: Buffer, env: UpdateEnv): UpdateOutcome;
+  apply(state: UpdatedKey, args: Buffer, env: UpdateEnv, ttlMs?: number): UpdateOutcome;
 }
 
 /** The result of an operation on a string. */

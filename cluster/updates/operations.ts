@@ -46,7 +46,7 @@ export const OPERATE: UpdateKind<OperationUpdate> = {
     return { kind: 'operate', code, args };
   },
   bytesMax: ({ code, args }) => operationWith(code).bytesMax(args),
-  apply: (state, { code, args }, env) => operationWith(code).apply(state, args, env),
+  apply: (state, { code, args, ttlMs }, env) => operationWith(code).apply(state, args, env, ttlMs),
   // Not retryable: operations are not idempotent, and the current value does not reveal whether the first attempt ran.
   applyRetry: () => undefined,
 };

@@ -3,25 +3,25 @@
 import { MalformedFields } from '../bytes/byte-fields.js';
 import type { Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
+import { type Expiring, expiryAt, mayBeExpiryOf } from '../versioning/ttl.js';
 import { type Comparison, isMet, readComparison, writeComparison } from './comparison.js';
 import { readContext, writeContext } from './context-field.js';
 import {
   changed,
   refused,
   type UpdatedKey,
+  type UpdateEnv,
   type UpdateKind,
   type UpdateOutcome,
   unchanged,
   WRONG_TYPE,
 } from './update-kind.js';
 
-export interface SetUpdate {
+export interface SetUpdate extends Expiring {
   readonly kind: 'set';
   readonly condition: (typeof CONDITIONS)[number] | Comparison;
   /** Whether to keep the current expiry (`KEEPTTL`) instead of using `expiryMs`. */
   readonly keepExpiry: boolean;
-  /** Unix time in ms, or 0 for no expiry. */
-  readonly expiryMs: number;
   readonly value: Buffer;
   /** The versions that the new value replaces. If undefined, it replaces every version found on R replicas. */
   readonly context: VersionVector | undefined;
@@ -30,12 +30,13 @@ export interface SetUpdate {
 }
 
 /** The update of a plain `SET`. */
-export function overwrite({ value, expiryMs }: Written): SetUpdate {
+export function overwrite({ value, expiryMs, ttlMs }: Written): SetUpdate {
   return {
     kind: 'set',
     condition: 'always',
     keepExpiry: false,
     expiryMs,
+    ttlMs,
     value: Buffer.isBuffer(value) ? value : Buffer.from(value),
     context: undefined,
     returnsPrevious: false,
@@ -94,14 +95,14 @@ export const SET: UpdateKind<SetUpdate> = {
   },
   bytesMax: ({ value }) => value.length,
   apply: applySet,
-  applyRetry(state, update, _env, sinceCounter) {
+  applyRetry(state, update, env, sinceCounter) {
     const [newest] = state.live;
     const isOwn =
       newest !== undefined &&
       newest.dot.counter > sinceCounter &&
       newest.value.equals(update.value) &&
-      (update.keepExpiry || newest.expiryMs === update.expiryMs);
-    if (!isOwn) return applySet(state, update);
+      (update.keepExpiry || mayBeExpiryOf(update, newest.expiryMs, env.nowMs));
+    if (!isOwn) return applySet(state, update, env);
     // The old value is lost, so the reply is unknown, except with `NX`, where there was no old value.
     if (update.returnsPrevious && update.condition !== 'absent') return undefined;
     const { expiryMs, value } = newest;
@@ -109,7 +110,7 @@ export const SET: UpdateKind<SetUpdate> = {
   },
 };
 
-function applySet({ live: [newest] }: UpdatedKey, update: SetUpdate): UpdateOutcome {
+function applySet({ live: [newest] }: UpdatedKey, update: SetUpdate, { nowMs }: UpdateEnv): UpdateOutcome {
   const { condition, keepExpiry, value, context } = update;
   const compares = typeof condition !== 'string';
   if ((update.returnsPrevious || compares) && newest?.kind !== undefined) return refused(WRONG_TYPE);
@@ -117,6 +118,6 @@ function applySet({ live: [newest] }: UpdatedKey, update: SetUpdate): UpdateOutc
   const met = compares ? isMet(condition, previous) : condition === 'always' || (condition === 'absent') === !newest;
   if (typeof met === 'string') return refused(met);
   if (!met) return unchanged(previous);
-  const expiryMs = keepExpiry ? (newest?.expiryMs ?? 0) : update.expiryMs;
+  const expiryMs = keepExpiry ? (newest?.expiryMs ?? 0) : expiryAt(update, nowMs);
   return changed(previous, [{ tombstone: false, expiryMs, value }], context);
 }

@@ -8,7 +8,7 @@ import { type ObjectBytes, siblingsIn } from '../versioning/codec.js';
 import { foldSiblings } from '../versioning/folded.js';
 import { isLive } from '../versioning/object.js';
 import { DELETE, type DeleteUpdate } from './delete.js';
-import { EXPIRE, type ExpireUpdate } from './expire.js';
+import { EXPIRE, EXPIRE_AFTER_TTL, type ExpireUpdate } from './expire.js';
 import { INCREMENT, type Increment } from './increment.js';
 import type { OperationUpdate } from './operation.js';
 import { OPERATE } from './operations.js';
@@ -34,6 +34,18 @@ export function kindOf(update: Update): UpdateKind<Update> {
 
 export function isPlainSet(update: Update): update is SetUpdate & { readonly condition: 'always' } {
   return update.kind === 'set' && isBlind(update);
+}
+
+/** The update's relative TTL, if it has one. */
+export function ttlOf(update: Update): number | undefined {
+  return 'ttlMs' in update ? update.ttlMs : undefined;
+}
+
+/** The update for a leader before protocol 17, whose TTL counts from when the command was parsed. */
+export function withoutTtl(update: Update): Update {
+  if (!('ttlMs' in update) || update.ttlMs === undefined) return update;
+  if (update.kind !== 'expire') return { ...update, ttlMs: undefined };
+  return { ...update, ttlMs: undefined, condition: update.condition | EXPIRE_AFTER_TTL };
 }
 
 /** Looks up an update kind by its wire code. Throws `MalformedFields` for an unknown code. */

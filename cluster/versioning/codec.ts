@@ -29,6 +29,7 @@ import {
   type VersionedObject,
   type VersionVector,
 } from './object.js';
+import type { Expiring } from './ttl.js';
 
 /** An encoded object starting at offset 0. Other bytes, such as record metadata, may follow it. */
 export type ObjectBytes = Buffer;
@@ -49,12 +50,10 @@ const LENGTH_OFFSET = 25;
 const SAFE_HIGH_WORD_MAX = 2 ** 21 - 1;
 
 /** What a sibling stores besides its dot. */
-export interface Written {
+export interface Written extends Expiring {
   readonly tombstone: boolean;
   /** The value kind (see `kinds.ts`), or undefined for a plain string. */
   readonly kind?: number;
-  /** Unix time in ms, or 0 for no expiry. */
-  readonly expiryMs: number;
   readonly value: Uint8Array;
   readonly history?: Buffer | undefined;
 }

@@ -24,6 +24,8 @@ export const FEATURE_VERSIONS = {
   shareScopes: 17,
   /** A key's leader decides whether the key has expired, for reads, for jobs at other nodes and for events. */
   leaderExpiry: 17,
+  /** A forwarded write carries its TTL, which starts where the write takes effect. */
+  relativeTtls: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -98,9 +98,11 @@ class BlockingCommand {
   /** Retries when data may become available without a write. */
   #retryTimer: Timer | undefined;
   #isTrying = false;
-  /** Monotonic times of the request's arrival and of its timeout. */
+  /** Monotonic times of the request's arrival and of its timeout, which starts once the keys were found empty. */
   readonly #arrivedUs: number;
-  readonly #endUs: number;
+  #endUs: number;
+  /** Whether an attempt has spent the whole timeout behind earlier clients, which counts as being blocked. */
+  #wasOverdue = false;
   /** Set once the wait is ending, either now or when the in-flight attempt completes. */
   #isEnding = false;
 
@@ -112,8 +114,10 @@ class BlockingCommand {
     this.#arrivedUs = call.slot.startedUs;
     const isWanted = (): boolean => !this.#hasLeft() && this.#isAllowed();
     this.#endUs = spec.timeoutMs > 0 ? server.clock.monotonicUs() + spec.timeoutMs * 1000 : Number.POSITIVE_INFINITY;
-    const isOverdue = (): boolean =>
-      this.#isEnding || connection.isClosed || server.clock.monotonicUs() > this.#endUs + OVERDUE_MS_MAX * 1000;
+    const isOverdue = (): boolean => {
+      this.#wasOverdue = server.clock.monotonicUs() > this.#endUs + OVERDUE_MS_MAX * 1000;
+      return this.#wasOverdue || this.#isEnding || connection.isClosed;
+    };
     this.#attempts = new BlockingAttempts(call, spec, this.#id, isWanted, isOverdue);
     this.#call = call;
     this.#spec = spec;
@@ -125,7 +129,10 @@ class BlockingCommand {
     const connection = this.#connection;
     if ((await this.#attempt()) !== 'nothing') return;
     this.#attempts.isWaiting = true;
-    if (timeoutMs > 0) this.#awaitTimeout();
+    if (timeoutMs > 0) {
+      if (!this.#wasOverdue) this.#endUs = this.#server.clock.monotonicUs() + timeoutMs * 1000;
+      this.#awaitTimeout();
+    }
     // Keep reading from the socket while blocked, to detect a disconnect.
     connection.block = this.#block;
     connection.requests.markBlocked();

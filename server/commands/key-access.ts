@@ -11,6 +11,7 @@ import type { Update } from '../../cluster/updates/update.js';
 import { WRONG_TYPE } from '../../cluster/updates/update-kind.js';
 import type { ObjectBytes } from '../../cluster/versioning/codec.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
+import { type Expiring, NO_EXPIRY } from '../../cluster/versioning/ttl.js';
 import { ALL_ELEMENTS, encodeRequest } from '../datatypes/key-function.js';
 import { KEYS_PER_BATCH, LOCKED_KEYS_PER_BATCH } from '../net/connection/limits.js';
 import { fail } from './command-error.js';
@@ -74,9 +75,9 @@ export function putString(
   address: Address,
   context: VersionVector | undefined,
   value: Buffer,
-  expiryMs = 0,
+  { expiryMs, ttlMs }: Expiring = NO_EXPIRY,
 ): Steps<void> {
-  const written = { tombstone: false, expiryMs, value };
+  const written = { tombstone: false, expiryMs, ttlMs, value };
   return waitFor((done) => keys.put(address, context, written, undefined, (_state, failure) => done(failure)));
 }
 

@@ -1,5 +1,6 @@
-/** Converts expiry arguments to the stored form: absolute time in ms, or 0 for no expiry. */
+/** Parses expiry arguments. */
 
+import type { Expiring } from '../../../cluster/versioning/ttl.js';
 import { fail } from '../command-error.js';
 import { integerOf } from './words.js';
 
@@ -10,21 +11,16 @@ const MS_IN_SECOND = 1000n;
 const LATEST_MS = BigInt(Number.MAX_SAFE_INTEGER);
 
 /**
- * Converts an expiry argument to an absolute time in ms. Returns undefined on 64-bit overflow (Redis's `invalid expire
- * time`). Times before 1970 become 1, the earliest storable time. So does a TTL of zero or less, because a transaction
- * checks expiry against its own timestamp rather than `nowMs`.
+ * Returns undefined on 64-bit overflow (Redis's `invalid expire time`). Times before 1970 become 1, the earliest
+ * storable time. So does a TTL of zero or less, because the leader checks expiry against its own clock.
  */
-export function absoluteExpiryMs(
-  value: bigint,
-  unit: ExpiryUnit,
-  isAbsolute: boolean,
-  nowMs: number,
-): number | undefined {
+export function expiryOf(value: bigint, unit: ExpiryUnit, isAbsolute: boolean, nowMs: number): Expiring | undefined {
   const ms = unit === 'seconds' ? value * MS_IN_SECOND : value;
   const absolute = isAbsolute ? ms : ms + BigInt(nowMs);
   if (ms > INT64_MAX || ms < -INT64_MAX - 1n || absolute > INT64_MAX) return undefined;
-  if (absolute < 1n || (!isAbsolute && value <= 0n)) return 1;
-  return Number(absolute > LATEST_MS ? LATEST_MS : absolute);
+  if (absolute < 1n || (!isAbsolute && value <= 0n)) return { expiryMs: 1, ttlMs: undefined };
+  if (absolute > LATEST_MS) return { expiryMs: Number(LATEST_MS), ttlMs: undefined };
+  return { expiryMs: Number(absolute), ttlMs: isAbsolute ? undefined : Number(ms) };
 }
 
 /** An expiry as given after an option such as `PXAT`, or by a command such as `PSETEX`. */
@@ -34,15 +30,15 @@ export interface ExpiryArgument {
   readonly isAbsolute: boolean;
 }
 
-/** Like `absoluteExpiryMs`, but fails the command if the argument is not positive or overflows. */
-export function positiveExpiryMs(
+/** Like `expiryOf`, but fails the command if the argument is not positive or overflows. */
+export function positiveExpiry(
   { argument, unit, isAbsolute }: ExpiryArgument,
   command: string,
   nowMs: number,
-): number {
+): Expiring {
   const value = integerOf(argument);
-  const expiryMs = value <= 0n ? undefined : absoluteExpiryMs(value, unit, isAbsolute, nowMs);
-  return expiryMs ?? fail(`ERR invalid expire time in '${command}' command`);
+  const expiry = value <= 0n ? undefined : expiryOf(value, unit, isAbsolute, nowMs);
+  return expiry ?? fail(`ERR invalid expire time in '${command}' command`);
 }
 
 /** Options that are followed by an expiry. */

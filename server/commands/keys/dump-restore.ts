@@ -4,13 +4,14 @@ import type { Work } from '../../../cluster/collections/key-command.js';
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { type Expiring, expiryAt, NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
 import type { BackupSibling } from '../../datatypes/rdb/file-parser.js';
 import { decodeForRestore, type RestoredValue } from '../../datatypes/rdb/restored-value.js';
 import type { PayloadError } from '../../datatypes/rdb/value-payload.js';
 import { WRITTEN_TYPES } from '../../datatypes/rdb/value-types.js';
 import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
 import { replaceCollection } from '../../datatypes/replace-collection.js';
-import { absoluteExpiryMs } from '../arguments/expiry.js';
+import { expiryOf } from '../arguments/expiry.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
@@ -30,7 +31,6 @@ const ONLY_STRINGS = 'ERR only strings have siblings';
 const STRICT_SIBLINGS = 'ERR the key has siblings, which a strict keyspace can not store';
 const FREQ_MAX = 255n;
 const FIRST_OPTION = 4;
-const NEVER = 0;
 const EXPIRED = 1;
 /** `RESTORE … REPLACE` writes collections up to this size without reading the key first. */
 const BLIND_WRITE_ELEMENTS_MAX = 512;
@@ -146,12 +146,12 @@ function restoreSiblings(call: Call, address: Address, options: RestoreOptions):
   const max = server.config.valueMaxLen;
   if (options.siblings.some(({ value }) => value.length > max)) fail(tooLong(max));
   // An expired newest value is written too: with reconcile=newest it must go on hiding the older ones.
-  const siblings = [{ value: given.value.text, expiryMs: given.expiryMs ?? EXPIRED }, ...options.siblings];
+  const siblings = [{ value: given.value.text, ...(given.expiry ?? { expiryMs: EXPIRED }) }, ...options.siblings];
   runAtomically(call, [address], function* (tx) {
     if (!options.replaces && hasVisibleValue(server, address, yield* readRow(tx, address), tx.nowMs())) fail(BUSY_KEY);
     // The oldest sibling replaces the current value. The others use an empty context, so they become its siblings.
-    for (const [index, { value, expiryMs }] of siblings.toReversed().entries()) {
-      yield* putString(tx, address, index === 0 ? undefined : EMPTY_CONTEXT, value, expiryMs);
+    for (const [index, { value, ...expiry }] of siblings.toReversed().entries()) {
+      yield* putString(tx, address, index === 0 ? undefined : EMPTY_CONTEXT, value, expiry);
       yield;
     }
     return OK;
@@ -164,8 +164,8 @@ function tooLong(max: number): string {
 
 interface Restorable {
   readonly value: RestoredValue;
-  /** Absolute expiry in ms, or 0 for none. Undefined if it has passed or overflows. */
-  readonly expiryMs: number | undefined;
+  /** Undefined if it has passed or overflows. */
+  readonly expiry: Expiring | undefined;
 }
 
 /** Decodes the payload and TTL of `RESTORE`. */
@@ -177,10 +177,10 @@ function* parseRestore({ server, job, args }: Call, { isAbsolute }: RestoreOptio
   if (given === 'too long') fail(tooLong(max));
   if (typeof given === 'string') fail(PAYLOAD_ERRORS[given]);
   const nowMs = job.nowMs();
-  if (given.type !== 'string' && given.isExpired) return { value: given, expiryMs: undefined };
-  if (ttl === 0n) return { value: given, expiryMs: NEVER };
-  const expiryMs = absoluteExpiryMs(ttl, 'milliseconds', isAbsolute, nowMs);
-  return { value: given, expiryMs: expiryMs !== undefined && expiryMs > nowMs ? expiryMs : undefined };
+  if (given.type !== 'string' && given.isExpired) return { value: given, expiry: undefined };
+  if (ttl === 0n) return { value: given, expiry: NO_EXPIRY };
+  const expiry = expiryOf(ttl, 'milliseconds', isAbsolute, nowMs);
+  return { value: given, expiry: expiry !== undefined && expiry.expiryMs > nowMs ? expiry : undefined };
 }
 
 function* restoreKey(
@@ -206,7 +206,7 @@ function* writeRestored(
   given: Restorable | CommandError,
   replaces: boolean,
 ): Steps<Reply> {
-  if (given instanceof CommandError || given.expiryMs === undefined) {
+  if (given instanceof CommandError || given.expiry === undefined) {
     // As in Redis, `BUSYKEY` takes precedence over argument errors.
     if (!replaces && hasVisibleValue(server, address, yield* readRow(keys, address), keys.nowMs())) fail(BUSY_KEY);
     if (given instanceof CommandError) throw given;
@@ -214,15 +214,16 @@ function* writeRestored(
     if (replaces) yield* update(keys, address, DELETE);
     return OK;
   }
-  const { value, expiryMs } = given;
+  const { value, expiry } = given;
   if (value.type !== 'string') {
+    const expiryMs = expiryAt(expiry, keys.nowMs());
     return (yield* copyCollection(keys, address, { ...value, expiryMs }, replaces, () => true)) ? OK : fail(BUSY_KEY);
   }
-  const set = setIfAbsent(server, address, value.text, expiryMs);
+  const set = setIfAbsent(server, address, value.text, expiry);
   if (!replaces) return (yield* update(keys, address, set)) ? OK : fail(BUSY_KEY);
   // Replacing all siblings needs a read-modify-write: an update without a context supersedes every version it reads.
   if (keepsSiblings(server, address)) yield* update(keys, address, { ...set, condition: 'always', context: undefined });
-  else yield* putString(keys, address, undefined, value.text, expiryMs);
+  else yield* putString(keys, address, undefined, value.text, expiry);
   return OK;
 }
 

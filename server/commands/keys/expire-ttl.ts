@@ -1,13 +1,8 @@
 /** Expiry of keys. The time is absolute and part of the value, so a key expires at the same instant on all replicas. */
 
-import {
-  EXPIRE_AFTER_TTL,
-  EXPIRE_IF_GREATER,
-  EXPIRE_IF_LESS,
-  EXPIRE_IF_NONE,
-  EXPIRE_IF_SOME,
-} from '../../../cluster/updates/expire.js';
-import { absoluteExpiryMs, type ExpiryUnit } from '../arguments/expiry.js';
+import { EXPIRE_IF_GREATER, EXPIRE_IF_LESS, EXPIRE_IF_NONE, EXPIRE_IF_SOME } from '../../../cluster/updates/expire.js';
+import { type Expiring, NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
+import { type ExpiryUnit, expiryOf } from '../arguments/expiry.js';
 import { integerOf } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { fail } from '../command-error.js';
@@ -49,17 +44,16 @@ function expireHandler(name: string, unit: ExpiryUnit, isAbsolute: boolean): Han
   return (call) => {
     const { job, args } = call;
     const condition = parseConditions(args);
-    const value = integerOf(args[2]);
-    const expiryMs = absoluteExpiryMs(value, unit, isAbsolute, job.nowMs());
-    if (expiryMs === undefined) fail(`ERR invalid expire time in '${name}' command`);
-    changeExpiry(call, !isAbsolute && value > 0n ? condition | EXPIRE_AFTER_TTL : condition, expiryMs);
+    const expiry = expiryOf(integerOf(args[2]), unit, isAbsolute, job.nowMs());
+    if (expiry === undefined) fail(`ERR invalid expire time in '${name}' command`);
+    changeExpiry(call, condition, expiry);
   };
 }
 
-const persist: Handler = (call) => changeExpiry(call, 0, NEVER);
+const persist: Handler = (call) => changeExpiry(call, 0, NO_EXPIRY);
 
-function changeExpiry(call: Call, condition: number, expiryMs: number): void {
-  updateKey(call, { kind: 'expire', condition, expiryMs }, oneIfApplied);
+function changeExpiry(call: Call, condition: number, { expiryMs, ttlMs }: Expiring): void {
+  updateKey(call, { kind: 'expire', condition, expiryMs, ttlMs }, oneIfApplied);
 }
 
 /** `toReply` computes the reply from the absolute expiry and the current time. */

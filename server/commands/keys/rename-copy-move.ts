@@ -66,9 +66,9 @@ function* transferString(server: Server, tx: Keys, transfer: Transfer): Steps<Ou
     ? [newest, ...siblings].filter(({ kind }) => kind === undefined).reverse()
     : [newest];
   const clock = clockIn(object);
-  if (replaces) yield* putString(tx, target, contextOfPlainPut(server, target), oldest.value, oldest.expiryMs);
-  else if (!(yield* update(tx, target, setIfAbsent(server, target, oldest.value, oldest.expiryMs)))) return 'not free';
-  for (const { value, expiryMs } of others) yield* putString(tx, target, EMPTY_CONTEXT, value, expiryMs);
+  if (replaces) yield* putString(tx, target, contextOfPlainPut(server, target), oldest.value, oldest);
+  else if (!(yield* update(tx, target, setIfAbsent(server, target, oldest.value, oldest)))) return 'not free';
+  for (const { value, expiryMs } of others) yield* putString(tx, target, EMPTY_CONTEXT, value, { expiryMs });
   if (!keepsSource) yield* update(tx, source, { kind: 'delete', context: clock });
   return 'done';
 }

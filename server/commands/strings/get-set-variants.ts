@@ -1,9 +1,10 @@
 /** `SETNX`, `SETEX`, `PSETEX`, `GETSET`, `GETDEL` and `GETEX`. */
 
 import type { Failure } from '../../../cluster/failure.js';
-import { EXPIRE_AFTER_TTL, EXPIRE_IF_STRING } from '../../../cluster/updates/expire.js';
+import { EXPIRE_IF_STRING } from '../../../cluster/updates/expire.js';
 import { GETDEL_UPDATE } from '../../../cluster/updates/string-operations.js';
-import { EXPIRY_OPTIONS, type ExpiryArgument, type ExpiryUnit, positiveExpiryMs } from '../arguments/expiry.js';
+import { type Expiring, NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
+import { EXPIRY_OPTIONS, type ExpiryArgument, type ExpiryUnit, positiveExpiry } from '../arguments/expiry.js';
 import { checkKey, checkValue, keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
@@ -31,8 +32,8 @@ function setExHandler(name: string, unit: ExpiryUnit): Handler {
     const { job, args } = call;
     checkKey(call, args[1]);
     checkValue(call, args[3]);
-    const expiryMs = positiveExpiryMs({ argument: args[2], unit, isAbsolute: false }, name, job.nowMs());
-    putPlain(call, call.job.addressOf(args[1]), { tombstone: false, expiryMs, value: args[3] });
+    const { expiryMs, ttlMs } = positiveExpiry({ argument: args[2], unit, isAbsolute: false }, name, job.nowMs());
+    putPlain(call, call.job.addressOf(args[1]), { tombstone: false, expiryMs, ttlMs, value: args[3] });
   };
 }
 
@@ -40,7 +41,7 @@ const getSet: Handler = (call) => {
   const { args } = call;
   checkKey(call, args[1]);
   checkValue(call, args[2]);
-  const options = { condition: 'always', get: true, keepTtl: false, expiryMs: NEVER } as const;
+  const options = { condition: 'always', get: true, keepTtl: false, expiry: NO_EXPIRY } as const;
   setWithOptions(call, call.job.addressOf(args[1]), args[2], options, undefined);
 };
 
@@ -77,23 +78,22 @@ const getEx: Handler = (call) => {
   const { job, args } = call;
   const { expiry, persists } = parseGetExOptions(args);
   const nowMs = job.nowMs();
-  const expiryMs = expiry === undefined ? NEVER : caught(() => positiveExpiryMs(expiry, 'getex', nowMs));
-  if (expiryMs instanceof CommandError) {
+  const given = expiry === undefined ? NO_EXPIRY : caught(() => positiveExpiry(expiry, 'getex', nowMs));
+  if (given instanceof CommandError) {
     // Redis validates the expiry only if the key exists.
-    readString(call, (value) => value && fail(expiryMs.text));
+    readString(call, (value) => value && fail(given.text));
   } else if (expiry === undefined && !persists) {
     readString(call, (value) => value);
-  } else if (expiryMs !== NEVER && expiryMs <= nowMs) {
+  } else if (given.expiryMs !== NEVER && given.expiryMs <= nowMs) {
     getDel(call);
   } else {
-    getAndExpire(call, expiryMs, expiry?.isAbsolute === false);
+    getAndExpire(call, given);
   }
 };
 
-/** Returns the value and sets its absolute expiry (0 for none). Preserves all siblings, like `EXPIRE`. */
-function getAndExpire(call: Call, expiryMs: number, isTtl: boolean): void {
-  const condition = isTtl ? EXPIRE_IF_STRING | EXPIRE_AFTER_TTL : EXPIRE_IF_STRING;
-  updateKey(call, { kind: 'expire', condition, expiryMs }, (applied, value) => {
+/** Returns the value and sets its expiry. Preserves all siblings, like `EXPIRE`. */
+function getAndExpire(call: Call, { expiryMs, ttlMs }: Expiring): void {
+  updateKey(call, { kind: 'expire', condition: EXPIRE_IF_STRING, expiryMs, ttlMs }, (applied, value) => {
     if (applied && value === undefined) throw errorOf(VALUE_UNKNOWN);
     call.server.statistics.countLookup(value !== undefined);
     return value;

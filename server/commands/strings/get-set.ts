@@ -75,7 +75,7 @@ const set: Handler = (call) => {
   const address = keyAt(call, 1);
   const value = args[2];
   checkValue(call, value);
-  if (args.length === 3) return putPlain(call, address, { tombstone: false, expiryMs: 0, value });
+  if (args.length === 3) return putPlain(call, address, { tombstone: false, expiryMs: 0, ttlMs: undefined, value });
   const options = parseSetArguments(args, job.nowMs());
   setWithOptions(call, address, value, options, options.token && contextOfToken(server, address, options.token));
 };

@@ -1,7 +1,9 @@
 /** `INCREX`: increments a number within bounds and sets its expiry. */
+
 import { type BoundedIncrement, boundedIncrement } from '../../../cluster/updates/bounded-increment.js';
 import { type Decimal, parseDecimal, unitsAt } from '../../../cluster/versioning/decimal.js';
-import { EXPIRY_OPTIONS, positiveExpiryMs } from '../arguments/expiry.js';
+import { NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
+import { EXPIRY_OPTIONS, positiveExpiry } from '../arguments/expiry.js';
 import { checkKey } from '../arguments/key-argument.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import type { CommandRow, Handler } from '../command.js';
@@ -9,7 +11,6 @@ import { fail, SYNTAX_ERROR } from '../command-error.js';
 import type { Reply } from '../reply.js';
 import { updateKey } from '../single-key.js';
 
-const NEVER = 0;
 const fromInteger = (units: bigint): Decimal => ({ units, scale: 0 });
 const INTEGERS = { min: fromInteger(-(2n ** 63n)), max: fromInteger(2n ** 63n - 1n) };
 /** Default bounds for floats, in place of the `long double` range used by Redis. */
@@ -65,10 +66,10 @@ function readChange(args: readonly Buffer[], nowMs: number): BoundedIncrement {
   if (unitsAt(min, 17) > unitsAt(max, 17)) fail("ERR LBOUND can't be greater than UBOUND");
   if (onlyIfNone && expiration === undefined) fail('ERR ENX flag requires an expiration');
   const unit = EXPIRY_OPTIONS.get(expiration?.word ?? '');
-  const expiryMs =
-    unit && expiration?.value ? positiveExpiryMs({ ...unit, argument: expiration.value }, 'increx', nowMs) : NEVER;
+  const { expiryMs, ttlMs } =
+    unit && expiration?.value ? positiveExpiry({ ...unit, argument: expiration.value }, 'increx', nowMs) : NO_EXPIRY;
   const expiry = expiration === undefined ? 'kept' : onlyIfNone ? 'given if none' : 'given';
-  return { by, isFloat, min, max, saturates: options.has('SATURATE'), expiry, expiryMs };
+  return { by, isFloat, min, max, saturates: options.has('SATURATE'), expiry, expiryMs, ttlMs };
 }
 
 const increx: Handler = (call) => {

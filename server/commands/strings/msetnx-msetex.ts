@@ -3,6 +3,7 @@
 import { chunksByBytes } from '../../../cluster/bytes/chunks.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
 import { BATCH_BYTES_MAX, UNBATCHED_KEYS_MAX } from '../../net/connection/limits.js';
 import { checkKeys, checkValues } from '../arguments/key-argument.js';
 import { INT32_MAX, parseInt64 } from '../arguments/words.js';
@@ -25,7 +26,7 @@ const msetnx: Handler = (call) => {
   if (args.length % 2 === 0) fail(wrongArity('msetnx'));
   checkKeys(call, 1, 2);
   checkValues(call, 2, 2);
-  setAtomically(call, pairsIn(job, args.slice(1)), { condition: 'absent', keepTtl: false, expiryMs: 0 });
+  setAtomically(call, pairsIn(job, args.slice(1)), { condition: 'absent', keepTtl: false, expiry: NO_EXPIRY });
 };
 
 const msetex: Handler = (call) => {
@@ -35,11 +36,11 @@ const msetex: Handler = (call) => {
   const end = 2 + 2 * Number(count);
   if (end > args.length) fail('ERR wrong number of key-value pairs');
   const options = parseSetArguments(args, job.nowMs(), end, 'msetex');
-  const { condition, keepTtl, expiryMs, get, token } = options;
+  const { condition, keepTtl, expiry, get, token } = options;
   if (typeof condition !== 'string' || get || token !== undefined) fail(SYNTAX_ERROR);
   checkKeys(call, 2, 2);
   checkValues(call, 3, 2);
-  setAtomically(call, pairsIn(job, args.slice(2, end)), { condition, keepTtl, expiryMs });
+  setAtomically(call, pairsIn(job, args.slice(2, end)), { condition, keepTtl, expiry });
 };
 
 /**
@@ -49,7 +50,7 @@ const msetex: Handler = (call) => {
 export function trySetAtomically(call: Call): boolean {
   const pairs = pairsIn(call.job, call.args.slice(1));
   const isOrdered = call.connection.clusterSession.ordersPuts(pairs);
-  if (isOrdered) setAtomically(call, pairs, { condition: 'always', keepTtl: false, expiryMs: 0 }, OK);
+  if (isOrdered) setAtomically(call, pairs, { condition: 'always', keepTtl: false, expiry: NO_EXPIRY }, OK);
   return isOrdered;
 }
 
@@ -61,13 +62,13 @@ function pairsIn({ db, keys }: Call['job'], words: readonly Buffer[]): readonly 
   }));
 }
 
-type Options = Pick<SetArguments, 'condition' | 'keepTtl' | 'expiryMs'>;
+type Options = Pick<SetArguments, 'condition' | 'keepTtl' | 'expiry'>;
 
 /** Sets all keys if each of them meets the condition. */
 function setAtomically(
   call: Call,
   pairs: readonly Pair[],
-  { condition, keepTtl, expiryMs }: Options,
+  { condition, keepTtl, expiry }: Options,
   success: Reply = 1,
 ): void {
   const { server } = call;
@@ -92,12 +93,12 @@ function setAtomically(
       const rows = step.filter(isWritten).map(({ address, value }) => ({
         address,
         context: contextOfPlainPut(server, address),
-        written: { tombstone: false, expiryMs, value },
+        written: { tombstone: false, ...expiry, value },
       }));
       if (!keepTtl) yield* waitFor((done) => keys.putMany(rows, done));
       for (const { address, written } of keepTtl ? rows : [])
         yield* update(keys, address, {
-          ...setIfAbsent(server, address, written.value, 0),
+          ...setIfAbsent(server, address, written.value),
           condition: 'always',
           keepExpiry: true,
         });

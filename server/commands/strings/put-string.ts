@@ -7,6 +7,7 @@ import type { Update } from '../../../cluster/updates/update.js';
 import type { Written } from '../../../cluster/versioning/codec.js';
 import { decodeObject, type ObjectBytes } from '../../../cluster/versioning/codec.js';
 import { contextAfterPut, type VersionVector } from '../../../cluster/versioning/object.js';
+import { type Expiring, NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
 import type { ReplySlot } from '../../net/connection/reply-queue.js';
 import type { Call } from '../command.js';
 import { fail } from '../command-error.js';
@@ -47,12 +48,12 @@ export function setWithOptions(
   call: Call,
   address: Address,
   value: Buffer,
-  { condition, get: returnsPrevious, keepTtl, expiryMs }: Omit<SetArguments, 'token'>,
+  { condition, get: returnsPrevious, keepTtl, expiry: { expiryMs, ttlMs } }: Omit<SetArguments, 'token'>,
   context: VersionVector | undefined,
 ): void {
   const { server, slot, job } = call;
   if (condition === 'always' && !returnsPrevious && !keepTtl) {
-    const written: Written = { tombstone: false, expiryMs, value };
+    const written: Written = { tombstone: false, expiryMs, ttlMs, value };
     if (context === undefined) putPlain(call, address, written);
     else {
       job.keys.put(address, context, written, undefined, (_state, failure, object) =>
@@ -66,6 +67,7 @@ export function setWithOptions(
     condition,
     keepExpiry: keepTtl,
     expiryMs,
+    ttlMs,
     value,
     context: context ?? contextOfPlainPut(server, address),
     returnsPrevious,
@@ -90,7 +92,21 @@ export function contextOfToken({ node }: Server, address: Address, token: Buffer
 }
 
 /** The update that writes a string only if the key is missing. */
-export function setIfAbsent(server: Server, address: Address, value: Buffer, expiryMs = 0): SetUpdate {
+export function setIfAbsent(
+  server: Server,
+  address: Address,
+  value: Buffer,
+  { expiryMs, ttlMs }: Expiring = NO_EXPIRY,
+): SetUpdate {
   const context = contextOfPlainPut(server, address);
-  return { kind: 'set', condition: 'absent', keepExpiry: false, expiryMs, value, context, returnsPrevious: false };
+  return {
+    kind: 'set',
+    condition: 'absent',
+    keepExpiry: false,
+    expiryMs,
+    ttlMs,
+    value,
+    context,
+    returnsPrevious: false,
+  };
 }

@@ -1,6 +1,7 @@
 import { COMPARISONS } from '../../../cluster/updates/comparison.js';
 import type { SetUpdate } from '../../../cluster/updates/set.js';
-import { EXPIRY_OPTIONS, type ExpiryArgument, positiveExpiryMs } from '../arguments/expiry.js';
+import { type Expiring, NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
+import { EXPIRY_OPTIONS, type ExpiryArgument, positiveExpiry } from '../arguments/expiry.js';
 import { keyword } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 
@@ -10,8 +11,7 @@ export interface SetArguments {
   /** `GET`: return the old value. */
   get: boolean;
   keepTtl: boolean;
-  /** Absolute expiry in ms, or 0 for none. */
-  expiryMs: number;
+  expiry: Expiring;
   token: Buffer | undefined;
 }
 
@@ -24,7 +24,7 @@ export function parseSetArguments(
   first = FIRST_OPTION,
   command = 'set',
 ): SetArguments {
-  const found: SetArguments = { condition: 'always', get: false, keepTtl: false, expiryMs: 0, token: undefined };
+  const found: SetArguments = { condition: 'always', get: false, keepTtl: false, expiry: NO_EXPIRY, token: undefined };
   let expiry: (ExpiryArgument & { readonly word: string }) | undefined;
   for (let i = first; i < args.length; i++) {
     const word = keyword(args[i]);
@@ -58,7 +58,7 @@ export function parseSetArguments(
       fail(SYNTAX_ERROR);
     }
   }
-  if (expiry !== undefined) found.expiryMs = positiveExpiryMs(expiry, command, nowMs);
+  if (expiry !== undefined) found.expiry = positiveExpiry(expiry, command, nowMs);
   return found;
 }
 

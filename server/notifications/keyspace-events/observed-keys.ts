@@ -17,11 +17,11 @@ import type { WantedKey } from '../../../cluster/executor/locked-key.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { ReadDone } from '../../../cluster/quorum/get.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { EXPIRE_AFTER_TTL } from '../../../cluster/updates/expire.js';
 import type { Update } from '../../../cluster/updates/update.js';
 import type { ObjectBytes, Written } from '../../../cluster/versioning/codec.js';
 import { collectionTypeOf } from '../../../cluster/versioning/collection.js';
 import type { VersionVector } from '../../../cluster/versioning/object.js';
+import { type Expiring, expiryAt, NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
 import type { KeyPrefetcher } from '../../../cluster/wire/messages.js';
 import { CHANGED, HAS_FACTS, REQUESTED, splitFacts, WAS_MISSING } from '../../datatypes/key-facts.js';
 import { ALL_ELEMENTS, firstWords, withFacts } from '../../datatypes/key-function.js';
@@ -126,7 +126,7 @@ export class ObservedKeys implements Keys {
   }
 
   put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void {
-    const ended = this.#observeWrites([this.#accessOfSet(address, written.expiryMs)]);
+    const ended = this.#observeWrites([this.#accessOfSet(address, written)]);
     this.#keys.put(address, context, written, undefined, (_state, failure, object) => {
       ended(failure, true);
       done(state, failure, object);
@@ -134,7 +134,7 @@ export class ObservedKeys implements Keys {
   }
 
   putMany(rows: readonly ClientPut[], done: PutsDone): void {
-    const ended = this.#observeWrites(rows.map(({ address, written }) => this.#accessOfSet(address, written.expiryMs)));
+    const ended = this.#observeWrites(rows.map(({ address, written }) => this.#accessOfSet(address, written)));
     this.#keys.putMany(rows, (failure) => {
       ended(failure, true);
       done(failure);
@@ -223,8 +223,10 @@ export class ObservedKeys implements Keys {
   }
 
   /** Writing a string that has already expired counts as deleting the key. */
-  #accessOfSet(address: Address, expiryMs: number, returnsPrevious = false): KeyAccess {
-    const isExpired = expiryMs !== 0 && expiryMs <= this.nowMs();
+  #accessOfSet(address: Address, expiry: Expiring, returnsPrevious = false): KeyAccess {
+    const nowMs = this.nowMs();
+    const expiryMs = expiryAt(expiry, nowMs);
+    const isExpired = expiryMs !== 0 && expiryMs <= nowMs;
     const access = newAccess(address, isExpired ? 'delete' : 'write', expiryMs, [], returnsPrevious);
     access.after = { type: 'string', expiryMs };
     return access;
@@ -239,15 +241,15 @@ export class ObservedKeys implements Keys {
   #accessOfChange(address: Address, change: Update): KeyAccess {
     const { kind } = change;
     if (kind === 'set') {
-      return this.#accessOfSet(address, change.keepExpiry ? 0 : change.expiryMs, change.returnsPrevious);
+      return this.#accessOfSet(address, change.keepExpiry ? NO_EXPIRY : change, change.returnsPrevious);
     }
     if (kind === 'operate' && change.notifyAs !== undefined) {
       const { for: command, expiry, expiryMs } = change.notifyAs;
-      return { ...this.#accessOfSet(address, expiryMs), args: [command, expiry] };
+      return { ...this.#accessOfSet(address, { expiryMs, ttlMs: change.ttlMs }), args: [command, expiry] };
     }
     if (kind !== 'expire') return newAccess(address, kind === 'delete' ? 'delete' : 'write');
-    const { condition, expiryMs } = change;
-    const isPast = (condition & EXPIRE_AFTER_TTL) === 0 && expiryMs !== 0 && expiryMs <= this.nowMs();
+    const { expiryMs, ttlMs } = change;
+    const isPast = ttlMs === undefined && expiryMs !== 0 && expiryMs <= this.nowMs();
     return newAccess(address, isPast ? 'delete' : 'expire', expiryMs);
   }
 

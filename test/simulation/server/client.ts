@@ -86,7 +86,9 @@ export class Client {
     const replies = commands.map(
       (command) => new Promise<Reply>((resolve) => this.#pending.push({ command, sentUs, resolve })),
     );
-    const bytes = Buffer.concat(commands.map((command) => encodeCommand(command.map(String))));
+    const bytes = Buffer.concat(
+      commands.map((command) => encodeCommand(command.map((word) => (Buffer.isBuffer(word) ? word : `${word}`)))),
+    );
     if (this.#isClosed) this.#lost();
     else this.#atServer(() => this.#socket.destroyed || this.#socket.push(bytes));
     return Promise.all(replies);
