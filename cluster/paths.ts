@@ -8,6 +8,7 @@ export function newPathCounts() {
     'plain put, as a job': 0,
     'read near a deadline, sent to the leader': 0,
     'read near a deadline, as a job': 0,
+    'plain put, recovered by its dot': 0,
     'batch, one replica': 0,
     'batch, W = 1': 0,
     record: 0,

@@ -33,6 +33,7 @@ import { forwardPrograms } from '../routing/forward-programs.js';
 import { InboundRequests } from '../routing/inbound-requests.js';
 import { OpenRequests } from '../routing/open-requests.js';
 import { PopGate } from '../routing/pop-gate.js';
+import { PutReceipts } from '../routing/put-receipts.js';
 import { RequestBatcher } from '../routing/request-batcher.js';
 import { serveExpiryReads } from '../routing/serve-expiry.js';
 import { type ProgramDecoder, servePrograms } from '../routing/serve-programs.js';
@@ -40,6 +41,7 @@ import type { SessionDependencies } from '../routing/session.js';
 import { Session } from '../routing/session.js';
 import { Preloader } from '../services/preloading/preloader.js';
 import type { StrictBase } from '../strict/strict-node.js';
+import type { LinkNotices } from '../wire/link-notices.js';
 import { QUERY_KIND, type Queries } from '../wire/queries.js';
 import type { Features } from '../wire/versions.js';
 
@@ -53,6 +55,7 @@ export interface CoreOptions
   readonly features: Features;
   /** See `WallClock.skewMs`. */
   readonly clockSkewMs: () => number;
+  readonly notices: LinkNotices;
   readonly store: Store;
 }
 
@@ -107,6 +110,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
       forwarding,
       deferredReplies,
       receipts,
+      putReceipts: new PutReceipts(self, receipts, options.notices),
       openRequests,
     };
     this.#grants = grants;

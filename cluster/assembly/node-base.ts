@@ -11,6 +11,7 @@ import type { StartupState } from '../startup.js';
 import { sharedSync } from '../storage/disk/sync-store.js';
 import { Replica } from '../storage/replica/replica.js';
 import { LinkMonitor } from '../wire/link-monitor.js';
+import { LinkNotices } from '../wire/link-notices.js';
 import { Peer } from '../wire/peer.js';
 import { QUERY_KIND, Queries } from '../wire/queries.js';
 import type { WireOptions } from '../wire/wire-options.js';
@@ -18,7 +19,7 @@ import { Tasks } from './tasks.js';
 
 export interface NodeBase extends StartupState {
   readonly options: NodeOptions;
-  readonly wire: WireOptions;
+  readonly wire: WireOptions & { readonly notices: LinkNotices };
   readonly peers: Peers;
   /** Undefined if the membership is static. */
   readonly gossip: GossipMembership | undefined;
@@ -44,6 +45,7 @@ export function assembleBase(startup: StartupState, options: NodeOptions): NodeB
     // Record a heartbeat on every handshake: a peer whose data directory is newer than our last heartbeat is assumed
     // to know nothing of earlier data.
     extension: clockHandshake(hybridClock, () => identity.markAlive()),
+    notices: new LinkNotices(),
   };
   const watch = new LinkMonitor(world, options.requestTimeoutMs);
   const peers = new Peers(

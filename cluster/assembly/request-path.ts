@@ -49,6 +49,7 @@ export function assembleRequestPath(
     isCache: () => replica.space.isEvicting || replica.storeMemory !== undefined,
     features: upgrade,
     clockSkewMs: () => world.clock.skewMs,
+    notices: base.wire.notices,
     store,
   };
   const core = new Core(quorum, coreOptions, makeStrict);

@@ -36,7 +36,7 @@ import { decodeHeader } from '../versioning/large-collection.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
 import type { HiddenRows, RevisedKey, Revision } from '../versioning/merging/revision.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
-import { joinClocks } from '../versioning/object.js';
+import { hasSeen, joinClocks } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import type { LockedKey } from './locked-key.js';
 
@@ -269,6 +269,7 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
       nowMs: this.nowMs,
       newestDecides: keyspaces.ofRow(this.address).reconcile === 'newest',
       revise: () => this.revision(this.nextDot()),
+      hasSeen: (dot) => dot.counter <= this.flushedUpTo || hasSeen(this.keyClock, dot),
     };
   }
 }

@@ -143,6 +143,11 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
       this.#finish(obstacle === FLUSHED ? undefined : obstacle);
       return true;
     }
+    // Checked after the versions were issued, or a stall could make them newer than the origin's retry.
+    if (this.policy.notAfterUs !== undefined && isPast(this.policy.notAfterUs, this.node)) {
+      this.#finish({ code: 'WriteQuorumNotMet', answered: 0, needed: this.#w, attempted: false });
+      return true;
+    }
     const result = this.#objects.writeLocally(this.#plan.local, this);
     if (result === undefined) return false;
     this.#enterFlight();
@@ -198,7 +203,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     this.#generation = undefined;
   }
 
-  /** Whether enough nodes are reachable and the deadline has not passed. If not, this ends the write. */
+  /** Whether enough nodes are reachable. If not, this ends the write. */
   #mayWrite(): boolean {
     const { targets, n, isPrimary, isOwn } = this.placement;
     const w = this.#w;
@@ -206,9 +211,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     this.#tally.expectMachines(secondMachine(this.placement, this.keyspace));
     const mayLack = primaries < w || this.#needsZones || (primaries < n && this.#tally.lacksMachine);
     const missing = mayLack ? missingWriters(this.placement, this.keyspace) : undefined;
-    const { notAfterUs } = this.policy;
-    if (missing !== undefined || (notAfterUs !== undefined && isPast(notAfterUs, this.node))) {
-      this.#finish(missing ?? { code: 'WriteQuorumNotMet', answered: 0, needed: w, attempted: false });
+    if (missing !== undefined) {
+      this.#finish(missing);
       return false;
     }
     this.#allReachable = primaries === n;
@@ -225,6 +229,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     // If the local replica has rejected the objects, no other node may have them. This actor's next dot for the key
     // would claim to have seen this one, and merges would drop it.
     if (status !== REFUSED || this.policy.mustReplicate === true) {
+      this.policy.versioned?.(this.#objects.all[0]);
       // The local replica counts once the hints are as durable as the objects.
       if (this.#coveredPrimary !== undefined)
         this.#localWaits += this.#objects.keepHints(this.#coveredPrimary, this.#plan.local, this);

@@ -46,6 +46,8 @@ export interface Policy {
    * that node may report success, once it has stored them.
    */
   readonly lastReplica?: Peer | undefined;
+  /** Called with a single row's new object when the local replica has accepted it, before it is sent anywhere. */
+  readonly versioned?: ((object: ObjectBytes) => void) | undefined;
   /** No write may begin after this time on the monotonic clock. */
   readonly notAfterUs?: number;
   /** `done` does not retain the objects, so the buffer of a large object can be reused. */

@@ -8,7 +8,7 @@ import type { ClientPut, Keys, PutsDone, WriteDone } from '../executor/keys.js';
 import { type Failure, isTransient } from '../failure.js';
 import { isPrimary } from '../quorum/key-placement.js';
 import { putLocally } from '../quorum/local-put.js';
-import { afterAll, moreInformative } from '../quorum/outcome.js';
+import { afterAll, mayHaveWritten, moreInformative } from '../quorum/outcome.js';
 import { formOneWrite, replicate, replicateLoaded, replicateSeparately } from '../quorum/replicate.js';
 import type { Policy, ReplicateDone, RowPut } from '../quorum/row-put.js';
 import type { Address } from '../ring/address.js';
@@ -19,9 +19,11 @@ import { ClientOrder, orderingKey } from './client-order.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { EarlierPuts } from './earlier-puts.js';
 import { ForwardOperation } from './forward.js';
-import { type Transport, UpdateRequest } from './leader-request.js';
+import type { ForwardedReply } from './forward-message.js';
+import type { Transport } from './leader-request.js';
 import { COUNTED_LOCK_WAIT_MS_MAX } from './limits.js';
-import { putRouteOf } from './put-route.js';
+import { PutRequest } from './put-request.js';
+import { isCoordinatedByLeader, putRouteOf } from './put-route.js';
 
 type Writer = (failure: Failure | undefined, object: ObjectBytes | undefined) => void;
 
@@ -156,7 +158,8 @@ export class ClientPuts {
     const { address, context, written } = put;
     const mayOrder = put.failure === undefined && isOverwrite(context, written);
     const route = mayOrder ? putRouteOf(this.#routing, address) : 'unordered';
-    if (route === 'leader') this.#sendToLeader(put);
+    if (route === 'leader' || (mayOrder && route === 'unordered' && isCoordinatedByLeader(this.#routing, address)))
+      this.#sendToLeader(put);
     else if (route === 'here' && !put.isLoaded && quorum.replica.peek(address) === undefined) this.#load(put);
     else if (this.order.waitsForLock(table, address, retry)) return;
     else if (isPrimary(quorum, address)) this.#coordinate({ address, context, written: [written] }, put, endPut);
@@ -177,13 +180,13 @@ export class ClientPuts {
     replica.load(put.address, { loaded });
   }
 
-  /** If a fault keeps the leader from writing, any coordinator may: a plain write needs only W nodes. */
+  /** If a fault has kept the leader from writing, any coordinator may: a plain write needs only W nodes. */
   #sendToLeader(put: QueuedPut): void {
     const { address, written } = put;
     const held = orderingKey(address);
     this.order.hold(held);
-    new UpdateRequest(this.transport, address, overwrite(written), ({ failure, object }) => {
-      if (failure === undefined || !isFault(failure)) endPut(put, failure, object);
+    new PutRequest(this.transport, address, overwrite(this.#forwardable(written)), ({ failure, object }) => {
+      if (failure === undefined || !isFault(failure) || mayHaveWritten(failure)) endPut(put, failure, object);
       else {
         put.failure = failure;
         this.order.holdWith(held, () => this.#run(put));
@@ -210,16 +213,30 @@ export class ClientPuts {
       kind: 'put',
       address,
       context,
-      written: this.#routing.features.has('relativeTtls') ? written : { ...written, ttlMs: undefined },
+      written: this.#forwardable(written),
       acceptedAt: this.#routing.quorum.hybridClock.next(),
     } as const;
     this.order.hold(held);
-    const operation = new ForwardOperation(this.#routing, request, ({ failure, object }) => {
+    const end = ({ failure, object }: ForwardedReply): void => {
       done(failure, object);
       this.order.release(held);
+    };
+    const operation = new ForwardOperation(this.#routing, request, (reply) => {
+      const { failure } = reply;
+      if (failure === undefined || !operation.mustRetryAtLeader) end(reply);
+      else
+        new PutRequest(this.transport, address, overwrite(request.written), end).startAfter(
+          failure,
+          request.acceptedAt,
+        );
     });
     if (storeFailure === undefined) operation.start();
     else operation.startElsewhere(storeFailure);
+  }
+
+  #forwardable(written: Written): Written {
+    const isUnderstood = written.ttlMs === undefined || this.#routing.features.has('relativeTtls');
+    return isUnderstood ? written : { ...written, ttlMs: undefined };
   }
 
   #tryPutManyNow(rows: readonly ClientPut[], isAtomic: boolean, done: PutsDone): boolean {

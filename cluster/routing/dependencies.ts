@@ -7,6 +7,7 @@ import type { Features } from '../wire/versions.js';
 import type { DeferredReplies } from './deferred-replies.js';
 import type { OpenRequests } from './open-requests.js';
 import type { PopGate } from './pop-gate.js';
+import type { PutReceipts } from './put-receipts.js';
 
 /** Deadline settings and sender identity for forwarded requests. */
 export interface Forwarding {
@@ -27,5 +28,6 @@ export interface RoutingDependencies {
   readonly forwarding: Forwarding;
   readonly deferredReplies: DeferredReplies;
   readonly receipts: Receipts;
+  readonly putReceipts: PutReceipts;
   readonly openRequests: OpenRequests;
 }

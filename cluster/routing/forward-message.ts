@@ -10,6 +10,7 @@
  *   update:   the fields defined in `../updates/update.ts` | accepted at u64
  *   reply:    code u8 (0: success) | fields
  *   success:  effect u8 | optional previous value | optional object     effect 3: the origin must store the object
+ *             or effect 4 | actor 8 | counter u64                       only in the receipt of a plain write: its dot
  *   flags in the kind of an update:
  *     RETRY    it may have run before
  *     TRACKED  its fields are preceded by a ticket: id u64 | confirmed u64
@@ -24,11 +25,11 @@ import { type Codec, decode, FLAG, oneOf, U16, UTF8 } from '../bytes/codecs.js';
 import { conflict, type Failure, isConflict } from '../failure.js';
 import type { Ticket } from '../quorum/batches/receipts.js';
 import type { Address } from '../ring/address.js';
-import { readContext, writeContext } from '../updates/context-field.js';
+import { readContext, readDot, writeContext, writeDot } from '../updates/context-field.js';
 import { kindOf, kindWithCode, ttlOf, type Update } from '../updates/update.js';
 import { decodeFlags, flagsOf, type ObjectBytes, valueError, type Written } from '../versioning/codec.js';
 import { withoutTrailer } from '../versioning/encoded.js';
-import type { VersionVector } from '../versioning/object.js';
+import type { Dot, VersionVector } from '../versioning/object.js';
 import { keyError } from '../wire/limits.js';
 import { checked, readAddress, writeAddress } from '../wire/row-fields.js';
 
@@ -67,6 +68,8 @@ export interface ForwardedReply {
   readonly isWritten?: boolean;
   /** For a plain write: it has its quorum only once the origin has stored `object`. */
   readonly awaitsOrigin?: boolean;
+  /** In the receipt of a plain write: the leader has stored it under this dot, but it may lack its quorum. */
+  readonly dot?: Dot;
 }
 
 /** Builds a reply that carries only success or failure. */
@@ -85,6 +88,7 @@ const KIND_PUT = 0x42;
 const RETRY = 0x80;
 const APPLIED_AND_WRITTEN = 2;
 const AWAITS_ORIGIN = 3;
+const STORED_AT_LEADER = 4;
 const TRACKED = 0x10;
 const HAS_TTL = 0x20;
 
@@ -247,11 +251,17 @@ export function writeReply(
       .optionalBytes(object && withoutTrailer(object));
 }
 
+/** Writes the reply that names the dot of a plain write. */
+export function writeDotReply(writer: FieldWriter, dot: Dot): void {
+  writeDot(writer.u8(0).u8(STORED_AT_LEADER), dot);
+}
+
 /** The result references `body` without copying. Throws `MalformedFields`. */
 export function decodeReply(body: Buffer): ForwardedReply {
   if (body[0] !== 0) return bareReply(decode(FAILURE, body));
   const reader = new FieldReader(body, 1);
   const effect = reader.u8();
+  if (effect === STORED_AT_LEADER) return { ...bareReply(undefined), dot: readDot(reader) };
   const previous = reader.optionalBytes();
   const object = checked(reader.optionalBytes());
   reader.end();

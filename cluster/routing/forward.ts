@@ -2,8 +2,8 @@
  * Forwards a get or put to a coordinator (Dynamo §4.5): the first reachable node of the key's preference list. If that
  * node fails or declines, the next is tried. A receiver never forwards the request again.
  *
- * A retried operation may already have taken effect. That is harmless for a get. A put writes the same value again,
- * either replacing the first write or becoming its sibling.
+ * A retried operation may already have taken effect. That is harmless for a get, and for a put with a context, which
+ * replaces only what its client has seen. Any other put then fails, and its caller continues at the key's leader.
  *
  * A hedged get has two coordinators at once.
  */
@@ -13,18 +13,22 @@ import { firstReachable, type Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { type Hedgeable, LATE_MIN_US } from '../quorum/hedge.js';
 import { coordinatorOf, placementOf } from '../quorum/key-placement.js';
+import { isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import { nextPrimary } from '../quorum/replica-choice.js';
 import type { Address } from '../ring/address.js';
+import { DISK_FULL } from '../storage/replica/write-health.js';
 import { encodeStamp, startWindowMs } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { encodeRequest, type ForwardedReply, type GetOrPut } from './forward-message.js';
+import { bareReply, encodeRequest, type ForwardedReply, type GetOrPut } from './forward-message.js';
 import { PUT_DEADLINE_MS_MIN, ROUNDS_MAX } from './limits.js';
 import { RoutedRequest } from './routed-request.js';
 import { coordinate } from './serve.js';
 
 export class ForwardOperation extends RoutedRequest implements Hedgeable {
+  /** Set if a put has failed because it may have been written. Only the leader can tell whether to write it again. */
+  mustRetryAtLeader = false;
   protected readonly onlyReads: boolean;
   readonly #done: (reply: ForwardedReply) => void;
   readonly #tried: Target[] = [];
@@ -88,8 +92,17 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
     this.start();
   }
 
+  protected override answered(reply: ForwardedReply, isHere: boolean): void {
+    super.answered(reply.failure && !isHere && isDiskFull(reply.failure) ? bareReply(DISK_FULL) : reply, isHere);
+  }
+
   protected override retry(failure?: Failure): void {
-    if (this.#inFlight === 0) super.retry(failure);
+    const request = this.#request;
+    const doubt = this.isRetry ? this.failure : failure;
+    const overwrites = request.kind === 'put' && request.context === undefined && this.node.features.has('putReceipts');
+    this.mustRetryAtLeader = overwrites && doubt !== undefined && mayHaveWritten(doubt);
+    if (this.mustRetryAtLeader) this.fail(doubt);
+    else if (this.#inFlight === 0) super.retry(failure);
   }
 
   protected ended(reply: ForwardedReply): void {

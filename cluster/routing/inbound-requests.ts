@@ -98,8 +98,9 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
         from.decline(requestId);
         return;
       }
-      const failure =
-        kind === 'modify' && reply.failure && toWireFailure(reply.failure, quorum.keyspaces.ofRow(address).w);
+      const isExact =
+        kind === 'modify' || (kind === 'put' && request.context === undefined && node.features.has('putReceipts'));
+      const failure = isExact && reply.failure && toWireFailure(reply.failure, quorum.keyspaces.ofRow(address).w);
       from.replyForward(requestId, encodeReply(failure ? bareReply(failure) : reply, REPLY_MEMORY));
     };
     if (isLate && kind !== 'get') {

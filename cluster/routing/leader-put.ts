@@ -7,10 +7,13 @@
  *   stores <── object ─────┘
  * ```
  *
- * The client therefore waits for one round trip, as if its own node had coordinated the write.
+ * The client therefore waits for one round trip, as if its own node had coordinated the write. If the reply is lost,
+ * the origin finds the outcome through `put-receipts.ts`.
  */
 
+import { NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
+import type { Ticket } from '../quorum/batches/receipts.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { durabilityPlan } from '../quorum/durability.js';
 import { placementOf } from '../quorum/key-placement.js';
@@ -21,23 +24,38 @@ import type { NodeId } from '../ring/ring.js';
 import { STORED } from '../storage/cache/waiters.js';
 import type { SetUpdate } from '../updates/set.js';
 import type { ObjectBytes } from '../versioning/codec.js';
+import { newestDot } from '../versioning/encoded.js';
 import type { Peer } from '../wire/peer.js';
+import type { RoutingDependencies } from './dependencies.js';
 import { bareReply, type ForwardedReply } from './forward-message.js';
 
-/** The key must be in memory, and `putRouteOf` must have returned `here` in this tick. */
+interface ForwardedPut {
+  readonly origin: NodeId;
+  readonly notAfterUs: number;
+  readonly ticket: Ticket | undefined;
+}
+
+/** The key must be in memory, and `isFreeAtLeader` must have returned true in this tick. */
 export function putAsLeader(
-  quorum: QuorumDependencies,
+  { quorum, putReceipts, receipts }: RoutingDependencies,
   address: Address,
   { value, expiryMs, ttlMs }: SetUpdate,
-  { origin, notAfterUs }: { readonly origin: NodeId; readonly notAfterUs: number },
+  { origin, notAfterUs, ticket }: ForwardedPut,
   respond: (reply: ForwardedReply) => void,
 ): void {
+  if (ticket !== undefined && receipts.hasFenced(origin, ticket.id)) {
+    respond(bareReply(NOT_LEADER));
+    return;
+  }
+  const versioned =
+    ticket &&
+    ((object: ObjectBytes) => putReceipts.issue(origin, ticket, newestDot(object), placementOf(quorum, address)));
   const isSmall = value.length <= quorum.thresholds.replyObjectBytesMax;
   // Replicas store a large value in parallel.
   const lastReplica = isSmall ? reachablePrimary(quorum, address, origin) : undefined;
   const row = { address, context: undefined, written: [{ tombstone: false, expiryMs, ttlMs, value }] };
   quorum.paths[lastReplica === undefined ? 'plain put, for another node' : 'plain put, completed by its origin']++;
-  replicate(quorum, [row], { notAfterUs, reusesMemory: true, lastReplica }, (failure, [object]) => {
+  replicate(quorum, [row], { notAfterUs, reusesMemory: true, lastReplica, versioned }, (failure, [object]) => {
     if (failure !== undefined) return respond(bareReply(failure));
     const awaitsOrigin = lastReplica !== undefined;
     respond({ failure, applied: true, previous: undefined, object: isSmall ? object : undefined, awaitsOrigin });

@@ -31,7 +31,7 @@ import { isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/cache/waiters.js';
 import { DISK_FULL } from '../storage/replica/write-health.js';
-import { isPlainSet, type Update, withoutTtl } from '../updates/update.js';
+import { type Update, withoutTtl } from '../updates/update.js';
 import { highestCounter } from '../versioning/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
@@ -42,7 +42,7 @@ import type { RoutingDependencies } from './dependencies.js';
 import { bareReply, changeBytes, type ForwardedReply, type Modification } from './forward-message.js';
 import { completePut } from './leader-put.js';
 import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, NO_QUORUM_WAIT_MS, RESEND_MS, RESEND_MS_MAX } from './limits.js';
-import type { OpenTicket } from './open-requests.js';
+import type { OpenTicket, RequestOutcome } from './open-requests.js';
 import { RoutedRequest } from './routed-request.js';
 import { runAtLeader } from './serve.js';
 
@@ -74,18 +74,9 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     this.transport = transport;
   }
 
-  /**
-   * Whether a lagging leader gets longer to start the request. Without a ticket, a retry must wait for that time if the
-   * leader dies, so a plain write gets it only after it was declined.
-   */
-  get mayStartLate(): boolean {
-    return this.#searchingSinceUs !== undefined || !isPlainSet(this.change);
-  }
-
-  /** Opens a ticket, so that a lost reply can be recovered. Call before sending. A plain write leaves no receipt. */
+  /** Opens a ticket, so that a lost reply can be recovered. Call before sending. */
   track(leader: Peer, sentUs: number): void {
-    if (!this.isRetry && !this.onlyReads && !isPlainSet(this.change))
-      this.ticket = this.node.openRequests.open(leader, this.address, sentUs);
+    if (!this.isRetry && !this.onlyReads) this.ticket = this.node.openRequests.open(leader, this.address, sentUs);
   }
 
   closeTicket(): void {
@@ -99,11 +90,15 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     this.ticket = undefined;
     if (ticket === undefined) unknown();
     else
-      void this.node.openRequests.outcomeOf(ticket).then((outcome) => {
+      void this.outcomeOf(ticket).then((outcome) => {
         if (outcome === 'unknown') unknown();
         else if (outcome === 'not run') this.declined();
         else this.forwardReplied(ticket.leader, outcome);
       });
+  }
+
+  protected outcomeOf(ticket: OpenTicket): Promise<RequestOutcome> {
+    return this.node.openRequests.outcomeOf(ticket);
   }
 
   override failed(peer: Peer, reason: CallError): void {
@@ -171,6 +166,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     const { object } = reply;
     const isUsable = object !== undefined && !rejectsCounter(quorum, highestCounter(object), 'a forwarded change');
     if (reply.awaitsOrigin === true) {
+      this.closeTicket();
       if (isUsable) completePut(quorum, this.address, object, (failure) => this.#completed(reply, failure));
       else this.#completed(reply, { code: 'OutcomeUnknown', reason: "the leader's version of the key is invalid" });
       return;

@@ -5,16 +5,18 @@
 
 import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
+import { sleep } from '../ports/timers.js';
 import { hasWitness } from '../quorum/batches/batch-route.js';
 import type { BatchSender } from '../quorum/batches/batch-sender.js';
 import { OUTCOME_QUERY, type OutcomeReport, REPORT, type Receipts, type Ticket } from '../quorum/batches/receipts.js';
 import { rejectsCounter } from '../quorum/counter-overflow.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { queryOrRelay } from '../quorum/eligibility/relay.js';
+import { unreachableQuorum } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { OUTCOME_MS_MAX } from './limits.js';
+import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, OUTCOME_MS_MAX } from './limits.js';
 
 /** One attempt to forward a request. The sender sets `isClosed` once it no longer needs the outcome. */
 export interface OpenTicket extends Ticket {
@@ -66,12 +68,41 @@ export class OpenRequests {
    * have been a fallback. Closes the ticket. Never rejects.
    */
   async outcomeOf(ticket: OpenTicket): Promise<RequestOutcome> {
-    let outcome = await this.reportOf(ticket.leader, ticket);
-    if (outcome === 'unknown' && hasWitness(this.quorum, ticket.address)) {
-      const others = [undefined, ...this.peers.values()].filter((peer) => peer?.id !== ticket.leader.id);
-      const reports = await Promise.all(others.map((peer) => this.reportOf(peer, ticket)));
-      outcome = reports.find(Buffer.isBuffer) ?? (reports.includes('unknown') ? 'unknown' : 'not run');
+    const outcome = await this.reportOf(ticket.leader, ticket);
+    return this.#close(ticket, outcome === 'unknown' ? await this.#reportOfOthers(ticket) : outcome);
+  }
+
+  /**
+   * Like `outcomeOf`, for a plain write. Its leader stores it first, so the other members can rule out only that they
+   * have it, and only a leader that has been replaced will not pass it on.
+   */
+  async outcomeOfPut(ticket: OpenTicket): Promise<RequestOutcome | 'at most at its leader'> {
+    const { leaders, world } = this.quorum;
+    const untilUs = world.clock.monotonicUs() + LEADER_WAIT_MS_MAX * 1000;
+    const mayRespond = (): boolean =>
+      !leaders.isIneligible(ticket.leader.id) &&
+      !leaders.isStopped &&
+      world.clock.monotonicUs() < untilUs &&
+      unreachableQuorum(this.quorum, ticket.address) === undefined;
+    let report = await this.#query(ticket.leader, ticket);
+    while (report === undefined && mayRespond()) {
+      await sleep(world.timers, LEADER_CHECK_MS);
+      report = await this.#query(ticket.leader, ticket);
     }
+    const own = this.#outcomeIn(report, ticket);
+    if (own !== 'unknown') return this.#close(ticket, own);
+    const outcome = this.#close(ticket, await this.#reportOfOthers(ticket));
+    return outcome === 'not run' ? 'at most at its leader' : outcome;
+  }
+
+  async #reportOfOthers(ticket: OpenTicket): Promise<RequestOutcome> {
+    if (!hasWitness(this.quorum, ticket.address)) return 'unknown';
+    const others = [undefined, ...this.peers.values()].filter((peer) => peer?.id !== ticket.leader.id);
+    const reports = await Promise.all(others.map((peer) => this.reportOf(peer, ticket)));
+    return reports.find(Buffer.isBuffer) ?? (reports.includes('unknown') ? 'unknown' : 'not run');
+  }
+
+  #close(ticket: OpenTicket, outcome: RequestOutcome): RequestOutcome {
     ticket.isClosed = true;
     if (Buffer.isBuffer(outcome)) this.quorum.paths['reply recovered from a receipt']++;
     this.quorum.counters[outcome === 'unknown' ? 'outcomes_unknown' : 'outcomes_recovered']++;
@@ -82,6 +113,10 @@ export class OpenRequests {
   async reportOf(peer: Peer | undefined, ticket: OpenTicket): Promise<RequestOutcome> {
     const { id, leader } = ticket;
     const report = await (peer ? this.#query(peer, ticket) : this.receipts.report(this.batches.self, leader.id, id));
+    return this.#outcomeIn(report, ticket);
+  }
+
+  #outcomeIn(report: OutcomeReport | undefined, ticket: OpenTicket): RequestOutcome {
     // A node that has restarted since has lost its receipts.
     if (report?.kind !== 'committed')
       return report?.kind === 'none' && report.knownMs > this.#ageMs(ticket) ? 'not run' : 'unknown';

@@ -3,14 +3,15 @@
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import { isReachable } from '../placement/target.js';
-import { missingWriters } from '../quorum/key-placement.js';
+import { hasWitness } from '../quorum/batches/batch-route.js';
+import { coordinatorOf, isPrimary, leaderOf, missingWriters, unreachableQuorum } from '../quorum/key-placement.js';
 import { isLinearizable } from '../quorum/linearizable.js';
 import type { Address } from '../ring/address.js';
 import type { RoutingDependencies } from './dependencies.js';
 
 /**
- * - `unordered`: any primary coordinates it (Dynamo §4.5). The key need not be linearizable, or has no reachable
- *   leader.
+ * - `unordered`: any primary coordinates it (Dynamo §4.5). The key need not be linearizable, or no leader can be
+ *   reached, even through a relay.
  * - `here`: this node leads the key, and no job uses it, so a quorum write that starts now is in order.
  * - `leader`: it is sent to the leader (`leader-put.ts`), which may be this node. If a job uses the key, it waits as a
  *   job.
@@ -18,15 +19,36 @@ import type { RoutingDependencies } from './dependencies.js';
 export type PutRoute = 'unordered' | 'here' | 'leader';
 
 export function putRouteOf(
-  { features, quorum, table }: RoutingDependencies,
+  node: RoutingDependencies,
   address: Address,
-  keyspace: KeyspaceRow = quorum.keyspaces.ofRow(address),
-  placement: Placement = quorum.routes.placement(address.partition, keyspace.n),
+  keyspace: KeyspaceRow = node.quorum.keyspaces.ofRow(address),
+  placement: Placement = node.quorum.routes.placement(address.partition, keyspace.n),
 ): PutRoute {
+  const { features, quorum } = node;
   if (!features.has('ordering') || !isLinearizable(keyspace, placement)) return 'unordered';
   const leader = quorum.leaders.leaderOf(placement, address);
-  if (leader === undefined || !isReachable(leader)) return 'unordered';
-  const isLedHere = leader.peer === undefined && quorum.leaders.canLead(placement, address);
-  if (isLedHere && (table.isEmpty || table.isFree(address.name))) return 'here';
+  if (leader === undefined || !(isReachable(leader) || quorum.leaders.mayReach(leader.id))) return 'unordered';
+  if (leader.peer === undefined && isFreeAtLeader(node, address, placement)) return 'here';
   return missingWriters(placement, keyspace) === undefined ? 'leader' : 'unordered';
+}
+
+/**
+ * Whether an unordered write would be forwarded to the key's leader anyway. It then travels like an ordered one, whose
+ * outcome can be recovered.
+ */
+export function isCoordinatedByLeader({ features, quorum }: RoutingDependencies, address: Address): boolean {
+  if (!features.has('putReceipts') || isPrimary(quorum, address) || !hasWitness(quorum, address)) return false;
+  const leader = leaderOf(quorum, address);
+  return (
+    leader?.peer !== undefined && leader === coordinatorOf(quorum, address, []) && !unreachableQuorum(quorum, address)
+  );
+}
+
+/** Whether this node leads the key and no job uses it, so that a quorum write that starts now is in order. */
+export function isFreeAtLeader(
+  { quorum, table }: RoutingDependencies,
+  address: Address,
+  placement: Placement,
+): boolean {
+  return quorum.leaders.canLead(placement, address) && (table.isEmpty || table.isFree(address.name));
 }

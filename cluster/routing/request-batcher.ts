@@ -35,8 +35,6 @@ interface Frame {
   readonly leader: Peer;
   readonly sentUs: number;
   readonly withinMs: number;
-  /** The start window that the leader's lag allows. */
-  readonly stretchedMs: number;
   readonly writer: FieldWriter;
   readonly requests: LeaderRequest[];
 }
@@ -81,17 +79,12 @@ export class RequestBatcher implements Transport {
       this.#sendAlone(request, leader, via);
       return;
     }
-    const fits = ({ requests, writer, withinMs, stretchedMs }: Frame): boolean =>
-      requests.length < FRAME_REQUESTS_MAX &&
-      writer.length < FRAME_BYTES_FULL &&
-      withinMs === this.#windowOf(request, stretchedMs);
     let frame = this.#frames.findLast(({ leader: to }) => to === leader);
-    if (frame === undefined || !fits(frame)) {
+    if (frame === undefined || frame.requests.length >= FRAME_REQUESTS_MAX || frame.writer.length >= FRAME_BYTES_FULL) {
       const sentUs = world.clock.monotonicUs();
-      const stretchedMs = startWindowMs(this.node.forwarding, leader, sentUs);
-      const withinMs = this.#windowOf(request, stretchedMs);
+      const withinMs = startWindowMs(this.node.forwarding, leader, sentUs);
       const writer = new FieldWriter(FRAME_BYTES_EXPECTED).raw(this.#stamp(sentUs, withinMs));
-      frame = { leader, sentUs, withinMs, stretchedMs, writer, requests: [] };
+      frame = { leader, sentUs, withinMs, writer, requests: [] };
       this.#frames.push(frame);
       this.#scheduleFlush();
     }
@@ -102,13 +95,9 @@ export class RequestBatcher implements Transport {
     request.withinMs = frame.withinMs;
   }
 
-  #windowOf(request: LeaderRequest, stretchedMs: number): number {
-    return request.mayStartLate ? stretchedMs : Math.floor(this.node.forwarding.withinMs);
-  }
-
   #sendAlone(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
     request.sentUs = this.node.quorum.world.clock.monotonicUs();
-    request.withinMs = this.#windowOf(request, startWindowMs(this.node.forwarding, leader, request.sentUs));
+    request.withinMs = startWindowMs(this.node.forwarding, leader, request.sentUs);
     request.track(leader, request.sentUs);
     if (via === undefined) leader.forward(request, this.#encode(request));
     else {

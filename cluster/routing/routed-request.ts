@@ -12,7 +12,7 @@ import type { Peer, QueryHandler } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { bareReply, decodeReply, type ForwardedReply } from './forward-message.js';
-import { RUNS_MAX } from './limits.js';
+import { LEADER_CHECK_MS, RUNS_MAX } from './limits.js';
 
 export abstract class RoutedRequest implements QueryHandler {
   /** Monotonic time of the last send. The receiver may start the request until `withinMs` after it. */
@@ -50,11 +50,16 @@ export abstract class RoutedRequest implements QueryHandler {
     else if (this.onlyReads) this.retry();
     else {
       this.failure = { code: 'OutcomeUnknown', reason: `the coordinator became unreachable (${reason})` };
-      const { clock, timers } = this.node.quorum.world;
-      const leftMs = startWindowLeftMs(clock, peer, this.sentUs, this.withinMs);
-      if (leftMs <= 0) this.retry();
-      else timers.after(Math.ceil(leftMs) + 1, () => this.retry());
+      this.#retryWhenGone(peer);
     }
+  }
+
+  /** Retries once the peer cannot start the last attempt any more: it is too late, or no node reaches the peer. */
+  #retryWhenGone(peer: Peer): void {
+    const { leaders, world } = this.node.quorum;
+    const isGone = !peer.reachable() && peer.wasReset && leaders.isIneligible(peer.id);
+    if (isGone || startWindowLeftMs(world.clock, peer, this.sentUs, this.withinMs) <= 0) this.retry();
+    else world.timers.after(LEADER_CHECK_MS, () => this.#retryWhenGone(peer));
   }
 
   /** Whether an earlier run may have written something. */

@@ -28,7 +28,7 @@ import type { RoutingDependencies } from './dependencies.js';
 import { bareReply, type ForwardedReply, type GetOrPut, type Modification, writeReply } from './forward-message.js';
 import { putAsLeader } from './leader-put.js';
 import { REPLY_BUFFER_BYTES } from './limits.js';
-import { putRouteOf } from './put-route.js';
+import { isFreeAtLeader } from './put-route.js';
 
 /** Reused, because large short-lived buffers would keep V8's garbage collector busy. */
 const REPLY_BUFFER = Buffer.allocUnsafeSlow(REPLY_BUFFER_BYTES);
@@ -75,13 +75,14 @@ export function runAtLeader(
   const { address, isRetry, acceptedAt, change, ticket } = request;
   quorum.hybridClock.observe(acceptedAt);
   if (origin !== undefined) quorum.leaders.noteJob(address, true);
-  if (origin === undefined || ticket !== undefined || isRetry || !isPlainSet(change)) {
+  if (origin === undefined || isRetry || !isPlainSet(change)) {
     submitJob(node, request, respond, notAfterUs, origin);
     return;
   }
   const loaded = (): void => {
-    if (quorum.replica.peek(address) !== undefined && putRouteOf(node, address) === 'here')
-      putAsLeader(quorum, address, change, { origin, notAfterUs }, respond);
+    const placement = placementOf(quorum, address);
+    if (placement.isPrimary && quorum.replica.peek(address) !== undefined && isFreeAtLeader(node, address, placement))
+      putAsLeader(node, address, change, { origin, notAfterUs, ticket }, respond);
     else submitJob(node, request, respond, notAfterUs, origin);
   };
   if (quorum.replica.peek(address) === undefined) quorum.replica.load(address, { loaded });

@@ -1,8 +1,9 @@
-/** HOT PATH. Encodes the optional causal context (the versions a writer has seen) in a forwarded request. */
+/** HOT PATH. Encodes the causal context (the versions a writer has seen) or a dot in a forwarded request. */
 
 import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
+import { ACTOR_BYTES, readActor, sharedActorBytes } from '../versioning/actor.js';
 import { decodeClock, encodeClock } from '../versioning/codec.js';
-import type { VersionVector } from '../versioning/object.js';
+import type { Dot, VersionVector } from '../versioning/object.js';
 
 export function writeContext(writer: FieldWriter, context: VersionVector | undefined): void {
   writer.optionalBytes(context && encodeClock(context));
@@ -24,4 +25,13 @@ export function readContext(reader: FieldReader): VersionVector | undefined {
 function hasSafeCounters(clock: VersionVector): boolean {
   for (const counter of clock.values()) if (counter > Number.MAX_SAFE_INTEGER) return false;
   return true;
+}
+
+export function writeDot(writer: FieldWriter, { actor, counter }: Dot): void {
+  writer.raw(sharedActorBytes(actor)).u64(counter);
+}
+
+/** Throws `MalformedFields`. */
+export function readDot(reader: FieldReader): Dot {
+  return { actor: readActor(reader.raw(ACTOR_BYTES), 0), counter: reader.u64() };
 }

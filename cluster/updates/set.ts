@@ -2,10 +2,10 @@
 
 import { MalformedFields } from '../bytes/byte-fields.js';
 import type { Written } from '../versioning/codec.js';
-import type { VersionVector } from '../versioning/object.js';
+import type { Dot, VersionVector } from '../versioning/object.js';
 import { type Expiring, expiryAt, mayBeExpiryOf } from '../versioning/ttl.js';
 import { type Comparison, isMet, readComparison, writeComparison } from './comparison.js';
-import { readContext, writeContext } from './context-field.js';
+import { readContext, readDot, writeContext, writeDot } from './context-field.js';
 import {
   changed,
   refused,
@@ -27,6 +27,8 @@ export interface SetUpdate extends Expiring {
   readonly context: VersionVector | undefined;
   /** Whether the reply contains the old value. */
   readonly returnsPrevious: boolean;
+  /** For a plain write: the dot of an earlier attempt. If the key has seen it, the write has taken effect already. */
+  readonly unlessSeen?: Dot | undefined;
 }
 
 /** The update of a plain `SET`. */
@@ -44,14 +46,16 @@ export function overwrite({ value, expiryMs, ttlMs }: Written): SetUpdate {
 }
 
 /** Whether neither the effect nor the reply depends on the old value. */
-export function isBlind({ condition, keepExpiry, context, returnsPrevious }: SetUpdate): boolean {
-  return condition === 'always' && !keepExpiry && !returnsPrevious && context === undefined;
+export function isBlind({ condition, keepExpiry, context, returnsPrevious, unlessSeen }: SetUpdate): boolean {
+  return condition === 'always' && unlessSeen === undefined && !keepExpiry && !returnsPrevious && context === undefined;
 }
 
 // Indexes are sent on the wire, so only append.
 const CONDITIONS = ['always', 'absent', 'present'] as const;
 /** Condition code meaning that an encoded comparison follows. */
 const COMPARES = 3;
+/** Condition code meaning that the dot of `unlessSeen` follows. */
+const UNLESS_SEEN = 4;
 const KEEPS_EXPIRY = 1;
 /**
  * Only nodes that support collections read these two values. With `KEEPS_EXPIRY`, `ALSO_RETURNS_PREVIOUS` is sent in
@@ -62,8 +66,9 @@ const ALSO_RETURNS_PREVIOUS = 1;
 
 export const SET: UpdateKind<SetUpdate> = {
   code: 0x43,
-  encode(writer, { condition, keepExpiry, expiryMs, value, context, returnsPrevious }, isRetry) {
-    if (typeof condition === 'string') writer.u8(CONDITIONS.indexOf(condition));
+  encode(writer, { condition, keepExpiry, expiryMs, value, context, returnsPrevious, unlessSeen }, isRetry) {
+    if (unlessSeen !== undefined) writeDot(writer.u8(UNLESS_SEEN), unlessSeen);
+    else if (typeof condition === 'string') writer.u8(CONDITIONS.indexOf(condition));
     else writeComparison(writer.u8(COMPARES), condition);
     writer
       .u8(keepExpiry ? KEEPS_EXPIRY : returnsPrevious && !isRetry ? RETURNS_PREVIOUS : 0)
@@ -75,7 +80,8 @@ export const SET: UpdateKind<SetUpdate> = {
   },
   decode(reader, isRetry) {
     const code = reader.u8();
-    const condition = code === COMPARES ? readComparison(reader) : CONDITIONS[code];
+    const unlessSeen = code === UNLESS_SEEN ? readDot(reader) : undefined;
+    const condition = code === COMPARES ? readComparison(reader) : CONDITIONS[unlessSeen ? 0 : code];
     if (condition === undefined) throw new MalformedFields('unknown condition');
     const options = reader.u8();
     const keepExpiry = options === KEEPS_EXPIRY;
@@ -83,7 +89,7 @@ export const SET: UpdateKind<SetUpdate> = {
     const value = reader.bytes();
     const context = readContext(reader);
     const alsoReturnsPrevious = keepExpiry && expiryMs === ALSO_RETURNS_PREVIOUS;
-    return {
+    const update: SetUpdate = {
       kind: 'set',
       condition,
       keepExpiry,
@@ -92,6 +98,7 @@ export const SET: UpdateKind<SetUpdate> = {
       context,
       returnsPrevious: (isRetry && reader.u8() === 1) || options === RETURNS_PREVIOUS || alsoReturnsPrevious,
     };
+    return unlessSeen === undefined ? update : { ...update, unlessSeen };
   },
   bytesMax: ({ value }) => value.length,
   apply: applySet,
@@ -102,7 +109,12 @@ export const SET: UpdateKind<SetUpdate> = {
       newest.dot.counter > sinceCounter &&
       newest.value.equals(update.value) &&
       (update.keepExpiry || mayBeExpiryOf(update, newest.expiryMs, env.nowMs));
-    if (!isOwn) return applySet(state, update, env);
+    if (!isOwn) {
+      const outcome = applySet(state, update, env);
+      // A write since then may have replaced the first attempt, and a second would undo it.
+      const mayUndo = update.context === undefined && state.siblings.some(({ dot }) => dot.counter > sinceCounter);
+      return outcome.applied && mayUndo ? undefined : outcome;
+    }
     // The old value is lost, so the reply is unknown, except with `NX`, where there was no old value.
     if (update.returnsPrevious && update.condition !== 'absent') return undefined;
     const { expiryMs, value } = newest;
@@ -110,7 +122,8 @@ export const SET: UpdateKind<SetUpdate> = {
   },
 };
 
-function applySet({ live: [newest] }: UpdatedKey, update: SetUpdate, { nowMs }: UpdateEnv): UpdateOutcome {
+function applySet({ live: [newest] }: UpdatedKey, update: SetUpdate, { nowMs, hasSeen }: UpdateEnv): UpdateOutcome {
+  if (update.unlessSeen !== undefined && hasSeen(update.unlessSeen)) return unchanged(undefined);
   const { condition, keepExpiry, value, context } = update;
   const compares = typeof condition !== 'string';
   if ((update.returnsPrevious || compares) && newest?.kind !== undefined) return refused(WRONG_TYPE);

@@ -5,7 +5,7 @@ import type { Written } from '../versioning/codec.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { deleteCollections } from '../versioning/merging/collection-write.js';
 import type { Revision } from '../versioning/merging/revision.js';
-import { isLive, type Sibling, type VersionVector } from '../versioning/object.js';
+import { type Dot, isLive, type Sibling, type VersionVector } from '../versioning/object.js';
 
 /** The current contents of a key. All lists are ordered newest first. */
 export interface UpdatedKey {
@@ -23,6 +23,8 @@ export interface UpdateEnv {
   readonly newestDecides: boolean;
   /** Returns the circumstances of a new write. */
   readonly revise: () => Revision;
+  /** Whether the key holds this write, or a later write or flush has replaced it. */
+  readonly hasSeen: (dot: Dot) => boolean;
 }
 
 /** The result of an update. If `written` is undefined, nothing is written. */

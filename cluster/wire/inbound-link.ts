@@ -8,6 +8,7 @@
  * ```
  */
 
+import { partOf } from '../bytes/short-bytes.js';
 import { readU16 } from '../bytes/words.js';
 import type { Link, LinkEvents } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
@@ -46,6 +47,7 @@ import {
   isConfigMismatch,
   type KeyPrefetcher,
   messageName,
+  NOTICE,
   PING,
   PONG,
   PUT,
@@ -204,6 +206,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   closed(reason: string): void {
     this.#open = false;
     this.#writer.stop();
+    if (this.identity !== undefined) this.options.notices?.removeLink(this.identity, this.#writer);
     this.owner.closed(this, reason);
   }
 
@@ -360,6 +363,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
       return undefined;
     }
     if (this.identity !== undefined) {
+      if (kind === NOTICE) return this.options.notices?.receive(this.identity.nodeId, partOf(bytes, start, end));
       if (kind !== PING) return `${messageName(kind)} is not a request`;
       appendFrame(this.#writer.out, PONG, requestId, undefined);
       this.#writer.appended();
@@ -383,6 +387,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
       this.#receivedUs = this.world.clock.monotonicUs();
       this.#decoder.frameBytesMax = this.options.frameBytesMax;
       this.#peerTimeoutMs = receiveExtension(this.options, step.extension);
+      this.options.notices?.addLink(step.identity, this.#writer);
       this.owner.authenticated(this, step.identity);
     }
     return undefined;

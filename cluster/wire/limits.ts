@@ -166,3 +166,6 @@ assert(
   frameBytesMax(VALUE_BYTES_LIMIT) <= FRAME_BYTES_LIMIT &&
     VALUE_BYTES_LIMIT + FRAME_OVERHEAD_BYTES_MAX < FRAME_BYTES_LIMIT,
 );
+
+/** Notices on an otherwise idle link are written once they take this many bytes. */
+export const NOTICE_BYTES_HELD_MAX = 16 * 1024;

@@ -7,6 +7,7 @@
  * ```
  */
 
+import { partOf } from '../bytes/short-bytes.js';
 import type { Link, LinkEvents, PeerAddress } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
@@ -23,6 +24,7 @@ import {
   type ClosingReason,
   HELLO,
   isConfigMismatch,
+  NOTICE,
   PING,
   PONG,
   readClosing,
@@ -68,6 +70,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   readonly #startedUs: number;
   readonly #queuedMax: number;
   #state: State = 'dialling';
+  #identity: PeerIdentity | undefined;
   #pingId = 0;
   /** When this node started waiting for any data from the peer. Request timeouts do not reset it. */
   #awaitedSinceUs = NOT_AWAITED;
@@ -127,6 +130,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
     this.wasReset = this.#state === 'ready';
     this.#state = 'closed';
     this.writer.stop();
+    if (this.#identity !== undefined) this.options.notices?.removeLink(this.#identity, this.writer);
     this.owner.closed(this, reason);
   }
 
@@ -137,10 +141,11 @@ export class PeerConnection implements LinkEvents, FrameHandler {
       this.#drop(`closed by the peer (${readClosing(bytes, start, end)})`);
       return undefined;
     }
-    if (this.#state !== 'ready') {
+    if (this.#identity === undefined) {
       this.#advanceHandshake(kind, bytes.subarray(start, end));
       return undefined;
     }
+    if (kind === NOTICE) return this.options.notices?.receive(this.#identity.nodeId, partOf(bytes, start, end));
     return kind === PONG ? this.#onPong(requestId) : this.owner.replied(kind, requestId, bytes, start, end);
   }
 
@@ -203,6 +208,8 @@ export class PeerConnection implements LinkEvents, FrameHandler {
       else this.#drop(step.text);
     } else {
       this.#state = 'ready';
+      this.#identity = step.identity;
+      this.options.notices?.addLink(step.identity, this.writer);
       this.lag.bound(this.ageUs(this.receivedUs) / HANDSHAKE_ROUND_TRIPS);
       this.#decoder.frameBytesMax = this.options.frameBytesMax;
       this.options.extension?.receive(step.extension);

@@ -26,6 +26,8 @@ export const FEATURE_VERSIONS = {
   leaderExpiry: 17,
   /** A forwarded write carries its TTL, which starts where the write takes effect. */
   relativeTtls: 17,
+  /** A leader tells the replicas which request a plain write belongs to, so that it takes effect once. */
+  putReceipts: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -2,6 +2,7 @@ import type { NodeId } from '../ring/ring.js';
 import type { ActorId } from '../versioning/actor.js';
 import type { Party, PatternCheck } from './handshake.js';
 import { SILENT_MAX_MS } from './limits.js';
+import type { LinkNotices } from './link-notices.js';
 import { VERSION_MAX } from './versions.js';
 
 const PEER_TIMEOUT_BYTES = 2;
@@ -33,6 +34,7 @@ export interface WireOptions {
   readonly frameBytesMax: number;
   /** Extra data exchanged in each handshake, before any request. `receive` returns the bytes it did not consume. */
   readonly extension?: { encode(): Buffer; receive(bytes: Buffer): Buffer };
+  readonly notices?: LinkNotices;
 }
 
 /** How this node introduces itself in a new handshake. */

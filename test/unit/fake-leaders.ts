@@ -63,6 +63,10 @@ export class FakeLeaders implements LeaderView {
     return undefined;
   }
 
+  mayReach(): boolean {
+    return false;
+  }
+
   isNodeCaughtUp(): boolean {
     return true;
   }

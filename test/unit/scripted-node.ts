@@ -33,6 +33,7 @@ import { encodeObject, type ObjectBytes } from '../../cluster/versioning/codec.j
 import { HybridClock } from '../../cluster/versioning/hybrid-clock.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
 import { DeadlineTracker } from '../../cluster/wire/forward-stamp.js';
+import { LinkNotices } from '../../cluster/wire/link-notices.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
 import type { MemoryDisk } from '../simulation/memory-store.js';
 import { addressAt } from './address-at.js';
@@ -210,6 +211,7 @@ export class ScriptedNode {
       freeHeapBytes: () => Number.POSITIVE_INFINITY,
       features: { has: () => false },
       clockSkewMs: () => 0,
+      notices: new LinkNotices(),
       store: opened.store,
       ...options.core,
     };

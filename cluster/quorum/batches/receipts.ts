@@ -82,10 +82,14 @@ export class Receipts {
    * call `end` later.
    */
   begin({ origin, id }: TrackedRequest): boolean {
-    const { fenced, running } = this.#of(origin);
-    if (fenced.size > 0 && fenced.has(id)) return false;
-    running.set(id, undefined);
+    if (this.hasFenced(origin, id)) return false;
+    this.#of(origin).running.set(id, undefined);
     return true;
+  }
+
+  hasFenced(origin: NodeId, id: number): boolean {
+    const { fenced } = this.#of(origin);
+    return fenced.size > 0 && fenced.has(id);
   }
 
   end({ origin, id }: TrackedRequest): void {

@@ -299,6 +299,10 @@ export class LeaderSelection implements LeaderView {
     return this.#lostLinks.via(id);
   }
 
+  mayReach(id: NodeId): boolean {
+    return this.via(id) !== undefined || this.#lostLinks.isUnsure(id);
+  }
+
   get areAllCaughtUp(): boolean {
     if (this.#caughtUpAt !== this.#stamp) this.#refreshCaughtUp();
     return this.#areAllCaughtUp;

@@ -70,6 +70,8 @@ export interface LeaderView {
   whenReconfirmed(): Promise<void> | undefined;
   /** Returns the relay for a node that is not directly reachable, or undefined if none exists or none is needed. */
   via(id: NodeId): Peer | undefined;
+  /** Whether a node that is not directly reachable has a relay, or the search for one has only just begun. */
+  mayReach(id: NodeId): boolean;
   isNodeCaughtUp(target: Target): boolean;
   /** HOT PATH. Detects that this node has stalled, even before timers have run again. */
   checkStall(): void;

@@ -83,6 +83,7 @@ export class Side implements KeyContext {
 
   #delete(): string {
     const applying = {
+      hasSeen: () => false,
       nowMs: this.nowMs,
       newestDecides: true,
       revise: () => this.revision(this.nextDot()),

@@ -17,6 +17,8 @@ const envOf = (newestDecides: boolean) => updateEnv(NOW_MS, { newestDecides });
 const COUNTER = 5;
 const applyRetry = (...[object, change, env]: Parameters<typeof applyUpdate>) =>
   applyAgainSince(object, change, env, COUNTER - 1);
+const retryOnOlder = (...[object, change, env]: Parameters<typeof applyUpdate>) =>
+  applyAgainSince(object, change, env, COUNTER);
 const LATER = NOW_MS + 5_000;
 const EMPTY_CONTEXT = new Map();
 
@@ -45,17 +47,23 @@ test('a retried SET that finds its own value counts as applied and rewrites it, 
 test('a retried SET IFEQ recognizes its own value', (t) => {
   const condition = { word: 'IFEQ', to: Buffer.from('before') } as const;
   t.deepEqual(texts(applyRetry(held('mine'), set({ condition }), envOf(false))?.written), ['mine@0']);
-  t.deepEqual(texts(applyRetry(held('before'), set({ condition }), envOf(false))?.written), ['mine@0']);
+  t.deepEqual(texts(retryOnOlder(held('before'), set({ condition }), envOf(false))?.written), ['mine@0']);
   t.like(applyRetry(held('theirs'), set({ condition }), envOf(false)), { applied: false, written: undefined });
 });
 
-test('a retried SET that finds another value or expiry behaves like a first attempt', (t) => {
+test('a retried SET that finds an older value or expiry behaves like a first attempt', (t) => {
   for (const object of [held('theirs'), held('mine', LATER), null, held(undefined)]) {
     for (const condition of ['always', 'absent', 'present'] as const) {
       const change = set({ condition });
-      t.deepEqual(applyRetry(object, change, envOf(false)), applyUpdate(object, change, envOf(false)));
+      t.deepEqual(retryOnOlder(object, change, envOf(false)), applyUpdate(object, change, envOf(false)));
     }
   }
+});
+
+test('a retried SET does not replace what was written or deleted since its request', (t) => {
+  for (const object of [held('theirs'), held('mine', LATER), held(undefined), held('expired', NOW_MS - 1)])
+    t.is(applyRetry(object, set(), envOf(false)), undefined);
+  t.is(applyRetry(held(undefined), set({ condition: 'absent' }), envOf(false)), undefined);
   t.false(applyRetry(held('theirs'), set({ condition: 'absent' }), envOf(false))?.applied);
 });
 
@@ -68,7 +76,7 @@ test('a retried SET GET succeeds only if the previous value can still be determi
   const withGet = { returnsPrevious: true } as const;
   t.is(applyRetry(held('mine'), set(withGet), envOf(false)), undefined);
   t.is(applyRetry(held('mine'), set({ ...withGet, condition: 'present' }), envOf(false)), undefined);
-  t.like(applyRetry(held('theirs'), set(withGet), envOf(false)), { applied: true, previous: Buffer.from('theirs') });
+  t.like(retryOnOlder(held('theirs'), set(withGet), envOf(false)), { applied: true, previous: Buffer.from('theirs') });
   t.like(applyRetry(held('mine'), set({ ...withGet, condition: 'absent' }), envOf(false)), {
     applied: true,
     previous: undefined,

@@ -18,5 +18,5 @@ export function updateEnv(nowMs: number, given: Circumstances = {}): UpdateEnv {
     hiddenRows: { clock: new Map(), isAwaiting: false },
   };
   const revise = () => ({ dot: nextDot(), nowMs, key, settled: 0, prunable: 0, renewable: 0, aheadMs: 0 });
-  return { nowMs, newestDecides, revise };
+  return { nowMs, newestDecides, revise, hasSeen: () => false };
 }

@@ -1,0 +1,133 @@
+/** A plain `SET` whose reply is lost takes effect once. */
+import test from 'ava';
+import { SEED } from '../../run-mode.js';
+import type { Machine } from '../machine.js';
+import { ROW } from '../small-cluster.js';
+import type { Command } from './client.js';
+import { onHealthyCluster } from './healthy-cluster.js';
+import type { Stage } from './stage.js';
+
+const HELD_US = 400_000;
+const STEP_US = 20_000;
+
+interface Scene {
+  readonly key: string;
+  readonly leader: Machine;
+  readonly origin: Machine;
+  /** A primary that is neither of the two. */
+  readonly other: Machine;
+}
+
+/** What another client does while the `SET` has no reply, and the value that this leaves. */
+const MEANWHILE: readonly (readonly [Command | undefined, string | null])[] = [
+  [undefined, '100'],
+  [['SET', 200], '200'],
+  [['INCR'], '101'],
+  [['DEL'], null],
+];
+
+/** On more than three nodes, the origin is not a primary. */
+async function sceneOf(stage: Stage): Promise<Scene> {
+  const key = stage.unique('key');
+  const [leader, other, third] = stage.cluster.small.cluster.primariesOf(key, 3);
+  const origin = stage.origins.find((each) => ![leader, other, third].includes(each)) ?? third;
+  for (const machine of [origin, other]) await stage.callAt(machine, ['SET', key, 1]);
+  await stage.sleep(STEP_US);
+  return { key, leader, origin, other };
+}
+
+function crash(stage: Stage, { leader }: Scene): void {
+  const { machines, network } = stage.cluster.small.cluster;
+  for (const { host } of machines) network.reset(leader.host, host);
+  leader.crash('process');
+}
+
+async function valueAfterReturn(stage: Stage, { key, leader }: Scene): Promise<unknown> {
+  if (leader.node === undefined) leader.start();
+  await stage.sleep(3_000_000);
+  await stage.until(() => stage.cluster.isHealthy);
+  await stage.cluster.repair();
+  return (await stage.readEverywhere('GET', key))[0] ?? null;
+}
+
+const FAULTS: Record<string, (stage: Stage, scene: Scene) => void> = {
+  'its leader crashes': crash,
+  'the link to its leader is reset': (stage, { leader, origin }) =>
+    stage.cluster.small.cluster.network.reset(leader.host, origin.host),
+};
+
+for (const [nodes, r] of [
+  [3, 2],
+  [4, 2],
+  [4, 1],
+]) {
+  for (const [fault, inject] of Object.entries(FAULTS)) {
+    test.serial(`a SET does not undo later writes if ${fault}: ${nodes} nodes, R = ${r}`, async (t) => {
+      const play = async (stage: Stage): Promise<void> => {
+        for (const [command, expected] of MEANWHILE) {
+          const scene = await sceneOf(stage);
+          const { key, leader, origin, other } = scene;
+          stage.cluster.small.cluster.network.stall(leader.host, origin.host, HELD_US);
+          const written = stage.callAt(origin, ['SET', key, 100]);
+          await stage.sleep(STEP_US);
+          t.is((await stage.callAt(other, ['GET', key])).value, '100');
+          if (command !== undefined) await stage.callAt(other, [command[0], key, ...command.slice(1)]);
+          inject(stage, scene);
+          const failedUs = stage.nowUs;
+          const { value, endedUs } = await written;
+          t.is(value, 'OK');
+          t.true(endedUs - failedUs < HELD_US + 5 * STEP_US, `${endedUs - failedUs} µs`);
+          t.is(await valueAfterReturn(stage, scene), expected, `${command}`);
+          await stage.sleep(15_000_000);
+        }
+        t.is(stage.cluster.paths['plain put, recovered by its dot'], MEANWHILE.length);
+      };
+      await onHealthyCluster(nodes, SEED, play, { ...ROW, r, durability: 'log' });
+    });
+  }
+}
+
+test.serial(
+  'a SET that only its crashed leader has stored is written again, and does not return with it',
+  async (t) => {
+    const play = async (stage: Stage): Promise<void> => {
+      const scene = await sceneOf(stage);
+      const { key, leader, origin, other } = scene;
+      for (const { host } of [origin, other]) stage.cluster.small.cluster.network.stall(leader.host, host, HELD_US);
+      const written = stage.callAt(origin, ['SET', key, 100]);
+      await stage.sleep(STEP_US);
+      crash(stage, scene);
+      const failedUs = stage.nowUs;
+      const { value, endedUs } = await written;
+      t.is(value, 'OK');
+      t.true(endedUs - failedUs < STEP_US, `${endedUs - failedUs} µs`);
+      t.is((await stage.callAt(other, ['INCR', key])).value, 101);
+      t.is(await valueAfterReturn(stage, scene), '101');
+    };
+    await onHealthyCluster(3, SEED, play, { ...ROW, durability: 'log' });
+  },
+);
+
+test.serial(
+  'with W = 1, a SET whose coordinator crashes is in doubt only if its key was written meanwhile',
+  async (t) => {
+    const play = async (stage: Stage): Promise<void> => {
+      stage.excuses = () => true;
+      for (const [command, expected] of MEANWHILE) {
+        const scene = await sceneOf(stage);
+        const { key, leader, origin, other } = scene;
+        stage.cluster.small.cluster.network.stall(leader.host, origin.host, HELD_US);
+        const written = stage.callAt(origin, ['SET', key, 100]);
+        await stage.sleep(STEP_US);
+        if (command !== undefined) await stage.callAt(other, [command[0], key, ...command.slice(1)]);
+        await stage.sleep(STEP_US);
+        crash(stage, scene);
+        const { value, error } = await written;
+        t.is(value ?? error?.split(' ')[0], command === undefined ? 'OK' : 'INDOUBT', `${command}`);
+        t.is(await valueAfterReturn(stage, scene), expected, `${command}`);
+        await stage.sleep(15_000_000);
+      }
+    };
+    await onHealthyCluster(4, SEED, play, { ...ROW, r: 1, w: 1, durability: 'log' });
+  },
+);
