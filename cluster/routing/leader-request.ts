@@ -92,7 +92,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     else
       void this.outcomeOf(ticket).then((outcome) => {
         if (outcome === 'unknown') unknown();
-        else if (outcome === 'not run') this.declined();
+        else if (outcome === 'not run') this.#retryLater(LEADER_WAIT_MS_MAX, undefined, 0);
         else this.forwardReplied(ticket.leader, outcome);
       });
   }
@@ -201,14 +201,14 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
   }
 
   /** Retries after a short delay, unless the request has already been retrying for `limitMs`. */
-  #retryLater(limitMs: number, refusal?: Failure): void {
+  #retryLater(limitMs: number, refusal?: Failure, delayMs = refusal ? RETRY_MS : LEADER_CHECK_MS): void {
     const { clock, timers } = this.node.quorum.world;
     const nowUs = clock.monotonicUs();
     this.countInFlight(changeBytes(this.change));
     this.#searchingSinceUs ??= nowUs;
     this.#stretch = Math.max(this.#stretch, stretchOf(this.node.quorum, this.address, nowUs));
     if (nowUs - this.#searchingSinceUs >= this.#stretch * limitMs * 1000) this.fail(refusal);
-    else timers.after(this.#stretch * (refusal === undefined ? LEADER_CHECK_MS : RETRY_MS), () => this.start());
+    else timers.after(this.#stretch * delayMs, () => this.start());
   }
 }
 

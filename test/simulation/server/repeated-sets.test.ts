@@ -31,7 +31,7 @@ async function sceneOf(stage: Stage): Promise<Scene> {
   const key = stage.unique('key');
   const [leader, other, third] = stage.cluster.small.cluster.primariesOf(key, 3);
   const origin = stage.origins.find((each) => ![leader, other, third].includes(each)) ?? third;
-  for (const machine of [origin, other]) await stage.callAt(machine, ['SET', key, 1]);
+  for (const machine of [origin, other]) await stage.callAt(machine, ['INCR', key]);
   await stage.sleep(STEP_US);
   return { key, leader, origin, other };
 }
