@@ -84,6 +84,8 @@ export class Peer implements ConnectionOwner, MonitoredLink {
    * Whether the latest established link was reset, which suggests a crash rather than a stall or a network partition.
    */
   wasReset = false;
+  /** Whether the latest established link leads to another process than the one before. */
+  hasRestarted = false;
   #connection: PeerConnection | undefined;
   /** The connection, from the end of its handshake until it is lost. */
   #ready: PeerConnection | undefined;
@@ -364,7 +366,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   }
 
   connected(connection: PeerConnection, identity: PeerIdentity): void {
-    const isNewIncarnation =
+    this.hasRestarted =
       this.#identity !== undefined && incarnationOf(this.#identity.actor) !== incarnationOf(identity.actor);
     this.#ready = connection;
     this.#identity = identity;
@@ -373,7 +375,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     this.reachedWrongNode = false;
     this.wasReset = false;
     const awayMs = this.#reachability.forMs;
-    if (this.#reachability.linkEstablished(isNewIncarnation)) this.#becameReachable(identity, awayMs);
+    if (this.#reachability.linkEstablished(this.hasRestarted)) this.#becameReachable(identity, awayMs);
     else for (const callback of this.#probationCallbacks) callback();
   }
 

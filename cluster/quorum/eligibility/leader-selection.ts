@@ -168,7 +168,9 @@ export class LeaderSelection implements LeaderView {
 
   /** Announces the full view to a peer that has reconnected. */
   linked(peer: Peer): void {
+    const staysConfirmed = peer.hasRestarted && this.#mayIgnoreReturnOf(peer.id);
     this.#view.discardConfirmation(peer.id);
+    if (staysConfirmed) this.#view.keepConfirmed();
     this.#stamp++;
     // The announcement must be the first message on this link.
     void this.#view.announce(peer);
@@ -503,6 +505,10 @@ export class LeaderSelection implements LeaderView {
 
   #merge(eligibility: readonly EligibilityUpdate[]): void {
     const changed: NodeId[] = [];
+    const returning = eligibility.find(
+      ({ node, epoch = 0 }) => this.isIneligible(node) && epoch > -this.termOf(node),
+    )?.node;
+    const mayIgnoreReturn = returning !== undefined && this.#mayIgnoreReturnOf(returning);
     const formerShares = new Map<NodeId, number | undefined>();
     for (const update of eligibility) {
       const share = this.#eligibility.shareOf(update.node);
@@ -517,6 +523,8 @@ export class LeaderSelection implements LeaderView {
     this.#isUniform = this.#claims.isEmpty && eligible.every(({ claims }) => claims?.scope === undefined);
     if (this.#isIneligibleSinceStart) this.#becomeEligibleIfPeersLag();
     this.#view.version++;
+    const isOnlyReturn = changed.length === 1 && formerShares.size === 0 && changed[0] === returning;
+    if (mayIgnoreReturn && isOnlyReturn && this.#eligibility.isEligible(returning)) this.#view.keepConfirmed();
     if (changed.length > 0) this.#stamp++;
     else for (const [id, share] of formerShares) this.#shareChanged(id, share);
     // A peer may have become eligible while its link was on probation. No other node would notify it that it has been
@@ -535,6 +543,15 @@ export class LeaderSelection implements LeaderView {
     }
     for (const listener of this.#changeListeners) listener();
     this.#view.retryWaiters();
+  }
+
+  /**
+   * Whether this node goes on leading while another returns. The other can only take keys away, and needs this node's
+   * confirmation for that. It may be too busy to respond for a while.
+   */
+  #mayIgnoreReturnOf(id: NodeId): boolean {
+    const reachesOthers = this.#awaited().every((peer) => peer.id === id);
+    return id !== this.deps.self && reachesOthers && this.#view.isConfirmedWithout(id);
   }
 
   /** Only the partitions that may have another leader now wait for the view to be confirmed. */

@@ -71,6 +71,8 @@ export class ViewConfirmation {
   readonly #peersKnown = new Map<NodeId, number>();
   /** The version at which this node last finished writing all commits known to it. */
   #writtenAt = 0;
+  /** The version that `keepConfirmed` was called for. */
+  #keptAt = 0;
   readonly #waiting: LeaderWaiter[] = [];
   #announcing: Promise<void> | undefined;
 
@@ -82,11 +84,23 @@ export class ViewConfirmation {
   ) {}
 
   get isConfirmed(): boolean {
-    if (this.hasStalled || this.#writtenAt !== this.version) return false;
+    return this.isConfirmedWithout(undefined);
+  }
+
+  /** Whether the view is confirmed, except perhaps by that peer. */
+  isConfirmedWithout(id: NodeId | undefined): boolean {
+    if (this.hasStalled) return false;
+    if (this.#keptAt === this.version) return true;
+    if (this.#writtenAt !== this.version) return false;
     for (const peer of this.deps.others.values()) {
-      if (this.#mustConfirm(peer) && this.#confirmed.get(peer.id) !== this.version) return false;
+      if (peer.id !== id && this.#mustConfirm(peer) && this.#confirmed.get(peer.id) !== this.version) return false;
     }
     return true;
+  }
+
+  /** Counts the current view as confirmed. It must give this node no key that a confirmed one did not. */
+  keepConfirmed(): void {
+    this.#keptAt = this.version;
   }
 
   get digest(): Buffer {
@@ -108,6 +122,7 @@ export class ViewConfirmation {
   /** Call when the link to a peer has been lost or replaced. */
   discardConfirmation(id: NodeId): void {
     this.#confirmed.delete(id);
+    this.#keptAt = 0;
   }
 
   /**

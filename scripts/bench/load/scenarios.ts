@@ -49,6 +49,13 @@ export const SCENARIOS: readonly Scenario[] = [
     after: (cluster) => cluster.startLast(),
   },
   {
+    name: 'return',
+    description: 'a killed node returns',
+    at: 0,
+    before: (cluster) => cluster.killLast(),
+    trigger: (cluster) => cluster.startLast(),
+  },
+  {
     name: 'refill',
     description: 'an empty disk is refilled',
     at: 0,
