@@ -38,8 +38,6 @@ export interface SmallClusterOptions {
   readonly keyspaces?: readonly KeyspaceRow[];
   /** Whether nodes may join and leave. */
   readonly isElastic?: boolean;
-  /** See `ClusterOptions`. */
-  readonly evicts?: boolean;
   /** Defaults to 8. */
   readonly partitionCount?: number;
   readonly smallElementsMax?: number | undefined;
@@ -89,7 +87,6 @@ export class SmallCluster {
       keyspaces,
       exchangePeriodMs: 0,
       memoryBytesMax: 2 ** 26,
-      evicts: options.evicts === true,
       flushPeriodMs: 100,
       retireAfterMs: 2_000,
     };

@@ -52,8 +52,6 @@ export interface Configuration {
   readonly clockReadUs: number;
   /** See `InterruptibleProcess`. */
   readonly cpuUsPerByte?: number;
-  /** Whether the nodes have an eviction policy, and therefore purge tombstones early. Their memory never fills. */
-  readonly evicts?: boolean;
   /** Keys per second of hinted handoff and other background work. */
   readonly backgroundRate: number;
   readonly smallElementsMax: number | undefined;

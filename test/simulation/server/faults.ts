@@ -52,9 +52,13 @@ export function stallLink({ random, cluster, configuration: { stallUsMax } }: St
 /** Starts clients on some of `machines`, and resolves when they are done. */
 export type Burst = (machines?: readonly Machine[]) => Promise<unknown>;
 
-export async function injectFault(stage: Stage, kind: NodeFaultKind, burst: Burst): Promise<void> {
+export async function injectFault(
+  stage: Stage,
+  kind: NodeFaultKind,
+  burst: Burst,
+  victim = stage.random.pick([stage.focus, stage.random.pick(stage.cluster.small.machines)]),
+): Promise<void> {
   const { random, cluster } = stage;
-  const victim = random.pick([stage.focus, random.pick(cluster.small.machines)]);
   const durationUs = random.pick(DURATIONS_MS[kind]) * 1_000;
   const fault: Fault<NodeFaultKind> = {
     kind,

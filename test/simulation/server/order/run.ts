@@ -12,6 +12,7 @@ import { blockedClients } from '../workloads/blocked-clients.js';
 import { caching } from '../workloads/caching.js';
 import { contextWrites } from '../workloads/context-writes.js';
 import { EVENT_CLASSES } from '../workloads/expiry-events.js';
+import { failFocusAtWork } from '../workloads/failing-leaders.js';
 import { fullOrder, histories, polledKeys } from '../workloads/histories.js';
 import { locks } from '../workloads/locks.js';
 import { messages } from '../workloads/messages.js';
@@ -53,7 +54,8 @@ export function simulateOrder({
   const drawnEvent = random.pick(EVENTS);
   const solo = drawSoloRun(seed, orderWorkload);
   const event = orderEvent ?? (solo?.faults?.length ? 'fault' : drawnEvent);
-  const overlapping = { ...drawOverlappingQuorums(random), ...solo?.settings, isElastic: event === 'join' };
+  const quorums = drawOverlappingQuorums(random);
+  const overlapping = { ...quorums, ...solo?.settings?.(quorums), isElastic: event === 'join' };
   const configuration = event === 'share' ? withCacheKeyspace(random, overlapping) : overlapping;
   const drawnFaults = drawFaults(random, configuration, event === 'fault' ? 1 : 0);
   const faults = faultsOf(solo, drawnFaults, random);
@@ -66,6 +68,7 @@ export function simulateOrder({
   return runWorkloads({ random, configuration, faults, workloads, print }, async (stage, burst) => {
     if (random.chance(0.5)) spreadMachines(stage);
     if (random.chance(0.15)) await enableEvents(stage);
+    if (solo && faults.length > 0) return failFocusAtWork(stage, faults[0], burst);
     const stalledBurst: Burst = (machines) => withStalls(stage, burst(machines));
     await Promise.all([stalledBurst(), event === 'claim' && claimPrefix(stage)]);
     if (event === 'join') await joinDuring(stage, stalledBurst);

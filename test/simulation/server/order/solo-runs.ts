@@ -1,6 +1,6 @@
 /** Workloads that have a run to themselves, because they need special settings or stall the nodes of the others. */
 import { Prng } from '../../prng.js';
-import type { Configuration } from '../configuration.js';
+import { type Configuration, recoversReplies } from '../configuration.js';
 import type { NodeFaultKind } from '../reply-checker.js';
 import type { CreateWorkload } from '../run-workloads.js';
 import { evictedKeys } from '../workloads/evicted-keys.js';
@@ -14,19 +14,25 @@ export interface SoloRun {
   readonly create: CreateWorkload;
   /** Its share of all seeds. */
   readonly percent: number;
-  readonly settings?: Partial<Configuration>;
+  /** Returns the settings that replace those drawn. */
+  readonly settings?: (drawn: Configuration) => Partial<Configuration>;
   /** If set, one of these happens in the run, instead of the event that the seed draws. If empty, no fault does. */
   readonly faults?: readonly NodeFaultKind[];
 }
 
 /** All nodes agree on the time. */
-const WITH_CLOCK = { settings: { clockReadUs: 0 }, faults: [] };
+const WITH_CLOCK = { settings: () => ({ clockReadUs: 0 }), faults: [] };
+
+/** Little is promised about a failed leader unless the quorums can spare it. */
+function withSpareNode(drawn: Configuration): Partial<Configuration> {
+  return recoversReplies(drawn) ? {} : { nodes: 3, origins: 3, keyspace: { ...drawn.keyspace, n: 3, r: 2, w: 2 } };
+}
 
 export const SOLO_RUNS: readonly SoloRun[] = [
   { create: shortTtls, percent: 12, ...WITH_CLOCK },
   { create: expiryEvents, percent: 4, ...WITH_CLOCK },
-  { create: evictedKeys, percent: 4, settings: { evicts: true } },
-  { create: failingLeaders, percent: 6, faults: ['crash', 'crash', 'pause'] },
+  { create: evictedKeys, percent: 4, faults: [] },
+  { create: failingLeaders, percent: 6, settings: withSpareNode, faults: ['crash', 'crash', 'pause'] },
 ];
 
 /** Uses a generator of its own, so that the table does not affect the runs of other seeds. */

@@ -55,11 +55,15 @@ const watchAcrossPurge: Play = async (stage, [watcher, writer], source) => {
   await watcher.transaction([draw()], [key]);
 };
 
-/** Needs a configuration that `evicts`. */
 export function evictedKeys(stage: Stage): Workload {
   const { random } = stage;
   const plays = random.chance(0.5) ? [mixWithEvictions] : [mixWithEvictions, watchAcrossPurge];
   return {
+    // Memory never fills, but the policy makes nodes purge tombstones early.
+    async prepare() {
+      for (const machine of stage.cluster.small.machines)
+        await stage.callAt(machine, ['CONFIG', 'SET', 'maxmemory', '64mb', 'maxmemory-policy', 'allkeys-random']);
+    },
     async step(first) {
       const startUs = stage.nowUs;
       const keys = stage.keys('k', 2);

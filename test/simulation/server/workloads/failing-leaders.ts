@@ -5,6 +5,7 @@
 import type { Machine } from '../../machine.js';
 import type { Client } from '../client.js';
 import { recoversReplies } from '../configuration.js';
+import { type Burst, injectFault } from '../faults.js';
 import { checkWrites } from '../order/history-checker.js';
 import type { Words } from '../order/model-database.js';
 import type { Operation } from '../order/operation.js';
@@ -12,6 +13,7 @@ import { commandsFrom } from '../order/random-commands.js';
 import { Recorder } from '../order/recorder.js';
 import { findRepeatedSet } from '../order/repeated-set.js';
 import { mixRequests, readAll } from '../order/requests.js';
+import type { NodeFaultKind } from '../reply-checker.js';
 import type { Stage, Workload } from '../stage.js';
 import { reportHistory } from './histories.js';
 
@@ -20,6 +22,8 @@ const RACED_KEYS = 4;
 const SETS_MAX = 4;
 const REPLACEMENTS_MAX = 6;
 const THINK_US_MAX = 3_000;
+const REPLY_DELAY_US_MAX = 30_000;
+const HEAD_START_US = { min: 4_000, max: 12_000 };
 const REPLACEMENTS = ['GET k', 'SET k v GET', 'SET k v GET', 'GETDEL k', 'SET k v'];
 const ORDERED_FAMILIES = [
   ['GET k', 'SET k v NX', 'SET k v XX', 'SET k v GET', 'INCR k', 'APPEND k w', 'GETDEL k', 'DEL k', 'RENAME k j'],
@@ -69,11 +73,25 @@ const mixOrderedWrites: Race = async (stage, recorders, allKeys, history) => {
   return checkWrites({}, history, { mayAbort: true });
 };
 
+/** Widens the window in which the focus has committed a write, and its failure loses the reply. */
+function delayReplies({ cluster, focus, random }: Stage, { host }: Machine): void {
+  const { network } = cluster.small.cluster;
+  if (host !== focus.host && network.stalledForUs(focus.host, host) === 0)
+    network.stall(focus.host, host, random.below(REPLY_DELAY_US_MAX));
+}
+
 function keyLedBy(stage: Stage, leader: Machine): string {
   const draw = (): string => stage.keys('k', 1)[0];
   let key = draw();
   for (let left = KEY_SEARCH_MAX; left > 0 && stage.leaderOf(key) !== leader; left--) key = draw();
   return key;
+}
+
+/** Gives some clients a head start, so that the fault finds them in the middle of their histories. */
+export async function failFocusAtWork(stage: Stage, kind: NodeFaultKind, burst: Burst): Promise<void> {
+  const early = burst();
+  await stage.sleep(stage.random.between(HEAD_START_US.min, HEAD_START_US.max));
+  await Promise.all([early, injectFault(stage, kind, burst, stage.focus)]);
 }
 
 export function failingLeaders(stage: Stage): Workload {
@@ -93,6 +111,7 @@ export function failingLeaders(stage: Stage): Workload {
       const keys = Array.from({ length: RACED_KEYS }, () => keyLedBy(stage, focus));
       const history: Operation[] = [];
       const recorders = clients.map((client, at) => new Recorder(client, 'ABC'[at], history));
+      delayReplies(stage, clients[0].machine);
       const violation = await random.pick([raceWithSets, mixOrderedWrites])(stage, recorders, keys, history);
       for (const client of clients) client.close();
       if (isPromised(clients, startUs)) reportHistory(stage, keys, violation);
