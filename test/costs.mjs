@@ -53,7 +53,7 @@ export const SHORT_FORMS = {
   'integration/migration/follow-documents': [],
   'integration/password-rotation': [],
   'integration/released': [],
-  'integration/released-replies': ['a cluster of disk format 9 *'],
+  'integration/released-replies': ['a cluster of release 1.2.0 *'],
   'integration/secret-rotation': [],
   'integration/sentinel/failover': ['after a crash, `+switch-master` *'],
   'integration/sites/emptied-site': [],

@@ -12,18 +12,19 @@ const FORMATS = [
   { format: 9, basePort: 8620, replyCount: 21 },
   { format: 10, basePort: 8600, replyCount: 25 },
   { format: 11, basePort: 8600, replyCount: 32 },
+  { format: 11, release: '1.2.0', basePort: 8600, replyCount: 32 },
 ];
 const KEYSPACES = ['--keyspace', 'cart: reconcile=siblings', '--keyspace', 'bank: strict=yes'];
 
 type Command = readonly [name: string, ...args: (string | number)[]];
 
-for (const { format, basePort, replyCount } of FORMATS) {
+for (const { format, basePort, replyCount, release } of FORMATS) {
   // Serial, because several archives have the same ports.
   test.serial(
-    `a cluster of disk format ${format} serves its data, function library and user through every node`,
+    `a cluster of ${release ? `release ${release}` : `disk format ${format}`} serves its data, function library and user through every node`,
     async (t) => {
       const fixture = {
-        archive: `format-${format}.tgz`,
+        archive: release ? `release-${release}.tgz` : `format-${format}.tgz`,
         secret: 'release-fixture-secret',
         nodes: threeNodes(basePort),
       };

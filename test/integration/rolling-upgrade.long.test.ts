@@ -34,6 +34,7 @@ import {
 
 const RELEASE_1_0 = { name: '1.0.0', commit: 'b428d4648cfb9e84fdd73289f87ada85498c36db', protocol: 14 };
 const RELEASE_1_1 = { name: '1.1.0', commit: '85583302a195d449dcf4ce8bc148bb01eeddb834', protocol: 15 };
+const RELEASE_1_2 = { name: '1.2.0', commit: 'e8711b58b83e32b795d8a029dda0028054c4d9f4', protocol: 16 };
 type Release = typeof RELEASE_1_0;
 const NODE_COUNT = 3;
 /** The minimum of acknowledged requests per operation and node, while all nodes are up and while one is down. */
@@ -64,6 +65,8 @@ test.after.always(() => removeDir(buildDir));
 for (const [release, shutdown] of [
   [RELEASE_1_1, 'stopped'],
   [RELEASE_1_1, 'killed'],
+  [RELEASE_1_2, 'stopped'],
+  [RELEASE_1_2, 'killed'],
 ] as const) {
   test.serial(
     `a rolling upgrade from ${release.name} loses and repeats no write when the old nodes are ${shutdown}`,

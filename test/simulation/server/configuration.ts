@@ -99,7 +99,7 @@ export function drawConfiguration(random: Prng, nodes = random.pick(NODE_COUNTS)
     backgroundRate: random.pick([5, 50, 500, 50_000]),
     smallElementsMax: random.chance(0.8) ? random.pick([2, 4, 8]) : undefined,
     thresholds: Object.fromEntries(thresholds),
-    protocolVersionMax: random.below(10) < 2 ? VERSION_MIN : VERSION_MAX,
+    protocolVersionMax: [VERSION_MIN, VERSION_MIN, VERSION_MAX - 1][random.below(10)] ?? VERSION_MAX,
     hasRestrictedUser: random.chance(0.2),
     stallUsMax: random.pick([0, 0, 4_000, 20_000]),
   };
