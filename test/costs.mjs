@@ -115,6 +115,7 @@ export const SHORT_FORMS = {
   'simulation/server/large-jobs': ['a script that finds each key in the previous one *'],
   'simulation/server/late-rows': [],
   'simulation/server/order/mutations': [],
+  'simulation/server/order/version-mutations': [],
   'simulation/server/order/run': ['*--workload histories --during nothing', '*--workload fullOrder --during nothing'],
   'simulation/server/profiles/leader-faults': [],
   'simulation/server/profiles/profiles': ['commands take effect exactly once around faults'],

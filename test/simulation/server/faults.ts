@@ -49,6 +49,15 @@ export function stallLink({ random, cluster, configuration: { stallUsMax } }: St
     network.stall(from, to, random.below(stallUsMax));
 }
 
+/** Holds back a node's messages to all nodes but `spared`. That is not a fault. */
+export function stallOutput({ cluster }: Stage, { host }: Machine, us: number, spared?: Machine): void {
+  const { network, machines } = cluster.small.cluster;
+  for (const other of machines) {
+    if (other.host !== host && other !== spared && network.stalledForUs(host, other.host) === 0)
+      network.stall(host, other.host, us);
+  }
+}
+
 /** Starts clients on some of `machines`, and resolves when they are done. */
 export type Burst = (machines?: readonly Machine[]) => Promise<unknown>;
 

@@ -1,7 +1,4 @@
-/**
- * Plants one bug at a time. The seeds draw their own workloads and events, as in `npm run simulate -- --only order`.
- */
-import test, { type ExecutionContext } from 'ava';
+/** Bugs in the order of commands and messages. */
 import { isReachable } from '../../../../cluster/placement/target.js';
 import { BatchReplica } from '../../../../cluster/quorum/batches/batch-replica.js';
 import { placementOf } from '../../../../cluster/quorum/key-placement.js';
@@ -11,19 +8,8 @@ import { LeaderRequest, type Transport } from '../../../../cluster/routing/leade
 import { ClusterPubSub } from '../../../../cluster/services/pubsub/cluster-pubsub.js';
 import { JobContext } from '../../../../server/net/connection/job-context.js';
 import type { Outgoing } from '../../../../server/net/connection/transaction.js';
-import { byMode } from '../../../run-mode.js';
 import { stubMethod } from '../../stub-method.js';
-import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
-import { simulateOrder } from './run.js';
-
-const SEEDS_MAX = 200;
-
-interface Mutation {
-  readonly expected: RegExp;
-  /** Where the short run starts its search. */
-  readonly firstSeed: number;
-  plant(t: ExecutionContext): void;
-}
+import { type Mutation, testMutations } from './mutation-search.js';
 
 const MUTATIONS: Readonly<Record<string, Mutation>> = {
   'witnesses that do not check for versions that the leader has missed': {
@@ -81,18 +67,4 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
 };
 
-for (const [bug, { expected, firstSeed, plant }] of Object.entries(MUTATIONS)) {
-  test.serial(`the order checks detect ${bug}`, async (t) => {
-    plant(t);
-    for (let at = 0; at < SEEDS_MAX; at++) {
-      t.timeout(TEST_TIMEOUT_MS);
-      const seed = byMode(firstSeed, 1) + at;
-      const found = (await simulateOrder({ seed })).violations.find((violation) => expected.test(violation));
-      if (found === undefined) continue;
-      t.log(`seed ${seed}: ${found.split('\n')[0]}`);
-      t.pass();
-      return;
-    }
-    t.fail(`${SEEDS_MAX} seeds did not expose the bug`);
-  });
-}
+testMutations(MUTATIONS);

@@ -16,6 +16,9 @@ import { failFocusAtWork } from '../workloads/failing-leaders.js';
 import { fullOrder, histories, polledKeys } from '../workloads/histories.js';
 import { locks } from '../workloads/locks.js';
 import { messages } from '../workloads/messages.js';
+import { ownWrites } from '../workloads/own-writes.js';
+import { patchedHashes } from '../workloads/patched-hashes.js';
+import { readChains, withFiveReplicas } from '../workloads/read-chains.js';
 import { consumerGroups, workerPools } from '../workloads/worker-pools.js';
 import { claimPrefix } from './claim.js';
 import { joinDuring } from './join.js';
@@ -33,6 +36,9 @@ const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
   [contextWrites, 1],
   [caching, 1],
   [messages, 2],
+  [readChains, 2],
+  [patchedHashes, 2],
+  [ownWrites, 1],
 ];
 const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));
 export const ORDER_WORKLOADS = new Map(
@@ -41,7 +47,15 @@ export const ORDER_WORKLOADS = new Map(
 
 /** What happens in the middle of a run. A join or a fault makes it several times as expensive. */
 export const ORDER_EVENTS = ['nothing', 'join', 'fault', 'claim', 'share'];
-const EVENTS = [...ORDER_EVENTS, 'claim', 'claim', 'fault', 'share', ...Array.from({ length: 17 }, () => 'nothing')];
+const EVENTS = [
+  ...ORDER_EVENTS,
+  'claim',
+  'claim',
+  'fault',
+  'share',
+  'share',
+  ...Array.from({ length: 17 }, () => 'nothing'),
+];
 const DISTANCES_US = [0, 0, 500, 3_000];
 
 export function simulateOrder({
@@ -56,8 +70,7 @@ export function simulateOrder({
   const event = orderEvent ?? (solo?.faults?.length ? 'fault' : drawnEvent);
   const quorums = drawOverlappingQuorums(random);
   const overlapping = { ...quorums, ...solo?.settings?.(quorums), isElastic: event === 'join' };
-  const configuration = event === 'share' ? withCacheKeyspace(random, overlapping) : overlapping;
-  const drawnFaults = drawFaults(random, configuration, event === 'fault' ? 1 : 0);
+  const drawnFaults = drawFaults(random, overlapping, event === 'fault' ? 1 : 0);
   const faults = faultsOf(solo, drawnFaults, random);
   const drawn = [...new Set([random.pick(WORKLOADS), random.pick(WORKLOADS)])];
   const chosen = solo?.create ?? ORDER_WORKLOADS.get(orderWorkload ?? '');
@@ -65,6 +78,8 @@ export function simulateOrder({
   const workloads = (chosen ? [chosen] : drawn).map((create) =>
     event === 'fault' && [workerPools, consumerGroups].includes(create) ? blockedClients : create,
   );
+  const replicated = workloads.includes(readChains) ? withFiveReplicas(overlapping) : overlapping;
+  const configuration = event === 'share' ? withCacheKeyspace(random, replicated) : replicated;
   return runWorkloads({ random, configuration, faults, workloads, print }, async (stage, burst) => {
     if (random.chance(0.5)) spreadMachines(stage);
     if (random.chance(0.15)) await enableEvents(stage);
