@@ -72,9 +72,9 @@ export class QuorumServices {
         writersMin: w,
         memberCount: () => membership.members().length,
         evicts: () => replica.space.isEvicting,
-        lacksSpace: () =>
-          replica.health.isDiskShort &&
-          keyspaces.rows().every(({ n }) => routes.own(n).every((partition) => routes.placement(partition, n).n > 1)),
+        lacksSpace: () => replica.health.isDiskShort,
+        isSolePrimary: () =>
+          keyspaces.ns.some((n) => routes.own(n).some((partition) => routes.placement(partition, n).n <= 1)),
         hintCountFor: (id) => this.hints.hintCountFor(id),
         hasShareScopes: () => upgrade.has('shareScopes'),
         hasOrdering: () => upgrade.has('ordering'),

@@ -2,6 +2,7 @@
 import test from 'ava';
 import { appendUpdate, setRangeUpdate } from '../../cluster/updates/string-operations.js';
 import { call } from './commit-stage.js';
+import { leadersAt } from './leaks.js';
 import type { Machine } from './machine.js';
 import { read } from './read-siblings.js';
 import { add, put, Scenario } from './scenario.js';
@@ -266,13 +267,30 @@ test.serial('a transaction at another node pops from a large list whose only rep
   t.deepEqual([pending.answer, await scenario.run(client, 'LLEN', list)], ['done', ':7']);
 });
 
-test.serial('a full leader that lacks elements refuses commands on their key at once', async (t) => {
+test.serial('a keyspace with N = 1 does not make a full node lead the keys of other keyspaces', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const scenario = await Scenario.begin([ROW, { ...ROW, prefix: 'one:', n: 1, r: 1, w: 1 }], 5, {
     smallElementsMax: 4,
   });
   const [key, full, client] = scenario.key();
   await scenario.run(full, 'SADD', key, ...'abcdefgh');
+  scenario.fillDisk(full, true);
+  await scenario.advance(1_000);
+  for (const member of 'xy') t.is(await scenario.run(client, 'SADD', key, member), ':1');
+  scenario.fillDisk(full, false);
+  await scenario.advance(1_000);
+  t.true(leadersAt(client).hasFullShare(full.id));
+  t.deepEqual([await scenario.run(client, 'SADD', key, 'y'), await scenario.run(client, 'SCARD', key)], [':0', ':10']);
+});
+
+test.serial('a full leader that lacks elements refuses commands on their key at once', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([ROW], 5, { smallElementsMax: 4 });
+  const [key, full, client, third] = scenario.key();
+  await scenario.run(full, 'SADD', key, ...'abcdefgh');
+  // A full node goes on leading while a peer is down.
+  scenario.another(full, client, third).crash('process');
+  await scenario.advance(2_000);
   scenario.fillDisk(full, true);
   await scenario.advance(1_000);
   t.is(await scenario.run(client, 'SADD', key, 'x'), ':1');

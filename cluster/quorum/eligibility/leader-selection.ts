@@ -49,8 +49,10 @@ interface SelectionDependencies extends ClaimDependencies {
   readonly memberCount: () => number;
   /** Whether eviction is enabled. A cache that evicts may report any key as missing. */
   readonly evicts: () => boolean;
-  /** Whether the disk is nearly full, while each of this node's keys has another primary. */
+  /** Whether the disk is nearly full. */
   readonly lacksSpace: () => boolean;
+  /** Whether this node is the only primary of some keys. */
+  readonly isSolePrimary: () => boolean;
   /** The number of hints held for a node, or undefined until hints are loaded. */
   readonly hintCountFor: (id: NodeId) => number | undefined;
   /** Whether every node understands a share that applies to only some keyspaces. */
@@ -71,6 +73,8 @@ export class LeaderSelection implements LeaderView {
   #ramp: ShareRamp | undefined;
   #hasResigned = false;
   #isSlow = false;
+  /** Set while the disk is nearly full, but this node must stay eligible for keys that have no other primary. */
+  #isFull = false;
   /** Incremented to invalidate cached leadership decisions (see `Placement.ledAt`). */
   #stamp = 1;
   readonly #view: ViewConfirmation;
@@ -119,7 +123,8 @@ export class LeaderSelection implements LeaderView {
     if (isGradual && this.#allowsShares) this.#ramp = new ShareRamp(world.clock.monotonicUs() / 1000);
     this.#timer = world.timers.every(STALL_CHECK_MS, () => {
       this.checkStall();
-      if (this.#hasResigned || this.#isSlow) return;
+      this.#reviewSpace();
+      if (this.#hasNoShare) return;
       if (this.#ramp?.advance(this.#checkedUs / 1000, this.isCaughtUp)) this.setClaims(this.claimed);
       this.#policy.review(this.#checkedUs / 1000);
     });
@@ -358,7 +363,7 @@ export class LeaderSelection implements LeaderView {
 
   /** HOT PATH. Whether this node leaves its keys to the others, because it could not store what it writes to them. */
   get yieldsForSpace(): boolean {
-    return this.deps.lacksSpace() && this.#canPeersLead();
+    return this.deps.lacksSpace() && !this.deps.isSolePrimary() && this.#canPeersLead();
   }
 
   /** Sets the listener for each time this node becomes eligible again, after which it may need to catch up. */
@@ -420,11 +425,23 @@ export class LeaderSelection implements LeaderView {
   };
 
   get #share(): number | undefined {
-    return this.#hasResigned || this.#isSlow ? 0 : this.#ramp?.share;
+    return this.#hasNoShare ? 0 : this.#ramp?.share;
+  }
+
+  get #hasNoShare(): boolean {
+    return this.#hasResigned || this.#isSlow || this.#isFull;
   }
 
   get #allowsShares(): boolean {
     return this.#scope === undefined || (this.deps.hasShareScopes() && this.#scope.some(({ applies }) => applies));
+  }
+
+  #reviewSpace(): void {
+    const { isSolePrimary, lacksSpace, memberCount } = this.deps;
+    const isFull = lacksSpace() && memberCount() > 1 && isSolePrimary() && this.#allowsShares && this.#canPeersLead();
+    if (isFull === this.#isFull) return;
+    this.#isFull = isFull;
+    this.setClaims([]);
   }
 
   #claimList(version: number, list: ClaimList['list']): ClaimList {

@@ -81,6 +81,7 @@ export class EligibilityNode {
         memberCount: () => nodes,
         evicts: () => false,
         lacksSpace: () => false,
+        isSolePrimary: () => false,
         hasShareScopes: () => this.hasShareScopes,
         hasOrdering: () => false,
         hasClientTraffic: () => false,
