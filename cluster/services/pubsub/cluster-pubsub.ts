@@ -91,6 +91,11 @@ export class ClusterPubSub {
     });
   }
 
+  /** Announces lower subscriber counts. Calls `done` once the reachable peers have them. */
+  withdrawn(topics: readonly TopicCount[], done: () => void): void {
+    this.#announcer.change(topics, done);
+  }
+
   /** HOT PATH. Sends a message to its subscribers on all nodes. Returns the number of deliveries. */
   publish(kind: ChannelKind, channel: string, message: Buffer): number {
     this.toOtherSites?.(kind, channel, message);

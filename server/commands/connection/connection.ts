@@ -114,8 +114,8 @@ function writeHello(server: Server, connection: ClientConnection, slot: ReplySlo
   });
 }
 
-function quit({ connection, slot }: Call) {
-  respond(slot, OK);
+function quit({ server, connection, slot }: Call) {
+  server.node.pubSub.withdrawn(server.subscribers.removeAll(connection), () => respond(slot, OK));
   connection.closeAfterReplies();
 }
 
@@ -131,12 +131,11 @@ function reset({ server, connection, slot }: Call) {
   connection.knowsMasters = false;
   connection.endTransaction();
   if (connection.isMonitor) server.monitors.remove(connection);
-  connection.subscriptions?.end();
   server.tracking.end(connection);
   connection.replies.setMode('on', slot);
   server.access.resetLogin(connection.login);
   slot.out.resp = 2;
-  respond(slot, simple('RESET'));
+  server.node.pubSub.withdrawn(server.subscribers.removeAll(connection), () => respond(slot, simple('RESET')));
 }
 
 function select({ server, caller, args, slot }: Call) {

@@ -1,4 +1,4 @@
-import type { TopicKind } from '../../../cluster/services/pubsub/topics.js';
+import type { TopicCount, TopicKind } from '../../../cluster/services/pubsub/topics.js';
 import type { ReplySlot } from '../../net/connection/reply-queue.js';
 import type { Subscriptions } from '../../net/connection/subscriptions.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
@@ -51,22 +51,20 @@ function subscribeHandler(kind: TopicKind, word: string): Handler {
   };
 }
 
-/** Without arguments, removes all subscriptions of this kind. */
+/** Without arguments, removes all subscriptions of this kind. Replies once no reachable node counts them. */
 function unsubscribeHandler(kind: TopicKind, word: string): Handler {
   return ({ server, connection, args, slot }) => {
     connection.requests.runExclusive(slot, () => {
       const { subscriptions } = connection;
       const all = [...(subscriptions?.names(kind) ?? [])].map((name) => Buffer.from(name, 'latin1'));
+      const topics: TopicCount[] = [];
       const confirmations = (args.length > 1 ? args.slice(1) : all).map((name) => {
         const topic = server.subscribers.remove(connection, kind, name.toString('latin1'));
-        if (topic !== undefined) server.node.pubSub.changed([topic]);
+        if (topic !== undefined) topics.push(topic);
         return { name, count: countOf(connection.subscriptions, kind) };
       });
-      confirm(
-        slot,
-        word,
-        confirmations.length > 0 ? confirmations : [{ name: undefined, count: countOf(subscriptions, kind) }],
-      );
+      if (confirmations.length === 0) confirm(slot, word, [{ name: undefined, count: countOf(subscriptions, kind) }]);
+      else server.node.pubSub.withdrawn(topics, () => confirm(slot, word, confirmations));
     });
   };
 }

@@ -94,14 +94,15 @@ export class Subscribers implements LocalSubscribers {
     }
   }
 
-  readonly #unsubscribeAll = (client: Subscriber): void => {
+  /** Removes all subscriptions of the client, and returns the remaining counts. */
+  removeAll(client: Subscriber): TopicCount[] {
     const { subscriptions } = client;
-    if (subscriptions === undefined) return;
-    const topics = TOPIC_KINDS.flatMap((kind) =>
-      [...subscriptions.names(kind)].flatMap((name) => this.remove(client, kind, name) ?? []),
+    return TOPIC_KINDS.flatMap((kind) =>
+      [...(subscriptions?.names(kind) ?? [])].flatMap((name) => this.remove(client, kind, name) ?? []),
     );
-    this.#onChange(topics);
-  };
+  }
+
+  readonly #unsubscribeAll = (client: Subscriber): void => this.#onChange(this.removeAll(client));
 }
 
 /** `clients` may shrink during the loop, because a push closes a client that exceeds its output limit. */

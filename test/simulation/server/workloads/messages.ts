@@ -1,6 +1,7 @@
 /**
  * Each subscriber receives a connection's messages once and in order, and none from a job that was aborted or rerun.
  * When a message arrives, every node can read the earlier writes of its connection and those of its own job.
+ * No node counts a subscriber that has been told that it has left.
  */
 import type { Client, Command } from '../client.js';
 import { scriptOf } from '../order/scripts.js';
@@ -9,9 +10,9 @@ import type { Stage, Workload } from '../stage.js';
 const DELIVERY_US_MAX = 1_000_000;
 
 const CHANNEL_KINDS = [
-  { subscribe: 'SUBSCRIBE', publish: 'PUBLISH' },
-  { subscribe: 'PSUBSCRIBE', publish: 'PUBLISH' },
-  { subscribe: 'SSUBSCRIBE', publish: 'SPUBLISH' },
+  { subscribe: 'SUBSCRIBE', unsubscribe: 'UNSUBSCRIBE', publish: 'PUBLISH' },
+  { subscribe: 'PSUBSCRIBE', unsubscribe: 'PUNSUBSCRIBE', publish: 'PUBLISH' },
+  { subscribe: 'SSUBSCRIBE', unsubscribe: 'SUNSUBSCRIBE', publish: 'SPUBLISH' },
 ];
 /** The read returns 1 after the write. */
 const ACCESSES: readonly ((key: string) => { write: Command; read: Command })[] = [
@@ -40,7 +41,7 @@ export function messages(stage: Stage): Workload {
     const startUs = stage.nowUs;
     const report = (violation: string): void => void (stage.isHealthySince(startUs) && stage.report(violation));
     const [channel] = stage.keys('channel', 1);
-    const { subscribe, publish } = random.pick(CHANNEL_KINDS);
+    const { subscribe, unsubscribe, publish } = random.pick(CHANNEL_KINDS);
     const forms = stage.someOf(Object.entries(FORMS));
     const [second, ...readers] = await stage.connectUsers(3);
     // A restricted user may subscribe only to the very patterns of its rules.
@@ -90,6 +91,17 @@ export function messages(stage: Stage): Workload {
     for (const inbox of inboxes) {
       const violation = deliveryViolation(inbox, outboxes);
       if (violation) report(`${violation}: ${subscribe} ${channel} received ${inbox} of ${outboxes.join(' and ')}`);
+    }
+    for (const [at, subscriber] of subscribers.entries()) {
+      const left = subscribers.length - 1 - at;
+      const leave = random.pick<Command>([[unsubscribe], [unsubscribe, channel], ['RESET'], ['QUIT']]);
+      await subscriber.call(...leave);
+      const counts: Command[] = [[publish, channel, 'late']];
+      if (subscribe !== 'PSUBSCRIBE')
+        counts.push(['PUBSUB', publish === 'PUBLISH' ? 'NUMSUB' : 'SHARDNUMSUB', channel]);
+      const { command, value, machine } = await random.pick(readers).call(...random.pick(counts));
+      if (Number([value].flat().at(-1)) > left)
+        report(`departed subscriber counted: after ${leave[0]}, ${command.join(' ')} gave ${value} on ${machine.host}`);
     }
     for (const client of [second, ...readers, ...subscribers]) client.close();
   };
