@@ -107,7 +107,7 @@ const exec: Handler = (call) => {
       slot.complete();
     });
   };
-  slot.delaysFlush = true;
+  slot.heldBackBytes = '+OK\r\n'.length + requests.length * '+QUEUED\r\n'.length;
   if (isShort) beginInOrder(call, { requests, watched: keys }, () => begin());
   else connection.requests.runExclusive(slot, () => begin());
 };

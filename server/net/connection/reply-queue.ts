@@ -73,10 +73,10 @@ export class ReplySlot implements OrderedReply {
   reads: ReadKeys | undefined = undefined;
 
   /**
-   * Holds earlier replies back so that they are sent together with this one. For a reply that is imminent, and without
-   * which the earlier ones are useless.
+   * The size of the replies directly before this one that are useless without it. They are sent together with it, unless
+   * other output is waiting too.
    */
-  delaysFlush = false;
+  heldBackBytes = 0;
   /** Called once when the reply is complete. Only valid on a slot that cannot be dequeued yet. */
   onComplete: (() => void) | undefined = undefined;
 
@@ -138,7 +138,7 @@ export class ReplySlot implements OrderedReply {
     this.command = undefined;
     this.next = undefined;
     this.isComplete = false;
-    this.delaysFlush = false;
+    this.heldBackBytes = 0;
     this.skipsSlowLog = false;
     this.isMuted = isMuted;
     this.resp = resp;
@@ -339,7 +339,8 @@ export class ReplyQueue {
   /** Sends the buffered output. Called only by the flush queue. */
   flush(): void {
     this.#isDirty = false;
-    if (this.#head?.delaysFlush !== true) this.#resumeSending();
+    const heldBackBytes = this.#head?.heldBackBytes ?? 0;
+    if (heldBackBytes === 0 || this.out.length > heldBackBytes) this.#resumeSending();
   }
 
   /** Records the duration of the slot's command. */
