@@ -9,6 +9,11 @@ export interface Thresholds {
   readonly keysPerStep: number;
   /** After this many reruns, a script pauses for the keys that it lacks instead of guessing their values. */
   readonly rerunsBeforeWaiting: number;
+  /**
+   * How often a node looks for programs that wait only because they share a batch or a queue with others. It separates
+   * them if nothing has changed between two checks.
+   */
+  readonly stallCheckMs: number;
   /** Maximum commands in one request to a leader. */
   readonly commandsPerRequestMax: number;
   /** Maximum changed elements encoded synchronously. Larger changes are encoded incrementally. */
@@ -44,6 +49,7 @@ export const THRESHOLDS: Thresholds = {
   sharedWritesMax: 512,
   keysPerStep: 2_048,
   rerunsBeforeWaiting: 8,
+  stallCheckMs: 50,
   commandsPerRequestMax: 256,
   syncEncodeMax: 4_096,
   writeRowsPerStep: 512,

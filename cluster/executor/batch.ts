@@ -189,8 +189,15 @@ export class Batch {
     for (const part of parts.sort((a, b) => (a.leader.id < b.leader.id ? -1 : 1))) {
       const failure = await this.#lockAt(part, mode, waitMs);
       if (failure !== undefined) return failure;
+      // Nothing would release further locks of a batch that was aborted meanwhile.
+      if (this.#locks?.isEnded === true) return LEADER_GONE;
     }
     return undefined;
+  }
+
+  /** The address name of the key for which `lock` is queued, if it is and the leader tells. Never rejects. */
+  async awaitedKey(): Promise<string | undefined> {
+    return this.#locks?.awaited?.name ?? this.remote?.awaitedKey();
   }
 
   /** Returns a speculative slot for a key that is not locked yet. */

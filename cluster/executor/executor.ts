@@ -3,7 +3,8 @@
  *
  * - A job whose keys need no wait runs at once, in the batch of the running tick.
  * - Single-key jobs queue per key, at the key's leader (`key-queues.ts`).
- * - Programs that arrive in one tick share a batch, and so do those that wait for the same keys.
+ * - Programs that arrive in one tick share a batch, and so do those that wait for the same keys
+ *   (`program-queues.ts`).
  */
 
 import { addTo } from '../bytes/add-to.js';
@@ -15,59 +16,19 @@ import type { Address } from '../ring/address.js';
 import type { Peer } from '../wire/peer.js';
 import { Batch } from './batch.js';
 import { Commit } from './commit.js';
-import type { Job } from './job.js';
-import { byClientAndKeys } from './job-groups.js';
-import { type JobHosts, spansLeaders } from './job-hosts.js';
+import { isPending, type Job } from './job.js';
+import type { JobHosts } from './job-hosts.js';
+import { runEach } from './job-precedence.js';
 import { ProgramJob } from './jobs.js';
 import { KeyQueues } from './key-queues.js';
 import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from './limits.js';
 import type { WantedKey } from './locked-key.js';
+import { type ProgramGroup, ProgramQueues, type QueuePosition } from './program-queues.js';
 import type { ExecutorDependencies } from './run-batches.js';
 import { BatchRunner } from './run-batches.js';
 import { whenEnded } from './run-jobs.js';
 import { SpanningPrefixes } from './spanning-prefixes.js';
 import { Tx } from './tx.js';
-
-/** A program's position in a chain of groups. It runs after all programs at lower positions in that chain. */
-export interface QueuePosition {
-  readonly chain: object;
-  readonly at: number;
-}
-
-/** Programs (transactions, scripts or multi-key commands) that will share a batch. */
-class ProgramGroup implements QueuePosition {
-  readonly jobs: Job[] = [];
-  /** The address names of the programs' keys, and of those that may move to a host. */
-  readonly names: string[] = [];
-  readonly movableNames: string[] = [];
-  /**
-   * State shared by the chain. It is a separate object, because referencing the first group would keep all groups of a
-   * busy chain in memory.
-   */
-  readonly chain: { isForwarding: boolean; lastReceivedAt: number };
-  readonly at: number;
-  state: 'open' | 'running' | 'ended' = 'open';
-  next: ProgramGroup | undefined;
-
-  constructor(
-    readonly jobsMax: number,
-    previous?: ProgramGroup,
-  ) {
-    this.chain = previous?.chain ?? { isForwarding: false, lastReceivedAt: -1 };
-    this.at = previous === undefined ? 0 : previous.at + 1;
-  }
-
-  /** A job received from another node never waits for one that this node has forwarded, or two nodes could deadlock. */
-  readonly beginForwarding = (): boolean => {
-    if (this.chain.lastReceivedAt >= this.at) return false;
-    this.chain.isForwarding = true;
-    return true;
-  };
-
-  get hasCapacity(): boolean {
-    return this.state === 'open' && this.jobs.length < this.jobsMax;
-  }
-}
 
 interface TickBatch {
   readonly batch: Batch;
@@ -81,20 +42,17 @@ export class Executor {
   #tick: TickBatch | undefined;
   #isCommitDue = false;
   readonly #keyQueues: KeyQueues;
-  /** For each address name, the last queued group that needs the key. */
-  readonly #lastGroups = new Map<string, ProgramGroup>();
-  /** The same for programs that may move to a host, which they could not do from a group with received ones. */
-  readonly #lastMovable = new Map<string, ProgramGroup>();
-  /**
-   * Programs that arrived in this tick and depend on no earlier one. They are grouped by leader, so that a stalled
-   * leader delays only its own group.
-   */
-  readonly #arriving = new Map<string, ProgramGroup>();
+  readonly #programs: ProgramQueues;
 
   constructor(private readonly deps: ExecutorDependencies) {
     this.hosts = deps.hosts;
     this.spanning = new SpanningPrefixes(deps.quorum);
     this.#keyQueues = new KeyQueues(deps);
+    this.#programs = new ProgramQueues(
+      deps.quorum,
+      (job) => this.#laneOf(job),
+      (jobs, group) => this.#runGroup(jobs, group),
+    );
   }
 
   /** Whether the current tick's batch has the key's collection decoded. If so, a read is fastest when run as a job. */
@@ -147,32 +105,20 @@ export class Executor {
    * Queues a program. `after` is the queue position of an earlier program from the same client with overlapping keys.
    */
   submitProgram(job: Job, after: QueuePosition | undefined): QueuePosition {
+    const keys = this.#programs.leadingKeys(job);
     if (job.request === undefined) {
       this.deps.quorum.counters.transactions++;
-      this.spanning.note(this.#leadingKeys(job));
+      this.spanning.note(keys);
     }
-    this.deps.quorum.leaders.noteProgram(this.#leadingKeys(job));
+    this.deps.quorum.leaders.noteProgram(keys);
     if (job.keys.length === 1 || job.request !== undefined)
       this.deps.quorum.leaders.noteJob(job.keys[0].address, job.request !== undefined);
-    let group = after instanceof ProgramGroup ? after : this.#groupFor(job);
-    while (!group.hasCapacity) {
-      if (group.state === 'ended') group = group.next ?? this.#groupFor(job);
-      else group = group.next ??= new ProgramGroup(group.jobsMax, group);
-    }
-    group.jobs.push(job);
-    if (job.request !== undefined) group.chain.lastReceivedAt = group.at;
-    const lastGroups = this.#lastGroupsOf(job);
-    for (const { address } of this.#leadingKeys(job)) {
-      if (lastGroups.get(address.name) === group) continue;
-      lastGroups.set(address.name, group);
-      (lastGroups === this.#lastGroups ? group.names : group.movableNames).push(address.name);
-    }
-    return group;
+    return this.#programs.add(job, after);
   }
 
   /** A position that follows no program, whatever its keys. */
   newPosition(): QueuePosition {
-    return this.#beginChain();
+    return this.#programs.newPosition();
   }
 
   /** The node that leads all these keys, if it can commit them in one batch with receipts. */
@@ -259,12 +205,6 @@ export class Executor {
     new Commit(batch, jobs, done).start();
   }
 
-  /** The keys by which a program is grouped with others. Locks order the programs that share only further keys. */
-  #leadingKeys({ keys }: Job): readonly WantedKey[] {
-    const { keysPerStep } = this.deps.quorum.thresholds;
-    return keys.length > keysPerStep ? keys.slice(0, keysPerStep) : keys;
-  }
-
   #laneOf(job: Job): string {
     const { quorum } = this.deps;
     if (job.keys.length > quorum.thresholds.keysPerStep) return 'large';
@@ -298,35 +238,8 @@ export class Executor {
     return job.forwardable?.spansLeaders === true ? hosts.hostOf(job) : leaderOf(quorum, job.keys[0].address)?.peer;
   }
 
-  #lastGroupsOf(job: Job): Map<string, ProgramGroup> {
-    return spansLeaders(job) ? this.#lastMovable : this.#lastGroups;
-  }
-
-  #groupFor(job: Job): ProgramGroup {
-    const lastGroups = this.#lastGroupsOf(job);
-    for (const { address } of this.#leadingKeys(job)) {
-      const last = lastGroups.get(address.name);
-      if (last !== undefined && !(last.chain.isForwarding && job.request !== undefined)) return last;
-    }
-    const lane = spansLeaders(job) ? `movable ${this.#laneOf(job)}` : this.#laneOf(job);
-    const arriving = this.#arriving.get(lane);
-    return arriving?.hasCapacity === true ? arriving : this.#beginChain(lane);
-  }
-
-  /** Later programs of this tick join the first group if they have its `lane`. */
-  #beginChain(lane?: string): ProgramGroup {
-    const { quorum } = this.deps;
-    const group = new ProgramGroup(quorum.thresholds.programJobsMax);
-    if (lane !== undefined) this.#arriving.set(lane, group);
-    quorum.world.timers.endOfTick(() => {
-      if (lane !== undefined && this.#arriving.get(lane) === group) this.#arriving.delete(lane);
-      void this.#runGroups(group);
-    });
-    return group;
-  }
-
   #runLocally(jobs: readonly Job[], { beginForwarding }: ProgramGroup): Promise<void> {
-    return new BatchRunner(this.deps, undefined, beginForwarding).run(jobs.filter(({ state }) => state !== 'ended'));
+    return new BatchRunner(this.deps, undefined, beginForwarding).run(jobs.filter(isPending));
   }
 
   /** A client's jobs are forwarded only if all go to the same leader, which keeps their order. */
@@ -345,35 +258,23 @@ export class Executor {
 
   async #runAt(leader: Peer | undefined, jobs: readonly Job[], group: ProgramGroup): Promise<void> {
     if (leader !== undefined) await this.hosts.offer(leader, jobs.filter(isForwardable));
-    const left = jobs.filter(({ state }) => state !== 'ended');
+    const left = jobs.filter(isPending);
     if (left.length > 0) await this.#runReturned(left, group);
   }
 
   /** Runs the jobs that no leader has run, in the order of each client. */
   async #runReturned(jobs: readonly Job[], group: ProgramGroup): Promise<void> {
     if (!jobs.some(isSeparable)) return this.#runLocally(jobs, group);
-    const runInOrder = async (sequence: readonly Job[]): Promise<void> => {
-      for (const job of sequence) {
-        if (!isSeparable(job)) await this.#runLocally([job], group);
-        else await job.runUnlocked().then(() => job.end(undefined));
-      }
-    };
-    await Promise.all(byClientAndKeys(jobs).map(runInOrder));
+    await runEach(jobs, (job) =>
+      isSeparable(job) ? job.runUnlocked().then(() => job.end(undefined)) : this.#runLocally([job], group),
+    );
   }
 
-  async #runGroups(first: ProgramGroup): Promise<void> {
-    for (let group: ProgramGroup | undefined = first; group !== undefined; group = group.next) {
-      group.state = 'running';
-      const jobs = group.jobs.splice(0);
-
-      group.chain.isForwarding =
-        group.chain.lastReceivedAt <= group.at &&
-        jobs.some((job) => isSeparable(job) || this.#destinationOf(job) !== undefined);
-      await (group.chain.isForwarding ? this.#runAtLeaders(jobs, group) : this.#runLocally(jobs, group));
-      group.state = 'ended';
-      for (const name of group.names) if (this.#lastGroups.get(name) === group) this.#lastGroups.delete(name);
-      for (const name of group.movableNames) if (this.#lastMovable.get(name) === group) this.#lastMovable.delete(name);
-    }
+  #runGroup(jobs: readonly Job[], group: ProgramGroup): Promise<unknown> {
+    group.chain.isForwarding =
+      group.chain.lastReceivedAt <= group.at &&
+      jobs.some((job) => isSeparable(job) || this.#destinationOf(job) !== undefined);
+    return group.chain.isForwarding ? this.#runAtLeaders(jobs, group) : this.#runLocally(jobs, group);
   }
 }
 

@@ -30,11 +30,6 @@ export function byKeys<T extends Grouped>(jobs: readonly T[]): T[][] {
   return groupBy(jobs, (_, at) => rootOf(at));
 }
 
-/** Groups the jobs that must stay in order: those of one client that share keys. */
-export function byClientAndKeys<T extends Grouped>(jobs: readonly T[]): T[][] {
-  return groupBy(jobs, ({ client }) => client).flatMap((ofClient) => byKeys(ofClient));
-}
-
 function groupBy<T>(all: readonly T[], keyOf: (one: T, at: number) => unknown): T[][] {
   const groups = new Map<unknown, T[]>();
   for (const [at, one] of all.entries()) addTo(groups, keyOf(one, at), one);

@@ -47,6 +47,8 @@ export abstract class Job {
   retries = 0;
   /** Monotonic time at which another leader first rejected the job for lack of a quorum. */
   refusedUs: number | undefined;
+  #whenEnded: Promise<void> | undefined;
+  #onEnd: (() => void) | undefined;
 
   /** The number of commands in a single-key job. */
   get commandCount(): number {
@@ -75,6 +77,15 @@ export abstract class Job {
     this.state = 'ended';
     this.request?.end();
     this.ended(failure);
+    this.#onEnd?.();
+  }
+
+  whenEnded(): Promise<void> {
+    this.#whenEnded ??= new Promise((resolve) => {
+      if (this.state === 'ended') resolve();
+      else this.#onEnd = resolve;
+    });
+    return this.#whenEnded;
   }
 
   addKeys(addresses: readonly Address[]): void {
@@ -83,4 +94,8 @@ export abstract class Job {
     // The runner removes the duplicates of a large job, in steps.
     this.keys = keys.length > SHARED_KEYS_MAX ? keys : dedupeKeys(keys);
   }
+}
+
+export function isPending({ state }: Job): boolean {
+  return state !== 'ended';
 }

@@ -45,6 +45,8 @@ export class LockSet implements LockHolder {
   isEnded = false;
   /** Replaces `abandon` as the way to revoke the locks, if their holder is on another node and may still commit. */
   onRevoke: (() => void) | undefined;
+  /** The key for which `lock` is queued. */
+  awaited: Address | undefined;
   #wanted: readonly LockRequest[] = [];
   #strictKeys: StrictGrant[] | undefined;
   /** Ends the wait for a lock. */
@@ -146,6 +148,11 @@ export class LockSet implements LockHolder {
     this.unlock(false);
   }
 
+  /** The index of `awaited` among the keys passed to `lock`, or -1. */
+  get awaitedIndex(): number {
+    return this.#wanted.findIndex(({ address }) => address === this.awaited);
+  }
+
   wants(matches: (name: string) => boolean): boolean {
     return this.names.some(matches) || this.#wanted.some(({ address }) => matches(address.name));
   }
@@ -167,7 +174,7 @@ export class LockSet implements LockHolder {
     return new Promise((resolve) => {
       let isWaiting = true;
       const end = (hasLock: boolean): void => {
-        [isWaiting, this.#interrupt] = [false, undefined];
+        [isWaiting, this.#interrupt, this.awaited] = [false, undefined, undefined];
         limit?.stop();
         longWait?.stop();
         promotion?.stop();
@@ -179,6 +186,7 @@ export class LockSet implements LockHolder {
       };
       const longWait = this.names.length === 0 ? undefined : quorum.world.timers.after(LONG_WAIT_MS, markWorking);
       this.#interrupt = () => end(false);
+      this.awaited = address;
       const granted = (): void => {
         if (isWaiting && !this.isEnded) {
           this.adopt(address);

@@ -17,6 +17,8 @@ export interface RemoteLocks {
   readonly id: number;
   /** Resolves to undefined if the peer does not lead all these keys or, with 'try', if they are not free. */
   lock(leader: Peer, wanted: readonly LockRequest[], mode: 'wait' | 'try'): Promise<Granted | Failure | undefined>;
+  /** The address name of the key for which a `lock` with 'wait' is queued, if its leader reports one. */
+  awaitedKey(): Promise<string | undefined>;
   /** Returns access to the element rows of a locked key that this node does not replicate. */
   rowsAt(leader: Peer, key: LockedKey): RowSource;
   /** Renews all locks, and resolves to whether they are still granted. */

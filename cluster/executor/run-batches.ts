@@ -11,9 +11,10 @@ import { NEVER_US } from '../wire/forward-stamp.js';
 import type { BatchDependencies } from './batch.js';
 import { Batch } from './batch.js';
 import { Commit } from './commit.js';
-import type { Job } from './job.js';
-import { byClientAndKeys, byKeys } from './job-groups.js';
+import { isPending, type Job } from './job.js';
+import { byKeys } from './job-groups.js';
 import type { JobHosts } from './job-hosts.js';
+import { runEach, runRemaining } from './job-precedence.js';
 import { ProgramJob } from './jobs.js';
 import {
   REFUSED_MS_MAX,
@@ -25,9 +26,9 @@ import {
   TRANSACTION_RUNS_MAX,
   TRY_LOCK_MS_MAX,
 } from './limits.js';
-import { lockKeys } from './lock-steps.js';
 import { addDistinct, dedupeKeys, keysOf, LEADER_GONE, NOT_LEADER, toRead, type WantedKey } from './locked-key.js';
 import { runJobs } from './run-jobs.js';
+import { lockForAll } from './shared-wait.js';
 import { TOO_MANY_KEYS } from './size-guard.js';
 import { inSteps } from './steps.js';
 import type { StrictKeys } from './strict-keys.js';
@@ -91,21 +92,8 @@ export class BatchRunner {
   async #runPrograms(jobs: readonly Job[]): Promise<readonly Job[]> {
     const { quorum, strict } = this.deps;
     const [first] = jobs;
-    if (first.host !== undefined) {
-      const end = jobs.findIndex(({ host }) => host !== first.host);
-      const moving = jobs.slice(0, end < 0 ? undefined : end).filter((job) => job instanceof ProgramJob);
-      await this.deps.hosts.offer(this.beginForwarding() ? first.host : undefined, moving);
-      return jobs;
-    }
-    if (jobs.length > 1 && first.isLong) {
-      const sequence = byClientAndKeys(jobs).find((each) => each.includes(first)) ?? [];
-      const others = jobs.filter((job) => !sequence.includes(job));
-      await Promise.all([
-        this.#runSeparately([first]).then(() => this.#runSeparately(sequence.slice(1))),
-        this.#runSeparately(others),
-      ]);
-      return [];
-    }
+    if (first.host !== undefined) return this.#moveToHost(jobs);
+    if (jobs.length > 1 && first.isLong) return this.#split(jobs, [first]);
     const { fetch } = first;
     if (fetch !== undefined) {
       first.fetch = undefined;
@@ -132,6 +120,23 @@ export class BatchRunner {
       batch.abort();
     }
     return this.#lockAndRun(jobs, wanted, kind);
+  }
+
+  /** Offers the first jobs to their host. The others wait for that, unless the host has to wait for a key. */
+  async #moveToHost(jobs: readonly Job[]): Promise<readonly Job[]> {
+    const { hosts, quorum } = this.deps;
+    const [{ host }] = jobs;
+    const end = jobs.findIndex((job) => job.host !== host);
+    const moving = jobs.slice(0, end < 0 ? undefined : end).filter((job) => job instanceof ProgramJob);
+    const offered = hosts.offer(this.beginForwarding() ? host : undefined, moving);
+    const stallMs = 2 * quorum.thresholds.stallCheckMs;
+    const outcome = await (end < 0 ? offered : withTimeout(quorum.world.timers, stallMs, offered));
+    if (outcome !== 'timeout') return jobs;
+    return this.#split(
+      jobs,
+      moving,
+      offered.then(() => this.#runSeparately(moving)),
+    );
   }
 
   /** The distinct keys of a large job, without the predicted ones. */
@@ -173,9 +178,10 @@ export class BatchRunner {
     kind: 'checked' | undefined,
   ): Promise<readonly Job[]> {
     const batch = new Batch(this.deps, kind);
-    const failure = await lockKeys(batch, needed, 'wait');
+    const failure = await lockForAll(batch, jobs, needed);
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();
+    if ('unhindered' in failure) return this.#split(jobs, failure.unhindered);
     return this.#fail(jobs, failure?.code === 'NotLeader' ? LEADER_GONE : failure, batch);
   }
 
@@ -246,10 +252,18 @@ export class BatchRunner {
   }
 
   async #oneByOne(jobs: readonly Job[]): Promise<readonly Job[]> {
-    const runInOrder = async (sequence: readonly Job[]): Promise<void> => {
-      for (const job of sequence) await this.#runSeparately([job]);
-    };
-    await Promise.all((jobs[0].address === undefined ? byClientAndKeys(jobs) : [jobs]).map(runInOrder));
+    if (jobs[0].address === undefined) await runEach(jobs, (job) => this.#runSeparately([job]));
+    else for (const job of jobs) await this.#runSeparately([job]);
+    return [];
+  }
+
+  /** Runs `part` apart from the other programs, each of which waits only for the earlier ones on its keys. */
+  async #split(
+    jobs: readonly Job[],
+    part: readonly Job[],
+    running = this.#runSeparately(part),
+  ): Promise<readonly Job[]> {
+    await Promise.all([running, runRemaining(jobs, part, (ready) => this.#runSeparately(ready))]);
     return [];
   }
 
@@ -266,10 +280,6 @@ export class BatchRunner {
     }
     return [];
   }
-}
-
-function isPending({ state }: Job): boolean {
-  return state !== 'ended';
 }
 
 /** Drops predicted keys that would get a job rejected for mixing strict and non-strict keys. */

@@ -140,6 +140,11 @@ export class Grants {
     return true;
   }
 
+  /** The index of the key for which the batch's latest request is queued, or -1. */
+  awaitedIndex(owner: NodeId, id: number): number {
+    return this.#locksOf(owner, id)?.awaitedIndex ?? -1;
+  }
+
   #locksOf(owner: NodeId, id: number): LockSet | undefined {
     return this.#held(owner, id)?.locks;
   }

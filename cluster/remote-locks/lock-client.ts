@@ -5,6 +5,7 @@
  *   add ─────> every leader           locks the keys if they are free. Otherwise the batch unlocks everything and uses `take`
  *   take ────> one leader at a time   waits for the locks
  *   next ────> the same leader        waits for the next step of a large batch's locks
+ *   awaited ─> the same leader        asks for which key the batch is queued
  *   more ────> a leader               locks undeclared keys
  *   release ─> a leader               unlocks, unless the commit record has done so
  *   written ─> every leader           a record that keeps its locks has its quorum
@@ -13,6 +14,7 @@
  */
 
 import { tryDecode } from '../bytes/byte-fields.js';
+import { decode, U32 } from '../bytes/codecs.js';
 import type { RowSource } from '../collections/row-source.js';
 import { LOCK_WAIT_MS_MAX, RENEW_MS } from '../executor/limits.js';
 import { LOCK_TIMEOUT, type LockSet } from '../executor/lock-set.js';
@@ -49,7 +51,7 @@ export class LockClient implements RemoteLeaders {
   begin(local: LockSet): RemoteLocks {
     const id = this.quorum.hybridClock.next();
     this.grants.register(this.self, id, local);
-    return new BatchLocks(this, id);
+    return new BatchLocks(this, id, local);
   }
 
   send(peer: Peer, query: TransactionQuery): Promise<Buffer | CallError> {
@@ -99,10 +101,13 @@ class BatchLocks implements RemoteLocks {
   readonly #granting = new Set<Peer>();
   /** The eligibility of each leader when it was first asked. */
   readonly #terms = new Map<NodeId, number>();
+  /** The request that may be queued at a leader. */
+  #waiting: { readonly peer: Peer; readonly wanted: readonly LockRequest[] } | undefined;
 
   constructor(
     private readonly client: LockClient,
     readonly id: number,
+    private readonly local: LockSet,
   ) {}
 
   async lock(peer: Peer, wanted: readonly LockRequest[], mode: 'wait' | 'try'): Promise<Granted | Failure | undefined> {
@@ -117,8 +122,10 @@ class BatchLocks implements RemoteLocks {
     this.#requested.add(peer);
     if (!this.#terms.has(peer.id)) this.#terms.set(peer.id, leaders.termOf(peer.id));
     let response: Buffer | CallError;
+    if (waits) this.#waiting = { peer, wanted };
     do response = await client.send(peer, query);
-    while (response === 'timeout' && waits && world.clock.monotonicUs() < untilUs);
+    while (response === 'timeout' && waits && !this.local.isEnded && world.clock.monotonicUs() < untilUs);
+    this.#waiting = undefined;
     if (typeof response === 'string' && isSent && isFirst) void client.keepUnlocking(peer, this.id);
     if (response === 'timeout') return LOCK_TIMEOUT;
     if (typeof response === 'string' || response.length === 0) return undefined;
@@ -129,6 +136,15 @@ class BatchLocks implements RemoteLocks {
     hybridClock.observe(granted.counter);
     this.#granting.add(peer);
     return granted;
+  }
+
+  async awaitedKey(): Promise<string | undefined> {
+    const waiting = this.#waiting;
+    if (waiting === undefined || !this.client.features.has('awaitedKeys')) return undefined;
+    const response = await this.client.send(waiting.peer, { kind: 'awaited', id: this.id });
+    if (typeof response === 'string' || waiting !== this.#waiting) return undefined;
+    const at = tryDecode(() => decode(U32, response));
+    return at === undefined ? undefined : waiting.wanted.at(at)?.address.name;
   }
 
   rowsAt(leader: Peer, key: LockedKey): RowSource {

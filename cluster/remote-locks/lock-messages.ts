@@ -24,6 +24,8 @@
  *   disown    u8 8 | id u64                          the leader must fence the transaction, then unlock
  *   next      u8 9 | as `take`                       since protocol 16: like `take`, if the transaction still holds locks at this leader
  *   written   u8 10 | id u64                         since protocol 16: the leader unlocks once it has stored the record
+ *   awaited   u8 11 | id u64                         since protocol 17: asks for which key a `take` or `next` is queued
+ *   response  index u32 among the keys of that request, or empty if it is not queued
  *   failure   as in the reply to a forwarded operation (`../routing/forward-message.ts`); the first byte is not 0
  *   key       db u8 | slot u16 | length u32 | key
  * ```
@@ -79,6 +81,7 @@ const lockQueries = withAddresses((address) => {
     disown: [8, { id: U64 }],
     next: [9, lock],
     written: [10, { id: U64 }],
+    awaited: [11, { id: U64 }],
   });
 });
 

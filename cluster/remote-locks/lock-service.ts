@@ -1,7 +1,7 @@
 /** Serves the lock requests of batches at other nodes (`QUERY_KIND.transaction`). */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
-import { encode } from '../bytes/codecs.js';
+import { encode, U32 } from '../bytes/codecs.js';
 import type { BatchDependencies } from '../executor/batch.js';
 import type { Granted, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
@@ -101,6 +101,11 @@ export function lockQueryHandler({
         grants.disowned(from, query.id);
         reply(DONE);
         break;
+      case 'awaited': {
+        const at = grants.awaitedIndex(from, query.id);
+        reply(at < 0 ? EMPTY : encode(U32, at));
+        break;
+      }
       case 'hold':
         void grants.renew(from, query.id).then((isHeld) => reply(isHeld ? DONE : EMPTY));
     }

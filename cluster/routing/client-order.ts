@@ -1,9 +1,9 @@
 /** HOT PATH. Preserves the order of one client's requests per key. */
 
-import type { QueuePosition } from '../executor/executor.js';
 import { KeyOrder } from '../executor/key-order.js';
 import type { LockTable } from '../executor/lock-table.js';
 import type { WantedKey } from '../executor/locked-key.js';
+import type { QueuePosition } from '../executor/program-queues.js';
 import type { Address } from '../ring/address.js';
 
 /** A waiting request with which later ones of its kind can be combined. */
@@ -11,8 +11,8 @@ interface Queued {
   readonly address: Address;
 }
 
-/** A pseudo-key that serializes transactions that may use undeclared keys. */
-const ANY_KEY = '\0any';
+/** A pseudo-key that serializes transactions that may use undeclared keys. No client's key has this name. */
+const ANY_KEY = '\0';
 
 /** This client's running and queued transactions on one key. */
 interface KeyTransactions {
@@ -181,7 +181,7 @@ export function orderingKeys(keys: readonly WantedKey[], mayNeedMore: boolean): 
   return held;
 }
 
-/** Keys in different databases may collide, which only causes an unnecessary wait. */
-export function orderingKey({ db, key }: Address): string {
-  return db === 0 ? key : String.fromCharCode(db) + key;
+/** The executor must see the same conflicts between a client's programs, so it is the address name. */
+export function orderingKey({ name }: Address): string {
+  return name;
 }

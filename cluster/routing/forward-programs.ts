@@ -2,7 +2,8 @@
 
 import { FieldWriter, tryDecode } from '../bytes/byte-fields.js';
 import { decode } from '../bytes/codecs.js';
-import { byClientAndKeys } from '../executor/job-groups.js';
+import { isPending } from '../executor/job.js';
+import { Conflicts } from '../executor/job-precedence.js';
 import type { ProgramJob } from '../executor/jobs.js';
 import { LOCK_WAIT_MS_MAX, RETRY_MS } from '../executor/limits.js';
 import { LEADER_GONE } from '../executor/locked-key.js';
@@ -39,11 +40,23 @@ export async function forwardPrograms(
   // would keep the keys busy and make the leader decline even more jobs.
   for (let [left, declines] = [jobs, 0]; left.length > 0 && leader.reachable(); ) {
     const statuses = await offerOnce(node, leader, left);
-    left = left.filter(({ state }) => state !== 'ended');
     if (statuses.length === 0 || statuses.includes('unsuited') || statuses.includes('wrong host')) return;
-    if (statuses.includes('busy') && clock.monotonicUs() < untilUs) await sleep(timers, RETRY_MS);
-    else if (++declines >= PROGRAM_OFFERS_MAX) return;
+    const mayWait = statuses.includes('busy') && clock.monotonicUs() < untilUs;
+    if (!(mayWait && areAllBusy(left, statuses)) && ++declines >= PROGRAM_OFFERS_MAX) return;
+    if (mayWait) await sleep(timers, RETRY_MS);
+    left = left.filter(isPending);
   }
+}
+
+/** Whether each pending job has a busy key, or must follow a job that has. */
+function areAllBusy(jobs: readonly ProgramJob[], statuses: readonly ProgramResult['status'][]): boolean {
+  const busy = new Conflicts();
+  for (const [at, job] of jobs.entries()) {
+    if (!isPending(job)) continue;
+    if (statuses[at] !== 'busy' && !busy.withClient(job)) return false;
+    busy.add(job);
+  }
+  return true;
 }
 
 /** Resolves to the statuses in the leader's response, if there is one. */
@@ -81,9 +94,12 @@ async function offerOnce(
     );
     // A read-only batch leaves no receipts, so its jobs appear not to have run. They must not be rerun after later jobs
     // from the same client.
-    const isRun = (job: ProgramJob): boolean => outcomes[jobs.indexOf(job)] !== 'not run';
-    for (const sequence of byClientAndKeys(jobs))
-      for (const job of sequence.slice(0, sequence.findLastIndex(isRun) + 1)) if (!isRun(job)) job.end(LEADER_GONE);
+    const later = new Conflicts();
+    for (const [at, job] of [...jobs.entries()].reverse()) {
+      if (outcomes[at] === 'not run' && !later.withClient(job)) continue;
+      if (outcomes[at] === 'not run') job.end(LEADER_GONE);
+      later.add(job);
+    }
   }
   for (const [at, outcome] of outcomes.entries()) {
     tickets[at].isClosed = true;

@@ -5,11 +5,12 @@ import { decode, encode } from '../bytes/codecs.js';
 import { copyOf } from '../bytes/short-bytes.js';
 import { mayHaveRows } from '../collections/key-state.js';
 import type { Batch } from '../executor/batch.js';
-import type { QueuePosition } from '../executor/executor.js';
 import { Job, type JobClient } from '../executor/job.js';
+import { Conflicts } from '../executor/job-precedence.js';
 import type { TransactionBody } from '../executor/keys.js';
 import { BUSY_MS, SHARED_KEYS_MAX } from '../executor/limits.js';
 import { NOT_LEADER, toRead, type WantedKey } from '../executor/locked-key.js';
+import type { QueuePosition } from '../executor/program-queues.js';
 import type { Tx } from '../executor/tx.js';
 import type { Failure } from '../failure.js';
 import type { TrackedRequest } from '../quorum/batches/receipts.js';
@@ -34,14 +35,12 @@ export interface ReceivedProgram {
 /** Returns undefined if this node cannot run the program. */
 export type ProgramDecoder = (request: Buffer) => ReceivedProgram | undefined;
 
-/**
- * Per-client state for one forwarded message. Once a job fails, the client's remaining jobs do not start, so the origin
- * node can run them in order.
- */
+/** Per-client state for one forwarded message. */
 class RemoteClient implements JobClient {
   uncommittedJobs = 0;
-  hasFailed = false;
   position: QueuePosition | undefined;
+  /** The jobs that have not committed here, or may not have. */
+  readonly failed: ReceivedJob[] = [];
 }
 
 class ReceivedJob extends Job implements ProgramResult {
@@ -49,10 +48,15 @@ class ReceivedJob extends Job implements ProgramResult {
   status: ProgramResult['status'] = 'unsuited';
   reply = NO_REPLY;
   #batch: Batch | undefined;
+  #isSkipped = false;
+  /** Set once the job has failed. */
+  #conflicts: Conflicts | undefined;
 
   constructor(
     private readonly node: RoutingDependencies,
     override readonly client: RemoteClient,
+    /** Its index in the message. */
+    private readonly at: number,
     private readonly program: ReceivedProgram | undefined,
     private readonly done: () => void,
   ) {
@@ -61,13 +65,18 @@ class ReceivedJob extends Job implements ProgramResult {
   }
 
   run(tx: Tx): void {
-    this.client.hasFailed ||= isPast(this.notAfterUs, this.node.quorum);
-    if (this.client.hasFailed) tx.end();
+    this.#isSkipped ||= isPast(this.notAfterUs, this.node.quorum) || this.#followsFailure;
+    if (this.#isSkipped) tx.end();
     else this.program?.run(tx, () => tx.end());
   }
 
+  /** Such a job does not start, so that the origin can run its client's jobs in order. */
+  get #followsFailure(): boolean {
+    return this.client.failed.some((job) => job.at < this.at && job.#conflicts?.withClient(this) === true);
+  }
+
   override declines({ needs, needsOwnBatch, missing }: Tx, batch: Batch): boolean {
-    if (this.client.hasFailed) return true;
+    if (this.#isSkipped || this.#followsFailure) return true;
     if (needs !== undefined && this.node.executor.hosts.isWrongHost(this, batch, needs)) {
       this.status = 'wrong host';
       return true;
@@ -115,7 +124,10 @@ class ReceivedJob extends Job implements ProgramResult {
   protected ended(failure: Failure | undefined): void {
     if (failure === undefined) this.status = 'committed';
     else if (mayHaveWritten(failure)) this.status = 'unknown';
-    this.client.hasFailed ||= failure !== undefined;
+    if (failure !== undefined) {
+      this.#conflicts = new Conflicts([this]);
+      this.client.failed.push(this);
+    }
     this.done();
   }
 }
@@ -155,7 +167,7 @@ export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramD
     };
     for (const { id, client: first, mayNeedMore, request } of programs) {
       const client = jobs.at(first)?.client ?? new RemoteClient();
-      const job = new ReceivedJob(node, client, decodeProgram(request), done);
+      const job = new ReceivedJob(node, client, jobs.length, decodeProgram(request), done);
       const end = (): void => receipts.end(tracked);
       const tracked: TrackedRequest = { origin, id, confirmed, peersKnown, end, writeReply: (to) => to.raw(job.reply) };
       jobs.push(job);

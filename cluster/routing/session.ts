@@ -5,7 +5,7 @@
 
 import type { CommandRequest } from '../collections/key-command.js';
 import { mayHaveRows } from '../collections/key-state.js';
-import type { Executor, QueuePosition } from '../executor/executor.js';
+import type { Executor } from '../executor/executor.js';
 import type { Job, JobClient } from '../executor/job.js';
 import { CommandsJob, ProgramJob, UpdateJob } from '../executor/jobs.js';
 import type {
@@ -21,6 +21,7 @@ import type {
 } from '../executor/keys.js';
 import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from '../executor/limits.js';
 import type { WantedKey } from '../executor/locked-key.js';
+import type { QueuePosition } from '../executor/program-queues.js';
 import type { StrictKeys } from '../executor/strict-keys.js';
 import { countReachable, type Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';

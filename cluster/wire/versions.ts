@@ -28,6 +28,8 @@ export const FEATURE_VERSIONS = {
   relativeTtls: 17,
   /** A leader tells the replicas which request a plain write belongs to, so that it takes effect once. */
   putReceipts: 17,
+  /** A leader tells a batch for which key its lock request is queued. */
+  awaitedKeys: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

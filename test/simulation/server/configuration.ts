@@ -6,7 +6,8 @@ import type { Prng } from '../prng.js';
 import { ROW } from '../small-cluster.js';
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 5, 6, 7];
-const SMALL_THRESHOLDS: Readonly<Record<Exclude<keyof Thresholds, 'patchSavesBytesMin'>, readonly number[]>> = {
+type DrawnThreshold = Exclude<keyof Thresholds, 'patchSavesBytesMin' | 'stallCheckMs'>;
+const SMALL_THRESHOLDS: Readonly<Record<DrawnThreshold, readonly number[]>> = {
   keyJobsMax: [1, 2, 5],
   programJobsMax: [1, 2, 5],
   sharedWritesMax: [1, 3, 8],
@@ -89,6 +90,8 @@ export function drawConfiguration(random: Prng, nodes = random.pick(NODE_COUNTS)
     .map(([name, values]) => [name, random.pick(values)]);
   // Even a patch that is longer than its row.
   if (smallShare > 0) thresholds.push(['patchSavesBytesMin', -1_000]);
+  // Even a round trip counts as a stall.
+  if (smallShare === 1) thresholds.push(['stallCheckMs', 2]);
   return {
     nodes,
     keyspace: { ...ROW, n, r, w, durability: random.chance(0.2) ? 'fsync' : 'log', sloppy: random.chance(0.85) },

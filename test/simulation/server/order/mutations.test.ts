@@ -1,4 +1,5 @@
 /** Bugs in the order of commands and messages. */
+import { Conflicts } from '../../../../cluster/executor/job-precedence.js';
 import { isReachable } from '../../../../cluster/placement/target.js';
 import { BatchReplica } from '../../../../cluster/quorum/batches/batch-replica.js';
 import { placementOf } from '../../../../cluster/quorum/key-placement.js';
@@ -50,6 +51,27 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
       stubMethod(t, ClusterPubSub.prototype, 'receivers', function (this: ClusterPubSub, ...args) {
         for (const { kind, channel, message } of diverted.splice(0)) this.publish(kind, channel, message);
         return receivers.apply(this, args);
+      });
+    },
+  },
+  'jobs that wait for all others of their batch and queue': {
+    expected: /^waited for other keys/,
+    firstSeed: 13,
+    plant(t) {
+      const { add } = Conflicts.prototype;
+      stubMethod(t, Conflicts.prototype, 'add', function (this: Conflicts, job) {
+        add.call(this, job);
+        this.withAny = () => true;
+      });
+    },
+  },
+  'an UNSUBSCRIBE that replies before the other nodes know of it': {
+    expected: /^departed subscriber counted/,
+    firstSeed: 3,
+    plant(t) {
+      stubMethod(t, ClusterPubSub.prototype, 'withdrawn', function (this: ClusterPubSub, topics, done) {
+        this.changed(topics);
+        done();
       });
     },
   },

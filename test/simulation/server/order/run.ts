@@ -13,6 +13,7 @@ import { caching } from '../workloads/caching.js';
 import { contextWrites } from '../workloads/context-writes.js';
 import { EVENT_CLASSES } from '../workloads/expiry-events.js';
 import { failFocusAtWork } from '../workloads/failing-leaders.js';
+import { heldKeys } from '../workloads/held-keys.js';
 import { fullOrder, histories, polledKeys } from '../workloads/histories.js';
 import { locks } from '../workloads/locks.js';
 import { messages } from '../workloads/messages.js';
@@ -39,6 +40,7 @@ const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
   [readChains, 2],
   [patchedHashes, 2],
   [ownWrites, 1],
+  [heldKeys, 1],
 ];
 const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));
 export const ORDER_WORKLOADS = new Map(
@@ -74,10 +76,7 @@ export function simulateOrder({
   const faults = faultsOf(solo, drawnFaults, random);
   const drawn = [...new Set([random.pick(WORKLOADS), random.pick(WORKLOADS)])];
   const chosen = solo?.create ?? ORDER_WORKLOADS.get(orderWorkload ?? '');
-  // Pools assume that nothing fails.
-  const workloads = (chosen ? [chosen] : drawn).map((create) =>
-    event === 'fault' && [workerPools, consumerGroups].includes(create) ? blockedClients : create,
-  );
+  const workloads = (chosen ? [chosen] : drawn).map((create) => suitedTo(event, create));
   const replicated = workloads.includes(readChains) ? withFiveReplicas(overlapping) : overlapping;
   const configuration = event === 'share' ? withCacheKeyspace(random, replicated) : replicated;
   return runWorkloads({ random, configuration, faults, workloads, print }, async (stage, burst) => {
@@ -91,6 +90,12 @@ export function simulateOrder({
     for (const kind of faults) await injectFault(stage, kind, burst);
     if (event === 'join' || event === 'fault' || random.chance(0.25)) await stalledBurst();
   });
+}
+
+/** Pools assume that nothing fails, and the bound on waiting that no leader changes. */
+function suitedTo(event: string, create: CreateWorkload): CreateWorkload {
+  if (event === 'fault' && [workerPools, consumerGroups].includes(create)) return blockedClients;
+  return event !== 'nothing' && create === heldKeys ? locks : create;
 }
 
 function drawOverlappingQuorums(random: Prng): Configuration {
