@@ -59,8 +59,7 @@ export class ClientOrder extends KeyOrder {
   }
 
   lastQueuedOn(address: Address): Queued | undefined {
-    const last = this.#lastQueued.size === 0 ? undefined : this.#lastQueued.get(orderingKey(address));
-    return last?.address.db === address.db ? last : undefined;
+    return this.#lastQueued.size === 0 ? undefined : this.#lastQueued.get(orderingKey(address));
   }
 
   /** Whether a batch has locked the key at this node. The client's later requests on the key wait too. */

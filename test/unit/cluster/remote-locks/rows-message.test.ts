@@ -1,7 +1,7 @@
 import test from 'ava';
 import { MalformedFields } from '../../../../cluster/bytes/byte-fields.js';
 import { decode, encode } from '../../../../cluster/bytes/codecs.js';
-import { decodeGranted, encodeGranted } from '../../../../cluster/remote-locks/lock-messages.js';
+import { decodeGranted, encodeGranted, encodeLockQuery } from '../../../../cluster/remote-locks/lock-messages.js';
 import {
   NAMED_ROWS,
   RANGE_ROWS,
@@ -65,4 +65,8 @@ test('a lock grant carries the leader’s row metadata', (t) => {
   const key = { address: owner, object, actor: Buffer.alloc(8, 1), absentOrigin: undefined, summary, atLeader };
   const granted = { counter: 6, keys: [key] };
   t.deepEqual(decodeGranted(encodeGranted(granted), [{ address: owner, reads: true }]), granted);
+});
+
+test('the request for the key that a batch awaits has a fixed layout', (t) => {
+  t.deepEqual(encodeLockQuery({ kind: 'awaited', id: 5 }, 16), bytesOf('0b 0500000000000000'));
 });

@@ -244,7 +244,7 @@ test('queued increments of a key are sent as one sum, and each gets its own resu
   );
 });
 
-test('increments of different keys with similar address names are not summed', async (t) => {
+test('increments of different keys with similar address names are neither summed nor ordered', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.modify('k', by(1), 'first', 1);
@@ -252,14 +252,11 @@ test('increments of different keys with similar address names are not summed', a
   client.modify('\u0001k', by(3), 'of database 0');
   client.modify('k', by(4), 'third', 1);
   const { forwards } = scripted.peer(2);
-  for (const expected of [1n, 2n, 3n, 4n]) {
+  await scripted.advance(0);
+  t.like(decodeRequest(forwards[1].body, PARTITIONS), { address: { db: 0 }, change: { by: { units: 3n } } });
+  for (const sent of forwards) {
+    sent.reply(replyWith({ previous: Buffer.from('9') }));
     await scripted.advance(0);
-    const sent = forwards.at(-1);
-    t.like(sent && decodeRequest(sent.body, PARTITIONS), {
-      address: { db: expected === 3n ? 0 : 1 },
-      change: { by: { units: expected } },
-    });
-    sent?.reply(replyWith({ previous: Buffer.from('9') }));
   }
   t.is(client.outcomes.length, 4);
 });

@@ -1,4 +1,5 @@
 /** Publishers and subscribers at different nodes of one cluster. */
+import { createConnection } from 'node:net';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
@@ -60,6 +61,18 @@ test('a confirmed subscription applies to the very next PUBLISH on any node', as
     await subscriber.subscribe(`next ${round}`);
     t.is(await connect((round + 1) % 3).publish(`next ${round}`, 'x'), 1);
   }
+});
+
+test('no node counts a subscription that a transaction has ended', async (t) => {
+  const socket = createConnection(nodeAt(0).port);
+  t.teardown(() => socket.destroy());
+  let received = '';
+  socket.on('data', (bytes) => {
+    received += bytes;
+  });
+  socket.write('MULTI\r\nSUBSCRIBE brief\r\nUNSUBSCRIBE brief\r\nECHO end\r\nEXEC\r\n');
+  await waitUntil('EXEC replies', DEADLINE_MS, async () => received.endsWith('end\r\n') || received);
+  t.is(await connect(1).publish('brief', 'x'), 0);
 });
 
 test('patterns and shard channels work across nodes, with one delivery per subscription', async (t) => {
