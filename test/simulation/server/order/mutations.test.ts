@@ -6,7 +6,9 @@ import { placementOf } from '../../../../cluster/quorum/key-placement.js';
 import { ClientOrder } from '../../../../cluster/routing/client-order.js';
 import { ClientPuts } from '../../../../cluster/routing/client-puts.js';
 import { LeaderRequest, type Transport } from '../../../../cluster/routing/leader-request.js';
+import { PutRequest } from '../../../../cluster/routing/put-request.js';
 import { ClusterPubSub } from '../../../../cluster/services/pubsub/cluster-pubsub.js';
+import { Upgrade } from '../../../../cluster/upgrade/upgrade.js';
 import { JobContext } from '../../../../server/net/connection/job-context.js';
 import type { Outgoing } from '../../../../server/net/connection/transaction.js';
 import { stubMethod } from '../../stub-method.js';
@@ -36,6 +38,24 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
         const puts = new ClientPuts({ node, send: transport.send.bind(transport) }, new ClientOrder());
         Reflect.apply(put, puts, [address, context, written, state, done]);
       });
+    },
+  },
+  "a TTL that starts when the client's node parses the command": {
+    expected: /^(?:writes not serializable|key not linearizable)(?!.* events ).* PX /s,
+    firstSeed: 1,
+    plant(t) {
+      const { has } = Upgrade.prototype;
+      stubMethod(t, Upgrade.prototype, 'has', function (this: Upgrade, feature) {
+        return feature !== 'relativeTtls' && has.call(this, feature);
+      });
+    },
+  },
+  'a plain SET that is repeated after its leader fails': {
+    expected: /^SET took effect twice/,
+    firstSeed: 4,
+    plant(t) {
+      const prototype = PutRequest.prototype as unknown as { outcomeOf(): Promise<string> };
+      stubMethod(t, prototype, 'outcomeOf', async () => 'not run');
     },
   },
   'a transaction that publishes before it commits': {
