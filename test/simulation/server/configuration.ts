@@ -51,6 +51,8 @@ export interface Configuration {
   readonly stallUsMax: number;
   /** How long a reading of the clock takes. Unless it is 0, time passes during a script. */
   readonly clockReadUs: number;
+  /** See `InterruptibleProcess`. Needs a `clockReadUs` of 0. */
+  readonly hasExactClocks?: boolean;
   /** See `InterruptibleProcess`. */
   readonly cpuUsPerByte?: number;
   /** Keys per second of hinted handoff and other background work. */

@@ -25,6 +25,8 @@ export class InterruptibleProcess {
   onClockRead: (() => void) | undefined;
   /** The CPU time that a byte from another node takes. The tick's output, and all later events, wait for that time. */
   cpuUsPerByte = 0;
+  /** A node calibrates its clock in whole milliseconds, so it lags by a fraction of one unless this is set. */
+  hasExactClock = false;
   /** Whether requests of clients run during a pause, and so before the timers and messages that reveal it. */
   servesWhilePaused = false;
   readonly world: World;
@@ -43,7 +45,7 @@ export class InterruptibleProcess {
     const epochMs = (): number => world.clock.nowMs() - Math.floor(scheduler.nowUs / 1000);
     this.world = {
       ...world,
-      clock: { nowMs: () => epochMs() + Math.floor(this.#readClock() / 1000), monotonicUs: () => this.#readClock() },
+      clock: { nowMs: () => epochMs() + this.#readClockMs(), monotonicUs: () => this.#readClock() },
       timers: this.#timersOn(world.timers),
       transport: this.#transportOn(world.transport),
     };
@@ -77,6 +79,13 @@ export class InterruptibleProcess {
       });
     }
     this.#owedUs += Math.ceil(this.cpuUsPerByte * (READ_BYTES.fixed + Math.min(bytes, READ_BYTES.max)));
+  }
+
+  #readClockMs(): number {
+    const { incarnation } = this;
+    if (this.hasExactClock && !incarnation.hasOpened)
+      incarnation.frozenUntilUs = Math.ceil(this.#eventUs / 1000) * 1000;
+    return Math.floor(this.#readClock() / 1000);
   }
 
   #readClock(): number {

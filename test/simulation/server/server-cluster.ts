@@ -46,6 +46,7 @@ export class ServerCluster {
           assert(machine.incarnation !== undefined);
           const process = new InterruptibleProcess(this.small.scheduler, machine.incarnation, world, clockReadUs);
           process.cpuUsPerByte = configuration.cpuUsPerByte ?? 0;
+          process.hasExactClock = configuration.hasExactClocks === true;
           this.#processes.set(machine, process);
           return process.world;
         },

@@ -33,8 +33,6 @@ export async function joinDuring(stage: Stage, burst: Burst): Promise<void> {
     };
   };
 
-  // A node calibrates its clock in whole milliseconds, so it would otherwise lag behind the others.
-  await stage.sleep(1_000 - (stage.nowUs % 1_000));
   const joiner = cluster.add();
   const { machines } = cluster.small;
   cluster.isThrottled = false;

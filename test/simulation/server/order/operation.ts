@@ -1,6 +1,6 @@
 /** The atomic steps of a history, and their effect on the model of Redis. */
 import { Instant, type Interval, notBefore } from './instant.js';
-import { type Data, ModelDatabase, type Words } from './model-database.js';
+import { type Data, ModelDatabase, WHOLE_KEY, type Words } from './model-database.js';
 import { afterInstant, type Outcome, outcomesOfTime } from './passing-time.js';
 import { DUMP, isRead, keysOf, run } from './redis-model.js';
 
@@ -37,8 +37,8 @@ export interface Operation {
 
 export interface State {
   readonly data: Data;
-  /** By `connection key`, whether a watched key has changed. */
-  readonly watches: Readonly<Record<string, boolean>>;
+  /** By `connection key`, whether a watched key has changed. Undefined if `EXEC` may decide either way. */
+  readonly watches: Readonly<Record<string, boolean | undefined>>;
   /** By `connection sequence reply`, how many parts of a request have had that reply. */
   readonly counts: Readonly<Record<string, number>>;
   /** By key, the earliest instant of its next operation. */
@@ -92,14 +92,19 @@ function advanced(state: State, keys: Words, toMs: number): State {
   return { ...state, clocksMs: { ...state.clocksMs, ...Object.fromEntries(behind.map((key) => [key, toMs])) } };
 }
 
-function withChanges(watches: State['watches'], keys: ReadonlySet<string>): State['watches'] {
-  return Object.fromEntries(Object.entries(watches).map(([name, was]) => [name, was || keys.has(name.split(' ')[1])]));
+function withChanges(watches: State['watches'], keys: readonly string[], isNoticed?: true): State['watches'] {
+  const entries = Object.entries(watches);
+  return Object.fromEntries(
+    entries.map(([name, was]) => [name, keys.includes(name.split(' ')[1]) ? was || isNoticed : was]),
+  );
 }
 
 function afterLosses(state: State, { data, losses }: Outcome): State {
   if (losses.length === 0) return state;
-  let next = { ...state, data, watches: withChanges(state.watches, new Set(losses.map(({ key }) => key))) };
+  let next = { ...state, data };
   for (const { key, name, deadline } of losses) {
+    // In Redis, `WATCH` notices that a field has expired only once the field was removed.
+    next.watches = withChanges(next.watches, [key], name === WHOLE_KEY || undefined);
     if (deadline === undefined) continue;
     const expiries = next.expiries && { ...next.expiries, [key]: [...(next.expiries[key] ?? []), name].sort() };
     next = { ...advanced(next, [key], deadline.minMs), expiries };
@@ -132,7 +137,7 @@ function runCommands(state: State, op: Operation, bounds: Interval): State | und
   const keys = op.commands.flatMap(keysOf);
   const data = afterInstant(db.data, keys, db.now);
   if (isReadOnly(op)) return data === state.data && counts === state.counts ? state : { ...state, data, counts };
-  const watches = withChanges(state.watches, db.touched);
+  const watches = withChanges(state.watches, [...db.touched], true);
   return advanced({ ...state, data, counts, watches }, keys, db.now.bounds.minMs);
 }
 

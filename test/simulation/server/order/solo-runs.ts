@@ -21,7 +21,7 @@ export interface SoloRun {
 }
 
 /** All nodes agree on the time. */
-const WITH_CLOCK = { settings: () => ({ clockReadUs: 0 }), faults: [] };
+const WITH_CLOCK = { settings: () => ({ clockReadUs: 0, hasExactClocks: true }), faults: [] };
 
 /** Little is promised about a failed leader unless the quorums can spare it. */
 function withSpareNode(drawn: Configuration): Partial<Configuration> {
