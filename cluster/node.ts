@@ -259,6 +259,11 @@ export class ClusterNode {
     this.replica.expiry.onExpired = listener && keys.keyExpired;
   }
 
+  /** Keeps the key's tombstone from being reaped, on all nodes, until the returned function is called. */
+  holdTombstone(address: Address): () => void {
+    return this.#parts.repair.localReaping.holds.hold(address);
+  }
+
   /** Like `onExpired`, for hash fields. */
   onFieldsExpired(listener: FieldListener | undefined): void {
     this.#parts.clients.expiryEvents.fields.setListener(listener);

@@ -56,7 +56,7 @@ export class RepairServices {
       // Only a node that was down for longer than the grace period waits for old orphans.
       identity.quarantine === undefined ? undefined : () => !leaders.isCaughtUp,
     );
-    const rounds = new ReapingRounds(routes, keyspaces, this.localReaping);
+    const rounds = new ReapingRounds(routes, keyspaces, this.localReaping, upgrade);
     this.rounds = rounds;
     this.reaper = new TombstoneReaper(
       { world, hybridClock, replica, routes, keyspaces, throttle, rounds, site: quorum.site },

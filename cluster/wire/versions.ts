@@ -30,6 +30,8 @@ export const FEATURE_VERSIONS = {
   putReceipts: 17,
   /** A leader tells a batch for which key its lock request is queued. */
   awaitedKeys: 17,
+  /** Before old tombstones are reaped, every node is asked whether its clients watch the keys. */
+  reapingHolds: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

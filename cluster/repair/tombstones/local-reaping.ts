@@ -20,10 +20,12 @@ import {
   ROUND_DROP_YOUNG,
   ROUND_HELD,
   ROUND_HELD_YOUNG,
+  ROUND_UNWATCHED,
   ROUNDS,
 } from './reap-request.js';
 import type { ReapTimes } from './reap-times.js';
 import { isReapable } from './reapable.js';
+import { ReapingHolds } from './reaping-holds.js';
 
 /** The extra safeguards needed to reap tombstones before the grace period ends. */
 export interface EarlyReaping {
@@ -36,6 +38,8 @@ export interface EarlyReaping {
 }
 
 export class LocalReaping {
+  readonly holds = new ReapingHolds();
+
   /** For `ageMs`, see `reapingAgeMs`. Without `early`, only tombstones of that age can be reaped. */
   constructor(
     private readonly clock: Clock,
@@ -55,6 +59,7 @@ export class LocalReaping {
    * from memory and store.
    */
   async runRound(round: number, partition: Partition, candidates: readonly Candidate[]): Promise<boolean[]> {
+    if (round === ROUND_UNWATCHED) return candidates.map(({ address }) => !this.holds.has(address));
     const isOld = round === ROUND_HELD || round === ROUND_DROP;
     // Reaping would make fallbacks drop the old orphans that a catch-up waits for.
     const isRefused =
@@ -117,6 +122,12 @@ export class LocalReaping {
     respond: (yes: boolean) => void,
   ): void {
     const { address } = candidate;
+    const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
+    // A watch that began after the first round has seen this tombstone, and does not need it.
+    if (!drops && this.holds.has(address)) {
+      respond(false);
+      return;
+    }
     if (round === ROUND_ABSENT) {
       respond(held === null && this.#isAtRest(address) && this.early?.isHandingOff(address) === false);
       return;
@@ -129,7 +140,6 @@ export class LocalReaping {
       (isYoung
         ? newestLiveSibling(held, nowMs) < 0 && this.#isAtRest(address)
         : isReapable(held, nowMs, this.hybridClock, this.ageMs));
-    const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
     if (!canReap || !drops) respond(canReap);
     else if (!this.#dropOne(candidate, respond)) respond(false);
   }

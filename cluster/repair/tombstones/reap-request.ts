@@ -6,7 +6,8 @@
  *   response:  count × u8: 1, yes; 0, no                       (empty: malformed request)
  *   round:     1: do you hold exactly this version, and is it old enough?   2: drop it
  *              3: do you hold exactly this version, of any age?             4: drop it
- *              5: do you hold no version of this key?
+ *              5: do you hold no version of this key?                 6: is the key unwatched? (since protocol 17)
+ *              A node whose client watches the key also answers no in rounds 1, 3 and 5.
  *   key:       length u32, then that many bytes
  * ```
  */
@@ -31,7 +32,15 @@ export const ROUND_DROP = 2;
 export const ROUND_HELD_YOUNG = 3;
 export const ROUND_DROP_YOUNG = 4;
 export const ROUND_ABSENT = 5;
-export const ROUNDS: readonly number[] = [ROUND_HELD, ROUND_DROP, ROUND_HELD_YOUNG, ROUND_DROP_YOUNG, ROUND_ABSENT];
+export const ROUND_UNWATCHED = 6;
+export const ROUNDS: readonly number[] = [
+  ROUND_HELD,
+  ROUND_DROP,
+  ROUND_HELD_YOUNG,
+  ROUND_DROP_YOUNG,
+  ROUND_ABSENT,
+  ROUND_UNWATCHED,
+];
 
 export interface ReapRequest {
   readonly round: number;

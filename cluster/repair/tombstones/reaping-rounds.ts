@@ -10,6 +10,7 @@ import type { Partition } from '../../ring/slots.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
+import type { Features } from '../../wire/versions.js';
 import type { LocalReaping } from './local-reaping.js';
 import {
   type Candidate,
@@ -19,6 +20,7 @@ import {
   ROUND_DROP_YOUNG,
   ROUND_HELD,
   ROUND_HELD_YOUNG,
+  ROUND_UNWATCHED,
 } from './reap-request.js';
 
 export class ReapingRounds {
@@ -29,6 +31,7 @@ export class ReapingRounds {
     private readonly routes: Routes,
     private readonly keyspaces: Keyspaces,
     private readonly local: LocalReaping,
+    private readonly features: Features,
   ) {}
 
   /**
@@ -66,8 +69,16 @@ export class ReapingRounds {
     if (otherSites !== undefined) held = await otherSites.agreed(ROUND_DROP, await otherSites.agreed(ROUND_HELD, held));
     // Check the other nodes after the primaries: once those hold the tombstone, they can no longer spread an older
     // value.
-    const others = isEarly ? peersOf(targets.slice(primaryCount)) : [];
-    const dropped = await agreed(drop, partition, primaries, await agreed(ROUND_ABSENT, partition, others, held));
+    const others = peersOf(targets.slice(primaryCount));
+    if (isEarly) held = await agreed(ROUND_ABSENT, partition, others, held);
+    else if (this.features.has('reapingHolds'))
+      held = await agreed(
+        ROUND_UNWATCHED,
+        partition,
+        others.filter((peer) => peer.reachable()),
+        held,
+      );
+    const dropped = await agreed(drop, partition, primaries, held);
     if (dropped.length > 0) await this.local.runRound(drop, partition, dropped);
   }
 }

@@ -15,7 +15,7 @@ import {
   WATCHED_KEYS_MAX,
 } from '../../net/connection/limits.js';
 import { ReplySlot } from '../../net/connection/reply-queue.js';
-import { type Outgoing, QueuedRequests, type WatchedKey, WatchedKeys } from '../../net/connection/transaction.js';
+import { type Outgoing, QueuedRequests, type WatchedKey } from '../../net/connection/transaction.js';
 import { repliesSynchronously } from '../../protocol/catalog/described-command.js';
 import { RELEASE } from '../../protocol/catalog/order-class.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
@@ -73,16 +73,19 @@ const exec: Handler = (call) => {
   const show = (): void => {
     if (server.monitors.isOn && command !== undefined) server.monitors.feed(connection, command, args);
   };
-  if (transaction !== undefined) connection.endTransaction();
   if (transaction === undefined || transaction.isAborted) {
+    if (transaction !== undefined) connection.endTransaction();
     show();
     return refuse(server, slot, transaction === undefined ? WITHOUT_MULTI : EXEC_ABORT);
   }
   const { requests } = transaction;
   for (const request of requests) {
     const elsewhere = homeErrorOfRequest(server, request);
-    if (elsewhere !== undefined) fail(`EXECABORT Transaction discarded because of: ${elsewhere}`, 'latin1');
+    if (elsewhere === undefined) continue;
+    connection.endTransaction();
+    fail(`EXECABORT Transaction discarded because of: ${elsewhere}`, 'latin1');
   }
+  const endWatch = connection.submitTransaction();
   const { keys } = watched;
   const execReplies = connection.replies.newBuffer();
   execReplies.resp = slot.resp;
@@ -96,6 +99,7 @@ const exec: Handler = (call) => {
       return;
     }
     runTransaction(call, execReplies, { requests, watched: keys }, found.value, (outcome) => {
+      endWatch();
       show();
       if (outcome instanceof CommandError) return refuse(server, slot, outcome.text);
       if (outcome === 'changed') slot.out.nullArray();
@@ -285,12 +289,15 @@ const watch: Handler = (call) => {
   if (!watched.reserve(args.slice(1))) {
     fail(`ERR a client may watch at most ${WATCHED_KEYS_MAX} keys, totalling at most ${WATCHED_BYTES_MAX} bytes`);
   }
+  const addresses = args.slice(1).map((key) => job.keys.addressOf(db, key));
+  if (!connection.isDisconnected)
+    for (const address of addresses) watched.holds.push(server.node.holdTombstone(address));
   const gather = new Gather<WatchedKey>(call, args.length - 1, (keys) => {
     for (const key of keys) if (key !== undefined) watched.keys.push(key);
     return OK;
   });
   gather.send((index) => {
-    const address = job.keys.addressOf(db, args[index + 1]);
+    const address = addresses[index];
     const program: Program<KeySnapshot> = (keys) => snapshotKey(server, keys, address);
     runProgram(job.keys, program, (mark) => {
       if (mark instanceof CommandError) gather.arrived(index, mark.failure, undefined);
@@ -300,7 +307,7 @@ const watch: Handler = (call) => {
 };
 
 const unwatch: Handler = ({ connection, slot }) => {
-  connection.watched = new WatchedKeys();
+  connection.unwatch();
   respond(slot, OK);
 };
 

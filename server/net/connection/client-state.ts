@@ -53,6 +53,8 @@ export class ClientState extends Caller {
   /** Set while the commands of `EXEC` run. They use their own context, not that of the connection. */
   execution: Execution | undefined = undefined;
   watched = new WatchedKeys();
+  /** The watches of the transactions in flight. */
+  #checked: Set<WatchedKeys> | undefined;
   /** Set by `MONITOR`. */
   isMonitor = false;
   /** Set by `DYNAMO FOLLOW AS`, which lets the client write the data being replicated from an external source. */
@@ -105,6 +107,28 @@ export class ClientState extends Caller {
   /** Discards the queued commands and watched keys. */
   endTransaction(): void {
     this.transaction = undefined;
+    this.unwatch();
+  }
+
+  unwatch(): void {
+    this.watched.release();
     this.watched = new WatchedKeys();
+  }
+
+  /** Like `endTransaction`, but keeps watching until the returned function is called. */
+  submitTransaction(): () => void {
+    const { watched } = this;
+    this.transaction = undefined;
+    this.watched = new WatchedKeys();
+    if (watched.holds.length > 0) this.#checked = (this.#checked ?? new Set<WatchedKeys>()).add(watched);
+    return () => {
+      this.#checked?.delete(watched);
+      watched.release();
+    };
+  }
+
+  protected releaseWatches(): void {
+    this.watched.release();
+    for (const watched of this.#checked ?? []) watched.release();
   }
 }

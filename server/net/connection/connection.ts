@@ -211,6 +211,7 @@ export class ClientConnection extends ClientState {
     this.block?.abandon?.();
     this.subscriptions?.end();
     this.tracker?.end();
+    this.releaseWatches();
     this.#notifySent();
     this.context.onDisconnected(this, reason);
     if (this.#isSocketClosed) this.context.onSocketClosed(this);

@@ -32,6 +32,8 @@ export interface WatchedKey {
 /** The keys that a client watches until its next `EXEC`. */
 export class WatchedKeys {
   readonly keys: WatchedKey[] = [];
+  /** For each key, ends the hold on its tombstone. */
+  readonly holds: (() => void)[] = [];
   #count = 0;
   #bytes = 0;
 
@@ -47,6 +49,10 @@ export class WatchedKeys {
     this.#count += names.length;
     this.#bytes = bytes;
     return true;
+  }
+
+  release(): void {
+    for (const end of this.holds.splice(0)) end();
   }
 }
 

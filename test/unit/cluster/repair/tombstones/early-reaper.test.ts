@@ -42,7 +42,7 @@ async function open(
       },
     );
     node.queries.on(QUERY_KIND.reap, local.answer);
-    const rounds = new ReapingRounds(routes, node.keyspaces, local);
+    const rounds = new ReapingRounds(routes, node.keyspaces, local, { has: () => true });
     new EarlyReaper(cluster.world, replica, node.keyspaces, rounds, node.throttle, isOn).start();
   }
   return cluster;

@@ -170,7 +170,7 @@ export class ReapingNode {
       routes,
       keyspaces: this.keyspaces,
       throttle: this.throttle,
-      rounds: new ReapingRounds(routes, this.keyspaces, local),
+      rounds: new ReapingRounds(routes, this.keyspaces, local, { has: () => true }),
     };
     return new TombstoneReaper(
       { ...parts, site: new SiteView(GRACE_MS, this.keyspaces, () => true) },

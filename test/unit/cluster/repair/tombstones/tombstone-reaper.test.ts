@@ -92,7 +92,7 @@ for (const position of [1, 2]) {
   });
 }
 
-test('only the first primary starts reaping, and fallbacks are not involved', async (t) => {
+test('only the first primary starts reaping, and fallbacks are asked once and keep their rows', async (t) => {
   const cluster = await ReapingCluster.open({ nodes: 4 });
   await cluster.hold('k', objectOf({ writtenMs: longAgo(cluster.world) }));
   const [first, second] = cluster.nodes.map((node) => node.reaper());
@@ -103,7 +103,7 @@ test('only the first primary starts reaping, and fallbacks are not involved', as
   t.is(cluster.node(1).throttle.units, 0);
   await cluster.world.timers.until(first?.scan() ?? Promise.reject());
   t.deepEqual(cluster.holders('k'), [3]);
-  t.is(queryCount, 0);
+  t.is(queryCount, 1);
 });
 
 test('a partition is not reaped while any primary knows that it is moving', async (t) => {
