@@ -254,9 +254,9 @@ export class ClusterNode {
    * the listener.
    */
   onExpired(listener: ((address: Address) => void) | undefined): void {
-    const { keys } = this.#parts.clients.expiryEvents;
+    const { keys, referrals } = this.#parts.clients.expiryEvents;
     keys.setListener(listener);
-    this.replica.expiry.onExpired = listener && keys.keyExpired;
+    this.replica.expiry.onExpired = listener && referrals.keyExpired;
   }
 
   /** Keeps the key's tombstone from being reaped, on all nodes, until the returned function is called. */

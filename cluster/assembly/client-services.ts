@@ -2,6 +2,7 @@
 
 import type { CatchUp } from '../repair/anti-entropy/catch-up.js';
 import { ExpiryNotifier } from '../repair/tombstones/expiry-notifier.js';
+import { ExpiryReferrals } from '../repair/tombstones/expiry-referrals.js';
 import { FieldNotifier } from '../repair/tombstones/field-notifier.js';
 import { BlockedClients } from '../services/blocking/blocked-clients.js';
 import { Copies } from '../services/copies.js';
@@ -48,11 +49,13 @@ export function assembleScans(base: NodeBase, { quorum }: QuorumServices, core: 
   return { leadership, windows, walk: new KeyspaceWalk(quorum, responder, core.openSession()) };
 }
 
-export function assembleExpiryEvents(base: NodeBase, { quorum }: QuorumServices) {
+export function assembleExpiryEvents(base: NodeBase, { quorum }: QuorumServices, { routing, verdicts }: Core) {
   const { keyspaces, membership, peers, queries, world } = base;
   const keys = new ExpiryNotifier(world, peers, quorum.routes, keyspaces, membership.self.id);
   queries.on(QUERY_KIND.expired, keys.answer);
-  return { keys, fields: new FieldNotifier(quorum) };
+  const referrals = new ExpiryReferrals(quorum, routing.table, verdicts, keys.keyExpired);
+  queries.on(QUERY_KIND.expiryReferral, referrals.answer);
+  return { keys, referrals, fields: new FieldNotifier(quorum, verdicts) };
 }
 
 export function assembleBlocking(base: NodeBase, { quorum }: QuorumServices, { routing }: Core): BlockedClients {

@@ -7,6 +7,7 @@ import { OneRowCache } from '../collections/one-row.js';
 import { collectionQueryHandler } from '../collections/sync-handler.js';
 import type { BatchDependencies } from '../executor/batch.js';
 import { Executor } from '../executor/executor.js';
+import { ExpiryVerdicts } from '../executor/expiry-verdicts.js';
 import { JobHosts } from '../executor/job-hosts.js';
 import { KeyReader } from '../executor/key-reader.js';
 import { LockTable } from '../executor/lock-table.js';
@@ -64,6 +65,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
   readonly large: LargeCollections<Preloader>;
   readonly routing: SessionDependencies;
   readonly reader: KeyReader;
+  readonly verdicts: ExpiryVerdicts;
   readonly leading: LeaderWork;
   decodeProgram: ProgramDecoder | undefined;
   readonly #deps: ExecutorDependencies;
@@ -99,7 +101,19 @@ export class Core<S extends StrictKeys = StrictKeys> {
     const remote = new LockClient(quorum, grants, self, options.features);
     const hosts = new JobHosts(quorum, (to, jobs) => forwardPrograms(this.routing, to, jobs));
     const limits = { valueBytesMax, freeHeapBytes };
-    this.#deps = { ...locking, ...limits, hosts, batches, receipts, oneRows, remote, databases, isCache };
+    this.verdicts = new ExpiryVerdicts(quorum, table, strict, options.features);
+    this.#deps = {
+      ...locking,
+      ...limits,
+      verdicts: this.verdicts,
+      hosts,
+      batches,
+      receipts,
+      oneRows,
+      remote,
+      databases,
+      isCache,
+    };
     const executor = new Executor(this.#deps);
     const routing = {
       quorum,

@@ -49,7 +49,7 @@ export function assembleNode(startup: StartupState, sampled: SampledStore, optio
   const sites = assembleSites(base, { shared, services, core, repair, evictor, pubSub });
   const health = assembleHealth(base, services, core.strict, repair, catchUp);
   const scans = assembleScans(base, services, core);
-  const expiryEvents = assembleExpiryEvents(base, services);
+  const expiryEvents = assembleExpiryEvents(base, services, core);
   greetPeers(base, shared, core.routing.forwarding);
   const blockedClients = assembleBlocking(base, services, core);
   const replicaFsync = assembleFsync(base);

@@ -33,6 +33,9 @@ export function assembleSweeps(
   tasks.add('earlyReaper', new EarlyReaper(world, replica, keyspaces, rounds, throttle, reapsEarly));
   // Without a command set there are no collections, so element rows need no special sweep.
   if (options.commands !== undefined)
-    tasks.add('elementSweep', new ElementSweep(quorum, core.large, { ...core.routing, reader: core.reader }, throttle));
+    tasks.add(
+      'elementSweep',
+      new ElementSweep(quorum, core.large, { ...core.routing, reader: core.reader, verdicts: core.verdicts }, throttle),
+    );
   return { evictor, flushSweep };
 }

@@ -28,12 +28,14 @@ import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { Assumptions } from './assumptions.js';
 import { BatchClock } from './batch-clock.js';
+import type { ExpiryVerdicts } from './expiry-verdicts.js';
 import { LeaderSample } from './leader-sample.js';
 import { COMMIT_MS_MAX, CONFIRMATIONS_MAX, RENEW_MS } from './limits.js';
 import type { LockDependencies } from './lock-set.js';
 import { LockSet } from './lock-set.js';
 import type { LockedKey, LockRequest, WantedKey } from './locked-key.js';
 import { LEADER_GONE } from './locked-key.js';
+import { reportPassedDeadlines } from './passed-deadlines.js';
 import type { RemoteLeaders, RemoteLocks } from './remote-leaders.js';
 import { SizeGuard } from './size-guard.js';
 import { Slot } from './slot.js';
@@ -47,6 +49,7 @@ export interface BatchDependencies extends LockDependencies {
   readonly remote: RemoteLeaders;
   readonly batches: BatchSender;
   readonly receipts: Receipts;
+  readonly verdicts: ExpiryVerdicts;
   readonly databases: Pick<Databases, 'storedNumbers'>;
   /** The longest value that a client may write. It is the same on all nodes. */
   readonly valueBytesMax: number;
@@ -64,6 +67,8 @@ interface Undo {
   readonly length: number;
   /** The size of the written values, which stay in memory until the batch ends. */
   readonly bytes: number;
+  /** The time of the job that wrote. */
+  readonly nowMs: number;
 }
 
 interface LeaderPart {
@@ -256,6 +261,11 @@ export class Batch {
     return new Set(this.#undo.map(({ slot }) => slot));
   }
 
+  /** Call before the commit. See `ExpiryVerdicts`. */
+  reportExpiries(): void {
+    if (this.deps.verdicts.areWanted) reportPassedDeadlines(this.#undo, this.deps.verdicts, this.remote);
+  }
+
   rollback(savepoint: number): void {
     for (const { slot, object, oneRow, live, length, bytes } of this.#undo.splice(savepoint).reverse()) {
       this.guard.valueBytes -= bytes;
@@ -272,7 +282,7 @@ export class Batch {
    */
   logWrite(slot: Slot, live?: LiveValue, length = 0, bytes = live?.log.bytesSince(length) ?? 0): void {
     this.guard.valueBytes += bytes;
-    this.#undo.push({ slot, object: slot.object, oneRow: slot.oneRow, live, length, bytes });
+    this.#undo.push({ slot, object: slot.object, oneRow: slot.oneRow, live, length, bytes, nowMs: slot.nowMs });
   }
 
   /** Encodes the pending writes of a decoded one-row value into the slot's object. */

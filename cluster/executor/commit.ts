@@ -69,6 +69,7 @@ export class Commit implements BatchListener {
   start(): void {
     const batch = this.batch;
     const slow: Slot[] = [];
+    batch.reportExpiries();
     // A tick's batch has few writes, and its clients expect the commit within the tick.
     if (batch.isLarge && !batch.isInTick) void batch.whileRenewing(this.#encodeInSteps());
     else if (this.#encode(batch.slots.values(), slow)) this.#proceed(slow);

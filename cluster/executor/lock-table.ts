@@ -36,6 +36,7 @@ export class LockTable {
   /** Each holder, with the number of its locks that are marked as busy. */
   readonly #holders = new Map<LockHolder, number>();
   readonly #busy = new Set<string>();
+  readonly #beforeUnlock = new Map<string, () => void>();
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -86,7 +87,17 @@ export class LockTable {
     return isFree;
   }
 
+  /** Calls `last` when the key's holder unlocks it, before any waiter runs. A key can have one such callback. */
+  beforeUnlock(name: string, last: () => void): void {
+    this.#list(name);
+    this.#beforeUnlock.set(name, last);
+  }
+
   unlock(name: string): void {
+    if (this.#beforeUnlock.size > 0) {
+      this.#beforeUnlock.get(name)?.();
+      this.#beforeUnlock.delete(name);
+    }
     if (this.#busy.size > 0) this.#busy.delete(name);
     this.#order.release(name);
   }

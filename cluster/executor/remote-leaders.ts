@@ -3,6 +3,7 @@
 import type { RowSource } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
+import type { Address } from '../ring/address.js';
 import type { Peer } from '../wire/peer.js';
 import type { LockSet } from './lock-set.js';
 import type { Granted, LockedKey, LockRequest } from './locked-key.js';
@@ -42,4 +43,6 @@ export interface RemoteLocks {
   unlock(leader: Target, mayLackRows: boolean): void;
   /** Releases all locks of a batch that has written nothing. */
   abort(leaders: readonly Target[]): void;
+  /** See `ExpiryVerdicts.notePassed`. */
+  reportPassed(leader: Peer, address: Address, passedMs: number): void;
 }

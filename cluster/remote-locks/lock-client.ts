@@ -7,6 +7,7 @@
  *   next ────> the same leader        waits for the next step of a large batch's locks
  *   awaited ─> the same leader        asks for which key the batch is queued
  *   more ────> a leader               locks undeclared keys
+ *   passed ──> a leader               the batch replaces a value that it has seen as expired
  *   release ─> a leader               unlocks, unless the commit record has done so
  *   written ─> every leader           a record that keeps its locks has its quorum
  *   disown ──> every leader           the outcome of the commit is unknown
@@ -25,6 +26,7 @@ import type { Target } from '../placement/target.js';
 import { sleep } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { queryOrRelay } from '../quorum/eligibility/relay.js';
+import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { fetchReplies, isReplyHandle } from '../routing/deferred-replies.js';
 import type { Peer } from '../wire/peer.js';
@@ -188,6 +190,10 @@ class BatchLocks implements RemoteLocks {
 
   announceQuorum(leaders: readonly Peer[]): void {
     for (const peer of leaders) void this.client.deliver(peer, { kind: 'written', id: this.id });
+  }
+
+  reportPassed(leader: Peer, address: Address, passedMs: number): void {
+    void this.client.send(leader, { kind: 'passed', address, passedMs });
   }
 
   disown(leaders: readonly Target[]): void {

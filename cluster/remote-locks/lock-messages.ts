@@ -26,6 +26,7 @@
  *   written   u8 10 | id u64                         since protocol 16: the leader unlocks once it has stored the record
  *   awaited   u8 11 | id u64                         since protocol 17: asks for which key a `take` or `next` is queued
  *   response  index u32 among the keys of that request, or empty if it is not queued
+ *   passed    u8 12 | key | time u64                 since protocol 17: the holder has seen the key's deadlines up to this time as passed
  *   failure   as in the reply to a forwarded operation (`../routing/forward-message.ts`); the first byte is not 0
  *   key       db u8 | slot u16 | length u32 | key
  * ```
@@ -82,6 +83,7 @@ const lockQueries = withAddresses((address) => {
     next: [9, lock],
     written: [10, { id: U64 }],
     awaited: [11, { id: U64 }],
+    passed: [12, { address, passedMs: U64 }],
   });
 });
 

@@ -22,7 +22,7 @@ const EMPTY = Buffer.alloc(0);
 const DONE = Buffer.of(0);
 
 export interface LockServiceDependencies
-  extends Pick<BatchDependencies, 'quorum' | 'strict' | 'large' | 'valueBytesMax'> {
+  extends Pick<BatchDependencies, 'quorum' | 'strict' | 'large' | 'verdicts' | 'valueBytesMax'> {
   readonly grants: Grants;
   readonly features: Features;
   readonly deferredReplies: DeferredReplies;
@@ -32,6 +32,7 @@ export function lockQueryHandler({
   quorum,
   strict,
   large,
+  verdicts,
   grants,
   features,
   deferredReplies,
@@ -95,6 +96,10 @@ export function lockQueryHandler({
         break;
       case 'written':
         grants.recordWritten(from, query.id);
+        reply(DONE);
+        break;
+      case 'passed':
+        verdicts.notePassed(query.address, query.passedMs);
         reply(DONE);
         break;
       case 'disown':

@@ -51,6 +51,7 @@ export const QUERY_KIND = {
   clients: 49,
   delays: 50,
   expiryRead: 51,
+  expiryReferral: 54,
 } as const;
 
 /**

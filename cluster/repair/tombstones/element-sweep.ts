@@ -18,6 +18,7 @@ import { seenPart } from '../../collections/pending-rows.js';
 import { storeFailure } from '../../collections/row-source.js';
 import { expiredField, newestClientWrite, sweepCounters, withoutObsolete } from '../../collections/row-tombstones.js';
 import type { Executor } from '../../executor/executor.js';
+import type { ExpiryVerdicts } from '../../executor/expiry-verdicts.js';
 import { CommandsJob } from '../../executor/jobs.js';
 import type { LockDependencies } from '../../executor/lock-set.js';
 import type { Failure } from '../../failure.js';
@@ -92,6 +93,7 @@ const LOAD_ONLY: KeyCommand = { ...OPEN_ONLY, need: () => ({ kind: 'all' }) };
 /** The dependencies that the sweep needs to serialise its work with client jobs on the same key. */
 interface SweepLocks extends Pick<LockDependencies, 'reader' | 'strict' | 'table'> {
   readonly executor: Executor;
+  readonly verdicts: ExpiryVerdicts;
 }
 
 export class ElementSweep extends BackgroundLoop {
@@ -416,10 +418,12 @@ export class ElementSweep extends BackgroundLoop {
    * otherwise hold the lock at another node, and its staged rows would look abandoned.
    */
   async #withLock<T>(owner: Address, use: () => Promise<T>): Promise<T | undefined> {
-    const { strict, table } = this.locks;
+    const { strict, table, verdicts } = this.locks;
     const isStrict = strict.covers(owner);
     if (isStrict && !(await strict.touch(owner))) return this.#abort(owner);
     await new Promise<void>((resolve) => table.lock(owner.name, resolve));
+    // The sweep renews nothing, so every expiry that it finds stands.
+    if (verdicts.areWanted) verdicts.notePassed(owner, Number.POSITIVE_INFINITY);
     try {
       const leads = isStrict ? strict.isLeader(owner) : await confirmLeadership(this.node, owner);
       return leads ? await use() : this.#abort(owner);

@@ -1,5 +1,5 @@
 /**
- * Emits one expiry event per key across the cluster. Each replica expires the key independently and reports it to the
+ * Emits one expiry event per key across the cluster. An expiry that stands (`expiry-referrals.ts`) is reported to the
  * *notifier*: the first reachable node in the preference list that was already up when the key expired. A node that has
  * just returned is skipped, because it may lack the key or have a stale version.
  */
@@ -20,7 +20,7 @@ import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
 import { EXPIRED_NOTIFIED_MAX, EXPIRED_REPORT_BYTES } from './limits.js';
 
-interface ExpiredKey {
+export interface ExpiredKey {
   readonly address: Address;
   readonly expiryMs: number;
 }
@@ -63,7 +63,7 @@ export class ExpiryNotifier {
     if (listener === undefined) this.#notified.clear();
   }
 
-  /** Called when the local replica has removed an expired key. */
+  /** Called when a key's expiry is known to stand. Several nodes may call it for one expiry. */
   readonly keyExpired = (address: Address, expiryMs: number): void => {
     if (isElement(address)) return;
     if (this.#pending.length === 0) this.world.timers.endOfTick(() => void this.#report(this.#pending.splice(0), []));

@@ -1,5 +1,6 @@
 /**
- * Announces expired hash fields. Every replica notices them, and the key's leader announces them.
+ * Announces expired hash fields. Every replica notices them, and the key's leader announces those whose
+ * expiry stands (`expiry-verdicts.ts`).
  *
  * A field of a large hash has a row, and is noticed when that row is replaced. The fields of a small hash expire
  * without any write, so their deadlines are remembered when the hash is written or loaded. A short TTL can have passed
@@ -7,13 +8,15 @@
  */
 
 import { ElementExpiries } from '../../collections/element-expiries.js';
+import type { ExpiryVerdicts } from '../../executor/expiry-verdicts.js';
 import type { Timer } from '../../ports/timers.js';
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import { isLeader } from '../../quorum/key-placement.js';
 import { type Address, elementName, isElement } from '../../ring/address.js';
 import type { Entry } from '../../storage/cache/entry.js';
-import { siblingExpiryMs, siblingKind } from '../../versioning/codec.js';
+import { siblingExpiryMs, siblingKind, siblingsIn } from '../../versioning/codec.js';
 import { collectionTypeOf, decodeCollection } from '../../versioning/collection.js';
+import { strippedDeadlineMs } from '../../versioning/deadlines.js';
 import { hasKind, newestDot, siblingCount, siblingsOffset, storedValue } from '../../versioning/encoded.js';
 import { foldedObject, visibleSibling } from '../../versioning/folded.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
@@ -59,7 +62,10 @@ export class FieldNotifier {
   /** The hashes that were forgotten since `#checks` was built. It keeps their names until their deadlines. */
   #forgottenCount = 0;
 
-  constructor(private readonly node: QuorumDependencies) {}
+  constructor(
+    private readonly node: QuorumDependencies,
+    private readonly verdicts: ExpiryVerdicts,
+  ) {}
 
   /** Sets or clears the listener. Without one, the notifier does no work. */
   setListener(listener: FieldListener | undefined): void {
@@ -79,7 +85,11 @@ export class FieldNotifier {
   }
 
   readonly #rowExpired = (row: Address, expiryMs: number): void => {
-    this.#rows.push({ row, expiryMs });
+    this.verdicts.decide(row.owner, {
+      expiryMs,
+      isStored: () => false,
+      announce: () => this.#rows.push({ row, expiryMs }),
+    });
   };
 
   readonly #watch = (entry: Entry, record: Buffer): void => {
@@ -162,12 +172,22 @@ export class FieldNotifier {
     const due = deadlines.splice(0, deadlines.findLastIndex(({ expiryMs }) => expiryMs <= nowMs) + 1);
     this.#watchedCount -= due.length;
     if (due.length === 0 || flushedUpTo !== this.node.replica.flushedUpTo(address.db)) return;
-    const expired = this.#expiredOf(address);
-    for (const { name, expiryMs } of due) {
-      expired.fields.push(name);
+    const isEmptied = isAll && deadlines.length === 0;
+    let hasDeadline: ((field: Deadline) => boolean) | undefined;
+    for (const field of due) {
+      const { name, expiryMs } = field;
+      const isStored = (): boolean => {
+        hasDeadline ??= deadlineTestOf(this.node.replica.peek(address));
+        return hasDeadline(field);
+      };
+      const announce = (): void => {
+        const expired = this.#expiredOf(address);
+        expired.fields.push(name);
+        expired.isEmptied = isEmptied;
+      };
       this.#recent.add(address.name, name, expiryMs);
+      this.verdicts.decide(address, { expiryMs, isStored, announce });
     }
-    expired.isEmptied = isAll && deadlines.length === 0;
   }
 
   #forget({ address, deadlines }: SmallHash): void {
@@ -181,6 +201,17 @@ export class FieldNotifier {
     this.#expired.set(address.name, expired);
     return expired;
   }
+}
+
+/** Returns a test of whether the record has a field with its deadline, or has expired with it. */
+function deadlineTestOf(record: Buffer | null | undefined): (field: Deadline) => boolean {
+  if (!record) return () => true;
+  const strippedMs = strippedDeadlineMs(record);
+  const fields = siblingsIn(record).flatMap(({ kind, value }) =>
+    kind === COLLECTION ? decodeCollection(value).elements : [],
+  );
+  const deadlines = new Map(fields.map(({ name, expiryMs }) => [name, expiryMs]));
+  return ({ name, expiryMs }) => expiryMs <= strippedMs || deadlines.get(name) === expiryMs;
 }
 
 /** Returns undefined unless the record holds a small hash with unannounced fields that expire before the key. */

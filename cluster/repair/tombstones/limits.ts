@@ -35,6 +35,9 @@ export const STORED_EXPIRY_BATCHES_MAX = 4;
 /** Maximum announced expiries remembered for deduplication, and maximum key bytes per report to another node. */
 export const EXPIRED_NOTIFIED_MAX = 50_000;
 export const EXPIRED_REPORT_BYTES = 64 * 1024;
+/** After this many failures to refer an expiry to the key's leader, at this interval, a replica decides itself. */
+export const REFERRAL_FAILURES_MAX = 20;
+export const REFERRAL_RETRY_MS = 200;
 /** How often expired hash fields are announced, and for how many fields of small hashes a node remembers the expiry. */
 export const FIELD_POLL_MS = 100;
 export const WATCHED_FIELDS_MAX = 500_000;

@@ -35,7 +35,12 @@ async function withOrphanedRows(
   return {
     scripted,
     owner,
-    sweep: new ElementSweep(node, core.large, { ...core.routing, reader: core.reader }, THROTTLE),
+    sweep: new ElementSweep(
+      node,
+      core.large,
+      { ...core.routing, reader: core.reader, verdicts: core.verdicts },
+      THROTTLE,
+    ),
   };
 }
 

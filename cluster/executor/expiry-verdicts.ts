@@ -1,0 +1,83 @@
+/**
+ * Decides, at a key's leader, whether an expiry that the replica has noticed stands. While the key is locked, a job
+ * that began before the deadline may still renew or delete it. The expiry then stands if the holder reports that it
+ * saw the deadline as passed, or leaves the deadline in place.
+ */
+
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { placementOf } from '../quorum/key-placement.js';
+import { isLinearizable } from '../quorum/linearizable.js';
+import type { Address } from '../ring/address.js';
+import type { Features } from '../wire/versions.js';
+import type { LockTable } from './lock-table.js';
+import type { StrictKeys } from './strict-keys.js';
+
+/** The expiry of a key or a field. */
+export interface Expiry {
+  readonly expiryMs: number;
+  /** Whether the replica still has this deadline. Called when the holder unlocks. */
+  isStored(): boolean;
+  announce(): void;
+}
+
+interface LockedExpiries {
+  /** The holder has seen the deadlines up to this time as passed. */
+  passedMs: number;
+  undecided: Expiry[];
+}
+
+export class ExpiryVerdicts {
+  /** Keyed by address name. An entry lasts as long as the key's current lock. */
+  readonly #locked = new Map<string, LockedExpiries>();
+
+  constructor(
+    private readonly quorum: QuorumDependencies,
+    private readonly table: LockTable,
+    private readonly strict: StrictKeys,
+    private readonly features: Features,
+  ) {}
+
+  /** HOT PATH. Whether expiry events are enabled. */
+  get areWanted(): boolean {
+    const { onExpired, onFieldExpired } = this.quorum.replica.expiry;
+    return (onExpired ?? onFieldExpired) !== undefined;
+  }
+
+  /** Whether the key's leader decides. Otherwise each replica's clock does. A strict key expires by a commit. */
+  covers(address: Address): boolean {
+    const { features, quorum, strict } = this;
+    if (!features.has('leaderExpiry') || strict.covers(address)) return false;
+    return isLinearizable(quorum.keyspaces.ofRow(address), placementOf(quorum, address));
+  }
+
+  /** Announces the expiry now if the key is not locked, and otherwise once it is known to stand. Reads no data. */
+  decide(address: Address, expiry: Expiry): void {
+    const locked = this.#ofLock(address);
+    if (locked === undefined || expiry.expiryMs <= locked.passedMs) expiry.announce();
+    else locked.undecided.push(expiry);
+  }
+
+  /** Call before the holder of the key's lock replaces values that it has seen as expired, up to `passedMs`. */
+  notePassed(address: Address, passedMs: number): void {
+    const locked = this.#ofLock(address);
+    if (locked === undefined || passedMs <= locked.passedMs) return;
+    const { undecided } = locked;
+    locked.passedMs = passedMs;
+    locked.undecided = undecided.filter(({ expiryMs }) => expiryMs > passedMs);
+    for (const expiry of undecided) if (expiry.expiryMs <= passedMs) expiry.announce();
+  }
+
+  #ofLock(address: Address): LockedExpiries | undefined {
+    const { name } = address;
+    const known = this.#locked.get(name);
+    if (known !== undefined || !this.table.isLocked(name) || !this.covers(address)) return known;
+    const locked: LockedExpiries = { passedMs: 0, undecided: [] };
+    this.#locked.set(name, locked);
+    this.table.beforeUnlock(name, () => {
+      // Reading the replica can make it notice a further expiry.
+      for (const expiry of locked.undecided) if (expiry.isStored()) expiry.announce();
+      this.#locked.delete(name);
+    });
+    return locked;
+  }
+}

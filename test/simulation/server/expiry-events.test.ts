@@ -1,0 +1,94 @@
+/** Tests that expiry events agree with what jobs have seen. */
+import test from 'ava';
+import { SEED } from '../../run-mode.js';
+import type { Command } from './client.js';
+import { onHealthyCluster } from './healthy-cluster.js';
+import { holdJob } from './held-job.js';
+import type { Stage } from './stage.js';
+
+const MS = 1_000;
+
+/** Returns a list to which the names of expiry events are added. */
+async function listen(stage: Stage, machine = stage.origins[0]): Promise<string[]> {
+  const events: string[] = [];
+  const client = await stage.connect([machine]);
+  client.onPush = ([kind, channel]) => void (`${kind}` === 'message' && events.push(`${channel}`.split(':')[1]));
+  await client.call('CONFIG', 'SET', 'notify-keyspace-events', 'Exh');
+  await client.call('HELLO', 3);
+  for (const name of ['expired', 'hexpired']) void client.call('SUBSCRIBE', `__keyevent@0__:${name}`);
+  await stage.sleep(6_000 * MS);
+  return events;
+}
+
+const STRING: Command[] = [['SET', 'k', 'v', 'PX', 200]];
+const hashOf = (others: number): Command[] => [
+  ['HSET', 'k', 'f', 'v', ...Array.from({ length: 2 * others }, (_, at) => at)],
+  ['HPEXPIRE', 'k', 200, 'FIELDS', 1, 'f'],
+];
+const HPERSIST = ['hpersist', 'k', 'FIELDS', '1', 'f'];
+
+/** A job locks the key before its deadline, and commits after it. If it is late, it also runs after it. */
+const CASES: readonly [name: string, setUp: Command[], command: string[], isLate: boolean, events: string[]][] = [
+  ['renews a key in time', STRING, ['persist', 'k'], false, []],
+  ['deletes a key in time', STRING, ['del', 'k'], false, []],
+  ['only reads a key', STRING, ['get', 'k'], false, ['expired']],
+  ['keeps the TTL of a key', STRING, ['append', 'k', 'w'], false, ['expired']],
+  ['overwrites an expired key', STRING, ['append', 'k', 'w'], true, ['expired']],
+  ['renews a field in time', hashOf(1), HPERSIST, false, []],
+  ['renews the only field in time', hashOf(0), HPERSIST, false, []],
+  ['deletes a field in time', hashOf(1), ['hdel', 'k', 'f'], false, []],
+  ['writes another field', hashOf(1), ['hset', 'k', 'g', 'w'], false, ['hexpired']],
+  ['overwrites an expired field', hashOf(1), ['hset', 'k', 'f', 'w'], true, ['hexpired']],
+  ['renews a field of a large hash in time', hashOf(600), HPERSIST, false, []],
+  ['writes another field of a large hash', hashOf(600), ['hset', 'k', 'g', 'w'], false, ['hexpired']],
+  ['overwrites an expired field of a large hash', hashOf(600), ['hset', 'k', 'f', 'w'], true, ['hexpired']],
+];
+
+for (const [name, setUp, command, isLate, expected] of CASES) {
+  test.serial(`a job that ${name} leads to ${expected[0] ?? 'no event'}`, async (t) => {
+    await onHealthyCluster(3, SEED, async (stage) => {
+      const events = await listen(stage);
+      const client = await stage.connect();
+      const leader = stage.leaderOf('k');
+      for (const machine of [leader, stage.origins.find((other) => other !== leader) ?? leader]) {
+        await client.pipeline([['DEL', 'k'], ...setUp]);
+        const first = await holdJob(isLate ? leader : machine, 'k');
+        const second = isLate ? holdJob(machine, 'k') : undefined;
+        await stage.sleep(1_500 * MS);
+        if (second === undefined) t.deepEqual(events, []);
+        await (second === undefined ? first(command) : first().then(async () => (await second)(command)));
+        await stage.sleep(3_000 * MS);
+        t.deepEqual(events.splice(0), expected, machine === leader ? 'at the leader' : 'with a remote lock');
+      }
+    });
+  });
+}
+
+test.serial('a job that overwrites a key before any replica has noticed its expiry leads to one event', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const events = await listen(stage);
+    for (const machine of stage.origins) {
+      await stage.callAt(machine, ['SET', 'k', 'v', 'PX', 20]);
+      await stage.sleep(25 * MS);
+      await (await holdJob(machine, 'k'))(['append', 'k', 'w']);
+      await stage.sleep(2_000 * MS);
+      t.deepEqual(events.splice(0), ['expired']);
+    }
+  });
+});
+
+test.serial('an expiry is announced if the leader fails while the key is locked', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('k');
+    const events = await listen(
+      stage,
+      stage.origins.find((other) => other !== leader),
+    );
+    await stage.callAt(leader, STRING[0]);
+    await holdJob(leader, 'k');
+    await stage.sleep(1_500 * MS);
+    leader.crash('process');
+    await stage.sleep(10_000 * MS);
+    t.deepEqual(events, ['expired']);
+  });
+});
