@@ -132,6 +132,8 @@ export abstract class RoutedRequest implements QueryHandler {
 
   #end(reply: ForwardedReply): void {
     if (this.#countedBytes >= 0) this.node.quorum.writes.end(this.#countedBytes);
+    // A request whose deferred reply is lost starts again.
+    this.#countedBytes = -1;
     this.ended(reply);
   }
 }
