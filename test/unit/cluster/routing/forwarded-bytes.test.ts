@@ -1,7 +1,9 @@
 /** Golden bytes of forwarded requests. This wire format must never change. */
+
 import test from 'ava';
 import { decodeRequest, encodeRequest, type ForwardedRequest } from '../../../../cluster/routing/forward-message.js';
 import { bitfieldUpdate } from '../../../../cluster/updates/bitfield.js';
+import { overwrite } from '../../../../cluster/updates/set.js';
 import {
   appendUpdate,
   GETDEL_UPDATE,
@@ -84,6 +86,24 @@ const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = 
   'retried expire': [
     by({ kind: 'expire', condition: 5, expiryMs: 7 }, true),
     `c5${KEY}050700000000000000${ACCEPTED_AT}`,
+  ],
+  'expire with a TTL': [
+    by({ kind: 'expire', condition: 0, expiryMs: 7, ttlMs: 3 }),
+    `65${KEY}0300000000000000000700000000000000${ACCEPTED_AT}`,
+  ],
+  'put with a TTL': [
+    {
+      address,
+      kind: 'put',
+      context: undefined,
+      written: { tombstone: false, expiryMs: 7, ttlMs: 3, value },
+      acceptedAt,
+    },
+    `62${KEY}030000000000000000000700000000000000${MILK}${ACCEPTED_AT}`,
+  ],
+  'set unless its first attempt was seen': [
+    by({ ...overwrite({ tombstone: false, expiryMs: 7, ttlMs: 3, value }), unlessSeen: dot }),
+    `63${KEY}030000000000000004${actor}01401e18240a0600000700000000000000${MILK}00${ACCEPTED_AT}`,
   ],
   increment: [
     by({ kind: 'increment', by: { units: -12n, scale: 0 }, isFloat: false }),
