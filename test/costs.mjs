@@ -131,6 +131,7 @@ export const SHORT_FORMS = {
     'an index survives a clean restart, is rebuilt after *',
   ],
   'simulation/server/slow-nodes': ['a node with a slow disk hands over its keys, *'],
+  'simulation/server/small-quorums': ['a slow node hands over its keys beside *'],
   'simulation/server/upkeep': ['an idle collection stays packed *'],
   'simulation/server/watch-reaping': ['with an eviction policy, *'],
   'simulation/shared-machines': ['on machines aab, *'],

@@ -464,6 +464,11 @@ export class LeaderSelection implements LeaderView {
     return [...this.deps.others.values()].every((peer) => peer.reachable() && this.#eligibility.isCaughtUp(peer.id));
   }
 
+  /** False for a node that was cut off. With W = 1 in any keyspace, such a node has revoked all others. */
+  #hasStableLink(): boolean {
+    return this.#reachablePeers().some((peer) => peer.view().forMs > RECOVERY_DETECTION_MS);
+  }
+
   #reachablePeers(): Peer[] {
     return [...this.deps.others.values()].filter((peer) => peer.reachable());
   }
@@ -552,7 +557,7 @@ export class LeaderSelection implements LeaderView {
     }
     if (!this.#eligibility.isEligible(this.deps.self) && this.#timer !== undefined) {
       this.work().revoke(() => true);
-      this.#becomeEligibleLater(ELIGIBLE_DELAY_MS);
+      this.#becomeEligibleLater(eligible.length === 0 && this.#hasStableLink() ? 0 : ELIGIBLE_DELAY_MS);
     }
     // If there is still no link by then, the peer has died or is reachable only through a relay.
     for (const peer of this.#awaited()) {
