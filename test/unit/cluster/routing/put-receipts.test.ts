@@ -53,6 +53,7 @@ test('a receipt matches its golden bytes', async (t) => {
 
 test("a replica that reads a leader's write has its receipt", async (t) => {
   const { pair, issue, reportedDot } = await connect(LISTENER.nodeId, DIALLER.nodeId);
+  pair.requests.respond = ({ from, id }) => from.replyGet(id, false, OBJECT, OBJECT.length);
   issue();
   pair.peer.get(new ReplyLog(), ADDRESS, 0);
   pair.world.settle();
