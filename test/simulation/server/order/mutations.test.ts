@@ -87,7 +87,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'an UNSUBSCRIBE that replies before the other nodes know of it': {
     expected: /^departed subscriber counted/,
-    firstSeed: 3,
+    firstSeed: 14,
     plant(t) {
       stubMethod(t, ClusterPubSub.prototype, 'withdrawn', function (this: ClusterPubSub, topics, done) {
         this.changed(topics);
