@@ -42,7 +42,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   "a TTL that starts when the client's node parses the command": {
     expected: /^(?:writes not serializable|key not linearizable)(?!.* events ).* PX /s,
-    firstSeed: 1,
+    firstSeed: 12,
     plant(t) {
       const { has } = Upgrade.prototype;
       stubMethod(t, Upgrade.prototype, 'has', function (this: Upgrade, feature) {
