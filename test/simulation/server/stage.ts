@@ -30,6 +30,8 @@ export class Stage {
   readonly origins: Machine[];
   /** Set while a profile injects faults, which `faults` does not list. Says whether they may cause this error. */
   excuses: ((reply: Reply) => boolean) | undefined;
+  /** Set if keys may get another leader without a fault. */
+  movesLeaders = false;
   /** How many commands and transactions have succeeded. */
   successes = 0;
   /** A reply that takes longer is a violation, even during a fault. */

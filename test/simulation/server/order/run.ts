@@ -80,6 +80,7 @@ export function simulateOrder({
   const replicated = workloads.includes(readChains) ? withFiveReplicas(overlapping) : overlapping;
   const configuration = event === 'share' ? withCacheKeyspace(random, replicated) : replicated;
   return runWorkloads({ random, configuration, faults, workloads, print }, async (stage, burst) => {
+    stage.movesLeaders = event !== 'nothing' && event !== 'fault';
     if (random.chance(0.5)) spreadMachines(stage);
     if (random.chance(0.15)) await enableEvents(stage);
     if (solo && faults.length > 0) return failFocusAtWork(stage, faults[0], burst);

@@ -38,7 +38,8 @@ export function expiryEvents(stage: Stage): Workload {
     },
     async step(client) {
       const timed = await playTimed(stage, client, stage.keys('k', 2));
-      if (timed) finished.push(timed);
+      // `hexpired` can be lost or duplicated when the key's leader changes.
+      if (timed && !(timed.hasFields && stage.movesLeaders)) finished.push(timed);
     },
     async check(client) {
       await stage.sleep(Math.max(EVENT_US_MAX, enabledUs + FIRST_EVENT_US_MAX - stage.nowUs));
