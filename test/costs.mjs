@@ -121,7 +121,11 @@ export const SHORT_FORMS = {
   'simulation/server/late-rows': [],
   'simulation/server/order/mutations': [],
   'simulation/server/order/version-mutations': [],
-  'simulation/server/order/run': ['*--workload histories --during nothing', '*--workload fullOrder --during nothing'],
+  'simulation/server/order/run': [
+    '*--workload histories --during nothing',
+    '*--workload fullOrder --during nothing',
+    '*--workload shortTtls --during nothing',
+  ],
   'simulation/server/profiles/leader-faults': [],
   'simulation/server/profiles/profiles': ['commands take effect exactly once around faults'],
   'simulation/server/run': ['a node that steps down while it announces its view *'],
