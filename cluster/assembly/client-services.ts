@@ -53,7 +53,7 @@ export function assembleExpiryEvents(base: NodeBase, { quorum }: QuorumServices,
   const { keyspaces, membership, peers, queries, world } = base;
   const keys = new ExpiryNotifier(world, peers, quorum.routes, keyspaces, membership.self.id);
   queries.on(QUERY_KIND.expired, keys.answer);
-  const referrals = new ExpiryReferrals(quorum, routing.table, verdicts, keys.keyExpired);
+  const referrals = new ExpiryReferrals(quorum, routing.table, verdicts, keys);
   queries.on(QUERY_KIND.expiryReferral, referrals.answer);
   return { keys, referrals, fields: new FieldNotifier(quorum, verdicts) };
 }

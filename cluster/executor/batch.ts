@@ -263,7 +263,7 @@ export class Batch {
 
   /** Call before the commit. See `ExpiryVerdicts`. */
   reportExpiries(): void {
-    if (this.deps.verdicts.areWanted) reportPassedDeadlines(this.#undo, this.deps.verdicts, this.remote);
+    reportPassedDeadlines(this.#undo, this.deps.verdicts, this.remote);
   }
 
   rollback(savepoint: number): void {

@@ -1,6 +1,7 @@
 /** Tells the leaders which deadlines a batch has seen as passed in the values that it replaces (`expiry-verdicts.ts`). */
 
 import { WORK_MS_MAX } from '../collections/limits.js';
+import type { LiveValue } from '../collections/live-value.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { lastDeadlineMs } from '../versioning/deadlines.js';
 import type { ExpiryVerdicts } from './expiry-verdicts.js';
@@ -11,6 +12,7 @@ import type { Slot } from './slot.js';
 interface Write {
   readonly slot: Slot;
   readonly object: ObjectBytes | null;
+  readonly live: LiveValue | undefined;
   readonly nowMs: number;
 }
 
@@ -19,14 +21,20 @@ export function reportPassedDeadlines(
   verdicts: ExpiryVerdicts,
   remote: RemoteLocks | undefined,
 ): void {
-  const replaced = new Set<ObjectBytes>();
+  const { areWanted } = verdicts;
+  // A node that has just joined may not know yet that another leader wants events.
+  if (!areWanted && remote === undefined) return;
+  const replaced = new Set<ObjectBytes | Slot>();
   const passed = new Map<Slot, number>();
-  for (const { slot, object, nowMs } of writes) {
+  for (const { slot, object, live, nowMs } of writes) {
     // Later writes to a decoded value list the same object, whose deadline the first may have renewed.
-    if (object === null || replaced.has(object)) continue;
-    replaced.add(object);
-    // The deadlines of a large hash's fields are in its rows.
-    const passedMs = slot.manyRows?.header.type === 'hash' ? nowMs : lastDeadlineMs(object, nowMs);
+    if (replaced.has(object ?? slot)) continue;
+    replaced.add(object ?? slot);
+    // The write of a hash may replace rows, also of an earlier hash. Their deadlines are not in the object.
+    const isHash = areWanted && (live ?? slot.manyRows)?.type.name === 'hash';
+    // A large hash keeps the fields that were live when the batch opened it.
+    const keptMs = slot.manyRows?.expiries.firstMs ?? Number.POSITIVE_INFINITY;
+    const passedMs = isHash ? Math.min(nowMs, keptMs - 1) : object === null ? 0 : lastDeadlineMs(object, nowMs);
     if (passedMs > nowMs - WORK_MS_MAX) passed.set(slot, Math.max(passedMs, passed.get(slot) ?? 0));
   }
   for (const [{ address, remoteLeader }, passedMs] of passed) {

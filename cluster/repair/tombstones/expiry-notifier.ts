@@ -32,7 +32,9 @@ const TAKEN = Buffer.of(1);
 const NOT_TAKEN = Buffer.alloc(0);
 
 export class ExpiryNotifier {
-  /** When each peer last became reachable, in Unix ms. For this node: when it last connected to a new peer. */
+  /** Called for each expiry that this node announces. */
+  onAnnounced: (key: ExpiredKey) => void = () => undefined;
+  /** When each peer last became reachable, in Unix ms. For this node: when it had connected to its first peers. */
   readonly #sinceMs = new Map<NodeId, number>();
   /** Recently announced expiries, oldest first, for deduplication. */
   readonly #notified = new Set<string>();
@@ -46,13 +48,16 @@ export class ExpiryNotifier {
     private readonly keyspaces: Pick<Keyspaces, 'ofRow'>,
     private readonly selfId: NodeId,
   ) {
+    // A node that joins later must not make all others skip the expiries that they have yet to announce.
+    let isStarting = true;
     this.#sinceMs.set(selfId, world.clock.nowMs());
     peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (!reachable) return;
         const nowMs = world.clock.nowMs();
-        if (!this.#sinceMs.has(peer.id)) this.#sinceMs.set(selfId, nowMs);
+        if (isStarting && !this.#sinceMs.has(peer.id)) this.#sinceMs.set(selfId, nowMs);
         this.#sinceMs.set(peer.id, nowMs);
+        isStarting &&= [...peers.values()].some(({ id }) => !this.#sinceMs.has(id));
       });
     });
   }
@@ -84,7 +89,7 @@ export class ExpiryNotifier {
   async #report(keys: readonly ExpiredKey[], except: readonly NodeId[]): Promise<void> {
     const byNotifier = new Map<NodeId, ExpiredKey[]>();
     for (const key of keys) {
-      if (this.#notified.has(nameOf(key))) continue;
+      if (this.isNotified(key)) continue;
       const notifier = this.#notifierOf(key, except);
       // The key expired before this node came up, so another node has announced it.
       if (notifier === undefined) continue;
@@ -97,7 +102,7 @@ export class ExpiryNotifier {
         for (const part of chunksByBytes(batch, ({ address }) => address.key.length, EXPIRED_REPORT_BYTES)) {
           const fields = part.map(({ address: { db, key }, expiryMs }) => ({ db, expiryMs, key }));
           const answer = await queryPeer(peer, QUERY_KIND.expired, encode(KEYS, fields));
-          if (typeof answer !== 'string' && answer.length > 0) for (const key of part) this.#markNotified(key);
+          if (typeof answer !== 'string' && answer.length > 0) for (const key of part) this.markNotified(key);
           else await this.#report(part, [...except, notifier]);
         }
       }
@@ -116,11 +121,17 @@ export class ExpiryNotifier {
   }
 
   #notify(key: ExpiredKey): void {
-    if (this.#markNotified(key)) this.#listener?.(key.address);
+    if (!this.markNotified(key)) return;
+    this.#listener?.(key.address);
+    this.onAnnounced(key);
+  }
+
+  isNotified(key: ExpiredKey): boolean {
+    return this.#notified.has(nameOf(key));
   }
 
   /** Returns false if this expiry was already announced. */
-  #markNotified(key: ExpiredKey): boolean {
+  markNotified(key: ExpiredKey): boolean {
     const name = nameOf(key);
     if (this.#notified.has(name)) return false;
     this.#notified.add(name);

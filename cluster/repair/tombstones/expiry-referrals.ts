@@ -3,15 +3,16 @@
  * stand. The leader notices them itself, but a node that has just replaced it may have done so before it led.
  *
  * ```
- *   request    any number of (key | expiry u64)         `QUERY_KIND.expiryReferral`, since protocol 17
+ *   referral   u8 0 | any number of (key | expiry u64)     `QUERY_KIND.expiryReferral`, since protocol 17
  *   response   for each key u8: 0, this node cannot decide; 1, decided; 2, the key is locked
+ *   announced  u8 1 | the same                             to the other replicas, with an empty response
  * ```
  */
 
 import { addTo } from '../../bytes/add-to.js';
 import { tryDecode } from '../../bytes/byte-fields.js';
 import { chunksByBytes } from '../../bytes/chunks.js';
-import { decode, encode, fieldsOf, restOf, U64 } from '../../bytes/codecs.js';
+import { decode, encode, fieldsOf, oneOf, restOf, U64 } from '../../bytes/codecs.js';
 import { WORK_MS_MAX } from '../../collections/limits.js';
 import { loadRows } from '../../collections/row-source.js';
 import type { ExpiryVerdicts } from '../../executor/expiry-verdicts.js';
@@ -25,10 +26,13 @@ import { siblingsIn } from '../../versioning/codec.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
 import { withAddresses } from '../../wire/row-fields.js';
-import type { ExpiredKey } from './expiry-notifier.js';
+import type { ExpiredKey, ExpiryNotifier } from './expiry-notifier.js';
 import { EXPIRED_REPORT_BYTES, REFERRAL_FAILURES_MAX, REFERRAL_RETRY_MS } from './limits.js';
 
-const referrals = withAddresses((address) => restOf(fieldsOf({ address, expiryMs: U64 })));
+const requests = withAddresses((address) => {
+  const keys = restOf(fieldsOf({ address, expiryMs: U64 }));
+  return oneOf('kind', { referral: [0, { keys }], announced: [1, { keys }] });
+});
 const FAILED = 0;
 const DECIDED = 1;
 const LOCKED = 2;
@@ -39,31 +43,47 @@ interface Referral extends ExpiredKey {
 
 export class ExpiryReferrals {
   readonly #pending: ExpiredKey[] = [];
+  readonly #announced: ExpiredKey[] = [];
 
   constructor(
     private readonly node: QuorumDependencies,
     private readonly table: LockTable,
     private readonly verdicts: ExpiryVerdicts,
-    private readonly announce: (address: Address, expiryMs: number) => void,
-  ) {}
+    private readonly notifier: ExpiryNotifier,
+  ) {
+    notifier.onAnnounced = (key) => {
+      if (verdicts.covers(key.address) && this.#announced.push(key) === 1)
+        node.world.timers.endOfTick(() => this.#tellReplicas(this.#announced.splice(0)));
+    };
+  }
 
   /** Called during the write with which the local replica removes an expired value. */
   readonly keyExpired = (address: Address, expiryMs: number): void => {
     const { node, table, verdicts } = this;
     const key = { address, expiryMs };
-    const announce = (): void => this.announce(address, expiryMs);
-    if (!verdicts.covers(address)) announce();
+    if (!verdicts.covers(address)) this.notifier.keyExpired(address, expiryMs);
     else if (table.isLocked(address.name) || node.leaders.canLead(placementOf(node, address), address))
-      verdicts.decide(address, { expiryMs, isStored: () => this.#isStored(key), announce });
+      this.#decideHere(key);
     else if (this.#pending.push(key) === 1)
       node.world.timers.endOfTick(() => void this.#refer(this.#pending.splice(0)));
   };
 
   /** Serves `QUERY_KIND.expiryReferral`. */
   readonly answer: QueryResponder = (_from, body, respond) => {
-    const keys = tryDecode(() => decode(referrals(this.node.routes.partitionCount), body)) ?? [];
-    void this.#decideAll(keys).then((results) => respond(Buffer.from(results)));
+    const { kind, keys = [] } = tryDecode(() => decode(requests(this.node.routes.partitionCount), body)) ?? {};
+    if (kind === 'announced') for (const key of keys) this.notifier.markNotified(key);
+    void this.#decideAll(kind === 'referral' ? keys : []).then((results) => respond(Buffer.from(results)));
   };
+
+  /** A replica that notices the expiry later would refer it, and by then another node may be the notifier. */
+  #tellReplicas(keys: readonly ExpiredKey[]): void {
+    const byReplica = new Map<Peer, ExpiredKey[]>();
+    for (const key of keys) {
+      const { targets, written } = placementOf(this.node, key.address);
+      for (const { peer } of targets.slice(0, written)) if (peer?.reachable() === true) addTo(byReplica, peer, key);
+    }
+    for (const [peer, all] of byReplica) for (const part of partsOf(all)) void this.#query(peer, 'announced', part);
+  }
 
   /** Repeats the referral while a key is locked, because its leader may yet fail. If none responds, this node decides. */
   async #refer(keys: readonly ExpiredKey[]): Promise<void> {
@@ -72,7 +92,8 @@ export class ExpiryReferrals {
     let left = keys.map((key): Referral => ({ ...key, failures: 0 }));
     while (!node.leaders.isStopped && node.world.clock.monotonicUs() < untilUs) {
       const byLeader = new Map<Peer | undefined, Referral[]>();
-      for (const key of left) addTo(byLeader, leaderOf(node, key.address)?.peer, key);
+      for (const key of left)
+        if (!this.notifier.isNotified(key)) addTo(byLeader, leaderOf(node, key.address)?.peer, key);
       left = (await Promise.all(Array.from(byLeader, ([leader, part]) => this.#send(leader, part)))).flat();
       if (left.length === 0) return;
       await sleep(node.world.timers, REFERRAL_RETRY_MS);
@@ -82,21 +103,21 @@ export class ExpiryReferrals {
   /** Returns the keys that remain undecided. */
   async #send(leader: Peer | undefined, keys: readonly Referral[]): Promise<Referral[]> {
     const left: Referral[] = [];
-    for (const part of chunksByBytes(keys, ({ address }) => address.key.length, EXPIRED_REPORT_BYTES)) {
-      const results = await (leader === undefined ? this.#decideAll(part) : this.#query(leader, part));
+    for (const part of partsOf(keys)) {
+      const results = await (leader === undefined ? this.#decideAll(part) : this.#query(leader, 'referral', part));
       for (const [at, key] of part.entries()) {
         if (results[at] === DECIDED) continue;
         if (results[at] === LOCKED || ++key.failures < REFERRAL_FAILURES_MAX) left.push(key);
-        else if (this.#isStored(key)) this.announce(key.address, key.expiryMs);
+        else if (this.#isStored(key)) this.notifier.keyExpired(key.address, key.expiryMs);
       }
     }
     return left;
   }
 
-  async #query(leader: Peer, keys: readonly ExpiredKey[]): Promise<number[]> {
+  async #query(peer: Peer, kind: 'referral' | 'announced', keys: readonly ExpiredKey[]): Promise<number[]> {
     const { leaders, routes } = this.node;
-    const body = encode(referrals(routes.partitionCount), keys);
-    const response = await queryOrRelay(leaders, leader, QUERY_KIND.expiryReferral, body);
+    const body = encode(requests(routes.partitionCount), { kind, keys });
+    const response = await queryOrRelay(leaders, peer, QUERY_KIND.expiryReferral, body);
     return typeof response === 'string' ? [] : [...response];
   }
 
@@ -106,14 +127,19 @@ export class ExpiryReferrals {
 
   async #decide(key: ExpiredKey): Promise<number> {
     const { node, table } = this;
-    const { address, expiryMs } = key;
+    const { address } = key;
     if (!(await confirmLeadership(node, address))) return FAILED;
     if (node.replica.peek(address) === undefined && (await loadRows(node.replica, [address])) !== undefined)
       return FAILED;
     if (!this.#isStored(key)) return DECIDED;
-    if (table.isLocked(address.name)) return LOCKED;
-    this.announce(address, expiryMs);
-    return DECIDED;
+    this.#decideHere(key);
+    return table.isLocked(address.name) ? LOCKED : DECIDED;
+  }
+
+  #decideHere(key: ExpiredKey): void {
+    const { address, expiryMs } = key;
+    const announce = (): void => this.notifier.keyExpired(address, expiryMs);
+    this.verdicts.decide(address, { expiryMs, isStored: () => this.#isStored(key), announce });
   }
 
   /** Whether the deadline has passed here, and no write has replaced it. */
@@ -123,4 +149,8 @@ export class ExpiryReferrals {
     if (expiryMs > world.clock.nowMs()) return false;
     return !object || siblingsIn(object).some((sibling) => sibling.expiryMs === expiryMs);
   }
+}
+
+function partsOf<K extends ExpiredKey>(keys: readonly K[]): Iterable<K[]> {
+  return chunksByBytes(keys, ({ address }) => address.key.length, EXPIRED_REPORT_BYTES);
 }

@@ -19,7 +19,7 @@ export class ExpirySweep extends BackgroundLoop {
   }
 
   protected async run(): Promise<void> {
-    while (await this.pause.sleep(this.#hasListeners ? EXPIRY_SWEEP_FAST_MS : EXPIRY_SWEEP_MS)) {
+    while (await this.#waitForSweep()) {
       await this.#sweepMemory();
       try {
         await this.#sweepStore();
@@ -28,6 +28,15 @@ export class ExpirySweep extends BackgroundLoop {
         this.world.log.error({ reason: error.message }, 'the expiry sweep could not read the store');
       }
     }
+  }
+
+  /** Sleeps in short steps, so that a new listener need not wait for the slow interval. Returns false once stopped. */
+  async #waitForSweep(): Promise<boolean> {
+    for (let leftMs = EXPIRY_SWEEP_MS; leftMs > 0; leftMs -= EXPIRY_SWEEP_FAST_MS) {
+      if (!(await this.pause.sleep(Math.min(leftMs, EXPIRY_SWEEP_FAST_MS)))) return false;
+      if (this.#hasListeners) break;
+    }
+    return true;
   }
 
   /** Whether any client subscribes to expiry events or uses client-side caching. */

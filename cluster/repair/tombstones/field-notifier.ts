@@ -178,7 +178,10 @@ export class FieldNotifier {
       const { name, expiryMs } = field;
       const isStored = (): boolean => {
         hasDeadline ??= deadlineTestOf(this.node.replica.peek(address));
-        return hasDeadline(field);
+        if (hasDeadline(field)) return true;
+        // The field may have moved to a row, and is announced when that is swept.
+        this.#recent.delete(address.name, name, expiryMs);
+        return false;
       };
       const announce = (): void => {
         const expired = this.#expiredOf(address);

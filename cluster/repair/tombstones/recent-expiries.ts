@@ -27,6 +27,10 @@ export class RecentExpiries {
     this.#fields.set(nameOf(hash, field, expiryMs), expiryMs);
   }
 
+  delete(hash: string, field: string, expiryMs: number): void {
+    this.#fields.delete(nameOf(hash, field, expiryMs));
+  }
+
   /** Forgets the fields that expired too long ago for a slow write to bring them, and the oldest beyond the cap. */
   trim(nowMs: number): void {
     this.#sinceMs = Math.max(this.#sinceMs, nowMs - LATE_EXPIRY_MS);

@@ -2,7 +2,7 @@ import { type Address, isElement, type KeyCursor } from '../../ring/address.js';
 import { siblingExpiryMs } from '../../versioning/codec.js';
 import { siblingsOffset } from '../../versioning/encoded.js';
 import type { Entry } from '../cache/entry.js';
-import { EXPIRING, recordExpiryMs } from '../cache/record.js';
+import { EXPIRING, isLiveRecord, recordExpiryMs } from '../cache/record.js';
 import { EXPIRY_SAMPLE_STEPS, LATE_EXPIRY_MS } from './limits.js';
 
 /** Weight of a new sample in the moving average. */
@@ -47,9 +47,11 @@ export class ExpiryStats {
   recordLateArrival(address: Address, record: Buffer | undefined, object: Buffer): void {
     const expiryMs = recordExpiryMs(object);
     if (expiryMs <= this.nowMs() - LATE_EXPIRY_MS) return;
-    // An earlier version with this expiry is counted by `recordRemoval`.
-    if (record !== undefined && siblingExpiryMs(record, siblingsOffset(record)) === expiryMs) return;
-    this.expired++;
+    // An earlier version with this expiry is counted by `recordRemoval`. If the record is its tombstone, a read may
+    // have brought that from another replica, so the listener may not know yet.
+    const isSame = record !== undefined && siblingExpiryMs(record, siblingsOffset(record)) === expiryMs;
+    if (isSame && isLiveRecord(record)) return;
+    if (!isSame) this.expired++;
     this.onExpired?.(address, expiryMs);
   }
 

@@ -318,7 +318,7 @@ export class RecordWriter {
     const joined = local === undefined ? incoming : joinBytes(local, incoming);
     // Another node's write may be late because it was long on its way, and may have been replaced there in time.
     const isOwn = incoming !== survivors && this.#identity.hasIssued(newestDot(survivors));
-    if (isOwn && isExpiredOnArrival(survivors, local, joined)) {
+    if (isOwn && isExpiredOnArrival(survivors, joined)) {
       this.#cache.onRecord?.(entry, survivors);
       this.#expiry.recordLateArrival(entry.address, local, survivors);
     }
@@ -452,10 +452,9 @@ export class RecordWriter {
   }
 }
 
-/** Whether `object` is a new version of the key, of which the merge has left only a tombstone. */
-function isExpiredOnArrival(object: Buffer, local: Buffer | undefined, joined: Buffer): boolean {
-  const dot = newestDot(object);
-  return !isLiveRecord(joined) && isSameDot(dot, newestDot(joined)) && !(local && isSameDot(dot, newestDot(local)));
+/** Whether `object` is the newest version of the key, of which the merge has left only a tombstone. */
+function isExpiredOnArrival(object: Buffer, joined: Buffer): boolean {
+  return !isLiveRecord(joined) && isSameDot(newestDot(object), newestDot(joined));
 }
 
 /** The fingerprint of the entry's record, for the observer. Usually it is already known. */

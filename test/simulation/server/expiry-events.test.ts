@@ -1,5 +1,8 @@
 /** Tests that expiry events agree with what jobs have seen. */
+import assert from 'node:assert/strict';
 import test from 'ava';
+import { BUFFER } from '../../../cluster/storage/replica/replica.js';
+import { IGNORE_RESULT } from '../../../cluster/wire/ignore-result.js';
 import { SEED } from '../../run-mode.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
@@ -16,7 +19,7 @@ async function listen(stage: Stage, machine = stage.origins[0]): Promise<string[
   await client.call('CONFIG', 'SET', 'notify-keyspace-events', 'Exh');
   await client.call('HELLO', 3);
   for (const name of ['expired', 'hexpired']) void client.call('SUBSCRIBE', `__keyevent@0__:${name}`);
-  await stage.sleep(6_000 * MS);
+  await stage.sleep(100 * MS);
   return events;
 }
 
@@ -39,6 +42,13 @@ const CASES: readonly [name: string, setUp: Command[], command: string[], isLate
   ['deletes a field in time', hashOf(1), ['hdel', 'k', 'f'], false, []],
   ['writes another field', hashOf(1), ['hset', 'k', 'g', 'w'], false, ['hexpired']],
   ['overwrites an expired field', hashOf(1), ['hset', 'k', 'f', 'w'], true, ['hexpired']],
+  [
+    'makes a hash large',
+    hashOf(1),
+    ['hset', 'k', ...Array.from({ length: 1_200 }, (_, at) => `${at}`)],
+    false,
+    ['hexpired'],
+  ],
   ['renews a field of a large hash in time', hashOf(600), HPERSIST, false, []],
   ['writes another field of a large hash', hashOf(600), ['hset', 'k', 'g', 'w'], false, ['hexpired']],
   ['overwrites an expired field of a large hash', hashOf(600), ['hset', 'k', 'f', 'w'], true, ['hexpired']],
@@ -92,3 +102,27 @@ test.serial('an expiry is announced if the leader fails while the key is locked'
     t.deepEqual(events, ['expired']);
   });
 });
+
+test.serial(
+  'a key that expires during its commit is announced, also if a read brings its tombstone first',
+  async (t) => {
+    await onHealthyCluster(3, SEED, async (stage) => {
+      const events = await listen(stage);
+      const leader = stage.leaderOf('k');
+      const others = stage.origins.filter((other) => other !== leader);
+      const finish = await holdJob(leader, 'k');
+      await stage.sleep(50 * MS);
+      const { network } = stage.cluster.small.cluster;
+      for (const other of others) network.stall(other.host, leader.host, 50 * MS);
+      const finished = finish(['set', 'k', 'v', 'PX', '1']);
+      await stage.sleep(20 * MS);
+      const address = leader.node?.routes.partitioner.addressOf(0, Buffer.from('k'));
+      const tombstone = address && others[0].node?.replica.peek(address);
+      assert(address && tombstone);
+      leader.node?.replica.merge(address, tombstone, BUFFER, IGNORE_RESULT);
+      await finished;
+      await stage.sleep(2_000 * MS);
+      t.deepEqual(events, ['expired']);
+    });
+  },
+);

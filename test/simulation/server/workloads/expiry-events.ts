@@ -28,7 +28,7 @@ export function expiryEvents(stage: Stage): Workload {
 
   return {
     async prepare() {
-      for (const machine of stage.origins)
+      for (const machine of stage.cluster.small.machines)
         await stage.callAt(machine, ['CONFIG', 'SET', 'notify-keyspace-events', EVENT_CLASSES]);
       const subscriber = await stage.connect();
       subscriber.onPush = onPush;

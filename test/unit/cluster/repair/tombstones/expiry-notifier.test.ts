@@ -24,10 +24,11 @@ class Cluster {
     const peers = new Map(others.map((other) => [other, this.#peer(id, other)]));
     const set = {
       get: (other: NodeId) => peers.get(other),
+      values: () => peers.values(),
       onAdded: (added: (peer: Peer) => void) => {
         for (const peer of peers.values()) added(peer);
       },
-    } as PeerSet;
+    } as unknown as PeerSet;
     const targets = IDS.map((other): Target => ({ id: other, peer: peers.get(other) }));
     const routes = { placement: () => ({ targets }), partitioner: new Partitioner(16) } as unknown as Routes;
     const world = { clock: { nowMs: () => this.nowMs }, timers: { endOfTick: queueMicrotask } };
