@@ -39,7 +39,7 @@ const WEIGHTS: readonly (readonly [CreateWorkload, number])[] = [
   [messages, 2],
   [readChains, 2],
   [patchedHashes, 2],
-  [ownWrites, 1],
+  [ownWrites, 2],
   [heldKeys, 1],
 ];
 const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: weight }, () => create));

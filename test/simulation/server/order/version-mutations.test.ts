@@ -34,7 +34,7 @@ function rebasePatches({ replica, routes }: QuorumDependencies, record: Buffer):
 const MUTATIONS: Readonly<Record<string, Mutation>> = {
   'a read that does not wait for its write-back': {
     expected: /^(?:read went back|key not linearizable)/,
-    firstSeed: 1,
+    firstSeed: 17,
     plant(t) {
       const { put } = Peer.prototype;
       stubMethod(t, Peer.prototype, 'put', function (this: Peer, handler, ...args) {
@@ -60,7 +60,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'tracking that reports the first version of a key for its later writes': {
     expected: /^stale cache/,
-    firstSeed: 1,
+    firstSeed: 5,
     plant(t) {
       const { written } = TrackedClients.prototype;
       const firstVersions = new WeakMap<TrackedClients, Map<string, number>>();
@@ -74,7 +74,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'tracking that reports the version of an expired key': {
     expected: /^stale cache/,
-    firstSeed: 1,
+    firstSeed: 18,
     plant(t) {
       const { onKeyWritten } = Replica.prototype;
       stubMethod(t, Replica.prototype, 'onKeyWritten', function (this: Replica, purpose, written) {
@@ -85,13 +85,13 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'a change of shares that is not confirmed': {
     expected: /^(?:lost increment|writes not serializable|key not linearizable)/,
-    firstSeed: 1,
+    firstSeed: 19,
     // No placement then loses its `ledAt`.
     plant: (t) => stubMethod(t, Routes.prototype, 'cachedPlacements', () => []),
   },
   'a slow node that keeps all its keys because one keyspace has small quorums': {
     expected: /^waited for a slow node/,
-    firstSeed: 1,
+    firstSeed: 12,
     plant(t) {
       const { setSlow } = LeaderSelection.prototype;
       stubMethod(t, LeaderSelection.prototype, 'setSlow', function (this: LeaderSelection, isSlow) {

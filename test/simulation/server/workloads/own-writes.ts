@@ -27,7 +27,7 @@ export function ownWrites(stage: Stage): Workload {
       ['HELLO', 3],
       ['CLIENT', 'TRACKING', 'ON', ...random.pick(MODES)],
     ]);
-    const expires = random.chance(0.2);
+    const expires = random.chance(0.4);
     await client.call('SET', key, 'own', ...random.pick([[], ['GET']]), ...(expires ? ['PX', TTL_MS] : []));
     await stage.sleep(random.below(THINK_US_MAX));
     isCached = true;
