@@ -42,6 +42,8 @@ export function expiryEvents(stage: Stage): Workload {
       if (timed && !(timed.hasFields && stage.movesLeaders)) finished.push(timed);
     },
     async check(client) {
+      // A node that has joined has only just enabled them.
+      if (stage.configuration.isElastic) enabledUs = stage.nowUs;
       await stage.sleep(Math.max(EVENT_US_MAX, enabledUs + FIRST_EVENT_US_MAX - stage.nowUs));
       for (const timed of finished) {
         const { keys, history } = timed;
