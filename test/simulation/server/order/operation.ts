@@ -138,7 +138,9 @@ function runCommands(state: State, op: Operation, bounds: Interval): State | und
   const data = afterInstant(db.data, keys, db.now);
   if (isReadOnly(op)) return data === state.data && counts === state.counts ? state : { ...state, data, counts };
   const watches = withChanges(state.watches, [...db.touched], true);
-  return advanced({ ...state, data, counts, watches }, keys, db.now.bounds.minMs);
+  // A `RENAME` of a missing key has nothing to do with its target.
+  const held = op.commands.flatMap((words, at) => (expected[at] === '-ERR' ? [words[1]] : keysOf(words)));
+  return advanced({ ...state, data, counts, watches }, held, db.now.bounds.minMs);
 }
 
 /** Returns undefined if the replies contradict `expected`. */
