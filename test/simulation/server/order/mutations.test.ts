@@ -17,7 +17,7 @@ import { type Mutation, testMutations } from './mutation-search.js';
 const MUTATIONS: Readonly<Record<string, Mutation>> = {
   'witnesses that do not check for versions that the leader has missed': {
     expected: /^(?:leader missed a write|writes not serializable)/,
-    firstSeed: 18,
+    firstSeed: 62,
     plant(t) {
       const { refusal } = BatchReplica.prototype;
       stubMethod(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, ...args) {
@@ -60,7 +60,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'a transaction that publishes before it commits': {
     expected: /^message before write/,
-    firstSeed: 13,
+    firstSeed: 23,
     plant(t) {
       const [{ nested }, { receivers }] = [JobContext.prototype, ClusterPubSub.prototype];
       const diverted: Outgoing[] = [];
