@@ -137,6 +137,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
       writes: quorum.writes,
       revoke: (matches) => table.revoke(matches),
       whenUnlocked: (matches, done) => table.whenUnlocked(matches, done),
+      whenRecovered: (leader) => openRequests.whenClosed(leader),
       whenCommitted: (leads) => {
         const writes = [
           ...[...batches.unfinished.values()].flatMap((record) => record.whenSettled(leads) ?? []),

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { RETRIES_MAX, RETRY_MS } from '../executor/limits.js';
+import { STARTUP_TIMEOUT_MS } from '../membership/clocks/limits.js';
 import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 
 /** Maximum attempts of a request that fails at its coordinator. Each may take a full request timeout. */
@@ -44,6 +45,8 @@ export const RESEND_MS = 100;
 export const RESEND_MS_MAX = 60_000;
 /** How long an origin waits for a reachable node to report the outcome of a request. */
 export const OUTCOME_MS_MAX = 15_000;
+/** How long a starting node is kept waiting for the requests that were in flight to it when it failed. */
+export const RESTART_WAIT_MS_MAX = 400;
 /** Initial poll interval for a slow reply. It doubles up to `RESEND_MS`. */
 export const POLL_MS_MIN = 2;
 
@@ -59,4 +62,5 @@ export const REPLIES_KEPT_BYTES_MAX = 512 * 1024 * 1024;
 
 // A program waits for a leader as long as a single-key request does.
 assert(RETRIES_MAX * RETRY_MS >= LEADER_WAIT_MS_MAX);
+assert(RESTART_WAIT_MS_MAX < STARTUP_TIMEOUT_MS);
 assert(FRAME_REQUESTS_MAX <= GROUP_ROWS_MAX);

@@ -14,9 +14,10 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { queryOrRelay } from '../quorum/eligibility/relay.js';
 import { unreachableQuorum } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
+import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, OUTCOME_MS_MAX } from './limits.js';
+import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, OUTCOME_MS_MAX, RESTART_WAIT_MS_MAX } from './limits.js';
 
 /** One attempt to forward a request. The sender sets `isClosed` once it no longer needs the outcome. */
 export interface OpenTicket extends Ticket {
@@ -69,12 +70,14 @@ export class OpenRequests {
    */
   async outcomeOf(ticket: OpenTicket): Promise<RequestOutcome> {
     const outcome = await this.reportOf(ticket.leader, ticket);
-    return this.#close(ticket, outcome === 'unknown' ? await this.#reportOfOthers(ticket) : outcome);
+    const final = outcome === 'unknown' ? await this.#reportOfOthers(ticket) : outcome;
+    ticket.isClosed = true;
+    return this.#count(final);
   }
 
   /**
    * Like `outcomeOf`, for a plain write. Its leader stores it first, so the other members can rule out only that they
-   * have it, and only a leader that has been replaced will not pass it on.
+   * have it, and only a leader that has been replaced will not pass it on. The ticket stays open.
    */
   async outcomeOfPut(ticket: OpenTicket): Promise<RequestOutcome | 'at most at its leader'> {
     const { leaders, world } = this.quorum;
@@ -90,9 +93,18 @@ export class OpenRequests {
       report = await this.#query(ticket.leader, ticket);
     }
     const own = this.#outcomeIn(report, ticket);
-    if (own !== 'unknown') return this.#close(ticket, own);
-    const outcome = this.#close(ticket, await this.#reportOfOthers(ticket));
+    if (own !== 'unknown') return this.#count(own);
+    const outcome = this.#count(await this.#reportOfOthers(ticket));
     return outcome === 'not run' ? 'at most at its leader' : outcome;
+  }
+
+  /** Resolves once the tickets that are open for that leader have been closed, or after `RESTART_WAIT_MS_MAX`. */
+  async whenClosed(leader: NodeId): Promise<void> {
+    const { clock, timers } = this.quorum.world;
+    const untilUs = clock.monotonicUs() + RESTART_WAIT_MS_MAX * 1000;
+    const open = this.#tickets.filter((ticket) => ticket.leader.id === leader);
+    while (open.some(({ isClosed }) => !isClosed) && clock.monotonicUs() < untilUs)
+      await sleep(timers, LEADER_CHECK_MS);
   }
 
   async #reportOfOthers(ticket: OpenTicket): Promise<RequestOutcome> {
@@ -102,8 +114,7 @@ export class OpenRequests {
     return reports.find(Buffer.isBuffer) ?? (reports.includes('unknown') ? 'unknown' : 'not run');
   }
 
-  #close(ticket: OpenTicket, outcome: RequestOutcome): RequestOutcome {
-    ticket.isClosed = true;
+  #count(outcome: RequestOutcome): RequestOutcome {
     if (Buffer.isBuffer(outcome)) this.quorum.paths['reply recovered from a receipt']++;
     this.quorum.counters[outcome === 'unknown' ? 'outcomes_unknown' : 'outcomes_recovered']++;
     return outcome;

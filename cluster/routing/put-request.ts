@@ -26,8 +26,8 @@ export class PutRequest extends LeaderRequest {
   protected readonly onlyReads = false;
   /** Whether an earlier attempt may be stored somewhere. */
   #mayBeStored = false;
-  /** The failed leader, if no other node can have its attempt. */
-  #soleHolder: Peer | undefined;
+  /** The attempt that only its failed leader can have. The ticket stays open, which delays that node's restart. */
+  #stranded: OpenTicket | undefined;
 
   constructor(
     transport: Transport,
@@ -47,7 +47,7 @@ export class PutRequest extends LeaderRequest {
 
   override start(): void {
     // If that node has returned already, clients may have seen its attempt.
-    if (this.#soleHolder !== undefined && !this.node.quorum.leaders.isIneligible(this.#soleHolder.id))
+    if (this.#stranded !== undefined && !this.node.quorum.leaders.isIneligible(this.#stranded.leader.id))
       this.failure ??= UNCONFIRMED;
     super.start();
   }
@@ -58,9 +58,12 @@ export class PutRequest extends LeaderRequest {
 
   protected override async outcomeOf(ticket: OpenTicket): Promise<RequestOutcome> {
     const outcome = await this.node.openRequests.outcomeOfPut(ticket);
-    if (outcome !== 'at most at its leader') return outcome;
+    if (outcome !== 'at most at its leader' || this.#stranded !== undefined) {
+      ticket.isClosed = true;
+      return outcome === 'at most at its leader' ? 'unknown' : outcome;
+    }
     this.#mayBeStored = true;
-    this.#soleHolder = ticket.leader;
+    this.#stranded = ticket;
     return 'not run';
   }
 
@@ -78,6 +81,7 @@ export class PutRequest extends LeaderRequest {
     const { address, done } = this;
     const { failure, applied, object } = reply;
     if (failure?.code === 'KeyBusy' && this.#tryResend()) return;
+    if (this.#stranded !== undefined) this.#stranded.isClosed = true;
     if (failure !== undefined) done(this.#mayBeStored ? bareReply(moreInformative(failure, UNCONFIRMED)) : reply);
     else if (applied || object === undefined) done(reply);
     // The first attempt took effect, but fewer than W replicas may have it.
@@ -90,7 +94,7 @@ export class PutRequest extends LeaderRequest {
   #tryResend(): boolean {
     const next = new PutRequest(this.transport, this.address, this.change, this.done);
     next.#mayBeStored = this.#mayBeStored;
-    next.#soleHolder = this.#soleHolder;
+    next.#stranded = this.#stranded;
     if (this.#mayBeStored) next.acceptedAt = this.acceptedAt;
     return this.tryResend(next);
   }

@@ -404,7 +404,11 @@ export class LeaderSelection implements LeaderView {
       return;
     }
     if (message.kind === 'busy') {
-      answer(Buffer.of(Number(this.#allowsShares && this.deps.hasClientTraffic())));
+      // The sender is starting. Its disk may hold plain writes that must not be seen before they are repeated.
+      const isBusy = this.#allowsShares && this.deps.hasClientTraffic();
+      void this.work()
+        .whenRecovered(from)
+        .then(() => answer(Buffer.of(Number(isBusy))));
       return;
     }
     if (message.kind === 'owedTo') {

@@ -1,4 +1,5 @@
 import type { Timers } from '../../ports/timers.js';
+import type { NodeId } from '../../ring/ring.js';
 import type { WritesInFlight } from '../writes-in-flight.js';
 import { LOCK_LEASE_MS, TRANSFER_MS_MAX, TRANSFER_REVOKE_MS } from './limits.js';
 
@@ -14,6 +15,8 @@ export interface LeaderWork {
    * Returns undefined if there are none.
    */
   whenCommitted(leads: (key: string) => boolean): Promise<unknown> | undefined;
+  /** Resolves once the requests that were forwarded to that node have ended, or after a short time. */
+  whenRecovered(leader: NodeId): Promise<void>;
 }
 
 /** Resolves when nothing is in flight here for the keys that another node leads now. */

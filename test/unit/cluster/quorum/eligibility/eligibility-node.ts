@@ -89,6 +89,7 @@ export class EligibilityNode {
       },
       () => ({
         revoke: (matches) => this.locks.revoke(matches),
+        whenRecovered: () => Promise.resolve(),
         whenUnlocked: (matches, done) => this.locks.whenUnlocked(matches, done),
         whenCommitted: () => undefined,
         writes: this.writes,
