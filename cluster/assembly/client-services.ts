@@ -15,6 +15,7 @@ import { Leadership } from '../services/scan/leadership.js';
 import { hashOfCluster } from '../services/scan/scan-position.js';
 import { ScanResponder } from '../services/scan/scan-responder.js';
 import { KeyWindows } from '../services/scan/windows.js';
+import { FieldDeadlines } from '../services/tracking/field-deadlines.js';
 import { Tracking } from '../services/tracking/tracking.js';
 import type { Strict } from '../strict/strict.js';
 import { QUERY_KIND } from '../wire/queries.js';
@@ -29,6 +30,14 @@ export function assembleTracking({ peers, queries, replica, world }: NodeBase, {
   databases.onChange(() => tracking.allWritten());
   queries.on(QUERY_KIND.written, tracking.answer);
   return tracking;
+}
+
+export function trackFieldDeadlines(
+  { world: { clock, timers } }: NodeBase,
+  { routing }: Core,
+  tracking: Tracking,
+): void {
+  routing.expiryReads.onRead = new FieldDeadlines(timers, () => clock.nowMs() - clock.skewMs, tracking).noteRead;
 }
 
 export function assemblePubSub({ peers, queries, world }: NodeBase, { routing }: Core): ClusterPubSub {

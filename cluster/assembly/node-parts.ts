@@ -11,6 +11,7 @@ import {
   assemblePubSub,
   assembleScans,
   assembleTracking,
+  trackFieldDeadlines,
 } from './client-services.js';
 import { assembleMembership, greetPeers } from './membership-services.js';
 import { assembleBase } from './node-base.js';
@@ -41,6 +42,7 @@ export function assembleNode(startup: StartupState, sampled: SampledStore, optio
   });
   const { antiEntropy, catchUp } = assembleComparison(base, services, shared.keyspaceAgreement);
   const core = assembleRequestPath(base, shared, services, antiEntropy);
+  trackFieldDeadlines(base, core, tracking);
   const backfill = new Backfill(core.routing, services.throttle, base.world.latencies.recorder('coordinator copy'));
   const repair = new RepairServices(base, services, core);
   const { evictor, flushSweep } = assembleSweeps(base, shared, services, core, repair);

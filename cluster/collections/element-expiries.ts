@@ -17,6 +17,10 @@ export class ElementExpiries {
     return this.#heap[0]?.ms ?? Number.POSITIVE_INFINITY;
   }
 
+  get size(): number {
+    return this.#heap.length;
+  }
+
   /** Tracks those of the given elements that have an expiry. */
   add(elements: Iterable<Pick<Element, 'name' | 'expiryMs'> | undefined>): void {
     for (const element of elements) {

@@ -88,7 +88,7 @@ export class ClientReads {
     const keyspace = quorum.keyspaces.ofRow(address);
     const placement = quorum.routes.placement(address.partition, keyspace.n);
     const local = readLocally(quorum, address, keyspace, placement);
-    const nowMs = this.#timeFor(local);
+    const nowMs = this.#timeFor(address, local);
     if (local === null || (local !== undefined && !(asksLeader && this.#needsLeader(address, local, nowMs)))) {
       this.#evaluate(state, done, undefined, local ?? undefined, nowMs);
       return;
@@ -106,15 +106,18 @@ export class ClientReads {
     failure: Failure | undefined,
     object: ObjectBytes | undefined,
   ): void => {
-    const nowMs = this.#timeFor(object);
+    const nowMs = this.#timeFor(pending.address, object);
     if (object !== undefined && pending.asksLeader && this.#needsLeader(pending.address, object, nowMs))
       this.#askLeader(pending, object, nowMs);
     else this.#end(pending, failure, object, nowMs);
   };
 
   /** Returns 0, without reading the clock, if the object has no deadline. */
-  #timeFor(object: ObjectBytes | null | undefined): number {
-    return object && lastDeadlineMs(object) !== 0 ? this.routing.quorum.world.clock.nowMs() : 0;
+  #timeFor(address: Address, object: ObjectBytes | null | undefined): number {
+    if (!object || lastDeadlineMs(object) === 0) return 0;
+    const nowMs = this.routing.quorum.world.clock.nowMs();
+    this.expiries.noteRead(address, object, nowMs);
+    return nowMs;
   }
 
   #needsLeader(address: Address, object: ObjectBytes, nowMs: number): boolean {

@@ -36,6 +36,8 @@ interface Decision {
 }
 
 export class ExpiryReads {
+  /** Receives each key that is read with a deadline, and the earliest time that a node's clock may show. */
+  onRead: ((address: Address, object: ObjectBytes, slowestMs: number) => void) | undefined;
   /** Keyed by address name. When the first is full, it replaces the second. */
   #decided = new Map<string, Decision>();
   #decidedBefore = new Map<string, Decision>();
@@ -45,6 +47,10 @@ export class ExpiryReads {
     private readonly routing: RoutingDependencies,
     private readonly skewMs: () => number,
   ) {}
+
+  noteRead(address: Address, object: ObjectBytes, nowMs: number): void {
+    this.onRead?.(address, object, nowMs - this.skewMs());
+  }
 
   /** Whether a read that has found `object` must not evaluate it at `nowMs` without asking the leader. */
   needsLeader(address: Address, object: ObjectBytes, nowMs: number): boolean {

@@ -1,7 +1,14 @@
 /** HOT PATH. Finds the deadlines in an object: those of the key, also once it has expired, and of a small hash's fields. */
 
-import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingExpiryMs, siblingIsTombstone, siblingKind } from './codec.js';
-import { lastFieldExpiryMs } from './collection.js';
+import {
+  type ObjectBytes,
+  SIBLING_HEADER_BYTES,
+  siblingExpiryMs,
+  siblingIsTombstone,
+  siblingKind,
+  siblingsIn,
+} from './codec.js';
+import { decodeCollection, lastFieldExpiryMs } from './collection.js';
 import { siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
 import { COLLECTION } from './kinds.js';
 
@@ -26,4 +33,15 @@ export function strippedDeadlineMs(object: ObjectBytes): number {
     if (siblingIsTombstone(object, at)) lastMs = Math.max(lastMs, siblingExpiryMs(object, at));
   }
   return lastMs;
+}
+
+/** Returns the first deadline of a small hash's field that is after `afterMs`, or infinity. */
+export function nextFieldDeadlineMs(object: ObjectBytes, afterMs: number): number {
+  let nextMs = Number.POSITIVE_INFINITY;
+  for (const { kind, value } of siblingsIn(object)) {
+    if (kind !== COLLECTION || lastFieldExpiryMs(value, 0, nextMs) <= afterMs) continue;
+    for (const { expiryMs } of decodeCollection(value).elements)
+      if (expiryMs > afterMs) nextMs = Math.min(nextMs, expiryMs);
+  }
+  return nextMs;
 }

@@ -11,3 +11,7 @@ export const SUBSCRIBER_TIMEOUT_MS = 5_000;
 export const NAMES_BYTES_MAX = 1024 * 1024;
 
 assert(SUBSCRIBER_TIMEOUT_MS > 4 * POLL_MS);
+
+/** How often a node checks the field deadlines of the small hashes that it has read, and for how many hashes. */
+export const FIELD_POLL_MS = 100;
+export const FIELD_DEADLINES_MAX = 100_000;

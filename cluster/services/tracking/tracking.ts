@@ -81,6 +81,16 @@ export class Tracking {
     this.#listen();
   }
 
+  /** Whether a client of this node tracks keys. */
+  get isActive(): boolean {
+    return this.#listener !== undefined;
+  }
+
+  /** See `field-deadlines.ts`. */
+  fieldExpired(name: string): void {
+    this.#listener?.written(name, 0);
+  }
+
   /** Called when databases are flushed or swapped locally. */
   allWritten(): void {
     this.#listener?.allWritten('flush');

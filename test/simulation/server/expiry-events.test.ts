@@ -126,3 +126,25 @@ test.serial(
     });
   },
 );
+
+test.serial('a cached hash is invalidated when one of its fields expires', async (t) => {
+  await onHealthyCluster(4, SEED, async (stage) => {
+    for (const machine of stage.origins) {
+      await (await stage.connect()).pipeline([...hashOf(1), ['HPEXPIRE', 'k', 3_000, 'FIELDS', 1, 'f']]);
+      await stage.sleep(500 * MS);
+      const client = await stage.connect([machine]);
+      const pushes: string[] = [];
+      client.onPush = (push) => void pushes.push(`${push}`);
+      await client.pipeline([
+        ['HELLO', 3],
+        ['CLIENT', 'TRACKING', 'ON'],
+      ]);
+      await client.call('HGETALL', 'k');
+      await stage.sleep(2_000 * MS);
+      t.deepEqual(pushes, []);
+      await stage.sleep(2_000 * MS);
+      t.deepEqual(pushes, ['invalidate,k']);
+      client.close();
+    }
+  });
+});
