@@ -563,9 +563,13 @@ export class LeaderSelection implements LeaderView {
       this.work().revoke(() => true);
       this.#becomeEligibleLater(eligible.length === 0 && this.#hasStableLink() ? 0 : ELIGIBLE_DELAY_MS);
     }
-    // If there is still no link by then, the peer has died or is reachable only through a relay.
+    // If there is still no link by then, the peer has died or is reachable only through a relay. Requests do
+    // not wait out a probation, of which the peer knows nothing.
     for (const peer of this.#awaited()) {
-      this.deps.world.timers.after(RECOVERY_DETECTION_MS, () => void this.#lostLinks.lost(peer));
+      this.deps.world.timers.after(
+        peer.isOnProbation() ? 0 : RECOVERY_DETECTION_MS,
+        () => void this.#lostLinks.lost(peer),
+      );
     }
     for (const listener of this.#changeListeners) listener();
     this.#view.retryWaiters();

@@ -70,3 +70,14 @@ for (const nodes of [3, 5]) {
     await onHealthyCluster(nodes, SEED, play, { ...ROW, durability: 'log' });
   });
 }
+
+test.serial('no request waits for a node that resumes while its links are on probation', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const [victim, ...others] = stage.origins;
+    await stage.sleep(2_000_000);
+    // The links are young, so they are not trusted at once when they return.
+    victim.freeze(4_000_000);
+    await stage.sleep(3_900_000);
+    t.deepEqual(await slowRequestsDuring(stage, others, () => stage.sleep(1_400_000)), []);
+  });
+});
