@@ -57,6 +57,8 @@ export class FieldNotifier {
   #expired = new Map<string, Expired>();
   /** The expired rows of large hashes. They are reported during a write, when the replica must not be read. */
   readonly #rows: { readonly row: Address; readonly expiryMs: number }[] = [];
+  /** By address name, the due fields that await the end of a lock, unless a write has replaced their deadlines. */
+  readonly #undecided = new Map<string, Set<Deadline>>();
   #recent = new RecentExpiries(0);
   #watchedCount = 0;
   /** The hashes that were forgotten since `#checks` was built. It keeps their names until their deadlines. */
@@ -103,6 +105,7 @@ export class FieldNotifier {
       this.#takeDue(before, nowMs);
       this.#forget(before);
     }
+    if (isCollection && this.#undecided.has(address.name)) this.#dropReplaced(address, record);
     const flushedUpTo = this.node.replica.flushedUpTo(address.db);
     // Siblings, and another node's write, may show fields that were replaced before their deadline.
     const mayBeLate = siblingCount(record) === 1 && this.node.identity.hasIssued(newestDot(record));
@@ -178,19 +181,35 @@ export class FieldNotifier {
       const { name, expiryMs } = field;
       const isStored = (): boolean => {
         hasDeadline ??= deadlineTestOf(this.node.replica.peek(address));
-        if (hasDeadline(field)) return true;
+        if (this.#endWait(address, field) && hasDeadline(field)) return true;
         // The field may have moved to a row, and is announced when that is swept.
         this.#recent.delete(address.name, name, expiryMs);
         return false;
       };
       const announce = (): void => {
+        this.#endWait(address, field);
         const expired = this.#expiredOf(address);
         expired.fields.push(name);
         expired.isEmptied = isEmptied;
       };
       this.#recent.add(address.name, name, expiryMs);
+      this.#undecided.set(address.name, (this.#undecided.get(address.name) ?? new Set<Deadline>()).add(field));
       this.verdicts.decide(address, { expiryMs, isStored, announce });
     }
+  }
+
+  /** The record may expire before it is stored, and its tombstone would not show which fields it has renewed. */
+  #dropReplaced(address: Address, record: Buffer): void {
+    const hasDeadline = deadlineTestOf(record);
+    for (const field of this.#undecided.get(address.name) ?? []) if (!hasDeadline(field)) this.#endWait(address, field);
+  }
+
+  /** Returns whether the field was undecided. */
+  #endWait({ name }: Address, field: Deadline): boolean {
+    const fields = this.#undecided.get(name);
+    const wasUndecided = fields?.delete(field) === true;
+    if (fields?.size === 0) this.#undecided.delete(name);
+    return wasUndecided;
   }
 
   #forget({ address, deadlines }: SmallHash): void {

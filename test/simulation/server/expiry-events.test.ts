@@ -39,6 +39,13 @@ const CASES: readonly [name: string, setUp: Command[], command: string[], isLate
   ['overwrites an expired key', STRING, ['append', 'k', 'w'], true, ['expired']],
   ['renews a field in time', hashOf(1), HPERSIST, false, []],
   ['renews the only field in time', hashOf(0), HPERSIST, false, []],
+  [
+    'renews the only field briefly',
+    hashOf(0),
+    ['hpexpire', 'k', '500', 'FIELDS', '1', 'f'],
+    false,
+    ['expired', 'hexpired'],
+  ],
   ['deletes a field in time', hashOf(1), ['hdel', 'k', 'f'], false, []],
   ['writes another field', hashOf(1), ['hset', 'k', 'g', 'w'], false, ['hexpired']],
   ['overwrites an expired field', hashOf(1), ['hset', 'k', 'f', 'w'], true, ['hexpired']],
@@ -68,7 +75,7 @@ for (const [name, setUp, command, isLate, expected] of CASES) {
         if (second === undefined) t.deepEqual(events, []);
         await (second === undefined ? first(command) : first().then(async () => (await second)(command)));
         await stage.sleep(3_000 * MS);
-        t.deepEqual(events.splice(0), expected, machine === leader ? 'at the leader' : 'with a remote lock');
+        t.deepEqual(events.splice(0).sort(), expected, machine === leader ? 'at the leader' : 'with a remote lock');
       }
     });
   });
