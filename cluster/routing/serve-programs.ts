@@ -72,7 +72,12 @@ class ReceivedJob extends Job implements ProgramResult {
 
   /** Such a job does not start, so that the origin can run its client's jobs in order. */
   get #followsFailure(): boolean {
-    return this.client.failed.some((job) => job.at < this.at && job.#conflicts?.withClient(this) === true);
+    return this.client.failed.some((job) => job.at < this.at && job.#mayConflictWith(this));
+  }
+
+  /** The keys of a program that this node cannot run are unknown. */
+  #mayConflictWith(later: ReceivedJob): boolean {
+    return this.program === undefined || this.#conflicts?.withClient(later) === true;
   }
 
   override declines({ needs, needsOwnBatch, missing }: Tx, batch: Batch): boolean {

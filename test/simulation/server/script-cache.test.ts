@@ -15,3 +15,21 @@ test('SCRIPT FLUSH also removes a script that the same pipeline has forwarded to
     }
   });
 });
+
+test('a script that a restarted leader lacks is not overtaken by the next one of its connection', async (t) => {
+  await onHealthyCluster(3, 1, async (stage) => {
+    const leader = stage.leaderOf('k');
+    const client = await stage.connect(stage.origins.filter((machine) => machine !== leader));
+    const append = (text: string): string => `return redis.call('append', KEYS[1], '${text}')`;
+    const sha = String((await client.call('SCRIPT', 'LOAD', append('a'))).value);
+    await client.call('EVALSHA', sha, 1, 'k');
+    leader.crash('process');
+    leader.start();
+    await stage.sleep(10_000_000);
+    await client.pipeline([
+      ['EVALSHA', sha, 1, 'k'],
+      ['EVAL', append('b'), 1, 'k'],
+    ]);
+    t.is((await client.call('GET', 'k')).value, 'aab');
+  });
+});
