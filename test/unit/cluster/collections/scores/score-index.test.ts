@@ -65,6 +65,8 @@ test(`an index follows the changes that arrive during its build and its writes (
     index = new ScoreIndex(new BlockStore(store, 4), total);
     t.true(index.restore(saved));
   }
+  // Keys that are only among the pending changes would be found without any block.
+  while (total.changeBytes > 0) await index.writeChanges();
   for (const name of disk.rows.keys()) disk.rows.set(name, Buffer.alloc(4));
   await t.throwsAsync(keysOf(index), { instanceOf: StoreError });
   await index.delete();
