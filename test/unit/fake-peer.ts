@@ -234,6 +234,11 @@ export class FakePeer {
     this.#reachableCallbacks.push(callback);
   }
 
+  /** Links are always young. */
+  view(): { readonly forMs: number } {
+    return { forMs: 0 };
+  }
+
   isOnProbation(): boolean {
     return this.#hasProbationLink && !this.reachable();
   }
