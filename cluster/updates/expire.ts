@@ -64,8 +64,10 @@ export const EXPIRE: UpdateKind<ExpireUpdate> = {
       if (live.length === 0 && wasDeletedSince(state, sinceCounter)) return changed(undefined, [TOMBSTONE]);
     } else if (live.length > 0) {
       const expiryMs = keyExpiryMs(live[0]);
+      // Another client may have set the same TTL, and only one of the two can have met these conditions.
+      const isExclusive = (update.condition & (EXPIRE_IF_NONE | EXPIRE_IF_LESS)) !== 0;
       const isOwn =
-        mayBeExpiryOf(update, expiryMs, env.nowMs) &&
+        (isExclusive ? expiryMs === update.expiryMs : mayBeExpiryOf(update, expiryMs, env.nowMs)) &&
         (update.ttlMs === undefined || wasWrittenSince(state, sinceCounter));
       if (isOwn && live.every((value) => keyExpiryMs(value) === expiryMs))
         return setExpiry(state, { ...update, expiryMs }, env);

@@ -115,6 +115,9 @@ export const SET: UpdateKind<SetUpdate> = {
       const mayUndo = update.context === undefined && state.siblings.some(({ dot }) => dot.counter > sinceCounter);
       return outcome.applied && mayUndo ? undefined : outcome;
     }
+    // With a relative TTL, an equal value may be that of another client, for which the condition was met instead.
+    const isExclusive = update.condition !== 'always' && update.condition !== 'present';
+    if (isExclusive && update.ttlMs !== undefined && newest.expiryMs !== update.expiryMs) return undefined;
     // The old value is lost, so the reply is unknown, except with `NX`, where there was no old value.
     if (update.returnsPrevious && update.condition !== 'absent') return undefined;
     const { expiryMs, value } = newest;

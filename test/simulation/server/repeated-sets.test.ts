@@ -131,3 +131,22 @@ test.serial(
     await onHealthyCluster(4, SEED, play, { ...ROW, r: 1, w: 1, durability: 'log' });
   },
 );
+
+test.serial('a retried SET NX does not mistake an equal value of another client for its own', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    stage.excuses = () => true;
+    const scene = await sceneOf(stage);
+    const { key, leader, origin, other } = scene;
+    const lock: Command = ['SET', key, 1, 'NX', 'PX', 60_000];
+    await stage.callAt(other, ['DEL', key]);
+    stage.cluster.small.cluster.network.stall(origin.host, leader.host, HELD_US);
+    const first = stage.callAt(origin, lock);
+    await stage.sleep(STEP_US);
+    t.is((await stage.callAt(other, lock)).value, 'OK');
+    await stage.sleep(STEP_US);
+    crash(stage, scene);
+    t.regex((await first).error ?? 'no error', /^INDOUBT/);
+    t.is(await valueAfterReturn(stage, scene), '1');
+  };
+  await onHealthyCluster(4, SEED, play, { ...ROW, r: 1, w: 1, durability: 'log' });
+});

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { bitfieldUpdate } from '../../../../cluster/updates/bitfield.js';
+import { EXPIRE_IF_NONE } from '../../../../cluster/updates/expire.js';
 import {
   appendUpdate,
   GETDEL_UPDATE,
@@ -108,7 +109,6 @@ test('a version older than the request is not attributed to its first attempt', 
 });
 
 test('a retried EXPIRE that finds its own expiry counts as applied', (t) => {
-  const EXPIRE_IF_NONE = 1;
   const change: Update = { kind: 'expire', condition: EXPIRE_IF_NONE, expiryMs: LATER };
   t.deepEqual(texts(applyRetry(held('x', LATER), change, envOf(false))?.written), [`x@${LATER}`]);
   t.false(applyAgainSince(held('x', LATER + 1), change, envOf(false), COUNTER)?.applied);
@@ -118,6 +118,15 @@ test('a retried EXPIRE that finds its own expiry counts as applied', (t) => {
   t.true(applyRetry(held(undefined), past, envOf(false))?.applied);
   t.false(applyRetry(null, past, envOf(false))?.applied);
   t.deepEqual(texts(applyAgainSince(held('x'), past, envOf(false), COUNTER)?.written), ['†']);
+});
+
+test('a retried conditional write with a relative TTL does not claim a later expiry', (t) => {
+  const ttl = { ttlMs: LATER - NOW_MS, expiryMs: LATER - 100 };
+  const object = held('mine', LATER - 50);
+  t.is(applyRetry(object, set({ ...ttl, condition: 'absent' }), envOf(true)), undefined);
+  t.is(applyRetry(object, { kind: 'expire', condition: EXPIRE_IF_NONE, ...ttl }, envOf(true)), undefined);
+  t.true(applyRetry(object, set(ttl), envOf(true))?.applied);
+  t.true(applyRetry(object, { kind: 'expire', condition: 0, ...ttl }, envOf(true))?.applied);
 });
 
 test('non-idempotent updates are never retried', (t) => {
