@@ -3,7 +3,6 @@
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import { isReachable } from '../placement/target.js';
-import { hasWitness } from '../quorum/batches/batch-route.js';
 import { coordinatorOf, isPrimary, leaderOf, missingWriters, unreachableQuorum } from '../quorum/key-placement.js';
 import { isLinearizable } from '../quorum/linearizable.js';
 import type { Address } from '../ring/address.js';
@@ -34,10 +33,10 @@ export function putRouteOf(
 
 /**
  * Whether an unordered write would be forwarded to the key's leader anyway. It then travels like an ordered one, whose
- * outcome can be recovered.
+ * outcome can be recovered, and which can wait for a lock without timing out.
  */
 export function isCoordinatedByLeader({ features, quorum }: RoutingDependencies, address: Address): boolean {
-  if (!features.has('putReceipts') || isPrimary(quorum, address) || !hasWitness(quorum, address)) return false;
+  if (!features.has('putReceipts') || isPrimary(quorum, address)) return false;
   const leader = leaderOf(quorum, address);
   return (
     leader?.peer !== undefined && leader === coordinatorOf(quorum, address, []) && !unreachableQuorum(quorum, address)

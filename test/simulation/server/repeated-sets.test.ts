@@ -5,6 +5,7 @@ import type { Machine } from '../machine.js';
 import { ROW } from '../small-cluster.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
+import { holdJob } from './held-job.js';
 import type { Stage } from './stage.js';
 
 const HELD_US = 400_000;
@@ -149,4 +150,17 @@ test.serial('a retried SET NX does not mistake an equal value of another client 
     t.is(await valueAfterReturn(stage, scene), '1');
   };
   await onHealthyCluster(4, SEED, play, { ...ROW, r: 1, w: 1, durability: 'log' });
+});
+
+test.serial('with W = 1, a SET from a node that is no primary waits for a locked key without an error', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const { key, leader, origin } = await sceneOf(stage);
+    const finish = await holdJob(leader, key);
+    const written = stage.callAt(origin, ['SET', key, 100]);
+    await stage.sleep(6_000_000);
+    await finish();
+    const { value, error } = await written;
+    t.is(value ?? error, 'OK');
+  };
+  await onHealthyCluster(4, SEED, play, { ...ROW, r: 1, w: 1 });
 });
