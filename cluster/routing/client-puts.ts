@@ -12,7 +12,7 @@ import { afterAll, mayHaveWritten, moreInformative } from '../quorum/outcome.js'
 import { formOneWrite, replicate, replicateLoaded, replicateSeparately } from '../quorum/replicate.js';
 import type { Policy, ReplicateDone, RowPut } from '../quorum/row-put.js';
 import type { Address } from '../ring/address.js';
-import { overwrite } from '../updates/set.js';
+import { isPlainContext, plainSet } from '../updates/set.js';
 import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
 import { ClientOrder, orderingKey } from './client-order.js';
@@ -156,9 +156,9 @@ export class ClientPuts {
     const retry = (): void => this.#run(put);
     if (this.order.queues(put, retry)) return;
     const { address, context, written } = put;
-    const mayOrder = put.failure === undefined && isOverwrite(context, written);
-    const route = mayOrder ? putRouteOf(this.#routing, address) : 'unordered';
-    if (route === 'leader' || (mayOrder && route === 'unordered' && isCoordinatedByLeader(this.#routing, address)))
+    const mayUseLeader = put.failure === undefined && isPlainContext(context) && isString(written);
+    const route = mayUseLeader && context === undefined ? putRouteOf(this.#routing, address) : 'unordered';
+    if (route === 'leader' || (mayUseLeader && route === 'unordered' && isCoordinatedByLeader(this.#routing, address)))
       this.#sendToLeader(put);
     else if (route === 'here' && !put.isLoaded && quorum.replica.peek(address) === undefined) this.#load(put);
     else if (this.order.waitsForLock(table, address, retry)) return;
@@ -182,10 +182,10 @@ export class ClientPuts {
 
   /** If a fault has kept the leader from writing, any coordinator may: a plain write needs only W nodes. */
   #sendToLeader(put: QueuedPut): void {
-    const { address, written } = put;
+    const { address, context, written } = put;
     const held = orderingKey(address);
     this.order.hold(held);
-    new PutRequest(this.transport, address, overwrite(this.#forwardable(written)), ({ failure, object }) => {
+    new PutRequest(this.transport, address, plainSet(this.#forwardable(written), context), ({ failure, object }) => {
       if (failure === undefined || !isFault(failure) || mayHaveWritten(failure)) endPut(put, failure, object);
       else {
         put.failure = failure;
@@ -225,7 +225,7 @@ export class ClientPuts {
       const { failure } = reply;
       if (failure === undefined || !operation.mustRetryAtLeader) end(reply);
       else
-        new PutRequest(this.transport, address, overwrite(request.written), end).startAfter(
+        new PutRequest(this.transport, address, plainSet(request.written, context), end).startAfter(
           failure,
           request.acceptedAt,
         );
@@ -306,8 +306,12 @@ export class ClientPuts {
 }
 
 /** A write with a context replaces only what its client has seen, in whatever order it arrives. */
-function isOverwrite(context: VersionVector | undefined, { tombstone, kind }: Written): boolean {
-  return context === undefined && !tombstone && kind === undefined;
+function isOverwrite(context: VersionVector | undefined, written: Written): boolean {
+  return context === undefined && isString(written);
+}
+
+function isString({ tombstone, kind }: Written): boolean {
+  return !tombstone && kind === undefined;
 }
 
 function isFault(failure: Failure): boolean {

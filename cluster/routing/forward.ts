@@ -2,8 +2,8 @@
  * Forwards a get or put to a coordinator (Dynamo §4.5): the first reachable node of the key's preference list. If that
  * node fails or declines, the next is tried. A receiver never forwards the request again.
  *
- * A retried operation may already have taken effect. That is harmless for a get, and for a put with a context, which
- * replaces only what its client has seen. Any other put then fails, and its caller continues at the key's leader.
+ * A retried operation may already have taken effect. That is harmless for a get, and for a put with a context token,
+ * which replaces only what its client has seen. Any other put then fails, and its caller continues at the key's leader.
  *
  * A hedged get has two coordinators at once.
  */
@@ -17,6 +17,7 @@ import { isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import { nextPrimary } from '../quorum/replica-choice.js';
 import type { Address } from '../ring/address.js';
 import { DISK_FULL } from '../storage/replica/write-health.js';
+import { isPlainContext } from '../updates/set.js';
 import { encodeStamp, startWindowMs } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
@@ -99,8 +100,8 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
   protected override retry(failure?: Failure): void {
     const request = this.#request;
     const doubt = this.isRetry ? this.failure : failure;
-    const overwrites = request.kind === 'put' && request.context === undefined && this.node.features.has('putReceipts');
-    this.mustRetryAtLeader = overwrites && doubt !== undefined && mayHaveWritten(doubt);
+    const isPlain = request.kind === 'put' && isPlainContext(request.context) && this.node.features.has('putReceipts');
+    this.mustRetryAtLeader = isPlain && doubt !== undefined && mayHaveWritten(doubt);
     if (this.mustRetryAtLeader) this.fail(doubt);
     else if (this.#inFlight === 0) super.retry(failure);
   }

@@ -6,6 +6,7 @@ import type { Failure } from '../failure.js';
 import { isLeader } from '../quorum/key-placement.js';
 import { isDiskFull, isRetryable } from '../quorum/outcome.js';
 import { ReplicaRequests } from '../quorum/replica-requests.js';
+import { isPlainContext } from '../updates/set.js';
 import { decodeStamp, STAMP_BYTES } from '../wire/forward-stamp.js';
 import type { Inbound, PeerRequests } from '../wire/inbound-link.js';
 import type { Queries, QueryResponder } from '../wire/queries.js';
@@ -99,7 +100,7 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
         return;
       }
       const isExact =
-        kind === 'modify' || (kind === 'put' && request.context === undefined && node.features.has('putReceipts'));
+        kind === 'modify' || (kind === 'put' && isPlainContext(request.context) && node.features.has('putReceipts'));
       const failure = isExact && reply.failure && toWireFailure(reply.failure, quorum.keyspaces.ofRow(address).w);
       from.replyForward(requestId, encodeReply(failure ? bareReply(failure) : reply, REPLY_MEMORY));
     };

@@ -32,15 +32,15 @@ export function putRouteOf(
 }
 
 /**
- * Whether an unordered write would be forwarded to the key's leader anyway. It then travels like an ordered one, whose
- * outcome can be recovered, and which can wait for a lock without timing out.
+ * Whether an unordered write must be forwarded, and the key's leader may coordinate it. It then travels like an ordered
+ * one, whose outcome can be recovered, and which can wait for a lock without timing out.
  */
 export function isCoordinatedByLeader({ features, quorum }: RoutingDependencies, address: Address): boolean {
   if (!features.has('putReceipts') || isPrimary(quorum, address)) return false;
   const leader = leaderOf(quorum, address);
-  return (
-    leader?.peer !== undefined && leader === coordinatorOf(quorum, address, []) && !unreachableQuorum(quorum, address)
-  );
+  if (leader?.peer === undefined || unreachableQuorum(quorum, address)) return false;
+  const { r, w, n } = quorum.keyspaces.ofRow(address);
+  return r + w > n ? isReachable(leader) : leader === coordinatorOf(quorum, address, []);
 }
 
 /** Whether this node leads the key and no job uses it, so that a quorum write that starts now is in order. */

@@ -31,8 +31,8 @@ export interface SetUpdate extends Expiring {
   readonly unlessSeen?: Dot | undefined;
 }
 
-/** The update of a plain `SET`. */
-export function overwrite({ value, expiryMs, ttlMs }: Written): SetUpdate {
+/** The update of a plain `SET`. With an empty context, it adds a sibling. */
+export function plainSet({ value, expiryMs, ttlMs }: Written, context: VersionVector | undefined): SetUpdate {
   return {
     kind: 'set',
     condition: 'always',
@@ -40,9 +40,14 @@ export function overwrite({ value, expiryMs, ttlMs }: Written): SetUpdate {
     expiryMs,
     ttlMs,
     value: Buffer.isBuffer(value) ? value : Buffer.from(value),
-    context: undefined,
+    context,
     returnsPrevious: false,
   };
+}
+
+/** Whether a write with this context does not depend on what its client has read, so that it must not be repeated. */
+export function isPlainContext(context: VersionVector | undefined): boolean {
+  return context === undefined || context.size === 0;
 }
 
 /** Whether neither the effect nor the reply depends on the old value. */
@@ -112,7 +117,7 @@ export const SET: UpdateKind<SetUpdate> = {
     if (!isOwn) {
       const outcome = applySet(state, update, env);
       // A write since then may have replaced the first attempt, and a second would undo it.
-      const mayUndo = update.context === undefined && state.siblings.some(({ dot }) => dot.counter > sinceCounter);
+      const mayUndo = isPlainContext(update.context) && state.siblings.some(({ dot }) => dot.counter > sinceCounter);
       return outcome.applied && mayUndo ? undefined : outcome;
     }
     // With a relative TTL, an equal value may be that of another client, for which the condition was met instead.
@@ -120,6 +125,8 @@ export const SET: UpdateKind<SetUpdate> = {
     if (isExclusive && update.ttlMs !== undefined && newest.expiryMs !== update.expiryMs) return undefined;
     // The old value is lost, so the reply is unknown, except with `NX`, where there was no old value.
     if (update.returnsPrevious && update.condition !== 'absent') return undefined;
+    // A second write would add a second sibling. The origin replicates the first (`put-request.ts`).
+    if (update.context?.size === 0 && isBlind({ ...update, context: undefined })) return unchanged(undefined);
     const { expiryMs, value } = newest;
     return changed(undefined, [{ tombstone: false, expiryMs, value }], update.context);
   },

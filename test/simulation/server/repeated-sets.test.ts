@@ -152,6 +152,31 @@ test.serial('a retried SET NX does not mistake an equal value of another client 
   await onHealthyCluster(4, SEED, play, { ...ROW, r: 1, w: 1, durability: 'log' });
 });
 
+for (const w of [2, 1]) {
+  test.serial(`a SET adds one sibling if its coordinator crashes: W = ${w}`, async (t) => {
+    const play = async (stage: Stage): Promise<void> => {
+      stage.excuses = () => true;
+      for (const isDeleted of [false, true]) {
+        const scene = await sceneOf(stage);
+        const { key, leader, origin, other } = scene;
+        await stage.callAt(other, ['DEL', key]);
+        stage.cluster.small.cluster.network.stall(leader.host, origin.host, HELD_US);
+        const written = stage.callAt(origin, ['SET', key, 100]);
+        await stage.sleep(STEP_US);
+        if (isDeleted) t.is((await stage.callAt(other, ['DEL', key])).value, 1);
+        await stage.sleep(STEP_US);
+        crash(stage, scene);
+        const { value, error } = await written;
+        t.is(value ?? error?.split(' ')[0], w === 1 && isDeleted ? 'INDOUBT' : 'OK');
+        await valueAfterReturn(stage, scene);
+        t.like((await stage.callAt(other, ['GET', key])).value, { 1: { length: isDeleted ? 0 : 1 } });
+        await stage.sleep(15_000_000);
+      }
+    };
+    await onHealthyCluster(4, SEED, play, { ...ROW, r: w, w, reconcile: 'siblings', durability: 'log' });
+  });
+}
+
 test.serial('with W = 1, a SET from a node that is no primary waits for a locked key without an error', async (t) => {
   const play = async (stage: Stage): Promise<void> => {
     const { key, leader, origin } = await sceneOf(stage);

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { decodeRequest, encodeRequest, type ForwardedRequest } from '../../../../cluster/routing/forward-message.js';
 import { bitfieldUpdate } from '../../../../cluster/updates/bitfield.js';
-import { overwrite } from '../../../../cluster/updates/set.js';
+import { plainSet } from '../../../../cluster/updates/set.js';
 import {
   appendUpdate,
   GETDEL_UPDATE,
@@ -102,7 +102,7 @@ const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = 
     `62${KEY}030000000000000000000700000000000000${MILK}${ACCEPTED_AT}`,
   ],
   'set unless its first attempt was seen': [
-    by({ ...overwrite({ tombstone: false, expiryMs: 7, ttlMs: 3, value }), unlessSeen: dot }),
+    by({ ...plainSet({ tombstone: false, expiryMs: 7, ttlMs: 3, value }, undefined), unlessSeen: dot }),
     `63${KEY}030000000000000004${actor}01401e18240a0600000700000000000000${MILK}00${ACCEPTED_AT}`,
   ],
   increment: [
