@@ -31,7 +31,8 @@ export class RepairServices {
   readonly rebalancer: Rebalancer | undefined;
   readonly orphanSweep: OrphanSweep;
 
-  constructor(base: NodeBase, { handoff, hints, leaders, quorum }: QuorumServices, { large, strict }: Core<Strict>) {
+  constructor(base: NodeBase, { handoff, hints, leaders, quorum }: QuorumServices, core: Core<Strict>) {
+    const { large, routing, strict } = core;
     const { forest, heldBack, hybridClock, identity, membership, options, sync, upgrade, world } = base;
     const { counters, keyspaces, peers, replica, routes, store, throttle } = handoff;
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
@@ -51,6 +52,7 @@ export class RepairServices {
       {
         isAllowed: () => allowsEarlyReaping() && areLinksStable(peers.values()),
         isHandingOff: (address) => this.orphanSweep.isHandingOff(address),
+        isLocked: ({ name }) => routing.table.isLocked(name),
         sync,
       },
       // Only a node that was down for longer than the grace period waits for old orphans.

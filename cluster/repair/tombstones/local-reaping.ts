@@ -33,6 +33,8 @@ export interface EarlyReaping {
   readonly isAllowed: () => boolean;
   /** Whether this node may be sending an orphan of the key to the primaries. */
   readonly isHandingOff: (address: Address) => boolean;
+  /** Whether a job uses the key. If it began before the key expired, only the tombstone makes reads wait for it. */
+  readonly isLocked: (address: Address) => boolean;
   /** Syncs the store to disk. Resolves with the error if that fails. */
   readonly sync: () => Promise<StoreError | undefined>;
 }
@@ -138,7 +140,7 @@ export class LocalReaping {
     const canReap =
       isVersion &&
       (isYoung
-        ? newestLiveSibling(held, nowMs) < 0 && this.#isAtRest(address)
+        ? newestLiveSibling(held, nowMs) < 0 && this.#isAtRest(address) && !this.early?.isLocked(address)
         : isReapable(held, nowMs, this.hybridClock, this.ageMs));
     if (!canReap || !drops) respond(canReap);
     else if (!this.#dropOne(candidate, respond)) respond(false);

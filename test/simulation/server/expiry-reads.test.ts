@@ -169,3 +169,20 @@ test.serial('an expired key can be read while its leader is down', async (t) => 
     t.like(await stage.callAt(otherThan(stage, leader), ['GET', 'k']), { value: null, error: undefined });
   });
 });
+
+test.serial('a cache keeps the tombstone of an expired key while a job may renew it', async (t) => {
+  for (const isAtLeader of [true, false]) {
+    await onHealthyCluster(4, SEED, async (stage) => {
+      await onAll(stage, ['CONFIG', 'SET', 'maxmemory', '1gb', 'maxmemory-policy', 'allkeys-lru']);
+      await stage.sleep(20_000 * MS);
+      const leader = stage.leaderOf('k');
+      await stage.callAt(leader, SET[0]);
+      const finish = await holdJob(isAtLeader ? leader : otherThan(stage, leader), 'k');
+      await stage.sleep(6_000 * MS);
+      const reads = onAll(stage, ['GET', 'k']);
+      await stage.sleep(500 * MS);
+      t.deepEqual(await finish(['persist', 'k']), [':1']);
+      for (const value of [...(await reads), ...(await onAll(stage, ['GET', 'k']))]) t.is(value, 'v');
+    });
+  }
+});

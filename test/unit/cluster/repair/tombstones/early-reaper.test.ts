@@ -38,6 +38,7 @@ async function open(
       {
         isAllowed: () => !cutOff.has(node.position),
         isHandingOff: () => handingOff.has(node.position),
+        isLocked: () => false,
         sync: sharedSync(node.opened.store, () => node.clock.nowMs()),
       },
     );
