@@ -44,6 +44,8 @@ export abstract class Job {
   state: 'waiting' | 'run' | 'ended' = 'waiting';
   runs = 0;
   misses = 0;
+  /** See `Tx.isOutdated`. */
+  outdatedRuns = 0;
   retries = 0;
   /** Monotonic time at which another leader first rejected the job for lack of a quorum. */
   refusedUs: number | undefined;

@@ -31,6 +31,8 @@ export const GRACE_MS_PER_KEY = 0.5;
 export const WAITS_GROWTH = 8;
 /** Maximum strict keys of a transaction, whose prepared write is one message. */
 export const STRICT_KEYS_MAX = 10_000;
+/** Maximum reruns of a job because a key that it held from the start has expired meanwhile. */
+export const OUTDATED_RUNS_MAX = 3;
 /** Maximum reruns of a job caused by undeclared keys. */
 export const TRANSACTION_RUNS_MAX = 1_000;
 /**

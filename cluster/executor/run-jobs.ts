@@ -138,6 +138,7 @@ async function resolve(
   const job = jobs[at];
   // A loaded collection keeps the fields that were live when it was loaded, so the rerun needs a new batch.
   const isOutdated = tx.isOutdated && !tx.isStuck;
+  if (isOutdated) job.outdatedRuns++;
   rollback(batch, savepoint, jobs.slice(at));
   if (batch.isLarge) await endOfTick(batch.deps.quorum.world.timers);
   job.addKeys(isOutdated ? tx.used.map(({ address }) => address) : (tx.awaited?.concat(tx.missing) ?? tx.missing));

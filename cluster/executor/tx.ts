@@ -53,7 +53,7 @@ import type {
   WriteDone,
   WrittenKey,
 } from './keys.js';
-import { GRACE_MS_PER_KEY, GUESSED_RANKS_MAX } from './limits.js';
+import { GRACE_MS_PER_KEY, GUESSED_RANKS_MAX, OUTDATED_RUNS_MAX } from './limits.js';
 import { lockKeys } from './lock-steps.js';
 import { toRead, type WantedKey } from './locked-key.js';
 import type { Slot } from './slot.js';
@@ -102,6 +102,8 @@ export class Tx implements Keys {
   readonly #isSingleKey: boolean;
   readonly #isAlone: boolean;
   readonly #nowMs: number;
+  /** How many of the batch's first keys cannot make the run outdated. Their reads wait for it anyway. */
+  readonly #exemptCount: number;
   readonly #storedDatabases: readonly number[];
   #missed: Map<string, Address> | undefined;
   /**
@@ -111,11 +113,16 @@ export class Tx implements Keys {
   #skipped: Set<string> | undefined;
 
   /** `isAlone` is true if no job on other keys is waiting for this job. */
-  constructor(batch: Batch, job: { readonly address: Address | undefined }, isAlone: boolean) {
+  constructor(
+    batch: Batch,
+    job: { readonly address: Address | undefined; readonly outdatedRuns: number },
+    isAlone: boolean,
+  ) {
     this.#batch = batch;
     this.#isSingleKey = job.address !== undefined;
     this.#isAlone = isAlone;
     this.#nowMs = batch.clock.nowMs();
+    this.#exemptCount = job.outdatedRuns < OUTDATED_RUNS_MAX ? 0 : batch.slots.size;
     this.#storedDatabases = batch.deps.databases.storedNumbers;
   }
 
@@ -126,7 +133,13 @@ export class Tx implements Keys {
 
   /** Whether the run saw a key or field that had expired by the time its last key was locked. It must then be repeated. */
   get isOutdated(): boolean {
-    return this.#batch.clock.hasExpiredSince(this.#nowMs, this.used);
+    const { clock, slots } = this.#batch;
+    if (this.#exemptCount === 0) return clock.hasExpiredSince(this.#nowMs, this.used);
+    const late = new Set([...slots.keys()].slice(this.#exemptCount));
+    return clock.hasExpiredSince(
+      this.#nowMs,
+      this.used.filter(({ address }) => late.has(address.name)),
+    );
   }
 
   end(): void {

@@ -186,3 +186,18 @@ test.serial('a cache keeps the tombstone of an expired key while a job may renew
     });
   }
 });
+
+test.serial('a script that needs a new key in each run ends although fields keep expiring', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const { machines, network } = stage.cluster.small.cluster;
+    for (const one of machines)
+      for (const other of machines) if (one !== other) network.setDistance(one.host, other.host, 2 * MS);
+    const leader = stage.leaderOf('k');
+    const tag = [...'abcdefghij'].find((each) => stage.leaderOf(each) !== leader);
+    const client = await stage.connect([leader]);
+    const fill = "for i = 1, 400 do redis.call('hsetex', KEYS[1], 'PX', 2 * i, 'FIELDS', 1, i, i) end";
+    await client.call('EVAL', fill, 1, 'k');
+    const log = `redis.call('set', '{${tag}}' .. redis.call('time')[2], 1) return redis.call('hlen', KEYS[1])`;
+    t.true(Number((await client.call('EVAL', log, 1, 'k')).value) > 300);
+  });
+});
