@@ -567,7 +567,7 @@ export class LeaderSelection implements LeaderView {
     // not wait out a probation, of which the peer knows nothing.
     for (const peer of this.#awaited()) {
       this.deps.world.timers.after(
-        peer.isOnProbation() ? 0 : RECOVERY_DETECTION_MS,
+        peer.isOnProbation() && this.#hasStableLink() ? 0 : RECOVERY_DETECTION_MS,
         () => void this.#lostLinks.lost(peer),
       );
     }
