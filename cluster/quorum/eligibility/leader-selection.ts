@@ -20,14 +20,15 @@ import type { Peer } from '../../wire/peer.js';
 import type { QueryResponder } from '../../wire/queries.js';
 import { canAcknowledge } from '../write-rule.js';
 import { type ClaimDependencies, ClaimPolicy } from './claim-policy.js';
-import { ClaimIndex, type ClaimList, type LiveClaim, primaryOf } from './claims.js';
+import { ClaimIndex, type LiveClaim, primaryOf } from './claims.js';
 import { encodeHintCount, readEligibilityMessage } from './eligibility-message.js';
 import { EligibilityTable, type EligibilityUpdate } from './eligibility-table.js';
 import type { LeaderView, LeaderWaiter, ProgramKey } from './leader-view.js';
 import { type LeaderWork, whenTransferred } from './leadership-transfer.js';
 import { ELIGIBLE_DELAY_MS, LINK_POLL_MS, STALL_CHECK_MS, STALL_MS, STEP_DOWN_MS } from './limits.js';
 import { LostLinks } from './lost-links.js';
-import { isInScope, isInShare, ShareRamp, type ShareScope, shareScopeOf } from './shares.js';
+import { OwnShare } from './own-share.js';
+import { isInScope, isInShare, shareScopeOf } from './shares.js';
 import { type KnownMembers, ViewConfirmation } from './view-confirmation.js';
 
 interface Peers {
@@ -67,14 +68,8 @@ export class LeaderSelection implements LeaderView {
   #claims = new ClaimIndex([]);
   /** Whether all keys of a placement have the same leader, because there is no claim and no share with a scope. */
   #isUniform = true;
-  readonly #scope: ShareScope | undefined;
   readonly #policy: ClaimPolicy;
-  /** Set if this node has started under load, or has been slow. */
-  #ramp: ShareRamp | undefined;
-  #hasResigned = false;
-  #isSlow = false;
-  /** Set while the disk is nearly full, but this node must stay eligible for keys that have no other primary. */
-  #isFull = false;
+  readonly #share: OwnShare;
   /** Incremented to invalidate cached leadership decisions (see `Placement.ledAt`). */
   #stamp = 1;
   readonly #view: ViewConfirmation;
@@ -100,7 +95,7 @@ export class LeaderSelection implements LeaderView {
     private readonly work: () => LeaderWork,
   ) {
     this.#checkedUs = deps.world.clock.monotonicUs();
-    this.#scope = shareScopeOf(deps.keyspaces.rows());
+    this.#share = new OwnShare(shareScopeOf(deps.keyspaces.rows()), deps.hasShareScopes);
     this.#policy = new ClaimPolicy(deps, this);
     this.#lostLinks = new LostLinks(deps, {
       isEligible: (id) => this.#eligibility.isEligible(id),
@@ -120,12 +115,12 @@ export class LeaderSelection implements LeaderView {
    */
   start(isUnready: () => boolean = () => false, isGradual = false): void {
     const { memberCount, others, world } = this.deps;
-    if (isGradual && this.#allowsShares) this.#ramp = new ShareRamp(world.clock.monotonicUs() / 1000);
+    if (isGradual && this.#share.isAllowed) this.#share.beginRamp(world.clock.monotonicUs() / 1000);
     this.#timer = world.timers.every(STALL_CHECK_MS, () => {
       this.checkStall();
       this.#reviewSpace();
-      if (this.#hasNoShare) return;
-      if (this.#ramp?.advance(this.#checkedUs / 1000, this.isCaughtUp)) this.setClaims(this.claimed);
+      if (this.#share.isWithheld) return;
+      if (this.#share.advance(this.#checkedUs / 1000, this.isCaughtUp)) this.setClaims(this.claimed);
       this.#policy.review(this.#checkedUs / 1000);
     });
     this.#staysIneligible = () => this.yieldsForSpace || (isUnready() && this.#canPeersLead());
@@ -156,8 +151,8 @@ export class LeaderSelection implements LeaderView {
   /** Before a shutdown: gives this node's keys to the other primaries. Resolves once its work on them has ended. */
   async resign(): Promise<void> {
     const { self, world } = this.deps;
-    this.#hasResigned = this.#allowsShares;
-    if (!this.#hasResigned || !this.#eligibility.isEligible(self)) return;
+    this.#share.withhold('resigned', this.#share.isAllowed);
+    if (!this.#share.isAllowed || !this.#eligibility.isEligible(self)) return;
     this.setClaims([]);
     await this.#view.announceToAll();
     await whenTransferred(world.timers, this.work(), (key) => this.#leaderOfKey(key)?.peer !== undefined);
@@ -165,10 +160,10 @@ export class LeaderSelection implements LeaderView {
 
   /** A slow node gives its keys to the other primaries. Once it has recovered, it takes them back step by step. */
   setSlow(isSlow: boolean): void {
-    if (!this.#allowsShares || this.isStopped) return;
-    this.#isSlow = isSlow;
+    if (!this.#share.isAllowed || this.isStopped) return;
+    this.#share.withhold('slow', isSlow);
     if (isSlow) this.setClaims([]);
-    else this.#ramp = new ShareRamp(this.deps.world.clock.monotonicUs() / 1000);
+    else this.#share.beginRamp(this.deps.world.clock.monotonicUs() / 1000);
   }
 
   /** Announces the full view to a peer that has reconnected. */
@@ -209,7 +204,7 @@ export class LeaderSelection implements LeaderView {
     const list = prefixes.map(
       (prefix) => claims?.list.find((old) => old.prefix === prefix) ?? { prefix, number: version },
     );
-    this.#publish({ node: self, epoch: last, claims: this.#claimList(version, list) });
+    this.#publish({ node: self, epoch: last, claims: { version, list, ...this.#share.announced } });
   }
 
   /** HOT PATH. The claim that decides who leads the key. */
@@ -251,7 +246,7 @@ export class LeaderSelection implements LeaderView {
 
   /** Whether this node is ready to lead more than its own keys. */
   get mayClaim(): boolean {
-    return this.isCaughtUp && this.#share === undefined;
+    return this.isCaughtUp && this.#share.announced.share === undefined;
   }
 
   /** Whether the node is eligible, and has not caught up yet. */
@@ -405,7 +400,7 @@ export class LeaderSelection implements LeaderView {
     }
     if (message.kind === 'busy') {
       // The sender is starting. Its disk may hold plain writes that must not be seen before they are repeated.
-      const isBusy = this.#allowsShares && this.deps.hasClientTraffic();
+      const isBusy = this.#share.isAllowed && this.deps.hasClientTraffic();
       void this.work()
         .whenRecovered(from)
         .then(() => answer(Buffer.of(Number(isBusy))));
@@ -428,29 +423,11 @@ export class LeaderSelection implements LeaderView {
     else noted();
   };
 
-  get #share(): number | undefined {
-    return this.#hasNoShare ? 0 : this.#ramp?.share;
-  }
-
-  get #hasNoShare(): boolean {
-    return this.#hasResigned || this.#isSlow || this.#isFull;
-  }
-
-  get #allowsShares(): boolean {
-    return this.#scope === undefined || (this.deps.hasShareScopes() && this.#scope.some(({ applies }) => applies));
-  }
-
   #reviewSpace(): void {
     const { isSolePrimary, lacksSpace, memberCount } = this.deps;
-    const isFull = lacksSpace() && memberCount() > 1 && isSolePrimary() && this.#allowsShares && this.#canPeersLead();
-    if (isFull === this.#isFull) return;
-    this.#isFull = isFull;
-    this.setClaims([]);
-  }
-
-  #claimList(version: number, list: ClaimList['list']): ClaimList {
-    const share = this.#share;
-    return { version, list, share, scope: share === undefined ? undefined : this.#scope };
+    const isFull =
+      lacksSpace() && memberCount() > 1 && isSolePrimary() && this.#share.isAllowed && this.#canPeersLead();
+    if (this.#share.withhold('full', isFull)) this.setClaims([]);
   }
 
   /** HOT PATH. Whether the node leads the key regardless of its share. Strict keys have one leader per partition. */
@@ -519,7 +496,12 @@ export class LeaderSelection implements LeaderView {
     const { epoch: last, revoked } = this.#eligibility.of(self);
     this.#isIneligibleSinceStart = false;
     const epoch = Math.max(hybridClock.next(), last + 1, revoked + 1);
-    this.#publish({ node: self, epoch, claims: this.#share === undefined ? undefined : this.#claimList(1, []) });
+    const { share, scope } = this.#share.announced;
+    this.#publish({
+      node: self,
+      epoch,
+      claims: share === undefined ? undefined : { version: 1, list: [], share, scope },
+    });
     this.#onEligible();
   }
 
