@@ -123,7 +123,7 @@ export class Batch {
 
   /** The batch's locks in the local lock table. Created lazily, because a tick batch rarely needs them. */
   get locks(): LockSet {
-    this.#locks ??= new LockSet(this.deps);
+    this.#locks ??= new LockSet(this.deps, this.#startedUs);
     return this.#locks;
   }
 

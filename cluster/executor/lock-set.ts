@@ -53,7 +53,10 @@ export class LockSet implements LockHolder {
   #interrupt: (() => void) | undefined;
   #isUnlocked = false;
 
-  constructor(private readonly deps: LockDependencies) {
+  constructor(
+    private readonly deps: LockDependencies,
+    readonly startedUs = deps.quorum.world.clock.monotonicUs(),
+  ) {
     this.workingSinceUs = deps.quorum.world.clock.monotonicUs();
     deps.table.register(this);
   }

@@ -12,6 +12,8 @@ import { BUSY_CHECK_MS, BUSY_MS } from './limits.js';
 /** A batch that holds or waits for locks. */
 export interface LockHolder {
   readonly names: readonly string[];
+  /** Monotonic time. None of the holder's jobs sees its keys as of an earlier one. */
+  readonly startedUs: number;
   /**
    * Monotonic time since which the holder has been working with its locks. Undefined while it waits for a lock or a
    * quorum.
@@ -35,7 +37,7 @@ export class LockTable {
   readonly #order = new KeyOrder();
   /** Each holder, with the number of its locks that are marked as busy. */
   readonly #holders = new Map<LockHolder, number>();
-  readonly #busy = new Set<string>();
+  readonly #busy = new Map<string, LockHolder>();
   readonly #beforeUnlock = new Map<string, () => void>();
   #timer: Timer | undefined;
   #isStopped = false;
@@ -66,6 +68,11 @@ export class LockTable {
 
   isBusy(name: string): boolean {
     return this.#busy.size > 0 && this.#busy.has(name);
+  }
+
+  /** When the holder of a busy key started. Undefined if the key is not busy. */
+  busySinceUs(name: string): number | undefined {
+    return this.#busy.get(name)?.startedUs;
   }
 
   /** Calls `granted` when the caller has the lock, which may be during this call. */
@@ -159,7 +166,7 @@ export class LockTable {
       if ((holder.workingSinceUs ?? NEVER_US) > beforeUs || !this.#holders.has(holder)) continue;
       const newlyBusy = holder.names.slice(marked);
       this.#holders.set(holder, holder.names.length);
-      for (const name of newlyBusy) this.#busy.add(name);
+      for (const name of newlyBusy) this.#busy.set(name, holder);
       for (const name of newlyBusy) this.onBusy(name);
     }
     if (this.#holders.size > 0) return;

@@ -5,9 +5,11 @@ import { decode, encode } from '../bytes/codecs.js';
 import { Job } from '../executor/job.js';
 import type { Tx } from '../executor/tx.js';
 import type { Failure } from '../failure.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { isLeader, placementOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../versioning/codec.js';
+import { lastDeadlineMs } from '../versioning/deadlines.js';
 import { isPast } from '../wire/forward-stamp.js';
 import type { QueryResponder } from '../wire/queries.js';
 import type { RoutingDependencies } from './dependencies.js';
@@ -40,9 +42,26 @@ class ReadJob extends Job {
  * that is not before the current one.
  */
 export function peekIfFree({ quorum, table }: RoutingDependencies, address: Address): ObjectBytes | undefined {
+  return table.isFree(address.name) ? peekAsLeader(quorum, address) : undefined;
+}
+
+/** Like `peekIfFree`, for a busy key whose holder started after all the deadlines that have passed by `nowMs`. */
+function peekIfHeldLater(
+  { quorum, table }: RoutingDependencies,
+  address: Address,
+  nowMs: number,
+): ObjectBytes | undefined {
+  const sinceUs = table.busySinceUs(address.name);
+  if (sinceUs === undefined) return undefined;
+  const sinceMs = nowMs - Math.ceil((quorum.world.clock.monotonicUs() - sinceUs) / 1000);
+  const held = peekAsLeader(quorum, address);
+  return held !== undefined && lastDeadlineMs(held, nowMs) < sinceMs ? held : undefined;
+}
+
+function peekAsLeader(quorum: QuorumDependencies, address: Address): ObjectBytes | undefined {
   const { leaders, replica } = quorum;
   leaders.checkStall();
-  if (!table.isFree(address.name) || !leaders.canLead(placementOf(quorum, address), address)) return undefined;
+  if (!leaders.canLead(placementOf(quorum, address), address)) return undefined;
   return (replica.serves(address.partition) && replica.peek(address)) || undefined;
 }
 
@@ -55,7 +74,7 @@ export function decideExpiry(
   const { executor, forwarding, quorum } = routing;
   const { paths, replica, world } = quorum;
   const nowMs = world.clock.nowMs();
-  const held = peekIfFree(routing, address);
+  const held = peekIfFree(routing, address) ?? peekIfHeldLater(routing, address, nowMs);
   if (held !== undefined && strippedMs <= nowMs && replica.fingerprint(address, held) === fingerprint) {
     respond({ kind: 'current', nowMs });
     return;

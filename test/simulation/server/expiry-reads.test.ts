@@ -201,3 +201,18 @@ test.serial('a script that needs a new key in each run ends although fields keep
     t.true(Number((await client.call('EVAL', log, 1, 'k')).value) > 300);
   });
 });
+
+test.serial('a read does not wait for a job that began after the deadline', async (t) => {
+  for (const nodes of [1, 4]) {
+    await onHealthyCluster(nodes, SEED, async (stage) => {
+      for (const machine of stage.cluster.small.machines) {
+        await (await stage.connect()).pipeline(HASH);
+        await stage.sleep(300 * MS);
+        const finish = await holdJob(machine, 'k');
+        const values = await stage.within(1_000 * MS, onAll(stage, ['HMGET', 'k', 'f', 'g']));
+        t.deepEqual(values, Array(nodes).fill([null, 'w']));
+        await finish();
+      }
+    });
+  }
+});
