@@ -7,11 +7,13 @@
  *   NOTICE   origin 20 | confirmed u64 | id u64 | reply bytes
  * ```
  */
+
 import { FieldWriter } from '../bytes/byte-fields.js';
-import { hasSameBytes, partOf } from '../bytes/short-bytes.js';
+import { copyBytes } from '../bytes/short-bytes.js';
 import { readU64 } from '../bytes/words.js';
 import type { Placement } from '../placement/placement.js';
 import { countReachable } from '../placement/target.js';
+import { PUT_ENTRY_BYTES } from '../quorum/batches/put-log.js';
 import type { Receipts, Ticket } from '../quorum/batches/receipts.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Dot } from '../versioning/object.js';
@@ -19,14 +21,14 @@ import type { LinkNotices } from '../wire/link-notices.js';
 import { writeDotReply } from './forward-message.js';
 
 const CONFIRMED_AT = 20;
-const ID_AT = CONFIRMED_AT + 8;
-const REPLY_AT = ID_AT + 8;
-const MEMORY = Buffer.allocUnsafeSlow(64);
+const ENTRY_AT = CONFIRMED_AT + 8;
+const NOTICE_BYTES = ENTRY_AT + PUT_ENTRY_BYTES;
 
 export class PutReceipts {
-  /** Consecutive receipts usually have the same origin. */
+  /** The latest notice, or at least its origin. Consecutive receipts usually have the same. */
+  readonly #notice = Buffer.alloc(NOTICE_BYTES);
+  readonly #writer = new FieldWriter(this.#notice);
   #origin: NodeId;
-  readonly #originBytes: Buffer;
 
   constructor(
     private readonly self: NodeId,
@@ -34,42 +36,37 @@ export class PutReceipts {
     private readonly notices: LinkNotices,
   ) {
     this.#origin = self;
-    this.#originBytes = Buffer.from(self, 'hex');
-    notices.receive = (leader, body) => this.#receive(leader, body);
+    this.#writer.hex(self, CONFIRMED_AT);
+    notices.receive = (leader, bytes, start, end) => this.#receive(leader, bytes, start, end);
   }
 
   /** Call at the leader, before anything that depends on the write is sent. */
   issue(origin: NodeId, { id, confirmed }: Ticket, dot: Dot, { targets, written }: Placement): void {
-    if (origin !== this.#origin) this.#originBytes.write(origin, 'hex');
+    const writer = this.#writer;
+    if (origin !== this.#origin) writer.truncate(0).hex(origin, CONFIRMED_AT);
     this.#origin = origin;
-    const writer = new FieldWriter(MEMORY).raw(this.#originBytes).u64(confirmed).u64(id).u32(0);
+    const { length } = writer.truncate(CONFIRMED_AT).u64(confirmed).u64(id).u32(0);
     writeDotReply(writer, dot);
-    writer.patchLength(REPLY_AT + 4);
-    const body = writer.finish();
-    this.#keep(this.self, origin, body);
+    writer.patchLength(length);
+    this.receipts.putLogOf(origin, this.self).add(this.#notice, ENTRY_AT, confirmed);
     // Any other node can be a fallback.
     const count = countReachable(targets, 0, written) === written ? written : targets.length;
-    for (let at = 0; at < count; at++) if (targets[at].peer !== undefined) this.notices.send(targets[at].id, body);
+    for (let at = 0; at < count; at++)
+      if (targets[at].peer !== undefined) this.notices.send(targets[at].id, this.#notice);
   }
 
-  #receive(leader: NodeId, body: Buffer): string | undefined {
-    if (body.length < REPLY_AT) return 'NOTICE is truncated';
-    if (!hasSameBytes(this.#originBytes, body, 0, CONFIRMED_AT)) {
-      body.copy(this.#originBytes, 0, 0, CONFIRMED_AT);
-      this.#origin = this.#originBytes.toString('hex') as NodeId;
+  #receive(leader: NodeId, bytes: Buffer, start: number, end: number): string | undefined {
+    if (end - start !== NOTICE_BYTES) return 'NOTICE has the wrong length';
+    let isSameOrigin = true;
+    for (let at = 0; at < CONFIRMED_AT && isSameOrigin; at++) isSameOrigin = bytes[start + at] === this.#notice[at];
+    if (!isSameOrigin) {
+      copyBytes(bytes, start, start + CONFIRMED_AT, this.#notice, 0);
+      this.#origin = bytes.toString('hex', start, start + CONFIRMED_AT) as NodeId;
     }
     // The origin has been told that this node lacks the write, and has sent it again.
-    if (this.receipts.hasFenced(this.#origin, readU64(body, ID_AT))) return 'a write arrived after it was fenced';
-    this.#keep(leader, this.#origin, body);
+    if (this.receipts.hasFenced(this.#origin, readU64(bytes, start + ENTRY_AT)))
+      return 'a write arrived after it was fenced';
+    this.receipts.putLogOf(this.#origin, leader).add(bytes, start + ENTRY_AT, readU64(bytes, start + CONFIRMED_AT));
     return undefined;
-  }
-
-  #keep(leader: NodeId, origin: NodeId, body: Buffer): void {
-    const [confirmed, id] = [readU64(body, CONFIRMED_AT), readU64(body, ID_AT)];
-    this.receipts.keep(
-      leader,
-      { origin, confirmed, firstId: id, lastId: id, bytes: partOf(body, ID_AT, body.length) },
-      true,
-    );
   }
 }

@@ -8,7 +8,6 @@
  * ```
  */
 
-import { partOf } from '../bytes/short-bytes.js';
 import { readU16 } from '../bytes/words.js';
 import type { Link, LinkEvents } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
@@ -363,7 +362,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
       return undefined;
     }
     if (this.identity !== undefined) {
-      if (kind === NOTICE) return this.options.notices?.receive(this.identity.nodeId, partOf(bytes, start, end));
+      if (kind === NOTICE) return this.options.notices?.receive(this.identity.nodeId, bytes, start, end);
       if (kind !== PING) return `${messageName(kind)} is not a request`;
       appendFrame(this.#writer.out, PONG, requestId, undefined);
       this.#writer.appended();

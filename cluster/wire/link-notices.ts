@@ -9,8 +9,8 @@ import { NOTICE_BYTES_HELD_MAX } from './limits.js';
 import { appendFrame, NOTICE } from './messages.js';
 import { FEATURE_VERSIONS } from './versions.js';
 
-/** Returns a reason to close the link, whose later frames are then ignored. `body` is valid only during the call. */
-export type NoticeHandler = (from: NodeId, body: Buffer) => string | undefined;
+/** Returns a reason to close the link, whose later frames are then ignored. The body is valid only during the call. */
+export type NoticeHandler = (from: NodeId, bytes: Buffer, start: number, end: number) => string | undefined;
 
 export class LinkNotices {
   receive: NoticeHandler = () => undefined;

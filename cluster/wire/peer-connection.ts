@@ -7,7 +7,6 @@
  * ```
  */
 
-import { partOf } from '../bytes/short-bytes.js';
 import type { Link, LinkEvents, PeerAddress } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
@@ -145,7 +144,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
       this.#advanceHandshake(kind, bytes.subarray(start, end));
       return undefined;
     }
-    if (kind === NOTICE) return this.options.notices?.receive(this.#identity.nodeId, partOf(bytes, start, end));
+    if (kind === NOTICE) return this.options.notices?.receive(this.#identity.nodeId, bytes, start, end);
     return kind === PONG ? this.#onPong(requestId) : this.owner.replied(kind, requestId, bytes, start, end);
   }
 

@@ -29,3 +29,5 @@ export const RECEIPT_BYTES_MAX = 64 * 2 ** 20;
 export const RECEIPT_OVERHEAD_BYTES = 256;
 /** Maximum size of the replies to one request that are replicated in a receipt. It must fit in the smallest frame. */
 export const RECEIPT_REPLY_BYTES_MAX = 16 * 2 ** 20;
+/** The capacity of the log of plain writes for one leader and origin. */
+export const PUT_LOG_ENTRIES = { min: 256, max: 512 * 1024 } as const;

@@ -14,6 +14,7 @@ import type { QueryResponder } from '../../wire/queries.js';
 import type { QuorumDependencies } from '../dependencies.js';
 import type { ReceiptList } from './batch-message.js';
 import { RECEIPT_BYTES_MAX, RECEIPT_MS, RECEIPT_OVERHEAD_BYTES } from './limits.js';
+import { PutLog } from './put-log.js';
 
 /** Identifies one attempt to forward a request. Ids increase monotonically per origin node. */
 export interface Ticket {
@@ -65,6 +66,7 @@ class OriginState {
   readonly fenced = new Map<number, number>();
   /** Receipt logs, keyed by leader id. */
   readonly logs = new Map<NodeId, ReceiptLog>();
+  readonly putLogs = new Map<NodeId, PutLog>();
 }
 
 export class Receipts {
@@ -103,6 +105,16 @@ export class Receipts {
     return fenced.size > 0 && receiptsIn(list).some(({ id }) => fenced.has(id));
   }
 
+  putLogOf(origin: NodeId, leader: NodeId): PutLog {
+    const { putLogs } = this.#of(origin);
+    let log = putLogs.get(leader);
+    if (log === undefined) {
+      log = new PutLog();
+      putLogs.set(leader, log);
+    }
+    return log;
+  }
+
   keep(leader: NodeId, list: ReceiptList, isCommitted: Committed): void {
     const { logs } = this.#of(list.origin);
     const log = logs.get(leader) ?? { entries: [], bytes: 0, droppedId: 0, usedUs: 0 };
@@ -126,7 +138,7 @@ export class Receipts {
    */
   async report(origin: NodeId, leader: NodeId, id: number): Promise<OutcomeReport> {
     const { hybridClock, world } = this.node;
-    const { fenced, logs, running } = this.#of(origin);
+    const { fenced, logs, putLogs, running } = this.#of(origin);
     // Overwrites the waiter of any earlier outcome query, which has timed out by now.
     if (running.has(id)) await new Promise<void>((resolve) => running.set(id, resolve));
     const { entries = [], droppedId = 0 } = logs.get(leader) ?? {};
@@ -136,7 +148,10 @@ export class Receipts {
       const isSure = typeof isCommitted === 'boolean' ? isCommitted : await isCommitted();
       return isSure && reply.length > 0 ? { kind: 'committed', reply, counter: hybridClock.last } : { kind: 'unknown' };
     }
-    if (id <= droppedId) return { kind: 'unknown' };
+    const putLog = putLogs.get(leader);
+    const reply = putLog?.replyTo(id);
+    if (reply !== undefined) return { kind: 'committed', reply, counter: hybridClock.last };
+    if (id <= Math.max(droppedId, putLog?.droppedId ?? 0)) return { kind: 'unknown' };
     const nowUs = world.clock.monotonicUs();
     fenced.set(id, nowUs);
     return { kind: 'none', knownMs: Math.min(Math.floor((nowUs - this.#startedUs) / 1000), RECEIPT_MS) };

@@ -1,6 +1,8 @@
 /** Receipts of plain writes, on a real link. One `LinkNotices` serves both ends, which differ in their node ids. */
+
 import test from 'ava';
 import type { Placement } from '../../../../cluster/placement/placement.js';
+import { PUT_ENTRY_BYTES, PutLog } from '../../../../cluster/quorum/batches/put-log.js';
 import { Receipts } from '../../../../cluster/quorum/batches/receipts.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { decodeReply } from '../../../../cluster/routing/forward-message.js';
@@ -9,6 +11,8 @@ import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { HybridClock } from '../../../../cluster/versioning/hybrid-clock.js';
 import { LinkNotices } from '../../../../cluster/wire/link-notices.js';
 import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
+import { SEED } from '../../../run-mode.js';
+import { Prng } from '../../../simulation/prng.js';
 import { addressAt } from '../../address-at.js';
 import { OBJECT } from '../wire/golden.js';
 import { Pair, ReplyLog } from '../wire/pair.js';
@@ -42,7 +46,7 @@ async function connect(leader: NodeId, replica: NodeId, versionMax = VERSION_MAX
 test('a receipt matches its golden bytes', async (t) => {
   const { pair, notices, issue } = await connect(DIALLER.nodeId, LISTENER.nodeId);
   const bodies: string[] = [];
-  notices.receive = (_from, body) => void bodies.push(body.toString('hex'));
+  notices.receive = (_from, bytes, start, end) => void bodies.push(bytes.toString('hex', start, end));
   issue();
   pair.world.settle();
   t.deepEqual(bodies, [], 'it causes no write of its own');
@@ -77,4 +81,21 @@ test('a peer of protocol 16 gets no receipt', async (t) => {
   pair.world.settle();
   t.is(pair.requests.received.length, 1);
   t.is(await reportedDot(), 'none');
+});
+
+test('a log keeps every unconfirmed receipt, and says which ones it may have dropped', (t) => {
+  const random = new Prng(SEED);
+  const [log, entry] = [new PutLog(), Buffer.alloc(PUT_ENTRY_BYTES)];
+  let confirmed = 1;
+  for (let id = 1; id <= 20_000; id++) {
+    if (random.chance(0.002)) confirmed = random.between(confirmed, id);
+    entry.writeUInt32LE(id, 0);
+    entry.writeUInt32LE(id, PUT_ENTRY_BYTES - 4);
+    log.add(entry, 0, confirmed);
+    if (!random.chance(0.02)) continue;
+    const asked = random.between(log.droppedId + 1, id);
+    t.true(log.droppedId < confirmed);
+    t.is(log.replyTo(asked)?.readUInt32LE(14), asked);
+  }
+  t.true(log.droppedId > 0);
 });
