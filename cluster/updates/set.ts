@@ -109,20 +109,18 @@ export const SET: UpdateKind<SetUpdate> = {
   apply: applySet,
   applyRetry(state, update, env, sinceCounter) {
     const [newest] = state.live;
-    const isOwn =
-      newest !== undefined &&
-      newest.dot.counter > sinceCounter &&
-      newest.value.equals(update.value) &&
-      (update.keepExpiry || mayBeExpiryOf(update, newest.expiryMs, env.nowMs));
+    const isEqual = newest !== undefined && newest.dot.counter > sinceCounter && newest.value.equals(update.value);
+    // With a relative TTL, an equal value may be that of another client, for which the condition was met instead. It
+    // may also be the first attempt with any expiry, because the leader's clock may differ.
+    const isExclusive = update.condition !== 'always' && update.condition !== 'present';
+    if (isEqual && isExclusive && update.ttlMs !== undefined && newest.expiryMs !== update.expiryMs) return undefined;
+    const isOwn = isEqual && (update.keepExpiry || mayBeExpiryOf(update, newest.expiryMs, env.nowMs));
     if (!isOwn) {
       const outcome = applySet(state, update, env);
       // A write since then may have replaced the first attempt, and a second would undo it.
       const mayUndo = isPlainContext(update.context) && state.siblings.some(({ dot }) => dot.counter > sinceCounter);
       return outcome.applied && mayUndo ? undefined : outcome;
     }
-    // With a relative TTL, an equal value may be that of another client, for which the condition was met instead.
-    const isExclusive = update.condition !== 'always' && update.condition !== 'present';
-    if (isExclusive && update.ttlMs !== undefined && newest.expiryMs !== update.expiryMs) return undefined;
     // The old value is lost, so the reply is unknown, except with `NX`, where there was no old value.
     if (update.returnsPrevious && update.condition !== 'absent') return undefined;
     // A second write would add a second sibling. The origin replicates the first (`put-request.ts`).

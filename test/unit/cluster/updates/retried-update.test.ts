@@ -129,6 +129,13 @@ test('a retried conditional write with a relative TTL does not claim a later exp
   t.true(applyRetry(object, { kind: 'expire', condition: 0, ...ttl }, envOf(true))?.applied);
 });
 
+test('a retried SET NX does not deny a first attempt that a slower clock has timed', (t) => {
+  const lock = set({ ttlMs: LATER - NOW_MS, expiryMs: LATER - 100, condition: 'absent' });
+  t.is(applyRetry(held('mine', LATER - 110), lock, envOf(true)), undefined);
+  t.false(applyRetry(held('theirs', LATER - 110), lock, envOf(true))?.applied);
+  t.false(retryOnOlder(held('mine', LATER - 110), lock, envOf(true))?.applied);
+});
+
 test('non-idempotent updates are never retried', (t) => {
   const value = Buffer.from('y');
   const changes = [
