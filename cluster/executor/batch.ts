@@ -473,13 +473,15 @@ export class Batch {
     const remote = peer && this.beginRemote();
     if (peer === undefined && mode === 'try' && !this.locks.areFree(wanted)) return LOCKS_TAKEN;
     this.leaders.set(leader.id, leader);
+    // A flush during the wait may follow the read of the keys.
+    const watermarks = wanted.map(({ address }) => this.deps.quorum.replica.flushedUpTo(address.db));
     const granted = await (remote && peer ? remote.lock(peer, wanted, mode) : this.locks.lock(wanted, waitMs));
     if (granted === undefined) return mode === 'try' ? LOCKS_TAKEN : LEADER_GONE;
     if ('code' in granted) return granted;
     if (this.strict?.addGrant(leader, granted.epochConfig) === false) return LEADER_GONE;
     this.clock.noteLock(granted.nowMs);
     for (const [at, key] of granted.keys.entries()) {
-      const slot = this.#addSlot(key, leader, wanted[at].reads);
+      const slot = this.#addSlot(key, leader, wanted[at].reads, watermarks[at]);
       if (peer !== undefined && wanted[at].rows === 'asked') slot.leaderRows = remote?.rowsAt(peer, key);
       const failure = this.guard.refusal(this.slots.size) ?? (slot.isAssumed ? undefined : this.normalizeStrict(slot));
       if (failure !== undefined) return failure;
@@ -487,8 +489,9 @@ export class Batch {
     return undefined;
   }
 
-  #addSlot(key: LockedKey, leader: Target, isRead: boolean): Slot {
-    const slot = this.#assumptions?.confirm(key, leader) ?? new Slot(this.deps.quorum, key, leader, isRead);
+  #addSlot(key: LockedKey, leader: Target, isRead: boolean, flushedUpTo?: number): Slot {
+    const slot =
+      this.#assumptions?.confirm(key, leader) ?? new Slot(this.deps.quorum, key, leader, isRead, flushedUpTo);
     this.slots.set(key.address.name, slot);
     this.guard.valueBytes += key.object?.length ?? 0;
     if (key.object === null && leader.peer !== undefined) {

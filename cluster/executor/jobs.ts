@@ -14,6 +14,11 @@ import type { WantedKey } from './locked-key.js';
 import type { Slot } from './slot.js';
 import type { Tx } from './tx.js';
 
+/** The commit may have dropped the write of a flushed key. An origin that got its object would store it. */
+function unlessFlushed(slot: Slot | undefined, object: ObjectBytes | null | undefined): ObjectBytes | undefined {
+  return object === null || slot?.isFlushed === true ? undefined : object;
+}
+
 /** An update of one key, such as `SET NX` or `INCR`. */
 export class UpdateJob<T> extends Job {
   /** Set on a retry: an earlier leader may already have applied the update, with a counter greater than this. */
@@ -21,6 +26,7 @@ export class UpdateJob<T> extends Job {
   #outcome: UpdateOutcome | undefined;
   #refusal: Failure | undefined;
   #object: ObjectBytes | undefined;
+  #slot: Slot | undefined;
 
   constructor(
     readonly address: Address,
@@ -35,6 +41,7 @@ export class UpdateJob<T> extends Job {
     const result = tx.update(this.address, this.change, this.ranSince);
     this.#outcome = 'code' in result ? undefined : result;
     this.#refusal = 'code' in result ? result : undefined;
+    this.#slot = tx.lastSlot;
     this.#object = tx.lastSlot?.object ?? undefined;
     tx.end();
   }
@@ -43,7 +50,7 @@ export class UpdateJob<T> extends Job {
   report<S>(state: S, done: ModifyDone<S>, failure = this.#refusal): void {
     const outcome = this.#outcome;
     if (failure !== undefined || outcome === undefined) done(state, failure, false, undefined, undefined);
-    else done(state, undefined, outcome.applied, outcome.previous, this.#object);
+    else done(state, undefined, outcome.applied, outcome.previous, unlessFlushed(this.#slot, this.#object));
   }
 
   protected ended(failure: Failure | undefined): void {
@@ -115,7 +122,7 @@ export class CommandsJob extends Job {
   }
 
   protected ended(failure: Failure | undefined): void {
-    if (failure === undefined) this.done(undefined, this.replies, this.#slot?.object ?? undefined);
+    if (failure === undefined) this.done(undefined, this.replies, unlessFlushed(this.#slot, this.#slot?.object));
     else this.done(failure, NO_REPLIES, undefined);
   }
 }

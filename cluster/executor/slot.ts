@@ -45,7 +45,6 @@ const NO_ROWS: readonly FinalRow[] = [];
 
 export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   readonly address: Address;
-  readonly flushedUpTo: number;
   /** The key's object, including the batch's writes except those still in a decoded value's log. */
   object: ObjectBytes | null;
   /** The decoded form of `object`. Never an empty collection. */
@@ -83,11 +82,12 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
     readonly leader: Target,
     /** False if the key was locked only to be overwritten. */
     readonly isRead: boolean,
+    /** The database's flush watermark from before the key was read. */
+    readonly flushedUpTo = quorum.replica.flushedUpTo(key.address.db),
   ) {
     this.address = key.address;
     this.object = key.object;
     this.summary = key.summary;
-    this.flushedUpTo = quorum.replica.flushedUpTo(key.address.db);
   }
 
   get remoteLeader(): Peer | undefined {
