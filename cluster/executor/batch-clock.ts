@@ -16,12 +16,24 @@ export class BatchClock {
   #lockedMs = 0;
   /** The most by which a leader's clock may be behind the local one. */
   #lagMs = 0;
+  /** The time of the latest run, and the time beyond which only a lock moves later runs. */
+  #runMs = 0;
+  #stopMs = Number.POSITIVE_INFINITY;
 
   constructor(private readonly clock: Clock) {}
 
   /** The time for a job that starts now. */
   nowMs(): number {
-    return Math.max(this.clock.nowMs(), this.#lockedMs);
+    this.#runMs = Math.max(Math.min(this.clock.nowMs(), this.#stopMs), this.#lockedMs);
+    return this.#runMs;
+  }
+
+  /** Call before a rerun. An open large hash keeps its fields, so the rerun must not be later than their deadlines. */
+  stopBeforeFields(slots: readonly Slot[]): void {
+    for (const { manyRows } of slots) {
+      if (manyRows !== undefined)
+        this.#stopMs = Math.min(this.#stopMs, Math.max(this.#runMs, manyRows.expiries.firstMs - 1));
+    }
   }
 
   /** Call after locking keys that a run may have used already. `leaderMs` is the time of another node's grant. */

@@ -156,6 +156,7 @@ async function resolve(
   job.host = hostOf(runs[first]);
   if (job.host !== undefined) return { at, canContinue: false };
   const failure = await batch.load(needsOf(runs.slice(first).filter((run) => hostOf(run) === undefined)));
+  for (const run of runs.slice(first)) batch.clock.stopBeforeFields(run.tx.used);
   return { at, canContinue: true, failure };
 }
 

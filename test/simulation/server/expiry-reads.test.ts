@@ -216,3 +216,24 @@ test.serial('a read does not wait for a job that began after the deadline', asyn
     });
   }
 });
+
+test.serial('a job that reruns to load elements sees a large hash at the same instant as its other keys', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('k');
+    const numbers = Array.from({ length: 3_000 }, (_, at) => at);
+    await stage.callAt(leader, ['HSET', 'k', 'f', 'v', ...numbers]);
+    await stage.callAt(leader, ['HSET', '{k}small', 'f', 'v', 'g', 'w']);
+    await stage.callAt(leader, ['RPUSH', '{k}list', ...numbers]);
+    const expire = "for _, key in ipairs(KEYS) do redis.call('hpexpire', key, 200, 'FIELDS', 1, 'f') end";
+    await stage.callAt(leader, ['EVAL', expire, 2, 'k', '{k}small']);
+    const finish = await holdJob(otherThan(stage, leader), 'k', '{k}small', '{k}list');
+    await stage.sleep(300 * MS);
+    const [large, small] = await finish(
+      ['HEXISTS', 'k', 'f'],
+      ['HEXISTS', '{k}small', 'f'],
+      ['LINDEX', '{k}list', '1500'],
+    );
+    t.regex(large, /^:[01]$/);
+    t.is(large, small);
+  });
+});

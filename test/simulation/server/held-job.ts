@@ -9,8 +9,8 @@ type Commands = readonly (readonly string[])[];
 /** Lets a held job run the commands and commit. Resolves to the replies of its last run. */
 type Finish = (...commands: Commands) => Promise<string[]>;
 
-/** Starts a job on `machine` that locks `key` and fixes its time, and then pauses as a long script would. */
-export function holdJob(machine: Machine, key: string): Promise<Finish> {
+/** Starts a job on `machine` that locks `keys` and fixes its time, and then pauses as a long script would. */
+export function holdJob(machine: Machine, ...keys: string[]): Promise<Finish> {
   const session = machine.node?.openSession();
   assert(session !== undefined);
   let proceed: (commands: Commands) => void;
@@ -31,7 +31,7 @@ export function holdJob(machine: Machine, key: string): Promise<Finish> {
       for (const words of await commands) replies.push(await call(tx, ...words));
     };
     session.transact(
-      [toRead(session.addressOf(0, Buffer.from(key)))],
+      keys.map((key) => toRead(session.addressOf(0, Buffer.from(key)))),
       (tx, end) => (tx.requireOwnBatch() ? void run(tx).then(end) : end()),
       (failure) => ended(failure === undefined ? replies : [failure.code]),
       true,
