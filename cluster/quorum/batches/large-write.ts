@@ -108,7 +108,11 @@ export class LargeWrite implements OwnRecord {
     const isOwn = route.sets.every(({ placement }) => placement.isPrimary);
     const isSoleReplica = isLocal && isOwn;
     let isFull = false;
-    for (const peer of isSoleReplica ? [] : [...route.peers, ...furtherWitnesses(this.sender.node, route)]) {
+    // The commit waits for this one witness, so a slow or starting node comes last.
+    const peers = route.peers.toSorted(
+      (a, b) => Number(leaders.hasFullShare(b.id)) - Number(leaders.hasFullShare(a.id)),
+    );
+    for (const peer of isSoleReplica ? [] : [...peers, ...furtherWitnesses(this.sender.node, route)]) {
       // No primary has space for the rows.
       if (isFull && !route.peers.includes(peer) && (replica.health.isDiskShort || !isOwn)) break;
       const verdict = await this.#sendTo(peer);

@@ -28,6 +28,7 @@ test.serial('a seed determines its whole run of the order checks', async (t) => 
 for (const [seed, behaviour] of [
   [332_262, 'a pop that was rolled back does not let a later client overtake it'],
   [333_542, 'a client does not time out on a full key whose waiters are served slowly'],
+  [901_215, 'a large record does not wait for a slow witness'],
 ] as const) {
   test.serial(behaviour, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
