@@ -1,5 +1,5 @@
 /**
- * Emits one expiry event per key across the cluster. An expiry that stands (`expiry-referrals.ts`) is reported to the
+ * Emits one expiry event per key across the cluster. A confirmed expiry (`expiry-referrals.ts`) is reported to the
  * *notifier*: the first reachable node in the preference list that was already up when the key expired. A node that has
  * just returned is skipped, because it may lack the key or have a stale version.
  */

@@ -1,5 +1,5 @@
 /**
- * A node gives up its share as a slow node does, and takes it back step by step. That is no fault, so all checks apply.
+ * A node releases its share as a slow node does, and regains it step by step. That is no fault, so all checks apply.
  * The steps are seconds apart, so clients work only around them.
  */
 import assert from 'node:assert/strict';
