@@ -110,10 +110,10 @@ export const SET: UpdateKind<SetUpdate> = {
   applyRetry(state, update, env, sinceCounter) {
     const [newest] = state.live;
     const isEqual = newest !== undefined && newest.dot.counter > sinceCounter && newest.value.equals(update.value);
-    // With a relative TTL, an equal value may be that of another client, for which the condition was met instead. It
-    // may also be the first attempt with any expiry, because the leader's clock may differ.
+    // An equal value may be that of another client, for which the condition was met instead. It may also be the first
+    // attempt with any expiry, because the leader's clock may differ.
     const isExclusive = update.condition !== 'always' && update.condition !== 'present';
-    if (isEqual && isExclusive && update.ttlMs !== undefined && newest.expiryMs !== update.expiryMs) return undefined;
+    if (isEqual && isExclusive) return undefined;
     const isOwn = isEqual && (update.keepExpiry || mayBeExpiryOf(update, newest.expiryMs, env.nowMs));
     if (!isOwn) {
       const outcome = applySet(state, update, env);
@@ -121,8 +121,8 @@ export const SET: UpdateKind<SetUpdate> = {
       const mayUndo = isPlainContext(update.context) && state.siblings.some(({ dot }) => dot.counter > sinceCounter);
       return outcome.applied && mayUndo ? undefined : outcome;
     }
-    // The old value is lost, so the reply is unknown, except with `NX`, where there was no old value.
-    if (update.returnsPrevious && update.condition !== 'absent') return undefined;
+    // The old value is lost, so the reply is unknown.
+    if (update.returnsPrevious) return undefined;
     // A second write would add a second sibling. The origin replicates the first (`put-request.ts`).
     if (update.context?.size === 0 && isBlind({ ...update, context: undefined })) return unchanged(undefined);
     const { expiryMs, value } = newest;

@@ -189,3 +189,26 @@ test.serial('with W = 1, a SET from a node that is no primary waits for a locked
   };
   await onHealthyCluster(4, SEED, play, { ...ROW, r: 1, w: 1 });
 });
+
+const CLAIMS: readonly (readonly [before: Command, claim: Command, success: unknown])[] = [
+  [['DEL', 'k'], ['SET', 'k', 1, 'NX'], 'OK'],
+  [['SET', 'k', 5], ['SET', 'k', 6, 'IFEQ', 5], 'OK'],
+];
+
+for (const [before, claim, success] of CLAIMS) {
+  test.serial(`only one ${claim.join(' ')} succeeds if the leader and a second node fail`, async (t) => {
+    await onHealthyCluster(5, SEED, async (stage) => {
+      const { cluster, machines } = stage.cluster.small;
+      const [leader, ...origins] = cluster.primariesOf('k', 3);
+      await stage.callAt(leader, before);
+      stage.excuses = () => true;
+      machines.find((each) => each !== leader && !origins.includes(each))?.crash('process');
+      await stage.sleep(4_000_000);
+      for (const { host } of origins) cluster.network.stall(host, leader.host, HELD_US);
+      const replies = Promise.all([...origins, ...origins].map((origin) => stage.callAt(origin, claim)));
+      await stage.sleep(STEP_US);
+      leader.crash('process');
+      t.is((await replies).filter(({ value }) => value === success).length, 1);
+    });
+  });
+}

@@ -216,15 +216,14 @@ function retry(scripted: ScriptedNode, change: Update, ranSince: number | undefi
 test('a retried update that finds its own value counts as applied once W replicas have it', async (t) => {
   const scripted = await ScriptedNode.open({ readsQuorum: true });
   const replies: boolean[] = [];
-  const run = (ranSince: number | undefined): void => retry(scripted, setIf('absent', 'mine'), ranSince, replies);
   const counter = counterAt(scripted.world);
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter, value: 'mine' }));
-  run(undefined);
+  retry(scripted, setIf('absent', 'mine'), undefined, replies);
   await scripted.advance(0);
   for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
   t.deepEqual(replies, [false]);
-  run(counter - 1);
+  retry(scripted, setIf('present', 'mine'), counter - 1, replies);
   await scripted.advance(0);
   for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);

@@ -37,17 +37,18 @@ function texts(written: readonly Written[] | undefined): string[] | undefined {
   return written?.map(({ tombstone, expiryMs, value }) => (tombstone ? '†' : `${value}@${expiryMs}`));
 }
 
-test('a retried SET that finds its own value counts as applied and rewrites it, under any condition', (t) => {
-  for (const condition of ['always', 'absent', 'present'] as const) {
+test('a retried SET that finds its own value counts as applied and rewrites it, except with NX', (t) => {
+  t.is(applyRetry(held('mine'), set({ condition: 'absent' }), envOf(false)), undefined);
+  for (const condition of ['always', 'present'] as const) {
     const outcome = applyRetry(held('mine'), set({ condition }), envOf(false));
     t.like(outcome, { applied: true, previous: undefined });
     t.deepEqual(texts(outcome?.written), ['mine@0'], condition);
   }
 });
 
-test('a retried SET IFEQ recognizes its own value', (t) => {
+test('a retried SET IFEQ does not claim an equal value', (t) => {
   const condition = { word: 'IFEQ', to: Buffer.from('before') } as const;
-  t.deepEqual(texts(applyRetry(held('mine'), set({ condition }), envOf(false))?.written), ['mine@0']);
+  t.is(applyRetry(held('mine'), set({ condition }), envOf(false)), undefined);
   t.deepEqual(texts(retryOnOlder(held('before'), set({ condition }), envOf(false))?.written), ['mine@0']);
   t.like(applyRetry(held('theirs'), set({ condition }), envOf(false)), { applied: false, written: undefined });
 });
@@ -78,10 +79,6 @@ test('a retried SET GET succeeds only if the previous value can still be determi
   t.is(applyRetry(held('mine'), set(withGet), envOf(false)), undefined);
   t.is(applyRetry(held('mine'), set({ ...withGet, condition: 'present' }), envOf(false)), undefined);
   t.like(retryOnOlder(held('theirs'), set(withGet), envOf(false)), { applied: true, previous: Buffer.from('theirs') });
-  t.like(applyRetry(held('mine'), set({ ...withGet, condition: 'absent' }), envOf(false)), {
-    applied: true,
-    previous: undefined,
-  });
 });
 
 test('a retried delete counts as applied on a tombstone, but not on an absent key', (t) => {
@@ -97,7 +94,6 @@ test('a version older than the request is not attributed to its first attempt', 
   const past: Update = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
   const deletion: Update = { kind: 'delete', context: undefined };
   const cases: [Buffer, Update][] = [
-    [held('mine'), set({ condition: 'absent' })],
     [held(undefined), deletion],
     [held(undefined), { ...deletion, context: EMPTY_CONTEXT }],
     [held(undefined), past],
