@@ -32,7 +32,8 @@ export const DELETE: UpdateKind<DeleteUpdate> = {
     if (context === undefined && wasWrittenSince(state, sinceCounter)) return undefined;
     const outcome = applyDelete(state, update, env);
     if (outcome.applied || !wasDeletedSince(state, sinceCounter)) return outcome;
-    return changed(undefined, [TOMBSTONE], context);
+    // The tombstone may be another client's, and only one of the two has removed the key.
+    return context === undefined ? undefined : changed(undefined, [TOMBSTONE], context);
   },
 };
 

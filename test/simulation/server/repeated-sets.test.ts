@@ -193,6 +193,7 @@ test.serial('with W = 1, a SET from a node that is no primary waits for a locked
 const CLAIMS: readonly (readonly [before: Command, claim: Command, success: unknown])[] = [
   [['DEL', 'k'], ['SET', 'k', 1, 'NX'], 'OK'],
   [['SET', 'k', 5], ['SET', 'k', 6, 'IFEQ', 5], 'OK'],
+  [['SET', 'k', 1], ['DEL', 'k'], 1],
 ];
 
 for (const [before, claim, success] of CLAIMS) {

@@ -81,20 +81,20 @@ test('a retried SET GET succeeds only if the previous value can still be determi
   t.like(retryOnOlder(held('theirs'), set(withGet), envOf(false)), { applied: true, previous: Buffer.from('theirs') });
 });
 
-test('a retried delete counts as applied on a tombstone, but not on an absent key', (t) => {
-  for (const context of [undefined, EMPTY_CONTEXT]) {
-    const outcome = applyRetry(held(undefined), { kind: 'delete', context }, envOf(false));
-    t.true(outcome?.applied);
-    t.deepEqual(texts(outcome?.written), ['†']);
+test('a retried delete claims a tombstone only if it has a context, and never an absent key', (t) => {
+  const outcome = applyRetry(held(undefined), { kind: 'delete', context: EMPTY_CONTEXT }, envOf(false));
+  t.true(outcome?.applied);
+  t.deepEqual(texts(outcome?.written), ['†']);
+  t.is(applyRetry(held(undefined), { kind: 'delete', context: undefined }, envOf(false)), undefined);
+  t.false(retryOnOlder(held(undefined), { kind: 'delete', context: undefined }, envOf(false))?.applied);
+  for (const context of [undefined, EMPTY_CONTEXT])
     t.like(applyRetry(null, { kind: 'delete', context }, envOf(false)), { applied: false, written: undefined });
-  }
 });
 
 test('a version older than the request is not attributed to its first attempt', (t) => {
   const past: Update = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
   const deletion: Update = { kind: 'delete', context: undefined };
   const cases: [Buffer, Update][] = [
-    [held(undefined), deletion],
     [held(undefined), { ...deletion, context: EMPTY_CONTEXT }],
     [held(undefined), past],
   ];
