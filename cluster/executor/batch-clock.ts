@@ -28,7 +28,7 @@ export class BatchClock {
     return this.#runMs;
   }
 
-  /** Call before a rerun. An open large hash keeps its fields, so the rerun must not be later than their deadlines. */
+  /** Call after a run or a load. An open large hash keeps its fields, so later runs should precede their deadlines. */
   stopBeforeFields(slots: readonly Slot[]): void {
     for (const { manyRows } of slots) {
       if (manyRows !== undefined)
@@ -44,14 +44,16 @@ export class BatchClock {
     this.#lagMs = Math.max(this.#lagMs, ownMs - lockedMs);
   }
 
-  /** Whether one of the keys, or a field, expired after a run's time, but before the batch had all its locks. */
+  /**
+   * Whether one of the keys, or a field, expired after a run's time, but before the batch had all its locks. A large
+   * hash that an earlier run has opened may also show a field that expired before this run.
+   */
   hasExpiredSince(runMs: number, slots: readonly Slot[]): boolean {
     const lockedMs = this.#lockedMs;
-    if (lockedMs <= runMs) return false;
     return slots.some(
       ({ key: { object }, manyRows }) =>
-        (object !== null && lastDeadlineMs(object, lockedMs) > runMs) ||
-        (manyRows !== undefined && manyRows.expiries.firstMs <= lockedMs),
+        (lockedMs > runMs && object !== null && lastDeadlineMs(object, lockedMs) > runMs) ||
+        (manyRows !== undefined && manyRows.expiries.firstMs <= Math.max(lockedMs, runMs)),
     );
   }
 

@@ -71,6 +71,7 @@ export async function runJobs(batch: Batch, jobs: readonly Job[], hosts: JobHost
         end = at;
         continue;
       }
+      if (tx !== undefined) batch.clock.stopBeforeFields(tx.used);
       if (tx !== undefined && (!tx.isClean || tx.isOutdated)) speculative.push({ at, savepoint, tx });
       started = Math.max(started, ++at);
     } else if (speculative.length > 0) {

@@ -1,6 +1,10 @@
 /** Tests that reads and jobs on all nodes agree with a key's leader about when the key or a field expires. */
+import assert from 'node:assert/strict';
 import test from 'ava';
+import type { TransactionBody } from '../../../cluster/executor/keys.js';
+import { toRead } from '../../../cluster/executor/locked-key.js';
 import { SEED } from '../../run-mode.js';
+import { call } from '../commit-stage.js';
 import type { Machine } from '../machine.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
@@ -237,3 +241,53 @@ test.serial('a job that reruns to load elements sees a large hash at the same in
     t.is(large, small);
   });
 });
+
+test.serial('a job that locks a key after a deadline does not see the field in a large hash', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('k');
+    const numbers = Array.from({ length: 3_000 }, (_, at) => at);
+    await stage.callAt(leader, ['HSET', 'k', 'f', 'v', ...numbers]);
+    await stage.callAt(leader, ['HSET', '{k}small', 'f', 'v', 'g', 'w']);
+    await stage.callAt(leader, ['RPUSH', '{k}list', ...numbers]);
+    const expire = "for _, key in ipairs(KEYS) do redis.call('hpexpire', key, 200, 'FIELDS', 1, 'f') end";
+    await stage.callAt(leader, ['EVAL', expire, 2, 'k', '{k}small']);
+    const finish = await holdJob(otherThan(stage, leader), 'k', '{k}small');
+    await stage.sleep(300 * MS);
+    const replies = await finish(['HEXISTS', 'k', 'f'], ['HEXISTS', '{k}small', 'f'], ['LLEN', '{k}list']);
+    t.deepEqual(replies, [':0', ':0', ':3000']);
+  });
+});
+
+for (const nodes of [1, 3]) {
+  test.serial(`each job of a batch sees a large hash at its own instant, with ${nodes} nodes`, async (t) => {
+    await onHealthyCluster(nodes, SEED, async (stage) => {
+      const leader = stage.leaderOf('k');
+      assert(leader.node !== undefined);
+      const { clock } = leader.node;
+      const session = leader.node.openSession();
+      const names = ['k', '{k}small'];
+      await stage.callAt(leader, ['HSET', 'k', 'f', 'v', ...Array.from({ length: 3_000 }, (_, at) => at)]);
+      await stage.callAt(leader, ['HSET', '{k}small', 'f', 'v', 'g', 'w']);
+      const expire = "for _, key in ipairs(KEYS) do redis.call('hpexpire', key, 100, 'FIELDS', 1, 'f') end";
+      await stage.callAt(leader, ['EVAL', expire, 2, ...names]);
+      const keys = names.map((name) => toRead(session.addressOf(0, Buffer.from(name))));
+      // Simulated time stands still within a batch.
+      let spentMs = 0;
+      const nowMs = clock.nowMs.bind(clock);
+      clock.nowMs = () => nowMs() + spentMs;
+      const look = (): Promise<string[]> =>
+        new Promise((resolve) => {
+          let replies: Promise<string>[] = [];
+          const run: TransactionBody = (tx, end) => {
+            replies = names.map((name) => call(tx, 'HEXISTS', name, 'f'));
+            spentMs += 10;
+            end();
+          };
+          session.transact(keys, run, () => resolve(Promise.all(replies)), true);
+        });
+      const seen = await Promise.all(Array.from({ length: 20 }, look));
+      for (const [large, small] of seen) t.is(large, small);
+      t.deepEqual(await look(), [':0', ':0']);
+    });
+  });
+}
