@@ -51,7 +51,7 @@ export interface CoreOptions
     Pick<BatchDependencies, 'valueBytesMax' | 'freeHeapBytes' | 'isCache'> {
   readonly self: NodeId;
   readonly peers: Pick<Peers, 'get' | 'values'>;
-  readonly databases: Pick<Databases, 'stored' | 'storedNumbers'>;
+  readonly databases: Pick<Databases, 'stored' | 'storedNumbers' | 'stamp'>;
   readonly forwarding: Forwarding;
   readonly features: Features;
   /** See `WallClock.skewMs`. */

@@ -9,6 +9,7 @@ import type { LiveValue } from '../collections/live-value.js';
 import { ManyRows } from '../collections/many-rows.js';
 import { OneRow, type OneRowCache } from '../collections/one-row.js';
 import { listRemoval } from '../collections/row-removal.js';
+import { KEEPS_CHANGING } from '../collections/row-source.js';
 import { conflict, type Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
@@ -50,7 +51,7 @@ export interface BatchDependencies extends LockDependencies {
   readonly batches: BatchSender;
   readonly receipts: Receipts;
   readonly verdicts: ExpiryVerdicts;
-  readonly databases: Pick<Databases, 'storedNumbers'>;
+  readonly databases: Pick<Databases, 'storedNumbers' | 'stamp'>;
   /** The longest value that a client may write. It is the same on all nodes. */
   readonly valueBytesMax: number;
   readonly freeHeapBytes: () => number;
@@ -473,15 +474,15 @@ export class Batch {
     const remote = peer && this.beginRemote();
     if (peer === undefined && mode === 'try' && !this.locks.areFree(wanted)) return LOCKS_TAKEN;
     this.leaders.set(leader.id, leader);
-    // A flush during the wait may follow the read of the keys.
-    const watermarks = wanted.map(({ address }) => this.deps.quorum.replica.flushedUpTo(address.db));
     const granted = await (remote && peer ? remote.lock(peer, wanted, mode) : this.locks.lock(wanted, waitMs));
     if (granted === undefined) return mode === 'try' ? LOCKS_TAKEN : LEADER_GONE;
     if ('code' in granted) return granted;
     if (this.strict?.addGrant(leader, granted.epochConfig) === false) return LEADER_GONE;
     this.clock.noteLock(granted.nowMs);
     for (const [at, key] of granted.keys.entries()) {
-      const slot = this.#addSlot(key, leader, wanted[at].reads, watermarks[at]);
+      const slot = this.#addSlot(key, leader, wanted[at].reads);
+      // A flush has followed the read, or has reached only one of the two nodes so far.
+      if (slot.isFlushed) return KEEPS_CHANGING;
       if (peer !== undefined && wanted[at].rows === 'asked') slot.leaderRows = remote?.rowsAt(peer, key);
       const failure = this.guard.refusal(this.slots.size) ?? (slot.isAssumed ? undefined : this.normalizeStrict(slot));
       if (failure !== undefined) return failure;
@@ -489,9 +490,8 @@ export class Batch {
     return undefined;
   }
 
-  #addSlot(key: LockedKey, leader: Target, isRead: boolean, flushedUpTo?: number): Slot {
-    const slot =
-      this.#assumptions?.confirm(key, leader) ?? new Slot(this.deps.quorum, key, leader, isRead, flushedUpTo);
+  #addSlot(key: LockedKey, leader: Target, isRead: boolean): Slot {
+    const slot = this.#assumptions?.confirm(key, leader) ?? new Slot(this.deps.quorum, key, leader, isRead);
     this.slots.set(key.address.name, slot);
     this.guard.valueBytes += key.object?.length ?? 0;
     if (key.object === null && leader.peer !== undefined) {

@@ -45,6 +45,8 @@ const NO_ROWS: readonly FinalRow[] = [];
 
 export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   readonly address: Address;
+  /** The database's flush watermark at the leader when it read the key. */
+  readonly flushedUpTo: number;
   /** The key's object, including the batch's writes except those still in a decoded value's log. */
   object: ObjectBytes | null;
   /** The decoded form of `object`. Never an empty collection. */
@@ -82,12 +84,11 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
     readonly leader: Target,
     /** False if the key was locked only to be overwritten. */
     readonly isRead: boolean,
-    /** The database's flush watermark from before the key was read. */
-    readonly flushedUpTo = quorum.replica.flushedUpTo(key.address.db),
   ) {
     this.address = key.address;
     this.object = key.object;
     this.summary = key.summary;
+    this.flushedUpTo = key.absentOrigin?.counter ?? quorum.replica.flushedUpTo(key.address.db);
   }
 
   get remoteLeader(): Peer | undefined {

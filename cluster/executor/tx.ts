@@ -105,6 +105,8 @@ export class Tx implements Keys {
   /** How many of the batch's first keys cannot make the run outdated. Their reads wait for it anyway. */
   readonly #exemptCount: number;
   readonly #storedDatabases: readonly number[];
+  /** The state of the databases in which none of the used keys was flushed. */
+  #databasesStamp: number;
   #missed: Map<string, Address> | undefined;
   /**
    * Identifies the blocks of a score index on which the run is stuck, and those of the commands that it has skipped.
@@ -124,6 +126,7 @@ export class Tx implements Keys {
     this.#nowMs = batch.clock.nowMs();
     this.#exemptCount = job.outdatedRuns < OUTDATED_RUNS_MAX ? 0 : batch.slots.size;
     this.#storedDatabases = batch.deps.databases.storedNumbers;
+    this.#databasesStamp = batch.deps.databases.stamp;
   }
 
   /** Whether the run is valid without further locks or loads. */
@@ -568,6 +571,7 @@ export class Tx implements Keys {
       return this.#fail(beforeWriting(readFailure));
     slot.nowMs = this.#nowMs;
     if (!this.#isSingleKey && slot.listedBy !== this) {
+      if (this.#hasUsedFlushedKey()) return this.#fail(KEEPS_CHANGING);
       slot.listedBy = this;
       this.used.push(slot);
     }
@@ -578,6 +582,14 @@ export class Tx implements Keys {
     }
     this.lastSlot = slot;
     return slot;
+  }
+
+  /** The commit would keep the writes to a key that is locked after a flush, whichever values they are based on. */
+  #hasUsedFlushedKey(): boolean {
+    const { stamp } = this.#batch.deps.databases;
+    if (stamp === this.#databasesStamp) return false;
+    this.#databasesStamp = stamp;
+    return this.used.some(({ isFlushed }) => isFlushed);
   }
 
   /** Fails the whole job if the key's home is another site. */

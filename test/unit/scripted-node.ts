@@ -200,7 +200,7 @@ export class ScriptedNode {
     const coreOptions: CoreOptions = {
       self: membership.self.id,
       peers: new FakePeers(peers),
-      databases: { storedNumbers: [], stored: (db) => db },
+      databases: { stamp: 0, storedNumbers: [], stored: (db) => db },
       forwarding: { process: 1, withinMs: forwardWithinMs, lateness: new DeadlineTracker(world.clock) },
       commands: undefined,
       oneRowElementsMax: 512,
