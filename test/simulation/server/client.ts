@@ -29,6 +29,7 @@ export interface Reply {
   /** Whether the connection ended before the reply. */
   readonly isLost: boolean;
   readonly mixesTypes: boolean;
+  readonly racesUnorderedWrite: boolean;
   readonly sentUs: number;
   readonly endedUs: number;
 }
@@ -45,6 +46,8 @@ export class Client {
   onPush: ((push: unknown[]) => void) | undefined;
   /** Whether the workload provokes type errors, and checks them itself. */
   mixesTypes = false;
+  /** Whether a write that no leader has ordered may still be on its way to a replica of this client's key. */
+  racesUnorderedWrite = false;
   readonly #socket: SimulatedSocket;
   readonly #pending: Pending[] = [];
   #isClosed = false;
@@ -141,6 +144,7 @@ export class Client {
       raw: value,
       error,
       mixesTypes: this.mixesTypes,
+      racesUnorderedWrite: this.racesUnorderedWrite,
       isLost: error === LOST,
       sentUs,
       endedUs: this.scheduler.nowUs,

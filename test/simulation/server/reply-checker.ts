@@ -9,6 +9,7 @@ const PROVOKED =
 /** Errors that depend on the value of a key. */
 const TYPE_ERROR = /^(?:WRONGTYPE |ERR value is not an integer)/;
 const CLUSTER_ERROR = /^(?:NOREPLICAS|CLUSTERDOWN|TRYAGAIN|INDOUBT) /;
+const UNREACHABLE_IN_COMMIT = /^INDOUBT the replicas became unreachable during the commit/;
 const NO_SPACE = /^(?:IOERR|OOM) /;
 /** After this time, a node with a full disk has passed on its keys. */
 const YIELD_US = 200_000;
@@ -40,7 +41,7 @@ export function isCausedByFault({ error = '' }: Reply): boolean {
 
 /** Returns the kind of violation, if any. `faults` are those that overlapped the request. */
 export function replyViolation(
-  { error, isLost, machine, sentUs, endedUs, mixesTypes }: Reply,
+  { error, isLost, machine, sentUs, endedUs, mixesTypes, racesUnorderedWrite }: Reply,
   faults: readonly Fault[],
   configuration: Configuration,
 ): string | undefined {
@@ -70,7 +71,11 @@ export function replyViolation(
   const isExcused = lacksWriters || faults.some(({ kind, victim }) => victim === machine || kind === 'link loss');
   if (!recoversReplies(configuration)) return undefined;
   if (isExcused) return faults.some((fault) => sentUs < fault.endedUs + RETURN_US) ? undefined : 'refused for too long';
-  if (error.startsWith('INDOUBT')) return 'needless INDOUBT';
+  if (error.startsWith('INDOUBT')) {
+    // One witness has rejected the record for that write, and nobody knows whether the failed one has accepted it.
+    const isUndecidable = racesUnorderedWrite && UNREACHABLE_IN_COMMIT.test(error);
+    return isUndecidable ? undefined : 'needless INDOUBT';
+  }
   if (endedUs - sentUs < RETRY_US_MIN) return 'refused without a retry';
   const changes = faults.flatMap((fault) => [fault.beganUs, fault.endedUs]);
   return changes.some((atUs) => endedUs >= atUs && sentUs < atUs + FAILOVER_US) ? undefined : 'refused for too long';

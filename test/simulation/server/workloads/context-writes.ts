@@ -17,6 +17,7 @@ export function contextWrites(stage: Stage): Workload {
       const startUs = stage.nowUs;
       const [key] = stage.keys('x', 1);
       const client = await stage.connectUser(stage.random.pick([stage.origins, [stage.leaderOf(key)]]));
+      client.racesUnorderedWrite = true;
       for (let left = ROUNDS; left > 0; left--) {
         const written = stage.unique('w');
         const [token] = itemsOf((await writer.call('GET', key, 'CONTEXT')).value);
