@@ -3,7 +3,7 @@
  * each combination of placed operations and state once (Lowe, "Testing for linearizability", 2017).
  */
 
-const VISITS_MAX = 500_000;
+const VISITS_MAX = 2_000_000;
 
 export interface Specification<State, Op> {
   readonly initial: State;
@@ -12,6 +12,8 @@ export interface Specification<State, Op> {
   /** Equal only for equal states. */
   fingerprint(state: State): string;
   mustPrecede(first: Op, second: Op): boolean;
+  /** Whether a valid order stays valid if `op`, which leads from `state` to `next`, moves to its front. */
+  isBestFirst?(state: State, op: Op, next: State): boolean;
 }
 
 export interface Order<State, Op> {
@@ -23,7 +25,7 @@ export interface Order<State, Op> {
 
 /** Tries the operations in the given order first. Throws if the history is too concurrent to decide. */
 export function findOrder<State, Op>(ops: readonly Op[], specification: Specification<State, Op>): Order<State, Op> {
-  const { initial, apply, fingerprint, mustPrecede } = specification;
+  const { initial, apply, fingerprint, mustPrecede, isBestFirst } = specification;
   const bits = ops.map((_, at) => 1n << BigInt(at));
   const predecessors = ops.map((op) =>
     ops.reduce((set, other, at) => (other !== op && mustPrecede(other, op) ? set | bits[at] : set), 0n),
@@ -43,8 +45,8 @@ export function findOrder<State, Op>(ops: readonly Op[], specification: Specific
       return isReady ? apply(state, op).map((next) => ({ at, next })) : [];
     });
     // Nothing is gained by postponing a read that fits.
-    const read = moves.find(({ next }) => next === state);
-    return (read ? [read] : moves).some(({ at, next }) => {
+    const best = moves.find(({ at, next }) => next === state || isBestFirst?.(state, ops[at], next));
+    return (best ? [best] : moves).some(({ at, next }) => {
       path.push(ops[at]);
       const isFound = extend(placed | bits[at], next);
       path.pop();

@@ -111,6 +111,10 @@ const WITH_CLOCK: Readonly<Record<string, readonly [string, string]>> = {
     `${EXPIRING_FIELD} | A 2-3 HPERSIST a FIELDS 1 f → [1] | A 20-21 HGETALL a → ["f=1"]`,
     `${EXPIRING_FIELD} | A 2-3 HPERSIST a FIELDS 1 f → [1] | A 20-21 HGETALL a → []`,
   ],
+  'aborts a transaction for the late removal of a hash only if its last field has expired': [
+    'A 0-1 HSETEX a PX 5 FIELDS 1 f 1 → 1 | A 20-21 WATCH a → OK | A 22-23 EXEC a: SET b 1 → aborted',
+    'A 0-1 HSETEX a PX 5 FIELDS 1 f 1 → 1 | A 10-11 HSET a g 1 → 1 | A 20-21 WATCH a → OK | A 22-23 EXEC a: SET b 1 → aborted',
+  ],
   'aborts a transaction whose watched key has expired': [
     `${EXPIRING} | A 2-3 WATCH a → OK | A 20-21 EXEC a: SET b 1 → aborted`,
     `${EXPIRING} | A 2-3 WATCH a → OK | A 20-21 EXEC a: SET b 1 → OK`,

@@ -78,16 +78,15 @@ export function checkWrites(data: Data, requests: readonly Operation[], rules: R
 function prepare(data: Data, requests: readonly Operation[], rules: Rules): { ops: Operation[]; premise: Premise } {
   const ops = requests.flatMap((op) => partsOf(op, rules)).sort((a, b) => a.endedUs - b.endedUs);
   const expiries = ops.some(({ form }) => form === 'events') ? {} : undefined;
-  return { ops, premise: { initial: { data, watches: {}, counts: {}, clocksMs: {}, expiries }, rules } };
+  return { ops, premise: { initial: { data, watches: {}, emptied: {}, counts: {}, clocksMs: {}, expiries }, rules } };
 }
 
 /**
  * Plain reads may see a transaction's write to one key before its write to another, so each claim has those of one key.
  */
 function claimsOf(ops: readonly Operation[]): Claim[] {
-  const isCommittedWatch = (op: Operation): boolean =>
-    op.form === 'watch' && ops.find((exec) => exec.watched && inConnection(op, exec))?.replies !== null;
-  const isSerialized = (op: Operation): boolean => !isPlainRead(op) || isCommittedWatch(op);
+  const isSerialized = (op: Operation): boolean =>
+    !isPlainRead(op) || (op.form === 'watch' && !isAbortedWatch(op, ops));
   const views = [...new Set(ops.flatMap(keysIn))].map((key) =>
     ops.filter((op) => isSerialized(op) || keysIn(op).includes(key)),
   );
@@ -100,7 +99,19 @@ function claimsOf(ops: readonly Operation[]): Claim[] {
 }
 
 function search({ initial, rules }: Premise, { ops, mustPrecede }: Claim): Order<State, Operation> {
-  return findOrder(ops, { initial, apply: (state, op) => apply(state, op, rules), fingerprint, mustPrecede });
+  // The earlier a `WATCH` takes effect, the more changes can explain an abort.
+  const aborted = new Set(ops.filter((op) => isAbortedWatch(op, ops)));
+  return findOrder(ops, {
+    initial,
+    apply: (state, op) => apply(state, op, rules),
+    fingerprint,
+    mustPrecede,
+    isBestFirst: (state, op, next) => aborted.has(op) && next.data === state.data,
+  });
+}
+
+function isAbortedWatch(op: Operation, ops: readonly Operation[]): boolean {
+  return op.form === 'watch' && ops.find((exec) => exec.watched && inConnection(op, exec))?.replies === null;
 }
 
 /** Drops the operations that no other depends on, as long as the claim stays broken. */

@@ -39,6 +39,11 @@ export interface State {
   readonly data: Data;
   /** By `connection key`, whether a watched key has changed. Undefined if `EXEC` may decide either way. */
   readonly watches: Readonly<Record<string, boolean | undefined>>;
+  /**
+   * The hashes whose last field has expired since they were last written. Redis removes such a hash at some later time,
+   * which aborts even a transaction that began to watch it after the deadline.
+   */
+  readonly emptied: Readonly<Record<string, true | undefined>>;
   /** By `connection sequence reply`, how many parts of a request have had that reply. */
   readonly counts: Readonly<Record<string, number>>;
   /** By key, the earliest instant of its next operation. */
@@ -105,6 +110,7 @@ function afterLosses(state: State, { data, losses }: Outcome): State {
   for (const { key, name, deadline } of losses) {
     // In Redis, `WATCH` notices that a field has expired only once the field was removed.
     next.watches = withChanges(next.watches, [key], name === WHOLE_KEY || undefined);
+    if (name !== WHOLE_KEY && data[key] === undefined) next.emptied = { ...next.emptied, [key]: true };
     if (deadline === undefined) continue;
     const expiries = next.expiries && { ...next.expiries, [key]: [...(next.expiries[key] ?? []), name].sort() };
     next = { ...advanced(next, [key], deadline.minMs), expiries };
@@ -115,8 +121,13 @@ function afterLosses(state: State, { data, losses }: Outcome): State {
 /** A key whose `WATCH` is left out may or may not have changed. */
 function applyAt(state: State, op: Operation, bounds: Interval, { mayAbort }: Rules): State | undefined {
   const { connection, commands, replies, watched } = op;
-  if (op.form === 'watch')
-    return { ...state, watches: { ...state.watches, [`${connection} ${commands[0][1]}`]: false } };
+  if (op.form === 'watch') {
+    const [[, key]] = commands;
+    return {
+      ...state,
+      watches: { ...state.watches, [`${connection} ${key}`]: state.emptied[key] ? undefined : false },
+    };
+  }
   if (op.form === 'events') {
     const expected = commands.map(([, key]) => state.expiries?.[key] ?? []);
     return JSON.stringify(expected) === JSON.stringify(replies) ? state : undefined;
@@ -138,9 +149,10 @@ function runCommands(state: State, op: Operation, bounds: Interval): State | und
   const data = afterInstant(db.data, keys, db.now);
   if (isReadOnly(op)) return data === state.data && counts === state.counts ? state : { ...state, data, counts };
   const watches = withChanges(state.watches, [...db.touched], true);
+  const emptied = Object.fromEntries(Object.entries(state.emptied).filter(([key]) => !db.touched.has(key)));
   // A `RENAME` of a missing key has nothing to do with its target.
   const held = op.commands.flatMap((words, at) => (expected[at] === '-ERR' ? [words[1]] : keysOf(words)));
-  return advanced({ ...state, data, counts, watches }, held, db.now.bounds.minMs);
+  return advanced({ ...state, data, counts, watches, emptied }, held, db.now.bounds.minMs);
 }
 
 /** Returns undefined if the replies contradict `expected`. */
@@ -153,12 +165,12 @@ function countsAfter(counts: State['counts'], op: Operation, expected: unknown[]
   return count <= countMax ? { ...counts, [name]: count } : undefined;
 }
 
-export function fingerprint({ data, watches, counts, clocksMs, expiries = {} }: State): string {
+export function fingerprint({ data, watches, emptied, counts, clocksMs, expiries = {} }: State): string {
   const sorted = (part: object) =>
     Object.entries(part)
       .filter(([, value]) => value !== undefined)
       .sort(([a], [b]) => (a < b ? -1 : 1));
-  return JSON.stringify([data, watches, counts, clocksMs, expiries].map(sorted));
+  return JSON.stringify([data, watches, emptied, counts, clocksMs, expiries].map(sorted));
 }
 
 export function describe({
