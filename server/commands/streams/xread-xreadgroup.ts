@@ -119,26 +119,54 @@ function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySe
     isChecked = true;
   }
 
-  function* read(
+  /**
+   * A slow read of one stream may find an entry that was added after another stream was found empty, and after that one
+   * got an entry too. Redis would have served a blocked client with the earlier entry, so it reads the empty streams
+   * again.
+   */
+  function* readStreams(
     within: Keys,
     some: readonly NamedStream[],
     isWaiting: boolean,
     turnAt?: TurnAt,
-  ): Steps<Buffer | undefined> {
+  ): Steps<(Buffer | CommandError)[]> {
     const limit = count || (isWaiting ? BLOCKED_COUNT_DEFAULT : 0);
     const callOf = ({ read, error }: StreamQuery): FunctionCall => read?.(limit, isWaiting) ?? fail(error);
     const calls = some.map(({ address, index }) => [address, callOf(queries[index]), turnAt?.(address)] as const);
+    const replies: (Buffer | CommandError)[] = [];
+    for (let asked = [...some.keys()]; asked.length > 0; ) {
+      const found = yield* callAll(
+        within,
+        asked.map((at) => calls[at]),
+        resp,
+        only,
+      );
+      for (const [position, at] of asked.entries()) replies[at] = found[position];
+      asked = isWaiting && found.some(hasEntries) ? asked.filter((at) => !hasEntries(replies[at])) : [];
+    }
+    return replies;
+  }
+
+  function hasEntries(reply: Buffer | CommandError): boolean {
+    return Buffer.isBuffer(reply) && reply[0] === ARRAY_REPLY && (group !== undefined || !reply.equals(NO_ENTRIES));
+  }
+
+  function replyOf(
+    some: readonly NamedStream[],
+    replies: readonly (Buffer | CommandError)[],
+    isWaiting: boolean,
+  ): Buffer | undefined {
     const parts: Buffer[] = [];
     let failed: CommandError | undefined;
     claimableInMs = Number.POSITIVE_INFINITY;
-    for (const [at, found] of (yield* callAll(within, calls, resp, only)).entries()) {
+    for (const [at, found] of replies.entries()) {
       if (found instanceof CommandError) {
         if (!isWaiting || found.text !== WRONG_TYPE || group !== undefined) failed ??= found;
         // The read has not looked for entries to claim either.
         if (isNotNext(found) && reading.claimMs !== undefined) claimableInMs = 0;
       } else if (found[0] === INTEGER) {
         claimableInMs = Math.min(claimableInMs, integerIn(found));
-      } else if (found[0] === ARRAY_REPLY && (group !== undefined || !found.equals(NO_ENTRIES))) {
+      } else if (hasEntries(found)) {
         const { key } = some[at] as NamedStream;
         if (resp === 2) parts.push(Buffer.from('*2\r\n'));
         parts.push(Buffer.from(`$${key.length}\r\n`), key, Buffer.from('\r\n'), found);
@@ -156,11 +184,10 @@ function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySe
       isAll || changed.has(key.toString('latin1')) ? [{ index, key, address: job.addressOf(key) }] : [],
     );
     function* run(within: Keys, isWaiting: boolean, turnAt?: TurnAt): Steps<Buffer | undefined> {
-      if (isChecked) return yield* read(within, streams, isWaiting, turnAt);
-      yield* check(within, streams);
-      // Skip streams read from `$`: they have no newer entries yet.
-      const after = streams.filter(({ index }) => !isLast[index]);
-      return yield* read(within, after, isWaiting, turnAt);
+      // Streams that are read from `$` have no newer entries when they are checked.
+      const some = isChecked ? streams : streams.filter(({ index }) => !isLast[index]);
+      if (!isChecked) yield* check(within, streams);
+      return replyOf(some, yield* readStreams(within, some, isWaiting, turnAt), isWaiting);
     }
     const addresses = streams.map(({ address }) => address);
     const areStrict = addresses.length > 0 && addresses.every((address) => server.node.strict.covers(address));

@@ -1,4 +1,4 @@
-/** Tests the order and the cost of blocking pops from several lists, which Celery uses for priorities. */
+/** Tests the order and the cost of blocking on several keys, which Celery uses for priorities. */
 import test from 'ava';
 import { SEED } from '../../run-mode.js';
 import { onHealthyCluster } from './healthy-cluster.js';
@@ -29,3 +29,27 @@ test.serial(
     });
   },
 );
+
+test.serial('a blocked reader of two streams gets the earlier entry, however late one of its reads is', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const { machines, network } = stage.cluster.small.cluster;
+    const keyAt = (at: number): string => {
+      for (let key = stage.unique('s'); ; key = stage.unique('s')) if (stage.leaderOf(key) === machines[at]) return key;
+    };
+    const [reader, producer] = [await stage.connect([machines[0]]), await stage.connect([machines[1]])];
+    for (let delayUs = 0; delayUs < 4_000; delayUs += 100) {
+      const [first, second] = [keyAt(1), keyAt(2)];
+      for (const key of [first, second]) await producer.call('XADD', key, '*', 'f', 'old');
+      const read = reader.call('XREAD', 'BLOCK', 0, 'STREAMS', first, second, '$', '$');
+      await stage.sleep(delayUs);
+      network.stall(machines[0].host, machines[2].host, 30_000);
+      await stage.sleep(10_000);
+      await producer.call('XADD', first, '*', 'f', 'earlier');
+      await producer.call('XADD', second, '*', 'f', 'later');
+      // If the stall has delayed the lookup of `$`, the reader is not blocked yet.
+      await stage.sleep(50_000);
+      await producer.call('XADD', first, '*', 'f', 'earlier');
+      t.regex(JSON.stringify((await read).value), /earlier/);
+    }
+  });
+});
