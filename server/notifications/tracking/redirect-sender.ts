@@ -13,6 +13,8 @@ interface Stream {
   readonly peer: Peer;
   readonly heartbeat: Timer;
   readonly targets: Set<number>;
+  /** The targets that no request has reached yet. Their tracking clients still wait for `flush`. */
+  readonly added: Set<number>;
   queued: Map<number, Invalidation[]>;
   queuedBytes: number;
   /** Resolves when the latest request has ended. */
@@ -38,6 +40,7 @@ export class RedirectSender {
   /** Adds a client of `peer` as a target. Its node learns of that with the next request. */
   add(target: number, peer: Peer): void {
     const stream = this.#byPeer.get(peer) ?? this.#open(peer);
+    if (!stream.targets.has(target)) stream.added.add(target);
     stream.targets.add(target);
     this.#byTarget.set(target, stream);
     this.#queueOf(stream, target);
@@ -78,6 +81,7 @@ export class RedirectSender {
       peer,
       heartbeat,
       targets: new Set(),
+      added: new Set(),
       queued: new Map(),
       queuedBytes: 0,
       sent: Promise.resolve(),
@@ -108,15 +112,27 @@ export class RedirectSender {
     if (targets.size === 0) return;
     const gone = await this.peerClients.call(peer, CLIENT_CALLS.invalidate, { stream: id, isFirst, byTarget: queued });
     stream.isFirst = false;
-    const broken = new Set(gone ?? targets);
-    if (broken.size === 0) return;
+    if (gone === undefined) return this.#fail(stream, isFirst ? [] : [...stream.added]);
+    for (const target of queued.keys()) stream.added.delete(target);
+    if (gone.length === 0) return;
+    const broken = new Set(gone);
     this.#remove(stream, broken);
-    this.onBroken(broken, gone === undefined ? 'failed' : 'disconnected');
+    this.onBroken(broken, 'disconnected');
+  }
+
+  /** The stream may have ended before the `spared` targets joined it, as after a restart, so they get a new one. */
+  async #fail(stream: Stream, spared: readonly number[]): Promise<void> {
+    const broken = new Set([...stream.targets].filter((target) => !spared.includes(target)));
+    this.#remove(stream, new Set(stream.targets));
+    for (const target of spared) this.add(target, stream.peer);
+    if (broken.size > 0) this.onBroken(broken, 'failed');
+    await Promise.all(spared.map((target) => this.flush(target)));
   }
 
   #remove(stream: Stream, targets: ReadonlySet<number>): void {
     for (const target of targets) {
       stream.targets.delete(target);
+      stream.added.delete(target);
       stream.queued.delete(target);
       if (this.#byTarget.get(target) === stream) this.#byTarget.delete(target);
     }

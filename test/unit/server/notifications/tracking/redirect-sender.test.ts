@@ -27,3 +27,26 @@ test('too many queued invalidations become one for all keys', async (t) => {
     },
   ]);
 });
+
+test('a target that joins a stream after its node has restarted gets a new stream', async (t) => {
+  const timers = { every: () => ({ stop: () => undefined }) } as unknown as Timers;
+  const known = new Set<number>();
+  const delivered: unknown[] = [];
+  const call = async (_peer: Peer, _call: unknown, request: { stream: number; isFirst: boolean; byTarget: object }) => {
+    if (request.isFirst) known.add(request.stream);
+    return known.has(request.stream) ? delivered.push(request.byTarget) && [] : undefined;
+  };
+  let streams = 0;
+  const sender = new RedirectSender(timers, { call } as unknown as PeerClients, () => ++streams);
+  const broken: unknown[] = [];
+  sender.onBroken = (targets, cause) => broken.push([[...targets], cause]);
+  const peer = {} as Peer;
+  sender.add(1, peer);
+  await sender.flush(1);
+  known.clear();
+  sender.add(2, peer);
+  await sender.flush(2);
+  t.deepEqual(broken, [[[1], 'failed']]);
+  t.deepEqual(delivered, [new Map([[1, []]]), new Map([[2, []]])]);
+  t.deepEqual([sender.send(1, ['key']), sender.send(2, ['key'])], [false, true]);
+});
