@@ -15,7 +15,7 @@ import {
 
 const [ACQUIRE, ORDINARY, RELEASE] = [0, 1, 2];
 const ACQUIRES = ['SETNX', 'MSETNX', 'HSETNX', 'WATCH'];
-const RELEASES = ['DEL', 'LPUSH', 'RPUSH'];
+const RELEASES = ['DEL', 'GETDEL', 'LPUSH', 'RPUSH'];
 
 type Precedence = (first: Operation, second: Operation) => boolean;
 
