@@ -49,7 +49,7 @@ export class ExpiryNotifier {
     private readonly selfId: NodeId,
   ) {
     // A node that joins later must not make all others skip the expiries that they have yet to announce.
-    let isStarting = true;
+    let isStarting = [...peers.values()].length > 0;
     this.#sinceMs.set(selfId, world.clock.nowMs());
     peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {

@@ -111,3 +111,21 @@ test('a node without an expiry listener leaves the event to the next node', asyn
   a?.setListener(undefined);
   t.deepEqual(await cluster.expire('k', 2_000, [c, b]), ['b k']);
 });
+
+test('a single node still announces an earlier expiry after a second node has joined', async (t) => {
+  let nowMs = 1_000;
+  const peers: Peer[] = [];
+  const added: ((peer: Peer) => void)[] = [];
+  const set = { get: () => undefined, values: () => peers, onAdded: added.push.bind(added) } as unknown as PeerSet;
+  const routes = { placement: () => ({ targets: [{ id: IDS[0] }] }) } as unknown as Routes;
+  const world = { clock: { nowMs: () => nowMs }, timers: { endOfTick: queueMicrotask } };
+  const node = new ExpiryNotifier(world as never, set, routes, { ofRow: () => ({ n: 1 }) } as never, IDS[0]);
+  const events: string[] = [];
+  node.setListener(({ key }) => events.push(key));
+  nowMs = 3_000;
+  peers.push({ id: IDS[1], onReachableChange: (changed: (isUp: boolean) => void) => changed(true) } as unknown as Peer);
+  added[0](peers[0]);
+  node.keyExpired(addressAt(0, 0, 'k'), 2_000);
+  await new Promise((resolve) => setImmediate(resolve));
+  t.deepEqual(events, ['k']);
+});
