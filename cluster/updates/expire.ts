@@ -12,7 +12,6 @@ import { type Expiring, mayBeExpiryOf, startTtl } from '../versioning/ttl.js';
 import {
   changed,
   refused,
-  TOMBSTONE,
   tombstoneOf,
   type UpdatedKey,
   type UpdateEnv,
@@ -20,7 +19,6 @@ import {
   type UpdateOutcome,
   unchanged,
   WRONG_TYPE,
-  wasDeletedSince,
   wasWrittenSince,
 } from './update-kind.js';
 
@@ -59,22 +57,31 @@ export const EXPIRE: UpdateKind<ExpireUpdate> = {
     return isPast(update, env) ? changed(newest.value, [tombstoneOf(state, env)]) : setExpiry(state, update, env);
   },
   applyRetry(state, update, env, sinceCounter) {
-    const { live } = state;
-    if (update.ttlMs === undefined && isPast(update, env)) {
-      if (live.length === 0 && wasDeletedSince(state, sinceCounter)) return changed(undefined, [TOMBSTONE]);
-    } else if (live.length > 0) {
+    const { live, siblings } = state;
+    const isOnlyOnce = isExclusive(update, env);
+    if (!isOnlyOnce && live.length > 0) {
       const expiryMs = keyExpiryMs(live[0]);
-      // Another client may have set the same TTL, and only one of the two can have met these conditions.
-      const isExclusive = (update.condition & (EXPIRE_IF_NONE | EXPIRE_IF_LESS)) !== 0;
       const isOwn =
-        (isExclusive ? expiryMs === update.expiryMs : mayBeExpiryOf(update, expiryMs, env.nowMs)) &&
+        mayBeExpiryOf(update, expiryMs, env.nowMs) &&
         (update.ttlMs === undefined || wasWrittenSince(state, sinceCounter));
       if (isOwn && live.every((value) => keyExpiryMs(value) === expiryMs))
         return setExpiry(state, { ...update, expiryMs }, env);
     }
-    return wasWrittenSince(state, sinceCounter) ? undefined : EXPIRE.apply(state, update, env);
+    if (wasWrittenSince(state, sinceCounter)) return undefined;
+    const outcome = EXPIRE.apply(state, update, env);
+    // The first attempt or another client's may have left nothing to do. Only the stored siblings show a new TTL.
+    const mayHaveApplied = isOnlyOnce && siblings.some(({ dot }) => dot.counter > sinceCounter);
+    return mayHaveApplied && !outcome.applied ? undefined : outcome;
   },
 };
+
+/** Whether only the first of two equal commands succeeds. */
+function isExclusive(update: ExpireUpdate, env: UpdateEnv): boolean {
+  const { condition, expiryMs, ttlMs } = update;
+  if (expiryMs === 0) return (condition & EXPIRE_IF_STRING) === 0;
+  const isDeletion = ttlMs === undefined && isPast(update, env);
+  return isDeletion || (condition & (EXPIRE_IF_NONE | EXPIRE_IF_GREATER | EXPIRE_IF_LESS)) !== 0;
+}
 
 function isPast({ expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): boolean {
   return expiryMs !== 0 && expiryMs <= nowMs;

@@ -190,10 +190,16 @@ test.serial('with W = 1, a SET from a node that is no primary waits for a locked
   await onHealthyCluster(4, SEED, play, { ...ROW, r: 1, w: 1 });
 });
 
+const DEADLINE_MS = 4_000_000_000_000;
 const CLAIMS: readonly (readonly [before: Command, claim: Command, success: unknown])[] = [
   [['DEL', 'k'], ['SET', 'k', 1, 'NX'], 'OK'],
   [['SET', 'k', 5], ['SET', 'k', 6, 'IFEQ', 5], 'OK'],
   [['SET', 'k', 1], ['DEL', 'k'], 1],
+  [['SET', 'k', 1], ['PEXPIREAT', 'k', DEADLINE_MS, 'NX'], 1],
+  [['HSET', 'k', 'f', 1], ['PEXPIREAT', 'k', DEADLINE_MS, 'LT'], 1],
+  [['SET', 'k', 1, 'EX', 100], ['PEXPIREAT', 'k', DEADLINE_MS, 'GT'], 1],
+  [['SET', 'k', 1, 'EX', 100], ['PERSIST', 'k'], 1],
+  [['SET', 'k', 1], ['EXPIRE', 'k', 0], 1],
 ];
 
 for (const [before, claim, success] of CLAIMS) {

@@ -8,7 +8,7 @@ import {
   setRangeUpdate,
 } from '../../../../cluster/updates/string-operations.js';
 import { applyRetry as applyAgainSince, applyUpdate, type Update } from '../../../../cluster/updates/update.js';
-import type { Written } from '../../../../cluster/versioning/codec.js';
+import { clockIn, encodeObject, type Written } from '../../../../cluster/versioning/codec.js';
 import { actorNamed, objectWith } from '../../scripted-node.js';
 import { updateEnv } from './update-env.js';
 
@@ -92,28 +92,32 @@ test('a retried delete claims a tombstone only if it has a context, and never an
 });
 
 test('a version older than the request is not attributed to its first attempt', (t) => {
-  const past: Update = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
-  const deletion: Update = { kind: 'delete', context: undefined };
-  const cases: [Buffer, Update][] = [
-    [held(undefined), { ...deletion, context: EMPTY_CONTEXT }],
-    [held(undefined), past],
-  ];
-  for (const [object, change] of cases) {
-    t.true(applyRetry(object, change, envOf(false))?.applied, change.kind);
-    t.like(applyAgainSince(object, change, envOf(false), COUNTER), { applied: false, written: undefined });
-  }
+  const deletion: Update = { kind: 'delete', context: EMPTY_CONTEXT };
+  t.like(retryOnOlder(held(undefined), deletion, envOf(false)), { applied: false, written: undefined });
 });
 
 test('a retried EXPIRE that finds its own expiry counts as applied', (t) => {
-  const change: Update = { kind: 'expire', condition: EXPIRE_IF_NONE, expiryMs: LATER };
+  const change: Update = { kind: 'expire', condition: 0, expiryMs: LATER };
   t.deepEqual(texts(applyRetry(held('x', LATER), change, envOf(false))?.written), [`x@${LATER}`]);
-  t.false(applyAgainSince(held('x', LATER + 1), change, envOf(false), COUNTER)?.applied);
-  const persist: Update = { kind: 'expire', condition: 0, expiryMs: 0 };
-  t.true(applyRetry(held('x'), persist, envOf(false))?.applied);
-  const past: Update = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
-  t.true(applyRetry(held(undefined), past, envOf(false))?.applied);
-  t.false(applyRetry(null, past, envOf(false))?.applied);
-  t.deepEqual(texts(applyAgainSince(held('x'), past, envOf(false), COUNTER)?.written), ['†']);
+});
+
+test('a retried EXPIRE that only one client can win neither claims nor denies its result', (t) => {
+  const cases: [Buffer, Update][] = [
+    [held('x'), { kind: 'expire', condition: EXPIRE_IF_NONE, expiryMs: LATER }],
+    [held('x'), { kind: 'expire', condition: EXPIRE_IF_NONE, expiryMs: LATER - 1, ttlMs: LATER - NOW_MS }],
+    [held('x', LATER), { kind: 'expire', condition: 0, expiryMs: 0 }],
+    [held('x'), { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 }],
+  ];
+  const env = envOf(true);
+  for (const [before, change] of cases) {
+    const first = retryOnOlder(before, change, env);
+    t.true(first?.applied);
+    const { dot } = env.revise();
+    const siblings = (first?.written ?? []).map((written) => ({ ...written, value: Buffer.from(written.value), dot }));
+    const after = encodeObject({ clock: new Map([...clockIn(before), [dot.actor, dot.counter]]), siblings });
+    t.is(applyAgainSince(after, change, env, COUNTER), undefined);
+    t.false(applyAgainSince(after, change, env, dot.counter)?.applied);
+  }
 });
 
 test('a retried conditional write with a relative TTL does not claim a later expiry', (t) => {
