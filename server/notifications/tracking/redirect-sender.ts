@@ -112,7 +112,7 @@ export class RedirectSender {
     if (targets.size === 0) return;
     const gone = await this.peerClients.call(peer, CLIENT_CALLS.invalidate, { stream: id, isFirst, byTarget: queued });
     stream.isFirst = false;
-    if (gone === undefined) return this.#fail(stream, isFirst ? [] : [...stream.added]);
+    if (gone === undefined) return this.#fail(stream, isFirst ? [] : [...stream.added], queued);
     for (const target of queued.keys()) stream.added.delete(target);
     if (gone.length === 0) return;
     const broken = new Set(gone);
@@ -121,10 +121,15 @@ export class RedirectSender {
   }
 
   /** The stream may have ended before the `spared` targets joined it, as after a restart, so they get a new one. */
-  async #fail(stream: Stream, spared: readonly number[]): Promise<void> {
+  async #fail(stream: Stream, spared: readonly number[], lost: Stream['queued']): Promise<void> {
     const broken = new Set([...stream.targets].filter((target) => !spared.includes(target)));
+    const queued = new Map(stream.queued);
     this.#remove(stream, new Set(stream.targets));
-    for (const target of spared) this.add(target, stream.peer);
+    for (const target of spared) {
+      this.add(target, stream.peer);
+      // A client that changes its target has cached keys already.
+      for (const queues of [lost, queued]) for (const names of queues.get(target) ?? []) this.send(target, names);
+    }
     if (broken.size > 0) this.onBroken(broken, 'failed');
     await Promise.all(spared.map((target) => this.flush(target)));
   }

@@ -171,3 +171,30 @@ story('a new redirection survives the end of the only other one', async (t, stag
     await stage.sleep(2 * SECOND_US);
   }
 });
+
+story('a client that changes its target loses no invalidation if the stream fails', async (t, stage, here, there) => {
+  await redirect(await stage.connect([here.machine]), await stage.connect([there.machine]));
+  await redirect(here, await stage.connect([here.machine]));
+  await ask(here, 'GET key');
+  const peer = [...(here.machine.node?.peers.values() ?? [])].find(
+    ({ address }) => address.host === there.machine.host,
+  );
+  if (peer === undefined) return t.fail();
+  const { query } = peer;
+  const received: unknown[] = [];
+  const id = await idOf(there);
+  there.onPush = (push) => received.push(push.at(-1));
+  await ask(there, 'SUBSCRIBE __redis__:invalidate');
+  let skipped = 0;
+  peer.query = (handler, body) => {
+    // The first request looks up the target.
+    if (body[0] !== QUERY_KIND.clients || skipped++ !== 1) return query.call(peer, handler, body);
+    void stage.callAt(here.machine, ['SET', 'key', 1]).then(async () => {
+      await stage.sleep(50_000);
+      handler.failed(peer, 'timeout');
+    });
+  };
+  t.is(await ask(here, `CLIENT TRACKING ON REDIRECT ${id}`), 'OK');
+  await stage.sleep(10 * SECOND_US);
+  t.deepEqual([received.flat().includes('key'), await isClosed(here), await isClosed(there)], [true, false, false]);
+});

@@ -50,3 +50,21 @@ test('a target that joins a stream after its node has restarted gets a new strea
   t.deepEqual(delivered, [new Map([[1, []]]), new Map([[2, []]])]);
   t.deepEqual([sender.send(1, ['key']), sender.send(2, ['key'])], [false, true]);
 });
+
+test('a target that moves to a new stream gets the invalidations of the failed one', async (t) => {
+  const timers = { every: () => ({ stop: () => undefined }) } as unknown as Timers;
+  const delivered: unknown[] = [];
+  const call = async (_peer: Peer, _call: unknown, { isFirst, byTarget }: { isFirst: boolean; byTarget: object }) => {
+    if (isFirst) return delivered.push(byTarget) && [];
+    sender.send(2, ['queued']);
+    return undefined;
+  };
+  const sender = new RedirectSender(timers, { call } as unknown as PeerClients, () => delivered.length);
+  const peer = {} as Peer;
+  sender.add(1, peer);
+  await sender.flush(1);
+  sender.add(2, peer);
+  sender.send(2, ['sent']);
+  await sender.flush(2);
+  t.deepEqual(delivered.at(-1), new Map([[2, [['sent'], ['queued']]]]));
+});
