@@ -117,9 +117,11 @@ export const SET: UpdateKind<SetUpdate> = {
     const isOwn = isEqual && (update.keepExpiry || mayBeExpiryOf(update, newest.expiryMs, env.nowMs));
     if (!isOwn) {
       const outcome = applySet(state, update, env);
-      // A write since then may have replaced the first attempt, and a second would undo it.
-      const mayUndo = isPlainContext(update.context) && state.siblings.some(({ dot }) => dot.counter > sinceCounter);
-      return outcome.applied && mayUndo ? undefined : outcome;
+      // A write since then may have replaced the first attempt. A second would undo it, and a client whose comparison
+      // seems to have failed would repeat its change.
+      const mayBeReplaced =
+        isPlainContext(update.context) && state.siblings.some(({ dot }) => dot.counter > sinceCounter);
+      return mayBeReplaced && (outcome.applied || typeof update.condition !== 'string') ? undefined : outcome;
     }
     // The old value is lost, so the reply is unknown.
     if (update.returnsPrevious) return undefined;

@@ -219,3 +219,20 @@ for (const [before, claim, success] of CLAIMS) {
     });
   });
 }
+
+test.serial('a retried SET IFEQ does not deny a write on which another client has built', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const scene = await sceneOf(stage);
+    const { key, leader, origin, other } = scene;
+    await stage.callAt(leader, ['SET', key, 5]);
+    stage.excuses = () => true;
+    stage.cluster.small.cluster.network.stall(leader.host, origin.host, HELD_US);
+    const reply = stage.callAt(origin, ['SET', key, 6, 'IFEQ', 5]);
+    await stage.sleep(STEP_US);
+    t.is((await stage.callAt(other, ['SET', key, 7, 'IFEQ', 6])).value, 'OK');
+    crash(stage, scene);
+    const { error, value } = await reply;
+    t.regex(`${error ?? value}`, /^(OK|INDOUBT)/);
+  };
+  await onHealthyCluster(4, SEED, play, { ...ROW, r: 3, w: 1 });
+});

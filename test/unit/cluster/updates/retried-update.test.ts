@@ -50,7 +50,8 @@ test('a retried SET IFEQ does not claim an equal value', (t) => {
   const condition = { word: 'IFEQ', to: Buffer.from('before') } as const;
   t.is(applyRetry(held('mine'), set({ condition }), envOf(false)), undefined);
   t.deepEqual(texts(retryOnOlder(held('before'), set({ condition }), envOf(false))?.written), ['mine@0']);
-  t.like(applyRetry(held('theirs'), set({ condition }), envOf(false)), { applied: false, written: undefined });
+  t.is(applyRetry(held('theirs'), set({ condition }), envOf(false)), undefined);
+  t.like(retryOnOlder(held('theirs'), set({ condition }), envOf(false)), { applied: false, written: undefined });
 });
 
 test('a retried SET that finds an older value or expiry behaves like a first attempt', (t) => {
