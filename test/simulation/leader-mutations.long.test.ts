@@ -47,6 +47,8 @@ async function appendThroughRelay(): Promise<string> {
 /** Isolates the leader of `KEY` for three seconds, then heals the network. */
 async function afterIsolation(): Promise<Scenario> {
   const scenario = await Scenario.begin([{ ...LOGGED, r: 3 }]);
+  // Younger links would return on probation, and the leader would then be revoked again.
+  await scenario.advance(11 * SECOND_MS);
   scenario.cutOff(scenario.leaderOf(KEY));
   await scenario.advance(3 * SECOND_MS);
   scenario.heal();

@@ -145,6 +145,8 @@ export const FAULT_CASES: Readonly<Record<string, FaultCase>> = {
   'while a stalled node resumes and at first reaches only one peer': {
     mayFail: true,
     async before(scenario) {
+      // A younger link would return on probation, and the node would then be revoked at once.
+      await scenario.sleep(11 * SECOND_MS);
       scenario.node(1).freeze(20 * SECOND_MS * 1_000);
       await scenario.sleep(19 * SECOND_MS);
       for (const other of [2, 3, 4]) scenario.cut(scenario.node(1), scenario.node(other));
