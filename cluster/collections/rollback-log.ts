@@ -40,6 +40,8 @@ export class RollbackLog {
   hasDeleted = false;
   /** Whether an element with its own expiry was written. */
   hasExpiries = false;
+  /** The earliest such expiry since the log was last emptied. */
+  firstExpiryMs = Number.POSITIVE_INFINITY;
   /** How many writes of the running command have left their element as it was. */
   unchanged = 0;
   /** See `CollectionWrite.lapsed`. */
@@ -81,7 +83,10 @@ export class RollbackLog {
     const value = this.copiesValues && given.length > 0 ? copyOf(given) : given;
     const { dot } = this;
     const after: Element = { name, value, dot, expiryMs };
-    if (expiryMs !== 0) this.hasExpiries = true;
+    if (expiryMs !== 0) {
+      this.hasExpiries = true;
+      this.firstExpiryMs = Math.min(this.firstExpiryMs, expiryMs);
+    }
     if (intent !== undefined) this.#hasIntents = true;
     this.#append({ name, dot, before, after, intent });
     return after;
@@ -145,6 +150,7 @@ export class RollbackLog {
   clear(): void {
     this.#entries = [];
     this.#hasIntents = false;
+    this.firstExpiryMs = Number.POSITIVE_INFINITY;
     this.lapsed = NO_ELEMENTS;
   }
 

@@ -28,6 +28,7 @@ import type { ActorId } from '../versioning/actor.js';
 import { readActor } from '../versioning/actor.js';
 import type { ObjectBytes, Written } from '../versioning/codec.js';
 import { clockIn } from '../versioning/codec.js';
+import { lastDeadlineMs } from '../versioning/deadlines.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
 import { JSON_TYPE } from '../versioning/json-type.js';
 import { LARGE } from '../versioning/kinds.js';
@@ -89,6 +90,17 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
     this.object = key.object;
     this.summary = key.summary;
     this.flushedUpTo = key.absentOrigin?.counter ?? quorum.replica.flushedUpTo(key.address.db);
+  }
+
+  /**
+   * Whether a deadline that the batch may have written has passed since an earlier job. A large hash would still show
+   * the field. Any other value would be replaced before a replica could notice the expiry for its event.
+   */
+  hasExpiredWrite(sinceMs: number, hasEvents: boolean): boolean {
+    const { key, manyRows, nowMs, object } = this;
+    const fieldMs = manyRows?.log.firstExpiryMs ?? 0;
+    if (fieldMs > sinceMs && fieldMs <= nowMs) return true;
+    return hasEvents && object !== null && object !== key.object && lastDeadlineMs(object, nowMs) > sinceMs;
   }
 
   get remoteLeader(): Peer | undefined {

@@ -569,6 +569,7 @@ export class Tx implements Keys {
     const { readFailure } = slot.key;
     if (readFailure !== undefined && !this.#merges(address, readFailure, use))
       return this.#fail(beforeWriting(readFailure));
+    const usedMs = slot.nowMs;
     slot.nowMs = this.#nowMs;
     if (!this.#isSingleKey && slot.listedBy !== this) {
       if (this.#hasUsedFlushedKey()) return this.#fail(KEEPS_CHANGING);
@@ -579,6 +580,10 @@ export class Tx implements Keys {
       const failure = batch.materialize(slot);
       if (failure !== undefined) return this.#fail(failure);
       slot.oneRow = undefined;
+    }
+    if (usedMs < this.#nowMs && slot.hasExpiredWrite(usedMs, batch.deps.verdicts.areWanted)) {
+      slot.nowMs = usedMs;
+      return this.#fail(KEEPS_CHANGING);
     }
     this.lastSlot = slot;
     return slot;

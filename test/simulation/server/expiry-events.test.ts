@@ -4,6 +4,7 @@ import test from 'ava';
 import { BUFFER } from '../../../cluster/storage/replica/replica.js';
 import { IGNORE_RESULT } from '../../../cluster/wire/ignore-result.js';
 import { SEED } from '../../run-mode.js';
+import { call } from '../commit-stage.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { holdJob } from './held-job.js';
@@ -155,3 +156,29 @@ test.serial('a cached hash is invalidated when one of its fields expires', async
     }
   });
 });
+
+const setField = (ms: string): string[] => ['hsetex', 'k', 'FNX', 'PX', ms, 'FIELDS', '1', 'f', 'v'];
+const BRIEF_WRITES: readonly [name: string, others: number, write: (ms: string) => string[]][] = [
+  ['key', 0, (ms) => ['set', 'k', 'v', 'NX', 'PX', ms]],
+  ['field', 1, setField],
+  ['field of a large hash', 600, setField],
+];
+
+for (const [name, others, write] of BRIEF_WRITES) {
+  test.serial(`a ${name} that expires within the batch that wrote it is replaced, and gets its event`, async (t) => {
+    await onHealthyCluster(1, SEED, async (stage) => {
+      const events = await listen(stage);
+      const [machine] = stage.origins;
+      const { node } = machine;
+      assert(node !== undefined);
+      if (others > 0) await stage.callAt(machine, ['HSET', 'k', ...Array.from({ length: 2 * others }, (_, at) => at)]);
+      const first = call(node.openSession(), ...write('2'));
+      const nowMs = node.clock.nowMs.bind(node.clock);
+      node.clock.nowMs = () => nowMs() + 5;
+      const second = call(node.openSession(), ...write('2000'));
+      t.is(await second, await first);
+      await stage.sleep(12_000 * MS);
+      t.is(events.length, 2);
+    });
+  });
+}
