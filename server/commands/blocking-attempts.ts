@@ -33,8 +33,6 @@ export interface AttemptSpec {
   readonly type: CollectionType;
   /** The stream consumer group, as a binary string. */
   readonly group?: string | undefined;
-  /** Whether a stream is read from its end, so that the client's next command would skip what this one misses. */
-  readonly isFromEnd?: boolean;
   /** Counts a key's elements. Set if an attempt on one key is a single command, which the key's leader can run. */
   readonly size?: FunctionCall;
   /**
@@ -92,8 +90,6 @@ export class BlockingAttempts {
   async #read(all: Attempt, written: ReadonlySet<string> | undefined): Promise<Tried> {
     if (written !== undefined && all.addresses.length > FEW_KEYS_MAX) {
       const tried = await this.#try(this.spec.attempt(written));
-      // The wake-up for an earlier entry of another stream may be in flight.
-      if (Buffer.isBuffer(tried.result) && this.spec.isFromEnd === true) return this.#try(all);
       // Another stream may have entries, which take precedence over an error.
       if (!(tried.result instanceof CommandError) || tried.result.failure !== undefined) return tried;
     }

@@ -211,8 +211,7 @@ function reading(name: 'xread' | 'xreadgroup'): CommandRow['run'] {
       else connection.requests.runExclusive(call.slot, begin);
     } else {
       const group = options.group?.name.toString('latin1');
-      const isFromEnd = options.ids.some((id) => [LAST, LAST_ENTRY].includes(id.toString('latin1')));
-      attemptOrWait(call, { type: 'stream', group, isFromEnd, timeoutMs, attempt, emptyReply: NULL_ARRAY });
+      attemptOrWait(call, { type: 'stream', group, timeoutMs, attempt, emptyReply: NULL_ARRAY });
     }
   };
 }

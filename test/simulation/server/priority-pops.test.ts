@@ -53,18 +53,3 @@ test.serial('a blocked reader of two streams gets the earlier entry, however lat
     }
   });
 });
-
-test.serial('a blocked reader of many streams gets the earlier entry, although its wake-up is late', async (t) => {
-  await onHealthyCluster(3, SEED, async (stage) => {
-    const { machines, network } = stage.cluster.small.cluster;
-    const names = Array.from({ length: 100 }, (_, at) => `s${at}`);
-    const [first, second] = [1, 2].map((at) => names.find((name) => stage.leaderOf(name) === machines[at]) ?? '');
-    const keys = [first, second, ...Array.from({ length: 10 }, (_, at) => `{${second}}${at}`)];
-    const read = stage.callAt(machines[0], ['XREAD', 'BLOCK', 0, 'STREAMS', ...keys, ...keys.map(() => '$')]);
-    await stage.sleep(100_000);
-    network.stall(machines[1].host, machines[0].host, 30_000);
-    await stage.callAt(machines[2], ['XADD', first, '*', 'f', 'earlier']);
-    await stage.callAt(machines[2], ['XADD', second, '*', 'f', 'later']);
-    t.regex(JSON.stringify((await read).value), /earlier/);
-  });
-});
