@@ -119,9 +119,9 @@ export const SET: UpdateKind<SetUpdate> = {
       const outcome = applySet(state, update, env);
       // A write since then may have replaced the first attempt. A second would undo it, and a client whose comparison
       // seems to have failed would repeat its change.
-      const mayBeReplaced =
-        isPlainContext(update.context) && state.siblings.some(({ dot }) => dot.counter > sinceCounter);
-      return mayBeReplaced && (outcome.applied || typeof update.condition !== 'string') ? undefined : outcome;
+      const isWritten = state.siblings.some(({ dot }) => dot.counter > sinceCounter);
+      const mayUndo = outcome.applied && isPlainContext(update.context);
+      return isWritten && (mayUndo || typeof update.condition !== 'string') ? undefined : outcome;
     }
     // The old value is lost, so the reply is unknown.
     if (update.returnsPrevious) return undefined;

@@ -8,6 +8,7 @@ import {
   setRangeUpdate,
 } from '../../../../cluster/updates/string-operations.js';
 import { applyRetry as applyAgainSince, applyUpdate, type Update } from '../../../../cluster/updates/update.js';
+import { makeActor } from '../../../../cluster/versioning/actor.js';
 import { clockIn, encodeObject, type Written } from '../../../../cluster/versioning/codec.js';
 import { actorNamed, objectWith } from '../../scripted-node.js';
 import { updateEnv } from './update-env.js';
@@ -51,6 +52,8 @@ test('a retried SET IFEQ does not claim an equal value', (t) => {
   t.is(applyRetry(held('mine'), set({ condition }), envOf(false)), undefined);
   t.deepEqual(texts(retryOnOlder(held('before'), set({ condition }), envOf(false))?.written), ['mine@0']);
   t.is(applyRetry(held('theirs'), set({ condition }), envOf(false)), undefined);
+  const context = new Map([[makeActor(Buffer.alloc(6, 9), 0), 1]]);
+  t.is(applyRetry(held('theirs'), set({ condition, context }), envOf(false)), undefined);
   t.like(retryOnOlder(held('theirs'), set({ condition }), envOf(false)), { applied: false, written: undefined });
 });
 
