@@ -119,7 +119,7 @@ export class CommitRows {
       const dirty = manyRows.dirtyRows(manyRows.log.drain());
       this.#dirty.set(slot, dirty);
       this.#hasSpreadWrite ||= dirty.length > 1;
-      return this.#encodeRows(slot, manyRows, dirty) ?? this.#encodeHeader(slot);
+      return this.#encodeRows(slot, manyRows, dirty) ?? this.#encodeHeader(slot, dirty.length > 0);
     }
     const object = slot.current();
     if (object === key.object || object === null) return undefined;
@@ -145,23 +145,27 @@ export class CommitRows {
     const { manyRows } = slot;
     if (!slot.isManyRows || manyRows === undefined) return this.#grow(slot);
     const drained = this.#dirty.get(slot);
-    if (drained !== undefined) return (await this.#encodeLoaded(slot, manyRows, drained)) ?? this.#encodeHeader(slot);
+    if (drained !== undefined)
+      return (await this.#encodeLoaded(slot, manyRows, drained)) ?? this.#encodeHeader(slot, true);
     const { thresholds, world } = this.batch.deps.quorum;
     this.#isUntracked = this.#hasSpreadWrite = true;
     const { changes, writes } = manyRows.log.drain();
     const expired = slot.removesExpired ? await listExpired(slot, manyRows.source, changes) : [];
     if ('code' in expired) return beforeWriting(expired);
     for (const row of expired) this.rows.push({ ...row, leader: slot.leader });
+    let hasRows = false;
     for (const chunk of chunksOf(changes, thresholds.writeRowsPerStep)) {
       const from = this.rows.length;
+      const dirty = manyRows.dirtyRows({ changes: new Map(chunk), writes });
+      hasRows ||= dirty.length > 0;
       const failure =
-        (await this.#encodeLoaded(slot, manyRows, manyRows.dirtyRows({ changes: new Map(chunk), writes }))) ??
+        (await this.#encodeLoaded(slot, manyRows, dirty)) ??
         (this.batch.strict === undefined ? this.pack(from) : undefined);
       if (failure !== undefined) return failure;
       this.batch.keepAlive();
       await sleep(world.timers, 0);
     }
-    return this.#encodeHeader(slot);
+    return this.#encodeHeader(slot, hasRows || changes.size === 0);
   }
 
   /** Moves the rows from index `from` on into `steps`. Fails if one cannot be stored. */
@@ -295,9 +299,10 @@ export class CommitRows {
 
   /**
    * An actor rewrites the header once a second while it writes rows. A concurrent deletion that has not seen these rows
-   * then becomes a sibling of the header, instead of replacing it.
+   * then becomes a sibling of the header, instead of replacing it. Elements that were added and removed again have no
+   * rows, so only a new header lets `WATCH` notice them.
    */
-  #encodeHeader(slot: Slot): Failure | undefined {
+  #encodeHeader(slot: Slot, hasRows: boolean): Failure | undefined {
     // A header that is dated after a flush would bring the key back.
     if (slot.isFlushed) return undefined;
     const { object, held } = slot;
@@ -306,7 +311,7 @@ export class CommitRows {
     const isStale = dot.counter - clockCounter(object, slot.key.actor) > HEADER_REFRESH_MS * COUNTERS_PER_MS;
     // If the key may be written elsewhere, every commit rewrites the header, because any deletion may be concurrent.
     const mayConflict = held.stored.length > 1 || this.batch.deps.quorum.horizon.mayConflict(slot.address);
-    if (isStale || mayConflict || (someHistory(object, isVacant) && slot.manyRows?.isMissing === false)) {
+    if (isStale || mayConflict || !hasRows || (someHistory(object, isVacant) && slot.manyRows?.isMissing === false)) {
       const refresh = slot.manyRows?.isMissing === true ? vacantHeader : refreshHeader;
       const header = refresh(collectionTypeOf(held.newest.value), held.stored, slot.revision(dot));
       const failure = this.batch.replace(slot, header, dot.counter);

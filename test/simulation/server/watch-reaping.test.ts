@@ -1,4 +1,4 @@
-/** Tests `WATCH` while tombstones are reaped within seconds. */
+/** Tests that `WATCH` notices changes that leave nothing behind. */
 import test from 'ava';
 import { SEED } from '../../run-mode.js';
 import type { Machine } from '../machine.js';
@@ -59,3 +59,25 @@ for (const [name, configure] of Object.entries(SETTINGS)) {
     });
   });
 }
+
+test.serial('EXEC aborts if elements were added to a large collection and removed again', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const [watcher, writer] = await stage.connectUsers(2);
+    const numbers = (length: number, from = 0): number[] => Array.from({ length }, (_, at) => from + at);
+    for (const count of [1, 5_000]) {
+      const added = numbers(count, 1_000);
+      for (const [add, remove] of [
+        ['LPUSH', ['LPOP', 'LPUSH', count]],
+        ['SADD', ['SREM', 'SADD', ...added]],
+      ] as const) {
+        await writer.pipeline([
+          ['DEL', add],
+          [add, add, ...numbers(600)],
+        ]);
+        await watcher.call('WATCH', add);
+        await writer.multi([[add, add, ...added], remove]);
+        t.is((await watcher.multi([['PING']])).value, null, `${add} of ${count}`);
+      }
+    }
+  });
+});
