@@ -8,6 +8,8 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { isLinearizable } from '../quorum/linearizable.js';
 import type { Address } from '../ring/address.js';
+import { hasKind } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
 import type { Features } from '../wire/versions.js';
 import type { LockTable } from './lock-table.js';
 import type { StrictKeys } from './strict-keys.js';
@@ -24,9 +26,13 @@ interface LockedExpiries {
   /** The holder has seen the deadlines up to this time as passed. */
   passedMs: number;
   undecided: Expiry[];
+  /** Whether the key was a large collection when the holder reported that time. */
+  wasLarge: boolean;
 }
 
 export class ExpiryVerdicts {
+  /** Called when a job has deleted or replaced a large collection. Its fields with later deadlines never expire. */
+  onRemoved: (address: Address, passedMs: number) => void = () => undefined;
   /** Keyed by address name. An entry lasts as long as the key's current lock. */
   readonly #locked = new Map<string, LockedExpiries>();
 
@@ -61,6 +67,7 @@ export class ExpiryVerdicts {
   notePassed(address: Address, passedMs: number): void {
     const locked = this.#ofLock(address);
     if (locked === undefined || passedMs <= locked.passedMs) return;
+    locked.wasLarge ||= this.#isLarge(address);
     const { undecided } = locked;
     locked.passedMs = passedMs;
     locked.undecided = undecided.filter(({ expiryMs }) => expiryMs > passedMs);
@@ -71,13 +78,19 @@ export class ExpiryVerdicts {
     const { name } = address;
     const known = this.#locked.get(name);
     if (known !== undefined || !this.table.isLocked(name) || !this.covers(address)) return known;
-    const locked: LockedExpiries = { passedMs: 0, undecided: [] };
+    const locked: LockedExpiries = { passedMs: 0, undecided: [], wasLarge: false };
     this.#locked.set(name, locked);
     this.table.beforeUnlock(name, () => {
       // Reading the replica can make it notice a further expiry.
       for (const expiry of locked.undecided) if (expiry.isStored()) expiry.announce();
+      if (locked.wasLarge && !this.#isLarge(address)) this.onRemoved(address, locked.passedMs);
       this.#locked.delete(name);
     });
     return locked;
+  }
+
+  #isLarge(address: Address): boolean {
+    const object = this.quorum.replica.peek(address);
+    return object !== undefined && object !== null && hasKind(object, LARGE);
   }
 }

@@ -4,6 +4,8 @@ import { WORK_MS_MAX } from '../collections/limits.js';
 import type { LiveValue } from '../collections/live-value.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { lastDeadlineMs } from '../versioning/deadlines.js';
+import { hasKind } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
 import type { ExpiryVerdicts } from './expiry-verdicts.js';
 import type { RemoteLocks } from './remote-leaders.js';
 import type { Slot } from './slot.js';
@@ -31,7 +33,8 @@ export function reportPassedDeadlines(
     if (replaced.has(object ?? slot)) continue;
     replaced.add(object ?? slot);
     // The write of a hash may replace rows, also of an earlier hash. Their deadlines are not in the object.
-    const isHash = areWanted && (live ?? slot.manyRows)?.type.name === 'hash';
+    const opened = live ?? slot.manyRows;
+    const isHash = areWanted && (opened ? opened.type.name === 'hash' : object !== null && hasKind(object, LARGE));
     // A large hash keeps the fields that were live when the batch opened it.
     const keptMs = slot.manyRows?.expiries.firstMs ?? Number.POSITIVE_INFINITY;
     const passedMs = isHash ? Math.min(nowMs, keptMs - 1) : object === null ? 0 : lastDeadlineMs(object, nowMs);

@@ -20,7 +20,7 @@ import { strippedDeadlineMs } from '../../versioning/deadlines.js';
 import { hasKind, newestDot, siblingCount, siblingsOffset, storedValue } from '../../versioning/encoded.js';
 import { foldedObject, visibleSibling } from '../../versioning/folded.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
-import { FIELD_POLL_MS, WATCHED_FIELDS_MAX, WRITE_TIME_TOLERANCE_MS } from './limits.js';
+import { FIELD_POLL_MS, RECENT_FIELDS_MAX, WATCHED_FIELDS_MAX, WRITE_TIME_TOLERANCE_MS } from './limits.js';
 import { RecentExpiries } from './recent-expiries.js';
 
 /** `fields` are binary strings. `isEmptied` is true if they were the last ones. */
@@ -59,6 +59,8 @@ export class FieldNotifier {
   readonly #rows: { readonly row: Address; readonly expiryMs: number }[] = [];
   /** By address name, the due fields that await the end of a lock, unless a write has replaced their deadlines. */
   readonly #undecided = new Map<string, Set<Deadline>>();
+  /** By address name, the time of the job that removed a large hash, oldest first. Its rows are swept later. */
+  readonly #removedMs = new Map<string, number>();
   #recent = new RecentExpiries(0);
   #watchedCount = 0;
   /** The hashes that were forgotten since `#checks` was built. It keeps their names until their deadlines. */
@@ -67,7 +69,12 @@ export class FieldNotifier {
   constructor(
     private readonly node: QuorumDependencies,
     private readonly verdicts: ExpiryVerdicts,
-  ) {}
+  ) {
+    verdicts.onRemoved = ({ name }, passedMs) => {
+      const [oldest] = this.#removedMs.set(name, passedMs).keys();
+      if (this.#removedMs.size > RECENT_FIELDS_MAX) this.#removedMs.delete(oldest);
+    };
+  }
 
   /** Sets or clears the listener. Without one, the notifier does no work. */
   setListener(listener: FieldListener | undefined): void {
@@ -80,6 +87,7 @@ export class FieldNotifier {
     this.#timer = listener && world.timers.every(FIELD_POLL_MS, () => this.#announce());
     if (listener !== undefined) return;
     this.#hashes.clear();
+    this.#removedMs.clear();
     this.#expired.clear();
     this.#rows.length = 0;
     this.#checks = new ElementExpiries();
@@ -95,6 +103,7 @@ export class FieldNotifier {
   };
 
   readonly #watch = (entry: Entry, record: Buffer): void => {
+    if (this.#removedMs.size > 0 && hasKind(record, LARGE)) this.#removedMs.delete(entry.address.name);
     const isCollection = hasKind(record, COLLECTION);
     if ((!isCollection && this.#hashes.size === 0) || isElement(entry)) return;
     const { address } = entry;
@@ -149,6 +158,8 @@ export class FieldNotifier {
     if (!header) return false;
     const keyExpiryMs = siblingExpiryMs(header, siblingsOffset(header));
     if (keyExpiryMs !== 0 && keyExpiryMs <= expiryMs) return true;
+    const removedMs = this.#removedMs.get(owner.name);
+    if (removedMs !== undefined) return removedMs < expiryMs;
     const writtenMs = nowMs - hybridClock.ageMs(newestDot(header).counter);
     return !hasKind(header, LARGE) && writtenMs + WRITE_TIME_TOLERANCE_MS < expiryMs;
   }

@@ -41,7 +41,7 @@ export const REFERRAL_RETRY_MS = 200;
 /** How often expired hash fields are announced, and for how many fields of small hashes a node remembers the expiry. */
 export const FIELD_POLL_MS = 100;
 export const WATCHED_FIELDS_MAX = 500_000;
-/** Maximum expired fields of small hashes that are remembered for deduplication. */
+/** Maximum expired fields of small hashes that are remembered for deduplication, and maximum removed large hashes. */
 export const RECENT_FIELDS_MAX = 50_000;
 /** The tolerance for comparing the time of a write, by the hybrid clock, with a field's deadline. */
 export const WRITE_TIME_TOLERANCE_MS = 10;

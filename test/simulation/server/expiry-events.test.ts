@@ -58,6 +58,15 @@ const CASES: readonly [name: string, setUp: Command[], command: string[], isLate
     ['hexpired'],
   ],
   ['renews a field of a large hash in time', hashOf(600), HPERSIST, false, []],
+  ['deletes a large hash in time', hashOf(600), ['del', 'k'], false, []],
+  [
+    'deletes all fields of a large hash in time',
+    hashOf(600),
+    ['hdel', 'k', 'f', ...Array.from({ length: 600 }, (_, at) => `${2 * at}`)],
+    false,
+    [],
+  ],
+  ['deletes a large hash after a field has expired', hashOf(600), ['del', 'k'], true, ['hexpired']],
   ['writes another field of a large hash', hashOf(600), ['hset', 'k', 'g', 'w'], false, ['hexpired']],
   ['overwrites an expired field of a large hash', hashOf(600), ['hset', 'k', 'f', 'w'], true, ['hexpired']],
 ];
