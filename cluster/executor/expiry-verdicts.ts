@@ -19,6 +19,8 @@ export interface Expiry {
   readonly expiryMs: number;
   /** Whether the replica still has this deadline. Called when the holder unlocks. */
   isStored(): boolean;
+  /** Whether a write has replaced the deadline before the holder's own, as that of a former leader can. */
+  isSuperseded?(): boolean;
   announce(): void;
 }
 
@@ -71,7 +73,8 @@ export class ExpiryVerdicts {
     const { undecided } = locked;
     locked.passedMs = passedMs;
     locked.undecided = undecided.filter(({ expiryMs }) => expiryMs > passedMs);
-    for (const expiry of undecided) if (expiry.expiryMs <= passedMs) expiry.announce();
+    for (const expiry of undecided)
+      if (expiry.expiryMs <= passedMs && expiry.isSuperseded?.() !== true) expiry.announce();
   }
 
   #ofLock(address: Address): LockedExpiries | undefined {

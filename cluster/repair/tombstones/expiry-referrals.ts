@@ -139,7 +139,8 @@ export class ExpiryReferrals {
   #decideHere(key: ExpiredKey): void {
     const { address, expiryMs } = key;
     const announce = (): void => this.notifier.keyExpired(address, expiryMs);
-    this.verdicts.decide(address, { expiryMs, isStored: () => this.#isStored(key), announce });
+    const isStored = (): boolean => this.#isStored(key);
+    this.verdicts.decide(address, { expiryMs, isStored, isSuperseded: () => !isStored(), announce });
   }
 
   /** Whether the deadline has passed here, and no write has replaced it. */

@@ -166,6 +166,26 @@ test.serial('a cached hash is invalidated when one of its fields expires', async
   });
 });
 
+test.serial('a new leader announces no expiry that the former leader has removed in time', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const events = await listen(stage);
+    const [former, next] = stage.cluster.small.cluster.primariesOf('k', 2);
+    await stage.callAt(former, STRING[0]);
+    const finish = await holdJob(former, 'k');
+    void former.drain();
+    await stage.sleep(10 * MS);
+    // This job locks the key at once, and then waits until the former leader has finished.
+    const later = holdJob(next, 'k');
+    await stage.sleep(250 * MS);
+    next.node?.replica.peek(next.node.routes.partitioner.addressOf(0, Buffer.from('k')));
+    await finish(['pexpire', 'k', '230']);
+    await stage.sleep(10 * MS);
+    await (await later)(['append', 'k', 'w']);
+    await stage.sleep(3_000 * MS);
+    t.deepEqual(events, ['expired']);
+  });
+});
+
 const setField = (ms: string): string[] => ['hsetex', 'k', 'FNX', 'PX', ms, 'FIELDS', '1', 'f', 'v'];
 const BRIEF_WRITES: readonly [name: string, others: number, write: (ms: string) => string[]][] = [
   ['key', 0, (ms) => ['set', 'k', 'v', 'NX', 'PX', ms]],
