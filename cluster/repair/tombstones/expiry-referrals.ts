@@ -20,14 +20,14 @@ import type { LockTable } from '../../executor/lock-table.js';
 import { sleep } from '../../ports/timers.js';
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import { queryOrRelay } from '../../quorum/eligibility/relay.js';
-import { confirmLeadership, leaderOf, placementOf } from '../../quorum/key-placement.js';
+import { confirmLeadership, isLeader, leaderOf, placementOf } from '../../quorum/key-placement.js';
 import type { Address } from '../../ring/address.js';
 import { siblingsIn } from '../../versioning/codec.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
 import { withAddresses } from '../../wire/row-fields.js';
 import type { ExpiredKey, ExpiryNotifier } from './expiry-notifier.js';
-import { EXPIRED_REPORT_BYTES, REFERRAL_FAILURES_MAX, REFERRAL_RETRY_MS } from './limits.js';
+import { CONFIRMATION_WAITS_MAX, EXPIRED_REPORT_BYTES, REFERRAL_FAILURES_MAX, REFERRAL_RETRY_MS } from './limits.js';
 
 const requests = withAddresses((address) => {
   const keys = restOf(fieldsOf({ address, expiryMs: U64 }));
@@ -128,7 +128,9 @@ export class ExpiryReferrals {
   async #decide(key: ExpiredKey): Promise<number> {
     const { node, table } = this;
     const { address } = key;
-    if (!(await confirmLeadership(node, address))) return FAILED;
+    // Without a pause, because a write that follows the confirmation would erase the expiry.
+    for (let left = CONFIRMATION_WAITS_MAX; !(await confirmLeadership(node, address)); left--)
+      if (left === 0 || node.leaders.isStopped || !isLeader(node, address)) return FAILED;
     if (node.replica.peek(address) === undefined && (await loadRows(node.replica, [address])) !== undefined)
       return FAILED;
     if (!this.#isStored(key)) return DECIDED;

@@ -137,3 +137,5 @@ export const HASH_DEADLINES_MAX = 50_000;
 export const HASH_DEADLINE_MS_MAX = 86_400_000;
 /** How long a stopping node waits for the sweep. */
 export const STOP_MS_MAX = 1_000;
+/** How often a leader with a referred expiry waits again for its view to be confirmed. */
+export const CONFIRMATION_WAITS_MAX = 25;

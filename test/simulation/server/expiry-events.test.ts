@@ -8,6 +8,7 @@ import { call } from '../commit-stage.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { holdJob } from './held-job.js';
+import { simulateOrder } from './order/run.js';
 import type { Stage } from './stage.js';
 
 const MS = 1_000;
@@ -166,25 +167,14 @@ test.serial('a cached hash is invalidated when one of its fields expires', async
   });
 });
 
-test.serial('a new leader announces no expiry that the former leader has removed in time', async (t) => {
-  await onHealthyCluster(3, SEED, async (stage) => {
-    const events = await listen(stage);
-    const [former, next] = stage.cluster.small.cluster.primariesOf('k', 2);
-    await stage.callAt(former, STRING[0]);
-    const finish = await holdJob(former, 'k');
-    void former.drain();
-    await stage.sleep(10 * MS);
-    // This job locks the key at once, and then waits until the former leader has finished.
-    const later = holdJob(next, 'k');
-    await stage.sleep(250 * MS);
-    next.node?.replica.peek(next.node.routes.partitioner.addressOf(0, Buffer.from('k')));
-    await finish(['pexpire', 'k', '230']);
-    await stage.sleep(10 * MS);
-    await (await later)(['append', 'k', 'w']);
-    await stage.sleep(3_000 * MS);
-    t.deepEqual(events, ['expired']);
-  });
-});
+/** These races need a commit in flight at the moment of a confirmation, which only these seeds are known to reach. */
+const RACES: Readonly<Record<string, number>> = {
+  'a new leader announces no expiry that the former leader has removed in time': 1_042_747,
+  'an expiry that a leader notices before it is confirmed is announced': 1_062_163,
+};
+
+for (const [title, seed] of Object.entries(RACES))
+  test.serial(title, async (t) => t.deepEqual((await simulateOrder({ seed })).violations, []));
 
 const setField = (ms: string): string[] => ['hsetex', 'k', 'FNX', 'PX', ms, 'FIELDS', '1', 'f', 'v'];
 const BRIEF_WRITES: readonly [name: string, others: number, write: (ms: string) => string[]][] = [
