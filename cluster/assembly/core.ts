@@ -88,7 +88,8 @@ export class Core<S extends StrictKeys = StrictKeys> {
       grants: () => this.#grants,
       openSession: () => this.openSession(),
     });
-    const locking = { quorum, table, large, strict, reader: new KeyReader(quorum, large) };
+    this.verdicts = new ExpiryVerdicts(quorum, table, strict, options.features);
+    const locking = { quorum, table, large, strict, verdicts: this.verdicts, reader: new KeyReader(quorum, large) };
     const oneRows = new OneRowCache(() => quorum.replica.memoryBytesMax * ONE_ROW_CACHE_SHARE);
     const batches = new BatchSender(quorum, self, options.features, new IntentLog(quorum, options.store));
     const receipts = new Receipts(quorum);
@@ -101,11 +102,9 @@ export class Core<S extends StrictKeys = StrictKeys> {
     const remote = new LockClient(quorum, grants, self, options.features);
     const hosts = new JobHosts(quorum, (to, jobs) => forwardPrograms(this.routing, to, jobs));
     const limits = { valueBytesMax, freeHeapBytes };
-    this.verdicts = new ExpiryVerdicts(quorum, table, strict, options.features);
     this.#deps = {
       ...locking,
       ...limits,
-      verdicts: this.verdicts,
       hosts,
       batches,
       receipts,

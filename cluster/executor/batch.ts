@@ -29,7 +29,6 @@ import type { VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
 import { Assumptions } from './assumptions.js';
 import { BatchClock } from './batch-clock.js';
-import type { ExpiryVerdicts } from './expiry-verdicts.js';
 import { LeaderSample } from './leader-sample.js';
 import { COMMIT_MS_MAX, CONFIRMATIONS_MAX, RENEW_MS } from './limits.js';
 import type { LockDependencies } from './lock-set.js';
@@ -50,7 +49,6 @@ export interface BatchDependencies extends LockDependencies {
   readonly remote: RemoteLeaders;
   readonly batches: BatchSender;
   readonly receipts: Receipts;
-  readonly verdicts: ExpiryVerdicts;
   readonly databases: Pick<Databases, 'storedNumbers' | 'stamp'>;
   /** The longest value that a client may write. It is the same on all nodes. */
   readonly valueBytesMax: number;

@@ -19,7 +19,7 @@ export interface Expiry {
   readonly expiryMs: number;
   /** Whether the replica still has this deadline. Called when the holder unlocks. */
   isStored(): boolean;
-  /** Whether a write has replaced the deadline before the holder's own, as that of a former leader can. */
+  /** Whether a write has replaced the deadline. Called when the holder has read the key. */
   isSuperseded?(): boolean;
   announce(): void;
 }
@@ -65,6 +65,14 @@ export class ExpiryVerdicts {
     else locked.undecided.push(expiry);
   }
 
+  /** A job locks its keys before its node may lead them. Until this call, a former leader could still renew them. */
+  noteRead({ name }: Address): void {
+    const locked = this.#locked.size === 0 ? undefined : this.#locked.get(name);
+    // Reading the replica can add to the list.
+    for (const expiry of locked?.undecided.splice(0) ?? [])
+      if (expiry.isSuperseded?.() !== true) locked?.undecided.push(expiry);
+  }
+
   /** Call before the holder of the key's lock replaces values that it has seen as expired, up to `passedMs`. */
   notePassed(address: Address, passedMs: number): void {
     const locked = this.#ofLock(address);
@@ -73,8 +81,7 @@ export class ExpiryVerdicts {
     const { undecided } = locked;
     locked.passedMs = passedMs;
     locked.undecided = undecided.filter(({ expiryMs }) => expiryMs > passedMs);
-    for (const expiry of undecided)
-      if (expiry.expiryMs <= passedMs && expiry.isSuperseded?.() !== true) expiry.announce();
+    for (const expiry of undecided) if (expiry.expiryMs <= passedMs) expiry.announce();
   }
 
   #ofLock(address: Address): LockedExpiries | undefined {

@@ -15,6 +15,7 @@ import { confirmLeadership, placementOf } from '../quorum/key-placement.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import { joinBytes } from '../versioning/encoded.js';
+import type { ExpiryVerdicts } from './expiry-verdicts.js';
 import type { KeyReader, QuorumRead } from './key-reader.js';
 import { LONG_WAIT_MS, PROMOTE_AFTER_MS } from './limits.js';
 import type { LockHolder, LockTable } from './lock-table.js';
@@ -33,6 +34,7 @@ export interface LockDependencies {
   readonly reader: KeyReader;
   readonly large: LargeCollections;
   readonly strict: StrictKeys;
+  readonly verdicts: ExpiryVerdicts;
 }
 
 export class LockSet implements LockHolder {
@@ -96,6 +98,7 @@ export class LockSet implements LockHolder {
     this.workingSinceUs ??= clock.monotonicUs();
     const keys = await reader.resolve(wanted, reads);
     if ('code' in keys) return keys;
+    for (const { address } of keys) this.deps.verdicts.noteRead(address);
     if (this.isEnded || (strictGrant !== undefined && !('code' in strictGrant) && strictGrant.isFlushed()))
       return LEADER_GONE;
     return {

@@ -167,14 +167,18 @@ test.serial('a cached hash is invalidated when one of its fields expires', async
   });
 });
 
-/** These races need a commit in flight at the moment of a confirmation, which only these seeds are known to reach. */
-const RACES: Readonly<Record<string, number>> = {
-  'a new leader announces no expiry that the former leader has removed in time': 1_042_747,
-  'an expiry that a leader notices before it is confirmed is announced': 1_062_163,
+/** These races need a commit in flight at a certain moment, which only these seeds are known to reach. */
+const RACES: Readonly<Record<string, Parameters<typeof simulateOrder>[0]>> = {
+  'a new leader announces no expiry that the former leader has removed in time': { seed: 1_042_747 },
+  'an expiry that a leader notices before it is confirmed is announced': { seed: 1_062_163 },
+  'an expiry is announced although read repair has brought its successor first': {
+    seed: 2_000_382,
+    orderWorkload: 'expiryEvents',
+  },
 };
 
-for (const [title, seed] of Object.entries(RACES))
-  test.serial(title, async (t) => t.deepEqual((await simulateOrder({ seed })).violations, []));
+for (const [title, run] of Object.entries(RACES))
+  test.serial(title, async (t) => t.deepEqual((await simulateOrder(run)).violations, []));
 
 const setField = (ms: string): string[] => ['hsetex', 'k', 'FNX', 'PX', ms, 'FIELDS', '1', 'f', 'v'];
 const BRIEF_WRITES: readonly [name: string, others: number, write: (ms: string) => string[]][] = [

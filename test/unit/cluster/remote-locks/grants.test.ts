@@ -30,13 +30,13 @@ const OLD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
 async function open() {
   const scripted = await ScriptedNode.open({ readsQuorum: true });
   const { core, membership, node: quorum, peers } = scripted;
-  const { large, strict } = core;
+  const { large, strict, verdicts } = core;
   const { table } = core.routing;
   const reader = new KeyReader(quorum, large);
   const features = { has: () => true };
   const sender = new BatchSender(quorum, membership.self.id, features, new IntentLog(quorum, scripted.opened.store));
   const witness = { fence: async () => undefined, isFenced: () => false };
-  const grants = new Grants({ quorum, table, large, strict, reader }, new FakePeers(peers), sender, witness);
+  const grants = new Grants({ quorum, table, large, strict, reader, verdicts }, new FakePeers(peers), sender, witness);
   const client = new LockClient(quorum, grants, membership.self.id, features);
   const answerReads = (): Promise<void> => {
     for (const peer of peers) peer.replySameToReads();
