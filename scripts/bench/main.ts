@@ -7,6 +7,7 @@ const SUBCOMMANDS: readonly (readonly [name: string, subject: string, load: () =
   ['collections', 'the cost of requests on small collections', () => import('./collections/main.js')],
   ['load', 'latency at a fixed rate, also during failures', () => import('./load/main.js')],
   ['growth', 'more keys, larger values, more connections', () => import('./growth/main.js')],
+  ['scale', 'the capacity of more nodes, beside Valkey Cluster', () => import('./scale/main.js')],
   ['size', 'data that exceeds memory, and long runs', () => import('./size/main.js')],
   ['background', 'latency during repair', () => import('./background/main.js')],
   ['refill', 'the replacement of every disk under load', () => import('./refill/main.js')],

@@ -5,7 +5,13 @@ import { parseArgs } from 'node:util';
 import { ensureInstalled } from './packages.mjs';
 import { ROOT, runScript, SetupError } from './project.mjs';
 import { build } from './setup.mjs';
-import { ensureApplicationTools, ensureRedis8, ensureRedisTools, ensureReferenceSystems } from './test-tools.mjs';
+import {
+  ensureApplicationTools,
+  ensureRedis8,
+  ensureRedisTools,
+  ensureReferenceSystems,
+  ensureValkey,
+} from './test-tools.mjs';
 
 /** Benchmarks that need redis-server, redis-cli or redis-benchmark. */
 const NEED_REDIS_TOOLS = ['throughput', 'growth', 'profile', 'sites', 'import-speed'];
@@ -24,6 +30,7 @@ function ensureBenchmarkTools(args) {
   const name = /^\w/.test(args[0] ?? '') ? args[0] : 'throughput';
   if (NEED_REDIS_TOOLS.includes(name)) ensureRedisTools();
   if (args.includes(NEED_REFERENCE_SYSTEMS[name])) Object.assign(process.env, ensureReferenceSystems());
+  if (name === 'scale' && args.includes('--valkey')) process.env.VALKEY_SERVER = ensureValkey();
   if (name === 'apps') ensureApplicationTools(selectedApplications());
 }
 

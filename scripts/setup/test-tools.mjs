@@ -66,6 +66,11 @@ export function ensureRedis8() {
   );
 }
 
+/** Returns the path of Valkey's server. */
+export function ensureValkey() {
+  return ensureCondaProgram('VALKEY_SERVER', 'valkey-server', 'valkey-server=9', 'valkey-9');
+}
+
 /** Returns the variables that give tests the paths of Helm and Docker Compose. */
 export function ensureDeployTools() {
   return {
@@ -78,7 +83,7 @@ export function ensureDeployTools() {
 export function ensureReferenceSystems() {
   return {
     REDIS_8_SERVER: ensureRedis8(),
-    VALKEY_SERVER: ensureCondaProgram('VALKEY_SERVER', 'valkey-server', 'valkey-server=9', 'valkey-9'),
+    VALKEY_SERVER: ensureValkey(),
     KVROCKS: ensureCondaProgram('KVROCKS', 'kvrocks', 'kvrocks=2', 'kvrocks-2'),
   };
 }

@@ -1,12 +1,14 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
+import { ClosedLoop } from '../../scripts/bench/scale/closed-loop.js';
 import { clusterTarget, redisTarget } from '../../scripts/bench/throughput/bench-cluster.js';
 import { comparisonOf } from '../../scripts/bench/throughput/comparison.js';
 import { runLoad } from '../../scripts/bench/throughput/load-run.js';
 import { GROUPS, type Load, PLAIN } from '../../scripts/bench/throughput/plan.js';
 import { buildRevision } from '../../scripts/bench/throughput/revision.js';
 import { runRounds } from '../../scripts/bench/throughput/rounds.js';
+import { requestOf } from '../../scripts/harness/load/request-pipe.js';
 import { Cluster, startRedis } from '../../scripts/harness/processes/launcher.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { ScriptError } from '../../scripts/harness/script.js';
@@ -87,10 +89,22 @@ test.serial('the strict benchmark compares strict keys with non-strict keys and 
     t.regex(table, new RegExp(`^${name}.* \\d+ +\\d+\\.\\d\\d `, 'm'));
 });
 
+test('the clients of the scale benchmark report a failed request', async (t) => {
+  const redis = await startRedis();
+  t.teardown(() => redis.kill());
+  const source = { port: redis.port, next: () => requestOf('GET') };
+  const loop = await ClosedLoop.start([source], { connections: 2, depth: 2 });
+  await t.throwsAsync(loop.finish(), { instanceOf: ScriptError, message: /failed: ERR wrong number of arguments/ });
+});
+
 for (const [args, row] of [
   ['import-speed --keys 2000 --rate 50', /^import +\d.*\nfollow +\d/m],
   ['console-cost --quick --nodes 2 --views load', /^load +[\d.]+ +[\d.]+$/m],
   ['exchange --keys 2000 --missed 10', /the replicas are equal/],
+  [
+    'scale --sizes 1,3 --loads GET,script --connections 2 --rounds 1 --seconds 0.3 --warm-up 0',
+    /^script, aware( +[\d,]+ \([\d.]+\)){2}$/m,
+  ],
 ] as const) {
   test.serial(`bench ${args} prints its results`, async (t) => {
     const { code, output, errorOutput } = await runProgram(process.execPath, [
