@@ -26,6 +26,9 @@ export class Counters {
   batches_refused = 0;
   /** Objects sent to a fallback instead of a primary. */
   stand_ins = 0;
+  /** Gets that this node answered alone, as the holder of a lease, and leases that it has recalled from other nodes. */
+  leased_reads = 0;
+  lease_recalls = 0;
   hedged_reads = 0;
   /** Puts also sent to a second coordinator because the first did not respond in time. */
   hedged_puts = 0;

@@ -41,6 +41,8 @@ export interface Thresholds {
   readonly replyObjectBytesMax: number;
   /** A record carries a patch in place of a row if that saves this many bytes. */
   readonly patchSavesBytesMin: number;
+  /** A leader keeps its read leases while each request to a grantor replaces this many quorum reads. */
+  readonly readsPerRenewalMin: number;
 }
 
 export const THRESHOLDS: Thresholds = {
@@ -64,4 +66,5 @@ export const THRESHOLDS: Thresholds = {
   dumpRowsMax: 8_192,
   replyObjectBytesMax: 4 * 1024,
   patchSavesBytesMin: 1_024,
+  readsPerRenewalMin: 2,
 };

@@ -21,6 +21,7 @@ import { IntentLog } from '../quorum/batches/intent-log.js';
 import { Receipts } from '../quorum/batches/receipts.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { LeaderWork } from '../quorum/eligibility/leadership-transfer.js';
+import { serveSameVersions } from '../quorum/same-versions.js';
 import { Grants } from '../remote-locks/grants.js';
 import { rowsQueryHandler } from '../remote-locks/leader-rows.js';
 import { LockClient } from '../remote-locks/lock-client.js';
@@ -167,6 +168,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
       QUERY_KIND.transaction,
       lockQueryHandler({ ...this.#deps, grants: this.#grants, deferredReplies, features }),
     );
+    queries.on(QUERY_KIND.sameVersions, serveSameVersions(quorum, quorum.routes.partitionCount));
     queries.on(QUERY_KIND.batch, this.#batchReplica.answer);
     queries.on(QUERY_KIND.fence, this.#grants.fences.answer);
     queries.on(QUERY_KIND.outcome, this.routing.receipts.answer);

@@ -29,6 +29,7 @@ export class NodeLifecycle {
     await preloader.recover(store);
     await repair.validator.prepare();
     await repair.rebalancer?.prepare();
+    if (base.identity.hasRunBefore && options.listen !== undefined) services.quorum.leaseGrants.awaitForgottenGrants();
     if (options.listen !== undefined) await this.#service.listen(options.listen);
     if (sites !== undefined) await sites.listen();
     services.leaders.start(() => preloader.isRecovering, startsGradually);
@@ -63,6 +64,8 @@ export class NodeLifecycle {
     heldBack?.stop();
     // Stop these in the same tick, so that background work is cancelled at the moment its peer links close.
     services.quorum.hedges.stop();
+    services.quorum.leases.stop();
+    services.quorum.leaseGrants.stop();
     core.stop();
     services.leaders.stop();
     services.throttle.stop();

@@ -16,13 +16,17 @@ import { CLAIM } from '../quorum/eligibility/limits.js';
 import { serveOnBehalf, serveRelay } from '../quorum/eligibility/relay.js';
 import { HedgeQueue } from '../quorum/hedge.js';
 import { Horizon } from '../quorum/horizon.js';
+import { LeaseGrants } from '../quorum/leases/lease-grants.js';
+import { ReadLeases } from '../quorum/leases/read-leases.js';
 import { SiteView } from '../quorum/site-view.js';
 import { canAcknowledge, weakestRule } from '../quorum/write-rule.js';
 import { WritesInFlight } from '../quorum/writes-in-flight.js';
+import { HASH_BYTES } from '../repair/anti-entropy/merkle-tree.js';
 import type { HandoffNode } from '../repair/handoff/handoff-node.js';
 import { HintedHandoff } from '../repair/handoff/hinted-handoff.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
+import type { Partition } from '../ring/slots.js';
 import type { Identity } from '../storage/disk/identity.js';
 import type { Replica } from '../storage/replica/replica.js';
 import type { Strict } from '../strict/strict.js';
@@ -141,7 +145,23 @@ export class QuorumServices {
       site.isShortOfSpace || replica.health.isDiskShort || replica.space.isEvicting
         ? Number.POSITIVE_INFINITY
         : horizon.settling(row, hybridClock.nowUs()).renewable;
+    const thresholds = { ...THRESHOLDS, ...options.thresholds };
+    const leasing = {
+      world,
+      replica,
+      identity,
+      keyspaces,
+      routes,
+      peers,
+      counters,
+      leaders: this.leaders,
+      features: upgrade,
+      rootOf: (n: number, partition: Partition) => rootOf(base, n, partition),
+      readsPerRenewalMin: thresholds.readsPerRenewalMin,
+    };
     this.quorum = {
+      leases: new ReadLeases(leasing),
+      leaseGrants: new LeaseGrants(leasing),
       site,
       horizon,
       world,
@@ -158,7 +178,7 @@ export class QuorumServices {
       writes: new WritesInFlight(replica, options.requestTimeoutMs),
       clockEntriesMax: options.clockEntriesMax,
       paths: newPathCounts(),
-      thresholds: { ...THRESHOLDS, ...options.thresholds },
+      thresholds,
       // A merge may combine siblings accepted by several nodes, and the result must still fit in a frame.
       objectBytesMax: base.wire.frameBytesMax / OBJECTS_PER_FRAME,
       valueBytesMax: options.valueBytesMax,
@@ -171,6 +191,8 @@ export class QuorumServices {
 
   #register({ peers, queries, tasks }: NodeBase): void {
     queries.on(QUERY_KIND.leaders, this.leaders.answer);
+    queries.on(QUERY_KIND.lease, this.quorum.leaseGrants.answer);
+    queries.on(QUERY_KIND.recall, this.quorum.leases.answerRecall);
     queries.on(QUERY_KIND.delays, this.slowness.answer);
     queries.on(QUERY_KIND.onBehalf, serveOnBehalf(queries));
     queries.on(QUERY_KIND.relay, serveRelay(peers));
@@ -181,6 +203,14 @@ export class QuorumServices {
     tasks.add('hints', this.hints);
     tasks.add('delays', this.delays);
   }
+}
+
+function rootOf({ forest, replica }: NodeBase, n: number, partition: Partition): Buffer | undefined {
+  if (!forest.ns.includes(n) || partition >= forest.partitionCount) return undefined;
+  if (!forest.isBuilt(partition) || !replica.serves(partition)) return undefined;
+  const root = Buffer.alloc(HASH_BYTES);
+  forest.tree(n, partition).writeRoot(root, 0);
+  return root;
 }
 
 function hasHeavyKeys({ elements }: Replica, prefix: string): boolean {

@@ -1,7 +1,6 @@
 /** Wires up the components that keep replicas complete: reaping, validation and rebalancing. */
 
 import { isElastic } from '../membership/membership.js';
-import { serveSameVersions } from '../quorum/same-versions.js';
 import { OrphanSweep } from '../repair/handoff/orphan-sweep.js';
 import { servePull } from '../repair/pull.js';
 import { Rebalancer } from '../repair/rebalance/rebalancer.js';
@@ -100,7 +99,6 @@ export class RepairServices {
     queries.on(QUERY_KIND.reap, this.localReaping.answer);
     queries.on(QUERY_KIND.nodeState, serveNodeState(partitionCount, this.validator.stateOf));
     queries.on(QUERY_KIND.pull, servePull(replica, keyspaces, partitionCount, this.rebalancer?.pageSent));
-    queries.on(QUERY_KIND.sameVersions, serveSameVersions(replica, partitionCount));
     tasks.add('orphanSweep', this.orphanSweep);
     tasks.add('reaper', this.reaper);
     tasks.add('validator', this.validator);

@@ -13,6 +13,7 @@ import { holdersWanted } from '../quorum/linearizable.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { DISK_FULL } from '../storage/replica/write-health.js';
+import { versionFingerprint } from '../versioning/encoded.js';
 import type { Peer } from '../wire/peer.js';
 import type { Batch } from './batch.js';
 import type { Job } from './job.js';
@@ -63,6 +64,23 @@ export class CommitChecks {
     // Written keys need no entry, because their rows carry the clock that they were based on.
     for (const { key, object, isFlushed } of unverified) if (object === key.object || isFlushed) reads.push(key);
     return { rows, reads, receipts: this.recordReceipts(), isChecked: unverified.length > 0, storage };
+  }
+
+  /** For a batch that writes nothing: counts its keys as verified if leases show that they are still current. */
+  verifyByLeases(): void {
+    const { deps, remote, unverified } = this.batch;
+    const { keyspaces, leases, replica, routes } = deps.quorum;
+    let areCurrent = remote === undefined;
+    // Every key counts towards the demand for its lease.
+    for (const { address, key } of unverified) {
+      const keyspace = keyspaces.ofRow(address);
+      const isCovered = leases.covers(address, keyspace, routes.placement(address.partition, keyspace.n));
+      const local = isCovered ? replica.peek(address) : undefined;
+      areCurrent &&=
+        local && key.object ? versionFingerprint(local) === versionFingerprint(key.object) : local === key.object;
+    }
+    if (areCurrent && unverified.length > 0 && !leases.takesSample())
+      deps.quorum.counters.leased_reads += unverified.splice(0).length;
   }
 
   /** Has a replica verify, in a separate round trip, the keys that were read only locally. */

@@ -223,6 +223,7 @@ export class Commit implements BatchListener {
   /** Ends a batch that writes nothing, once a replica has confirmed what it read. */
   #endReads(): void {
     const batch = this.batch;
+    this.#checks.verifyByLeases();
     if (this.#readsRejectedWrites) this.#abort(NOT_STORED);
     else if (batch.unverified.length > 0) {
       batch.outlastTick();

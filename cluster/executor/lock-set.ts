@@ -151,6 +151,7 @@ export class LockSet implements LockHolder {
       quorum.replica.renewActor(step, at > 0);
       for (const { owner } of step) large.invalidate(owner);
     }
+    for (const address of addresses) quorum.leases.giveUp(address);
     this.unlock(false);
   }
 

@@ -18,6 +18,8 @@ import type { HybridClock } from '../versioning/hybrid-clock.js';
 import type { LeaderView } from './eligibility/leader-view.js';
 import type { HedgeQueue } from './hedge.js';
 import type { Horizon } from './horizon.js';
+import type { LeaseGrants } from './leases/lease-grants.js';
+import type { ReadLeases } from './leases/read-leases.js';
 import type { SiteView } from './site-view.js';
 import type { WritesInFlight } from './writes-in-flight.js';
 
@@ -65,6 +67,7 @@ export interface ReadDependencies extends PlacementDependencies {
   readonly counters: Counters;
   readonly hints: HintKeeper;
   readonly hedges: HedgeQueue;
+  readonly leaseGrants: LeaseGrants;
   readonly leaders: LeaderView;
   readonly getLatency: LatencyRecorder;
   /**
@@ -78,6 +81,7 @@ export interface WriteDependencies extends PlacementDependencies, VersioningDepe
   readonly world: World;
   readonly hints: HintKeeper;
   readonly writes: WritesInFlight;
+  readonly leases: ReadLeases;
   readonly leaders: LeaderView;
   readonly putLatency: LatencyRecorder;
   readonly thresholds: Thresholds;

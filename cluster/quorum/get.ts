@@ -316,9 +316,19 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   }
 
   #reply(failure: Failure | undefined, result: ObjectBytes | undefined): void {
-    const { getLatency, world } = this.node;
+    const { getLatency, leaseGrants, world } = this.node;
+    if (result !== undefined && leaseGrants.isRecalling(this.address.partition)) {
+      this.#replyAfterRecall(copyOf(result, 0, objectLength(result)));
+      return;
+    }
     getLatency.record(world.clock.monotonicUs() - this.#startedUs);
     this.done(this.state, failure, result);
+  }
+
+  #replyAfterRecall(result: ObjectBytes): void {
+    this.node.leaseGrants.afterRecalls([this.address], () =>
+      this.#reply(undefined, this.#unflushed(result) ?? undefined),
+    );
   }
 
   /**

@@ -194,13 +194,24 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   /** Releases the objects once the write has ended and no response is outstanding. */
   #releaseIfIdle(): void {
     if (this.#tally.outstanding > 0) return;
-    this.#objects.release();
     this.#leaveGeneration();
+    this.#objects.release();
   }
 
   #leaveGeneration(): void {
-    if (this.#generation !== undefined) this.node.writes.complete(this.#generation);
+    const generation = this.#generation;
+    if (generation === undefined) return;
     this.#generation = undefined;
+    if (this.node.leases.isActive) this.#settle();
+    this.node.writes.complete(generation);
+  }
+
+  /** A `lastReplica` was counted before it had the objects. */
+  #settle(): void {
+    const { n, written } = this.placement;
+    const needed = this.policy.lastReplica === undefined ? this.#w : n;
+    if (this.#fallbacks !== undefined || written > n || this.#tally.successes < needed) return;
+    for (let at = 0; at < this.rows.length; at++) this.node.leases.settle(this.rows[at].address, this.#objects.all[at]);
   }
 
   /** Whether enough nodes are reachable. If not, this ends the write. */
@@ -236,6 +247,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
       this.#send();
     }
     if (status !== REFUSED) this.policy.storedLocally?.(this.rows.length);
+    else if (this.#sent) for (const { address } of this.rows) this.node.leases.giveUp(address);
     if (status === STORED) this.stored(undefined);
   }
 

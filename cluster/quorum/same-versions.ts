@@ -12,9 +12,9 @@ import { writeKey } from '../bytes/short-bytes.js';
 import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
-import type { Replica } from '../storage/replica/replica.js';
 import { addressError } from '../wire/messages.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
+import type { ReadDependencies } from './dependencies.js';
 
 const ROW_FIELDS_BYTES = 11;
 
@@ -49,7 +49,8 @@ export function isSame(answer: Buffer, index: number): boolean {
 }
 
 /** Serves `QUERY_KIND.sameVersions`. A truncated request gets an empty response. */
-export function serveSameVersions(replica: Replica, partitionCount: number): QueryResponder {
+export function serveSameVersions(node: ReadDependencies, partitionCount: number): QueryResponder {
+  const { replica } = node;
   return (_from, body, answer) => {
     const bounds = rowBounds(body);
     const same = Buffer.alloc(bounds.length - 1);
@@ -58,7 +59,7 @@ export function serveSameVersions(replica: Replica, partitionCount: number): Que
     }
     replica.prefetcher.fetchToRead();
     for (let i = 0; i < same.length; i++) {
-      if (holdsRow(replica, partitionCount, body, bounds[i], bounds[i + 1])) same[i] = 1;
+      if (holdsRow(node, partitionCount, body, bounds[i], bounds[i + 1])) same[i] = 1;
     }
     answer(same);
   };
@@ -76,12 +77,18 @@ function rowBounds(body: Buffer): number[] {
   return bounds;
 }
 
-function holdsRow(replica: Replica, partitionCount: number, body: Buffer, start: number, end: number): boolean {
+function holdsRow(
+  { leaseGrants, replica }: ReadDependencies,
+  partitionCount: number,
+  body: Buffer,
+  start: number,
+  end: number,
+): boolean {
   const partition = readU16(body, start) as Partition;
   const db = body[start + 2];
   const keyStart = start + ROW_FIELDS_BYTES;
   if (addressError(partition, partitionCount, db, end - keyStart) !== undefined) return false;
-  if (!replica.serves(partition)) return false;
+  if (!replica.serves(partition) || leaseGrants.isRecalling(partition)) return false;
   const address = new Address(partition, db, body.toString('latin1', keyStart, end));
   const object = replica.peek(address);
   if (object === undefined) return false;

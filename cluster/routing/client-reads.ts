@@ -17,6 +17,7 @@ import { type ClientOrder, orderingKey } from './client-order.js';
 import type { RoutingDependencies } from './dependencies.js';
 import type { ExpiryReads } from './expiry-reads.js';
 import { ForwardOperation } from './forward.js';
+import { readUnderLease } from './leased-read.js';
 
 type Reader = (failure: Failure | undefined, object: ObjectBytes | undefined) => void;
 
@@ -58,18 +59,14 @@ export class ClientReads {
   /** Reads several keys, with one request per remote replica (`multi-get.ts`). */
   getMany(addresses: readonly Address[], done: ReadDone<number>): void {
     const { quorum } = this.routing;
-    const { keyspaces, replica, routes } = quorum;
+    const { replica } = quorum;
     for (const address of addresses) replica.prefetcher.expectRow(address);
     replica.prefetcher.fetchToRead();
     const together = new MultiGet<PendingGet<number>>(quorum, this.#fetched);
     for (let index = 0; index < addresses.length; index++) {
       const address = addresses[index];
-      const keyspace = keyspaces.ofRow(address);
-      const placement = routes.placement(address.partition, keyspace.n);
-      const pending = new PendingGet(address, true, orderingKey(address), index, done);
-      if (this.#mayStart(address) && together.tryAdd(address, keyspace, placement, pending))
-        this.order.hold(pending.held);
-      else this.get(address, index, done);
+      if (!this.#mayStart(address)) this.#enqueue(address, index, done, true);
+      else this.#start(address, index, done, true, together);
     }
     together.start();
   }
@@ -83,11 +80,18 @@ export class ClientReads {
     return this.client.uncommittedJobs > 0 && this.routing.table.isLocked(address.name);
   }
 
-  #start<T>(address: Address, state: T, done: ReadDone<T>, asksLeader: boolean): void {
+  #start<T>(
+    address: Address,
+    state: T,
+    done: ReadDone<T>,
+    asksLeader: boolean,
+    together?: MultiGet<PendingGet<T>>,
+  ): void {
     const { quorum } = this.routing;
     const keyspace = quorum.keyspaces.ofRow(address);
     const placement = quorum.routes.placement(address.partition, keyspace.n);
-    const local = readLocally(quorum, address, keyspace, placement);
+    let local = readLocally(quorum, address, keyspace, placement);
+    if (local === undefined) local = readUnderLease(this.routing, address, keyspace, placement);
     const nowMs = this.#timeFor(address, local);
     if (local === null || (local !== undefined && !(asksLeader && this.#needsLeader(address, local, nowMs)))) {
       this.#evaluate(state, done, undefined, local ?? undefined, nowMs);
@@ -96,9 +100,9 @@ export class ClientReads {
     const pending = new PendingGet(address, asksLeader, orderingKey(address), state, done);
     this.order.hold(pending.held);
     if (local !== undefined) this.#askLeader(pending, local, nowMs);
-    else if (placement.isPrimary)
+    else if (!placement.isPrimary) this.#forward(address, pending);
+    else if (together?.tryAdd(address, keyspace, placement, pending) !== true)
       new GetOperation(quorum, address, pending, this.#fetched, keyspace, placement).start();
-    else this.#forward(address, pending);
   }
 
   readonly #fetched = <T>(

@@ -72,9 +72,11 @@ export function completePut(
   done: (failure: Failure | undefined) => void,
 ): void {
   const stored = (failure: Failure | undefined): void =>
-    failure === undefined ? done(undefined) : writeAll(quorum, [{ address, object }], 'step', done);
+    failure === undefined
+      ? quorum.leaseGrants.afterRecalls([address], () => done(undefined))
+      : writeAll(quorum, [{ address, object }], 'step', done);
   const { remote } = durabilityPlan(quorum.keyspaces.ofRow(address));
-  if (quorum.replica.merge(address, object, remote, { stored }) === STORED) done(undefined);
+  if (quorum.replica.merge(address, object, remote, { stored }) === STORED) stored(undefined);
 }
 
 function reachablePrimary(quorum: QuorumDependencies, address: Address, id: NodeId): Peer | undefined {

@@ -27,6 +27,7 @@ import { TOO_MANY_LARGE_REPLIES } from './deferred-replies.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { bareReply, type ForwardedReply, type GetOrPut, type Modification, writeReply } from './forward-message.js';
 import { putAsLeader } from './leader-put.js';
+import { readUnderLease } from './leased-read.js';
 import { REPLY_BUFFER_BYTES } from './limits.js';
 import { isFreeAtLeader } from './put-route.js';
 
@@ -51,7 +52,11 @@ export function coordinate(
     respond({ failure, applied: failure === undefined, previous: undefined, object });
   };
   if (request.kind === 'get') {
-    new GetOperation(quorum, address, undefined, done).start();
+    const keyspace = quorum.keyspaces.ofRow(address);
+    const placement = quorum.routes.placement(address.partition, keyspace.n);
+    const leased = readUnderLease(node, address, keyspace, placement);
+    if (leased === undefined) new GetOperation(quorum, address, undefined, done, keyspace, placement).start();
+    else done(undefined, undefined, leased ?? undefined);
     return;
   }
   // The write's counter must be later than the hybrid time at which the request was accepted.

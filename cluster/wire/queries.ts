@@ -51,6 +51,8 @@ export const QUERY_KIND = {
   clients: 49,
   delays: 50,
   expiryRead: 51,
+  lease: 52,
+  recall: 53,
   expiryReferral: 54,
 } as const;
 

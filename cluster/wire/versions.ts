@@ -32,6 +32,8 @@ export const FEATURE_VERSIONS = {
   awaitedKeys: 17,
   /** Before old tombstones are reaped, every node is asked whether its clients watch the keys. */
   reapingHolds: 17,
+  /** A leader answers reads alone while the other primaries grant it a lease. */
+  leases: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -14,9 +14,19 @@ const SYNTAX_HINT = `expected ${KEYSPACE_SYNTAX}, as in 'cart: n=3 r=2 w=2'`;
  * Throws ConfigError.
  */
 export function parseKeyspaces(options: OptionValues): readonly KeyspaceRow[] {
-  const { n, r, w, sloppy, reconcile, durability, strict } = options;
+  const { n, r, w, sloppy, reconcile, durability, strict, readLeases } = options;
   const defaults = withZones(
-    { prefix: '', n, r, w, sloppy, reconcile, durability, ...(strict && { strict }) },
+    {
+      prefix: '',
+      n,
+      r,
+      w,
+      sloppy,
+      reconcile,
+      durability,
+      ...(strict && { strict }),
+      ...(readLeases && { hasLeases: true }),
+    },
     options.writeZones,
   );
   checkRow(defaults, 'the default keyspace');
@@ -57,10 +67,12 @@ function parseKeyspace(line: string, defaults: KeyspaceRow): KeyspaceRow {
   // Safe cast: each setting was parsed with the type of the option of the same name.
   const {
     'write-zones': writeZones,
+    'read-leases': hasLeases,
     link,
     ...others
-  } = given as Partial<KeyspaceRow & { 'write-zones': number; link: boolean }>;
+  } = given as Partial<KeyspaceRow & { 'write-zones': number; 'read-leases': boolean; link: boolean }>;
   const row = { ...defaults, ...others, prefix, ...(link === false && { isLocal: true }) };
+  if (hasLeases !== undefined) Object.assign(row, { hasLeases });
   // Cap inherited quorums at n, so that a line can lower n without also setting r and w.
   if (given.r === undefined) Object.assign(row, { r: Math.min(row.r, row.n) });
   if (given.w === undefined) Object.assign(row, { w: Math.min(row.w, row.n) });

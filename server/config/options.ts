@@ -68,6 +68,7 @@ export const KEYSPACE_SETTINGS = [
   'durability',
   'strict',
   'write-zones',
+  'read-leases',
   'link',
 ] as const;
 export const KEYSPACE_SYNTAX: string = `a prefix, then some of ${KEYSPACE_SETTINGS.join('=, ')}=`;
@@ -231,6 +232,12 @@ export const OPTION_ROWS = [
     '[Zones](zones.md) that must have a write before it is acknowledged. At most `w`.',
   ),
   row('sloppy', yesNo, true, 'Use sloppy quorums: fallback nodes serve reads and writes for unreachable replicas.'),
+  row(
+    'read-leases',
+    yesNo,
+    false,
+    'Let a busy leader answer reads alone while the other replicas grant it a [lease](guarantees.md#read-leases). Set it on all nodes.',
+  ),
   row(
     'reconcile',
     oneOf('newest', 'siblings'),

@@ -12,6 +12,8 @@ import { type BatchVerdict, decodeBatch, VERDICTS } from '../../cluster/quorum/b
 import type { HintKeeper, QuorumDependencies } from '../../cluster/quorum/dependencies.js';
 import { HedgeQueue } from '../../cluster/quorum/hedge.js';
 import { Horizon } from '../../cluster/quorum/horizon.js';
+import { LeaseGrants } from '../../cluster/quorum/leases/lease-grants.js';
+import { ReadLeases } from '../../cluster/quorum/leases/read-leases.js';
 import { SiteView } from '../../cluster/quorum/site-view.js';
 import { WritesInFlight } from '../../cluster/quorum/writes-in-flight.js';
 import type { Address } from '../../cluster/ring/address.js';
@@ -165,7 +167,19 @@ export class ScriptedNode {
     const hints = new FakeHints();
     const hybridClock = new HybridClock(world.clock, { floor: identity.counterFloor });
     const [leaders, site] = [new FakeLeaders(), new SiteView(0, new Keyspaces([DEFAULT_KEYSPACE]), () => true)];
+    const [routes, counters] = [new Routes(membership, new FakePeers(peers)), new Counters()];
+    const keyspaces = new Keyspaces([{ ...DEFAULT_KEYSPACE, ...keyspace }]);
+    const leasing = { world, replica, keyspaces, rootOf: () => undefined };
     const quorum: QuorumDependencies = {
+      leases: new ReadLeases({
+        ...leasing,
+        identity,
+        routes,
+        leaders,
+        features: { has: () => false },
+        readsPerRenewalMin: 0,
+      }),
+      leaseGrants: new LeaseGrants({ ...leasing, peers: new FakePeers(peers), counters }),
       horizon: new Horizon({
         clock: world.clock,
         hybridClock,
@@ -179,9 +193,9 @@ export class ScriptedNode {
       replica,
       identity,
       hybridClock,
-      routes: new Routes(membership, new FakePeers(peers)),
-      keyspaces: new Keyspaces([{ ...DEFAULT_KEYSPACE, ...keyspace }]),
-      counters: new Counters(),
+      routes,
+      keyspaces,
+      counters,
       hints,
       strayCopyMaxMs: options.strayCopyMaxMs ?? Number.POSITIVE_INFINITY,
       hedges: new HedgeQueue(world.timers, world.clock, () => peers.map((peer) => peer.asPeer()), 1000),

@@ -27,6 +27,8 @@ export interface KeyspaceRow {
   readonly strict?: boolean;
   /** Whether the keys stay at this site instead of crossing its links. */
   readonly isLocal?: boolean;
+  /** Whether a leader may answer reads alone, under a [lease](../../quorum/leases/README.md). */
+  readonly hasLeases?: boolean;
 }
 
 /** The configured keyspaces. A small cluster may have fewer replicas than N; the `Placement` says how many. */

@@ -67,9 +67,14 @@ export class BatchReplica {
 
   /** Serves `QUERY_KIND.batch`. */
   readonly answer: QueryResponder = (sender, body, answer) => {
-    const { routes } = this.node;
-    const respond: Respond = (verdict) => answer(RESPONSES[VERDICTS.indexOf(verdict)]);
+    const { leaseGrants, routes } = this.node;
     const batch = tryDecode(() => decodeBatch(copyOf(body), routes.partitionCount));
+    const respond: Respond = (verdict) => {
+      const response = RESPONSES[VERDICTS.indexOf(verdict)];
+      if (batch === undefined || !leaseGrants.isRecallingAny) return answer(response);
+      const addresses = [...batch.rows, ...batch.reads].map(({ address }) => address);
+      leaseGrants.afterRecalls(addresses, () => answer(response));
+    };
     if (batch === undefined) return respond('declined');
     for (const id of batch.committed) this.tails.committed(sender, id);
     const { portion, rows } = batch;

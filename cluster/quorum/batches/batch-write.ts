@@ -419,6 +419,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     (this.#bytes > 0 ? putLatency : getLatency).record(nowUs - this.#startedUs);
     if (this.#bytes > 0 && failure === undefined) {
       this.#isCommitted = true;
+      if (this.#completion === undefined) this.#node.leases.settleAll(this.content.rows);
       counters.batches_committed++;
       writes.recordLatency(nowUs - this.#startedUs, nowUs);
       this.sender.noteCommitted(this.#witnesses, this.record.id);

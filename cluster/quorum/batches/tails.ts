@@ -71,6 +71,7 @@ export class Tails {
     const tail = this.#tails.get(sender)?.get(id);
     if (tail === undefined) return;
     tail.isCommitted = COMMITTED;
+    this.node.leases.settleAll(tail.rows);
     this.#drop(tail);
   }
 

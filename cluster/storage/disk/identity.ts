@@ -190,6 +190,11 @@ export class Identity {
     return incarnationOf(actor) === incarnationOf(this.#actor);
   }
 
+  /** Whether an earlier process has used this data directory. */
+  get hasRunBefore(): boolean {
+    return this.gap.toMs !== this.bornMs;
+  }
+
   /** The actor under which this node mints dots now. */
   get actor(): ActorId {
     if (this.#needsNewEpoch) this.#beginEpoch();

@@ -434,7 +434,10 @@ export class Replica {
   }
 
   /** Sets the listener for `purpose`, called synchronously for each written row. Undefined removes it. */
-  onKeyWritten(purpose: 'waiting' | 'tracking' | 'sizes' | 'sites', written: KeyWritten | undefined): void {
+  onKeyWritten(
+    purpose: 'waiting' | 'tracking' | 'sizes' | 'sites' | 'leases' | 'lease grants',
+    written: KeyWritten | undefined,
+  ): void {
     this.#writer.setListener(purpose, written);
   }
 

@@ -71,6 +71,8 @@ const REQUESTS: readonly MetricRow[] = [
     read: 'hedged_reads',
     write: 'hedged_puts',
   }),
+  metric('leased_reads_total', 'leased_reads', 'Reads that a leader answered alone, under a lease.'),
+  metric('lease_recalls_total', 'lease_recalls', 'Read leases recalled because a write bypassed their holder.'),
   metric('forwarded_total', 'forwarded', 'Operations forwarded to their coordinator.'),
   metric('run_again_total', 'run_again', 'Operations retried because their coordinator failed.'),
   metric('stand_in_writes_total', 'stand_ins', 'Writes sent to a fallback node instead of a primary.'),

@@ -6,7 +6,7 @@ import type { Prng } from '../prng.js';
 import { ROW } from '../small-cluster.js';
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 5, 6, 7];
-type DrawnThreshold = Exclude<keyof Thresholds, 'patchSavesBytesMin' | 'stallCheckMs'>;
+type DrawnThreshold = Exclude<keyof Thresholds, 'patchSavesBytesMin' | 'stallCheckMs' | 'readsPerRenewalMin'>;
 const SMALL_THRESHOLDS: Readonly<Record<DrawnThreshold, readonly number[]>> = {
   keyJobsMax: [1, 2, 5],
   programJobsMax: [1, 2, 5],
@@ -92,11 +92,22 @@ export function drawConfiguration(random: Prng, nodes = random.pick(NODE_COUNTS)
     .map(([name, values]) => [name, random.pick(values)]);
   // Even a patch that is longer than its row.
   if (smallShare > 0) thresholds.push(['patchSavesBytesMin', -1_000]);
+  // Even rare reads get a lease.
+  const hasLeases = smallShare > 0.5;
+  if (hasLeases) thresholds.push(['readsPerRenewalMin', 0]);
   // Even a round trip counts as a stall.
   if (smallShare === 1) thresholds.push(['stallCheckMs', 2]);
   return {
     nodes,
-    keyspace: { ...ROW, n, r, w, durability: random.chance(0.2) ? 'fsync' : 'log', sloppy: random.chance(0.85) },
+    keyspace: {
+      ...ROW,
+      n,
+      r,
+      w,
+      durability: random.chance(0.2) ? 'fsync' : 'log',
+      sloppy: random.chance(0.85),
+      hasLeases,
+    },
     origins: random.chance(0.6) ? nodes : random.between(1, nodes),
     partitionCount: nodes > n ? random.pick([8, 16, 32]) : 8,
     jitterUs: random.pick([0, 200, 2_000]),

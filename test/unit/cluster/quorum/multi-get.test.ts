@@ -115,7 +115,7 @@ test('a replica reports which keys it holds at the same version', async (t) => {
       rows.map(([key, fingerprint]) => ({ address: addressAt(partitionOfSlot(SLOT_OF_OWN), 0, key), fingerprint })),
     );
     let flags: number[] = [];
-    const answer = serveSameVersions(node.replica, PARTITIONS);
+    const answer = serveSameVersions(node, PARTITIONS);
     answer(node.routes.placement(partitionOfSlot(SLOT_OF_OWN), 3).targets[0].id, request.subarray(1), (reply) => {
       flags = [...reply];
     });
@@ -133,7 +133,7 @@ test('a truncated version query gets an empty response', async (t) => {
   const request = encodeSameVersions([{ address, fingerprint: 1 }]).subarray(1);
   const { id } = node.routes.placement(address.partition, 3).targets[0];
   for (let length = 1; length < request.length; length++) {
-    serveSameVersions(node.replica, PARTITIONS)(id, request.subarray(0, length), (reply) => t.is(reply.length, 0));
+    serveSameVersions(node, PARTITIONS)(id, request.subarray(0, length), (reply) => t.is(reply.length, 0));
   }
 });
 

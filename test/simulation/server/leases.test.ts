@@ -1,0 +1,90 @@
+/** Tests which reads a leader answers alone. `workloads/leased-reads.ts` checks that they are never stale. */
+import test from 'ava';
+import { encode } from '../../../cluster/bytes/codecs.js';
+import { LEASE_REQUEST, leaseId } from '../../../cluster/quorum/leases/lease-messages.js';
+import type { Partition } from '../../../cluster/ring/slots.js';
+import { completeConfig } from '../../../server/config/config.js';
+import { SEED } from '../../run-mode.js';
+import { ROW } from '../small-cluster.js';
+import { type Command, itemsOf } from './client.js';
+import { onHealthyCluster } from './healthy-cluster.js';
+import type { Stage } from './stage.js';
+
+const LEASED = { ...ROW, hasLeases: true };
+const GET: Command = ['GET', 'k'];
+
+/** Repeats a command at the leader of `k`, and returns the share of the second half that used a lease. */
+async function leasedShare(stage: Stage, command: Command, gapUs = 500, count = 300): Promise<number> {
+  const leader = stage.leaderOf('k');
+  const client = await stage.connect([leader]);
+  const counts: number[] = [];
+  for (let half = 0; half < 2; half++) {
+    for (let left = count; left > 0; left--) await client.call(...command).then(() => stage.sleep(gapUs));
+    counts.push(leader.node?.counters.leased_reads ?? 0);
+  }
+  return (counts[1] - counts[0]) / count;
+}
+
+test.serial('a busy leader answers all but a sample of its reads alone, also in scripts', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    t.is(await leasedShare(stage, GET, 50_000, 10), 0);
+    for (const command of [GET, ['EVAL_RO', "return redis.call('get', KEYS[1])", 1, 'k']]) {
+      const share = await leasedShare(stage, command);
+      t.true(share > 0.95 && share < 1, `${command[0]}: ${share}`);
+      await stage.callAt(stage.origins[0], ['SET', 'k', 'v']);
+    }
+  };
+  await onHealthyCluster(4, SEED, play, LEASED);
+});
+
+test.serial('writes through the leader keep its lease, and a write with a token recalls it', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const other = await stage.connect(stage.origins.filter((each) => each !== stage.leaderOf('k')));
+    const recalls = (): number => stage.origins.reduce((sum, { node }) => sum + (node?.counters.lease_recalls ?? 0), 0);
+    const writes: Command[] = [
+      ['SET', 'k', 1],
+      ['INCR', 'k'],
+      ['MSET', 'k', 3, 'a', 3, 'b', 3, 'c', 3],
+    ];
+    for (const write of writes) {
+      await leasedShare(stage, GET);
+      await other.call(...write);
+      t.true((await leasedShare(stage, GET)) > 0.95, `${write}`);
+    }
+    t.is(recalls(), 0);
+    const [token] = itemsOf((await other.call('GET', 'k', 'CONTEXT')).value);
+    await other.call('SET', 'k', 4, 'CONTEXT', `${token}`);
+    t.true((await leasedShare(stage, GET)) > 0.95);
+    t.true(recalls() > 0);
+  };
+  await onHealthyCluster(3, SEED, play, LEASED);
+});
+
+test.serial('no read uses a lease unless its keyspace allows it, and all its replicas are up', async (t) => {
+  for (const keyspace of [ROW, { ...LEASED, r: 3, w: 1 }])
+    await onHealthyCluster(3, SEED, async (stage) => t.is(await leasedShare(stage, GET), 0), keyspace);
+  const play = async (stage: Stage): Promise<void> => {
+    stage.origins.find((each) => each !== stage.leaderOf('k'))?.crash('process');
+    t.is(await leasedShare(stage, GET), 0);
+  };
+  await onHealthyCluster(3, SEED, play, LEASED);
+});
+
+test('read-leases is set for all keyspaces, or for one', (t) => {
+  const leased = (options: Parameters<typeof completeConfig>[0]): string[] =>
+    completeConfig(options).keyspaces.flatMap(({ prefix, hasLeases }) => (hasLeases ? prefix : []));
+  t.deepEqual(leased({ keyspace: 'a: read-leases=yes\nb: n=3' }), ['a:']);
+  t.deepEqual(leased({ readLeases: true, keyspace: 'a: read-leases=no\nb: n=3' }), ['', 'b:']);
+});
+
+test('the bytes of a lease request are fixed', (t) => {
+  const id = leaseId(3, 258 as Partition);
+  const request = {
+    incarnation: Buffer.alloc(6, 9),
+    rules: 7,
+    extended: [id],
+    wanted: [{ id, root: Buffer.alloc(8, 1) }],
+  };
+  const fields = ['090909090909', '07000000', '01000000', '02010300', '01000000', '02010300', '0101010101010101'];
+  t.is(encode(LEASE_REQUEST, request).toString('hex'), fields.join(''));
+});
