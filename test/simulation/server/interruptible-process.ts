@@ -34,6 +34,7 @@ export class InterruptibleProcess {
   #nowUs = 0;
   #lastSendingEvent = 0;
   #heldOutput: (() => void)[] = [];
+  #slew = { rate: 1, sinceUs: 0, driftUs: 0 };
 
   /** Each reading of the clock takes `clockReadUs`. */
   constructor(
@@ -45,10 +46,16 @@ export class InterruptibleProcess {
     const epochMs = (): number => world.clock.nowMs() - Math.floor(scheduler.nowUs / 1000);
     this.world = {
       ...world,
-      clock: { nowMs: () => epochMs() + this.#readClockMs(), monotonicUs: () => this.#readClock() },
+      clock: { nowMs: () => epochMs() + this.#readClockMs(), monotonicUs: () => this.#slewed(this.#readClock()) },
       timers: this.#timersOn(world.timers),
       transport: this.#transportOn(world.transport),
     };
+  }
+
+  /** From now on, both clocks and new timeouts run at this rate, as while NTP corrects the time. */
+  setClockRate(rate: number): void {
+    const sinceUs = Math.max(this.#nowUs, this.#eventUs);
+    this.#slew = { rate, sinceUs, driftUs: this.#slewed(sinceUs) - sinceUs };
   }
 
   /** Performs output now, after the current pause, or never if the process is dead. */
@@ -85,7 +92,12 @@ export class InterruptibleProcess {
     const { incarnation } = this;
     if (this.hasExactClock && !incarnation.hasOpened)
       incarnation.frozenUntilUs = Math.ceil(this.#eventUs / 1000) * 1000;
-    return Math.floor(this.#readClock() / 1000);
+    return Math.floor(this.#slewed(this.#readClock()) / 1000);
+  }
+
+  #slewed(trueUs: number): number {
+    const { driftUs, rate, sinceUs } = this.#slew;
+    return trueUs + driftUs + Math.round((trueUs - sinceUs) * (rate - 1));
   }
 
   #readClock(): number {
@@ -100,7 +112,7 @@ export class InterruptibleProcess {
     return {
       every: timers.every,
       // As in Node.js, a timer takes at least a millisecond, so the current tick ends first.
-      after: (delayMs, callback) => timers.after(Math.max(1, delayMs) + leadMs(), callback),
+      after: (delayMs, callback) => timers.after(Math.max(1, delayMs) / this.#slew.rate + leadMs(), callback),
       endOfTick: (callback, isLast) => timers.endOfTick(isLast ? () => timers.endOfTick(callback) : callback),
     };
   }

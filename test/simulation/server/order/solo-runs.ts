@@ -6,6 +6,7 @@ import type { CreateWorkload } from '../run-workloads.js';
 import { evictedKeys } from '../workloads/evicted-keys.js';
 import { expiryEvents } from '../workloads/expiry-events.js';
 import { failingLeaders } from '../workloads/failing-leaders.js';
+import { leasedReads, withLeases } from '../workloads/leased-reads.js';
 import { shortTtls } from '../workloads/timed-histories.js';
 
 const SALT = 0x5010;
@@ -33,6 +34,7 @@ export const SOLO_RUNS: readonly SoloRun[] = [
   { create: expiryEvents, percent: 4, ...WITH_CLOCK },
   { create: evictedKeys, percent: 4, faults: [] },
   { create: failingLeaders, percent: 6, settings: withSpareNode, faults: ['crash', 'crash', 'pause'] },
+  { create: leasedReads, percent: 6, settings: withLeases, faults: [] },
 ];
 
 /** Uses a generator of its own, so that the table does not affect the runs of other seeds. */
