@@ -1,4 +1,5 @@
 /** Decides which errors `guarantees.md` allows: "Reads and writes go on" and "A command takes effect once". */
+import { FEATURE_VERSIONS } from '../../../cluster/wire/versions.js';
 import type { Machine } from '../machine.js';
 import type { Reply } from './client.js';
 import { type Configuration, recoversReplies, writesWithoutDomain } from './configuration.js';
@@ -41,7 +42,7 @@ export function isCausedByFault({ error = '' }: Reply): boolean {
 
 /** Returns the kind of violation, if any. `faults` are those that overlapped the request. */
 export function replyViolation(
-  { error, isLost, machine, sentUs, endedUs, mixesTypes, racesUnorderedWrite }: Reply,
+  { command, error, isLost, machine, sentUs, endedUs, mixesTypes, racesUnorderedWrite }: Reply,
   faults: readonly Fault[],
   configuration: Configuration,
 ): string | undefined {
@@ -74,7 +75,9 @@ export function replyViolation(
   if (error.startsWith('INDOUBT')) {
     // One witness has rejected the record for that write, and nobody knows whether the failed one has accepted it.
     const isUndecidable = racesUnorderedWrite && UNREACHABLE_IN_COMMIT.test(error);
-    return isUndecidable ? undefined : 'needless INDOUBT';
+    // Until an upgrade is finalized, a plain write has no receipt.
+    const lacksReceipt = command[0] === 'SET' && configuration.protocolVersionMax < FEATURE_VERSIONS.putReceipts;
+    return isUndecidable || lacksReceipt ? undefined : 'needless INDOUBT';
   }
   if (endedUs - sentUs < RETRY_US_MIN) return 'refused without a retry';
   const changes = faults.flatMap((fault) => [fault.beganUs, fault.endedUs]);
