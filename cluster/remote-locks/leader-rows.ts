@@ -144,6 +144,8 @@ export class LeaderRows implements RowSource {
     for (const rows of chunksByBytes(all, bytesOf, this.node.thresholds.fetchBytes)) {
       const reply = await this.#query({ kind: 'put', owner: this.#owner, loose, rows }, () => rows);
       if ('code' in reply) return reply;
+      // The leader would take these rows for another writer's, and refuse every later query.
+      this.#summary = undefined;
     }
     return undefined;
   }
