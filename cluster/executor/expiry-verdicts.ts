@@ -91,9 +91,9 @@ export class ExpiryVerdicts {
     const locked: LockedExpiries = { passedMs: 0, undecided: [], wasLarge: false };
     this.#locked.set(name, locked);
     this.table.beforeUnlock(name, () => {
-      // Reading the replica can make it notice a further expiry.
-      for (const expiry of locked.undecided) if (expiry.isStored()) expiry.announce();
+      // Reading the replica can make it notice a further expiry, so the loop comes last.
       if (locked.wasLarge && !this.#isLarge(address)) this.onRemoved(address, locked.passedMs);
+      for (const expiry of locked.undecided) if (expiry.isStored()) expiry.announce();
       this.#locked.delete(name);
     });
     return locked;

@@ -181,6 +181,23 @@ const RACES: Readonly<Record<string, Parameters<typeof simulateOrder>[0]>> = {
 for (const [title, run] of Object.entries(RACES))
   test.serial(title, async (t) => t.deepEqual((await simulateOrder(run)).violations, []));
 
+test.serial('a large hash whose TTL passes between its write and the unlock gets its event', async (t) => {
+  await onHealthyCluster(1, SEED, async (stage) => {
+    const events = await listen(stage);
+    const [machine] = stage.origins;
+    const { node } = machine;
+    assert(node !== undefined);
+    await stage.callAt(machine, hashOf(600)[0]);
+    const nowMs = node.clock.nowMs.bind(node.clock);
+    node.replica.onKeyWritten('sites', () => {
+      node.clock.nowMs = () => nowMs() + 5;
+    });
+    await stage.callAt(machine, ['PEXPIRE', 'k', 2]);
+    await stage.sleep(3_000 * MS);
+    t.deepEqual(events, ['expired']);
+  });
+});
+
 const setField = (ms: string): string[] => ['hsetex', 'k', 'FNX', 'PX', ms, 'FIELDS', '1', 'f', 'v'];
 const BRIEF_WRITES: readonly [name: string, others: number, write: (ms: string) => string[]][] = [
   ['key', 0, (ms) => ['set', 'k', 'v', 'NX', 'PX', ms]],
