@@ -160,7 +160,7 @@ export class ReadLeases {
       this.#leases.delete(lease.id);
   };
 
-  /** A new comparison of the replicas settles the versions whose quorum nobody has reported. */
+  /** A new comparison of the replicas settles the versions whose quorum is unknown. */
   #dropUnused(): void {
     const { replica, world } = this.deps;
     const isIdle = world.clock.monotonicUs() - this.#renewedUs > IDLE_MS * 1000;

@@ -271,7 +271,7 @@ for (const nodes of [1, 3]) {
       const expire = "for _, key in ipairs(KEYS) do redis.call('hpexpire', key, 100, 'FIELDS', 1, 'f') end";
       await stage.callAt(leader, ['EVAL', expire, 2, ...names]);
       const keys = names.map((name) => toRead(session.addressOf(0, Buffer.from(name))));
-      // Simulated time stands still within a batch.
+      // Simulated time does not advance within a batch.
       let spentMs = 0;
       const nowMs = clock.nowMs.bind(clock);
       clock.nowMs = () => nowMs() + spentMs;

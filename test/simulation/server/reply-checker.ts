@@ -73,7 +73,7 @@ export function replyViolation(
   if (!recoversReplies(configuration)) return undefined;
   if (isExcused) return faults.some((fault) => sentUs < fault.endedUs + RETURN_US) ? undefined : 'refused for too long';
   if (error.startsWith('INDOUBT')) {
-    // One witness has rejected the record for that write, and nobody knows whether the failed one has accepted it.
+    // One witness has rejected the record for that write, and the failed one may have accepted it.
     const isUndecidable = racesUnorderedWrite && UNREACHABLE_IN_COMMIT.test(error);
     // Until an upgrade is finalized, a plain write has no receipt.
     const lacksReceipt = command[0] === 'SET' && configuration.protocolVersionMax < FEATURE_VERSIONS.putReceipts;

@@ -1,5 +1,5 @@
 /**
- * A client polls a key at its leader, which therefore holds a lease. The leader is then kept from hearing of a write,
+ * A client polls a key at its leader, which therefore holds a lease. A write then bypasses the leader,
  * while clocks drift. No read may miss a value that any client knew of when the read was sent.
  */
 import type { Machine } from '../../machine.js';
