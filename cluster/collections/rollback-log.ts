@@ -29,6 +29,13 @@ export const NO_DOTS: DotSource = { nextDot: outsideJob, revision: outsideJob };
 
 const NO_ELEMENTS: readonly Element[] = [];
 
+/** The earliest expiry in a log, the index of its write, and the earliest before that write. */
+interface FirstExpiry {
+  readonly expiryMs: number;
+  readonly at: number;
+  readonly before: FirstExpiry | undefined;
+}
+
 export class RollbackLog {
   /** The dot of the latest write. */
   lastDot: Dot | undefined;
@@ -40,8 +47,6 @@ export class RollbackLog {
   hasDeleted = false;
   /** Whether an element with its own expiry was written. */
   hasExpiries = false;
-  /** The earliest such expiry since the log was last emptied. */
-  firstExpiryMs = Number.POSITIVE_INFINITY;
   /** How many writes of the running command have left their element as it was. */
   unchanged = 0;
   /** See `CollectionWrite.lapsed`. */
@@ -49,6 +54,7 @@ export class RollbackLog {
   #hasIntents = false;
   #dot: Dot | undefined;
   #entries: ElementWrite[] = [];
+  #firstExpiry: FirstExpiry | undefined;
 
   constructor(
     public source: DotSource,
@@ -65,6 +71,11 @@ export class RollbackLog {
   /** The number of logged writes. Can be used as a savepoint. */
   get length(): number {
     return this.#entries.length;
+  }
+
+  /** The earliest expiry among the logged writes, or infinity. */
+  get firstExpiryMs(): number {
+    return this.#firstExpiry?.expiryMs ?? Number.POSITIVE_INFINITY;
   }
 
   get writes(): readonly ElementWrite[] {
@@ -85,7 +96,7 @@ export class RollbackLog {
     const after: Element = { name, value, dot, expiryMs };
     if (expiryMs !== 0) {
       this.hasExpiries = true;
-      this.firstExpiryMs = Math.min(this.firstExpiryMs, expiryMs);
+      if (expiryMs < this.firstExpiryMs) this.#firstExpiry = { expiryMs, at: this.length, before: this.#firstExpiry };
     }
     if (intent !== undefined) this.#hasIntents = true;
     this.#append({ name, dot, before, after, intent });
@@ -133,6 +144,8 @@ export class RollbackLog {
   rollback(length: number): ElementChanges {
     const restored = new Map<string, Element | undefined>();
     for (const { name, before } of this.#entries.splice(length).reverse()) restored.set(name, before);
+    while (this.#firstExpiry !== undefined && this.#firstExpiry.at >= length)
+      this.#firstExpiry = this.#firstExpiry.before;
     this.version++;
     return restored;
   }
@@ -150,7 +163,7 @@ export class RollbackLog {
   clear(): void {
     this.#entries = [];
     this.#hasIntents = false;
-    this.firstExpiryMs = Number.POSITIVE_INFINITY;
+    this.#firstExpiry = undefined;
     this.lapsed = NO_ELEMENTS;
   }
 

@@ -223,3 +223,18 @@ for (const [name, others, write] of BRIEF_WRITES) {
     });
   });
 }
+
+test.serial('a transaction that sets a short field TTL commits although its loads take longer', async (t) => {
+  await onHealthyCluster(5, SEED, async (stage) => {
+    const keys = ['a', 'b', 'c', 'd'];
+    const fields = Array.from({ length: 10_000 }, (_, at) => at);
+    for (const key of keys) await stage.callAt(stage.origins[0], ['HSET', key, ...fields]);
+    for (const machine of stage.origins) {
+      const { value } = await (await stage.connect([machine])).multi([
+        ['HSETEX', 'a', 'PX', 1, 'FIELDS', 1, 'f', 'v'],
+        ...keys.slice(1).map((key): Command => ['HKEYS', key]),
+      ]);
+      t.true(Array.isArray(value) && value[0] === 1);
+    }
+  });
+});
