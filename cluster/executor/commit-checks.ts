@@ -30,7 +30,7 @@ export class CommitChecks {
     private readonly batch: Batch,
     private readonly jobs: readonly Job[],
   ) {
-    for (const { request, state } of jobs) if (request !== undefined && state !== 'ended') this.#tracked.push(request);
+    for (const job of jobs) if (job.state !== 'ended') job.addTracked(this.#tracked);
   }
 
   /**
@@ -118,6 +118,8 @@ export class CommitChecks {
     if (failure === undefined || mayHaveWritten(failure)) {
       for (const list of this.#receipts ?? []) receipts.keep(batches.self, list, failure === undefined);
     }
+    if (failure === undefined && this.#receipts !== undefined)
+      for (const request of this.#tracked) request.hasReceipt = true;
     if (failure?.code !== 'RequestFenced') return failure;
     // The replica does not report which request is fenced, so fail all forwarded jobs. Their origins resend those still
     // wanted.

@@ -69,6 +69,11 @@ export abstract class Job {
   /** Called once: after the commit, or with the reason why the job did not run or may not have taken effect. */
   protected abstract ended(failure: Failure | undefined): void;
 
+  /** Adds the requests whose receipts must be committed with this job. */
+  addTracked(to: TrackedRequest[]): void {
+    if (this.request !== undefined) to.push(this.request);
+  }
+
   /** Called if the job has started but will not finish soon. Clears its deadline. */
   markSlow(): void {
     this.notAfterUs = NEVER_US;

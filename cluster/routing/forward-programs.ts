@@ -92,8 +92,8 @@ async function offerOnce(
     outcomes = await Promise.all(
       outcomes.map((it, at) => (it === 'unknown' ? openRequests.outcomeOf(tickets[at]) : it)),
     );
-    // A read-only batch leaves no receipts, so its jobs appear not to have run. They must not be rerun after later jobs
-    // from the same client.
+    // A read-only batch leaves no receipts, so its jobs may appear not to have run. They must not be rerun after later
+    // jobs from the same client that may have committed.
     const later = new Conflicts();
     for (const [at, job] of [...jobs.entries()].reverse()) {
       if (outcomes[at] === 'not run' && !later.withClient(job)) continue;

@@ -41,6 +41,8 @@ class RemoteClient implements JobClient {
   position: QueuePosition | undefined;
   /** The jobs that have not committed here, or may not have. */
   readonly failed: ReceivedJob[] = [];
+  /** The requests that have ended in batches without a record. */
+  readonly reads: TrackedRequest[] = [];
 }
 
 class ReceivedJob extends Job implements ProgramResult {
@@ -68,6 +70,12 @@ class ReceivedJob extends Job implements ProgramResult {
     this.#isSkipped ||= isPast(this.notAfterUs, this.node.quorum) || this.#followsFailure;
     if (this.#isSkipped) tx.end();
     else this.program?.run(tx, () => tx.end());
+  }
+
+  /** If this job is recovered from its receipt, the client's earlier reads cannot be run again, so they need one too. */
+  override addTracked(to: TrackedRequest[]): void {
+    for (const read of this.client.reads) if (!read.hasReceipt && !to.includes(read)) to.push(read);
+    super.addTracked(to);
   }
 
   /** Such a job does not start, so that the origin can run its client's jobs in order. */
@@ -129,6 +137,7 @@ class ReceivedJob extends Job implements ProgramResult {
   protected ended(failure: Failure | undefined): void {
     if (failure === undefined) this.status = 'committed';
     else if (mayHaveWritten(failure)) this.status = 'unknown';
+    if (failure === undefined && this.request && !this.request.hasReceipt) this.client.reads.push(this.request);
     if (failure !== undefined) {
       this.#conflicts = new Conflicts([this]);
       this.client.failed.push(this);

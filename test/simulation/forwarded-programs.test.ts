@@ -9,9 +9,23 @@ import { add, put, Scenario } from './scenario.js';
 
 const SETTLED_MS = 5_000;
 
+function forwardable(request: string, onReply: (reply: string) => void): ForwardableProgram {
+  return {
+    encode: () => Buffer.from(request),
+    markUnsuitable: () => undefined,
+    isUnsuited: false,
+    hasRunElsewhere: false,
+    spansLeaders: false,
+    acceptReply: (bytes) => {
+      onReply(bytes.toString());
+      return true;
+    },
+  };
+}
+
 /** The program adds 1 to the key. `atLeader` is called when the leader has run it. */
-async function begin() {
-  const scenario = await Scenario.begin(undefined, 3);
+async function begin(thresholds = {}) {
+  const scenario = await Scenario.begin(undefined, 3, { thresholds });
   await scenario.advance(SETTLED_MS);
   const [key, leader, origin, third] = scenario.key();
   const wantedBy = (session: Session) => [toRead(session.addressOf(DB, Buffer.from(key)))];
@@ -27,17 +41,9 @@ async function begin() {
     };
     node?.receivePrograms(() => ({ wanted: wantedBy(node.openSession()), run, takeReply }));
     let reply = 'at the origin';
-    const portable: ForwardableProgram = {
-      encode: () => Buffer.alloc(0),
-      markUnsuitable: () => undefined,
-      isUnsuited: false,
-      hasRunElsewhere: false,
-      spansLeaders: false,
-      acceptReply: (bytes) => {
-        reply = bytes.toString();
-        return true;
-      },
-    };
+    const portable = forwardable('', (bytes) => {
+      reply = bytes;
+    });
     return new Promise<string | undefined>((resolve) => {
       const send = (session: Session, answer: (text: string) => void): void => {
         session.transact(wantedBy(session), run, (failure) => answer(failure?.code ?? reply), false, portable);
@@ -121,4 +127,44 @@ test.serial('a program that a slow leader has declined is offered again', async 
   await scenario.advance(10);
   t.is(await scenario.waitFor(forward()), 'at the leader');
   t.deepEqual(await scenario.read(origin, key), ['1']);
+});
+
+test.serial('the reply of a read is recovered with that of the write that follows it', async (t) => {
+  const { scenario, key, leader, origin, third } = await begin({ programJobsMax: 2 });
+  const wantedBy = (session: Session) => [toRead(session.addressOf(DB, Buffer.from(key)))];
+  const bodies: Record<string, TransactionBody> = {
+    read: (_within, end) => end(),
+    write: (within, end) => {
+      add(within, key, 1);
+      end();
+    },
+  };
+  const { node } = leader;
+  node?.receivePrograms((name) => {
+    const session = node.openSession();
+    // A local program shares the first batch, which leaves no room for the write.
+    if (name.toString() === 'read') session.transact(wantedBy(session), bodies.read, () => undefined);
+    const takeReply = () => {
+      scenario.cut(leader, origin);
+      return name;
+    };
+    return { wanted: wantedBy(session), run: bodies[name.toString()], takeReply };
+  });
+  const outcomes = new Promise<string[] | undefined>((resolve) => {
+    const seen: string[] = [];
+    const send = (session: Session, answer: (text: string[]) => void): void => {
+      for (const [name, run] of Object.entries(bodies)) {
+        let reply = 'at the origin';
+        const portable = forwardable(name, (bytes) => {
+          reply = bytes;
+        });
+        const done = (failure?: { code: string }) => seen.push(failure?.code ?? reply) === 2 && answer(seen);
+        session.transact(wantedBy(session), run, done, true, portable);
+      }
+    };
+    scenario.small.request(origin, send, resolve);
+  });
+  await scenario.until('a replica to accept', () => scenario.holds(third, key));
+  leader.crash('process');
+  t.deepEqual(await scenario.waitFor(outcomes), ['read', 'write']);
 });

@@ -28,6 +28,8 @@ export interface TrackedRequest extends Ticket {
   readonly origin: NodeId;
   /** The value of `peersKnownTo(origin)` when the request arrived. */
   readonly peersKnown: number;
+  /** Set once a commit has stored its receipt. A batch that only reads stores none. */
+  hasReceipt?: boolean;
   /** Writes the reply from the request's latest run, or nothing if it exceeds about `RECEIPT_REPLY_BYTES_MAX`. */
   writeReply(to: FieldWriter): void;
   /** Called when the request's job has ended. Must call `Receipts.end`. */
