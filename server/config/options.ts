@@ -235,8 +235,8 @@ export const OPTION_ROWS = [
   row(
     'read-leases',
     yesNo,
-    false,
-    'Let a busy leader answer reads alone while the other replicas grant it a [lease](guarantees.md#read-leases). Set it on all nodes.',
+    true,
+    'Let a busy leader answer reads alone under a [lease](guarantees.md#read-leases). With no, every read takes R replicas. Leases are used only if all nodes agree.',
   ),
   row(
     'reconcile',

@@ -73,8 +73,8 @@ test.serial('no read uses a lease unless its keyspace allows it, and all its rep
 test('read-leases is set for all keyspaces, or for one', (t) => {
   const leased = (options: Parameters<typeof completeConfig>[0]): string[] =>
     completeConfig(options).keyspaces.flatMap(({ prefix, hasLeases }) => (hasLeases ? prefix : []));
-  t.deepEqual(leased({ keyspace: 'a: read-leases=yes\nb: n=3' }), ['a:']);
-  t.deepEqual(leased({ readLeases: true, keyspace: 'a: read-leases=no\nb: n=3' }), ['', 'b:']);
+  t.deepEqual(leased({ readLeases: false, keyspace: 'a: read-leases=yes\nb: n=3' }), ['a:']);
+  t.deepEqual(leased({ keyspace: 'a: read-leases=no\nb: n=3' }), ['', 'b:']);
 });
 
 test('the bytes of a lease request are fixed', (t) => {

@@ -36,7 +36,7 @@ test('with no input, all options have their defaults and the config is frozen', 
   t.is(config.keyMaxLen, 64 * 1024);
   t.is(config.protoMaxBulkLen, 512 * 1024 * 1024);
   t.deepEqual(config.keyspaces, [
-    { prefix: '', n: 3, r: 2, w: 2, sloppy: true, reconcile: 'newest', durability: 'log' },
+    { prefix: '', n: 3, r: 2, w: 2, sloppy: true, reconcile: 'newest', durability: 'log', hasLeases: true },
   ]);
   t.true(Object.isFrozen(config));
   t.true(Object.isFrozen(config.keyspaces));
@@ -259,10 +259,10 @@ test('keyspaces inherit unspecified settings, and the last line for a prefix win
   const file = 'durability buffer\nkeyspace cart: reconcile=siblings\nkeyspace a: n=1\nkeyspace cart: n=5 w=4';
   const { keyspaces } = load({ argv: ['c.conf', '--keyspace', 'b:', 'r=1', 'sloppy=no'], files: { 'c.conf': file } });
   t.deepEqual(keyspaces, [
-    { prefix: '', n: 3, r: 2, w: 2, sloppy: true, reconcile: 'newest', durability: 'buffer' },
-    { prefix: 'cart:', n: 5, r: 2, w: 4, sloppy: true, reconcile: 'newest', durability: 'buffer' },
-    { prefix: 'a:', n: 1, r: 1, w: 1, sloppy: true, reconcile: 'newest', durability: 'buffer' },
-    { prefix: 'b:', n: 3, r: 1, w: 2, sloppy: false, reconcile: 'newest', durability: 'buffer' },
+    { prefix: '', n: 3, r: 2, w: 2, sloppy: true, reconcile: 'newest', durability: 'buffer', hasLeases: true },
+    { prefix: 'cart:', n: 5, r: 2, w: 4, sloppy: true, reconcile: 'newest', durability: 'buffer', hasLeases: true },
+    { prefix: 'a:', n: 1, r: 1, w: 1, sloppy: true, reconcile: 'newest', durability: 'buffer', hasLeases: true },
+    { prefix: 'b:', n: 3, r: 1, w: 2, sloppy: false, reconcile: 'newest', durability: 'buffer', hasLeases: true },
   ]);
 });
 
