@@ -19,7 +19,6 @@ import {
   type UpdateOutcome,
   unchanged,
   WRONG_TYPE,
-  wasWrittenSince,
 } from './update-kind.js';
 
 /** Conditions of `EXPIRE key seconds NX|XX|GT|LT`, as flags that can be combined. */
@@ -58,20 +57,15 @@ export const EXPIRE: UpdateKind<ExpireUpdate> = {
   },
   applyRetry(state, update, env, sinceCounter) {
     const { live, siblings } = state;
-    const isOnlyOnce = isExclusive(update, env);
-    if (!isOnlyOnce && live.length > 0) {
+    // Only the stored siblings show that a TTL has been set or removed.
+    const isWritten = siblings.some(({ dot }) => dot.counter > sinceCounter);
+    if (!isExclusive(update, env) && live.length > 0) {
       const expiryMs = keyExpiryMs(live[0]);
-      const isOwn =
-        mayBeExpiryOf(update, expiryMs, env.nowMs) &&
-        (update.ttlMs === undefined || wasWrittenSince(state, sinceCounter));
+      const isOwn = mayBeExpiryOf(update, expiryMs, env.nowMs) && (update.ttlMs === undefined || isWritten);
       if (isOwn && live.every((value) => keyExpiryMs(value) === expiryMs))
         return setExpiry(state, { ...update, expiryMs }, env);
     }
-    if (wasWrittenSince(state, sinceCounter)) return undefined;
-    const outcome = EXPIRE.apply(state, update, env);
-    // The first attempt or another client's may have left nothing to do. Only the stored siblings show a new TTL.
-    const mayHaveApplied = isOnlyOnce && siblings.some(({ dot }) => dot.counter > sinceCounter);
-    return mayHaveApplied && !outcome.applied ? undefined : outcome;
+    return isWritten ? undefined : EXPIRE.apply(state, update, env);
   },
 };
 

@@ -38,6 +38,14 @@ function texts(written: readonly Written[] | undefined): string[] | undefined {
   return written?.map(({ tombstone, expiryMs, value }) => (tombstone ? '†' : `${value}@${expiryMs}`));
 }
 
+/** The object after a first attempt of the change. */
+function stored(before: Buffer, change: Update, env: ReturnType<typeof envOf>) {
+  const { dot } = env.revise();
+  const { written = [] } = applyUpdate(before, change, env);
+  const siblings = written.map((each) => ({ ...each, value: Buffer.from(each.value), dot }));
+  return { after: encodeObject({ clock: new Map([...clockIn(before), [dot.actor, dot.counter]]), siblings }), dot };
+}
+
 test('a retried SET that finds its own value counts as applied and rewrites it, except with NX', (t) => {
   t.is(applyRetry(held('mine'), set({ condition: 'absent' }), envOf(false)), undefined);
   for (const condition of ['always', 'present'] as const) {
@@ -114,13 +122,18 @@ test('a retried EXPIRE that only one client can win neither claims nor denies it
   ];
   const env = envOf(true);
   for (const [before, change] of cases) {
-    const first = retryOnOlder(before, change, env);
-    t.true(first?.applied);
-    const { dot } = env.revise();
-    const siblings = (first?.written ?? []).map((written) => ({ ...written, value: Buffer.from(written.value), dot }));
-    const after = encodeObject({ clock: new Map([...clockIn(before), [dot.actor, dot.counter]]), siblings });
+    const { after, dot } = stored(before, change, env);
     t.is(applyAgainSince(after, change, env, COUNTER), undefined);
     t.false(applyAgainSince(after, change, env, dot.counter)?.applied);
+  }
+});
+
+test('a retried EXPIRE does not undo a later change of the TTL', (t) => {
+  const env = envOf(true);
+  const change: Update = { kind: 'expire', condition: 0, expiryMs: LATER };
+  for (const expiryMs of [0, LATER + 1]) {
+    const { after } = stored(held('x', LATER), { ...change, expiryMs }, env);
+    t.is(applyAgainSince(after, change, env, COUNTER), undefined);
   }
 });
 
