@@ -230,6 +230,11 @@ export class ClusterNode {
     return !this.strict.covers(address) && placementOf(this.#core.routing.quorum, address).written > 1;
   }
 
+  /** Whether leaders order plain writes. They do not while an upgrade from 1.1.0 is in progress. */
+  get ordersWrites(): boolean {
+    return this.#parts.base.upgrade.has('ordering');
+  }
+
   /** Commits the jobs of this tick without waiting for its end. No job may be running. */
   commitNow(): void {
     this.#core.routing.executor.commitNow();

@@ -48,7 +48,7 @@ export function assemblePubSub({ peers, queries, world }: NodeBase, { routing }:
 
 export function assembleScans(base: NodeBase, { quorum }: QuorumServices, core: Core) {
   const { clusterKeys, keyspaces, queries, replica, tasks, world } = base;
-  const leadership = new Leadership(world, quorum.routes, keyspaces.of('').n);
+  const leadership = new Leadership(world, quorum.routes, quorum.leaders, keyspaces.of(''));
   const windows = new KeyWindows(world, replica, hashOfCluster(clusterKeys.current.scan));
   clusterKeys.onChange = ({ scan }) => windows.reorder(hashOfCluster(scan));
   const responder = new ScanResponder(world, replica, keyspaces, quorum.routes.partitionCount, windows);

@@ -1,5 +1,5 @@
 /** Builds the modules that applications import into `dist/helper`. */
-import { cpSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { COMPILER, DIST, ROOT, runHere, SetupError } from './project.mjs';
@@ -7,31 +7,48 @@ import { COMPILER, DIST, ROOT, runHere, SetupError } from './project.mjs';
 const require = createRequire(import.meta.url);
 
 export const HELPER_DIR = join(DIST, 'helper');
-/** Sources in `server`, and their outputs. `start` stays at the same depth, because it finds the program from there. */
-const MODULES = { 'client/ioredis': 'ioredis', 'embedded/start': 'embedded/start' };
 /** The compiler configuration for the declarations, and its output. */
 const TYPES = join(ROOT, 'scripts', 'setup', 'helper.tsconfig.json');
 const TYPES_DIR = join(DIST, 'declarations');
 const FORMATS = {
   mjs: { format: 'esm' },
-  cjs: {
-    format: 'cjs',
-    define: { 'import.meta.url': '__filename' },
-  },
+  cjs: { format: 'cjs', define: { 'import.meta.url': '__filename' } },
 };
+/** As with ioredis, `require` returns the class, which has the other exports as properties. */
+const IOREDIS_FOOTER = `module.exports = Object.defineProperties(Redis, {
+  ...Object.getOwnPropertyDescriptors(module.exports),
+  default: { enumerable: true, value: Redis },
+});`;
+/** Only CommonJS can load ioredis synchronously and survive its absence. */
+const IOREDIS_MODULE = `import helper from './ioredis.cjs';
+export const { Redis, siblings, bufferSiblings } = helper;
+export default Redis;
+`;
+/** The client has exactly the types of the application's ioredis. */
+const IOREDIS_TYPES = `// @ts-ignore: the siblings helper works without ioredis.
+export { Redis, Redis as default, type RedisOptions } from 'ioredis';
+`;
 
 /** Builds each as an ES module and as CommonJS. Its declarations must not refer to another file of the project. */
 export function writeHelper() {
   if (runHere(process.execPath, [COMPILER, '--project', TYPES]) !== 0) {
     throw new SetupError("The package's declarations could not be built, see above.");
   }
-  for (const [source, name] of Object.entries(MODULES)) {
-    const common = { entryPoints: [join(ROOT, 'server', `${source}.ts`)], bundle: true, packages: 'external' };
-    for (const [extension, format] of Object.entries(FORMATS)) {
-      const outfile = join(HELPER_DIR, `${name}.${extension}`);
-      require('esbuild').buildSync({ ...common, ...format, outfile, platform: 'node', target: 'es2022' });
-    }
-    for (const extension of ['d.ts', 'd.cts'])
-      cpSync(join(TYPES_DIR, 'server', `${source}.d.ts`), join(HELPER_DIR, `${name}.${extension}`));
-  }
+  // `start` stays at the same depth as its source, because it finds the program from there.
+  for (const extension of ['mjs', 'cjs']) bundle('embedded/start', `embedded/start.${extension}`, FORMATS[extension]);
+  declare('embedded/start', 'embedded/start');
+  bundle('client/ioredis', 'ioredis.cjs', { ...FORMATS.cjs, footer: { js: IOREDIS_FOOTER } });
+  writeFileSync(join(HELPER_DIR, 'ioredis.mjs'), IOREDIS_MODULE);
+  declare('client/ioredis/siblings', 'ioredis', IOREDIS_TYPES);
+}
+
+function bundle(source, output, options) {
+  const files = { entryPoints: [join(ROOT, 'server', `${source}.ts`)], outfile: join(HELPER_DIR, output) };
+  const common = { bundle: true, packages: 'external', platform: 'node', target: 'es2022' };
+  require('esbuild').buildSync({ ...files, ...common, ...options });
+}
+
+function declare(source, name, more = '') {
+  const text = readFileSync(join(TYPES_DIR, 'server', `${source}.d.ts`), 'utf8') + more;
+  for (const extension of ['d.ts', 'd.cts']) writeFileSync(join(HELPER_DIR, `${name}.${extension}`), text);
 }

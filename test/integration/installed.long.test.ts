@@ -138,16 +138,18 @@ test.serial(
   },
 );
 
-test.serial('the helper loads no other file, and the manifest and the program can still be resolved', async (t) => {
-  const loaded = await project.node('-p', 'require("cartwheel/ioredis"), Object.keys(require.cache).length');
-  t.is(loaded, '1');
-  t.notRegex(readFileSync(join(project.packageDir, 'dist/helper/ioredis.mjs'), 'utf8'), /\bimport\b/);
-  const require = createRequire(join(project.dir, 'package.json'));
-  for (const path of ['package', 'package.json']) t.is(require(`cartwheel/${path}`).version, versionText());
-  const program = require.resolve('cartwheel/dist/program/main.js');
-  t.is(require.resolve('cartwheel/dist/program/main'), program);
-  t.true((await project.node(program, '--version')).includes(versionText()));
-});
+test.serial(
+  'the helper loads no other file of the package, and the manifest and the program can still be resolved',
+  async (t) => {
+    const ownFiles = 'Object.keys(require.cache).filter((path) => path.includes("node_modules/cartwheel/")).length';
+    t.is(await project.node('-p', `require("cartwheel/ioredis"), ${ownFiles}`), '1');
+    const require = createRequire(join(project.dir, 'package.json'));
+    for (const path of ['package', 'package.json']) t.is(require(`cartwheel/${path}`).version, versionText());
+    const program = require.resolve('cartwheel/dist/program/main.js');
+    t.is(require.resolve('cartwheel/dist/program/main'), program);
+    t.true((await project.node(program, '--version')).includes(versionText()));
+  },
+);
 
 test.serial('npm start in a fresh clone neither installs nor compiles anything for the tests', async (t) => {
   const clone = join(dir, 'first-start');

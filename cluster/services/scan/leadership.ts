@@ -1,12 +1,15 @@
 /**
  * Decides which keys this node reports when a client scans each node separately, as in Redis Cluster: the keys of the
- * partitions it coordinates. While all nodes agree on reachability, exactly one node reports each key.
+ * partitions it leads. While all nodes agree on the leaders, exactly one node reports each key.
  */
 import type { BackgroundTask } from '../../background/task.js';
+import type { KeyspaceRow } from '../../placement/keyspaces/keyspaces.js';
 import type { Routes } from '../../placement/routes.js';
 import { firstReachable, isReachable, type Target } from '../../placement/target.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
+import type { LeaderView } from '../../quorum/eligibility/leader-view.js';
+import { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { LED_MEMORY_US, LED_POLL_MS, UNREACHED_US } from './limits.js';
 
@@ -18,11 +21,12 @@ export class Leadership implements BackgroundTask {
   readonly #ledUs: Float64Array;
   #timer: Timer | undefined;
 
-  /** `n` is the default keyspace's N, as shown by `CLUSTER SLOTS`. */
+  /** `keyspace` is the default one, whose leaders `CLUSTER SLOTS` shows. */
   constructor(
     private readonly world: Pick<World, 'clock' | 'timers'>,
     private readonly routes: Routes,
-    private readonly n: number,
+    private readonly leaders: Pick<LeaderView, 'leaderOf'>,
+    private readonly keyspace: Pick<KeyspaceRow, 'n' | 'prefix'>,
   ) {
     this.#startedUs = world.clock.monotonicUs();
     this.#ledUs = new Float64Array(routes.partitionCount).fill(Number.NEGATIVE_INFINITY);
@@ -37,11 +41,20 @@ export class Leadership implements BackgroundTask {
     return Promise.resolve();
   }
 
-  /** Whether this node coordinates the partition, that is, is the first reachable node that serves it. */
+  /**
+   * The node to which clients should send the partition's commands: its leader, or the first reachable node while there
+   * is no reachable leader. Claims on single prefixes are ignored.
+   */
+  leaderOf(partition: Partition, { n, prefix } = this.keyspace): Target | undefined {
+    const placement = this.routes.placement(partition, n);
+    const leader = this.leaders.leaderOf(placement, new Address(partition, 0, prefix));
+    const { targets } = placement;
+    return leader !== undefined && isReachable(leader) ? leader : firstReachable(targets, targets.length);
+  }
+
   isLeader(partition: Partition): boolean {
-    const { targets } = this.routes.placement(partition, this.n);
-    const first = firstReachable(targets, targets.length);
-    return first !== undefined && first.peer === undefined;
+    const leader = this.leaderOf(partition);
+    return leader !== undefined && leader.peer === undefined;
   }
 
   /**
@@ -60,11 +73,11 @@ export class Leadership implements BackgroundTask {
 
   #poll(): void {
     const nowUs = this.world.clock.monotonicUs();
-    for (const partition of this.routes.own(this.n)) {
-      const { targets, ownPosition } = this.routes.placement(partition, this.n);
+    for (const partition of this.routes.own(this.keyspace.n)) {
+      const { targets, ownPosition } = this.routes.placement(partition, this.keyspace.n);
       const before = targets.slice(0, ownPosition);
       for (const target of before) if (isReachable(target)) this.#reached.add(target.id);
-      if (before.some(isReachable)) continue;
+      if (!this.isLeader(partition)) continue;
       // A node that has just started appears to coordinate all its partitions until it reaches its peers.
       const isConfirmed = nowUs - this.#startedUs >= UNREACHED_US || before.every(({ id }) => this.#reached.has(id));
       if (isConfirmed) this.#ledUs[partition] = nowUs;

@@ -9,7 +9,7 @@ import { cpuTimeUs } from '../../harness/processes/cpu-time.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
 import { sendCommand } from '../../harness/processes/send-command.js';
 import type { Application } from './applications.js';
-import type { PhaseEnd, Report, Settings } from './programs/life.js';
+import type { ClientName, PhaseEnd, Report, Settings } from './programs/life.js';
 
 const PROGRAM = new URL('./programs/main.js', import.meta.url);
 /** ioredis, BullMQ and Sidekiq read `INFO` when they connect. */
@@ -23,6 +23,7 @@ export interface Servers {
 }
 
 export interface RunPlan {
+  readonly client?: ClientName;
   readonly backlog: number;
   readonly idleMs: number;
   /** A run that makes no progress for this long has stalled. */
@@ -53,7 +54,8 @@ export async function runApplication(
   await sendCommand(ports[0], 'ACL', 'SETUSER', username, ...rules);
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-application-'));
   const backlog = Math.ceil(plan.backlog / backlogDivisor);
-  const settings: Settings = { application: name, ports, username, password, backlog, idleMs: plan.idleMs, dir };
+  const { client = 'default', idleMs } = plan;
+  const settings: Settings = { application: name, client, ports, username, password, backlog, idleMs, dir };
   const child = fork(PROGRAM, [JSON.stringify(settings)], {
     detached: true,
     execArgv: [],

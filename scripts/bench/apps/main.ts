@@ -3,22 +3,27 @@
  * speed.
  */
 
-import { integer, someOf, text, UsageError, ValueFlag, type Values } from '../../harness/flags.js';
+import { integer, oneOf, someOf, text, UsageError, ValueFlag, type Values } from '../../harness/flags.js';
 import { defineScript, saveJson } from '../../harness/script.js';
 import type { Outcome } from './application-run.js';
 import { APPLICATIONS } from './applications.js';
-import { INSTANCES } from './programs/life.js';
+import { CLIENTS, type ClientName } from './programs/life.js';
 import { hasPassed, LEGEND, type Result, resultTable } from './report.js';
 import { baseline, Lineup, REDIS, workingTree } from './targets.js';
 
 const NAMES = APPLICATIONS.map(({ name }) => name);
+const NODES_MAX = 16;
 const IDLE_MS = 1000;
 const FLAGS = {
   only: someOf('applications', NAMES),
-  nodes: integer('cluster sizes', 1, INSTANCES).list().or([3, 5]),
+  nodes: integer('cluster sizes', 1, NODES_MAX).list().or([3, 5]),
   backlog: integer('jobs or requests in the backlog; the burst is a tenth of that', 1, 1_000_000).or(20_000),
   rounds: integer('runs per application, alternating between the servers; medians are shown', 1, 100).or(1),
   compare: text('REV', 'also run this git revision, or the built checkout in this directory').repeated(),
+  client: oneOf(
+    'what the Node.js applications import; with cartwheel, only the working tree uses cartwheel/ioredis, and the others ioredis',
+    CLIENTS,
+  ).or('default'),
   option: new ValueFlag('NAME=VALUE', 'an option for the nodes of the working tree only', nodeArgsOf).repeated(),
   'stall-seconds': integer('end a run that makes no progress for this long', 1, 3600).or(60),
   json: text('FILE', 'also write the results to a file'),
@@ -32,9 +37,10 @@ function nodeArgsOf(option: string): string[] {
 async function run(options: Values<typeof FLAGS>): Promise<void> {
   const targets = [REDIS];
   for (const source of options.compare) targets.push(await baseline(source));
-  targets.push(workingTree(options.option.flat()));
+  targets.push({ ...workingTree(options.option.flat()), client: options.client });
   const applications = APPLICATIONS.filter(({ name }) => options.only.includes(name));
-  const plan = { backlog: options.backlog, idleMs: IDLE_MS, stallMs: options['stall-seconds'] * 1000 };
+  const client: ClientName = options.client === 'default' ? 'default' : 'ioredis';
+  const plan = { client, backlog: options.backlog, idleMs: IDLE_MS, stallMs: options['stall-seconds'] * 1000 };
   const results: Result[] = [];
   for (const nodeCount of options.nodes) {
     const lineup = new Lineup(targets, nodeCount, plan);

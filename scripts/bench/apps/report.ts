@@ -5,7 +5,8 @@ import { type Outcome, problemsOf } from './application-run.js';
 
 export const LEGEND = `Cells: operations per second (CPU µs per operation, of all servers together); idle: percent of one core.
 Ratios: the working tree's rate (and CPU) divided by the other's. CPU time has a resolution of 10 ms per process.
-Total CPU: the ratio of the sums over the phases that both completed, as the median of the rounds.`;
+Total CPU: the ratio of the sums over the phases that both completed, as the median of the rounds.
+Client CPU: µs per operation in the application's Node.js process, over all phases with operations.`;
 
 /** The rounds of one application on one target. */
 export interface Series {
@@ -37,7 +38,13 @@ export function resultTable(results: readonly Result[]): string {
     ...all.slice(0, -1).map((other) => totalCpuText(all[all.length - 1], other)),
   ]);
   const totalsTable = textTable(['total CPU', ...header.slice(2 + targets.length)], totals);
-  return [textTable(header, results.flatMap(rowsOf)), '', totalsTable, ...results.flatMap(problemLines)].join('\n');
+  const clients = results.map(({ application, series: all }) => [application, ...all.map(clientCpuText)]);
+  const tables = [
+    textTable(header, results.flatMap(rowsOf)),
+    textTable(['client CPU', ...targets], clients),
+    totalsTable,
+  ];
+  return [tables.join('\n\n'), ...results.flatMap(problemLines)].join('\n');
 }
 
 /** Whether Redis and the working tree gave the expected results in every round. */
@@ -97,6 +104,16 @@ function totalCpuText(own: Series, other: Series): string {
   if (ratios.length === 0) return '-';
   const [fewest, all] = [Math.min(...counts), Math.max(...rounds.flat().map(({ length }) => length))];
   return `${median(ratios).toFixed(2)}${fewest < all ? ` (${fewest} of ${all} phases)` : ''}`;
+}
+
+function clientCpuText({ outcomes }: Series): string {
+  const rounds = outcomes.map(({ phases }) => {
+    const loads = phases.filter(({ operations }) => operations > 0);
+    const sumOf = (field: 'clientCpuUs' | 'operations'): number => loads.reduce((sum, load) => sum + load[field], 0);
+    return sumOf('clientCpuUs') / sumOf('operations');
+  });
+  const measured = rounds.filter(Number.isFinite);
+  return measured.length === 0 ? '-' : format(median(measured));
 }
 
 function ratioText(own: Cell, other: Cell): string {

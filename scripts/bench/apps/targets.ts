@@ -13,6 +13,7 @@ import { buildRevision } from '../throughput/revision.js';
 import { rotated } from '../throughput/rounds.js';
 import { type Outcome, problemsOf, type RunPlan, runApplication, type Servers } from './application-run.js';
 import { type Application, SHARED_CONNECTION } from './applications.js';
+import type { ClientName } from './programs/life.js';
 
 const READY_MS = 120_000;
 const BUNDLE = 'dist/program/main.js';
@@ -30,6 +31,8 @@ export interface Target {
   readonly name: string;
   /** The problems of a baseline do not fail the benchmark. */
   readonly isBaseline: boolean;
+  /** Replaces the client of the plan. */
+  readonly client?: ClientName;
   start(nodeCount: number): Promise<Running>;
 }
 
@@ -118,7 +121,7 @@ export class Lineup {
     progress(`${application.name} on ${target.name}`);
     let outcome: Outcome = { phases: [] };
     try {
-      outcome = await runApplication(application, servers, plan);
+      outcome = await runApplication(application, servers, { ...plan, client: target.client ?? plan.client });
       if (outcome.failure === undefined) {
         await sendCommand(servers.ports[0], 'FLUSHALL');
         await waitForZero(servers, 'dynamo', 'flush_sweep_partitions_left');

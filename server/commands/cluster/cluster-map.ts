@@ -1,6 +1,6 @@
 /**
- * Describes the cluster in Redis Cluster terms, so that cluster clients route requests straight to coordinators. A
- * slot's current coordinator is shown as its master. No replicas are shown: a Redis node has one role, and clients that
+ * Describes the cluster in Redis Cluster terms, so that cluster clients route requests straight to leaders. A
+ * slot's current leader is shown as its master. No replicas are shown: a Redis node has one role, and clients that
  * see a node as a replica leave it out of scans.
  */
 
@@ -21,6 +21,8 @@ interface ClusterView {
   readonly keyspace: Pick<KeyspaceRow, 'w' | 'sloppy'>;
   /** Returns the nodes that serve this partition in the default keyspace. */
   placement(partition: Partition): ShownPlacement;
+  /** The partition's leader in the default keyspace. Defaults to the first reachable node that serves it. */
+  leaderOf?(partition: Partition): NodeId | undefined;
   /** Whether too few zones or machines are reachable for writes to the default keyspace. */
   lacksDomains?(partition: Partition): boolean;
   /** Whether node `id` is reachable. True for the local node. */
@@ -50,7 +52,6 @@ export interface ShownNode {
 interface SlotRange {
   readonly first: HashSlot;
   readonly last: HashSlot;
-  /** The first reachable node that serves these slots. */
   readonly master: ShownNode;
 }
 
@@ -79,7 +80,8 @@ export function clusterMap(view: ClusterView): ClusterMap {
   for (let partition = 0; partition < view.partitionCount; partition++) {
     const { targets, n } = view.placement(partition as Partition);
     const list = targets.flatMap(({ id }) => shown.get(id) ?? []);
-    const master = list.find((node) => node.isReachable) ?? list[0];
+    const leader = view.leaderOf?.(partition as Partition);
+    const master = (leader && shown.get(leader)) ?? list.find((node) => node.isReachable) ?? list[0];
     if (master === undefined) continue;
     const { first, last } = slotsOf(partition as Partition, view.partitionCount);
     const writers = (sloppy ? list : list.slice(0, n)).filter((node) => node.isReachable);

@@ -22,6 +22,7 @@ import { insightSubcommands } from './dynamo-insight.js';
 import { LINK_ARGUMENTS, link, waitSites } from './dynamo-link.js';
 import { order } from './dynamo-order.js';
 import { type KeyLocation, writeOwners, writeVersions } from './dynamo-replies.js';
+import { routesRow } from './dynamo-routes.js';
 import { status } from './dynamo-status.js';
 import { fence, strict } from './dynamo-strict.js';
 import { writePartitionSync, writeSync } from './dynamo-sync.js';
@@ -422,6 +423,7 @@ const subcommands: readonly CommandRow[] = [
     ],
     run: waitSites,
   },
+  routesRow,
   ...insightSubcommands,
   { ...COMMON, ...HELP_ROW, arity: 2, flags: ['loading', 'stale'] },
 ];

@@ -20,8 +20,13 @@ const NX = Buffer.from('nx').readUInt16BE();
 /** Undefined for a command without keys. `SET` depends on its options: see `hasNxOption`. */
 export function orderClassOf({ name, group, keys }: DescribedCommand): OrderClass | undefined {
   if (keys === undefined || keys.flags[0] === 'not_key') return undefined;
+  return group === 'scripting' ? RELEASE : classOfKeyCommand(name);
+}
+
+/** For a command that has keys and is not a script. */
+export function classOfKeyCommand(name: string): OrderClass {
   if (ACQUIRING.includes(name)) return ACQUIRE;
-  return group === 'scripting' || RELEASING.includes(name) ? RELEASE : ORDINARY;
+  return RELEASING.includes(name) ? RELEASE : ORDINARY;
 }
 
 /** `args` are those of `SET`. */

@@ -1,6 +1,7 @@
 /** An application's connections and sizes, and the reports of its phases to the benchmark. */
 import { isDeepStrictEqual } from 'node:util';
 import { Redis } from 'ioredis';
+import { Redis as RoutingRedis } from '../../../../server/client/ioredis.js';
 import { pause } from '../../../harness/processes/wait.js';
 
 /** Application servers or worker processes. Their number is fixed, so that Redis and all clusters get the same load. */
@@ -11,7 +12,12 @@ const BURST_SHARE = 0.1;
 const PROGRESS_MS = 100;
 const POLL_MS = 2;
 
+/** What the Node.js applications import. `default` is ioredis, and node-redis for the session store. */
+export const CLIENTS = ['default', 'ioredis', 'cartwheel'] as const;
+export type ClientName = (typeof CLIENTS)[number];
+
 export interface Settings {
+  readonly client: ClientName;
   readonly application: string;
   readonly ports: readonly number[];
   readonly username: string;
@@ -27,6 +33,8 @@ export interface PhaseEnd {
   /** 0 for a phase that has no rate. */
   readonly operations: number;
   readonly seconds: number;
+  /** The CPU time of the application's process. It excludes workers in other languages. */
+  readonly clientCpuUs: number;
   /** Describes a wrong result. */
   readonly mismatch?: string;
 }
@@ -59,7 +67,8 @@ export class Life {
 
   /** The client never reconnects, because a healthy server closes no connection. */
   connect(index: number): Redis {
-    return new Redis(this.url(index), { maxRetriesPerRequest: null, retryStrategy: null }).on('error', this.fail);
+    const Client = this.settings.client === 'cartwheel' ? RoutingRedis : Redis;
+    return new Client(this.url(index), { maxRetriesPerRequest: null, retryStrategy: null }).on('error', this.fail);
   }
 
   /** Ends the run with an error. */
@@ -70,13 +79,14 @@ export class Life {
   /** Measures `run`. Its result must be `expected`, on Redis too. */
   async phase<T>(name: string, operations: number, expected: T, run: () => Promise<T>): Promise<void> {
     this.report({ kind: 'begin', name });
-    const startMs = performance.now();
+    const [startMs, startCpu] = [performance.now(), process.cpuUsage()];
     const result = await run();
     const seconds = (performance.now() - startMs) / 1000;
+    const { user, system } = process.cpuUsage(startCpu);
     const mismatch = isDeepStrictEqual(result, expected)
       ? undefined
       : `${JSON.stringify(result)} instead of ${JSON.stringify(expected)}`;
-    this.report({ kind: 'end', phase: { name, operations, seconds, mismatch } });
+    this.report({ kind: 'end', phase: { name, operations, seconds, clientCpuUs: user + system, mismatch } });
   }
 
   idle(): Promise<void> {

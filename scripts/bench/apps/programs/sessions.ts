@@ -1,5 +1,7 @@
-/** connect-redis over node-redis. One instance stores a session, and the next reads and refreshes it. */
+/** connect-redis. One instance stores a session, and the next reads and refreshes it. */
 import { RedisStore } from 'connect-redis';
+// Version 8 is the last that supports ioredis.
+import { RedisStore as Store8 } from 'connect-redis-8';
 import session from 'express-session';
 import { createClient } from 'redis';
 import { INSTANCES, type Life, range } from './life.js';
@@ -7,6 +9,11 @@ import { INSTANCES, type Life, range } from './life.js';
 export async function runSessions(life: Life): Promise<void> {
   const stores = await Promise.all(
     range(INSTANCES).map(async (index) => {
+      if (life.settings.client !== 'default') {
+        const client = life.connect(index);
+        await client.ping();
+        return new Store8({ client });
+      }
       const client = await createClient({ url: life.url(index) })
         .on('error', life.fail)
         .connect();

@@ -1,14 +1,22 @@
 /** Sends the requests of one connection, and records them as operations. Requests of one instant form a pipeline. */
-import { type Client, type Command, itemsOf, type Reply } from '../client.js';
+import { type Command, itemsOf, type Reply } from '../client.js';
 import type { Words } from './model-database.js';
 import type { Operation } from './operation.js';
 import { normalized } from './redis-model.js';
+
+/** A simulated client, or an adapter for a real one. */
+export interface RecordedClient {
+  mixesTypes?: boolean;
+  call(...command: Command): Promise<RecordedReply>;
+  multi(commands: readonly Command[]): Promise<RecordedReply>;
+}
+export type RecordedReply = Pick<Reply, 'raw' | 'sentUs' | 'endedUs'> & { readonly machine: { readonly host: string } };
 
 export class Recorder {
   #sequence = 0;
 
   constructor(
-    private readonly client: Client,
+    private readonly client: RecordedClient,
     private readonly name: string,
     private readonly history: Operation[],
   ) {
@@ -30,7 +38,10 @@ export class Recorder {
     return this.#record({ form: 'script', commands }, this.client.call(...script));
   }
 
-  async #record(request: Pick<Operation, 'form' | 'commands' | 'watched'>, reply: Promise<Reply>): Promise<unknown> {
+  async #record(
+    request: Pick<Operation, 'form' | 'commands' | 'watched'>,
+    reply: Promise<RecordedReply>,
+  ): Promise<unknown> {
     const { form, commands } = request;
     const sequence = ++this.#sequence;
     const { raw, sentUs, endedUs, machine } = await reply;

@@ -50,7 +50,7 @@ export async function sendInAnyForm(recorder: Recorder, source: Source): Promise
 export type Play = (stage: Stage, recorders: readonly Recorder[], source: Source) => Promise<unknown>;
 
 export function mixRequests(
-  stage: Stage,
+  stage: Pick<Stage, 'random' | 'someOf' | 'sleep'>,
   recorders: readonly Recorder[],
   source: Source,
   pace = USUAL_PACE,

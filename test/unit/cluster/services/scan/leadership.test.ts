@@ -16,13 +16,18 @@ const PARTITIONS = [0, 1, 2] as Partition[];
 const TEN_MINUTES_MS = 600_000;
 
 /** Builds the cluster view of the node at `index`. */
-function seenBy(index: number) {
+function seenBy(index: number, leaderPosition = -1) {
   const timers = new ManualTimers();
   const nodes = [...MEMBERS.slice(index), ...MEMBERS.slice(0, index)];
   const peers = nodes.slice(1).map(({ id }) => new FakePeer(id));
   const membership = new ChangingMembership(nodes, OWNERS);
   const routes = new Routes(membership, new Map(peers.map((peer) => [peer.id, peer.asPeer()])));
-  const leadership = new Leadership({ clock: timers, timers }, routes, 3);
+  const leadership = new Leadership(
+    { clock: timers, timers },
+    routes,
+    { leaderOf: ({ targets }) => targets[leaderPosition] },
+    { n: 3, prefix: '' },
+  );
   leadership.start();
   const setReachable = (name: string, up: boolean) => {
     for (const peer of peers) if (peer.id.startsWith(name)) peer.up = up;
@@ -36,7 +41,7 @@ function seenBy(index: number) {
 }
 
 test('each partition has one leader while all nodes have the same view', (t) => {
-  const all = [0, 1, 2].map(seenBy);
+  const all = [0, 1, 2].map((index) => seenBy(index));
   t.deepEqual(
     all.map(({ leadership }) => leadership.led()),
     [[0], [1], [2]],
@@ -78,4 +83,12 @@ test('partitions led at startup, before any peer was reached, do not count as re
   await timers.advance(60_000);
   setReachable('a', true);
   t.deepEqual(recentlyLed(), [0, 1]);
+});
+
+test('a node reports the partitions that leader selection gives it, although it is not their first primary', (t) => {
+  const { timers, leadership, recentlyLed } = seenBy(1, 1);
+  t.deepEqual(seenBy(1).leadership.led(), [1]);
+  t.deepEqual(leadership.led(), [0]);
+  timers.advance(TEN_MINUTES_MS);
+  t.deepEqual(recentlyLed(), [0]);
 });

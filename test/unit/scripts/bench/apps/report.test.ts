@@ -5,7 +5,9 @@ import { hasPassed, type Result, resultTable } from '../../../../../scripts/benc
 const STALLED: Outcome = { phases: [], failure: { kind: 'stalled', message: 'in backlog' } };
 
 function took(seconds: number, mismatch?: string): Outcome {
-  return { phases: [{ name: 'backlog', operations: 1000, seconds, cpuUs: seconds * 1e5, mismatch }] };
+  return {
+    phases: [{ name: 'backlog', operations: 1000, seconds, cpuUs: seconds * 1e5, clientCpuUs: 7000, mismatch }],
+  };
 }
 
 function results(...rounds: Outcome[][]): Result[] {

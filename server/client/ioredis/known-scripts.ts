@@ -1,0 +1,40 @@
+/** HOT PATH (`traitsOf`). What the nodes have reported about the client's scripts. */
+import { createHash } from 'node:crypto';
+import { ASKED_SCRIPTS_MAX, SCRIPTS_MAX } from './limits.js';
+import type { RoutesReply, ScriptTraits } from './routes.js';
+
+export class KnownScripts {
+  /** By source or SHA-1, as the commands name them. Undefined for a script that was seen, but is not yet known. */
+  readonly #traits = new Map<string, ScriptTraits | undefined>();
+  /** The SHA-1 of each script to ask about. */
+  readonly #wanted = new Map<string, string>();
+
+  get hasQuestions(): boolean {
+    return this.#wanted.size > 0;
+  }
+
+  traitsOf(script: string, isSource: boolean): ScriptTraits | undefined {
+    const traits = this.#traits.get(script);
+    if (traits !== undefined || this.#wanted.has(script)) return traits;
+    // A script that is used only once is not worth a request.
+    if (!this.#traits.has(script)) {
+      if (this.#traits.size >= SCRIPTS_MAX) this.#traits.clear();
+      this.#traits.set(script, undefined);
+    } else if (this.#wanted.size < ASKED_SCRIPTS_MAX) {
+      this.#wanted.set(script, isSource ? createHash('sha1').update(script).digest('hex') : script.toLowerCase());
+    }
+    return undefined;
+  }
+
+  /** Returns the hashes to ask about, and a function that takes the response. */
+  ask(): [shas: string[], learn: (scripts: RoutesReply['scripts']) => void] {
+    const asked = [...this.#wanted];
+    const learn = (scripts: RoutesReply['scripts']): void => {
+      for (const [script, sha] of asked) {
+        this.#wanted.delete(script);
+        this.#traits.set(script, Object.hasOwn(scripts, sha) ? scripts[sha] : undefined);
+      }
+    };
+    return [asked.map(([, sha]) => sha), learn];
+  }
+}

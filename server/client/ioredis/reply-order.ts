@@ -1,0 +1,65 @@
+/** HOT PATH. Settles commands in the order in which the application sent them, whichever connection replies first. */
+import type { Command } from 'ioredis';
+import { Queue } from './queue.js';
+import type { Request } from './request.js';
+
+/** The error of the option `commandTimeout`. The command is still in flight afterwards. */
+const TIMED_OUT = 'Command timed out';
+
+interface Reply {
+  readonly command: Command;
+  readonly resolve: Command['resolve'];
+  readonly reject: Command['reject'];
+  state: 'open' | 'resolved' | 'rejected' | 'released';
+  value: unknown;
+}
+
+export class ReplyOrder {
+  readonly #replies = new Queue<Reply>();
+
+  /** `onReply` is called once for each command, after its request's `unanswered` has been reduced. */
+  constructor(private readonly onReply: (request: Request) => void) {}
+
+  get isEmpty(): boolean {
+    return this.#replies.length === 0;
+  }
+
+  /** Intercepts the outcome of the command. */
+  expect(command: Command, request: Request): void {
+    const reply: Reply = { command, resolve: command.resolve, reject: command.reject, state: 'open', value: undefined };
+    this.#replies.push(reply);
+    command.resolve = (value) => {
+      if (reply.state === 'open') this.#settle(reply, request, 'resolved', value);
+      else if (reply.state === 'released') deliver(reply, 'resolved', value);
+    };
+    command.reject = (error) => {
+      if (reply.state === 'released' || error.message === TIMED_OUT) deliver(reply, 'rejected', error);
+      else if (reply.state === 'open') this.#settle(reply, request, 'rejected', error);
+    };
+  }
+
+  /** Delivers the replies that have arrived, and stops intercepting the others. */
+  release(): void {
+    for (const reply of this.#replies.drain()) {
+      if (reply.state === 'open') reply.state = 'released';
+      else deliver(reply, reply.state, reply.value);
+    }
+  }
+
+  #settle(reply: Reply, request: Request, state: Reply['state'], value: unknown): void {
+    reply.state = state;
+    reply.value = value;
+    request.unanswered--;
+    const replies = this.#replies;
+    for (let first = replies.first; first !== undefined && first.state !== 'open'; first = replies.first) {
+      replies.shift();
+      deliver(first, first.state, first.value);
+    }
+    this.onReply(request);
+  }
+}
+
+function deliver({ command, resolve, reject }: Reply, state: Reply['state'], value: unknown): void {
+  if (state === 'resolved') resolve.call(command, value);
+  else reject.call(command, value as Error);
+}

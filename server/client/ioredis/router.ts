@@ -1,0 +1,255 @@
+/** HOT PATH. Spreads the commands of one client over its home connection and its links. See `README.md`. */
+import type { Command, Redis } from 'ioredis';
+import { Discovery } from './discovery.js';
+import { SILENT_TICKS } from './limits.js';
+import { Connection, type Endpoint, Links } from './links.js';
+import { type Loss, rejectUnrepeatable } from './lost-requests.js';
+import { ReplyOrder } from './reply-order.js';
+import { kindOf, Request } from './request.js';
+import { RequestBuilder } from './request-builder.js';
+import { Scheduler, type Transport } from './scheduler.js';
+import { spreadWait } from './spread-wait.js';
+import { Watchdog } from './watchdog.js';
+
+export class Router implements Transport {
+  readonly discovery: Discovery;
+  readonly #client: Redis;
+  readonly #links: Links;
+  readonly #watchdog: Watchdog;
+  readonly #builder: RequestBuilder;
+  readonly #replies = new ReplyOrder((request) => this.#onReply(request));
+  #home: Connection;
+  #scheduler = new Scheduler(this);
+  /** The pipeline of the last command that was taken. ioredis writes a pipeline only once it has all its commands. */
+  #pipeline: object | undefined;
+  #isResumeDue = false;
+  /** `WAIT` must then reach the links, even without valid routes. */
+  #hasUsedLinks = false;
+  /** False from the loss of the home connection until its successor is ready. */
+  #isHomeUp = false;
+  #mayMove = true;
+  #onDrained: (() => void)[] = [];
+
+  /** `sendHome` is ioredis's own `sendCommand`. */
+  constructor(
+    private readonly Plain: typeof Redis,
+    client: Redis,
+    private readonly sendHome: (command: Command) => void,
+  ) {
+    const { host = 'localhost', port = 6379 } = client.options;
+    this.#client = client;
+    this.#home = new Connection(client, { host, port });
+    this.#links = new Links(Plain, client, (connection) => this.#lose(connection, 'closed'));
+    this.discovery = new Discovery(Plain, client, ({ reply }) => {
+      this.#links.homeAddress = client.stream.remoteAddress ?? '';
+      this.#links.prune(reply);
+    });
+    this.#watchdog = new Watchdog(
+      Plain,
+      () => this.#watched(),
+      (connection) => this.#lose(connection, 'silent'),
+    );
+    this.#builder = new RequestBuilder(
+      this.discovery,
+      (command, request) => this.#replies.expect(command, request),
+      (request) => this.#scheduler.submit(request),
+    );
+  }
+
+  /** The address of the current or last home connection. */
+  get endpoint(): Endpoint {
+    return this.#home.endpoint;
+  }
+
+  /** Returns false if the caller must send the command as a plain client does. */
+  take(command: Command, pipeline: object | undefined): boolean {
+    const kind = kindOf(command);
+    const { options } = this.#client;
+    const isInPipeline = pipeline !== undefined && command.pipelineIndex !== 0;
+    const mayAsk = this.#isHomeUp && kind.role !== 'state' && !this.#builder.isInTransaction;
+    if (mayAsk && (!isInPipeline || pipeline === this.#pipeline) && this.discovery.isDue()) this.#ask();
+    const isTaken = isInPipeline ? pipeline === this.#pipeline : this.#isActive();
+    if (isTaken) {
+      this.#pipeline = pipeline;
+      if (typeof options.commandTimeout === 'number') command.setTimeout(options.commandTimeout);
+      this.#builder.add(command, kind, pipeline);
+    }
+    this.#builder.observe(kind);
+    // ioredis would repeat the command at the next home, and so stop one node after the other.
+    if (kind.name === 'shutdown' || kind.name === 'debug') this.#mayMove = false;
+    return isTaken;
+  }
+
+  #isActive(): boolean {
+    if (this.#isHomeUp) return this.discovery.valid !== undefined || this.#hasUsedLinks || !this.#replies.isEmpty;
+    return !this.#replies.isEmpty && this.#client.options.enableOfflineQueue === true;
+  }
+
+  /** The reply also shows that all commands that bypassed the router have replied. */
+  #ask(): void {
+    const command = this.discovery.ask();
+    if (command === undefined) return;
+    const request = new Request(undefined);
+    request.append(command);
+    request.staysHome = true;
+    this.#replies.expect(command, request);
+    this.#scheduler.submit(request);
+  }
+
+  laneFor(request: Request): Connection | undefined {
+    if (!this.#isHomeUp) return undefined;
+    const { leader, staysHome } = request;
+    const routes = this.discovery.valid?.reply;
+    if (routes === undefined || staysHome || leader === undefined || leader.id === routes.id) return this.#home;
+    const link = this.#links.to(leader, routes);
+    return link === undefined || link.silentTicks > SILENT_TICKS ? this.#home : link;
+  }
+
+  mayUse({ staysHome }: Request, lane: Connection): boolean {
+    if (lane === this.#home) return true;
+    return !staysHome && this.discovery.valid !== undefined && lane.client.stream.writable;
+  }
+
+  send({ commands, pipeline, isRead, isBlocking }: Request, lane: Connection): void {
+    const { stream } = lane.client;
+    if ((pipeline !== undefined || this.#scheduler.isResuming) && stream.writableCorked === 0) {
+      stream.cork();
+      process.nextTick(() => stream.uncork());
+    }
+    if (lane.requests.length === 1) lane.silentTicks = 0;
+    lane.isUsed = true;
+    this.#hasUsedLinks ||= lane !== this.#home;
+    lane.hasWritten ||= !isRead;
+    if (isBlocking && commands.length === 1) this.#spreadIfWait(commands[0]);
+    for (const command of commands) {
+      // After a reconnection, ioredis tells by this index whether a pipeline was partly answered.
+      if (pipeline !== undefined) {
+        lane.pipelineIndex = lane.sentPipeline === pipeline ? lane.pipelineIndex + 1 : 0;
+        command.pipelineIndex = lane.pipelineIndex;
+      }
+      lane.sentPipeline = pipeline;
+      if (lane === this.#home) this.sendHome(command);
+      else lane.client.sendCommand(command);
+    }
+    this.#watchdog.start();
+  }
+
+  #spreadIfWait(command: Command): void {
+    if (!kindOf(command).name.startsWith('wait')) return;
+    const links = this.#links.ready().filter(({ hasWritten }) => hasWritten);
+    if (links.length > 0) spreadWait(this.Plain, command, links);
+  }
+
+  #onReply(request: Request): void {
+    const lane = request.lane as Connection | undefined;
+    if (lane !== undefined) {
+      lane.silentTicks = 0;
+      lane.answeredPipeline = request.pipeline;
+    }
+    if (request.unanswered > 0) return;
+    this.#scheduler.finish(request);
+    if (this.#scheduler.hasWaiting || !this.#isHomeUp) this.#resumeSoon();
+  }
+
+  #resumeSoon(): void {
+    if (this.#isResumeDue) return;
+    this.#isResumeDue = true;
+    process.nextTick(() => {
+      this.#isResumeDue = false;
+      if (!this.#isHomeUp) return this.#releaseIfDrained();
+      this.#scheduler.resume();
+    });
+  }
+
+  #watched(): Connection[] {
+    const home = this.#home;
+    const links = this.#links.ready();
+    const mayLeaveHome =
+      links.length > 0 &&
+      this.#isHomeUp &&
+      this.#mayMove &&
+      this.discovery.valid !== undefined &&
+      typeof this.#client.options.retryStrategy === 'function';
+    return [...links, ...(mayLeaveHome ? [home] : [])].filter(
+      ({ requests, waits }) => waits > 0 || requests.first?.isBlocking === false,
+    );
+  }
+
+  #lose(connection: Connection, loss: Loss): void {
+    const { client } = connection;
+    if (connection.requests.length > 0) {
+      client.commandQueue.clear();
+      client.stream.removeAllListeners('data');
+      rejectUnrepeatable(this.#scheduler.recall(connection), connection, loss, this.#client.options);
+      this.#resumeSoon();
+    }
+    if (loss === 'silent') client.stream.destroy();
+    if (connection === this.#home) this.#isHomeUp = false;
+    else this.discovery.hurry();
+  }
+
+  /** Call before ioredis sends its queued commands. */
+  onHomeReady(): void {
+    this.#isHomeUp = true;
+    if (!this.#builder.isInTransaction) this.#ask();
+  }
+
+  onHomeClosed(): void {
+    const { discovery } = this;
+    const { commandQueue } = this.#client;
+    this.#isHomeUp = false;
+    this.#builder.flush();
+    this.#builder.reset();
+    discovery.invalidate();
+    // A proxy may have closed the connection because of the request, so ioredis must not repeat it.
+    for (let at = 0; at < commandQueue.length; at++) {
+      if (commandQueue.peekAt(at)?.command !== discovery.request) continue;
+      commandQueue.removeOne(at);
+      discovery.request?.reject(new Error('closed'));
+      discovery.isOffered = discovery.known !== undefined;
+    }
+    this.#releaseIfDrained();
+  }
+
+  onHomeReconnecting(): void {
+    const { known } = this.discovery;
+    if (known !== undefined && this.#mayMove) this.#links.openSpare(known.reply);
+  }
+
+  /** Calls `connect` once no link has commands in flight, with the address of a node that is up if one is known. */
+  whenDrained(connect: (endpoint: Endpoint | undefined) => void): void {
+    const start = (): void => connect(this.#mayMove ? this.#spare() : undefined);
+    if (this.#replies.isEmpty) start();
+    else this.#onDrained.push(start);
+  }
+
+  #spare(): Endpoint | undefined {
+    const links = this.#links.ready();
+    return links[Math.floor(Math.random() * links.length)]?.endpoint;
+  }
+
+  moveTo(endpoint: Endpoint): void {
+    this.#home.endpoint = endpoint;
+  }
+
+  close(): void {
+    this.discovery.invalidate();
+    this.#links.closeAll();
+    this.#watchdog.stop();
+  }
+
+  /** Leaves all commands to ioredis, whose offline queue and retry options then apply as in a plain client. */
+  #releaseIfDrained(): void {
+    if (this.#scheduler.inFlight > this.#home.requests.length) return;
+    const waiting = this.#scheduler.takeWaiting();
+    this.#scheduler = new Scheduler(this);
+    this.#home = new Connection(this.#client, this.#home.endpoint);
+    this.#pipeline = undefined;
+    this.#replies.release();
+    for (const command of waiting.flatMap(({ commands }) => commands)) {
+      if (command === this.discovery.request) command.reject(new Error('closed'));
+      else this.sendHome(command);
+    }
+    for (const start of this.#onDrained.splice(0)) start();
+  }
+}

@@ -1,0 +1,215 @@
+/** `cartwheel/ioredis` behaves as ioredis's plain client. */
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import anyTest, { type TestFn } from 'ava';
+import { Redis } from 'ioredis';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { clientTlsOptions, TestAuthority, tlsArgs } from '../certificates.js';
+import { READY_MS, TestCluster } from '../processes.js';
+import { connect, directShare, KEYS, keyAt, proxiesFor, untilDirect, VERSIONS } from './clients.js';
+
+const test = (anyTest as TestFn).serial;
+const authority = await TestAuthority.make();
+const [certificate, tlsPorts] = await Promise.all([authority.issue('node'), freePorts(3)]);
+const cluster = await TestCluster.start({
+  args: ['--keyspace', 'two: n=2 r=1 w=2', '--keyspace', 'weak: r=1 w=1'],
+  argsOf: (index) => tlsArgs(tlsPorts[index], authority, certificate),
+});
+const { ports } = cluster;
+const [port] = ports;
+
+anyTest.after.always(async () => {
+  await cluster.close();
+  authority.close();
+});
+
+for (const [version, Client] of VERSIONS) {
+  const tag = `v${version.at(-1)}`;
+
+  test(`${version}: commands go to their leaders, whatever places the keys`, async (t) => {
+    t.true((await directShare(connect(t, Redis, { port }), ports)) < 0.8, 'a plain client needs forwarding');
+    for (const keyPrefix of ['', 'é', '{tag}', '{other}', 'bull:mail:', 'bull:news:', 'two:', Buffer.from([0xff])])
+      await untilDirect(connect(t, Client, { port, keyPrefix: keyPrefix as string }), ports);
+    const copy = connect(t, Client, { port, enableAutoPipelining: true, lazyConnect: true }).duplicate({ db: 2 });
+    t.teardown(() => copy.disconnect());
+    await untilDirect(copy, ports);
+    await untilDirect(connect(t, Client, { port: tlsPorts[0], tls: clientTlsOptions(authority, certificate) }), ports);
+  });
+
+  test(`${version}: pipelines, transactions, scripts, databases and scans work across nodes`, async (t) => {
+    const client = connect(t, Client, { port });
+    const other = connect(t, Redis, { port, db: 3 });
+    const keys = await Promise.all(ports.map((each) => keyAt(each, `mix${tag}-`)));
+    const [a, b, c] = keys;
+    await untilDirect(client, ports);
+    const selected = await client.pipeline().set(b, 'zero').select(3).flushdb().get(b).exec();
+    t.deepEqual(selected?.at(-1), [null, null]);
+    await untilDirect(client, ports);
+    await client.del(KEYS);
+    const commands = [
+      ['set', a, 1],
+      ['hset', b, { f: 1 }],
+      ['incr', b],
+      ['multi'],
+      ['incr', c],
+      ['hgetall', b],
+      ['exec'],
+    ];
+    const replies = await client.pipeline(commands).exec();
+    t.regex(`${replies?.[2][0]}`, /WRONGTYPE/);
+    t.deepEqual(replies?.at(-1), [null, [1, { f: '1' }]]);
+    t.deepEqual(await other.mget(a, c), ['1', '1']);
+    t.deepEqual((await client.scanStream().toArray()).flat().sort(), keys.toSorted());
+
+    await client.watch(c);
+    await other.incr(c);
+    t.is(await client.multi().incr(c).exec(), null);
+    const inline = [client.multi({ pipeline: false }), client.incr(c), client.incr(a), client.exec()];
+    t.deepEqual(await Promise.all(inline), [
+      'OK',
+      'QUEUED',
+      'QUEUED',
+      [
+        [null, 3],
+        [null, 2],
+      ],
+    ]);
+    t.deepEqual(await Promise.all([client.set(c, 'x'), client.wait(2, 0)]), ['OK', 2]);
+    t.regex(
+      `${await sendCommand(ports[2], 'INFO', 'commandstats')}`,
+      /cmdstat_wait:/,
+      'WAIT reaches the connection that wrote',
+    );
+    client.defineCommand('incr', { numberOfKeys: 1, lua: "return redis.call('incr', KEYS[1])" });
+    await untilDirect(client, ports);
+    const last = [client.set(b, 'last'), client.del(c), client.quit()];
+    t.deepEqual(await Promise.all(last), ['OK', 1, 'OK']);
+    await t.throwsAsync(client.get(b), { message: 'Connection is closed.' });
+  });
+
+  test(`${version}: a client opens no link unless it may use one, and needs it`, async (t) => {
+    const { proxies, options } = await proxiesFor(t, ports);
+    await sendCommand(port, 'ACL', 'SETUSER', `late${tag}`, 'on', 'nopass', '~*', '+@all');
+    const brief = connect(t, Client, options);
+    await Promise.all(KEYS.slice(0, 5).map((key) => brief.get(key)));
+    const setups = [
+      ['DYNAMO', 'ORDER', 'FULL'],
+      ['CLIENT', 'TRACKING', 'ON'],
+      ['AUTH', `late${tag}`, 'any'],
+    ];
+    for (const [name, ...args] of setups) {
+      const client = connect(t, Client, options);
+      await client.call(name, args);
+      for (let round = 0; round < 5; round++) await directShare(client, ports);
+    }
+    const weak = connect(t, Client, { ...options, keyPrefix: 'weak:' });
+    for (let round = 0; round < 5; round++) await directShare(weak, ports);
+    t.deepEqual(
+      proxies.map(({ sourcePorts }) => sourcePorts.size),
+      [5, 0, 0],
+    );
+  });
+
+  test(`${version}: a restricted user gets the routes, and one who is denied them asks once`, async (t) => {
+    const rules = ['on', '>secret', '~counter*', '+@all', '-@dangerous', '+info'];
+    await sendCommand(port, 'ACL', 'SETUSER', `app${tag}`, ...rules);
+    await sendCommand(port, 'ACL', 'SETUSER', `denied${tag}`, ...rules, '-dynamo');
+    await sendCommand(port, 'ACL', 'LOG', 'RESET');
+    await untilDirect(connect(t, Client, { port, username: `app${tag}`, password: 'secret' }), ports);
+    for (let count = 0; count < 3; count++) {
+      const options = { port, username: `denied${tag}`, password: 'secret', reconnectOnError: () => t.fail() };
+      t.true((await directShare(connect(t, Client, options), ports)) < 0.8);
+    }
+    const log = (await sendCommand(port, 'ACL', 'LOG')) as unknown[][];
+    t.deepEqual(
+      log.map((entry) => entry[1]),
+      [1],
+    );
+  });
+
+  test(`${version}: an address that is silent, closed or of another node costs only a hop`, async (t) => {
+    const { proxies, options } = await proxiesFor(t, ports);
+    proxies[1].stall();
+    proxies[2].targetPort = ports[1];
+    let sentToWrongNode = '';
+    proxies[2].onRequest = (chunk) => {
+      sentToWrongNode += chunk;
+    };
+    const client = connect(t, Client, options);
+    await waitUntil('the link is tried again', READY_MS, async () => {
+      await directShare(client, ports);
+      return proxies[2].sourcePorts.size > 1 || 'not yet';
+    });
+    t.notRegex(sentToWrongNode, /incr/);
+    await proxies[2].close();
+    t.true((await directShare(client, ports)) < 0.8);
+  });
+
+  test(`${version}: a write on a broken link is repeated only if ioredis would repeat it`, async (t) => {
+    const key = await keyAt(ports[1], `lost${tag}-`);
+    const variants = [{}, { autoResendUnfulfilledCommands: false }, { retryStrategy: () => null }];
+    for (const [at, variant] of variants.entries()) {
+      const { proxies, options } = await proxiesFor(t, ports);
+      const client = connect(t, Client, { ...options, ...variant });
+      await client.set(key, 0);
+      await untilDirect(client, ports);
+      proxies[1].onRequest = () => {
+        proxies[1].stall();
+        proxies[1].cut();
+      };
+      const [write, read] = await Promise.allSettled([client.incr(key), client.get(key)]);
+      t.regex(write.status === 'fulfilled' ? `${write.value}` : write.reason.message, at === 0 ? /^1$/ : /^INDOUBT/);
+      t.deepEqual(read, { status: 'fulfilled', value: at === 0 ? '1' : '0' });
+    }
+  });
+
+  for (const [at, name] of ['home', 'link'].entries()) {
+    anyTest(`${version}: if a ${name} falls silent, reads move on and no write is repeated`, async (t) => {
+      const key = await keyAt(ports[at], `silent${tag}-`);
+      const { proxies, options } = await proxiesFor(t, ports);
+      const client = connect(t, Client, options);
+      await waitUntil('both links carry commands', READY_MS, async () => {
+        await Promise.all(KEYS.map((each) => client.get(each)));
+        return proxies.every(({ forwardedBytes }) => forwardedBytes > 10_000) || 'not yet';
+      });
+      proxies[at].stall();
+      const [write, read] = [client.incr(key), client.get(key)];
+      await t.throwsAsync(write, { message: /^INDOUBT/ });
+      t.is(await read, null);
+      t.is(await client.incr(key), 1);
+    });
+  }
+
+  anyTest(`${version}: a write survives a short silence of its link`, async (t) => {
+    const key = await keyAt(ports[1], `slow${tag}-`);
+    const { proxies, options } = await proxiesFor(t, ports);
+    const client = connect(t, Client, options);
+    await waitUntil('the link carries commands', READY_MS, async () => {
+      await Promise.all(KEYS.map((each) => client.get(each)));
+      return proxies[1].forwardedBytes > 10_000 || 'not yet';
+    });
+    proxies[1].stall();
+    const write = client.incr(key);
+    await waitUntil('the node is probed', READY_MS, async () => proxies[1].sourcePorts.size > 1 || 'not yet');
+    proxies[1].resume();
+    t.is(await write, 1);
+  });
+
+  test(`${version}: another server gets only the commands of a plain client`, async (t) => {
+    let received = '';
+    const server = createServer((socket) =>
+      socket.on('data', (chunk) => {
+        received += chunk;
+        for (const [, name] of `${chunk}`.matchAll(/\*\d+\r\n\$\d+\r\n(\w+)/g))
+          socket.write(name === 'info' ? '$19\r\nredis_version:8.0.0\r\n' : '+OK\r\n');
+      }),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    t.teardown(() => void server.close());
+    const client = connect(t, Client, { port: (server.address() as AddressInfo).port });
+    for (const key of KEYS) await client.get(key);
+    t.notRegex(received, /dynamo/i);
+  });
+}
