@@ -6,12 +6,17 @@ import type { Request } from './request.js';
 /** The error of the option `commandTimeout`. The command is still in flight afterwards. */
 const TIMED_OUT = 'Command timed out';
 
-interface Reply {
-  readonly command: Command;
+/** A class, because V8 can allocate an object literal in old space, where it would keep its command alive. */
+class Reply {
   readonly resolve: Command['resolve'];
   readonly reject: Command['reject'];
-  state: 'open' | 'resolved' | 'rejected' | 'released';
-  value: unknown;
+  state: 'open' | 'resolved' | 'rejected' | 'released' = 'open';
+  value: unknown = undefined;
+
+  constructor(readonly command: Command) {
+    this.resolve = command.resolve;
+    this.reject = command.reject;
+  }
 }
 
 export class ReplyOrder {
@@ -26,16 +31,19 @@ export class ReplyOrder {
 
   /** Intercepts the outcome of the command. */
   expect(command: Command, request: Request): void {
-    const reply: Reply = { command, resolve: command.resolve, reject: command.reject, state: 'open', value: undefined };
+    const reply = new Reply(command);
     this.#replies.push(reply);
-    command.resolve = (value) => {
+    // V8 also allocates a function in old space if it is assigned directly to a property.
+    const resolve = (value: unknown): void => {
       if (reply.state === 'open') this.#settle(reply, request, 'resolved', value);
       else if (reply.state === 'released') deliver(reply, 'resolved', value);
     };
-    command.reject = (error) => {
+    const reject = (error: Error): void => {
       if (reply.state === 'released' || error.message === TIMED_OUT) deliver(reply, 'rejected', error);
       else if (reply.state === 'open') this.#settle(reply, request, 'rejected', error);
     };
+    command.resolve = resolve;
+    command.reject = reject;
   }
 
   /** Delivers the replies that have arrived, and stops intercepting the others. */

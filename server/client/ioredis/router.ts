@@ -112,7 +112,8 @@ export class Router implements Transport {
 
   send({ commands, pipeline, isRead, isBlocking }: Request, lane: Connection): void {
     const { stream } = lane.client;
-    if ((pipeline !== undefined || this.#scheduler.isResuming) && stream.writableCorked === 0) {
+    // A busy connection gets one write per tick, which also lets the node batch the commands.
+    if ((pipeline !== undefined || lane.requests.length > 1) && stream.writableCorked === 0) {
       stream.cork();
       process.nextTick(() => stream.uncork());
     }

@@ -2,9 +2,13 @@
  * HOT PATH. Keeps the order of one connection (`server/docs/guarantees.md`) across several. A request is sent once each
  * request that it must follow has replied, or is in flight on the same connection, where the node orders the two. Pure.
  */
+import { SLOT_COUNT } from '../../../cluster/ring/slots.js';
 import { PASSED_MAX } from './limits.js';
 import { Queue } from './queue.js';
 import { BARRIER, type Lane, type Rank, type Request, UNORDERED } from './request.js';
+
+/** Eight neighbouring slots have the same leader, unless there are over 2,048 partitions. */
+const RANGE_BITS = 3;
 
 export interface Transport {
   /** Where the request should run. Undefined if nothing can be sent now. */
@@ -29,18 +33,17 @@ export class Scheduler {
   readonly #classes = [new Queue<Request>(), new Queue<Request>(), new Queue<Request>()];
   readonly #counts = [0, 0, 0, 0];
   #inFlight = 0;
-  /** All requests in flight on one slot use the same lane, and so do all barriers. */
-  readonly #lastOnSlot = new Map<number, Request>();
+  /**
+   * All requests in flight on one range of slots use the same lane, and so do all barriers. This is no `Map`, whose
+   * discarded tables would keep finished requests alive.
+   */
+  readonly #lastInRange = new Array<Request | undefined>(SLOT_COUNT >> RANGE_BITS).fill(undefined);
   #lastBarrier: Request | undefined;
   #submitted = 0;
   /** Advances with every reply. */
   #round = 0;
 
   constructor(private readonly transport: Transport) {}
-
-  get isResuming(): boolean {
-    return this.#isResuming;
-  }
 
   get inFlight(): number {
     return this.#inFlight;
@@ -121,7 +124,7 @@ export class Scheduler {
     if (wanted === undefined) return undefined;
     let before = this.#lastBarrier;
     for (const slot of request.slots) {
-      const last = this.#lastOnSlot.get(slot);
+      const last = this.#lastInRange[slot >> RANGE_BITS];
       if (last !== undefined && before !== undefined && last.lane !== before.lane) return undefined;
       before ??= last;
     }
@@ -146,7 +149,7 @@ export class Scheduler {
     request.round = this.#round;
     lane.requests.push(request);
     this.#count(request, lane, 1);
-    for (const slot of request.slots) this.#lastOnSlot.set(slot, request);
+    for (const slot of request.slots) this.#lastInRange[slot >> RANGE_BITS] = request;
     if (request.rank === BARRIER) this.#lastBarrier = request;
     this.transport.send(request, lane);
   }
@@ -154,7 +157,8 @@ export class Scheduler {
   #land(request: Request): void {
     if (request.lane !== undefined) this.#count(request, request.lane, -1);
     request.lane = undefined;
-    for (const slot of request.slots) if (this.#lastOnSlot.get(slot) === request) this.#lastOnSlot.delete(slot);
+    for (const slot of request.slots)
+      if (this.#lastInRange[slot >> RANGE_BITS] === request) this.#lastInRange[slot >> RANGE_BITS] = undefined;
     if (this.#lastBarrier === request) this.#lastBarrier = undefined;
   }
 
