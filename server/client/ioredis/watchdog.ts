@@ -52,7 +52,7 @@ export class Watchdog {
     const probe = new this.Plain({ ...PROBE_OPTIONS, ...connection.endpoint, tls, family });
     this.#probes.set(connection, probe);
     connection.silentTicks = SILENT_TICKS + 1;
-    // Even a refusal is a sign of life: that machine will also reset the connection if its node is gone.
+    // Even a refusal counts as a response: that machine will also reset the connection if its node is gone.
     let isUnreachable = false;
     const onResponse = ({ code = '' }: NodeJS.ErrnoException): void => {
       isUnreachable ||= UNREACHABLE.includes(code);
