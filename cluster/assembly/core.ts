@@ -36,9 +36,11 @@ import { InboundRequests } from '../routing/inbound-requests.js';
 import { OpenRequests } from '../routing/open-requests.js';
 import { PopGate } from '../routing/pop-gate.js';
 import { PutReceipts } from '../routing/put-receipts.js';
+import { ReadBatcher } from '../routing/read-batcher.js';
 import { RequestBatcher } from '../routing/request-batcher.js';
 import { serveExpiryReads } from '../routing/serve-expiry.js';
 import { type ProgramDecoder, servePrograms } from '../routing/serve-programs.js';
+import { serveReads } from '../routing/serve-reads.js';
 import type { SessionDependencies } from '../routing/session.js';
 import { Session } from '../routing/session.js';
 import { Preloader } from '../services/preloading/preloader.js';
@@ -123,6 +125,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
       table,
       forwarding,
       deferredReplies,
+      readBatcher: new ReadBatcher(quorum, forwarding, options.features),
       receipts,
       putReceipts: new PutReceipts(self, receipts, options.notices),
       openRequests,
@@ -176,6 +179,7 @@ export class Core<S extends StrictKeys = StrictKeys> {
       QUERY_KIND.programs,
       servePrograms(this.routing, (request) => this.decodeProgram?.(request)),
     );
+    queries.on(QUERY_KIND.reads, serveReads(this.routing));
     queries.on(QUERY_KIND.expiryRead, serveExpiryReads(this.routing));
     queries.on(QUERY_KIND.rows, rowsQueryHandler(this.#deps));
     queries.on(

@@ -8,6 +8,7 @@ import type { DeferredReplies } from './deferred-replies.js';
 import type { OpenRequests } from './open-requests.js';
 import type { PopGate } from './pop-gate.js';
 import type { PutReceipts } from './put-receipts.js';
+import type { ReadBatcher } from './read-batcher.js';
 
 /** Deadline settings and sender identity for forwarded requests. */
 export interface Forwarding {
@@ -27,6 +28,7 @@ export interface RoutingDependencies {
   readonly table: LockTable;
   readonly forwarding: Forwarding;
   readonly deferredReplies: DeferredReplies;
+  readonly readBatcher: ReadBatcher;
   readonly receipts: Receipts;
   readonly putReceipts: PutReceipts;
   readonly openRequests: OpenRequests;

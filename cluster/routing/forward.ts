@@ -52,7 +52,7 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
     const { quorum } = this.node;
     const faster = this.#tried.length === 0 ? fasterPrimary(quorum, this.address) : undefined;
     if (faster !== undefined && !this.onlyReads) quorum.counters.hedged_puts++;
-    const target = faster ?? this.#next();
+    const target = faster ?? this.#leaseHolder() ?? this.#next();
     if (target === undefined) this.fail();
     else this.#runAt(target);
   }
@@ -111,6 +111,17 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
     this.#done(reply);
   }
 
+  /** A get goes to the partition's leader first, which may hold a lease. */
+  #leaseHolder(): Target | undefined {
+    const { quorum } = this.node;
+    if (!this.onlyReads || this.#tried.length > 0 || !anyPrimaryMayCoordinate(quorum, this.address)) return undefined;
+    const leader = quorum.leaders.leaderOf(placementOf(quorum, this.address));
+    const peer = leader?.peer;
+    return peer?.reachable() === true && peer.expectedUs(quorum.world.clock.monotonicUs()) < LATE_MIN_US
+      ? leader
+      : undefined;
+  }
+
   /**
    * Returns the next coordinator to try. After a stall, all candidates may have declined the request as expired, so
    * they are retried.
@@ -130,7 +141,7 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
   }
 
   #send(peer: Peer): void {
-    const { forwarding, quorum } = this.node;
+    const { forwarding, quorum, readBatcher } = this.node;
     const { counters, hedges, routes, world } = quorum;
     const mayHedge = anyPrimaryMayCoordinate(quorum, this.address);
     counters.forwarded++;
@@ -143,9 +154,12 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
       const delayMs = Math.ceil(hedges.delayUs(peer, nowUs) / 1000);
       this.withinMs = Math.min(Math.max(delayMs, PUT_DEADLINE_MS_MIN), forwarding.withinMs);
     }
-    const stamp = encodeStamp({ process: forwarding.process, sentUs: nowUs, withinMs: this.withinMs });
     this.#inFlight++;
-    peer.forward(this, encodeRequest(this.#request, routes.partitionCount, stamp));
+    if (this.onlyReads) readBatcher.send(this, peer);
+    else {
+      const stamp = encodeStamp({ process: forwarding.process, sentUs: nowUs, withinMs: this.withinMs });
+      peer.forward(this, encodeRequest(this.#request, routes.partitionCount, stamp));
+    }
     // Allow twice the hedging delay, because the coordinator must itself wait for a replica.
     if (mayHedge && this.onlyReads && this.#inFlight === 1) hedges.add(this, peer, nowUs, hedges.delayUs(peer, nowUs));
   }

@@ -26,6 +26,8 @@ export const LAST_WRITES_MAX = 32;
  */
 export const FRAME_REQUESTS_MAX = 512;
 export const FRAME_BYTES_FULL = 64 * 1024;
+/** Values that would make the response to several reads longer are fetched one by one. */
+export const READS_RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
 /** Maximum requests in flight per key. With two, one can be in transit while the leader runs the other. */
 export const REQUESTS_IN_FLIGHT_MAX = 2;
 /** Maximum increments combined into one update. They fail together. */

@@ -54,6 +54,8 @@ export const QUERY_KIND = {
   lease: 52,
   recall: 53,
   expiryReferral: 54,
+  reads: 62,
+  shardChannels: 63,
 } as const;
 
 /**

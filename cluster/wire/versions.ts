@@ -34,6 +34,10 @@ export const FEATURE_VERSIONS = {
   reapingHolds: 17,
   /** A leader answers reads alone while the other primaries grant it a lease. */
   leases: 17,
+  /** Plain reads for one coordinator share a request and its response. */
+  batchedReads: 17,
+  /** Subscriptions to a shard channel are registered at its home, instead of being announced to all nodes. */
+  shardHomes: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

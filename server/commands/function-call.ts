@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { binaryText, bytesOfText, partOf } from '../../cluster/bytes/short-bytes.js';
 import type { CommandRequest } from '../../cluster/collections/key-command.js';
+import { keyStateOf } from '../../cluster/collections/key-state.js';
 import type { PopTurn } from '../../cluster/collections/pop-turn.js';
 import type { CommandDone, Keys, LargeRead } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
@@ -17,7 +18,9 @@ import type { RespVersion } from '../protocol/resp/reply-buffer.js';
 import type { CommandRow } from './command.js';
 import { CommandError } from './command-error.js';
 import { errorOf } from './errors.js';
+import { runOnObject } from './on-key.js';
 import { type Steps, waitFor } from './program.js';
+import type { Server } from './server.js';
 
 const ERROR = 45; // ASCII '-'
 const CARRIAGE_RETURN = 13;
@@ -78,6 +81,43 @@ export function callAll(
         if (--pending === 0) done(undefined, results);
       });
     }
+  });
+}
+
+/**
+ * Like `callAll`, for one read-only call on many keys. Outside a transaction, the keys are read together, and only large
+ * collections need a job at their leader.
+ */
+export function readAll(
+  server: Server,
+  keys: Keys,
+  addresses: readonly Address[],
+  call: FunctionCall,
+  resp: RespVersion,
+): Steps<(Buffer | CommandError)[]> {
+  if (keys.missing !== undefined)
+    return callAll(
+      keys,
+      addresses.map((address) => [address, call]),
+      resp,
+      SHARED_READ,
+    );
+  return waitFor((done) => {
+    const results: (Buffer | CommandError)[] = [];
+    let pending = addresses.length;
+    keys.getMany(addresses, (index, readFailure, object) => {
+      const end = (failure: Failure | undefined, reply: Buffer): void => {
+        results[index] = resultOf(failure, reply);
+        if (--pending === 0) done(undefined, results);
+      };
+      if (readFailure !== undefined) return end(readFailure, NO_REPLY);
+      const address = addresses[index];
+      const request = requestOf(address, call, resp);
+      const held = keyStateOf(server.node, address, object ?? null, keys.nowMs());
+      const reply = runOnObject(server, address, object, held, call[0], request);
+      if (reply === undefined) send(keys, address, request, { isContinuation: true, isShared: true }, end);
+      else end(undefined, Buffer.from(reply));
+    });
   });
 }
 

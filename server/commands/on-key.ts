@@ -7,6 +7,7 @@ import { NO_DOTS } from '../../cluster/collections/rollback-log.js';
 import type { Keys, LargeRead } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
+import type { ObjectBytes } from '../../cluster/versioning/codec.js';
 import { someHistory } from '../../cluster/versioning/encoded.js';
 import { LARGE } from '../../cluster/versioning/kinds.js';
 import { refersToRows } from '../../cluster/versioning/merging/history.js';
@@ -112,25 +113,37 @@ function readHandler(called: NamedFunction, isShared: boolean): Handler {
       if (replyIfFailed(server, slot, failure)) return;
       const held = keyStateOf(server.node, address, object ?? null, job.nowMs());
       server.statistics.countLookup(held.newest !== undefined);
-      if (held.newest?.kind === LARGE || (object !== undefined && someHistory(object, refersToRows)))
-        return runAtLeader(server, slot, keys, address, request, { isContinuation: true, isShared });
-      const { random } = server;
-      // Spreading the object is slow.
-      const { nextDot, revision } = NO_DOTS;
-      const context = {
-        nextDot,
-        revision,
-        nowMs: held.nowMs,
-        random,
-        position: 0,
-        valueBytesMax: server.config.valueMaxLen,
-        isManyRows: false,
-      };
-      const response = server.node.oneRows.read(address, object, held, called.type, (live) => {
-        const started = request.run(live, context);
-        return Buffer.isBuffer(started) ? started : runToCompletion(started);
-      });
-      reply(server, slot, undefined, response);
+      const response = runOnObject(server, address, object, held, called, request);
+      if (response === undefined) runAtLeader(server, slot, keys, address, request, { isContinuation: true, isShared });
+      else reply(server, slot, undefined, response);
     });
   };
+}
+
+/** Runs a read-only function on the result of a quorum read. Returns undefined if it must continue at the leader. */
+export function runOnObject(
+  server: Server,
+  address: Address,
+  object: ObjectBytes | undefined,
+  held: ReturnType<typeof keyStateOf>,
+  called: NamedFunction,
+  request: KeyRequest,
+): Buffer | undefined {
+  if (held.newest?.kind === LARGE || (object !== undefined && someHistory(object, refersToRows))) return undefined;
+  const { random } = server;
+  // Spreading the object is slow.
+  const { nextDot, revision } = NO_DOTS;
+  const context = {
+    nextDot,
+    revision,
+    nowMs: held.nowMs,
+    random,
+    position: 0,
+    valueBytesMax: server.config.valueMaxLen,
+    isManyRows: false,
+  };
+  return server.node.oneRows.read(address, object, held, called.type, (live) => {
+    const started = request.run(live, context);
+    return Buffer.isBuffer(started) ? started : runToCompletion(started);
+  });
 }

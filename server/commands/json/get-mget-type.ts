@@ -12,7 +12,7 @@ import { keysAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { CommandError, wrongArity } from '../command-error.js';
-import { callAll, type FunctionCall, SHARED_READ } from '../function-call.js';
+import { type FunctionCall, readAll } from '../function-call.js';
 import { runDirectly } from '../program.js';
 import { double, encoded, type Reply, simple } from '../reply.js';
 import { keyedSubcommand } from '../streams/keyed-subcommand.js';
@@ -74,9 +74,9 @@ const GET_ONE = namedFunction('json.mget', getOne);
 /** A key of another type, one without the legacy path, and an invalid path give nil. */
 const mget: Handler = (call) => {
   const request: FunctionCall = [GET_ONE, call.args[call.args.length - 1]];
-  const calls = keysAt(call, 1, -1).map((address) => [address, request] as const);
+  const addresses = keysAt(call, 1, -1);
   runDirectly(call, function* (keys) {
-    return (yield* callAll(keys, calls, call.slot.out.resp, SHARED_READ)).map((reply) => {
+    return (yield* readAll(call.server, keys, addresses, request, call.slot.out.resp)).map((reply) => {
       if (!(reply instanceof CommandError)) return encoded(reply);
       if (reply.text === NO_PATH || reply.text.startsWith('WRONGTYPE')) return undefined;
       throw reply;

@@ -52,6 +52,25 @@ function readType(
     );
 }
 
+/** Like `readType`. Outside a transaction, the keys share their requests to other nodes. */
+function readTypes(
+  server: Server,
+  keys: Keys,
+  addresses: readonly Address[],
+  done: (index: number, failure?: Failure, type?: string) => void,
+): void {
+  if (keys.missing !== undefined) {
+    for (const [index, address] of addresses.entries())
+      readType(server, keys, address, (failure, type) => done(index, failure, type));
+    return;
+  }
+  keys.getMany(addresses, (index, failure, object) => {
+    const type = visibleType(server, addresses[index], object, keys.nowMs());
+    if (failure === undefined) server.statistics.countLookup(type !== undefined);
+    done(index, failure, type);
+  });
+}
+
 const exists: Handler = (call) => {
   const { server, job, args } = call;
   if (args.length === 2) {
@@ -66,8 +85,9 @@ const exists: Handler = (call) => {
     args.length - 1,
     (types) => types.filter((type) => type !== undefined).length,
   );
-  gather.send((at) => {
-    readType(server, keys, keys.addressOf(db, args[at + 1]), (failure, type) => gather.arrived(at, failure, type));
+  gather.sendRanges((from, end) => {
+    const addresses = args.slice(from + 1, end + 1).map((key) => keys.addressOf(db, key));
+    readTypes(server, keys, addresses, (index, failure, type) => gather.arrived(from + index, failure, type));
   });
 };
 
