@@ -40,8 +40,12 @@ export function trackFieldDeadlines(
   routing.expiryReads.onRead = new FieldDeadlines(timers, () => clock.nowMs() - clock.skewMs, tracking).noteRead;
 }
 
-export function assemblePubSub({ peers, queries, world }: NodeBase, { routing }: Core): ClusterPubSub {
-  const pubSub = new ClusterPubSub(world.timers, peers, routing.forwarding.process);
+export function assemblePubSub(base: NodeBase, { routing }: Core): ClusterPubSub {
+  const { membership, peers, queries, upgrade, world } = base;
+  const { process } = routing.forwarding;
+  const ring = () => membership.ring();
+  const pubSub = new ClusterPubSub({ world, peers, features: upgrade, self: membership.self.id, process, ring });
+  queries.on(QUERY_KIND.shardChannels, pubSub.shards.answer);
   queries.on(QUERY_KIND.messages, pubSub.answer);
   return pubSub;
 }

@@ -122,9 +122,12 @@ export interface Keys {
   requireOwnBatch(): boolean;
   /**
    * In a transaction: ends this run, which is rolled back. The job keeps its place in its client's order, and reruns
-   * after `fetch`, during which it holds no locks. `fetch` must not reject, and may be skipped.
+   * after `fetch`, during which it holds no locks. `fetch` must not reject, and may be skipped. With `finishesRun`, the
+   * run first continues to its end, so that one `fetch` can get all that it lacks.
    */
-  rerunAfter?(fetch: () => Promise<unknown>): void;
+  rerunAfter?(fetch: () => Promise<unknown>, finishesRun?: boolean): void;
+  /** In a transaction: an object that is the same in all runs of its job. */
+  readonly runsOf?: object | undefined;
   /** Whether a script that finds a key or elements missing in its next command should use `fetchMissing`. */
   readonly mayWait?: boolean;
   /**

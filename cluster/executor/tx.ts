@@ -98,6 +98,7 @@ export class Tx implements Keys {
   lastSlot: Slot | undefined;
   /** The slots that a program has accessed. */
   readonly used: Slot[] = [];
+  readonly runsOf: object;
   readonly #batch: Batch;
   readonly #isSingleKey: boolean;
   readonly #isAlone: boolean;
@@ -120,6 +121,7 @@ export class Tx implements Keys {
     job: { readonly address: Address | undefined; readonly outdatedRuns: number },
     isAlone: boolean,
   ) {
+    this.runsOf = job;
     this.#batch = batch;
     this.#isSingleKey = job.address !== undefined;
     this.#isAlone = isAlone;
@@ -146,6 +148,7 @@ export class Tx implements Keys {
   }
 
   end(): void {
+    if (this.fetch !== undefined) this.rerunAfter(this.fetch);
     this.hasEnded = true;
     this.onEnd?.();
   }
@@ -160,10 +163,10 @@ export class Tx implements Keys {
     return this.#isAlone;
   }
 
-  rerunAfter(fetch: () => Promise<unknown>): void {
+  rerunAfter(fetch: () => Promise<unknown>, finishesRun = false): void {
     if (this.isStuck) return;
     this.fetch = fetch;
-    this.isStuck = this.needsOwnBatch = true;
+    if (!finishesRun) this.isStuck = this.needsOwnBatch = true;
   }
 
   /**

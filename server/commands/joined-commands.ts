@@ -12,7 +12,7 @@ import { type ForwardedJob, type Request, sendReply } from './forwarding/forward
 import { isScript } from './forwarding/job-forwarding.js';
 import { runRequests } from './forwarding/run-requests.js';
 import { ScriptRecord } from './forwarding/script-record.js';
-import { outboxSender } from './pubsub/publish.js';
+import { afterLookups, outboxSender } from './pubsub/publish.js';
 
 export interface Admitted extends Request {
   readonly call: Call;
@@ -34,7 +34,7 @@ export function runJoined(
     const caller = new Caller(job.nested('transaction', within, outbox));
     runRequests({ server, connection, caller, resp, replied: (reply) => replies.push(reply) }, admitted, end);
   };
-  const done = (failure: Failure | undefined): void => {
+  const ended = (failure: Failure | undefined): void => {
     const result = forwarded?.result;
     send(failure === undefined ? (result?.outbox ?? outbox) : []);
     for (const [at, { slot: each }] of admitted.map((request) => request.call).entries()) {
@@ -48,5 +48,6 @@ export function runJoined(
     }
     for (const reply of replies) reply.clear();
   };
+  const done = afterLookups(admitted[0].call, () => forwarded?.result?.outbox ?? outbox, ended);
   connection.clusterSession.transact(wanted, run, done, false, forwarded);
 }

@@ -4,16 +4,31 @@ import { MalformedFields } from '../../bytes/byte-fields.js';
 import { readU32, writeU32 } from '../../bytes/words.js';
 import type { PeerSet } from '../../membership/peers.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import type { NodeId } from '../../ring/ring.js';
+import type { World } from '../../ports/world.js';
+import type { NodeId, Ring } from '../../ring/ring.js';
 import { RECOVERY_DETECTION_MS } from '../../wire/limits.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
+import type { Features } from '../../wire/versions.js';
 import { RETRY_MS } from './limits.js';
 import { GREETING, readMessage } from './message.js';
 import { Neighbour } from './neighbour.js';
+import { NO_AUDIENCE } from './shards/audiences.js';
+import { Homes } from './shards/homes.js';
+import { ShardChannels } from './shards/shard-channels.js';
 import { SubscriptionAnnouncer } from './subscription-announcer.js';
-import type { ChannelKind, Compile, Topic, TopicCount, TopicCounts, TopicKind } from './topics.js';
+import {
+  type Audience,
+  type ChannelKind,
+  type Compile,
+  hasHome,
+  isInternalTopic,
+  type Topic,
+  type TopicCount,
+  type TopicCounts,
+  type TopicKind,
+} from './topics.js';
 
 const REJECTED = Buffer.alloc(0);
 const DONE = Buffer.of(0);
@@ -38,10 +53,22 @@ const NO_SUBSCRIBERS: LocalSubscribers = {
   compile: () => () => false,
 };
 
+export interface PubSubDependencies {
+  readonly world: Pick<World, 'clock' | 'timers'>;
+  readonly peers: PeerSet;
+  readonly features: Features;
+  readonly self: NodeId;
+  /** Identifies this node's incarnation. */
+  readonly process: number;
+  ring(): Ring;
+}
+
 export class ClusterPubSub {
+  readonly shards: ShardChannels;
   /** Set while this site has links. `message` is valid only during the call. */
   toOtherSites: ((kind: ChannelKind, channel: string, message: Buffer) => void) | undefined;
   readonly #timers: Timers;
+  readonly #features: Features;
   readonly #process: number;
   readonly #announcer: SubscriptionAnnouncer;
   readonly #neighbours = new Map<NodeId, Neighbour>();
@@ -54,15 +81,28 @@ export class ClusterPubSub {
   #subscribers = NO_SUBSCRIBERS;
   #onUpdate: () => void = () => undefined;
 
-  /** `process` identifies this node's incarnation. */
-  constructor(timers: Timers, peers: PeerSet, process: number) {
-    this.#timers = timers;
+  constructor({ world, peers, features, self, process, ring }: PubSubDependencies) {
+    this.#timers = world.timers;
+    this.#features = features;
     this.#process = process;
-    this.#announcer = new SubscriptionAnnouncer(timers, this.#process, () => this.#subscribers.topics());
+    this.#announcer = new SubscriptionAnnouncer(
+      world.timers,
+      process,
+      () => this.#topicsWhere((topic) => this.shards.registrar.epoch === 0 || !hasHome(topic)),
+      () => this.shards.registrar.epoch,
+    );
+    this.shards = new ShardChannels(world, new Homes(self, ring, this.#neighbours), {
+      process,
+      counts: () => this.#topicsWhere(hasHome),
+      countOf: (channel) => this.#subscribers.receivers('shard', channel),
+      announce: (done) => this.#announcer.announceEpoch(done),
+    });
     peers.onAdded((peer) => this.#add(peer));
     peers.onRemoved((peer) => {
       this.#announcer.removePeer(peer);
       if (this.#neighbours.get(peer.id)?.peer === peer) this.#neighbours.delete(peer.id);
+      if (peers.get(peer.id) === undefined) this.shards.registry.remove(peer.id);
+      this.shards.linkChanged();
       this.#resumePublishers();
     });
   }
@@ -85,7 +125,7 @@ export class ClusterPubSub {
 
   /** Announces new subscriber counts to the peers. Calls `done` once they will route matching messages to this node. */
   changed(topics: readonly TopicCount[], done: () => void = () => undefined): void {
-    this.#announcer.change(topics, () => {
+    this.#propagate(topics, () => {
       if (this.#starting === undefined) done();
       else this.#unconfirmed.push(done);
     });
@@ -93,26 +133,73 @@ export class ClusterPubSub {
 
   /** Announces lower subscriber counts. Calls `done` once the reachable peers have them. */
   withdrawn(topics: readonly TopicCount[], done: () => void): void {
-    this.#announcer.change(topics, done);
+    this.#propagate(topics, done);
   }
 
-  /** HOT PATH. Sends a message to its subscribers on all nodes. Returns the number of deliveries. */
-  publish(kind: ChannelKind, channel: string, message: Buffer): number {
+  #propagate(topics: readonly TopicCount[], done: () => void): void {
+    const registered = this.#neighbours.size > 0 && this.#features.has('shardHomes') ? topics.filter(hasHome) : [];
+    if (registered.length === 0) {
+      this.#announcer.change(topics, done);
+      return;
+    }
+    let pending = 2;
+    const ended = (): void => void (--pending === 0 && done());
+    this.shards.registrar.change(registered, ended);
+    const announced = topics.filter((topic) => !hasHome(topic));
+    this.#announcer.change(announced, ended);
+  }
+
+  *#topicsWhere(isWanted: (topic: Topic) => boolean): Generator<TopicCount, void> {
+    for (const topic of this.#subscribers.topics()) if (isWanted(topic)) yield topic;
+  }
+
+  /**
+   * HOT PATH. Sends a message to its subscribers on all nodes. Returns the number of deliveries. If the audience of a
+   * shard channel is neither known nor `found`, the message goes to all nodes, and the number may be too low.
+   */
+  publish(kind: ChannelKind, channel: string, message: Buffer, found?: Audience): number {
     this.toOtherSites?.(kind, channel, message);
-    return this.publishInSite(kind, channel, message);
+    return this.publishInSite(kind, channel, message, found);
   }
 
-  publishInSite(kind: ChannelKind, channel: string, message: Buffer): number {
+  publishInSite(kind: ChannelKind, channel: string, message: Buffer, found?: Audience): number {
+    const audience = kind === 'shard' && !isInternalTopic(channel) ? this.#audienceOf(channel, found) : undefined;
     let receivers = this.#subscribers.deliver(kind, channel, message);
-    for (const neighbour of this.#neighbours.values()) receivers += neighbour.publish(kind, channel, message);
+    for (const neighbour of this.#neighbours.values()) receivers += neighbour.publish(kind, channel, message, audience);
     return receivers;
   }
 
-  /** Returns the count that `publish` would, without sending anything. */
-  receivers(kind: ChannelKind, channel: string): number {
-    let receivers = this.#subscribers.receivers(kind, channel);
-    for (const topics of this.#remoteTopics()) receivers += topics.receivers(kind, channel);
+  #audienceOf(channel: string, found: Audience | undefined): Audience {
+    const { audiences } = this.shards;
+    const audience = audiences.known(channel) ?? found;
+    if (audience === undefined) void audiences.find(channel);
+    return audience ?? NO_AUDIENCE;
+  }
+
+  /** Returns the count that `publish` would for a plain channel, without sending anything. */
+  receivers(channel: string): number {
+    let receivers = this.#subscribers.receivers('channel', channel);
+    for (const topics of this.#remoteTopics()) receivers += topics.receivers('channel', channel);
     return receivers;
+  }
+
+  /** How many clients of other nodes have subscribed to a shard channel, or undefined if that needs a lookup. */
+  knownShardCount(channel: string): number | undefined {
+    if (isInternalTopic(channel)) return this.remoteCount({ kind: 'shard', name: channel });
+    const audience = this.shards.audiences.known(channel);
+    return audience && this.#sizeOf(channel, audience);
+  }
+
+  async findShardCount(channel: string): Promise<number> {
+    return this.#sizeOf(channel, await this.shards.audiences.find(channel));
+  }
+
+  #sizeOf(channel: string, audience: Audience): number {
+    let sum = 0;
+    for (const neighbour of this.#neighbours.values()) {
+      if (neighbour.peer.reachable()) sum += neighbour.receivers('shard', channel, audience);
+    }
+    return sum;
   }
 
   /** Whether any peer's outbox is full, in which case publishers should wait. */
@@ -127,7 +214,7 @@ export class ClusterPubSub {
     else publish();
   }
 
-  /** How many clients of other nodes have subscribed to a topic. */
+  /** How many clients of other nodes have subscribed to a topic that has no home. */
   remoteCount(topic: Topic): number {
     let sum = 0;
     for (const topics of this.#remoteTopics()) sum += topics.count(topic);
@@ -157,6 +244,7 @@ export class ClusterPubSub {
         return answer(this.#greetingResponse());
       }
       if (message !== 'messages') {
+        if (message.part === 'first' || (message.epoch ?? 0) !== neighbour?.epoch) this.shards.audiences.reset();
         neighbour?.applyUpdate(message);
         this.#onUpdate();
       }
@@ -170,6 +258,7 @@ export class ClusterPubSub {
 
   stop(): void {
     this.#announcer.stop();
+    this.shards.stop();
     this.#endStart();
   }
 
@@ -189,6 +278,7 @@ export class ClusterPubSub {
     this.#neighbours.set(peer.id, neighbour);
     peer.onReachableChange((reachable) => {
       neighbour.setIncarnation(undefined);
+      this.shards.linkChanged();
       if (!reachable) this.#announcer.removePeer(peer);
       else if (this.#subscribers !== NO_SUBSCRIBERS) this.#handshake(neighbour);
       this.#onUpdate();

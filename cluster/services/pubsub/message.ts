@@ -5,19 +5,20 @@
  *   update    u8 1 | process u32 | part u8 | (kind u8 | clients u32 | name length u32, name) × n     response: one byte
  *   greet     u8 2                                                                                  response: process u32
  *   publish   u8 3 | (kind u8 | channel length u32 | message length u32 | channel | message) × n     response: one byte
+ *   update    u8 4 | epoch u64, then as code 1, from a node that registers its shard channels
  * ```
  *
  * `process` identifies the node's incarnation. An empty response means that the request was rejected.
  */
 
 import { MalformedFields } from '../../bytes/byte-fields.js';
-import { decode, encode, enumOf, fieldsOf, prefixed, restOf, TEXT, U32 } from '../../bytes/codecs.js';
+import { decode, encode, enumOf, fieldsOf, prefixed, restOf, TEXT, U32, U64 } from '../../bytes/codecs.js';
 import { readU32, writeU32 } from '../../bytes/words.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { BATCH_BYTES_KEPT } from './limits.js';
 import { type ChannelKind, TOPIC_KINDS, type TopicCount } from './topics.js';
 
-const CODES = { update: 1, greet: 2, publish: 3 } as const;
+const CODES = { update: 1, greet: 2, publish: 3, updateInEpoch: 4 } as const;
 /**
  * Append-only. The parts `first` to `last` form a full snapshot. A `change` is an incremental update, sent during or
  * after the snapshot.
@@ -31,6 +32,8 @@ export type Part = (typeof PARTS)[number];
 
 /** A node's subscriber counts, by topic. */
 export interface SubscriptionUpdate {
+  /** Set if the node registers its shard channels at their homes. */
+  readonly epoch?: number;
   readonly process: number;
   readonly part: Part;
   readonly topics: readonly TopicCount[];
@@ -40,15 +43,18 @@ export interface SubscriptionUpdate {
 export type MessageHandler = (kind: ChannelKind, channel: string, message: Buffer) => void;
 
 const TOPIC = fieldsOf<TopicCount>({ kind: enumOf(TOPIC_KINDS), count: U32, name: TEXT });
-const UPDATE = prefixed(
-  CODES.update,
-  fieldsOf<SubscriptionUpdate>({ process: U32, part: enumOf(PARTS), topics: restOf(TOPIC) }),
+const FIELDS = { process: U32, part: enumOf(PARTS), topics: restOf(TOPIC) };
+const UPDATE = prefixed(CODES.update, fieldsOf<Omit<SubscriptionUpdate, 'epoch'>>(FIELDS));
+const UPDATE_IN_EPOCH = prefixed(
+  CODES.updateInEpoch,
+  fieldsOf<Required<SubscriptionUpdate>>({ epoch: U64, ...FIELDS }),
 );
 
 export const GREETING = Buffer.of(CODES.greet);
 
 export function encodeUpdate(update: SubscriptionUpdate): Buffer {
-  return encode(UPDATE, update);
+  const { epoch } = update;
+  return epoch ? encode(UPDATE_IN_EPOCH, { ...update, epoch }) : encode(UPDATE, update);
 }
 
 /**
@@ -62,7 +68,7 @@ export function readMessage(body: Buffer, onMessage: MessageHandler): Subscripti
     readBatch(body, onMessage);
     return 'messages';
   }
-  return decode(UPDATE, body);
+  return code === CODES.updateInEpoch ? decode(UPDATE_IN_EPOCH, body) : decode(UPDATE, body);
 }
 
 /** HOT PATH. */

@@ -10,7 +10,7 @@ import type { Timers } from '../../ports/timers.js';
 import type { Peer } from '../../wire/peer.js';
 import type { SubscriptionUpdate } from './message.js';
 import { Outbox } from './outbox.js';
-import { type ChannelKind, type Compile, TopicCounts } from './topics.js';
+import { type Audience, type ChannelKind, type Compile, hasHome, TopicCounts } from './topics.js';
 
 export class Neighbour {
   readonly peer: Peer;
@@ -20,6 +20,8 @@ export class Neighbour {
   readonly #compile: Compile;
   /** Subscriber counts reported by the peer. */
   topics: TopicCounts;
+  /** Nonzero if the peer registers its shard channels at their homes. `topics` then lacks them. */
+  epoch = 0;
   /** The peer incarnation that reported `topics`, and whether its snapshot is complete. */
   #updatedBy: number | undefined;
   #isComplete = false;
@@ -39,24 +41,39 @@ export class Neighbour {
     this.#process = process;
   }
 
-  applyUpdate({ process, part, topics }: SubscriptionUpdate): void {
+  applyUpdate({ epoch = 0, process, part, topics }: SubscriptionUpdate): void {
     if (process !== this.#updatedBy || part === 'first') {
       this.#updatedBy = process;
       this.#isComplete = false;
       this.topics = new TopicCounts(this.#compile);
     }
-    for (const topic of topics) this.topics.set(topic);
+    if (epoch !== 0 && this.epoch === 0) this.#dropShardChannels();
+    this.epoch = epoch;
+    for (const topic of topics) if (epoch === 0 || !hasHome(topic)) this.topics.set(topic);
     if (part === 'last') this.#isComplete = true;
   }
 
   /**
    * HOT PATH. Sends the message if the peer may have subscribers for it. Returns the known number of receivers on the
-   * peer.
+   * peer. `audience` is given for a channel that has a home.
    */
-  publish(kind: ChannelKind, channel: string, message: Buffer): number {
-    const receivers = this.topics.receivers(kind, channel);
+  publish(kind: ChannelKind, channel: string, message: Buffer, audience: Audience | undefined): number {
+    const receivers = this.receivers(kind, channel, audience);
     const isSynced = this.#isComplete && this.#process === this.#updatedBy;
-    if (!isSynced || receivers > 0) this.outbox.add(kind, channel, message);
+    const isCovered = audience === undefined || this.epoch === 0 || audience.covered.has(this.peer.id);
+    if (!isSynced || !isCovered || receivers > 0) this.outbox.add(kind, channel, message);
     return this.peer.reachable() ? receivers : 0;
+  }
+
+  receivers(kind: ChannelKind, channel: string, audience: Audience | undefined): number {
+    if (audience === undefined || this.epoch === 0) return this.topics.receivers(kind, channel);
+    return audience.counts.get(this.peer.id) ?? 0;
+  }
+
+  #dropShardChannels(): void {
+    for (const name of this.topics.names('shard')) {
+      const topic = { kind: 'shard', name, count: 0 } as const;
+      if (hasHome(topic)) this.topics.set(topic);
+    }
   }
 }

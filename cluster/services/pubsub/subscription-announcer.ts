@@ -19,11 +19,15 @@ export class SubscriptionAnnouncer {
   #next: Round | undefined;
   #isStopped = false;
 
-  /** `process` identifies this node's incarnation. `topics` returns the topics that currently have subscribers. */
+  /**
+   * `process` identifies this node's incarnation. `topics` returns the topics that currently have subscribers. Every
+   * update carries the current `epoch`.
+   */
   constructor(
     private readonly timers: Timers,
     private readonly process: number,
     private readonly topics: () => Iterable<TopicCount>,
+    private readonly epoch: () => number,
   ) {}
 
   /**
@@ -31,7 +35,17 @@ export class SubscriptionAnnouncer {
    * there are no peers.
    */
   change(topics: readonly TopicCount[], done: () => void): void {
-    if (this.#peers.size === 0 || topics.length === 0) {
+    if (topics.length === 0) done();
+    else this.#enqueue(topics, done);
+  }
+
+  /** Like `change`, for a new epoch. */
+  announceEpoch(done: () => void): void {
+    this.#enqueue([], done);
+  }
+
+  #enqueue(topics: readonly TopicCount[], done: () => void): void {
+    if (this.#peers.size === 0) {
       done();
       return;
     }
@@ -86,12 +100,17 @@ export class SubscriptionAnnouncer {
 
   async #sendChangesTo(peer: Peer, changes: Iterable<TopicCount>): Promise<void> {
     const token = this.#peers.get(peer);
-    const responses = await Promise.all([...inChunks(changes)].map((topics) => this.#send(peer, 'change', topics)));
+    const [first = [], ...others] = inChunks(changes);
+    const responses = await Promise.all([first, ...others].map((topics) => this.#send(peer, 'change', topics)));
     if (responses.some(failed) && token !== undefined && this.#peers.get(peer) === token) this.#scheduleResync(peer);
   }
 
   #send(peer: Peer, part: Part, topics: readonly TopicCount[]): Promise<Buffer | CallError> {
-    return queryPeer(peer, QUERY_KIND.messages, encodeUpdate({ process: this.process, part, topics }));
+    return queryPeer(
+      peer,
+      QUERY_KIND.messages,
+      encodeUpdate({ epoch: this.epoch(), process: this.process, part, topics }),
+    );
   }
 
   /** Resends the snapshot after a delay, because an update may have been lost while the link stayed up. */

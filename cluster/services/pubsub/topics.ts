@@ -1,5 +1,7 @@
 /** Pub/sub topics (channels, patterns and shard channels) and their subscriber counts. */
 
+import type { NodeId } from '../../ring/ring.js';
+
 /** Append-only: the index is the wire code. */
 export const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 
@@ -17,6 +19,25 @@ export interface Topic {
 /** How many clients of one node have subscribed to a topic. */
 export interface TopicCount extends Topic {
   readonly count: number;
+}
+
+/** A shard channel's subscribers on other nodes. */
+export interface Audience {
+  readonly counts: ReadonlyMap<NodeId, number>;
+  /** The nodes for which `counts` is complete. Any other that registers at homes may have subscribers. */
+  readonly covered: ReadonlySet<NodeId>;
+}
+
+/** Starts the names of the shard topics through which nodes advertise their keyspace events. */
+export const INTERNAL_PREFIX = '\0notify-keyspace-events ';
+
+export function isInternalTopic(name: string): boolean {
+  return name.startsWith(INTERNAL_PREFIX);
+}
+
+/** Whether the topic is registered at its home (`shards/`), instead of being announced to all nodes. */
+export function hasHome({ kind, name }: Topic): boolean {
+  return kind === 'shard' && !isInternalTopic(name);
 }
 
 /** Compiles a pattern into a predicate on channel names. */

@@ -41,7 +41,7 @@ import {
 import { isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { delay, hasFullOrder } from '../ordering.js';
 import { type Program, runProgram, type Steps } from '../program.js';
-import { outboxSender } from '../pubsub/publish.js';
+import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
 import { keysOf, type TransactionKeys } from './transaction-keys.js';
@@ -174,7 +174,7 @@ function runTransaction(
     return command === undefined ? [] : { command, args };
   });
   const forwarded = ForwardedJob.of(call, wanted, resolved, watched);
-  const finish = (failure?: Failure): void => {
+  const ended = (failure: Failure | undefined): void => {
     const result = failure === undefined ? forwarded?.result : undefined;
     if (result !== undefined) {
       send(result.outbox);
@@ -186,6 +186,7 @@ function runTransaction(
     if (selected !== job.selected) connection.select(selected);
     done(failure ? errorOf(failure) : outcome);
   };
+  const finish = afterLookups(call, () => forwarded?.result?.outbox ?? outbox, ended);
   const run = (keys: Keys, end: () => void): void => {
     // Discard earlier output: the transaction is rerun if it needs more keys.
     execReplies.clear();

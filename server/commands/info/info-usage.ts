@@ -4,7 +4,7 @@
  */
 
 import { freemem, totalmem } from 'node:os';
-import { isInternalTopic } from '../../notifications/keyspace-events/enabled-events.js';
+import { isInternalTopic } from '../../../cluster/services/pubsub/topics.js';
 import { functionsOf } from '../functions.js';
 import type { Server } from '../server.js';
 import { humanBytes, type InfoField, type InfoSection, millisecondsText } from './info-section.js';

@@ -2,22 +2,24 @@
  * `PUBSUB`: reports subscriptions cluster-wide, or only local ones to clients that query every node and sum the
  * results.
  */
-import type { ChannelKind, TopicKind } from '../../../cluster/services/pubsub/topics.js';
-import { isInternalTopic } from '../../notifications/keyspace-events/enabled-events.js';
+import { type ChannelKind, isInternalTopic, type TopicKind } from '../../../cluster/services/pubsub/topics.js';
 import { compileExactGlob } from '../../protocol/catalog/glob.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
 import { binary, respond } from '../reply.js';
 import { isNodeScoped } from '../scan-scope.js';
 import { HELP_ROW, subcommandError } from '../subcommand-help.js';
+import { withAllRemoteCounts, withRemoteCounts } from './shard-counts.js';
 
-/** Returns the channels or patterns of this kind that have subscribers. */
-function namesOf({ server, connection }: Call, kind: TopicKind): ReadonlySet<string> {
+/** Passes the channels or patterns of this kind that have subscribers to `done`. */
+function withNames(call: Call, kind: TopicKind, done: (names: readonly string[]) => void): void {
+  const { server, connection } = call;
   const { node, subscribers } = server;
-  const names = new Set(subscribers.names(kind));
-  if (!isNodeScoped(server, connection)) for (const name of node.pubSub.remoteNames(kind)) names.add(name);
-  for (const name of names) if (isInternalTopic(name)) names.delete(name);
-  return names;
+  const end = (remote: Iterable<string>): void =>
+    done([...new Set([...subscribers.names(kind), ...remote])].filter((name) => !isInternalTopic(name)));
+  if (isNodeScoped(server, connection)) end([]);
+  else if (kind === 'shard') withAllRemoteCounts(call, (counts) => end(counts.keys()));
+  else end(node.pubSub.remoteNames(kind));
 }
 
 function channels(kind: ChannelKind): Handler {
@@ -26,24 +28,29 @@ function channels(kind: ChannelKind): Handler {
     const [, , pattern] = args;
     if (args.length > 3) fail(subcommandError(args), 'latin1');
     const matches = pattern === undefined ? () => true : compileExactGlob(pattern.toString('latin1'));
-    const names = [...namesOf(call, kind)].filter(matches);
-    respond(slot, names.map(binary));
+    withNames(call, kind, (names) => respond(slot, names.filter(matches).map(binary)));
   };
 }
 
 function counts(kind: ChannelKind): Handler {
-  return ({ server, connection, args, slot }) => {
+  return (call) => {
+    const { server, connection, args, slot } = call;
     const { node, subscribers } = server;
-    const isOfNode = isNodeScoped(server, connection);
-    const pairs = args.slice(2).flatMap((name) => {
-      const topic = { kind, name: name.toString('latin1') };
-      return [name, subscribers.countOf(topic) + (isOfNode ? 0 : node.pubSub.remoteCount(topic))];
-    });
-    respond(slot, pairs);
+    const names = args.slice(2).map((name) => name.toString('latin1'));
+    const end = (remote: readonly number[]): void => {
+      const pairs = names.flatMap((name, at) => [
+        binary(name),
+        subscribers.countOf({ kind, name }) + (remote[at] ?? 0),
+      ]);
+      respond(slot, pairs);
+    };
+    if (isNodeScoped(server, connection)) end([]);
+    else if (kind === 'shard') withRemoteCounts(call, names, end);
+    else end(names.map((name) => node.pubSub.remoteCount({ kind, name })));
   };
 }
 
-const countPatterns: Handler = (call) => respond(call.slot, namesOf(call, 'pattern').size);
+const countPatterns: Handler = (call) => withNames(call, 'pattern', ({ length }) => respond(call.slot, length));
 
 const PER_CHANNEL = 'O(N) where N is the number of active channels of the cluster';
 const PER_NAME = 'O(N) where N is the number of names';

@@ -9,7 +9,7 @@ import { type Call, refuse } from '../command.js';
 import { sendReply } from '../forwarding/forwarded-job.js';
 import { RemoteCaller } from '../forwarding/run-requests.js';
 import { isLargeJob, transactLarge } from '../large-job.js';
-import { outboxSender } from '../pubsub/publish.js';
+import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
 import { ScriptExecution, ScriptOperation } from './script-operation.js';
 
@@ -59,7 +59,7 @@ export function runScript(call: Call, count: number, { script, flags, isReadonly
   const { requests } = connection;
   const { outbox: outer } = job;
   let send: ReturnType<typeof outboxSender> | undefined;
-  const done = (failure: Failure | undefined): void => {
+  const ended = (failure: Failure | undefined): void => {
     const result = failure === undefined ? forwarded?.result : undefined;
     if (result !== undefined) {
       send?.(result.outbox);
@@ -77,6 +77,8 @@ export function runScript(call: Call, count: number, { script, flags, isReadonly
     operation.reply.clear();
     slot.complete();
   };
+  const done =
+    outer === undefined ? afterLookups(call, () => forwarded?.result?.outbox ?? operation.outbox, ended) : ended;
   // If this script or an earlier one may use undeclared keys, per-key ordering is not enough to keep the client's
   // requests in order.
   const mayNeedMore = !job.holdsLocks && (requests.hasScripts || !usesOnlyDeclaredKeys(script, server.commands));

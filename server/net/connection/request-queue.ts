@@ -64,10 +64,11 @@ export class RequestQueue implements Schedulable {
   /** The pending or running exclusive command. Later requests wait for it. */
   #exclusive: { readonly slot: ReplySlot; readonly begin: () => void; hasBegun: boolean } | undefined;
   #isBeginning = false;
-  /** In-flight scripts that may access any key. They run in order, and exclude all other commands of this client. */
-  readonly #scripts = new Set<ReplySlot>();
-  /** Whether a command is waiting for those scripts to finish. */
-  #awaitsScripts = false;
+  /** In-flight commands of one kind that keep their own order, and exclude all other commands of this client. */
+  readonly #series = new Set<ReplySlot>();
+  #seriesNames = SCRIPTS;
+  /** Whether a command is waiting for that series to finish. */
+  #awaitsSeries = false;
   /** Whether a command is waiting in `suspendInOrder`. */
   #awaitsOrder = false;
   /** Whether dispatch is suspended while the socket is still read to detect a disconnect. */
@@ -188,7 +189,7 @@ export class RequestQueue implements Schedulable {
     this.#isBlocked = false;
     if (this.#exclusive !== undefined || this.#isBeginning || this.#awaitsOrder) return;
     this.#context.window.withdraw(this);
-    this.#awaitsScripts = false;
+    this.#awaitsSeries = false;
     this.#isSuspended = false;
     if (this.#isDraining) return;
     this.#isDraining = true;
@@ -227,16 +228,22 @@ export class RequestQueue implements Schedulable {
 
   /** Whether a script that may access any key is in flight. */
   get hasScripts(): boolean {
-    return this.#scripts.size > 0;
+    return this.#series.size > 0 && this.#seriesNames === SCRIPTS;
   }
 
   /** Like `runExclusive`, for a script that may access any key. Consecutive scripts of this kind can be pipelined. */
   runAsScript(slot: ReplySlot, begin: () => void): void {
-    if (this.isExclusive || this.#connection.outstanding > this.#scripts.size + 1) {
+    this.runInSeries(slot, SCRIPTS, begin);
+  }
+
+  /** Like `runExclusive`, but later commands whose names match `names` may start before `slot` is completed. */
+  runInSeries(slot: ReplySlot, names: RegExp, begin: () => void): void {
+    if (this.isExclusive || this.#connection.outstanding > this.#series.size + 1) {
       this.runExclusive(slot, begin);
       return;
     }
-    this.#scripts.add(slot);
+    this.#seriesNames = names;
+    this.#series.add(slot);
     begin();
   }
 
@@ -247,14 +254,14 @@ export class RequestQueue implements Schedulable {
   onReply(slot: ReplySlot): void {
     this.#context.window.leave(slot);
     this.order.leave(slot);
-    if (this.#scripts.size > 0) this.#scripts.delete(slot);
+    if (this.#series.size > 0) this.#series.delete(slot);
     // Resuming can reuse `slot` for another request, so compare it first.
     if (this.#exclusive?.slot === slot) {
       this.#exclusive = undefined;
       this.resume();
     } else if (this.#exclusive !== undefined) {
       this.#beginExclusive();
-    } else if (this.#awaitsScripts && !this.hasScripts) {
+    } else if (this.#awaitsSeries && this.#series.size === 0) {
       this.resume();
     }
     this.order.startReady();
@@ -403,9 +410,9 @@ export class RequestQueue implements Schedulable {
 
   #dispatch(args: Buffer[]): void {
     const connection = this.#connection;
-    if (this.#scripts.size > 0 && !(args.length > 0 && SCRIPTS.test(binaryText(args[0])))) {
+    if (this.#series.size > 0 && !(args.length > 0 && this.#seriesNames.test(binaryText(args[0])))) {
       this.#waiting.unshift(args);
-      this.#awaitsScripts = true;
+      this.#awaitsSeries = true;
       this.suspend();
       return;
     }

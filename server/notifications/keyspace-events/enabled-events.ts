@@ -4,17 +4,11 @@
  * topics.
  */
 import type { ClusterPubSub } from '../../../cluster/services/pubsub/cluster-pubsub.js';
-import type { TopicCount } from '../../../cluster/services/pubsub/topics.js';
+import { INTERNAL_PREFIX, type TopicCount } from '../../../cluster/services/pubsub/topics.js';
 import type { Subscriber } from '../../net/connection/subscriptions.js';
 import type { Subscribers } from '../pubsub/subscribers.js';
 
 const KIND = 'shard';
-/** Starts with NUL to avoid clashing with client channels. */
-const PREFIX = '\0notify-keyspace-events ';
-
-export function isInternalTopic(name: string): boolean {
-  return name.startsWith(PREFIX);
-}
 
 export class EnabledEvents {
   readonly #messages: ClusterPubSub;
@@ -42,7 +36,7 @@ export class EnabledEvents {
     for (const letter of this.#letters) {
       const [was, is] = [this.#local.includes(letter), letters.includes(letter)];
       if (was === is) continue;
-      const topic = this.#subscribers[is ? 'add' : 'remove'](this.#internalSubscriber, KIND, PREFIX + letter);
+      const topic = this.#subscribers[is ? 'add' : 'remove'](this.#internalSubscriber, KIND, INTERNAL_PREFIX + letter);
       if (topic !== undefined) topics.push(topic);
     }
     this.#local = letters;
@@ -52,7 +46,7 @@ export class EnabledEvents {
   /** The classes enabled on any reachable node. */
   get all(): string {
     const isEnabled = (letter: string): boolean =>
-      this.#local.includes(letter) || this.#messages.remoteCount({ kind: KIND, name: PREFIX + letter }) > 0;
+      this.#local.includes(letter) || this.#messages.remoteCount({ kind: KIND, name: INTERNAL_PREFIX + letter }) > 0;
     return [...this.#letters].filter(isEnabled).join('');
   }
 }

@@ -77,6 +77,14 @@ export class ObservedKeys implements Keys {
     this.#keys.abortRun(failure);
   }
 
+  get runsOf(): object | undefined {
+    return this.#keys.runsOf;
+  }
+
+  rerunAfter(fetch: () => Promise<unknown>, finishesRun?: boolean): void {
+    this.#keys.rerunAfter?.(fetch, finishesRun);
+  }
+
   requireOwnBatch(): boolean {
     return this.#keys.requireOwnBatch();
   }

@@ -1,4 +1,5 @@
 /** Tests cluster pub/sub with in-process nodes whose links can be taken down. */
+import assert from 'node:assert/strict';
 import test from 'ava';
 import type { PeerSet } from '../../../../../cluster/membership/peers.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
@@ -128,7 +129,14 @@ class Node implements LocalSubscribers {
       onRemoved: () => undefined,
     };
     this.#incarnations++;
-    const messages = new ClusterPubSub(this.world.timers, peers, this.#incarnations);
+    const messages = new ClusterPubSub({
+      world: this.world,
+      peers,
+      features: { has: () => false },
+      self: this.id,
+      process: this.#incarnations,
+      ring: () => assert.fail('announced topics need no ring'),
+    });
     messages.serve(this);
     return messages;
   }
@@ -241,7 +249,7 @@ test('subscribers on a down node are not counted until it recovers', async (t) =
   await subscriber.subscribe('channel', CHANNEL);
   const counts = () => [
     publisher.publish('x'),
-    publisher.messages.receivers('channel', CHANNEL),
+    publisher.messages.receivers(CHANNEL),
     publisher.messages.remoteCount({ kind: 'channel', name: CHANNEL }),
     [...publisher.messages.remoteNames('channel')].length,
   ];
