@@ -9,7 +9,8 @@ import { countFrames } from './frame-count.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
 
-const KEYS = 200;
+/** A longer `MGET` is sent in steps, which bounds the memory for its values. */
+const KEYS = 120;
 
 interface Load {
   readonly prepare?: Command[];
@@ -44,8 +45,6 @@ for (const nodes of [3, 12]) {
     const count = countFrames(t);
     await onHealthyCluster(nodes, nodes, async (stage) => {
       const client = await connect(stage);
-      // A new client's commands are sent in small steps, until the size of its values is known.
-      for (let left = 10; left > 0; left--) await client.call('MGET', ...keysOf('missing', KEYS));
       for (const [name, load] of Object.entries({ ...READS, ...OTHERS })) {
         const keys = keysOf(name, KEYS);
         const { prepare = setAll(keys), commands, replies } = load(keys);
@@ -58,8 +57,8 @@ for (const nodes of [3, 12]) {
         t.log(`${name}: ${forwarded} forwarded requests, ${frames} frames`);
         // A transaction locks and unlocks.
         t.true(forwarded <= (name === 'MSET' ? 2 : 1) * (nodes - 1), name);
-        // A coordinator without a lease sends at most one check to each replica.
-        if (name in READS) t.true(frames <= (nodes === 3 ? 4 : KEYS), name);
+        // A coordinator without a lease sends one check to each of a few replicas.
+        if (name in READS) t.true(frames <= (nodes === 3 ? 4 : 14 * nodes), name);
       }
     });
   });

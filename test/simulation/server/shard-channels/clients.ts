@@ -89,7 +89,9 @@ export class Clients {
       ['PUBSUB', 'SHARDCHANNELS', channel],
     ];
     const command = random.chance(0.6) ? publish : random.pick(others);
-    const commands = form(command, `key${random.below(20)}`);
+    const key = `key${random.below(20)}`;
+    const commands = form(command, key);
+    const isJobOnKey = commands.at(-1) !== command && commands.flat().includes(key);
     const { outcome, value, sentUs, endedUs } = (await client.pipeline(commands))[commands.length - 1];
     if (outcome !== 'ok' || command[0] === 'PUBLISH') return;
     const last = [value].flat(2).at(-1);
@@ -97,6 +99,7 @@ export class Clients {
       text: commands.map((words) => words.join(' ')).join('; '),
       channel,
       machine: client.machine,
+      leader: isJobOnKey ? this.stage.leaderOf(key) : undefined,
       count: command[1] !== 'SHARDCHANNELS' ? Number(last) : last === channel ? 'some' : 0,
       message: command === publish ? message : undefined,
       fromUs: sentUs,

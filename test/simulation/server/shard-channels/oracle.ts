@@ -26,6 +26,8 @@ export interface Observation extends Interval {
   readonly text: string;
   readonly channel: string;
   readonly machine: Machine;
+  /** A transaction or script may count at the leader of its key. */
+  readonly leader: Machine | undefined;
   readonly count: number | 'some';
   readonly message?: string | undefined;
 }
@@ -48,16 +50,17 @@ export class History {
   }
 
   #check(observation: Observation): string[] {
-    const { channel, machine, count, message, fromUs, toUs } = observation;
+    const { channel, machine, leader, count, message, fromUs, toUs } = observation;
     const text = `${observation.text} on ${machine.host} from ${fromUs} to ${toUs} µs`;
     const violations: string[] = [];
     let [least, most] = [0, 0];
     for (const { certain, possible, inbox, ...subscription } of this.subscriptions) {
       if (subscription.channel !== channel || possible.fromUs > toUs) continue;
       const isExcused = this.#areSeparated(machine, subscription.machine, fromUs, toUs + DELIVERY_US);
-      if (isExcused || possible.toUs >= fromUs) most++;
+      const isHidden = leader !== undefined && this.#areSeparated(leader, subscription.machine, fromUs, toUs);
+      if (isExcused || isHidden || possible.toUs >= fromUs) most++;
       if (isExcused || certain === undefined || certain.fromUs > fromUs || certain.toUs < toUs) continue;
-      least++;
+      if (!isHidden) least++;
       if (message === undefined || certain.toUs < toUs + DELIVERY_US) continue;
       this.required++;
       if (!inbox.includes(message)) violations.push(`message lost: ${text}, to ${subscription.machine.host}`);
