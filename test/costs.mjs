@@ -123,6 +123,7 @@ export const SHORT_FORMS = {
   'simulation/server/hosts': ['jobs on a large collection and visits wait *'],
   'simulation/server/large-jobs': ['a script that finds each key in the previous one *'],
   'simulation/server/late-rows': [],
+  'simulation/server/many-keys': ['* one request per leader on 12 nodes', 'values that do not fit *'],
   'simulation/server/order/mutations': [],
   'simulation/server/order/version-mutations': [],
   'simulation/server/order/run': [
@@ -138,6 +139,8 @@ export const SHORT_FORMS = {
     'the next leader has the index of a large set before *',
     'an index survives a clean restart, is rebuilt after *',
   ],
+  'simulation/server/shard-channels/costs': ['a reply channel * on 12 nodes', 'a script counts *'],
+  'simulation/server/shard-channels/run': ['* during: restart', '* during: link loss', '* during: upgrade'],
   'simulation/server/slow-nodes': ['a node with a slow disk hands over its keys, *'],
   'simulation/server/small-quorums': ['a slow node hands over its keys beside *'],
   'simulation/server/upkeep': ['an idle collection stays packed *'],
