@@ -22,6 +22,7 @@ import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import { queryOrRelay } from '../../quorum/eligibility/relay.js';
 import { confirmLeadership, isLeader, leaderOf, placementOf } from '../../quorum/key-placement.js';
 import type { Address } from '../../ring/address.js';
+import type { KeyWritten } from '../../storage/replica/record-writer.js';
 import { siblingsIn } from '../../versioning/codec.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
@@ -43,6 +44,8 @@ interface Referral extends ExpiredKey {
 
 export class ExpiryReferrals {
   readonly #pending: ExpiredKey[] = [];
+  /** By address name, the undecided expiries whose keys have not been written since. */
+  readonly #referred = new Map<string, ExpiredKey>();
   readonly #announced: ExpiredKey[] = [];
 
   constructor(
@@ -59,13 +62,10 @@ export class ExpiryReferrals {
 
   /** Called during the write with which the local replica removes an expired value. */
   readonly keyExpired = (address: Address, expiryMs: number): void => {
-    const { node, table, verdicts } = this;
     const key = { address, expiryMs };
-    if (!verdicts.covers(address)) this.notifier.keyExpired(address, expiryMs);
-    else if (table.isLocked(address.name) || node.leaders.canLead(placementOf(node, address), address))
-      this.#decideHere(key);
-    else if (this.#pending.push(key) === 1)
-      node.world.timers.endOfTick(() => void this.#refer(this.#pending.splice(0)));
+    if (!this.verdicts.covers(address)) this.notifier.keyExpired(address, expiryMs);
+    else if (this.#mayDecide(address)) this.#decideHere(key);
+    else this.#open(key);
   };
 
   /** Serves `QUERY_KIND.expiryReferral`. */
@@ -73,6 +73,34 @@ export class ExpiryReferrals {
     const { kind, keys = [] } = tryDecode(() => decode(requests(this.node.routes.partitionCount), body)) ?? {};
     if (kind === 'announced') for (const key of keys) this.notifier.markNotified(key);
     void this.#decideAll(kind === 'referral' ? keys : []).then((results) => respond(Buffer.from(results)));
+  };
+
+  #mayDecide(address: Address): boolean {
+    return this.table.isLocked(address.name) || this.node.leaders.canLead(placementOf(this.node, address), address);
+  }
+
+  #open(key: ExpiredKey): void {
+    const { replica, world } = this.node;
+    if (this.#referred.size === 0) replica.onKeyWritten('referrals', this.#written);
+    this.#referred.set(key.address.name, key);
+    if (this.#pending.push(key) > 1) return;
+    world.timers.endOfTick(() => {
+      const keys = this.#pending.splice(0);
+      void this.#refer(keys).then(() => this.#close(keys));
+    });
+  }
+
+  #close(keys: readonly ExpiredKey[]): void {
+    for (const key of keys) if (this.#referred.get(key.address.name) === key) this.#referred.delete(key.address.name);
+    if (this.#referred.size === 0) this.node.replica.onKeyWritten('referrals', undefined);
+  }
+
+  /** This node may become the leader during a referral. Its first write would erase the expiry without noticing it. */
+  readonly #written: KeyWritten = ({ address }, isSameVersion) => {
+    const key = isSameVersion ? undefined : this.#referred.get(address.name);
+    if (key === undefined) return;
+    this.#referred.delete(address.name);
+    if (this.#mayDecide(address) && !this.notifier.isNotified(key)) this.#decideHere(key);
   };
 
   /** A replica that notices the expiry later would refer it, and by then another node may be the notifier. */

@@ -435,7 +435,7 @@ export class Replica {
 
   /** Sets the listener for `purpose`, called synchronously for each written row. Undefined removes it. */
   onKeyWritten(
-    purpose: 'waiting' | 'tracking' | 'sizes' | 'sites' | 'leases' | 'lease grants',
+    purpose: 'waiting' | 'tracking' | 'sizes' | 'sites' | 'leases' | 'lease grants' | 'referrals',
     written: KeyWritten | undefined,
   ): void {
     this.#writer.setListener(purpose, written);

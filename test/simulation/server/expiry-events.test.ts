@@ -171,6 +171,7 @@ test.serial('a cached hash is invalidated when one of its fields expires', async
 const RACES: Readonly<Record<string, Parameters<typeof simulateOrder>[0]>> = {
   'a new leader announces no expiry that the former leader has removed in time': { seed: 1_042_747 },
   'an expiry that a leader notices before it is confirmed is announced': { seed: 1_062_163 },
+  'an expiry is announced if its replica becomes the leader during the referral': { seed: 196 },
   'a node that is no replica converts a hash in several steps': { seed: 1_110_571 },
   'an expiry is announced although read repair has brought its successor first': {
     seed: 2_000_382,
