@@ -91,7 +91,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
       () => upgrade.versionMin,
     );
   };
-  const membership = await membershipOf(machine, store, options, wireAs, contacted);
+  const membership = await membershipOf(machine, store, options, upgrade, wireAs, contacted);
   const { self } = membership;
   // A node that has just reached its seed need not wait for nodes that are down.
   const peers = membership.nodes().filter(({ id }) => id !== self.id && (contacted.size === 0 || contacted.has(id)));
@@ -210,6 +210,7 @@ async function membershipOf(
   world: World,
   store: Store,
   options: NodeOptions,
+  upgrade: Upgrade,
   wireAs: WireAs,
   contacted: Set<NodeId>,
 ): Promise<Membership> {
@@ -220,9 +221,11 @@ async function membershipOf(
   }
   const contact = contactBy(world, wireAs(membership.self.id));
   const zones = options.keyspaces.flatMap(({ w, writeZones = 1 }) => (w > 1 ? writeZones : []));
-  const plan = { ...membership, writeZones: zones.length === 0 ? 1 : Math.min(...zones) };
+  const scheme = upgrade.offers('neighbours') ? membership.scheme : 'scattered';
+  const plan = { ...membership, scheme, writeZones: zones.length === 0 ? 1 : Math.min(...zones) };
   return openMembership(world, store, plan, {
     classes: options.keyspaces.map(({ n }) => n),
+    allowsNeighbours: () => upgrade.mayHave('neighbours'),
     contact: async (...target) => {
       const node = await contact(...target);
       if (typeof node !== 'string') contacted.add(node.id);

@@ -22,11 +22,7 @@ export function assembleMembership(base: NodeBase, services: QuorumServices, str
   queries.on(QUERY_KIND.patterns, patterns.answer);
   if (gossip === undefined) return;
   const links = gossipLinks(peers, () => identity.actor, queryOrRelay.bind(undefined, services.leaders));
-  const rounds = gossip.gossipTask(
-    links,
-    () => upgrade.has('machines'),
-    () => servesStrictKeys(strict, keyspaces),
-  );
+  const rounds = gossip.gossipTask(links, upgrade, () => servesStrictKeys(strict, keyspaces));
   queries.on(QUERY_KIND.gossip, gossip.respond);
   tasks.add('gossip', rounds);
 }

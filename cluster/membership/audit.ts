@@ -22,6 +22,7 @@ const MESSAGES: Record<EventKind, string> = {
   machine: 'a node has announced its machine',
   rule: 'a node has announced its write-zones',
   spread: 'the replicas are spread over the current machines',
+  neighbours: 'the replicas move to the neighbours of their leaders',
 };
 
 /** The kinds of input or request that can be rejected. */

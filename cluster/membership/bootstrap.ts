@@ -2,13 +2,14 @@
 import { audit } from '../ports/log.js';
 import { StoreError } from '../ports/store.js';
 import type { World } from '../ports/world.js';
-import type { NodeId } from '../ring/ring.js';
+import type { NodeId, PlacementScheme } from '../ring/ring.js';
 import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import { ClusterView } from './cluster-view.js';
 import { type MembershipEvent, readEvent } from './event.js';
-import { foundingEvents, replacesFounders } from './founding.js';
+import { replacesFounders } from './founding.js';
 import { exchange, type GossipParty, type GossipPeer } from './gossip.js';
-import type { GossipDelta } from './gossip-message.js';
+import type { Side } from './gossip-exchange.js';
+import type { GossipDelta, Introduction } from './gossip-message.js';
 import { REPLACE_WAIT_MS, SEED_RETRY_MS, WAITING_LOG_PERIOD_MS } from './limits.js';
 import type { Contact } from './links.js';
 import { chooseNodeId } from './local-id.js';
@@ -32,7 +33,7 @@ export async function bootstrapFromSeeds(
   plan: MembershipPlan,
   contact: Contact,
 ): Promise<BootstrapResult> {
-  const joiner = new JoiningNode(world, plan, new ClusterView(plan.partitionCount, []));
+  const joiner = new JoiningNode(world, plan, new ClusterView(plan.partitionCount, [], 'scattered'));
   const quietLog = new RateLimitedLog(world.clock, world.log, WAITING_LOG_PERIOD_MS);
   const startedUs = world.clock.monotonicUs();
   for (;;) {
@@ -55,15 +56,15 @@ export async function bootstrapFromSeeds(
 /**
  * Returns another founder's view if this node has been removed from the cluster, or if nodes have moved, so that ids no
  * longer follow from the configured addresses. Returns undefined if no founder responds or the configuration is valid.
+ * `start` is the configured view. It takes the founding scheme of the founders that respond.
  */
 export async function bootstrapFromFounders(
   world: World,
   plan: MembershipPlan,
   contact: Contact,
+  start: ClusterView,
 ): Promise<BootstrapResult | undefined> {
-  const { self, founders, partitionCount } = plan;
-  // Shared by all queries, because each view has to build a ring.
-  const start = new ClusterView(partitionCount, foundingEvents(founders));
+  const { self, founders } = plan;
   const queries = founders
     .filter((founder) => !isSameAddress(founder, self))
     .map(async ({ host, peerPort }) => {
@@ -104,8 +105,13 @@ class JoiningNode implements GossipParty {
     return undefined;
   }
 
-  async side() {
-    return { id: this.plan.self.id, isFresh: true, view: this.start };
+  async side(): Promise<Side> {
+    const flags = { isFresh: true, scheme: this.start.foundedWith, isTentative: true };
+    return { id: this.plan.self.id, flags, view: this.start };
+  }
+
+  async refound(scheme: PlacementScheme): Promise<void> {
+    this.start.refound(scheme);
   }
 
   /**
@@ -117,7 +123,7 @@ class JoiningNode implements GossipParty {
     const newEvents = readEvents(delta.events).filter(({ dot }) => history.get(dot) === undefined);
     const { self } = this.plan;
     if (newEvents.length === 0 && this.start.at(self)?.id === self.id) return;
-    const learned = this.#learned([...history.events, ...newEvents], delta);
+    const learned = this.#learned([...history.events, ...newEvents], delta, this.start.foundedWith);
     if (learned.id !== self.id || learned.view.lastRemovalOf(self.id) !== undefined) this.known = learned;
   }
 
@@ -125,12 +131,12 @@ class JoiningNode implements GossipParty {
     return 'this node has no membership log to offer yet';
   }
 
-  async adopt(delta: GossipDelta, founders: Buffer): Promise<string | undefined> {
+  async adopt(delta: GossipDelta, { founders, flags }: Introduction): Promise<string | undefined> {
     const events = readEvents(delta.events);
     if (!foundersIdOf(events).equals(founders)) return 'the received membership log lacks the founders of the cluster';
     if (replacesFounders(events, foundersOf(this.start.history.events)))
       return 'the configuration names other founders';
-    const learned = this.#learned(events, delta);
+    const learned = this.#learned(events, delta, flags.scheme);
     const { view, id } = learned;
     const { replace } = this.plan;
     // An existing member that returns with an empty disk does not replace another node.
@@ -142,9 +148,9 @@ class JoiningNode implements GossipParty {
     return undefined;
   }
 
-  #learned(events: readonly MembershipEvent[], { ownerships }: GossipDelta): BootstrapResult {
+  #learned(events: readonly MembershipEvent[], { ownerships }: GossipDelta, scheme: PlacementScheme): BootstrapResult {
     const { partitionCount, self } = this.plan;
-    const view = new ClusterView(partitionCount, events);
+    const view = new ClusterView(partitionCount, events, scheme);
     for (const bytes of ownerships) {
       const ownership = readOwnership(bytes, partitionCount);
       if (typeof ownership !== 'string') view.ownerships.merge(ownership);

@@ -2,7 +2,7 @@
  * A node's view of the cluster: the membership log, partition ownership, and the members and ring derived from them.
  * All I/O is left to `GossipMembership`.
  */
-import { type NodeId, Ring } from '../ring/ring.js';
+import { type NodeId, type PlacementScheme, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { MembershipEvent } from './event.js';
 import { Fold, type Folded } from './fold.js';
@@ -15,7 +15,8 @@ export class ClusterView {
   readonly history = new MembershipLog();
   readonly ownerships = new OwnershipTable();
   readonly partitionCount: number;
-  readonly #fold: Fold;
+  #foundedWith: PlacementScheme;
+  #fold: Fold;
   #folded: Folded = { nodes: new Map(), owners: [] };
   #members: readonly Member[] = [];
   #nodes: readonly Member[] = [];
@@ -26,10 +27,23 @@ export class ClusterView {
   #holders = new Map<number, readonly (readonly NodeId[])[]>();
   #holdersRevision = 0;
 
-  constructor(partitionCount: number, events: readonly MembershipEvent[]) {
+  constructor(partitionCount: number, events: readonly MembershipEvent[], foundedWith: PlacementScheme) {
     this.partitionCount = partitionCount;
-    this.#fold = new Fold(partitionCount);
+    this.#foundedWith = foundedWith;
+    this.#fold = new Fold(partitionCount, foundedWith);
     this.addEvents(events);
+  }
+
+  /** The placement of the founders' ring. See `founding-scheme.ts`. */
+  get foundedWith(): PlacementScheme {
+    return this.#foundedWith;
+  }
+
+  /** Replays the log from another placement of the founders' ring. */
+  refound(scheme: PlacementScheme): void {
+    this.#foundedWith = scheme;
+    this.#fold = new Fold(this.partitionCount, scheme);
+    this.#refold(0);
   }
 
   /** Adds events. Returns those that were new. */
@@ -126,7 +140,7 @@ export class ClusterView {
   }
 
   #refold(changedAt: number): void {
-    const { owners } = this.#folded;
+    const { owners, cycle } = this.#folded;
     this.#folded = this.#fold.after(this.history.events, changedAt);
     this.#holders.clear();
     const members: Member[] = [];
@@ -137,8 +151,9 @@ export class ClusterView {
     }
     members.sort(byId);
     leaving.sort(byId);
-    if (this.#folded.owners !== owners || !sameNodes(members, this.#members)) {
-      this.#ring = members.length === 0 ? undefined : new Ring(this.#folded.owners, members.map(ringNodeOf));
+    if (this.#folded.owners !== owners || this.#folded.cycle !== cycle || !sameNodes(members, this.#members)) {
+      this.#ring =
+        members.length === 0 ? undefined : new Ring(this.#folded.owners, members.map(ringNodeOf), this.#folded.cycle);
       this.#members = members;
     }
     this.#nodes = leaving.length === 0 ? this.#members : [...this.#members, ...leaving];
@@ -152,11 +167,11 @@ export class ClusterView {
     }
     if (this.#foundersRing === undefined) {
       const founders = foundersOf(this.history.events);
-      const { owners } = new Fold(this.partitionCount).after(
+      const { owners, cycle } = new Fold(this.partitionCount, this.#foundedWith).after(
         this.history.events.filter(({ dot }) => dot.counter === 0),
         0,
       );
-      this.#foundersRing = new Ring(owners, founders);
+      this.#foundersRing = new Ring(owners, founders, cycle);
     }
     return this.#foundersRing;
   }

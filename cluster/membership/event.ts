@@ -14,7 +14,7 @@
  *   machine               56: name bytes u8 | name, which is empty if the node no longer has the option
  *   rule                  56: write-zones u8
  *   leave, forget, gone,  nothing
- *   spread
+ *   spread, neighbours
  * ```
  *
  * Events of an unknown format or kind are stored and forwarded unchanged.
@@ -37,6 +37,7 @@ export const EVENT_KIND = {
   machine: 8,
   spread: 9,
   rule: 10,
+  neighbours: 11,
 } as const;
 
 export type EventKind = keyof typeof EVENT_KIND;
@@ -57,7 +58,7 @@ export type EventContent =
   | { readonly kind: 'replace'; readonly node: NodeId; readonly member: Member; readonly replaced: NodeId }
   | { readonly kind: 'machine'; readonly node: NodeId; readonly machine: string }
   | { readonly kind: 'rule'; readonly node: NodeId; readonly writeZones: number }
-  | { readonly kind: 'leave' | 'forget' | 'gone' | 'spread'; readonly node: NodeId };
+  | { readonly kind: 'leave' | 'forget' | 'gone' | 'spread' | 'neighbours'; readonly node: NodeId };
 
 export interface MembershipEvent {
   readonly dot: EventId;
@@ -139,7 +140,7 @@ export function readId(bytes: Buffer, at: number): NodeId {
 }
 
 function readContent(kind: EventKind, node: NodeId, body: Buffer): EventContent | string {
-  if (kind === 'leave' || kind === 'forget' || kind === 'gone' || kind === 'spread') {
+  if (kind === 'leave' || kind === 'forget' || kind === 'gone' || kind === 'spread' || kind === 'neighbours') {
     return body.length === 0 ? { kind, node } : `${kind} event is too long`;
   }
   if (kind === 'rule') return body.length === 1 ? { kind, node, writeZones: body[0] } : 'rule event has a wrong length';

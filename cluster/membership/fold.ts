@@ -3,8 +3,9 @@
  * order, so nodes with the same log have the same ring, in whatever order the events arrived.
  */
 import { claim } from '../ring/claim.js';
+import { arrangeCycle, updateCycle } from '../ring/cycle.js';
 import { replaceNode } from '../ring/replace-node.js';
-import type { NodeId, RingNode } from '../ring/ring.js';
+import type { NodeId, PlacementScheme, RingNode } from '../ring/ring.js';
 import type { EventContent, MembershipEvent } from './event.js';
 import { FOLD_STRIDE, RECENT_FOLDS } from './limits.js';
 import { type Member, type MemberState, ringNodeOf } from './membership.js';
@@ -24,6 +25,8 @@ export interface Folded {
   readonly nodes: ReadonlyMap<NodeId, FoldedNode>;
   /** The holder of each partition's token. Empty while there is no member. */
   readonly owners: readonly NodeId[];
+  /** The order of the members under neighbour placement. Undefined while the replicas are scattered. */
+  readonly cycle?: readonly NodeId[] | undefined;
 }
 
 /** Replays the log incrementally from cached snapshots, since new events mostly arrive at the end. */
@@ -31,7 +34,10 @@ export class Fold {
   /** Snapshots of the state after `count` events, in ascending order. */
   readonly #snapshots: { readonly count: number; readonly folded: Folded }[] = [];
 
-  constructor(private readonly partitionCount: number) {}
+  constructor(
+    private readonly partitionCount: number,
+    private readonly foundedWith: PlacementScheme,
+  ) {}
 
   /**
    * Returns the state after applying all `events`. Events before index `changedAt` must be unchanged since the previous
@@ -42,7 +48,7 @@ export class Fold {
     const start = this.#snapshots.at(-1);
     let at = start?.count ?? 0;
     const step = new Step(this.partitionCount, start?.folded);
-    if (at === 0) at = step.addFounders(events);
+    if (at === 0) at = step.addFounders(events, this.foundedWith);
     for (; at < events.length; at++) {
       const content = events[at]?.content;
       if (content !== undefined) step.apply(content, events[at]?.dot.counter ?? 0);
@@ -68,19 +74,21 @@ class Step {
   readonly #partitionCount: number;
   readonly #nodes: Map<NodeId, FoldedNode>;
   #owners: readonly NodeId[];
+  #cycle: readonly NodeId[] | undefined;
 
   constructor(partitionCount: number, start: Folded | undefined) {
     this.#partitionCount = partitionCount;
     this.#nodes = new Map(start?.nodes);
     this.#owners = start?.owners ?? [];
+    this.#cycle = start?.cycle;
   }
 
   folded(): Folded {
-    return { nodes: new Map(this.#nodes), owners: this.#owners };
+    return { nodes: new Map(this.#nodes), owners: this.#owners, cycle: this.#cycle };
   }
 
   /** Adds all founders at once, because their order must not matter. Returns the number of events consumed. */
-  addFounders(events: readonly MembershipEvent[]): number {
+  addFounders(events: readonly MembershipEvent[], scheme: PlacementScheme): number {
     let count = 0;
     for (const { dot, content } of events) {
       if (dot.counter > 0) break;
@@ -90,6 +98,7 @@ class Step {
       this.#nodes.set(node, { member, state: 'member', isFounder: true, ownershipSince: 0 });
     }
     if (this.#nodes.size > 0) this.#claim();
+    if (scheme === 'neighbours') this.#arrange();
     return count;
   }
 
@@ -125,6 +134,10 @@ class Step {
       // The tokens stay with their owners, because preference lists skip nodes that share a machine.
       case 'spread':
         for (const [id, { member }] of this.#nodes) this.#amend(id, { ringMachine: member.machine });
+        if (this.#cycle !== undefined) this.#arrange();
+        return;
+      case 'neighbours':
+        this.#arrange();
     }
   }
 
@@ -147,6 +160,7 @@ class Step {
       ringNodeOf(old.member),
       replacement,
     );
+    this.#cycle &&= updateCycle(this.#cycle, this.#members());
   }
 
   /** Ends the membership of a node, unless it is the only member. */
@@ -165,7 +179,12 @@ class Step {
     if (entry === undefined) return;
     this.#amend(member.id, member);
     const { zone, weight } = entry.member;
-    if (entry.state === 'member' && (zone !== member.zone || weight !== member.weight)) this.#claim();
+    if (entry.state !== 'member' || (zone === member.zone && weight === member.weight)) return;
+    if (zone !== member.zone) this.#cycle = this.#cycle?.filter((id) => id !== member.id);
+    this.#claim();
+    // Founders may name their zones one by one. The cycle can alternate them once the last is known.
+    const isLastZone = zone === '' && zone !== member.zone && this.#members().every((node) => node.zone !== '');
+    if (isLastZone && this.#cycle !== undefined) this.#arrange();
   }
 
   #amend(id: NodeId, fields: Partial<Member>): void {
@@ -182,5 +201,10 @@ class Step {
   #claim(): void {
     const previous = this.#owners.length === 0 ? undefined : this.#owners;
     this.#owners = claim(this.#partitionCount, this.#members(), previous);
+    this.#cycle &&= updateCycle(this.#cycle, this.#members());
+  }
+
+  #arrange(): void {
+    this.#cycle = arrangeCycle(this.#members(), this.#cycle);
   }
 }

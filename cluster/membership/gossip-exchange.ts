@@ -1,4 +1,5 @@
 /** Builds the messages of a gossip exchange from each side's cluster view. Does no I/O. See `gossip-message.ts`. */
+import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../ring/ring.js';
 import type { ClusterView } from './cluster-view.js';
 import { compareDots, type EventId, type MembershipEvent } from './event.js';
@@ -8,6 +9,7 @@ import {
   type GossipMessage,
   type Introduction,
   type NodeOwnershipVersion,
+  type SenderFlags,
 } from './gossip-message.js';
 import { GOSSIP_BYTES_MAX } from './limits.js';
 import { encodeOwnership, versionOf } from './ownership.js';
@@ -15,7 +17,7 @@ import { encodeOwnership, versionOf } from './ownership.js';
 /** One side of an exchange. */
 export interface Side {
   readonly id: NodeId;
-  readonly isFresh: boolean;
+  readonly flags: SenderFlags;
   readonly view: ClusterView;
 }
 
@@ -26,7 +28,7 @@ const SAME = encodeGossip({ step: 'same' });
  * means an unchanged log.
  */
 interface LastLists {
-  readonly isFresh: boolean;
+  readonly flags: SenderFlags;
   readonly events: number;
   readonly revision: number;
   readonly bytes: Buffer;
@@ -46,9 +48,9 @@ export function relationOf(own: Side, otherId: NodeId, other: Introduction): Clu
   if (foundersId.equals(other.founders)) return 'same';
   if (hasNoFounders(foundersId)) return 'adopts';
   if (hasNoFounders(other.founders)) return 'is adopted';
-  if (own.isFresh && other.isFresh) return otherId < own.id ? 'adopts' : 'is adopted';
-  if (own.isFresh) return 'adopts';
-  return other.isFresh ? 'is adopted' : 'foreign';
+  if (own.flags.isFresh && other.flags.isFresh) return otherId < own.id ? 'adopts' : 'is adopted';
+  if (own.flags.isFresh) return 'adopts';
+  return other.flags.isFresh ? 'is adopted' : 'foreign';
 }
 
 /** The first message of an exchange. */
@@ -68,6 +70,7 @@ export function respondToDigest(own: Side, digest: GossipMessage & { step: 'dige
   const { history, ownerships } = own.view;
   const isSame =
     history.foundersId.equals(digest.founders) &&
+    own.flags.scheme === digest.flags.scheme &&
     history.digest.equals(digest.history) &&
     history.events.length === digest.events &&
     ownerships.digest.equals(digest.ownerships);
@@ -80,12 +83,13 @@ function listsOf(own: Side): Buffer {
   const last = lastLists.get(own.view);
   const events = history.events.length;
   const { revision } = ownerships;
-  if (last?.isFresh === own.isFresh && last.events === events && last.revision === revision) return last.bytes;
+  if (last?.events === events && last.revision === revision && isDeepStrictEqual(last.flags, own.flags))
+    return last.bytes;
   const marks: NodeOwnershipVersion[] = [];
   for (const ownership of ownerships.all()) marks.push({ node: ownership.node, ...versionOf(ownership) });
   const dots = history.events.map(({ dot }) => dot);
   const bytes = encodeGossip({ step: 'lists', ...introductionOf(own), dots, marks });
-  lastLists.set(own.view, { isFresh: own.isFresh, events, revision, bytes });
+  lastLists.set(own.view, { flags: own.flags, events, revision, bytes });
   return bytes;
 }
 
@@ -166,8 +170,8 @@ function deltaOf(view: ClusterView, wanted: readonly MembershipEvent[], nodes: r
   return { events, ownerships };
 }
 
-function introductionOf({ isFresh, view }: Side): Introduction {
-  return { isFresh, founders: view.history.foundersId };
+function introductionOf({ flags, view }: Side): Introduction {
+  return { flags, founders: view.history.foundersId };
 }
 
 function hasNoFounders(founders: Buffer): boolean {

@@ -2,11 +2,13 @@
  * Dynamic membership: this node's cluster view (`cluster-view.ts`), persisted on disk (`membership-rows.ts`) and
  * synchronized by gossip (`gossip.ts`).
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { BackgroundTask } from '../background/task.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { NodeId, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { QueryResponder } from '../wire/queries.js';
+import type { Features } from '../wire/versions.js';
 import { THIS_NODE } from './audit.js';
 import type { EventContent, MembershipEvent } from './event.js';
 import { exchange, type GossipPeer, GossipRounds, handleGossip, Partners, type SendGossip } from './gossip.js';
@@ -21,6 +23,7 @@ import {
   type Member,
   type MemberAddress,
   type MemberState,
+  neighbourRingOf,
   type OwnershipChange,
 } from './membership.js';
 import type { MembershipPlan } from './plan.js';
@@ -35,7 +38,7 @@ const NO_LINKS: GossipLinks = {
 const DUPLICATE_NODE =
   'another process runs as this node on a copy of its data directory, and the cluster uses that process: stopping, and keeping the directory';
 
-const NOT_UPGRADED = 'the upgrade is not finalized: nodes of release 1.1.0 would compute other replicas';
+const NOT_UPGRADED = 'the upgrade is not finalized: nodes of an earlier release would compute other replicas';
 
 export class GossipMembership implements ElasticMembership {
   /** Whether this process has completed an exchange, which would have revealed that its data directory was lost. */
@@ -51,7 +54,7 @@ export class GossipMembership implements ElasticMembership {
   readonly #memberAtSeed = new Map<string, Member>();
   #onDuplicate: () => void = () => undefined;
   #links: GossipLinks = NO_LINKS;
-  #maySpread: () => boolean = () => false;
+  #features: Features = { has: () => false };
   #isServing: () => boolean = () => true;
   /** Whether this node has joined with a `machine` that the ring does not use yet. */
   #owesSpread = false;
@@ -104,7 +107,7 @@ export class GossipMembership implements ElasticMembership {
 
   /** Whether this node is alone and empty, so that it would adopt the log of a cluster. Rejects with `StoreError`. */
   async isFresh(): Promise<boolean> {
-    return (await this.own.side()).isFresh;
+    return (await this.own.side()).flags.isFresh;
   }
 
   unchangedSinceUs(): number {
@@ -116,14 +119,14 @@ export class GossipMembership implements ElasticMembership {
   }
 
   /**
-   * Returns the background task that gossips over these links and, if necessary, joins the cluster. `maySpread` says
-   * whether all nodes understand `spread` events. A new cluster's first spread waits for `isServing`.
+   * Returns the background task that gossips over these links and, if necessary, joins the cluster. `features` says
+   * which events all nodes understand. A new cluster's first spread waits for `isServing`.
    */
-  gossipTask(links: GossipLinks, maySpread = this.#maySpread, isServing = this.#isServing): BackgroundTask {
+  gossipTask(links: GossipLinks, features = this.#features, isServing = this.#isServing): BackgroundTask {
     return {
       start: () => {
         this.#links = links;
-        this.#maySpread = maySpread;
+        this.#features = features;
         this.#isServing = isServing;
         this.#rounds.start();
       },
@@ -147,10 +150,12 @@ export class GossipMembership implements ElasticMembership {
     });
   };
 
-  /** Equal on two nodes if they have the same membership log and partition ownership. */
+  /** Equal on two nodes if they have the same founding scheme, membership log and partition ownership. */
   digest(): Buffer {
     const { history, ownerships } = this.own.view;
-    return Buffer.concat([history.digest, ownerships.digest]);
+    const digest = Buffer.concat([history.digest, ownerships.digest]);
+    if (this.own.view.foundedWith === 'neighbours') digest[0] ^= 1;
+    return digest;
   }
 
   /** Runs a gossip exchange with the node. Resolves to an error message on failure. */
@@ -176,8 +181,16 @@ export class GossipMembership implements ElasticMembership {
 
   async spread(): Promise<string | undefined> {
     if (this.state() !== 'member') return 'this node is not a member';
-    if (!this.#maySpread()) return NOT_UPGRADED;
+    if (!this.#features.has('machines')) return NOT_UPGRADED;
     await this.own.announce({ kind: 'spread', node: this.self.id });
+    return undefined;
+  }
+
+  async useNeighbours(): Promise<string | undefined> {
+    if (this.state() !== 'member') return 'this node is not a member';
+    if (!this.#features.has('neighbours')) return NOT_UPGRADED;
+    const isDone = isDeepStrictEqual(neighbourRingOf(this).cycle, this.ring().cycle);
+    if (!isDone) await this.own.announce({ kind: 'neighbours', node: this.self.id });
     return undefined;
   }
 
@@ -271,7 +284,7 @@ export class GossipMembership implements ElasticMembership {
 
   /** The first ring knows no machines. A new cluster spreads its replicas once all founders have named theirs. */
   #needsFirstSpread(): boolean {
-    if (!this.isNewFounder || !this.#maySpread() || !this.#isServing()) return false;
+    if (!this.isNewFounder || !this.#features.has('machines') || !this.#isServing()) return false;
     const machines = new Set(this.members().map(({ machine }) => machine));
     if (machines.has(undefined)) return false;
     // The decision is made once, so that a later change of a machine moves no data.

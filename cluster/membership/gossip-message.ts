@@ -11,6 +11,7 @@
  *     | <----------------------------- REFUSED text ---- |   may replace any response
  *
  *   flags     u8: 1, fresh: the sender is a single node without keys, so it may adopt the other's log
+ *             2, its cluster was founded with neighbour placement; 4, that choice is tentative (`founding-scheme.ts`)
  *   founders  20 bytes: hash of the founders of the sender's cluster
  *   DIGEST    log digest 8 | events u32 | ownership digest 8
  *   LISTS     count u32, dots (14) | count u32, marks (node 20, version u64, directory id 6)
@@ -25,13 +26,13 @@ import {
   type Codec,
   decode,
   encode,
-  FLAG,
   fieldsOf,
   hexOf,
   listOf,
   oneOf,
   prefixed,
   rawOf,
+  U8,
   U32,
   U64,
   UTF8,
@@ -40,12 +41,17 @@ import {
 import { NODE_ID } from '../ring/node-id-codec.js';
 import type { NodeId } from '../ring/ring.js';
 import { type EventId, INCARNATION_BYTES } from './event.js';
+import type { FoundingScheme } from './founding-scheme.js';
 import { DIGEST_BYTES, FOUNDERS_ID_BYTES } from './membership-log.js';
 import { DIR_ID_BYTES, type OwnershipVersion } from './ownership.js';
 
+export interface SenderFlags extends FoundingScheme {
+  readonly isFresh: boolean;
+}
+
 /** The leading fields of a message, which identify the sender's cluster. */
 export interface Introduction {
-  readonly isFresh: boolean;
+  readonly flags: SenderFlags;
   readonly founders: Buffer;
 }
 
@@ -61,9 +67,22 @@ export interface GossipDelta {
 
 const FORMAT = 1;
 const FLAG_FRESH = 1;
+const FLAG_NEIGHBOURS = 2;
+const FLAG_TENTATIVE = 4;
 
-const isFresh: Codec<boolean> = { write: FLAG.write, read: (from) => (from.u8() & FLAG_FRESH) !== 0 };
-const introduction = { isFresh, founders: rawOf(FOUNDERS_ID_BYTES) };
+const flags: Codec<SenderFlags> = {
+  write: (to, { isFresh, scheme, isTentative }) =>
+    U8.write(
+      to,
+      (isFresh ? FLAG_FRESH : 0) | (scheme === 'neighbours' ? FLAG_NEIGHBOURS : 0) | (isTentative ? FLAG_TENTATIVE : 0),
+    ),
+  read: (from) => {
+    const bits = from.u8();
+    const scheme = (bits & FLAG_NEIGHBOURS) === 0 ? 'scattered' : 'neighbours';
+    return { isFresh: (bits & FLAG_FRESH) !== 0, scheme, isTentative: (bits & FLAG_TENTATIVE) !== 0 };
+  },
+};
+const introduction = { flags, founders: rawOf(FOUNDERS_ID_BYTES) };
 const delta = { events: listOf(BYTES), ownerships: listOf(BYTES) };
 const dots = listOf(fieldsOf<EventId>({ incarnation: hexOf(INCARNATION_BYTES), counter: U64 }));
 const marks = listOf(fieldsOf<NodeOwnershipVersion>({ node: NODE_ID, version: U64, dirId: hexOf(DIR_ID_BYTES) }));

@@ -6,11 +6,18 @@
 
 import type { Timer } from '../ports/timers.js';
 import type { World } from '../ports/world.js';
-import type { NodeId } from '../ring/ring.js';
+import type { NodeId, PlacementScheme } from '../ring/ring.js';
 import type { CallError } from '../wire/peer-calls.js';
 import type { ClusterView } from './cluster-view.js';
+import { outranks } from './founding-scheme.js';
 import { buildGive, digestOf, relationOf, respondToDigest, respondToGive, type Side } from './gossip-exchange.js';
-import { decodeGossip, encodeGossip, type GossipDelta, type GossipMessage } from './gossip-message.js';
+import {
+  decodeGossip,
+  encodeGossip,
+  type GossipDelta,
+  type GossipMessage,
+  type Introduction,
+} from './gossip-message.js';
 import { GOSSIP_PERIOD_MS, OWN_ZONE_PERCENT, UPDATE_DELAY_MS } from './limits.js';
 import type { Member } from './membership.js';
 
@@ -35,12 +42,27 @@ export interface GossipParty {
    */
   offerHistory(view: ClusterView): string | undefined;
   /** Replaces the local membership log with another cluster's. Resolves to an error message on failure. */
-  adopt(delta: GossipDelta, founders: Buffer, from: GossipPeer): Promise<string | undefined>;
+  adopt(delta: GossipDelta, cluster: Introduction, from: GossipPeer): Promise<string | undefined>;
+  /** Takes the placement with which another node says that the cluster was founded, if this node can use it. */
+  refound(scheme: PlacementScheme, from: GossipPeer): Promise<void>;
   /** Called when either side has refused the exchange. */
   refused(from: GossipPeer, reason: string): void;
 }
 
 const FOREIGN = 'the nodes are of different clusters: they were founded by other nodes, and neither is new and empty';
+const OTHER_SCHEME = 'the nodes do not agree yet on the placement with which their cluster was founded';
+
+/** This node's side, after it has given way to a node of its cluster whose founding scheme outranks its own. */
+async function sideFacing(party: GossipParty, other: GossipPeer, theirs: Introduction): Promise<Side> {
+  const own = await party.side();
+  if (!differInScheme(own, other, theirs) || !outranks(theirs.flags, own.flags)) return own;
+  await party.refound(theirs.flags.scheme, other);
+  return party.side();
+}
+
+function differInScheme(own: Side, other: GossipPeer, theirs: Introduction): boolean {
+  return own.view.foundedWith !== theirs.flags.scheme && relationOf(own, other.id, theirs) === 'same';
+}
 
 /** Starts an exchange with another node. Resolves with the reason if it fails. */
 export async function exchange(party: GossipParty, other: GossipPeer, send: SendGossip): Promise<string | undefined> {
@@ -52,7 +74,8 @@ export async function exchange(party: GossipParty, other: GossipPeer, send: Send
     return response.text;
   }
   if (response.step !== 'lists') return `unexpected response to a gossip digest: '${response.step}'`;
-  const own = await party.side();
+  const own = await sideFacing(party, other, response);
+  if (differInScheme(own, other, response)) return OTHER_SCHEME;
   const relation = relationOf(own, other.id, response);
   if (relation === 'foreign') {
     party.refused(other, FOREIGN);
@@ -67,7 +90,9 @@ export async function exchange(party: GossipParty, other: GossipPeer, send: Send
     return reply.text;
   }
   if (reply.step !== 'parcel') return `unexpected response to a gossip update: '${reply.step}'`;
-  if (relation === 'adopts') return party.adopt(reply, Buffer.from(response.founders), other);
+  if (relation === 'adopts') return party.adopt(reply, response, other);
+  // Another exchange may have changed the scheme meanwhile.
+  if (differInScheme(own, other, response)) return OTHER_SCHEME;
   if (relation === 'same') party.merge(reply, other);
   return undefined;
 }
@@ -79,17 +104,18 @@ export async function handleGossip(party: GossipParty, from: GossipPeer, body: B
   if (message.step !== 'digest' && message.step !== 'give') {
     return encodeGossip({ step: 'refused', text: `'${message.step}' is not a request` });
   }
-  const own = await party.side();
+  const own = await sideFacing(party, from, message);
   const relation = relationOf(own, from.id, message);
   if (relation === 'foreign') {
     party.refused(from, FOREIGN);
     return encodeGossip({ step: 'refused', text: FOREIGN });
   }
   if (message.step === 'digest') return respondToDigest(own, message);
+  if (differInScheme(own, from, message)) return encodeGossip({ step: 'refused', text: OTHER_SCHEME });
   if (relation === 'same') party.merge(message, from);
   const error =
     relation === 'adopts'
-      ? await party.adopt(message, message.founders, from)
+      ? await party.adopt(message, message, from)
       : relation === 'is adopted'
         ? party.offerHistory(own.view)
         : undefined;

@@ -1,15 +1,16 @@
 /** This node's side of the membership: persists received updates, and appends events about this node. */
 import { StoreError } from '../ports/store.js';
 import type { World } from '../ports/world.js';
-import type { NodeId } from '../ring/ring.js';
+import type { NodeId, PlacementScheme } from '../ring/ring.js';
 import { COUNTER_MAX, HybridClock } from '../versioning/hybrid-clock.js';
 import { Audit, THIS_NODE } from './audit.js';
 import { ClusterView } from './cluster-view.js';
 import { type EventContent, type MembershipEvent, makeEvent, readEvent } from './event.js';
 import { isAlone } from './founding.js';
+import { foundingSchemeOf } from './founding-scheme.js';
 import type { GossipParty, GossipPeer } from './gossip.js';
 import type { Side } from './gossip-exchange.js';
-import type { GossipDelta } from './gossip-message.js';
+import type { GossipDelta, Introduction } from './gossip-message.js';
 import { ADOPTION_HOLD_MS } from './limits.js';
 import { isSameAddress, type Member, type MemberState, type OwnershipChange } from './membership.js';
 import { foundersIdOf } from './membership-log.js';
@@ -23,6 +24,7 @@ const LEFT =
 const LAST_STAYS = 'the other members left first: this node stays as the last member, with all of the data';
 const TOO_LATE = 'another node has already replaced the same dead node: this one joins as an additional member';
 const REJOINS = 'the cluster removed this node before its data directory was created: joining again';
+const REFOUNDED = 'the cluster was founded with another placement than this node assumed: using that of the cluster';
 const FULL = 'the membership log is full: nodes may disagree about the members';
 
 export type MembershipWorld = Pick<World, 'clock' | 'timers' | 'random' | 'log'>;
@@ -37,6 +39,8 @@ export interface InitialMembership {
   readonly classes: readonly number[];
   /** When the node started on its empty data directory, if known. */
   readonly createdMs: number | undefined;
+  /** False while the cluster is known to admit nodes that lack neighbour placement. */
+  readonly allowsNeighbours: () => boolean;
 }
 
 export class LocalMembership implements GossipParty {
@@ -46,6 +50,7 @@ export class LocalMembership implements GossipParty {
   readonly #configured: Member;
   readonly #classes: readonly number[];
   readonly #createdMs: number | undefined;
+  readonly #allowsNeighbours: () => boolean;
   readonly #hybridClock: HybridClock;
   readonly #incarnation: string;
   readonly #callbacks: (() => void)[] = [];
@@ -69,6 +74,7 @@ export class LocalMembership implements GossipParty {
     this.#configured = self;
     this.#classes = [...new Set(start.classes)];
     this.#createdMs = start.createdMs;
+    this.#allowsNeighbours = start.allowsNeighbours;
     this.#view = view;
     this.#isJoining = start.isJoining;
     this.#incarnation = world.random.bytes(INCARNATION_BYTES).toString('hex');
@@ -107,7 +113,21 @@ export class LocalMembership implements GossipParty {
   async side(): Promise<Side> {
     const { self, view } = this;
     const isFresh = isAlone(view.history.events, self.id) && !(await this.#rows.holdsKeys()) && !this.#isOffered();
-    return { id: self.id, isFresh, view };
+    const { scheme, isTentative } = foundingSchemeOf(view);
+    const mustGiveWay = scheme === 'neighbours' && !this.#allowsNeighbours();
+    return { id: self.id, flags: { isFresh, scheme, isTentative: isTentative || mustGiveWay }, view };
+  }
+
+  /** Rejects with `StoreError`. */
+  refound(scheme: PlacementScheme, from: GossipPeer): Promise<void> {
+    return this.#enqueue(async () => {
+      const { view } = this;
+      if (view.foundedWith === scheme || (scheme === 'neighbours' && !this.#allowsNeighbours())) return;
+      await this.#rows.write({ founding: { ...foundingSchemeOf(view), scheme } }, true);
+      view.refound(scheme);
+      this.audit.logChange('founders', this.#configured.id, from.address, REFOUNDED);
+      this.#changed();
+    });
   }
 
   // This node still looks like a single node until the adopter has joined. It must not join a third node in that time,
@@ -155,22 +175,22 @@ export class LocalMembership implements GossipParty {
     return this.#queue;
   }
 
-  adopt(delta: GossipDelta, founders: Buffer, from: GossipPeer): Promise<string | undefined> {
+  adopt(delta: GossipDelta, { founders, flags }: Introduction, from: GossipPeer): Promise<string | undefined> {
     return this.#enqueue(async () => {
       const events = this.#readEvents(delta.events, from);
       if (!foundersIdOf(events).equals(founders))
         return 'the received membership log lacks the founders of the cluster';
       const { self, view: before } = this;
       // A concurrent exchange may already have adopted or offered a log.
-      if (!(await this.side()).isFresh || this.#isOffered()) return NOT_NEW;
+      if (!(await this.side()).flags.isFresh || this.#isOffered()) return NOT_NEW;
       this.#isAdopting = true;
-      const view = new ClusterView(before.partitionCount, events);
+      const view = new ClusterView(before.partitionCount, events, flags.scheme);
       const others = this.#readOwnerships(delta.ownerships, from).filter(({ node }) => node !== self.id);
       const own = this.#emptyOwnership(view.history.lastCounter);
       for (const ownership of [...others, own]) view.ownerships.merge(ownership);
       const written = { removed: before.history.events, events, ownerships: [...others, own], isJoining: true };
       try {
-        await this.#rows.write(written, true);
+        await this.#rows.write({ ...written, founding: foundingSchemeOf(view) }, true);
         this.#view = view;
         this.#isJoining = true;
       } finally {
@@ -313,7 +333,7 @@ export class LocalMembership implements GossipParty {
    * restart.
    */
   #persist(write: MembershipWrite, sync: boolean): void {
-    this.#enqueue(() => this.#rows.write(write, sync)).catch((error) =>
+    this.#enqueue(() => this.#rows.write({ ...write, founding: foundingSchemeOf(this.#view) }, sync)).catch((error) =>
       this.logStoreError(error, 'a membership update could not be stored'),
     );
   }

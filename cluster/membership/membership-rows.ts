@@ -10,6 +10,9 @@
  *   e, dot (14)       an event, see `event.ts`
  *   h, node id (20)   an ownership record, see `ownership.ts`
  * ```
+ *
+ * The metadata row `neighbours` exists if the cluster was founded with that placement. Its u8 is 1 while the choice is
+ * tentative, and 0 afterwards. Earlier releases would report it as damaged among the rows above.
  */
 
 import { pagesOf } from '../background/store-pages.js';
@@ -18,8 +21,9 @@ import type { Log } from '../ports/log.js';
 import { type Store, StoreError, type StoreWrite } from '../ports/store.js';
 import type { NodeId } from '../ring/ring.js';
 import { kindRange, STORAGE_KIND, storageKey, storedKey } from '../storage/disk/layout.js';
-import { writeRows } from '../storage/disk/store-calls.js';
+import { readRow, writeRows } from '../storage/disk/store-calls.js';
 import { DOT_BYTES, ID_BYTES, type MembershipEvent, readEvent, writeDot } from './event.js';
+import type { FoundingScheme } from './founding-scheme.js';
 import { DIR_ID_BYTES, encodeOwnership, type Ownership, readOwnership } from './ownership.js';
 
 const FORMAT = 1;
@@ -33,6 +37,7 @@ const KEY = {
   dirId: rowKey('folder'),
   node: rowKey('node'),
   entering: rowKey('entering'),
+  neighbours: storageKey(STORAGE_KIND.meta, 0, 0, 'neighbours'),
 } as const;
 
 /** The membership state loaded from disk. */
@@ -43,6 +48,7 @@ export interface StoredMembership {
   /** The id of the node that wrote the state. Undefined if its first start was interrupted. */
   readonly node: NodeId | undefined;
   readonly isJoining: boolean;
+  readonly founding: FoundingScheme;
   readonly events: readonly MembershipEvent[];
   readonly ownerships: readonly Ownership[];
 }
@@ -54,6 +60,7 @@ export interface MembershipWrite {
   readonly createdMs?: number | undefined;
   readonly node?: NodeId;
   readonly isJoining?: boolean;
+  readonly founding?: FoundingScheme;
   readonly events?: readonly MembershipEvent[];
   readonly ownerships?: readonly Ownership[];
   readonly removed?: readonly MembershipEvent[];
@@ -91,7 +98,9 @@ export class MembershipRows {
         if (error !== undefined) log.warn({ row: printable(name), reason: error }, 'a membership row is damaged');
       }
     }
+    const neighbours = await readRow(this.store, KEY.neighbours);
     return {
+      founding: { scheme: neighbours === undefined ? 'scattered' : 'neighbours', isTentative: neighbours?.[0] === 1 },
       dirId: dirId?.length === 2 * DIR_ID_BYTES ? dirId : undefined,
       createdMs,
       node,
@@ -103,7 +112,7 @@ export class MembershipRows {
 
   /** With `sync` the rows survive a loss of power. Rejects with `StoreError`. */
   write(rows: MembershipWrite, sync: boolean): Promise<void> {
-    const { dirId, createdMs, node, isJoining, events, ownerships, removed } = rows;
+    const { dirId, createdMs, node, isJoining, founding, events, ownerships, removed } = rows;
     const writes: StoreWrite[] = [];
     if (dirId !== undefined) {
       writes.push({ key: KEY.format, value: encodeFormat(createdMs) });
@@ -111,6 +120,10 @@ export class MembershipRows {
     }
     if (node !== undefined) writes.push({ key: KEY.node, value: Buffer.from(node, 'hex') });
     if (isJoining !== undefined) writes.push({ key: KEY.entering, value: isJoining ? Buffer.of(1) : undefined });
+    if (founding !== undefined) {
+      const value = founding.scheme === 'neighbours' ? Buffer.of(Number(founding.isTentative)) : undefined;
+      writes.push({ key: KEY.neighbours, value });
+    }
     for (const event of removed ?? []) writes.push({ key: eventKey(event), value: undefined });
     for (const event of events ?? []) writes.push({ key: eventKey(event), value: event.bytes });
     for (const ownership of ownerships ?? []) {

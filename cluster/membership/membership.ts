@@ -1,4 +1,5 @@
-import type { NodeId, Ring, RingNode } from '../ring/ring.js';
+import { arrangeCycle } from '../ring/cycle.js';
+import { type NodeId, Ring, type RingNode } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 
 /** A node of the cluster, as all nodes know it. */
@@ -49,6 +50,13 @@ export interface Membership {
   onChange(callback: () => void): void;
 }
 
+/** The ring that a `neighbours` event would give now. */
+export function neighbourRingOf(membership: Membership): Ring {
+  const { owners, cycle } = membership.ring();
+  const nodes = membership.members().map(ringNodeOf);
+  return new Ring(owners, nodes, arrangeCycle(nodes, cycle));
+}
+
 /** In order: not on the ring yet; on the ring; off the ring and handing off data; finished leaving; declared dead. */
 export type MemberState = 'joining' | 'member' | 'leaving' | 'gone' | 'forgotten';
 
@@ -84,6 +92,8 @@ export interface ElasticMembership extends Membership {
   forget(id: NodeId): Promise<string | undefined>;
   /** Makes the ring follow the machines that the nodes are on now. Resolves to an error message on failure. */
   spread(): Promise<string | undefined>;
+  /** Changes the ring to `neighbourRingOf`, unless it is that already. Resolves to an error message on failure. */
+  useNeighbours(): Promise<string | undefined>;
   /** Joins the cluster of the node at that address. Resolves with the reason if that is not possible. */
   meet(address: MemberAddress): Promise<string | undefined>;
   /** Calls `callback` if another process runs with this node's id and the cluster is using that process. */

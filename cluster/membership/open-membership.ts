@@ -10,6 +10,7 @@ import { type BootstrapResult, bootstrapFromFounders, bootstrapFromSeeds } from 
 import { ClusterView } from './cluster-view.js';
 import type { MembershipEvent } from './event.js';
 import { foundingEvents, replacesFounders } from './founding.js';
+import { foundingSchemeOf } from './founding-scheme.js';
 import { GossipMembership } from './gossip-membership.js';
 import type { Contact } from './links.js';
 import { processAt } from './local-id.js';
@@ -29,6 +30,8 @@ export interface MembershipDependencies {
   /** The replication factor N of each configured keyspace. */
   readonly classes: readonly number[];
   readonly contact: Contact;
+  /** False while the cluster is known to admit nodes that lack neighbour placement. */
+  readonly allowsNeighbours: () => boolean;
 }
 
 /**
@@ -57,10 +60,10 @@ export async function openMembership(
     );
   }
   const self = { ...plan.self, id };
-  const { classes, contact } = deps;
+  const { classes, contact, allowsNeighbours } = deps;
   await rejectDuplicate(world, contact, view.find(id), self);
   if (stored.node !== id) await rows.write({ node: id }, true);
-  const own = new LocalMembership(world, rows, { self, view, isJoining, classes, createdMs });
+  const own = new LocalMembership(world, rows, { self, view, isJoining, classes, createdMs, allowsNeighbours });
   return new GossipMembership(own, { ...plan, self }, contact, isEmpty && !isJoining);
 }
 
@@ -95,9 +98,9 @@ export async function checkStandalone(log: Log, store: Store, partitionCount: nu
 
 /** The state of the store's node, or undefined if the store knows no cluster. Rejects with `StoreError`. */
 export async function storedState(log: Log, store: Store, partitionCount: number): Promise<MemberState | undefined> {
-  const { node, events, isJoining } = await new MembershipRows(store, partitionCount).load(log);
+  const { node, events, isJoining, founding } = await new MembershipRows(store, partitionCount).load(log);
   if (node === undefined) return undefined;
-  return isJoining ? 'joining' : new ClusterView(partitionCount, events).stateOf(node);
+  return isJoining ? 'joining' : new ClusterView(partitionCount, events, founding.scheme).stateOf(node);
 }
 
 async function loadInitialState(
@@ -118,19 +121,29 @@ async function loadInitialState(
     }
     return join(world, rows, directory, plan, deps, await bootstrapFromSeeds(world, plan, deps.contact));
   }
-  if (stored.events.length === 0 && !(await rows.holdsKeys())) {
-    const learned = await bootstrapFromFounders(world, plan, deps.contact);
-    if (learned !== undefined) return join(world, rows, directory, plan, deps, learned);
-  }
   const events = initialEvents(world, stored, plan);
   const id = events === stored.events ? (stored.node ?? plan.self.id) : plan.self.id;
-  const view = new ClusterView(plan.partitionCount, events);
+  const scheme = stored.events.length === 0 ? (plan.scheme ?? 'neighbours') : stored.founding.scheme;
+  const view = new ClusterView(plan.partitionCount, events, scheme);
+  if (stored.events.length === 0 && !(await rows.holdsKeys())) {
+    const learned = await bootstrapFromFounders(world, plan, deps.contact, view);
+    if (learned !== undefined) return join(world, rows, directory, plan, deps, learned);
+  }
   for (const ownership of stored.ownerships) view.ownerships.merge(ownership);
+  // Only an earlier release meets a majority and leaves the choice tentative. It has scattered the replicas.
+  if (events === stored.events && stored.founding.isTentative && !foundingSchemeOf(view).isTentative) {
+    view.refound('scattered');
+    await rows.write({ founding: foundingSchemeOf(view) }, true);
+  }
   if (stored.events.length > 0 && events === stored.events) return { view, id, isJoining: stored.isJoining };
   const presumed: Ownership = { node: id, kind: 'presumed', dirId };
   const isNew = view.ownerships.get(id) === undefined;
   if (isNew) view.ownerships.merge(presumed);
-  await rows.write({ removed: stored.events, ...directory, events, ownerships: isNew ? [presumed] : [] }, true);
+  const founding = foundingSchemeOf(view);
+  await rows.write(
+    { removed: stored.events, ...directory, founding, events, ownerships: isNew ? [presumed] : [] },
+    true,
+  );
   return { view, id, isJoining: false };
 }
 
@@ -178,6 +191,10 @@ async function join(
     );
   }
   const { events } = view.history;
-  await rows.write({ ...directory, node: id, isJoining, events, ownerships: [...view.ownerships.all()] }, true);
+  const founding = foundingSchemeOf(view);
+  await rows.write(
+    { ...directory, node: id, isJoining, founding, events, ownerships: [...view.ownerships.all()] },
+    true,
+  );
   return { view, id, isJoining };
 }

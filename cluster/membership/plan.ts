@@ -1,5 +1,5 @@
 import type { PeerAddress } from '../ports/transport.js';
-import type { NodeId } from '../ring/ring.js';
+import type { NodeId, PlacementScheme } from '../ring/ring.js';
 import type { Member } from './membership.js';
 import { type ListedNode, StaticMembership } from './static-membership.js';
 
@@ -21,6 +21,8 @@ export interface MembershipPlan {
   readonly machine?: string | undefined;
   /** The lowest `write-zones` of this node's keyspaces with W > 1. */
   readonly writeZones?: number;
+  /** The placement of a cluster that this node founds. The default is 'neighbours'. */
+  readonly scheme?: PlacementScheme | undefined;
 }
 
 /**

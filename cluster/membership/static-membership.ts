@@ -1,7 +1,8 @@
 /** A cluster with a fixed list of members, which every node reads from its configuration. */
 import assert from 'node:assert';
 import { claim } from '../ring/claim.js';
-import { type NodeId, Ring } from '../ring/ring.js';
+import { arrangeCycle } from '../ring/cycle.js';
+import { type NodeId, type PlacementScheme, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { Member, Membership } from './membership.js';
 import { nodeIdOf } from './node-id.js';
@@ -66,7 +67,12 @@ export class StaticMembership implements Membership {
    * `peers` lists all nodes in any order, and may include `self`. `partitionCount` must be the same power of two on
    * every node. Throws if `peerListError` reports an error.
    */
-  constructor(self: ListedNode, peers: readonly ListedNode[], partitionCount: number) {
+  constructor(
+    self: ListedNode,
+    peers: readonly ListedNode[],
+    partitionCount: number,
+    scheme: PlacementScheme = 'neighbours',
+  ) {
     const error = peerListError(self, peers);
     assert(error === undefined, error);
     const byId = new Map<NodeId, Member>();
@@ -77,7 +83,8 @@ export class StaticMembership implements Membership {
     }
     this.#members = [...byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
     this.self = byId.get(nodeIdOf(self.host, self.peerPort)) ?? memberOf(self);
-    this.#ring = new Ring(claim(partitionCount, this.#members), this.#members);
+    const cycle = scheme === 'neighbours' ? arrangeCycle(this.#members) : undefined;
+    this.#ring = new Ring(claim(partitionCount, this.#members), this.#members, cycle);
   }
 
   members(): readonly Member[] {

@@ -1,8 +1,9 @@
 /**
  * The consistent hashing ring and its preference lists. Each partition has one token, whose owner is first in the
- * partition's preference list. The other nodes follow in the order in which a walk along the ring reaches their tokens.
+ * partition's preference list. The other nodes follow as the placement scheme says.
  */
 import assert from 'node:assert';
+import { Neighbours } from './neighbours.js';
 import type { Partition } from './slots.js';
 import { type Site, ZoneSpread } from './zone-spread.js';
 
@@ -16,6 +17,12 @@ export interface RingNode extends Site {
   readonly weight: number;
 }
 
+/**
+ * Where the replicas of a partition are: on its owner's neighbours in a cycle of the nodes, or scattered over the owners
+ * of the adjacent tokens, as in all clusters created before release 1.3.0.
+ */
+export type PlacementScheme = 'neighbours' | 'scattered';
+
 /** To find the first k nodes of a preference list, visiting k times this many nodes is usually enough. */
 const PREFIX_WALK_FACTOR = 8;
 
@@ -23,7 +30,13 @@ export class Ring {
   readonly partitionCount: number;
   /** The holder of each partition's token. */
   readonly owners: readonly NodeId[];
+  /** The order of the nodes under neighbour placement. Undefined if the replicas are scattered. */
+  readonly cycle: readonly NodeId[] | undefined;
+  readonly #nodes: readonly RingNode[];
   readonly #ids: readonly NodeId[];
+  /** Numbers of the nodes with a token, in the order of the cycle. */
+  readonly #holdersInCycle: readonly number[] | undefined;
+  #neighbours: Neighbours | undefined;
   /** The number (index in `#ids`) of the node that holds each partition's token. */
   readonly #holders: Int32Array;
   readonly #holderCount: number;
@@ -37,13 +50,16 @@ export class Ring {
   /**
    * @param owners each partition's token owner, as returned by `claim`; all must be in `nodes`
    * @param nodes all nodes, in any order; those without a token are the last fallbacks
+   * @param cycle the same nodes, as returned by `arrangeCycle` or `updateCycle`
    */
-  constructor(owners: readonly NodeId[], nodes: readonly RingNode[]) {
+  constructor(owners: readonly NodeId[], nodes: readonly RingNode[], cycle?: readonly NodeId[]) {
     const sorted = [...nodes].sort((a, b) => (a.id < b.id ? -1 : 1));
     const numbers = new Map(sorted.map((node, number) => [node.id, number]));
     assert(numbers.size === nodes.length, 'a node is on the ring twice');
     this.partitionCount = owners.length;
     this.owners = owners;
+    this.cycle = cycle;
+    this.#nodes = sorted;
     this.#ids = sorted.map((node) => node.id);
     this.#holders = Int32Array.from(owners, (id) => {
       const number = numbers.get(id);
@@ -53,9 +69,15 @@ export class Ring {
     const holding = new Set(this.#holders);
     this.#holderCount = holding.size;
     this.#tokenless = [...sorted.keys()].filter((number) => !holding.has(number));
+    this.#holdersInCycle = cycle?.map((id) => numbers.get(id) ?? -1).filter((number) => holding.has(number));
+    assert((this.#holdersInCycle?.length ?? holding.size) === holding.size, 'the cycle must have each owner once');
     this.#spread = new ZoneSpread(sorted);
     this.#lists = new Array(owners.length).fill(undefined);
     this.#prefixes = new Array(owners.length).fill(undefined);
+  }
+
+  get scheme(): PlacementScheme {
+    return this.cycle === undefined ? 'scattered' : 'neighbours';
   }
 
   /** HOT PATH. All nodes in the order in which they serve the partition. Always returns the same array. */
@@ -96,12 +118,7 @@ export class Ring {
     return names;
   }
 
-  /**
-   * Returns all nodes in ring order, starting at the partition. Even partitions walk clockwise and odd ones
-   * counterclockwise, so that both neighbours of a failed node share its role as first primary. If any N consecutive
-   * tokens have distinct owners, each token is still in exactly N walks of N steps: those that start an even distance
-   * away on one side, or an odd distance on the other.
-   */
+  /** Returns all nodes, starting with the partition's owner. */
   #walk(partition: Partition): number[] {
     const visited = this.#walkPrefix(partition, this.#holderCount);
     // Rotate the nodes without a token, to spread the fallback load among them.
@@ -109,8 +126,28 @@ export class Ring {
     return [...visited, ...this.#tokenless.slice(rotation), ...this.#tokenless.slice(0, rotation)];
   }
 
-  /** Returns the first `count` distinct nodes found by walking the ring from the partition. */
+  /** Returns the first `count` nodes of the walk, which must not exceed the nodes with a token. */
   #walkPrefix(partition: Partition, count: number): number[] {
+    const cycle = this.#holdersInCycle;
+    if (cycle === undefined) return this.#walkTokens(partition, count);
+    if (this.#neighbours === undefined) {
+      const positions = new Map(cycle.map((number, position) => [number, position]));
+      const owners = Array.from(this.#holders, (number) => positions.get(number) ?? 0);
+      this.#neighbours = new Neighbours(
+        cycle.map((number) => this.#nodes[number]),
+        owners,
+      );
+    }
+    return this.#neighbours.walk(partition, count).map((position) => cycle[position]);
+  }
+
+  /**
+   * Returns the first `count` distinct owners of the tokens from the partition on. Even partitions walk clockwise and
+   * odd ones counterclockwise, so that both neighbours of a failed node share its role as first primary. If any N
+   * consecutive tokens have distinct owners, each token is still in exactly N walks of N steps: those that start an even
+   * distance away on one side, or an odd distance on the other.
+   */
+  #walkTokens(partition: Partition, count: number): number[] {
     const visited: number[] = [];
     const seen = new Uint8Array(this.#ids.length);
     const step = partition % 2 === 0 ? 1 : this.partitionCount - 1;

@@ -79,6 +79,16 @@ export class Upgrade implements Features {
     return this.#finalizedVersion >= FEATURE_VERSIONS[feature];
   }
 
+  /** Whether this node speaks a version with the feature. */
+  offers(feature: Feature): boolean {
+    return this.#versionMax >= FEATURE_VERSIONS[feature];
+  }
+
+  /** Whether the cluster has the feature, or will have it if it turns out to be new. */
+  mayHave(feature: Feature): boolean {
+    return this.has(feature) || (this.#finalizedVersion === NEW && this.offers(feature));
+  }
+
   /**
    * Call before any record is written. If the directory is empty, or its cluster had not finished its upgrade to
    * release 1.1.0, this marks it as finished, unless `checkPeers` rejects.

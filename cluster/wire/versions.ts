@@ -32,6 +32,8 @@ export const FEATURE_VERSIONS = {
   awaitedKeys: 17,
   /** Before old tombstones are reaped, every node is asked whether its clients watch the keys. */
   reapingHolds: 17,
+  /** Replicas may be on the neighbours of their leader: from the founding on, or after a `neighbours` event. */
+  neighbours: 17,
   /** A leader answers reads alone while the other primaries grant it a lease. */
   leases: 17,
   /** Plain reads for one coordinator share a request and its response. */

@@ -266,7 +266,8 @@ function libraries(prng: Prng): Buffer {
 }
 
 function gossip(prng: Prng): Buffer {
-  const introduction = { isFresh: prng.chance(0.5), founders: prng.bytes(20) };
+  const flags = { isFresh: prng.chance(0.5), scheme: 'neighbours', isTentative: true } as const;
+  const introduction = { flags, founders: prng.bytes(20) };
   const junk = Array.from({ length: prng.below(5) }, () => prng.bytes(prng.below(100)));
   return encodeGossip(
     prng.pick([

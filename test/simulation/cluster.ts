@@ -7,10 +7,10 @@ import type { ClusterNode } from '../../cluster/node.js';
 import type { NodeOptions } from '../../cluster/options.js';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { Address } from '../../cluster/ring/address.js';
-import type { NodeId } from '../../cluster/ring/ring.js';
+import type { NodeId, PlacementScheme } from '../../cluster/ring/ring.js';
 import type { Partition } from '../../cluster/ring/slots.js';
 import type { SiteOptions } from '../../cluster/sites/site-node.js';
-import { VERSION_MAX } from '../../cluster/wire/versions.js';
+import { FEATURE_VERSIONS, VERSION_MAX } from '../../cluster/wire/versions.js';
 import { keyFunctions } from '../../server/commands/table.js';
 import { commandSetOf } from '../../server/datatypes/key-function.js';
 import { Machine, type MachineDeps, PEER_PORT, type Tampering } from './machine.js';
@@ -65,6 +65,8 @@ export interface ClusterOptions {
   readonly smallElementsMax?: number | undefined;
   readonly thresholds?: NodeOptions['thresholds'];
   readonly protocolVersionMax?: number | undefined;
+  /** The placement with which the cluster is founded. By default that of the protocol version. */
+  readonly scheme?: PlacementScheme | undefined;
   /** How long a former owner of a partition waits for the new ownership to reach all nodes before it retires. */
   readonly retireAfterMs: number;
 }
@@ -107,7 +109,7 @@ export class Cluster {
     this.#founders = Array.from({ length: options.nodes }, (_, i) => this.#listedNode(this.#hostName(i + 1)));
     const [first] = this.#founders;
     if (first === undefined) throw new Error('a cluster needs a machine');
-    this.#list = new StaticMembership(first, this.#founders, options.partitionCount);
+    this.#list = new StaticMembership(first, this.#founders, options.partitionCount, this.#scheme);
     for (const { host } of this.#founders) this.#make(host, this.#membershipOf(host, undefined));
   }
 
@@ -205,6 +207,11 @@ export class Cluster {
     return zones === undefined ? '' : `zone-${Number.parseInt(host.slice(1), 10) % zones}`;
   }
 
+  get #scheme(): PlacementScheme {
+    const { protocolVersionMax = VERSION_MAX, scheme = 'neighbours' } = this.#options;
+    return protocolVersionMax < FEATURE_VERSIONS.neighbours ? 'scattered' : scheme;
+  }
+
   #hostName(number: number): string {
     const { site } = this.#options;
     return site === undefined ? `n${number}` : `n${number}.${site.name}`;
@@ -225,7 +232,7 @@ export class Cluster {
   #membershipOf(host: string, join: JoinOptions | undefined): NodeOptions['membership'] {
     const { partitionCount, machineOption } = this.#options;
     const self = this.#listedNode(host);
-    if (!this.#options.isElastic) return new StaticMembership(self, this.#founders, partitionCount);
+    if (!this.#options.isElastic) return new StaticMembership(self, this.#founders, partitionCount, this.#scheme);
     const { replaces, seeds = [] } = join ?? {};
     return {
       self: { id: nodeIdOf(host, PEER_PORT), ...self, weight: 1 },
@@ -233,6 +240,7 @@ export class Cluster {
       seeds: seeds.map((seed) => ({ host: seed.host, port: PEER_PORT })),
       replace: replaces?.id,
       partitionCount,
+      scheme: this.#scheme,
       get machine() {
         return machineOption?.(host);
       },

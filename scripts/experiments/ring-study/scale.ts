@@ -52,13 +52,13 @@ export function measureScale(nodeCount: number, partitionCount: number, repeat: 
   const eventMs: number[] = [];
   for (let round = 0; round < repeat; round++) {
     const startMs = cpuMs();
-    const knowledge = new ClusterView(partitionCount, events);
+    const knowledge = new ClusterView(partitionCount, events, 'neighbours');
     const foldedMs = cpuMs();
     knowledge.addEvents([oneMore]);
     eventMs.push(cpuMs() - foldedMs);
     foldMs.push(foldedMs - startMs);
   }
-  const knowledge = new ClusterView(partitionCount, events);
+  const knowledge = new ClusterView(partitionCount, events, 'neighbours');
   const ownershipBytes = declareOwnership(knowledge, members);
   return {
     nodes: nodeCount,
@@ -137,7 +137,7 @@ function declareOwnership(knowledge: ClusterView, members: readonly Member[]): n
  */
 function idleGossipBytes(view: ClusterView, [self]: readonly Member[]): number {
   assert(self !== undefined, 'a cluster needs a node');
-  const side: Side = { id: self.id, isFresh: false, view };
+  const side: Side = { id: self.id, flags: { isFresh: false, scheme: 'neighbours', isTentative: false }, view };
   const request = digestOf(side);
   const digest = decodeGossip(request);
   assert(typeof digest !== 'string' && digest.step === 'digest', 'a digest is a gossip message');

@@ -10,7 +10,11 @@ const node = bytesOf(20).map((bytes) => bytes.toString('hex') as NodeId);
 const six = bytesOf(6).map((bytes) => bytes.toString('hex'));
 const counter = fc.maxSafeNat();
 const dots = fc.array(fc.record({ incarnation: six, counter }), { maxLength: 5 });
-const introduction = { isFresh: fc.boolean(), founders: bytesOf(20) };
+const scheme = fc.constantFrom('neighbours' as const, 'scattered' as const);
+const introduction = {
+  flags: fc.record({ isFresh: fc.boolean(), scheme, isTentative: fc.boolean() }),
+  founders: bytesOf(20),
+};
 const parcel = { events: fc.array(some, { maxLength: 4 }), ownerships: fc.array(some, { maxLength: 4 }) };
 const marks = fc.array(fc.record({ node, version: counter, dirId: six }), { maxLength: 5 });
 
@@ -68,7 +72,7 @@ test('the gossip encoding is stable', (t) => {
       `010101${'f0'.repeat(20)}${'11'.repeat(8)}02000000${'22'.repeat(8)}`,
       {
         step: 'digest',
-        isFresh: true,
+        flags: { isFresh: true, scheme: 'scattered', isTentative: false },
         founders,
         history: Buffer.alloc(8, 0x11),
         events: 2,
@@ -80,7 +84,7 @@ test('the gossip encoding is stable', (t) => {
       `010300${'f0'.repeat(20)}01000000010203040506${eight}01000000${'ab'.repeat(20)}${eight}060504030201`,
       {
         step: 'lists',
-        isFresh: false,
+        flags: { isFresh: false, scheme: 'scattered', isTentative: false },
         founders,
         dots: [dot],
         marks: [{ node: id, version: 7, dirId: '060504030201' }],
@@ -88,7 +92,15 @@ test('the gossip encoding is stable', (t) => {
     ],
     [
       `010400${'f0'.repeat(20)}0100000001000000aa0000000001000000010203040506${eight}01000000${'ab'.repeat(20)}`,
-      { step: 'give', isFresh: false, founders, events: [Buffer.of(0xaa)], ownerships: [], dots: [dot], nodes: [id] },
+      {
+        step: 'give',
+        flags: { isFresh: false, scheme: 'scattered', isTentative: false },
+        founders,
+        events: [Buffer.of(0xaa)],
+        ownerships: [],
+        dots: [dot],
+        nodes: [id],
+      },
     ],
     ['0105000000000100000002000000bbcc', { step: 'parcel', events: [], ownerships: [Buffer.of(0xbb, 0xcc)] }],
     ['0106020000006e6f', { step: 'refused', text: 'no' }],

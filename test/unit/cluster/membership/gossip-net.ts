@@ -54,7 +54,7 @@ export class GossipNode {
       this.#world(),
       store,
       { ...fullPlan, partitionCount: PARTITIONS },
-      { classes: CLASSES, contact: this.#contact },
+      { classes: CLASSES, contact: this.#contact, allowsNeighbours: () => true },
     );
     const membership = await this.net.timers.until(opening);
     this.membership = membership;

@@ -8,7 +8,7 @@ import type { Partition } from '../../../../cluster/ring/slots.js';
 import { anyLog, eventsOf, founded, idAt, memberAt, PARTITIONS, runsOn } from './membership-fixtures.js';
 
 function preferenceLists(events: readonly MembershipEvent[]): (readonly NodeId[])[] {
-  const ring = new ClusterView(PARTITIONS, events).ring();
+  const ring = new ClusterView(PARTITIONS, events, 'scattered').ring();
   return Array.from({ length: PARTITIONS }, (_, at) => ring.preferenceList(at as Partition));
 }
 
@@ -40,7 +40,7 @@ test('after a spread event, the primaries are on as many machines as possible, a
 test("a node's machine survives other changes, and is its host again once the option is removed", (t) => {
   const named = [runsOn(1, 'a'), { kind: 'update', node: idAt(1), member: memberAt(1, { weight: 2 }) } as const];
   const machines = [named, [...named, runsOn(1, '')]].flatMap((contents) =>
-    new ClusterView(PARTITIONS, [...founded(1), ...eventsOf(contents)]).members().map(machineOf),
+    new ClusterView(PARTITIONS, [...founded(1), ...eventsOf(contents)], 'scattered').members().map(machineOf),
   );
   t.deepEqual(machines, ['a', '10.0.0.1']);
 });

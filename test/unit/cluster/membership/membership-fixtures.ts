@@ -53,7 +53,10 @@ const content: fc.Arbitrary<EventContent> = fc.oneof(
     .tuple(fc.constantFrom('join' as const, 'update' as const), node, shape)
     .map(([kind, k, more]) => ({ kind, node: idAt(k), member: memberAt(k, more) })),
   fc
-    .tuple(fc.constantFrom('leave' as const, 'forget' as const, 'gone' as const, 'spread' as const), node)
+    .tuple(
+      fc.constantFrom('leave' as const, 'forget' as const, 'gone' as const, 'spread' as const, 'neighbours' as const),
+      node,
+    )
     .map(([kind, k]) => ({
       kind,
       node: idAt(k),
@@ -86,13 +89,14 @@ export function agreementOf(view: ClusterView) {
     events: history.events.map(({ bytes }) => bytes.toString('hex')),
     digest: history.digest.toString('hex'),
     owners: view.ring().owners,
+    cycle: view.ring().cycle,
     members: view.members(),
     nodes: view.nodes(),
   };
 }
 
 export function viewOf(...lists: (readonly MembershipEvent[])[]): ClusterView {
-  const view = new ClusterView(PARTITIONS, []);
+  const view = new ClusterView(PARTITIONS, [], 'scattered');
   for (const list of lists) view.addEvents(list);
   return view;
 }

@@ -45,7 +45,7 @@ test('the ring is independent of the order in which events arrive', (t) => {
     fc.property(shuffled, ([events, others]) => {
       const view = viewOf();
       for (const event of others) view.addEvents([event]);
-      const { owners, nodes } = new Fold(PARTITIONS).after(inOrder(events), 0);
+      const { owners, nodes } = new Fold(PARTITIONS, 'scattered').after(inOrder(events), 0);
       t.deepEqual(view.ring().owners, owners);
       for (const [id, { state }] of nodes) t.is(view.stateOf(id), state);
     }),

@@ -94,6 +94,10 @@ export class FakeMembership implements ElasticMembership {
     return this.#recordCall('leave');
   }
 
+  useNeighbours(): Promise<string | undefined> {
+    return this.#recordCall('useNeighbours');
+  }
+
   spread(): Promise<string | undefined> {
     return this.#recordCall('spread');
   }
