@@ -56,6 +56,10 @@ export class Routes {
     this.#changed();
   }
 
+  get ring(): Ring {
+    return this.#ring;
+  }
+
   /** Which nodes serve the keys of the partition in keyspaces with N = `n`. */
   placement(partition: Partition, n: number): Placement {
     return this.#placements[n]?.[partition] ?? this.#cachePlacement(partition, n);

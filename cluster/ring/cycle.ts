@@ -14,6 +14,8 @@ const PENALTY_AT = [0, 3, 2];
 const ZONE_FACTOR = 16;
 const REPAIR_PASSES = 2;
 
+type Penalty = (a: RingNode, b: RingNode, distance: number) => number;
+
 /**
  * Returns the cycle after nodes have joined or left. Of equally good positions, a new node takes that of one that has
  * left.
@@ -22,8 +24,9 @@ export function updateCycle(previous: readonly NodeId[], nodes: readonly RingNod
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const cycle = previous.flatMap((id) => byId.get(id) ?? []);
   const vacated = previous.findIndex((id) => !byId.has(id));
+  const penalty = penaltyAmong(nodes);
   const known = new Set(previous);
-  for (const node of sortedById(nodes)) if (!known.has(node.id)) insert(cycle, node, vacated);
+  for (const node of sortedById(nodes)) if (!known.has(node.id)) insert(cycle, node, vacated, penalty);
   return cycle.map(({ id }) => id);
 }
 
@@ -31,15 +34,16 @@ export function updateCycle(previous: readonly NodeId[], nodes: readonly RingNod
 export function arrangeCycle(nodes: readonly RingNode[], previous?: readonly NodeId[]): NodeId[] {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const before = previous?.flatMap((id) => byId.get(id) ?? []) ?? sortedById(nodes);
+  const penalty = penaltyAmong(nodes);
   const cycle = alternate(before);
   for (let pass = 0; pass < REPAIR_PASSES; pass++) {
     for (const node of before) {
       const at = cycle.indexOf(node);
       cycle.splice(at, 1);
-      insert(cycle, node, at);
+      insert(cycle, node, at, penalty);
     }
   }
-  return (penaltyOf(cycle) < penaltyOf(before) ? cycle : before).map(({ id }) => id);
+  return (penaltyOf(cycle, penalty) < penaltyOf(before, penalty) ? cycle : before).map(({ id }) => id);
 }
 
 /** Takes turns among the zones, and within a zone among its hosts. The turns of each are evenly spaced. */
@@ -61,13 +65,13 @@ function interleave(groups: readonly (readonly RingNode[])[]): RingNode[] {
 }
 
 /** Inserts the node where it adds the least penalty: at `preferred` if that is such a position. */
-function insert(cycle: RingNode[], node: RingNode, preferred: number): void {
-  const costs = Array.from({ length: cycle.length + 1 }, (_, at) => insertionCost(cycle, node, at));
+function insert(cycle: RingNode[], node: RingNode, preferred: number, penalty: Penalty): void {
+  const costs = Array.from({ length: cycle.length + 1 }, (_, at) => insertionCost(cycle, node, at, penalty));
   const least = Math.min(...costs);
   cycle.splice(costs[preferred] === least ? preferred : costs.lastIndexOf(least), 0, node);
 }
 
-function insertionCost(cycle: readonly RingNode[], node: RingNode, at: number): number {
+function insertionCost(cycle: readonly RingNode[], node: RingNode, at: number, penalty: Penalty): number {
   // Any three nodes are all neighbours.
   if (cycle.length < 3) return 0;
   const [a, b, c, d] = [-2, -1, 0, 1].map((offset) => cycle[(at + offset + cycle.length) % cycle.length]);
@@ -75,14 +79,18 @@ function insertionCost(cycle: readonly RingNode[], node: RingNode, at: number): 
   return added + penalty(b, c, 2) - penalty(b, c, 1) - penalty(a, c, 2) - penalty(b, d, 2);
 }
 
-function penaltyOf(cycle: readonly RingNode[]): number {
+function penaltyOf(cycle: readonly RingNode[], penalty: Penalty): number {
   const after = (at: number, distance: number): number =>
     penalty(cycle[at], cycle[(at + distance) % cycle.length], distance);
   return cycle.reduce((sum, _, at) => sum + after(at, 1) + after(at, 2), 0);
 }
 
-function penalty(a: RingNode, b: RingNode, distance: number): number {
-  return PENALTY_AT[distance] * (ZONE_FACTOR * Number(a.zone === b.zone) + Number(a.host === b.host));
+/** Two domains can only alternate, so nodes at a distance of two must share one. */
+function penaltyAmong(nodes: readonly RingNode[]): Penalty {
+  const [zones, hosts] = [groupedBy(nodes, 'zone').length, groupedBy(nodes, 'host').length];
+  return (a, b, distance) =>
+    PENALTY_AT[distance] *
+    (ZONE_FACTOR * Number(distance < zones && a.zone === b.zone) + Number(distance < hosts && a.host === b.host));
 }
 
 function sortedById(nodes: readonly RingNode[]): RingNode[] {

@@ -18,7 +18,8 @@ const BALANCED_POSITIONS = 7;
 const BALANCING_PASSES_MAX = 6;
 /** A node may deviate from its share by this fraction, because each correction adds a replica set. */
 const TOLERANCE = 0.04;
-const GOLDEN_RATIO = 0x9e3779b1;
+/** Differs from the multiplier of shares, so that a share covers both halves of an owner's partitions. */
+const HASH_MULTIPLIER = 0x85ebca6b;
 
 /** Partitions of one owner that have the same preference list. Nodes are positions in the cycle. */
 interface Run {
@@ -55,7 +56,7 @@ export class Neighbours {
     this.#zones = numbered(cycle.map(({ zone }) => zone));
     this.#hosts = numbered(cycle.map(({ host }) => host));
     // In hash order, few partitions change sides when their owner gains or loses others.
-    const shuffled = [...owners.keys()].sort((a, b) => Math.imul(a, GOLDEN_RATIO) - Math.imul(b, GOLDEN_RATIO));
+    const shuffled = [...owners.keys()].sort((a, b) => Math.imul(a, HASH_MULTIPLIER) - Math.imul(b, HASH_MULTIPLIER));
     const owned = cycle.map((): number[] => []);
     for (const partition of shuffled) owned[owners[partition]].push(partition);
     this.#loads = owned.map(({ length }) => length);
@@ -134,9 +135,13 @@ export class Neighbours {
   }
 
   #choiceOf(run: Run, last: number): Choice {
-    const novelty = this.#novelty(run.head, last, run.head[last]);
+    const from = run.head[last];
+    const novelty = this.#novelty(run.head, last, from);
+    const levelMax = this.#loads[from] / this.#weights[from];
     let [load, weight] = [0, 0];
     for (let node = 0; node < this.#loads.length; node++) {
+      // A fuller node takes nothing from this run, and may be unable to give anything up.
+      if (this.#loads[node] / this.#weights[node] > levelMax) continue;
       if (this.#novelty(run.head, last, node) !== novelty) continue;
       load += this.#loads[node];
       weight += this.#weights[node];

@@ -10,6 +10,7 @@ import {
   secondsBetween,
 } from '../monitoring/status/format.js';
 import { placementHints } from '../monitoring/status/placement-hints.js';
+import { placementText } from '../monitoring/status/placement-text.js';
 import { slowWarnings } from '../monitoring/status/slow-warnings.js';
 import type {
   ClusterStatus,
@@ -55,6 +56,7 @@ export function screenLines(status: ClusterStatus): string[] {
     headline(status),
     '',
     ...nodeLines(status),
+    ...section('placement', status.nodes.length > 1 ? [placementText(status)] : []),
     ...section('down', downLines(status)),
     ...section('linked sites', siteLines(status)),
     ...section('transfers', transferLines(status)),

@@ -8,6 +8,7 @@ import { serveClientLists } from '../commands/connection/client-list.js';
 import { serveUnblocks } from '../commands/connection/client-pause.js';
 import { Dispatcher } from '../commands/dispatch.js';
 import { registerCopiesHandler } from '../commands/dynamo/dynamo-can-stop.js';
+import { registerPlacementHandler } from '../commands/dynamo/dynamo-placement.js';
 import { registerStatusHandler } from '../commands/dynamo/dynamo-status.js';
 import { receiveJobs } from '../commands/received-jobs.js';
 import { Server, type ServerDeps } from '../commands/server.js';
@@ -45,6 +46,7 @@ export function prepareServer(parts: ServerParts): (node: ClusterNode) => Assemb
     const statistics = new Statistics(timers, clients.totals);
     const server = new Server({ ...parts, node, clients, commands, access, statistics, clock: node.clock });
     registerStatusHandler(server);
+    registerPlacementHandler(server);
     registerCopiesHandler(server);
     const listener = new ClientListener(parts, clients, server.clientIds, limits, new Dispatcher(server, commands));
     const timeoutUs = 1000 * Math.min(settings.config.requestTimeoutMs, settings.config.peerTimeoutMs);

@@ -32,6 +32,7 @@ const NOT_SENT = new Set([
     'acl|load',
     'acl|save',
     'dynamo|leave',
+    'dynamo|placement',
     'dynamo|spread',
     'dynamo|follow',
     'dynamo|link',

@@ -14,6 +14,8 @@ import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { waitForConvergence } from '../../scripts/verify/chaos/convergence.js';
+import { placementText } from '../../server/monitoring/status/placement-text.js';
+import type { ClusterStatus } from '../../server/monitoring/status/status-fields.js';
 import { queryStopObstacle } from '../../server/monitoring/status/stop-obstacle.js';
 import { SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
@@ -125,6 +127,66 @@ for (const [release, shutdown] of [
     },
   );
 }
+
+test.serial('five nodes are upgraded from 1.2.0 and converted to neighbour placement, and lose no write', async (t) => {
+  t.timeout(TEST_MS);
+  const args = ['--enable-debug-command', 'local', '--transfer-settle-ms', '3000'];
+  const cluster = await TestCluster.start({ nodeCount: 5, program: await programOf(RELEASE_1_2), args });
+  t.teardown(() => cluster.close());
+  const { ports } = cluster;
+  const prng = new Prng(SEED);
+  const lists = new Lists(prng.fork(), STATE_COUNT);
+  const maps = [new LargeMap(HASH), new LargeMap(SORTED_SET)];
+  const workloads = [new Transfers(prng.fork()), new Counters(prng.fork()), lists, ...maps];
+  for (const workload of [lists, ...maps]) await withClient(ports[0], (client) => workload.fill(client));
+  // These keys are written once, so only the transfers can bring them to their new replicas.
+  const resting = Array.from({ length: 2_000 }, (_, at) => `resting:${at}`);
+  await withClient(ports[0], (client) => Promise.all(resting.map((key) => client.set(key, key))));
+  const load = new UpgradeLoad(ports, workloads, prng);
+  t.teardown(() => load.close());
+  const convert = () => withClient(ports[0], (client) => client.call('DYNAMO', 'PLACEMENT', 'CONVERT'));
+  const statusAt = async (port: number): Promise<ClusterStatus> =>
+    JSON.parse(`${await sendCommand(port, 'DYNAMO', 'STATUS')}`);
+
+  await load.serve(ports, REQUESTS_ONE_DOWN);
+  for (const [index, port] of ports.entries()) {
+    if (index > 0) await t.throwsAsync(convert, { message: /not upgraded/ });
+    await waitUntilStoppable(port);
+    t.is((await cluster.node(index).stop(STOP_MS, () => undefined))?.code, 0);
+    lists.growNext();
+    await load.serve(ports.toSpliced(index, 1), REQUESTS_ONE_DOWN);
+    await cluster.upgrade(index);
+    await waitUntilCaughtUp(ports);
+    await load.serve(ports, REQUESTS_ONE_DOWN);
+    t.is((await statusAt(port)).placement, 'scattered');
+  }
+  await waitUntilFinalized(cluster);
+
+  lists.growNext();
+  t.log('plan:', String(await convert()));
+  t.true((await statusAt(ports[0])).nodes.some(({ toReceive }) => toReceive > 0));
+  lists.growNext();
+  await waitUntil('the replicas have moved', TEST_MS, async () => {
+    await load.serve(ports, REQUESTS_ONE_DOWN);
+    const texts = (await Promise.all(ports.map(statusAt))).map(placementText);
+    return texts.every((text) => text === 'neighbours') || texts.join('; ');
+  });
+  await load.serve(ports, REQUESTS_ALL_UP);
+  await load.drain();
+  t.log('failed requests:', Object.fromEntries(load.failures));
+  assertNone(t, load.unexpectedErrors, 'unexpected errors');
+  for (const port of ports) {
+    assertNone(t, await violations(workloads, port), `through port ${port}`);
+    t.deepEqual(await withClient(port, (client) => client.mget(resting)), resting);
+  }
+  await waitForConvergence(
+    () => cluster.nodes,
+    [...resting, ...workloads.flatMap(({ keys }) => keys)],
+    CATCH_UP_MS,
+    t.log,
+  );
+  await assertPlantedFaultsAreFound(t, workloads, ports[0]);
+});
 
 test.serial('a rolling upgrade of two linked sites from 1.1.0 loses and repeats no write', async (t) => {
   t.timeout(TEST_MS);

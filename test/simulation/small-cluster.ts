@@ -45,6 +45,7 @@ export interface SmallClusterOptions {
   readonly placementPatterns?: readonly string[];
   readonly clockEntriesMax?: number;
   readonly protocolVersionMax?: number | undefined;
+  readonly scheme?: ClusterOptions['scheme'];
   readonly tampering?: Tampering;
   /** Called with every line of the trace. */
   readonly print?: ((line: string) => void) | undefined;
@@ -84,6 +85,7 @@ export class SmallCluster {
       placementPatterns: options.placementPatterns,
       clockEntriesMax: options.clockEntriesMax ?? GENTLE.clockEntriesMax,
       protocolVersionMax: options.protocolVersionMax,
+      scheme: options.scheme,
       keyspaces,
       exchangePeriodMs: 0,
       memoryBytesMax: 2 ** 26,

@@ -1,6 +1,7 @@
 /**
  * Runs strict-key clients (`strict-clients.ts`) under overlapping faults. No anomaly is tolerated, whatever the fault.
  */
+import { isElastic } from '../../cluster/membership/membership.js';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { Machine } from './machine.js';
 import { MembershipChanges } from './membership-changes.js';
@@ -104,6 +105,8 @@ export interface StrictOptions {
   readonly durationMs: number;
   /** Defaults to all faults. */
   readonly faults?: readonly StrictFault[];
+  /** Whether the cluster has scattered placement, and is converted during the run. */
+  readonly converts?: boolean;
   readonly print?: ((line: string) => void) | undefined;
 }
 
@@ -116,11 +119,13 @@ export async function simulateStrict({
   seed,
   durationMs,
   faults = ALL_FAULTS,
+  converts = false,
   print,
 }: StrictOptions): Promise<StrictResult> {
   const random = new Prng(seed);
   const small = new SmallCluster({
-    nodes: random.pick([3, 5]),
+    nodes: random.pick(converts ? [5, 7] : [3, 5]),
+    scheme: converts ? 'scattered' : undefined,
     random,
     jitterUs: random.pick([0, 2_000, 10_000]),
     isElastic: true,
@@ -138,8 +143,10 @@ export async function simulateStrict({
     const kinds = faults.filter((kind) => at === 0 || kind !== 'forget');
     if (kinds.length > 0) void injectFaults({ small, changes, rng: random.fork() }, kinds);
   }
+  if (converts) void convert(small, random.fork(), durationMs);
   await small.runFor(durationMs);
   violations.push(...(await finishAndCheck(small, clients)));
+  if (cluster.membership().ring().scheme !== 'neighbours') violations.push('the placement is still scattered');
   return { violations, events: scheduler.executed, done: clients.done, recent: trace.recent(), traceHash: trace.hash };
 }
 
@@ -198,6 +205,14 @@ async function injectFaults(
     const [kind, machine, forUs] = [rng.pick(kinds), rng.pick(small.machines), 1 + rng.below(FAULT_US_MAX)];
     small.trace.line('all', `${kind} begins at ${machine.host}, for ${forUs} µs`);
     await FAULTS[kind]({ ...context, machine, forUs });
+  }
+}
+
+/** Repeats the request, because a node can lose its disk before it has passed the event on. */
+async function convert(small: SmallCluster, rng: Prng, durationMs: number): Promise<void> {
+  for (await sleep(small, rng.below(durationMs * 400)); !small.isOver; await sleep(small, CALM_US_MAX / 4)) {
+    const membership = rng.pick(small.machines).node?.membership;
+    if (membership !== undefined && isElastic(membership)) membership.useNeighbours().catch(() => undefined);
   }
 }
 

@@ -28,7 +28,8 @@ import { type LeaderWork, whenTransferred } from './leadership-transfer.js';
 import { ELIGIBLE_DELAY_MS, LINK_POLL_MS, STALL_CHECK_MS, STALL_MS, STEP_DOWN_MS } from './limits.js';
 import { LostLinks } from './lost-links.js';
 import { OwnShare } from './own-share.js';
-import { isInScope, isInShare, shareScopeOf } from './shares.js';
+import { Relief } from './relief.js';
+import { isHealthyShare, isInScope, isInShare, shareScopeOf } from './shares.js';
 import { type KnownMembers, ViewConfirmation } from './view-confirmation.js';
 
 interface Peers {
@@ -116,11 +117,13 @@ export class LeaderSelection implements LeaderView {
   start(isUnready: () => boolean = () => false, isGradual = false): void {
     const { memberCount, others, world } = this.deps;
     if (isGradual && this.#share.isAllowed) this.#share.beginRamp(world.clock.monotonicUs() / 1000);
+    const relief = new Relief(this.deps.self, this.deps.keyspaces.of('').n, this.deps.routes, this.#eligibility);
     this.#timer = world.timers.every(STALL_CHECK_MS, () => {
       this.checkStall();
       this.#reviewSpace();
       if (this.#share.isWithheld) return;
       if (this.#share.advance(this.#checkedUs / 1000, this.isCaughtUp)) this.setClaims(this.claimed);
+      if (this.#share.relieve(relief.shareAt(this.#checkedUs / 1000))) this.setClaims(this.claimed);
       this.#policy.review(this.#checkedUs / 1000);
     });
     this.#staysIneligible = () => this.yieldsForSpace || (isUnready() && this.#canPeersLead());
@@ -237,7 +240,7 @@ export class LeaderSelection implements LeaderView {
   }
 
   hasFullShare(id: NodeId): boolean {
-    return this.#eligibility.shareOf(id) === undefined;
+    return isHealthyShare(this.#eligibility.shareOf(id));
   }
 
   onChange(listener: () => void): void {
@@ -246,7 +249,7 @@ export class LeaderSelection implements LeaderView {
 
   /** Whether this node is ready to lead more than its own keys. */
   get mayClaim(): boolean {
-    return this.isCaughtUp && this.#share.announced.share === undefined;
+    return this.isCaughtUp && isHealthyShare(this.#share.announced.share);
   }
 
   /** Whether the node is eligible, and has not caught up yet. */

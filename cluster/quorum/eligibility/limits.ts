@@ -82,3 +82,18 @@ export const SHARE = {
   /** The first step waits this long at most for the node to catch up. */
   catchUpMsMax: 30_000,
 } as const;
+
+export const RELIEF = {
+  /** How long a node is ineligible before its neighbours pass partitions on. Failover and quick restarts are over by then. */
+  afterMs: 5_000,
+  /** A returning node counts as absent until it has this share. */
+  untilShare: 8,
+  /** The shares to choose from. None is among `SHARE.steps`, so that peers can tell a healthy node from a weak one. */
+  shares: [15, 14, 13, 11, 10, 9, 7, 6],
+  /** Partitions move only if that takes this fraction of its usual load off the busiest node. */
+  gainMin: 0.05,
+  /** With more nodes involved, they all use one of two shares, which takes less time to choose. */
+  refinedNodesMax: 12,
+} as const;
+
+assert(RELIEF.shares.every((share) => !SHARE.steps.some((step: number) => step === share)));

@@ -8,6 +8,8 @@ export class OwnShare {
   readonly #reasons = new Set<Reason>();
   /** Set if this node has started under load, or has been slow. */
   #ramp: ShareRamp | undefined;
+  /** Set while this node passes partitions on, because it has taken over others (`relief.ts`). */
+  #relief: number | undefined;
 
   /** `hasScopes` returns whether every node understands a share that applies to only some keyspaces. */
   constructor(
@@ -26,7 +28,7 @@ export class OwnShare {
 
   /** The fields of an announcement. `share` is undefined if it is the full one. */
   get announced(): Pick<ClaimList, 'share' | 'scope'> {
-    const share = this.isWithheld ? 0 : this.#ramp?.share;
+    const share = this.isWithheld ? 0 : (this.#ramp?.share ?? this.#relief);
     return { share, scope: share === undefined ? undefined : this.scope };
   }
 
@@ -36,6 +38,13 @@ export class OwnShare {
     if (applies) this.#reasons.add(reason);
     else this.#reasons.delete(reason);
     return true;
+  }
+
+  /** Sets the share of a node that has no other reason for one. Returns whether the announced share has changed. */
+  relieve(share: number | undefined): boolean {
+    const before = this.announced.share;
+    this.#relief = this.isAllowed ? share : undefined;
+    return this.announced.share !== before;
   }
 
   /** Starts again from no share. Times are monotonic. */

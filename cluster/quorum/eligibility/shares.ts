@@ -4,7 +4,7 @@
  */
 import type { KeyspaceRow } from '../../placement/keyspaces/keyspaces.js';
 import type { Partition } from '../../ring/slots.js';
-import { SHARE, STALL_CHECK_MS } from './limits.js';
+import { RELIEF, SHARE, STALL_CHECK_MS } from './limits.js';
 
 const GOLDEN_RATIO = 0x9e3779b1;
 
@@ -12,6 +12,11 @@ const GOLDEN_RATIO = 0x9e3779b1;
 export function isInShare(partition: Partition, share: number | undefined): boolean {
   // Multiplicative hashing, so that the parts do not line up with the order in which the ring deals out partitions.
   return share === undefined || ((Math.imul(partition, GOLDEN_RATIO) >>> 0) / 2 ** 32) * SHARE.parts < share;
+}
+
+/** HOT PATH. Whether a node with this share takes any work. It may be passing on partitions (`relief.ts`). */
+export function isHealthyShare(share: number | undefined): boolean {
+  return share === undefined || RELIEF.shares.some((each) => each === share);
 }
 
 /**

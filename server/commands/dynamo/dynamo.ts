@@ -21,6 +21,7 @@ import { writeHints } from './dynamo-hints.js';
 import { insightSubcommands } from './dynamo-insight.js';
 import { LINK_ARGUMENTS, link, waitSites } from './dynamo-link.js';
 import { order } from './dynamo-order.js';
+import { placement } from './dynamo-placement.js';
 import { type KeyLocation, writeOwners, writeVersions } from './dynamo-replies.js';
 import { routesRow } from './dynamo-routes.js';
 import { status } from './dynamo-status.js';
@@ -340,6 +341,18 @@ const subcommands: readonly CommandRow[] = [
     summary: 'Returns the preference list of a key, and which of its nodes are reachable',
     tips: ['nondeterministic_output'],
     run: owners,
+  },
+  {
+    ...COMMON,
+    ...ADMIN,
+    name: 'placement',
+    since: '1.3.0',
+    arity: -2,
+    complexity: 'O(P×N) for P partitions and N nodes, all of which are asked; the transfers continue in the background',
+    summary: 'Returns how much data a conversion to neighbour placement moves. With CONVERT, also starts it',
+    arguments: [{ name: 'convert', type: 'pure-token', token: 'CONVERT', flags: ['optional'] }],
+    tips: ['nondeterministic_output'],
+    run: placement,
   },
   {
     ...COMMON,

@@ -32,6 +32,7 @@ function membershipFields(server: Server): InfoField[] {
     ['history_digest', stats?.historyDigest ?? ''],
     ['holdings_digest', stats?.ownershipDigest ?? ''],
     ['ring_digest', digestOf(membership.ring())],
+    ['placement', membership.ring().scheme],
     ['last_gossip_ms_ago', stats?.lastGossipMsAgo ?? -1],
     ['partitions_held', own.held],
     ['partitions_to_receive', own.toReceive],
@@ -54,8 +55,11 @@ function keyspaceFields({ node }: Server): InfoField[] {
 }
 
 /** A digest that is equal on nodes with the same ring. */
-function digestOf({ owners }: Ring): string {
-  return createHash('sha1').update(owners.join('')).digest('hex').slice(0, DIGEST_DIGITS);
+function digestOf({ owners, cycle = [] }: Ring): string {
+  return createHash('sha1')
+    .update([...owners, ...cycle].join(''))
+    .digest('hex')
+    .slice(0, DIGEST_DIGITS);
 }
 
 /** A line for each node, including this one. Names and addresses contain no commas. */

@@ -4,6 +4,7 @@
  */
 import { useState } from 'preact/hooks';
 import type { StatusReport } from '../../monitoring/cluster/status-report.js';
+import { placementText } from '../../monitoring/status/placement-text.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { arcPath, partitionsPath, pointAt, type Span, shareSpans } from '../ring-shape.js';
 import { countOf } from './components.js';
@@ -54,6 +55,7 @@ export function Ring({ status }: { status: StatusReport }) {
       </svg>
       <figcaption>
         <span>Stripes are partitions. Arcs are the nodes' shares.</span>
+        {nodes.length > 1 && <span>Placement: {placementText(status)}.</span>}
         {ring.moving.length > 0 && <span class="legend moving">{countOf(ring.moving.length, 'partition')} moving</span>}
         {ring.short.length > 0 && (
           <span class="legend short">{countOf(ring.short.length, 'partition')} under-replicated</span>

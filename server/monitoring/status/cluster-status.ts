@@ -79,6 +79,7 @@ export function statusOf(
     at: at.toISOString(),
     state: info.get('cluster_state') ?? 'ok',
     partitions: numberOf(info.get('partitions')) ?? 0,
+    placement: info.get('placement') ?? 'scattered',
     partitionsUnderReplicated: highest('partitions_under_replicated', views),
     partitionsWithoutCopy: highest('partitions_without_copy', views),
     nodesLackingCopies: nodes

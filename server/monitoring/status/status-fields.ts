@@ -13,6 +13,8 @@ export interface ClusterStatus {
   /** `fail` if the queried node cannot reach a write quorum for some slot. */
   readonly state: string;
   readonly partitions: number;
+  /** `neighbours` or `scattered`. */
+  readonly placement: string;
   /** Partitions with fewer than N complete copies, and with none. Null if all responding nodes are older than 1.1.0. */
   readonly partitionsUnderReplicated: number | null;
   readonly partitionsWithoutCopy: number | null;

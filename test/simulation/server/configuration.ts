@@ -1,5 +1,6 @@
 /** The configuration that a seed draws, and what `guarantees.md` promises for it. */
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
+import type { PlacementScheme } from '../../../cluster/ring/ring.js';
 import type { Thresholds } from '../../../cluster/thresholds.js';
 import { VERSION_MAX, VERSION_MIN } from '../../../cluster/wire/versions.js';
 import type { Prng } from '../prng.js';
@@ -43,6 +44,8 @@ export interface Configuration {
   readonly origins: number;
   /** Whether nodes can join. */
   readonly isElastic?: boolean;
+  /** The placement with which the cluster is founded. By default that of the protocol version. */
+  readonly scheme?: PlacementScheme;
   readonly partitionCount: number;
   readonly jitterUs: number;
   /** The chance that a message takes ten times as long. It delays only one of the connections between two nodes. */

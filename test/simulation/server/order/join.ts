@@ -15,6 +15,25 @@ const RELEASE_CHANCE = 0.3;
 
 export async function joinDuring(stage: Stage, burst: Burst): Promise<void> {
   const { cluster, random } = stage;
+  const joiner = cluster.add();
+  const { machines } = cluster.small;
+  cluster.isThrottled = false;
+  stage.origins.push(joiner);
+  joiner.start();
+  await stage.until(() => joiner.node !== undefined);
+  const { work, end } = workAroundChanges(stage, burst);
+  while (membershipOf(joiner).state() !== 'member') await work();
+  await work();
+  const awaited = random.chance(RELEASE_CHANCE) ? machines : [joiner];
+  await stage.until(() => awaited.every((machine) => holdsOnlyAssigned(machine, stage)));
+  await end();
+}
+
+/**
+ * Until `end`, delays each change of ownership, as a slow disk would, until requests are in flight. `work` starts a burst
+ * unless one is running.
+ */
+export function workAroundChanges(stage: Stage, burst: Burst): Record<'work' | 'end', () => Promise<unknown>> {
   let running: Promise<unknown> | undefined;
   let isOver = false;
   const work = (): Promise<unknown> => {
@@ -23,37 +42,27 @@ export async function joinDuring(stage: Stage, burst: Burst): Promise<void> {
     });
     return running;
   };
-  /** Delays each change of ownership, as a slow disk would, until requests are in flight. */
-  const workAroundChanges = (membership: ElasticMembership): void => {
+  for (const membership of stage.cluster.small.machines.map(membershipOf)) {
     const declare = membership.declare.bind(membership);
     membership.declare = async (changes) => {
       if (!isOver) void work();
-      await stage.sleep(random.below(LEAD_IN_US_MAX));
+      await stage.sleep(stage.random.below(LEAD_IN_US_MAX));
       return declare(changes);
     };
+  }
+  const end = async (): Promise<void> => {
+    isOver = true;
+    await running;
   };
-
-  const joiner = cluster.add();
-  const { machines } = cluster.small;
-  cluster.isThrottled = false;
-  stage.origins.push(joiner);
-  joiner.start();
-  await stage.until(() => joiner.node !== undefined);
-  for (const machine of machines) workAroundChanges(membershipOf(machine));
-  while (membershipOf(joiner).state() !== 'member') await work();
-  await work();
-  const awaited = random.chance(RELEASE_CHANCE) ? machines : [joiner];
-  await stage.until(() => awaited.every((machine) => holdsOnlyAssigned(machine, stage)));
-  isOver = true;
-  await running;
+  return { work, end };
 }
 
-function membershipOf({ node }: Machine): ElasticMembership {
+export function membershipOf({ node }: Machine): ElasticMembership {
   assert(node !== undefined && isElastic(node.membership));
   return node.membership;
 }
 
-function holdsOnlyAssigned(machine: Machine, { configuration: { partitionCount, keyspace } }: Stage): boolean {
+export function holdsOnlyAssigned(machine: Machine, { configuration: { partitionCount, keyspace } }: Stage): boolean {
   const membership = membershipOf(machine);
   return Array.from({ length: partitionCount }, (_, at) => at as Partition).every((partition) => {
     const isAssigned = membership.ring().preferenceList(partition).slice(0, keyspace.n).includes(machine.id);

@@ -22,6 +22,7 @@ import { patchedHashes } from '../workloads/patched-hashes.js';
 import { readChains, withFiveReplicas } from '../workloads/read-chains.js';
 import { consumerGroups, workerPools } from '../workloads/worker-pools.js';
 import { claimPrefix } from './claim.js';
+import { convertDuring, drawPlacement } from './conversion.js';
 import { joinDuring } from './join.js';
 import { changeShare, withCacheKeyspace } from './share.js';
 import { drawSoloRun, faultsOf, SOLO_RUNS } from './solo-runs.js';
@@ -48,9 +49,10 @@ export const ORDER_WORKLOADS = new Map(
 );
 
 /** What happens in the middle of a run. A join or a fault makes it several times as expensive. */
-export const ORDER_EVENTS = ['nothing', 'join', 'fault', 'claim', 'share'];
+const DRAWN_EVENTS = ['nothing', 'join', 'fault', 'claim', 'share'];
+export const ORDER_EVENTS = [...DRAWN_EVENTS, 'conversion'];
 const EVENTS = [
-  ...ORDER_EVENTS,
+  ...DRAWN_EVENTS,
   'claim',
   'claim',
   'fault',
@@ -58,6 +60,7 @@ const EVENTS = [
   'share',
   ...Array.from({ length: 17 }, () => 'nothing'),
 ];
+const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 5, 5, 5, 6, 7];
 const DISTANCES_US = [0, 0, 500, 3_000];
 
 export function simulateOrder({
@@ -69,18 +72,27 @@ export function simulateOrder({
   const random = new Prng(seed);
   const drawnEvent = random.pick(EVENTS);
   const solo = drawSoloRun(seed, orderWorkload);
-  const event = orderEvent ?? (solo?.faults?.length ? 'fault' : drawnEvent);
-  const quorums = drawOverlappingQuorums(random);
-  const overlapping = { ...quorums, ...solo?.settings?.(quorums), isElastic: event === 'join' };
+  const placement = drawPlacement(seed);
+  const converts = orderEvent === undefined ? placement.converts && solo === undefined : orderEvent === 'conversion';
+  const besidesConversion = converts ? random.pick(solo ? ['nothing'] : ['nothing', 'fault', 'fault']) : undefined;
+  const event = besidesConversion ?? orderEvent ?? (solo?.faults?.length ? 'fault' : drawnEvent);
+  const scheme = converts ? 'scattered' : placement.scheme;
+  const quorums = {
+    ...drawOverlappingQuorums(random, converts ? NODE_COUNTS.filter((count) => count > 3) : NODE_COUNTS),
+    scheme,
+  };
+  const overlapping = { ...quorums, ...solo?.settings?.(quorums), isElastic: event === 'join' || converts };
   const drawnFaults = drawFaults(random, overlapping, event === 'fault' ? 1 : 0);
   const faults = faultsOf(solo, drawnFaults, random);
   const drawn = [...new Set([random.pick(WORKLOADS), random.pick(WORKLOADS)])];
   const chosen = solo?.create ?? ORDER_WORKLOADS.get(orderWorkload ?? '');
-  const workloads = (chosen ? [chosen] : drawn).map((create) => suitedTo(event, create));
+  const workloads = (chosen ? [chosen] : drawn).map((create) =>
+    suitedTo(converts && event === 'nothing' ? 'conversion' : event, create),
+  );
   const replicated = workloads.includes(readChains) ? withFiveReplicas(overlapping) : overlapping;
   const configuration = event === 'share' ? withCacheKeyspace(random, replicated) : replicated;
   return runWorkloads({ random, configuration, faults, workloads, print }, async (stage, burst) => {
-    stage.movesLeaders = event !== 'nothing' && event !== 'fault';
+    stage.movesLeaders = converts || (event !== 'nothing' && event !== 'fault');
     if (random.chance(0.5)) spreadMachines(stage);
     if (random.chance(0.15)) await enableEvents(stage);
     if (solo && faults.length > 0) return failFocusAtWork(stage, faults[0], burst);
@@ -88,8 +100,11 @@ export function simulateOrder({
     await Promise.all([stalledBurst(), event === 'claim' && claimPrefix(stage)]);
     if (event === 'join') await joinDuring(stage, stalledBurst);
     if (event === 'share') await changeShare(stage, stalledBurst);
-    for (const kind of faults) await injectFault(stage, kind, burst);
-    if (event === 'join' || event === 'fault' || random.chance(0.25)) await stalledBurst();
+    const injectFaults = async (): Promise<void> => {
+      for (const kind of faults) await injectFault(stage, kind, burst);
+    };
+    await (converts ? convertDuring(stage, faults.length > 0 ? burst : stalledBurst, injectFaults) : injectFaults());
+    if (converts || event === 'join' || event === 'fault' || random.chance(0.25)) await stalledBurst();
   });
 }
 
@@ -99,8 +114,8 @@ function suitedTo(event: string, create: CreateWorkload): CreateWorkload {
   return event !== 'nothing' && create === heldKeys ? locks : create;
 }
 
-function drawOverlappingQuorums(random: Prng): Configuration {
-  const drawn = drawConfiguration(random, random.pick([1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 5, 5, 5, 6, 7]));
+function drawOverlappingQuorums(random: Prng, nodeCounts: readonly number[]): Configuration {
+  const drawn = drawConfiguration(random, random.pick(nodeCounts));
   const { n, r, w } = drawn.keyspace;
   return {
     ...drawn,

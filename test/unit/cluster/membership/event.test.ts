@@ -23,6 +23,7 @@ test('the membership event encoding is stable', (t) => {
     [`0106${HEADER}${ADDRESS}${'cc'.repeat(20)}`, { kind: 'replace', node: B, member: MEMBER, replaced: C }],
     [`0107${HEADER}${ADDRESS}`, { kind: 'update', node: B, member: MEMBER }],
     [`0108${HEADER}026d31`, { kind: 'machine', node: B, machine: 'm1' }],
+    [`010b${HEADER}`, { kind: 'neighbours', node: B }],
     [`0109${HEADER}`, { kind: 'spread', node: B }],
   ];
   for (const [hex, content] of golden) {
