@@ -25,7 +25,8 @@ export function drawPlacement(seed: number): { scheme: PlacementScheme; converts
 export async function convertDuring(stage: Stage, burst: Burst, injectFaults: () => Promise<void>): Promise<void> {
   const { cluster, random } = stage;
   const { machines } = cluster.small;
-  for (const machine of machines) cluster.serverOn(machine)?.process.setClockRate(random.pick(CLOCK_RATES));
+  const drifting = stage.configuration.hasExactClocks ? [] : machines;
+  for (const machine of drifting) cluster.serverOn(machine)?.process.setClockRate(random.pick(CLOCK_RATES));
   const { work, end } = workAroundChanges(stage, burst);
   cluster.isThrottled = false;
   void work();
