@@ -215,7 +215,8 @@ export class LocalMembership implements GossipParty {
   /** Appends this node's join or replace event, and declares that it holds no partitions. Rejects with `StoreError`. */
   announceJoin(content: EventContent): Promise<void> {
     return this.#enqueue(async () => {
-      await this.#append(content, { isJoining: false });
+      // This node's record may complete the majority of the founders.
+      await this.#append(content, { isJoining: false, founding: { scheme: this.#view.foundedWith, isTentative: false } });
       this.#isJoining = false;
     });
   }

@@ -17,6 +17,8 @@ const LOGGED = { ...ROW, durability: 'log' } as const;
 const DETECTED_MS = 5_000;
 const COMMANDS = ['set', 'incrby', 'append', 'SADD', 'RPUSH'];
 const PARTITIONS = 16;
+/** For scenarios that need a key on three particular nodes, which need not be neighbours. */
+const SCATTERED = { scheme: 'scattered' } as const;
 
 /** A cluster in which node k runs on the machine `layout[k]`. */
 class Layout {
@@ -260,7 +262,7 @@ for (const isHandedOff of [true, false]) {
   test.serial(
     `a write that a fallback has acknowledged survives the loss of a machine ${when} its handoff`,
     async (t) => {
-      const cluster = await Layout.begin('aabbc');
+      const cluster = await Layout.begin('aabbc', LOGGED, SCATTERED);
       const [{ scenario }, key] = [cluster, keyOfFirstThree(cluster)];
       const [first, second, third] = scenario.machines;
       await scenario.run(first, 'set', key, '1');
@@ -280,7 +282,7 @@ for (const isHandedOff of [true, false]) {
 }
 
 test.serial('a node waits for a lost machine if both nodes with a write have since moved to it', async (t) => {
-  const cluster = await Layout.begin('abcad');
+  const cluster = await Layout.begin('abcad', LOGGED, SCATTERED);
   const [{ scenario }, key] = [cluster, keyOfFirstThree(cluster)];
   const [first, second, third, , fifth] = scenario.machines;
   fifth.crash('process');
