@@ -216,7 +216,10 @@ export class LocalMembership implements GossipParty {
   announceJoin(content: EventContent): Promise<void> {
     return this.#enqueue(async () => {
       // This node's record may complete the majority of the founders.
-      await this.#append(content, { isJoining: false, founding: { scheme: this.#view.foundedWith, isTentative: false } });
+      await this.#append(content, {
+        isJoining: false,
+        founding: { scheme: this.#view.foundedWith, isTentative: false },
+      });
       this.#isJoining = false;
     });
   }

@@ -46,7 +46,7 @@ export function arrangeCycle(nodes: readonly RingNode[], previous?: readonly Nod
   return (penaltyOf(cycle, penalty) < penaltyOf(before, penalty) ? cycle : before).map(({ id }) => id);
 }
 
-/** Takes turns among the zones, and within a zone among its hosts. The turns of each are evenly spaced. */
+/** Interleaves the zones, and within a zone its hosts, with the nodes of each evenly spaced. */
 function alternate(nodes: readonly RingNode[]): RingNode[] {
   return interleave(groupedBy(nodes, 'zone').map((members) => interleave(groupedBy(members, 'host'))));
 }
@@ -59,8 +59,10 @@ function groupedBy(nodes: readonly RingNode[], domain: 'zone' | 'host'): RingNod
 
 function interleave(groups: readonly (readonly RingNode[])[]): RingNode[] {
   return groups
-    .flatMap((group, number) => group.map((node, at) => ({ node, turn: (at + number / groups.length) / group.length })))
-    .sort((a, b) => a.turn - b.turn)
+    .flatMap((group, number) =>
+      group.map((node, at) => ({ node, position: (at + number / groups.length) / group.length })),
+    )
+    .sort((a, b) => a.position - b.position)
     .map(({ node }) => node);
 }
 

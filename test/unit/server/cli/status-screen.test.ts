@@ -20,6 +20,9 @@ cluster as 10.0.0.1:7001 sees it: 2 nodes, 256 partitions, 2,010 keys, no transf
   node              share  state   link   keys  hints  get p99.9  put p99.9
   10.0.0.1:7001 *  25.0 %  member  up    1,005      0    1.21 ms          -
   10.0.0.1:7002    25.0 %  member  up    1,005      0    1.21 ms          -
+
+placement
+  scattered
 `,
   );
 });
@@ -117,6 +120,9 @@ cluster as 10.0.0.1:7001 sees it: 3 nodes and 1 leaving, 256 partitions, 2,010 k
   10.0.0.1:7002    b          2  25.0 %  receiving 36      up          1,005      0    1.21 ms          -
   10.0.0.1:7003    -          1   0.0 %  leaving, 40 left  up, silent      -      -          -          -
   10.0.0.1:7004    -          1  25.0 %  member            DOWN            -      -          -          -
+
+placement
+  scattered, 92 % in place: 36 replicas to copy, 40 to release
 
 transfers
   10.0.0.1:7003 → 10.0.0.1:7002  █████░░░░░░░░░░░░░░░  25 %  12/48 partitions, 12,000 keys, 3.2 MB, 1.1 MB/s, ready in 30 s
