@@ -28,6 +28,7 @@ test.serial('DYNAMO PLACEMENT says what a conversion copies, and CONVERT copies 
   await t.throwsAsync(() => plan('NOW'), { message: /syntax error/ });
   await cluster.node(4).kill();
   await t.throwsAsync(() => plan('CONVERT'), { message: /is down/ });
+  await cluster.revive(4);
   for (const at of [4, 3, 2, 1, 0]) await cluster.restart(at, [...args, '17']);
   await waitUntil(
     'the cluster is healthy',
