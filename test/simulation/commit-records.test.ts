@@ -38,7 +38,7 @@ function keyElsewhere(s: CommitStage, leader: Machine): [key: string, stranger: 
 
 history(
   'a leader dies when one replica of one of two replica sets has its record',
-  { nodes: 5, partitionCount: 64, needs: 'completion by a witness' },
+  { nodes: 5, partitionCount: 64, scheme: 'scattered', needs: 'completion by a witness' },
   async (s) => {
     const [y, stranger] = keyElsewhere(s, s.leader);
     s.scenario.transact(s.leader, [X, y], transfer(X, y));
