@@ -1,5 +1,7 @@
 /** Wires up what clients use besides reads and writes of keys. */
 
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import { leaderOf, placementOf } from '../quorum/key-placement.js';
 import type { CatchUp } from '../repair/anti-entropy/catch-up.js';
 import { ExpiryNotifier } from '../repair/tombstones/expiry-notifier.js';
 import { ExpiryReferrals } from '../repair/tombstones/expiry-referrals.js';
@@ -25,19 +27,28 @@ import type { QuorumServices } from './quorum-services.js';
 import type { RepairServices } from './repair-services.js';
 import type { SharedState } from './shared-state.js';
 
-export function assembleTracking({ peers, queries, replica, world }: NodeBase, { databases }: SharedState): Tracking {
-  const tracking = new Tracking(world.timers, replica, peers);
-  databases.onChange(() => tracking.allWritten());
+/** `quorum` is not called during the assembly. */
+export function assembleTracking(
+  base: NodeBase,
+  { databases }: SharedState,
+  quorum: () => QuorumDependencies,
+): Tracking {
+  const { membership, peers, queries, replica, world } = base;
+  const addressOf = (name: string) => quorum().routes.partitioner.addressOf(0, Buffer.from(name, 'latin1'));
+  const locator = {
+    placementOf: (name: string) => placementOf(quorum(), addressOf(name)),
+    leaderOf: (name: string) => leaderOf(quorum(), addressOf(name)),
+  };
+  const tracking = new Tracking({ world, peers, locator, clockSkewMs: () => world.clock.skewMs }, replica);
+  databases.onChange(() => tracking.flushed());
+  membership.onChange(() => tracking.placementsChanged());
   queries.on(QUERY_KIND.written, tracking.answer);
   return tracking;
 }
 
-export function trackFieldDeadlines(
-  { world: { clock, timers } }: NodeBase,
-  { routing }: Core,
-  tracking: Tracking,
-): void {
+export function trackReads({ world: { clock, timers } }: NodeBase, { routing }: Core, tracking: Tracking): void {
   routing.expiryReads.onRead = new FieldDeadlines(timers, () => clock.nowMs() - clock.skewMs, tracking).noteRead;
+  routing.executor.hosts.mustStay = ({ key }) => tracking.isRegistering(key);
 }
 
 export function assemblePubSub(base: NodeBase, { routing }: Core): ClusterPubSub {

@@ -11,7 +11,7 @@ import {
   assemblePubSub,
   assembleScans,
   assembleTracking,
-  trackFieldDeadlines,
+  trackReads,
 } from './client-services.js';
 import { assembleMembership, greetPeers } from './membership-services.js';
 import { assembleBase } from './node-base.js';
@@ -32,7 +32,7 @@ export type NodeParts = Readonly<ReturnType<typeof assembleNode>>;
 export function assembleNode(startup: StartupState, sampled: SampledStore, options: NodeOptions) {
   const base = assembleBase(startup, options);
   const shared = new SharedState(base);
-  const tracking = assembleTracking(base, shared);
+  const tracking = assembleTracking(base, shared, () => services.quorum);
   const services: QuorumServices = new QuorumServices(base, {
     sampled,
     keyspaceAgreement: shared.keyspaceAgreement,
@@ -42,7 +42,7 @@ export function assembleNode(startup: StartupState, sampled: SampledStore, optio
   });
   const { antiEntropy, catchUp } = assembleComparison(base, services, shared.keyspaceAgreement);
   const core = assembleRequestPath(base, shared, services, antiEntropy);
-  trackFieldDeadlines(base, core, tracking);
+  trackReads(base, core, tracking);
   const backfill = new Backfill(core.routing, services.throttle, base.world.latencies.recorder('coordinator copy'));
   const repair = new RepairServices(base, services, core);
   const { evictor, flushSweep } = assembleSweeps(base, shared, services, core, repair);

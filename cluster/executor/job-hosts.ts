@@ -20,6 +20,8 @@ type Needs = ReadonlyMap<Slot, readonly Need[]> | undefined;
 type Forward = (to: Peer, jobs: readonly ProgramJob[]) => Promise<void>;
 
 export class JobHosts {
+  /** Whether a host's read of the key could overtake a message that this node has sent to its replicas. */
+  mustStay: (address: Address) => boolean = () => false;
   /** By address name: until when programs on the key go to a host. */
   readonly #large = new Map<string, number>();
   readonly #contended = new Map<string, number>();
@@ -32,6 +34,7 @@ export class JobHosts {
   /** The node that should run the job, if it is another one. Its large collections decide before its contended keys. */
   hostOf(job: Job): Peer | undefined {
     if (this.#large.size + this.#contended.size === 0 || !mayMove(job)) return undefined;
+    if (job.keys.some(({ address }) => this.mustStay(address))) return undefined;
     const nowUs = this.quorum.world.clock.monotonicUs();
     for (const known of [this.#large, this.#contended]) {
       const hosted = job.keys.flatMap(({ address }) => ((known.get(address.name) ?? 0) > nowUs ? address : []));

@@ -34,6 +34,8 @@ export const FEATURE_VERSIONS = {
   reapingHolds: 17,
   /** Replicas may be on the neighbours of their leader: from the founding on, or after a `neighbours` event. */
   neighbours: 17,
+  /** A replica reports only the keys that a node has registered. Each link can use this as soon as both ends have it. */
+  trackedKeys: 17,
   /** A leader answers reads alone while the other primaries grant it a lease. */
   leases: 17,
   /** Plain reads for one coordinator share a request and its response. */

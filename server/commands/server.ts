@@ -174,6 +174,7 @@ export class Server {
       keysMax: () => this.config.trackingTableMaxKeys,
       commitNow: () => deps.node.commitNow(),
     });
+    deps.node.tracking.keysMax = () => this.config.trackingTableMaxKeys;
     deps.settings.onChange(() => this.tracking.evictKeys());
   }
 

@@ -508,7 +508,7 @@ export const OPTION_ROWS = [
     'tracking-table-max-keys',
     integer(0, Number.MAX_SAFE_INTEGER),
     1_000_000,
-    'Maximum number of keys tracked for `CLIENT TRACKING`. Beyond that, the oldest are invalidated. 0 means no limit.',
+    'Maximum number of keys that a node tracks for its `CLIENT TRACKING` clients, and also for those of other nodes. Beyond that, the oldest are invalidated. 0 means no limit.',
     { mutable: true },
   ),
   row(

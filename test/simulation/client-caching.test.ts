@@ -40,6 +40,7 @@ class Cache {
       written: (name) => {
         this.cached.delete(name);
         this.#changedAt.set(name, ++this.#changes);
+        return false;
       },
       allWritten: () => {
         this.cached.clear();
@@ -62,6 +63,7 @@ class Cache {
     if (!this.#isTracking) return;
     const began = this.#changes;
     const session = this.node.openSession();
+    this.node.tracking.register([name]);
     session.get(session.addressOf(DB, Buffer.from(name)), undefined, (_state, failure, object) => {
       const version = object === undefined ? 0 : versionFingerprint(object);
       const isStale = Math.max(this.#allChangedAt, this.#changedAt.get(name) ?? 0) > began;

@@ -1,87 +1,184 @@
-/** The peers that poll this node for written keys, to invalidate client-side caches. */
+/** The replica's side of tracking: which peers cache which keys and prefixes, and what they have yet to fetch. */
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { NodeId } from '../../ring/ring.js';
-import { SUBSCRIBER_TIMEOUT_MS } from './limits.js';
-import { WrittenKeys } from './written-keys.js';
+import { EVICTED_SHARE, SUBSCRIBER_TIMEOUT_MS } from './limits.js';
+import { POLL, POLL_ALL, type WrittenKey, WrittenKeys } from './written-keys.js';
 
-interface Subscriber {
-  readonly pending: WrittenKeys;
+const EVERY_KEY: readonly string[] = [''];
+
+class Subscriber {
+  readonly pending = new WrittenKeys();
+  /** The entry of every key that only this peer has registered. */
+  readonly alone: readonly Subscriber[] = [this];
+  /** A new subscriber gets all writes, because its prefixes may have been lost with an earlier subscription. */
+  prefixes = EVERY_KEY;
   /** Whether the peer has polled since the last idle check. */
-  hasPolled: boolean;
+  hasPolled = true;
   /** Whether the peer has been notified of new writes since its last poll. */
-  isNotified: boolean;
+  isNotified = false;
+
+  constructor(readonly node: NodeId) {}
 }
 
 export class WriteSubscribers {
-  readonly #timers: Timers;
-  /** Notifies a peer that it should poll. */
-  readonly #notify: (node: NodeId) => void;
-  /** Called when the first subscriber is added and when the last one is removed. */
-  readonly #changed: () => void;
   readonly #all = new Map<NodeId, Subscriber>();
+  /** Oldest first. */
+  readonly #byKey = new Map<string, readonly Subscriber[]>();
+  #byPrefix = new Map<string, readonly Subscriber[]>();
   #expiryTimer: Timer | undefined;
 
-  constructor(timers: Timers, notify: (node: NodeId) => void, changed: () => void) {
-    this.#timers = timers;
-    this.#notify = notify;
-    this.#changed = changed;
-  }
+  /**
+   * `notify` tells a peer to poll. `changed` is called when the first subscriber is added and when the last one is
+   * removed. `keysMax` returns 0 for no limit.
+   */
+  constructor(
+    private readonly timers: Timers,
+    private readonly notify: (node: NodeId) => void,
+    private readonly changed: () => void,
+    private readonly keysMax: () => number,
+  ) {}
 
   get isEmpty(): boolean {
     return this.#all.size === 0;
   }
 
+  get keyCount(): number {
+    return this.#byKey.size;
+  }
+
   /** HOT PATH while there are subscribers. */
-  written(name: string, version: number): void {
-    for (const [node, subscriber] of this.#all) {
-      subscriber.pending.add(name, version);
-      this.#notifyOnce(node, subscriber);
+  wants(name: string): boolean {
+    if (this.#byKey.has(name)) return true;
+    for (const prefix of this.#byPrefix.keys()) if (name.startsWith(prefix)) return true;
+    return false;
+  }
+
+  written(key: WrittenKey): void {
+    const wanting = new Set(this.#byKey.get(key.name));
+    for (const [prefix, subscribers] of this.#byPrefix) {
+      if (key.name.startsWith(prefix)) for (const subscriber of subscribers) wanting.add(subscriber);
+    }
+    this.#report(wanting, key);
+  }
+
+  flushed(): void {
+    for (const subscriber of this.#all.values()) {
+      subscriber.pending.addFlush();
+      this.#notifyOnce(subscriber);
     }
   }
 
-  allWritten(): void {
-    for (const [node, subscriber] of this.#all) {
-      subscriber.pending.addAll();
-      this.#notifyOnce(node, subscriber);
+  register(node: NodeId, names: readonly string[]): void {
+    const subscriber = this.#subscriberOf(node);
+    for (const name of names) {
+      const others = this.#byKey.get(name);
+      if (others?.includes(subscriber) !== true)
+        this.#byKey.set(name, others === undefined ? subscriber.alone : [...others, subscriber]);
     }
+    this.#evict();
   }
 
-  /** Returns the response to a peer's poll, and subscribes the peer if it is new. */
-  respond(node: NodeId): Buffer {
-    const subscriber = this.#all.get(node) ?? { pending: new WrittenKeys(), hasPolled: true, isNotified: false };
-    subscriber.hasPolled = true;
-    subscriber.isNotified = false;
-    if (!this.#all.has(node)) {
-      this.#all.set(node, subscriber);
-      this.#expiryTimer ??= this.#timers.every(SUBSCRIBER_TIMEOUT_MS, () => this.#expireIdle());
-      if (this.#all.size === 1) this.#changed();
-    }
-    return subscriber.pending.take();
+  unregister(node: NodeId, names: readonly string[]): void {
+    for (const name of names) this.#remove(name, (subscriber) => subscriber.node === node);
+  }
+
+  /** Returns the response to a poll. Undefined `prefixes` stay as they are. */
+  respond(node: NodeId, prefixes: readonly string[] | undefined): Buffer {
+    return this.#polled(node, prefixes).take(POLL);
+  }
+
+  /** Like `respond`, for a peer of an earlier release, which registers nothing. */
+  respondWithAll(node: NodeId): Buffer {
+    // The peer has been downgraded.
+    if (this.#all.get(node)?.prefixes !== EVERY_KEY) this.#drop((subscriber) => subscriber.node === node);
+    return this.#polled(node, undefined).take(POLL_ALL);
   }
 
   stop(): void {
-    this.#all.clear();
-    this.#end();
+    this.#drop(() => true);
   }
 
-  #notifyOnce(node: NodeId, subscriber: Subscriber): void {
+  #polled(node: NodeId, prefixes: readonly string[] | undefined): WrittenKeys {
+    const subscriber = this.#subscriberOf(node);
+    subscriber.hasPolled = true;
+    subscriber.isNotified = false;
+    if (prefixes !== undefined) {
+      subscriber.prefixes = prefixes;
+      this.#indexPrefixes();
+    }
+    return subscriber.pending;
+  }
+
+  #subscriberOf(node: NodeId): Subscriber {
+    const known = this.#all.get(node);
+    if (known !== undefined) return known;
+    const subscriber = new Subscriber(node);
+    this.#all.set(node, subscriber);
+    this.#indexPrefixes();
+    this.#expiryTimer ??= this.timers.every(SUBSCRIBER_TIMEOUT_MS, () => this.#expireIdle());
+    if (this.#all.size === 1) this.changed();
+    return subscriber;
+  }
+
+  #indexPrefixes(): void {
+    const byPrefix = new Map<string, readonly Subscriber[]>();
+    for (const subscriber of this.#all.values()) {
+      for (const prefix of subscriber.prefixes) byPrefix.set(prefix, [...(byPrefix.get(prefix) ?? []), subscriber]);
+    }
+    this.#byPrefix = byPrefix;
+  }
+
+  /** Reports the oldest keys as written. Several go at once, because finding the start of a `Map` takes time. */
+  #evict(): void {
+    const keysMax = this.keysMax();
+    if (keysMax === 0 || this.#byKey.size <= keysMax) return;
+    const keptCount = keysMax - Math.floor(keysMax * EVICTED_SHARE);
+    for (const [name, subscribers] of this.#byKey) {
+      this.#byKey.delete(name);
+      this.#report(subscribers, { name, version: 0, expiredMs: 0 });
+      if (this.#byKey.size <= keptCount) return;
+    }
+  }
+
+  #report(subscribers: Iterable<Subscriber>, key: WrittenKey): void {
+    for (const subscriber of subscribers) {
+      subscriber.pending.add(key);
+      this.#notifyOnce(subscriber);
+    }
+  }
+
+  #notifyOnce(subscriber: Subscriber): void {
     if (subscriber.isNotified) return;
     subscriber.isNotified = true;
     // Defer, so that one notification covers all writes of this tick.
-    this.#timers.endOfTick(() => this.#notify(node));
+    this.timers.endOfTick(() => this.notify(subscriber.node));
+  }
+
+  #remove(name: string, matches: (subscriber: Subscriber) => boolean): void {
+    const subscribers = this.#byKey.get(name);
+    if (subscribers?.some(matches) !== true) return;
+    const left = subscribers.filter((subscriber) => !matches(subscriber));
+    if (left.length === 0) this.#byKey.delete(name);
+    else this.#byKey.set(name, left);
   }
 
   #expireIdle(): void {
-    for (const [node, subscriber] of this.#all) {
-      if (!subscriber.hasPolled) this.#all.delete(node);
-      subscriber.hasPolled = false;
-    }
-    if (this.isEmpty) this.#end();
+    this.#drop(({ hasPolled }) => !hasPolled);
+    for (const subscriber of this.#all.values()) subscriber.hasPolled = false;
   }
 
-  #end(): void {
+  #drop(matches: (subscriber: Subscriber) => boolean): void {
+    const dropped = [...this.#all.values()].filter(matches);
+    if (dropped.length === 0) return;
+    for (const { node } of dropped) this.#all.delete(node);
+    this.#indexPrefixes();
+    if (!this.isEmpty) {
+      for (const name of this.#byKey.keys()) this.#remove(name, matches);
+      return;
+    }
+    this.#byKey.clear();
     this.#expiryTimer?.stop();
     this.#expiryTimer = undefined;
-    this.#changed();
+    this.changed();
   }
 }

@@ -197,6 +197,12 @@ export class CollectionCounts {
     return countedDot(row, this.#collectionOf(this.#ownerOf(element)).hidden);
   }
 
+  /** Whether the collection's header is known to hide this live row. */
+  hides(element: RowCursor, row: ObjectBytes): boolean {
+    const hidden = this.table.get(this.#ownerOf(element))?.hidden;
+    return hidden !== undefined && isHidden(hidden, this.dotOf(element, row));
+  }
+
   /** Records a write to an element. `isLive` is false for a deletion. `bytes` is the row size, if the row is new. */
   wrote(element: RowCursor, dot: Dot, isLive: boolean, bytes = 0): void {
     const owner = this.#ownerOf(element);

@@ -14,6 +14,7 @@ import {
   newestDot,
   objectLength,
   replacingBytes,
+  sameObject,
   siblingCount,
   siblingsOffset,
   storedValue,
@@ -70,13 +71,15 @@ export type WrittenRow = KeyCursor & { readonly fingerprint: number };
 
 /**
  * `isSameVersion` is true if there was no new write, only the removal of an expired value. `record` is valid only
- * during the call. `isFromLink` is true if the row comes from another site.
+ * during the call. `isFromLink` is true if the row comes from another site. `isCleanup` is true if no client can
+ * notice the write.
  */
 export type KeyWritten = (
   row: WrittenRow & RowCursor & { readonly address: Address; readonly keyHash: number },
   isSameVersion: boolean,
   record: Buffer,
   isFromLink: boolean,
+  isCleanup: boolean,
 ) => void;
 
 export interface WriterDependencies {
@@ -110,6 +113,8 @@ export class RecordWriter {
   readonly written = { tombstones: 0, expiring: 0 };
   /** Called synchronously when a key that was absent or deleted is written. */
   keyAdded: KeyAdded = () => undefined;
+  /** Whether there is a listener for client-side caching, the only one that needs `isCleanup`. */
+  isTracked = false;
   /** Called synchronously for each written row. Undefined if there are no listeners. */
   #keyWritten: KeyWritten | undefined;
   readonly #listeners = new Map<string, KeyWritten>();
@@ -132,17 +137,15 @@ export class RecordWriter {
   setListener(purpose: string, written: KeyWritten | undefined): void {
     if (written === undefined) this.#listeners.delete(purpose);
     else this.#listeners.set(purpose, written);
+    this.isTracked = this.#listeners.has('tracking');
     const [first, ...others] = this.#listeners.values();
     this.#keyWritten =
       first === undefined || others.length === 0
         ? first
-        : (key, isSameVersion, record, isFromLink) => {
-            for (const listener of this.#listeners.values()) listener(key, isSameVersion, record, isFromLink);
+        : (key, isSameVersion, record, isFromLink, isCleanup) => {
+            for (const listener of this.#listeners.values())
+              listener(key, isSameVersion, record, isFromLink, isCleanup);
           };
-  }
-
-  hasListener(purpose: string): boolean {
-    return this.#listeners.has(purpose);
   }
 
   /** Whether a write may be acknowledged before it is stored. False while the store is backlogged or failing. */
@@ -155,6 +158,10 @@ export class RecordWriter {
   /** Replaces the record of `entry` by a copy of `object`, without bytes past `length`. */
   install(entry: Entry, object: Buffer, length: number, durability: Durability, waiter: WriteWaiter): StoreResult {
     this.#put(entry, entry.record, object, length, false);
+    return this.#store(entry, durability, waiter);
+  }
+
+  #store(entry: Entry, durability: Durability, waiter: WriteWaiter): StoreResult {
     if (durability === BUFFER) {
       if (this.canBuffer) {
         this.#queue.writeLater(entry);
@@ -172,7 +179,7 @@ export class RecordWriter {
     if (record === undefined) return;
     // Do not reinstall a flushed record, which would count it again.
     if (!this.#watermarks.isFlushed(entry.db, record)) {
-      this.install(entry, Buffer.from(record), objectLength(record), BUFFER, NO_WAITER);
+      this.#rewrite(entry, Buffer.from(record));
     }
     resetTrailer(entry.record ?? record, actor);
   }
@@ -230,6 +237,7 @@ export class RecordWriter {
     const row = { address, partition, db, key, keyHash: 0, fingerprint: versionFingerprint(record) | 0 };
     const fingerprint = replaced === undefined ? 0 : versionFingerprint(replaced) | 0;
     const bytes = ENTRY_OVERHEAD_BYTES + key.length + record.length;
+    const isCleanup = this.#isCleanup(address, replaced, record);
     this.#observer.changed(row, fingerprint, row.fingerprint);
     if (replaced !== undefined) {
       if (!this.#watermarks.isFlushed(db, replaced)) this.#counts.add(partition, db, livenessOf(replaced), -1);
@@ -238,7 +246,7 @@ export class RecordWriter {
     this.#countWritten(address, livenessOf(record));
     this.#countElement(address, record, 1, bytes);
     this.#size.changed(partition, replaced === undefined ? bytes : record.length - replaced.length);
-    this.#keyWritten?.(row, fingerprint === row.fingerprint, record, isFromLink);
+    this.#keyWritten?.(row, fingerprint === row.fingerprint, record, isFromLink, isCleanup);
     return record;
   }
 
@@ -250,7 +258,14 @@ export class RecordWriter {
   }
 
   /** Replaces the entry's current record, `replaced`, in memory. The caller must queue the write. */
-  #put(entry: Entry, replaced: Buffer | undefined, object: Buffer, length: number, isFromLink: boolean): void {
+  #put(
+    entry: Entry,
+    replaced: Buffer | undefined,
+    object: Buffer,
+    length: number,
+    isFromLink: boolean,
+    isCleanup = this.#isCleanup(entry, replaced, object),
+  ): void {
     const isHeld = replaced !== undefined && !this.#watermarks.isFlushed(entry.db, replaced);
     if (isHeld && entry.liveness === EXPIRING) this.#expiry.recordRemoval(entry, replaced, object);
     const fingerprint = fingerprintOf(entry, replaced);
@@ -258,7 +273,7 @@ export class RecordWriter {
     this.#beforeReplace(entry, isHeld ? replaced : undefined);
     const record = entry.replaceRecord(length + RECORD_TRAILER_BYTES);
     this.#fill(record, replaced, object);
-    this.#afterReplace(entry, record, fingerprint, bytesBefore, isFromLink);
+    this.#afterReplace(entry, record, fingerprint, bytesBefore, isFromLink, isCleanup);
   }
 
   /**
@@ -281,7 +296,7 @@ export class RecordWriter {
     const record = entry.replaceRecord(replacingBytes(replaced, actor, written) + RECORD_TRAILER_BYTES);
     fillTrailer(record, replaced, this.#identity.actorBytes);
     writeReplacing(record, replaced, actor, counter, written);
-    this.#afterReplace(entry, record, fingerprint, bytesBefore, false);
+    this.#afterReplace(entry, record, fingerprint, bytesBefore, false, false);
     this.#queue.writeLater(entry);
     return record;
   }
@@ -358,7 +373,20 @@ export class RecordWriter {
     const { record } = entry;
     if (record === undefined || entry.loading || this.#watermarks.isFlushed(entry.db, record)) return;
     const left = shrunk(record);
-    if (left !== record) this.install(entry, left, objectLength(left), BUFFER, NO_WAITER);
+    if (left !== record) this.#rewrite(entry, left);
+  }
+
+  /** Stores another form of the entry's value. */
+  #rewrite(entry: Entry, object: Buffer): void {
+    this.#put(entry, entry.record, object, objectLength(object), false, true);
+    this.#store(entry, BUFFER, NO_WAITER);
+  }
+
+  /** Whether the write repeats the record, or deletes an element that its collection's header already hides. */
+  #isCleanup(row: RowCursor, replaced: Buffer | undefined, object: Buffer): boolean {
+    if (replaced === undefined || !this.isTracked) return false;
+    if (sameObject(replaced, object)) return true;
+    return isElement(row) && !isLiveRecord(object) && isLiveRecord(replaced) && this.#collections.hides(row, replaced);
   }
 
   /**
@@ -397,7 +425,14 @@ export class RecordWriter {
   }
 
   /** Updates counts and listeners for the entry's new record. `fingerprint` is that of the previous record. */
-  #afterReplace(entry: Entry, record: Buffer, fingerprint: number, bytesBefore: number, isFromLink: boolean): void {
+  #afterReplace(
+    entry: Entry,
+    record: Buffer,
+    fingerprint: number,
+    bytesBefore: number,
+    isFromLink: boolean,
+    isCleanup: boolean,
+  ): void {
     entry.fingerprint = versionFingerprint(record) | 0;
     this.#observer.changed(entry, fingerprint, entry.fingerprint);
     this.#cache.wrote(entry, record, bytesBefore);
@@ -408,7 +443,8 @@ export class RecordWriter {
     else if (siblingCount(record) === 1 && hasKind(record, LARGE))
       this.#collections.hide(entry, decodeHeader(storedValue(record, siblingsOffset(record))).hidden);
     this.#size.changed(entry.partition, fingerprint === 0 ? entry.bytes : entry.bytes - bytesBefore);
-    if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint, record, isFromLink);
+    if (this.#keyWritten !== undefined)
+      this.#keyWritten(entry, fingerprint === entry.fingerprint, record, isFromLink, isCleanup);
   }
 
   /**

@@ -161,6 +161,13 @@ export class Replica {
     return record === undefined ? null : (this.#watermarks.survivorsOf(address.db, record) ?? null);
   }
 
+  /** Like `peek`, but changes nothing, so that a write listener may call it. Expired and flushed values remain. */
+  inspect(address: Address): ObjectBytes | null | undefined {
+    const entry = this.#cache.find(address);
+    if (entry === undefined) return this.#cache.isAbsent(address) ? null : undefined;
+    return entry.loading ? undefined : (entry.record ?? null);
+  }
+
   /** Whether the key is being read from the store, so that operations on it wait. */
   isLoading(address: Address): boolean {
     return this.#loader.loadsInFlight > 0 && this.#cache.peek(address)?.loading === true;
@@ -448,7 +455,7 @@ export class Replica {
 
   /** Whether writes are being tracked for client-side caching. */
   get isTracked(): boolean {
-    return this.#writer.hasListener('tracking');
+    return this.#writer.isTracked;
   }
 
   /** Memory limit of the cache, including keys and overhead. */

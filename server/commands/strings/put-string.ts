@@ -9,6 +9,7 @@ import { decodeObject, type ObjectBytes } from '../../../cluster/versioning/code
 import { contextAfterPut, type VersionVector } from '../../../cluster/versioning/object.js';
 import { type Expiring, NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
 import type { ReplySlot } from '../../net/connection/reply-queue.js';
+import { beginOwnWrite } from '../../notifications/tracking/own-write.js';
 import type { Call } from '../command.js';
 import { fail } from '../command-error.js';
 import { replyIfFailed, respondWith } from '../errors.js';
@@ -32,12 +33,27 @@ export function contextOfPlainPut(server: Server, address: Address): VersionVect
  * A plain `SET key value` supersedes the versions that the coordinator has seen, or adds a sibling if the keyspace has
  * `reconcile=siblings`.
  */
-export function putPlain({ server, slot, job }: Call, address: Address, written: Written): void {
+export function putPlain(call: Call, address: Address, written: Written): void {
+  const { server, slot, job } = call;
   const context = contextOfPlainPut(server, address);
-  job.keys.put(address, context, written, { server, slot }, replyOk);
+  job.keys.put(address, context, written, { server, slot, ended: ownWriteOf(call, address, written) }, replyOk);
 }
 
-function replyOk({ server, slot }: { server: Server; slot: ReplySlot }, failure: Failure | undefined): void {
+interface PendingPut {
+  readonly server: Server;
+  readonly slot: ReplySlot;
+  readonly ended: ReturnType<typeof ownWriteOf>;
+}
+
+/** Returns undefined unless the client has `NOLOOP`. The versions of a transaction are not final before it commits. */
+function ownWriteOf({ server, connection, job }: Call, { key }: Address, written: Pick<Written, 'value' | 'expiryMs'>) {
+  const { tracker } = connection;
+  if (tracker?.options.isNoLoop !== true || job.isNested) return undefined;
+  return beginOwnWrite(server.node.tracking, tracker, key, written);
+}
+
+function replyOk({ server, slot, ended }: PendingPut, failure: Failure | undefined, object?: ObjectBytes): void {
+  ended?.(failure === undefined ? object : undefined);
   if (replyIfFailed(server, slot, failure)) return;
   slot.out.ok();
   slot.complete();
@@ -72,7 +88,9 @@ export function setWithOptions(
     context: context ?? contextOfPlainPut(server, address),
     returnsPrevious,
   };
+  const ended = ownWriteOf(call, address, { value, expiryMs });
   job.keys.modify(address, change, undefined, (_state, failure, applied, previous, object) => {
+    ended?.(failure === undefined && applied ? object : undefined);
     if (replyIfFailed(server, slot, failure)) return;
     if (returnsPrevious) server.statistics.countLookup(previous !== undefined);
     if (returnsPrevious) respond(slot, previous);

@@ -71,6 +71,8 @@ export class ReplySlot implements OrderedReply {
 
   /** The keys that the command read, if the client has tracking on. */
   reads: ReadKeys | undefined = undefined;
+  /** Called once by `complete`. If it returns a promise, the slot completes when that resolves. */
+  completesAfter: (() => Promise<unknown> | undefined) | undefined = undefined;
 
   /**
    * The size of the replies directly before this one that are useless without it. They are sent together with it, unless
@@ -110,11 +112,19 @@ export class ReplySlot implements OrderedReply {
   /** Completes the reply. Must be called exactly once, even if the connection has closed. */
   complete(): void {
     if (this.isComplete) throw new Error(`a reply to ${this.command?.fullName ?? 'a request'} was completed twice`);
+    if (this.completesAfter !== undefined && this.#postpone()) return;
     this.isComplete = true;
     const { onComplete } = this;
     this.onComplete = undefined;
     this.queue.complete(this);
     onComplete?.();
+  }
+
+  #postpone(): boolean {
+    const awaited = this.completesAfter?.();
+    this.completesAfter = undefined;
+    void awaited?.then(() => this.complete());
+    return awaited !== undefined;
   }
 
   /** Completes the slot with an encoded reply. */

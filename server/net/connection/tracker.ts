@@ -28,6 +28,9 @@ export interface ReadKeys {
   readonly startSequence: number;
 }
 
+/** Sends the pending invalidations: immediately, at the end of the tick ('soon'), or after `endDeferrals` ('later'). */
+type Flush = (when: 'now' | 'soon' | 'later') => void;
+
 export class Tracker {
   /** Undefined once tracking has ended. */
   client: CachingClient | undefined;
@@ -39,13 +42,16 @@ export class Tracker {
   readonly prefixes = new Set<string>();
   /** Called when the client disconnects. */
   end: () => void;
-  /** Sends the pending invalidations, at the end of the tick ('soon') or immediately. */
-  readonly #flush: (when: 'soon' | 'now') => void;
+  readonly #flush: Flush;
   /** Pending invalidations: each key name, mapped to its matching prefix. */
   #due = new Map<string, string>();
   #isAllDue = false;
   /** The keys read by in-flight requests. */
   readonly #reading = new Set<ReadKeys>();
+  /** The last in-flight request that reads each key. */
+  readonly #lastReads = new Map<string, ReadKeys>();
+  /** Invalidations that wait for a reply, because they would otherwise be sent both before and after it. */
+  readonly #deferred = new Map<string, { readonly read: ReadKeys; readonly change: number }>();
   /**
    * Keys that changed while requests were in flight, so that a reply may still carry the old value. Maps each to the
    * change's sequence number.
@@ -57,7 +63,7 @@ export class Tracker {
   /** Whether the `CLIENT CACHING` flag is to be cleared when the next command starts. */
   #isCachingConsumed = false;
 
-  constructor(client: CachingClient, options: TrackerOptions, flush: (when: 'soon' | 'now') => void, end: () => void) {
+  constructor(client: CachingClient, options: TrackerOptions, flush: Flush, end: () => void) {
     this.client = client;
     this.options = options;
     this.#flush = flush;
@@ -82,14 +88,30 @@ export class Tracker {
    */
   changed(name: string, prefix: string, change: number, isOwnWrite: boolean): void {
     if (this.client === undefined) return;
-    this.#due.set(name, prefix);
+    const read = this.#lastReads.get(name);
+    if (read === undefined) this.#due.set(name, prefix);
+    else this.#deferred.set(name, { read, change: this.#deferred.get(name)?.change ?? change });
     if (this.client.outstanding === 0) this.#racing.clear();
     else {
       this.#racing.delete(name);
       this.#racing.set(name, change);
       if (this.#racing.size > RACING_KEYS_MAX) this.#markAllRacing(change);
     }
-    if (!isOwnWrite) this.#flush('soon');
+    if (read !== undefined) this.#flush('later');
+    else if (!isOwnWrite) this.#flush('soon');
+  }
+
+  /**
+   * Stops waiting for replies with the changes up to the sequence number `upTo`. The client may have cached the key
+   * before it sent those requests. Returns whether later changes still wait.
+   */
+  endDeferrals(upTo: number): boolean {
+    for (const [name, { change }] of this.#deferred) {
+      if (change > upTo) return true;
+      this.#deferred.delete(name);
+      this.#due.set(name, this.#prefixOf(name));
+    }
+    return false;
   }
 
   /** Queues an invalidation of all keys. */
@@ -99,13 +121,14 @@ export class Tracker {
     this.#flush('soon');
   }
 
-  /** Registers an in-flight read. Must be followed by `onReply`. */
-  beginRead(reads: ReadKeys): void {
+  /** Registers an in-flight read, or further `names` of it. Must be followed by `onReply`. */
+  beginRead(reads: ReadKeys, names: readonly string[] = reads.names): void {
     this.#reading.add(reads);
+    for (const name of names) this.#lastReads.set(name, reads);
   }
 
   /**
-   * Called after each reply. Invalidates again any key that changed while the request was reading it. As in Redis,
+   * Called after each reply. Invalidates any key that changed while the request was reading it. As in Redis,
    * invalidations for the client's own writes are also sent here.
    */
   onReply(reads: ReadKeys | undefined): void {
@@ -117,7 +140,9 @@ export class Tracker {
     const { names, startSequence } = reads;
     this.#reading.delete(reads);
     for (const name of names) {
-      if (Math.max(this.#allRacingAt, this.#racing.get(name) ?? 0) > startSequence)
+      if (this.#lastReads.get(name) === reads) this.#lastReads.delete(name);
+      if ((this.#deferred.get(name)?.read ?? reads) !== reads) continue;
+      if (this.#deferred.delete(name) || Math.max(this.#allRacingAt, this.#racing.get(name) ?? 0) > startSequence)
         this.#due.set(name, this.#prefixOf(name));
     }
     // Replies and `#racing` are both ordered, so changes from before this request cannot affect later ones.
@@ -161,7 +186,7 @@ export class Tracker {
 
   /** Whether this `NOLOOP` client wrote the version itself. */
   isOwn(name: string, version: number): boolean {
-    return version !== 0 && this.#ownWrites.has(`${version} ${name}`);
+    return this.options.isNoLoop && version !== 0 && this.#ownWrites.has(`${version} ${name}`);
   }
 
   #markAllRacing(change: number): void {

@@ -1,6 +1,7 @@
 /** `CLIENT TRACKING`: sends invalidations to this node's clients when keys they may have cached change. */
 import type { Timers } from '../../../cluster/ports/timers.js';
-import type { Tracking, WriteListener } from '../../../cluster/services/tracking/tracking.js';
+import type { WriteListener } from '../../../cluster/services/tracking/subscription.js';
+import type { Tracking } from '../../../cluster/services/tracking/tracking.js';
 import type { Peer } from '../../../cluster/wire/peer.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import { Tracker, type TrackerOptions } from '../../net/connection/tracker.js';
@@ -14,11 +15,13 @@ import { TrackedKeys } from './tracked-keys.js';
 const SCRIPTS: readonly string[] = ['eval', 'evalsha', 'fcall', 'eval_ro', 'evalsha_ro', 'fcall_ro'];
 
 const EVICTED_PER_TICK = 10_000;
+/** An invalidation waits between once and twice this long for the reply to a read of its key. */
+const DEFERRED_MS = 100;
 
 interface TrackingParts {
   readonly timers: Timers;
   /** The feed of writes from all nodes. */
-  readonly writes: Pick<Tracking, 'begin' | 'catchUp' | 'end'>;
+  readonly writes: Pick<Tracking, 'begin' | 'end' | 'keepPrefixes' | 'register' | 'unregister' | 'whenAnnounced'>;
   readonly clients: { byId(id: number): ClientConnection | undefined };
   readonly redirects: Pick<RedirectSender, 'add' | 'flush' | 'onBroken' | 'send'>;
   readonly commands: CommandTable;
@@ -33,6 +36,10 @@ export type WriteObserver = (name: string | undefined) => void;
 
 const NOOP = (): void => undefined;
 
+function keyNames({ row }: Command, args: readonly Buffer[]): string[] {
+  return (keyPositions(row, args) ?? []).flatMap((at) => args[at]?.toString('latin1') ?? []);
+}
+
 export class TrackedClients implements WriteListener {
   readonly #parts: TrackingParts;
   /** The execution of the transaction, if any, in which a client has last turned tracking on. */
@@ -45,6 +52,8 @@ export class TrackedClients implements WriteListener {
   readonly #observers = new Set<WriteObserver>();
   /** Trackers with invalidations to send at the end of this tick. */
   #due = new Set<Tracker>();
+  /** Trackers with invalidations that wait for a reply. */
+  readonly #deferring = new Set<Tracker>();
   /** Sequence number of the latest change. */
   #changes = 0;
   /** The tracker of the client whose command is currently on the call stack. */
@@ -91,7 +100,6 @@ export class TrackedClients implements WriteListener {
     prefixes: readonly string[],
     targetNode?: Peer,
   ): Promise<void> {
-    const isBarrier = client.tracker !== undefined && options.isBroadcast;
     const tracker = client.tracker ?? this.#createTracker(client, options);
     if (client.execution !== undefined) this.#begunInTransaction.set(tracker, client.execution);
     client.tracker = tracker;
@@ -105,7 +113,8 @@ export class TrackedClients implements WriteListener {
     }
     const { redirects, writes } = this.#parts;
     if (targetNode !== undefined) redirects.add(options.redirect, targetNode);
-    await (isBarrier ? writes.catchUp() : writes.begin(this));
+    await writes.begin(this, options.isBroadcast ? this.#prefixes() : undefined);
+    tracker.endDeferrals(this.#changes);
     if (targetNode === undefined) return;
     this.#flush(tracker);
     await redirects.flush(options.redirect);
@@ -124,7 +133,9 @@ export class TrackedClients implements WriteListener {
       trackers?.delete(tracker);
       if (trackers?.size === 0) this.#byPrefix.delete(prefix);
     }
+    if (tracker.prefixes.size > 0) this.#parts.writes.keepPrefixes(this.#prefixes());
     if (this.#trackers.size > 0) return;
+    for (const name of this.#observers.size > 0 ? this.#keys.names() : []) this.#parts.writes.unregister(name);
     this.#keys.clear();
     this.#stopIfUnused();
   }
@@ -132,11 +143,12 @@ export class TrackedClients implements WriteListener {
   /** Resolves once `observer` will receive the writes of all nodes. */
   addObserver(observer: WriteObserver): Promise<unknown> {
     this.#observers.add(observer);
-    return this.#parts.writes.begin(this);
+    return this.#parts.writes.begin(this, this.#prefixes());
   }
 
   removeObserver(observer: WriteObserver): void {
     this.#observers.delete(observer);
+    this.#parts.writes.keepPrefixes(this.#prefixes());
     this.#stopIfUnused();
   }
 
@@ -149,13 +161,16 @@ export class TrackedClients implements WriteListener {
       this.#parts.commitNow();
       tracker.beginCommand(command.fullName);
       const { transaction } = client;
-      if (command.fullName !== 'exec') this.trackReads(client, tracker, args, command);
-      else if (transaction?.isAborted === false) {
+      if (command.fullName !== 'exec') {
+        this.trackReads(client, tracker, args, command);
+        this.#holdReply(client, tracker, [args]);
+      } else if (transaction?.isAborted === false) {
         for (const request of transaction.requests) {
           const queued = this.#parts.commands.resolve(request);
           if (queued?.fullName === 'client|caching' && tracker.options.isOptIn) tracker.hasCachingFlag = true;
           this.trackReads(client, tracker, request, queued);
         }
+        this.#holdReply(client, tracker, transaction.requests);
       }
     } else if (this.#begunInTransaction.get(tracker) === client.execution)
       this.#invalidateReads(tracker, command, args);
@@ -174,15 +189,15 @@ export class TrackedClients implements WriteListener {
     if (command === undefined || !tracker.tracksReads) return;
     const { row, fullName } = command;
     if (!row.flags.includes('readonly') && !SCRIPTS.includes(fullName)) return;
-    const names = (keyPositions(row, args) ?? []).flatMap((at) => args[at]?.toString('latin1') ?? []);
+    const names = keyNames(command, args);
     const slot = client.replies.last;
     if (names.length === 0 || slot === undefined) return;
-    if (slot.reads === undefined) {
-      slot.reads = { names, startSequence: this.#changes };
-      tracker.beginRead(slot.reads);
-    } else for (const name of names) slot.reads.names.push(name);
+    slot.reads ??= { names: [], startSequence: this.#changes };
+    for (const name of names) slot.reads.names.push(name);
+    tracker.beginRead(slot.reads, names);
     if (tracker.options.isBroadcast) return;
     for (const name of names) this.#keys.add(name, tracker);
+    this.#parts.writes.register(names);
     this.evictKeys();
   }
 
@@ -194,6 +209,7 @@ export class TrackedClients implements WriteListener {
     for (const name of this.#keys.names()) {
       const change = ++this.#changes;
       for (const tracker of this.#keys.take(name)) tracker.changed(name, '', change, false);
+      this.#parts.writes.unregister(name);
       if (this.#keys.size <= keysMax) return;
       if (--left === 0) break;
     }
@@ -204,23 +220,27 @@ export class TrackedClients implements WriteListener {
     });
   }
 
-  written(name: string, version: number): void {
+  reported(name: string | undefined, version: number): void {
     for (const observer of this.#observers) observer(name);
+    if (name !== undefined && this.#running?.options.isNoLoop === true) this.#running.recordOwnWrite(name, version);
+  }
+
+  written(name: string, version: number): boolean {
     const change = ++this.#changes;
     for (const tracker of this.#keys.take(name)) {
-      if (this.#isOwn(tracker, name, version)) this.#keys.add(name, tracker);
+      if (tracker.isOwn(name, version)) this.#keys.add(name, tracker);
       else tracker.changed(name, '', change, tracker === this.#running);
     }
     for (const [prefix, trackers] of this.#byPrefix) {
       if (!name.startsWith(prefix)) continue;
       for (const tracker of trackers) {
-        if (!this.#isOwn(tracker, name, version)) tracker.changed(name, prefix, change, tracker === this.#running);
+        if (!tracker.isOwn(name, version)) tracker.changed(name, prefix, change, tracker === this.#running);
       }
     }
+    return this.#keys.has(name);
   }
 
   allWritten(cause: 'flush' | 'doubt'): void {
-    for (const observer of this.#observers) observer(undefined);
     const change = ++this.#changes;
     // Keep tracking the keys unless they were flushed: node-redis caches a reply that arrives together with this
     // message, so it still needs the key's next invalidation.
@@ -235,6 +255,28 @@ export class TrackedClients implements WriteListener {
       tracker.changed(args[at].toString('latin1'), '', ++this.#changes, true);
   }
 
+  /**
+   * Keeps the reply to a write from overtaking an invalidation that waits for further replicas. The client would
+   * otherwise read the old value from its cache.
+   */
+  #holdReply(client: ClientConnection, tracker: Tracker, requests: readonly (readonly Buffer[])[]): void {
+    const { commands, writes } = this.#parts;
+    const slot = client.replies.last;
+    const written = requests.flatMap((args) => {
+      const command = commands.resolve(args);
+      const mayWrite =
+        command !== undefined && (command.row.flags.includes('write') || SCRIPTS.includes(command.fullName));
+      return mayWrite ? [keyNames(command, args)] : [];
+    });
+    if (slot === undefined || written.length === 0) return;
+    const names = tracker.options.isNoLoop ? [] : written.flat();
+    slot.completesAfter = () => writes.whenAnnounced(names);
+  }
+
+  #prefixes(): string[] {
+    return this.#observers.size > 0 ? [''] : [...this.#byPrefix.keys()];
+  }
+
   #stopIfUnused(): void {
     if (this.#trackers.size + this.#observers.size === 0) this.#parts.writes.end();
   }
@@ -245,7 +287,8 @@ export class TrackedClients implements WriteListener {
       options,
       (when) => {
         if (when === 'now') this.#flush(tracker);
-        else this.#flushSoon(tracker);
+        else if (when === 'soon') this.#flushSoon(tracker);
+        else this.#flushLater(tracker);
       },
       this.#endCallback(client),
     );
@@ -259,14 +302,20 @@ export class TrackedClients implements WriteListener {
     return () => this.end(client);
   }
 
-  /**
-   * Whether this is a `NOLOOP` client's own write. The version is remembered, because other replicas report the same
-   * write later.
-   */
-  #isOwn(tracker: Tracker, name: string, version: number): boolean {
-    if (!tracker.options.isNoLoop) return false;
-    if (tracker === this.#running) tracker.recordOwnWrite(name, version);
-    return tracker.isOwn(name, version);
+  #flushLater(tracker: Tracker): void {
+    if (this.#deferring.size === 0) this.#endDeferralsLater();
+    this.#deferring.add(tracker);
+  }
+
+  #endDeferralsLater(): void {
+    const upTo = this.#changes;
+    this.#parts.timers.after(DEFERRED_MS, () => {
+      for (const tracker of this.#deferring) {
+        if (!tracker.endDeferrals(upTo)) this.#deferring.delete(tracker);
+        this.#flushSoon(tracker);
+      }
+      if (this.#deferring.size > 0) this.#endDeferralsLater();
+    });
   }
 
   #flushSoon(tracker: Tracker): void {

@@ -21,6 +21,10 @@ export class TrackedKeys<T extends object> {
     return this.#items;
   }
 
+  has(name: string): boolean {
+    return this.#holders.has(name);
+  }
+
   add(name: string, holder: T): void {
     const before = this.#holders.get(name);
     if (before === holder) return;

@@ -59,8 +59,9 @@ testHistories({
           new Promise<unknown>((resolve) => runProgram(session, (keys) => snapshotKey(server, keys, address), resolve)),
         )) as KeySnapshot;
         await b.waitFor(
-          node.tracking.begin({ written: (key) => events.add(`invalidated ${key}`), allWritten: () => undefined }),
+          node.tracking.begin({ written: (key) => !events.add(`invalidated ${key}`), allWritten: () => undefined }),
         );
+        node.tracking.register([address.key]);
         await b.waitFor(
           node.blockedClients.begin({
             id: node.hybridClock.next(),

@@ -8,6 +8,8 @@ import type { QuorumDependencies } from '../../../../cluster/quorum/dependencies
 import { LeaderSelection } from '../../../../cluster/quorum/eligibility/leader-selection.js';
 import { PUT_STORED } from '../../../../cluster/quorum/put-status.js';
 import { WriteBack } from '../../../../cluster/quorum/write-back.js';
+import { Registrations } from '../../../../cluster/services/tracking/registrations.js';
+import { Rounds } from '../../../../cluster/services/tracking/rounds.js';
 import { Replica } from '../../../../cluster/storage/replica/replica.js';
 import { versionFingerprint, withoutTrailer } from '../../../../cluster/versioning/encoded.js';
 import { isPatch } from '../../../../cluster/versioning/patch.js';
@@ -68,7 +70,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
         const versions = firstVersions.get(this) ?? new Map<string, number>();
         const first = versions.get(name) ?? version;
         firstVersions.set(this, versions.set(name, first));
-        written.call(this, name, version === 0 ? 0 : first);
+        return written.call(this, name, version === 0 ? 0 : first);
       });
     },
   },
@@ -80,6 +82,33 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
       stubMethod(t, Replica.prototype, 'onKeyWritten', function (this: Replica, purpose, written) {
         if (purpose !== 'tracking' || written === undefined) onKeyWritten.call(this, purpose, written);
         else onKeyWritten.call(this, purpose, (row, _isSameVersion, ...rest) => written(row, false, ...rest));
+      });
+    },
+  },
+  'tracking that does not register a key again after its invalidation': {
+    expected: /^stale cache/,
+    firstSeed: 1,
+    plant(t) {
+      const { add } = Registrations.prototype;
+      const seen = new WeakMap<Registrations, Set<string>>();
+      stubMethod(t, Registrations.prototype, 'add', function (this: Registrations, names) {
+        const before = seen.get(this) ?? new Set<string>();
+        add.call(
+          this,
+          names.filter((name) => !before.has(name)),
+        );
+        seen.set(this, new Set([...before, ...names]));
+      });
+    },
+  },
+  'tracking that invalidates at the report of each replica': {
+    expected: /^repeated invalidation/,
+    firstSeed: 1,
+    plant(t) {
+      const { report } = Rounds.prototype;
+      stubMethod(t, Rounds.prototype, 'report', function (this: Rounds<unknown>, ...args) {
+        report.call(this, ...args);
+        this.endAll();
       });
     },
   },

@@ -1,6 +1,8 @@
 /**
  * Clients cache what they read while others write. Once the writes have ended, every stale entry must be invalidated.
+ * On a healthy cluster, a client gets no more invalidations of a key than there were writes.
  */
+import { ROUND_MS_MAX } from '../../../../cluster/services/tracking/limits.js';
 import { type Client, type Command, itemsOf, stringsOf } from '../client.js';
 import type { Words } from '../order/model-database.js';
 import { randomCommands } from '../order/random-commands.js';
@@ -13,6 +15,8 @@ const ROUNDS = 3;
 const READS_PER_ROUND = 5;
 const THINK_US_MAX = 4_000;
 const INVALIDATION_US_MAX = 1_000_000;
+/** For a node to notice a failure. */
+const DETECTION_US_MAX = 6_000_000;
 const MODES: readonly Command[] = [[], [], ['BCAST'], ['OPTOUT'], ['NOLOOP']];
 
 /** Returns the reply to the command itself. */
@@ -26,6 +30,9 @@ const inScript: Send = async (client, words) =>
 class Cache {
   /** The reply to each read, or undefined while it is awaited. */
   readonly entries = new Map<Words, string | undefined>();
+  /** The keys of all invalidations. */
+  readonly named: string[] = [];
+  isTracking = false;
 
   /** With RESP2, `listener` is a second connection. */
   constructor(
@@ -42,11 +49,12 @@ class Cache {
     const [id] = await listener.pipeline([['CLIENT', 'ID'], start]);
     const redirect = listener === client ? [] : ['REDIRECT', `${id.value}`];
     const { error = '' } = await client.call('CLIENT', 'TRACKING', 'ON', ...mode, ...redirect);
+    this.isTracking = error === '';
     return !error.startsWith('ERR The client ID ');
   }
 
   async read(words: Words, send: Send): Promise<void> {
-    if (this.entries.has(words)) return;
+    if (!this.isTracking || this.entries.has(words)) return;
     this.entries.set(words, undefined);
     const reply = await send(this.client, words);
     if (reply instanceof Error) this.entries.delete(words);
@@ -54,6 +62,7 @@ class Cache {
   }
 
   #invalidate(keys: unknown): void {
+    this.named.push(...stringsOf(keys));
     // On one connection, an invalidation says nothing about a reply that follows it.
     const keepsAwaited = this.listener === this.client && this.client.awaited !== undefined;
     for (const [words, reply] of this.entries) {
@@ -86,12 +95,20 @@ export function caching(stage: Stage): Workload {
   const repeat = async (count: number, action: () => Promise<unknown>): Promise<void> => {
     for (let left = count; left > 0; left--) await stage.sleep(random.below(THINK_US_MAX)).then(action);
   };
-  const checkEntries = async ({ entries, client }: Cache, reader: Client, startUs: number): Promise<void> => {
+  const isClosed = async ({ client, listener }: Cache): Promise<boolean> =>
+    (await Promise.all([client.call('PING'), listener.call('PING')])).some(({ isLost }) => isLost);
+  const checkEntries = async (cache: Cache, reader: Client, startUs: number): Promise<void> => {
+    const { entries, client } = cache;
     for (const [words, cached] of entries) {
-      const current = textOf(words, await plainly(reader, words));
-      const isExcused = (): boolean => cached === current || !entries.has(words) || !stage.isHealthySince(startUs);
-      await stage.until(isExcused, INVALIDATION_US_MAX);
-      if (!isExcused())
+      const reply = await reader.call(...words);
+      // During a fault, the reader may be the one that misses a write.
+      const mayBeBehind = !stage.isHealthySince(startUs) && !stage.isOrdered;
+      if (mayBeBehind || (reply.error !== undefined && !reply.error.startsWith('WRONGTYPE'))) continue;
+      const current = textOf(words, reply.raw);
+      const isFresh = (): boolean => cached === current || !entries.has(words);
+      await stage.until(isFresh, INVALIDATION_US_MAX);
+      if (!stage.isHealthySince(startUs)) await stage.until(isFresh, DETECTION_US_MAX);
+      if (!isFresh() && !(await isClosed(cache)) && !isFresh())
         stage.report(
           `stale cache: ${words.join(' ')} is ${current}, but a client of ${client.machine.host} has ${cached}`,
         );
@@ -108,12 +125,30 @@ export function caching(stage: Stage): Workload {
     const caches = await Promise.all([openCache(), openCache()]);
     const clients = [writer, ...caches.flatMap(({ client, listener }) => [client, listener])];
     for (const client of clients) client.mixesTypes = true;
+    const written: string[] = [];
+    let slowestUs = 0;
+    const send: Send = async (client, words) => {
+      const sentUs = stage.nowUs;
+      if (client === writer) written.push(...keysOf(words));
+      const reply = await random.pick(forms)(client, words);
+      slowestUs = Math.max(slowestUs, stage.nowUs - sentUs);
+      return reply;
+    };
     for (let left = ROUNDS; left > 0; left--) {
       await Promise.all([
-        repeat(random.between(1, 2), () => random.pick(forms)(writer, random.pick(writes))),
-        ...caches.map((cache) => repeat(READS_PER_ROUND, () => cache.read(random.pick(reads), random.pick(forms)))),
+        repeat(random.between(1, 2), () => send(writer, random.pick(writes))),
+        ...caches.map((cache) => repeat(READS_PER_ROUND, () => cache.read(random.pick(reads), send))),
       ]);
       await Promise.all(caches.map((cache) => checkEntries(cache, writer, startUs)));
+    }
+    // An invalidation waits only so long for a replica or a reply.
+    const isPrompt = slowestUs < ROUND_MS_MAX * 1_000;
+    for (const key of isPrompt && stage.isHealthySince(startUs) && !stage.movesLeaders ? keys : []) {
+      const count = (all: readonly string[]): number => all.filter((name) => name === key).length;
+      for (const { named, client } of caches.filter(({ named }) => count(named) > count(written)))
+        stage.report(
+          `repeated invalidation: ${count(named)} of ${key} at ${client.machine.host}, after ${count(written)} writes`,
+        );
     }
     for (const client of clients) client.close();
   };

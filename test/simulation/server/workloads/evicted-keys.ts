@@ -15,7 +15,7 @@ const EVICTION_GAP_US_MAX = 8_000;
 const PURGE_US_MAX = 6_000_000;
 
 /** Makes the node that is responsible for a key choose it as a victim. */
-function evict(stage: Stage, key: string): void {
+export function evict(stage: Stage, key: string): void {
   const { cluster, scheduler, trace } = stage.cluster.small;
   const { host, node, incarnation } = stage.leaderOf(key);
   const address = cluster.addressOf(key);

@@ -17,7 +17,6 @@ export function ownWrites(stage: Stage): Workload {
   const step = async (other: Client): Promise<void> => {
     const startUs = stage.nowUs;
     const [key] = stage.keys('o', 1);
-    // Only the key's leader can tell which version a command has written.
     const client = await stage.connect(random.chance(0.75) ? [stage.leaderOf(key)] : stage.origins);
     let isCached = false;
     client.onPush = ([, keys]) => {
