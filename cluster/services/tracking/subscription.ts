@@ -117,7 +117,7 @@ export class Subscription {
     return Promise.all(this.#reachablePeers().map((peer) => this.poll(peer, isInitial)));
   }
 
-  /** A lost response invalidates all keys, except on the initial poll, when earlier writes do not matter. */
+  /** A lost response invalidates all keys. The initial poll returns only earlier writes, which do not matter. */
   async poll(peer: Peer, isInitial = false): Promise<void> {
     const poll = takesRegistrations(peer) ? POLL : POLL_ALL;
     const query = poll === POLL ? encode(prefixed(POLL, PREFIXES), this.#prefixesFor(peer)) : Buffer.of(POLL_ALL);
@@ -129,6 +129,7 @@ export class Subscription {
       if (!isInitial) this.#doubt();
       return;
     }
+    if (isInitial) return;
     if (report.isFlushed) this.flushed(peer);
     for (const key of report.keys) {
       if (this.wants(key.name)) this.written(peer, key);
