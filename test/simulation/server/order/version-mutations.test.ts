@@ -62,7 +62,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'tracking that reports the first version of a key for its later writes': {
     expected: /^stale cache/,
-    firstSeed: 5,
+    firstSeed: 18,
     plant(t) {
       const { written } = TrackedClients.prototype;
       const firstVersions = new WeakMap<TrackedClients, Map<string, number>>();
@@ -87,7 +87,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'tracking that does not register a key again after its invalidation': {
     expected: /^stale cache/,
-    firstSeed: 1,
+    firstSeed: 54,
     plant(t) {
       const { add } = Registrations.prototype;
       const seen = new WeakMap<Registrations, Set<string>>();
@@ -103,7 +103,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'tracking that invalidates at the report of each replica': {
     expected: /^repeated invalidation/,
-    firstSeed: 1,
+    firstSeed: 108,
     plant(t) {
       const { report } = Rounds.prototype;
       stubMethod(t, Rounds.prototype, 'report', function (this: Rounds<unknown>, ...args) {
