@@ -47,6 +47,7 @@ class Cache {
     const { client, listener } = this;
     const start = listener === client ? ['HELLO', 3] : ['SUBSCRIBE', '__redis__:invalidate'];
     const [id] = await listener.pipeline([['CLIENT', 'ID'], start]);
+    if (id.isLost) return false;
     const redirect = listener === client ? [] : ['REDIRECT', `${id.value}`];
     const { error = '' } = await client.call('CLIENT', 'TRACKING', 'ON', ...mode, ...redirect);
     this.isTracking = error === '';
