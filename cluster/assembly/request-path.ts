@@ -4,7 +4,7 @@ import { SMALL_ELEMENTS_MAX } from '../collections/limits.js';
 import type { AntiEntropy } from '../repair/anti-entropy/anti-entropy.js';
 import { Strict } from '../strict/strict.js';
 import type { StrictBase } from '../strict/strict-node.js';
-import { DeadlineTracker, stampHandler } from '../wire/forward-stamp.js';
+import { askStamp, DeadlineTracker, stampHandler } from '../wire/forward-stamp.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { StampRounds } from '../wire/stamp-rounds.js';
 import { Core, type CoreOptions } from './core.js';
@@ -23,7 +23,7 @@ export function assembleRequestPath(
   const forwarding = {
     process: world.random.bytes(4).readUInt32LE(0),
     withinMs: Math.floor(options.requestTimeoutMs / 2),
-    lateness: new DeadlineTracker(world.clock),
+    lateness: new DeadlineTracker(world.clock, (id) => askStamp(peers.get(id))),
   };
   const makeStrict = (strictBase: StrictBase): Strict =>
     new Strict(
@@ -54,7 +54,7 @@ export function assembleRequestPath(
   };
   const core = new Core(quorum, coreOptions, makeStrict);
   queries.on(QUERY_KIND.strict, core.strict.answer);
-  queries.on(QUERY_KIND.stamp, stampHandler(forwarding.lateness));
+  queries.on(QUERY_KIND.stamp, stampHandler(forwarding.lateness, world.clock, forwarding));
   tasks.add('strict', core.strict);
   tasks.add('stampRounds', new StampRounds(world, peers, forwarding));
   return core;

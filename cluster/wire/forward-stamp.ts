@@ -4,7 +4,8 @@
  * with the sender's timeout, after which it must not start.
  *
  * Wall clocks are not used. The offset between the two monotonic clocks is estimated from the shortest delay seen so
- * far, and any delay beyond that counts against the timeout.
+ * far, and any delay beyond that counts against the timeout. A clock that is being slewed looks like a growing delay, so
+ * the receiver of a delayed request also measures the offset with a round trip.
  *
  * ```
  *   stamp:  process u32, random per start | sent u64, monotonic µs | within u32, ms
@@ -16,11 +17,14 @@ import type { Clock } from '../ports/clock.js';
 import type { NodeId } from '../ring/ring.js';
 import { IGNORE_RESULT } from './ignore-result.js';
 import type { Peer } from './peer.js';
+import { queryPeer } from './peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from './queries.js';
 
 export const STAMP_BYTES = 16;
 /** Maximum drift between two monotonic clocks, as a fraction of elapsed time. */
 const DRIFT = 0.001;
+/** A request that is this late starts a measurement of the offset, at most once in the same time. */
+const MEASURE_AFTER_US = 50_000;
 
 export interface Stamp {
   /** Identifies the process whose monotonic clock was used. */
@@ -51,6 +55,8 @@ interface Baseline {
   readonly process: number;
   delayUs: number;
   seenUs: number;
+  /** The earliest time for the next measurement. */
+  measureAtUs: number;
 }
 
 /**
@@ -62,11 +68,18 @@ export function sendStamp(peer: Peer, clock: Clock, { process, withinMs }: Omit<
   peer.query(IGNORE_RESULT, Buffer.concat([Buffer.of(QUERY_KIND.stamp), stamp]));
 }
 
-/** Returns the handler for `QUERY_KIND.stamp`. */
-export function stampHandler(deadlines: DeadlineTracker): QueryResponder {
+/** Asks a peer for its own stamp. Resolves to undefined after a failure, or if the peer predates protocol 17. */
+export async function askStamp(peer: Peer | undefined): Promise<Stamp | undefined> {
+  const response = peer && (await queryPeer(peer, QUERY_KIND.stamp, Buffer.alloc(0)));
+  return Buffer.isBuffer(response) ? decodeStamp(response) : undefined;
+}
+
+/** Returns the handler for `QUERY_KIND.stamp`. It responds to a query without a stamp with this node's own. */
+export function stampHandler(deadlines: DeadlineTracker, clock: Clock, own: Omit<Stamp, 'sentUs'>): QueryResponder {
   return (from, body, respond) => {
     const stamp = decodeStamp(body);
-    if (stamp !== undefined) deadlines.isLate(from, stamp);
+    if (stamp === undefined) return respond(encodeStamp({ ...own, sentUs: clock.monotonicUs() }));
+    deadlines.isLate(from, stamp);
     respond(Buffer.alloc(0));
   };
 }
@@ -106,7 +119,10 @@ export class DeadlineTracker {
   readonly #clock: Clock;
   readonly #baselines = new Map<NodeId, Baseline>();
 
-  constructor(clock: Clock) {
+  constructor(
+    clock: Clock,
+    private readonly ask: (peer: NodeId) => Promise<Stamp | undefined>,
+  ) {
     this.#clock = clock;
   }
 
@@ -124,7 +140,7 @@ export class DeadlineTracker {
     const delayUs = nowUs - sentUs;
     const baseline = this.#baselines.get(from);
     if (baseline === undefined || baseline.process !== process) {
-      this.#baselines.set(from, { process, delayUs, seenUs: nowUs });
+      this.#baselines.set(from, { process, delayUs, seenUs: nowUs, measureAtUs: nowUs });
       return withinMs * 1000;
     }
     const lateUs = Math.max(0, delayUs - baseline.delayUs);
@@ -132,7 +148,17 @@ export class DeadlineTracker {
     if (lateUs <= (nowUs - baseline.seenUs) * DRIFT) {
       baseline.delayUs = delayUs;
       baseline.seenUs = nowUs;
-    }
+    } else if (lateUs >= MEASURE_AFTER_US && nowUs >= baseline.measureAtUs) void this.#measure(from, baseline, nowUs);
     return withinMs * 1000 - lateUs;
+  }
+
+  /** The peer reads its clock after `askedUs`, so the result is a lower bound: no late request can appear on time. */
+  async #measure(from: NodeId, baseline: Baseline, askedUs: number): Promise<void> {
+    baseline.measureAtUs = NEVER_US;
+    const stamp = await this.ask(from);
+    baseline.measureAtUs = this.#clock.monotonicUs() + MEASURE_AFTER_US;
+    if (stamp?.process !== baseline.process || askedUs - stamp.sentUs <= baseline.delayUs) return;
+    baseline.delayUs = askedUs - stamp.sentUs;
+    baseline.seenUs = askedUs;
   }
 }

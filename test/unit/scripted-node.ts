@@ -215,7 +215,11 @@ export class ScriptedNode {
       self: membership.self.id,
       peers: new FakePeers(peers),
       databases: { stamp: 0, storedNumbers: [], stored: (db) => db },
-      forwarding: { process: 1, withinMs: forwardWithinMs, lateness: new DeadlineTracker(world.clock) },
+      forwarding: {
+        process: 1,
+        withinMs: forwardWithinMs,
+        lateness: new DeadlineTracker(world.clock, async () => undefined),
+      },
       commands: undefined,
       oneRowElementsMax: 512,
       loadedElementsMax: Number.POSITIVE_INFINITY,

@@ -10,13 +10,31 @@ const WITHIN_MS = 500;
 /** A receiving node with a manual clock. `arrives` returns whether the request is late. */
 class Receiver {
   nowUs = 0;
-  readonly lateness = new DeadlineTracker({ monotonicUs: () => this.nowUs, nowMs: () => 0 });
+  /** The sender's clock when it responds to a measurement, if it does. */
+  senderUs: number | undefined;
+  readonly lateness = new DeadlineTracker({ monotonicUs: () => this.nowUs, nowMs: () => 0 }, async () =>
+    this.senderUs === undefined ? undefined : { process: 1, sentUs: this.senderUs, withinMs: WITHIN_MS },
+  );
 
   arrives(from: NodeId, sentUs: number, nowUs: number, process = 1): boolean {
     this.nowUs = nowUs;
     return this.lateness.isLate(from, { process, sentUs, withinMs: WITHIN_MS });
   }
 }
+
+test('while a clock is slewed, prompt requests stay on time and delayed ones late', async (t) => {
+  for (const rate of [0.84, 0.96, 1.16]) {
+    const receiver = new Receiver();
+    for (let nowUs = 0; nowUs < 60_000_000; nowUs += 100_000) {
+      const sentUs = nowUs * rate;
+      receiver.senderUs = sentUs + 2_000;
+      t.false(receiver.arrives(A, sentUs, nowUs + 1_000));
+      await new Promise(setImmediate);
+      if (nowUs > 0) t.true(receiver.arrives(A, sentUs - (WITHIN_MS + 10) * 1_000, nowUs + 1_000));
+      await new Promise(setImmediate);
+    }
+  }
+});
 
 test('a stamp round-trips, and a truncated one is rejected', (t) => {
   fc.assert(
