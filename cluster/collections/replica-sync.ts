@@ -71,7 +71,7 @@ export class ReplicaSync {
 
   /**
    * HOT PATH. Whether the collection has been synced with its replicas since this node became its leader, and since
-   * leader eligibility or prefix claims last changed.
+   * a node that may hold other rows last returned.
    */
   isCurrent(address: Address): boolean {
     const { targets, ledSinceUs } = placementOf(this.#node, address);

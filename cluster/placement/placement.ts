@@ -55,8 +55,8 @@ export interface Placement {
   /** Undefined if each target has a machine of its own, or if all primaries are on one. */
   readonly sharedMachines?: MachineCounts | undefined;
   /**
-   * Maintained by `cluster/quorum/eligibility/leader-selection.ts`: the version of its state at which this node was
-   * last found to lead any of these keys, and the monotonic time since which it has led them.
+   * Maintained by `cluster/quorum/eligibility/led-placements.ts`: marks that this node may lead these keys without
+   * waiting, and the monotonic time since which all their writes have gone through it.
    */
   ledAt: number;
   ledSinceUs: number;

@@ -2,10 +2,8 @@
  * The leader eligibility of all known nodes. A node declares itself eligible with an increasing epoch number, and a
  * revocation names the epoch that it ends. Late or duplicate messages therefore have no effect. Pure.
  */
-import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../ring/ring.js';
 import type { ClaimList, LiveClaim } from './claims.js';
-import type { ShareScope } from './shares.js';
 
 export interface Eligibility {
   readonly node: NodeId;
@@ -51,44 +49,41 @@ export class EligibilityTable {
     return last > revoked && caughtUp === last;
   }
 
-  /**
-   * Merges an update about a node under sequence number `at`, and returns what changed. A change of prefix claims is
-   * reported as `eligibility`, and a change of nothing but the share as `share`.
-   */
-  merge({ node, ...update }: EligibilityUpdate, at = 1): 'eligibility' | 'share' | 'caught up' | undefined {
+  /** Whether the node has announced itself, and has not caught up since. */
+  isKnownToLag(node: NodeId): boolean {
+    return this.of(node).epoch > 0 && !this.isCaughtUp(node);
+  }
+
+  eligible(): Eligibility[] {
+    return [...this.#byNode.values()].filter(({ node }) => this.isEligible(node));
+  }
+
+  /** Whether the update has a later epoch, revocation, share or list of claims than the table. */
+  changesLeaders(update: EligibilityUpdate): boolean {
+    const known = this.of(update.node);
+    return hasLaterClaims(update, known) || (update.revoked ?? 0) > known.revoked;
+  }
+
+  /** Merges an update about a node under sequence number `at`. Returns whether anything changed. */
+  merge(update: EligibilityUpdate, at = 1): boolean {
+    const { node, epoch, revoked, caughtUp } = { ...UNKNOWN, ...update };
     const known = this.of(node);
-    const { epoch: last, revoked, caughtUp } = { ...UNKNOWN, ...update };
-    const isLater = (last - known.epoch || (update.claims?.version ?? 0) - (known.claims?.version ?? 0)) > 0;
-    const { claims } = isLater ? update : known;
-    const affectsEligibility = isLater || revoked > known.revoked;
-    if (!affectsEligibility && caughtUp <= known.caughtUp) return undefined;
-    const [nextEpoch, nextRevoked, nextCaughtUp] = [
-      Math.max(last, known.epoch),
-      Math.max(revoked, known.revoked),
-      Math.max(caughtUp, known.caughtUp),
-    ];
+    if (!this.changesLeaders(update) && caughtUp <= known.caughtUp) return false;
+    const { claims } = hasLaterClaims(update, known) ? update : known;
     this.#byNode.set(node, {
       node,
-      epoch: nextEpoch,
-      revoked: nextRevoked,
-      caughtUp: nextCaughtUp,
+      epoch: Math.max(epoch, known.epoch),
+      revoked: Math.max(revoked, known.revoked),
+      caughtUp: Math.max(caughtUp, known.caughtUp),
       ...(claims && { claims }),
     });
     this.#changedAt.set(node, at);
-    if (!affectsEligibility) return 'caught up';
-    const isSameTerm = nextEpoch === known.epoch && nextRevoked === known.revoked;
-    const hasSameClaims = isDeepStrictEqual(claims?.list ?? [], known.claims?.list ?? []);
-    return isSameTerm && hasSameClaims && claims?.share !== known.claims?.share ? 'share' : 'eligibility';
+    return true;
   }
 
   /** HOT PATH. Undefined for a full share. */
   shareOf(node: NodeId): number | undefined {
     return this.#byNode.get(node)?.claims?.share;
-  }
-
-  /** HOT PATH. Undefined unless the node has a share that exempts some keys. */
-  scopeOf(node: NodeId): ShareScope | undefined {
-    return this.#byNode.get(node)?.claims?.scope;
   }
 
   /** The claims of a node, if it is eligible. */
@@ -100,4 +95,9 @@ export class EligibilityTable {
   changedSince(after: number): Eligibility[] {
     return [...this.#byNode.values()].filter(({ node }) => (this.#changedAt.get(node) ?? 0) > after);
   }
+}
+
+/** Claims end with their epoch, so a later epoch replaces them too. */
+function hasLaterClaims({ epoch = 0, claims }: EligibilityUpdate, known: Eligibility): boolean {
+  return (epoch - known.epoch || (claims?.version ?? 0) - (known.claims?.version ?? 0)) > 0;
 }

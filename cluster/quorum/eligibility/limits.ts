@@ -16,6 +16,8 @@ export const READ_TRIES_MAX = 3;
 export const REACH_MS_MAX = 300;
 /** Interval for asking peers whether they can reach a node whose link is lost. */
 export const LINK_POLL_MS = 200;
+/** How many nodes ask all peers about a lost node at once. The others wait `LINK_POLL_MS` for the result. */
+export const INVESTIGATORS = 3;
 /** Delay before retrying a failed announcement. */
 export const ANNOUNCE_RETRY_MS = 5;
 /**
@@ -65,7 +67,7 @@ export const CLAIM = {
   countedMax: 1_024,
   keyBytesMax: 256,
   perNodeMax: 64,
-  /** Minimum interval between changes to a node's claims. Each change forces all leaders to reconfirm their view. */
+  /** Minimum interval between changes to a node's claims. Each change delays the leaders that gain keys by it. */
   changeMs: 1_000,
   idleMs: 60_000,
 } as const;

@@ -1,6 +1,7 @@
 /**
  * Handles the loss of the link to a node by asking the other peers whether they can reach it. If one can, it becomes
- * the relay (`relay.ts`). If none can, the node's leader eligibility is revoked.
+ * the relay (`relay.ts`). If none can, the node's leader eligibility is revoked. A few *investigators* do
+ * this at once. The others ask only them at first, because all nodes lose their links to one that has died.
  */
 
 import { withTimeout } from '../../background/deadline.js';
@@ -11,7 +12,7 @@ import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { canAcknowledge } from '../write-rule.js';
 import { encodeReach } from './eligibility-message.js';
-import { LINK_POLL_MS, REACH_MS_MAX } from './limits.js';
+import { INVESTIGATORS, LINK_POLL_MS, REACH_MS_MAX } from './limits.js';
 
 interface LinkDependencies {
   readonly world: Pick<World, 'timers'>;
@@ -24,6 +25,7 @@ interface LinkDependencies {
 interface Revoker {
   isEligible(id: NodeId): boolean;
   revoke(id: NodeId): void;
+  relayFound(peer: Peer): void;
 }
 
 export class LostLinks {
@@ -54,7 +56,7 @@ export class LostLinks {
 
   /** Whether the link was just lost, and the peers have not yet reported if they can reach the node. */
   isUnsure(id: NodeId): boolean {
-    return this.#unsure.has(id);
+    return this.#unsure.has(id) && this.revoker.isEligible(id);
   }
 
   /** Probes a disconnected peer through the other peers, until it reconnects or is ineligible. */
@@ -63,15 +65,25 @@ export class LostLinks {
     if (this.#lost.has(id)) return;
     this.#lost.add(id);
     this.#unsure.add(id);
-    const { others, self, world, writersMin } = this.deps;
-    while (!peer.reachable() && others.get(id) === peer && this.revoker.isEligible(id) && !this.#isStopped) {
+    const { others, self, writersMin } = this.deps;
+    const isOpen = (): boolean =>
+      !peer.reachable() && others.get(id) === peer && this.revoker.isEligible(id) && !this.#isStopped;
+    const investigators = isOpen() ? this.#investigatorsOf(id) : [];
+    if (investigators.length > 0) {
+      const responses = await Promise.all(investigators.map((other) => probeVia(other, id)));
+      // They have lost the node too, so their revocation is about to arrive.
+      if (responses.every((reaches) => reaches === false) && isOpen()) await this.#pause();
+    }
+    while (isOpen()) {
       const queried = [...others.values()].filter((other) => other.reachable());
       const responses = await Promise.all(queried.map((other) => probeVia(other, id)));
       this.#unsure.delete(id);
       if (peer.reachable()) break;
       const via = queried.find((_other, at) => responses[at] === true);
+      const hadRelay = this.via(id) !== undefined;
       if (via === undefined) this.#via.delete(id);
       else this.#via.set(id, via);
+      if (via !== undefined && !hadRelay) this.revoker.relayFound(peer);
       // Check the other links again. If they are gone too, this node is the isolated one.
       const reachable = [...others.values()].filter((other) => other.reachable());
       const areSure = reachable.every((other) => responses[queried.indexOf(other)] === false);
@@ -80,7 +92,7 @@ export class LostLinks {
         this.revoker.revoke(id);
         break;
       }
-      await new Promise<void>((resolve) => void world.timers.after(LINK_POLL_MS, resolve));
+      await this.#pause();
     }
     this.#lost.delete(id);
     this.#unsure.delete(id);
@@ -97,6 +109,18 @@ export class LostLinks {
       queryPeer(peer, QUERY_KIND.leaders, encodeReach(id)),
     );
     return typeof response !== 'string';
+  }
+
+  /** The reachable nodes whose ids follow that of the lost one. Empty if this node is among them. */
+  #investigatorsOf(lost: NodeId): Peer[] {
+    const { others, self } = this.deps;
+    const ids = [self, ...[...others.values()].flatMap((peer) => (peer.reachable() ? peer.id : []))].sort();
+    const first = [...ids.filter((id) => id > lost), ...ids.filter((id) => id < lost)].slice(0, INVESTIGATORS);
+    return first.includes(self) ? [] : first.flatMap((id) => others.get(id) ?? []);
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => void this.deps.world.timers.after(LINK_POLL_MS, resolve));
   }
 }
 

@@ -31,12 +31,11 @@ interface Relays {
 /** Sends a query to a peer, through a relay if necessary. */
 export function queryOrRelay(relays: Relays, peer: Peer, kind: number, body: Buffer): Promise<Buffer | CallError> {
   const via = relays.via(peer.id);
-  return via === undefined
-    ? queryPeer(peer, kind, body)
-    : sendThrough(via, peer.id, Buffer.concat([Buffer.of(kind), body]));
+  return via === undefined ? queryPeer(peer, kind, body) : queryThrough(via, peer.id, kind, body);
 }
 
-async function sendThrough(via: Peer, to: NodeId, query: Buffer): Promise<Buffer | CallError> {
+export async function queryThrough(via: Peer, to: NodeId, kind: number, body: Buffer): Promise<Buffer | CallError> {
+  const query = Buffer.concat([Buffer.of(kind), body]);
   const answer = await queryPeer(via, QUERY_KIND.relay, encode(REQUEST, { to, query }));
   if (typeof answer === 'string') return answer;
   const outcome = answer.length === 0 ? 'refused' : (OUTCOMES[answer[0] ?? 0] ?? 'refused');

@@ -8,8 +8,8 @@
  *   starts leading <────────────────────────── confirms
  * ```
  *
- * The view is announced again after every change, and as the first message on each new link. The same protocol
- * therefore transfers leadership when a partition moves and when a leader returns.
+ * The view is announced by a node that changes it, by one that gains keys from a change, and as the first message on
+ * each new link. The same protocol therefore transfers leadership when a partition moves and when a leader returns.
  */
 import { tryDecode } from '../../bytes/byte-fields.js';
 import type { World } from '../../ports/world.js';
@@ -22,7 +22,7 @@ import type { EligibilityTable, EligibilityUpdate } from './eligibility-table.js
 import type { LeaderWaiter } from './leader-view.js';
 import { ANNOUNCE_RETRY_MS, MEMBERSHIP_SYNCS_MAX, WAIT_TO_LEAD_MS } from './limits.js';
 import type { LostLinks } from './lost-links.js';
-import { queryOrRelay } from './relay.js';
+import { queryOrRelay, queryThrough } from './relay.js';
 
 const NO_DIGEST = Buffer.alloc(16);
 
@@ -57,8 +57,12 @@ export class ViewConfirmation {
   version = 1;
   /** Set after a stall, until all peers have confirmed again. */
   hasStalled = false;
+  /** The version of the latest change that may have given this node keys. Older confirmations do not count. */
+  #requiredVersion = 1;
   /** Announcements continue up to this version, even if no request waits. */
   #dueVersion = 0;
+  /** The latest version that all reachable peers have received. */
+  #announcedAt = 0;
   /** The latest version that each peer has confirmed. */
   readonly #confirmed = new Map<NodeId, number>();
   /** For an ineligible peer, the version that it has failed to confirm within the request timeout. */
@@ -71,8 +75,6 @@ export class ViewConfirmation {
   readonly #peersKnown = new Map<NodeId, number>();
   /** The version at which this node last finished writing all commits known to it. */
   #writtenAt = 0;
-  /** The version that `keepConfirmed` was called for. */
-  #keptAt = 0;
   readonly #waiting: LeaderWaiter[] = [];
   #announcing: Promise<void> | undefined;
 
@@ -89,18 +91,16 @@ export class ViewConfirmation {
 
   /** Whether the view is confirmed, except perhaps by that peer. */
   isConfirmedWithout(id: NodeId | undefined): boolean {
-    if (this.hasStalled) return false;
-    if (this.#keptAt === this.version) return true;
-    if (this.#writtenAt !== this.version) return false;
+    if (this.hasStalled || this.#writtenAt < this.#requiredVersion) return false;
     for (const peer of this.deps.others.values()) {
-      if (peer.id !== id && this.#mustConfirm(peer) && this.#confirmed.get(peer.id) !== this.version) return false;
+      if (peer.id !== id && this.#owesConfirmation(peer, this.#requiredVersion)) return false;
     }
     return true;
   }
 
-  /** Counts the current view as confirmed. It must give this node no key that a confirmed one did not. */
-  keepConfirmed(): void {
-    this.#keptAt = this.version;
+  /** Call if the current view may give this node a key that the previous one did not. */
+  requireCurrent(): void {
+    this.#requiredVersion = this.version;
   }
 
   get digest(): Buffer {
@@ -122,7 +122,6 @@ export class ViewConfirmation {
   /** Call when the link to a peer has been lost or replaced. */
   discardConfirmation(id: NodeId): void {
     this.#confirmed.delete(id);
-    this.#keptAt = 0;
   }
 
   /**
@@ -159,8 +158,9 @@ export class ViewConfirmation {
     this.#announcing = this.#announceUntilConfirmed().then(() => {
       limit.stop();
       this.#announcing = undefined;
+      this.#notifyUnlinked();
       this.retryWaiters();
-      if (this.#writtenAt < this.#dueVersion && !this.leader.isStopped()) void this.announceToAll();
+      if (this.#announcedAt < this.#dueVersion && !this.leader.isStopped()) void this.announceToAll();
     });
     return this.#announcing;
   }
@@ -206,14 +206,17 @@ export class ViewConfirmation {
     const { others, world } = this.deps;
     for (;;) {
       const { hasStalled, version } = this;
-      const unconfirmed = [...others.values()].filter(
-        (peer) => this.#mustConfirm(peer) && (hasStalled || this.#confirmed.get(peer.id) !== version),
+      const wanted = Math.max(this.#requiredVersion, this.#dueVersion);
+      const unconfirmed = [...others.values()].filter((peer) =>
+        hasStalled ? this.#mustConfirm(peer) : this.#owesConfirmation(peer, wanted),
       );
       const confirmed = await Promise.all(unconfirmed.map((peer) => this.announce(peer)));
       const allConfirmed = confirmed.every(Boolean);
+      if (allConfirmed) this.#announcedAt = version;
+      const isComplete = allConfirmed && !unconfirmed.some((peer) => this.#owesConfirmation(peer, wanted));
       // Write all known commits, as the peers did before they confirmed.
-      if (allConfirmed && !this.leader.isStopped() && this.#writtenAt !== version) await this.leader.whenCommitted();
-      if (allConfirmed) this.#writtenAt = version;
+      if (isComplete && !this.leader.isStopped() && this.#writtenAt < wanted) await this.leader.whenCommitted();
+      if (isComplete) this.#writtenAt = version;
       if (this.leader.isStopped()) return;
       if (allConfirmed && hasStalled && version === this.version) this.hasStalled = false;
       if (allConfirmed && version < this.#dueVersion) continue;
@@ -224,11 +227,29 @@ export class ViewConfirmation {
   }
 
   /**
+   * An eligible peer may have no link to this node, and no relay yet. No other node would pass the view on, so it is
+   * sent through all of them.
+   */
+  #notifyUnlinked(): void {
+    if (this.leader.isStopped()) return;
+    const peers = [...this.deps.others.values()];
+    for (const { id } of peers.filter((peer) => this.eligibility.isEligible(peer.id) && !this.#mustConfirm(peer))) {
+      const note = this.noteFor(id, false);
+      for (const via of peers) if (via.reachable()) void queryThrough(via, id, QUERY_KIND.leaders, note);
+    }
+  }
+
+  #owesConfirmation(peer: Peer, version: number): boolean {
+    return (this.#confirmed.get(peer.id) ?? 0) < version && this.#mustConfirm(peer);
+  }
+
+  /**
    * Whether the peer must confirm this node's view: it is reachable directly or through a relay. An eligible peer whose
    * link state is uncertain also counts, because it may be leading this node's keys.
    */
   #mustConfirm(peer: Peer): boolean {
-    if (this.#excused.get(peer.id) === this.version) return false;
+    const isExcused = (this.#excused.get(peer.id) ?? 0) >= Math.max(this.#requiredVersion, this.#dueVersion);
+    if (isExcused && this.eligibility.isIneligible(peer.id)) return false;
     const isUnsure = peer.version() === undefined || peer.isOnProbation() || this.lostLinks.isUnsure(peer.id);
     const isAwaited = isUnsure && this.eligibility.isEligible(peer.id);
     return peer.reachable() || this.lostLinks.via(peer.id) !== undefined || isAwaited;

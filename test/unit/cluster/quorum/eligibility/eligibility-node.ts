@@ -20,6 +20,7 @@ import { Partitioner } from '../../../../../cluster/ring/partitioner.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import type { HashSlot } from '../../../../../cluster/ring/slots.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
+import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
 import type { ChangingMembership } from '../../../changing-membership.js';
 import { FakePeer, FakePeers, type SentBody } from '../../../fake-peer.js';
 import { memberOf, membershipOf, partitionOfSlot } from '../../../scripted-node.js';
@@ -139,10 +140,10 @@ export class EligibilityNode {
     return { outcomes, name: address.name };
   }
 
-  /** Returns the peer's unanswered queries. */
+  /** Returns the peer's unanswered eligibility queries. */
   pendingQueries({ queries }: FakePeer): PendingQuery[] {
     return queries
-      .filter(({ isAnswered }) => !isAnswered)
+      .filter(({ body, isAnswered }) => !isAnswered && body[0] === QUERY_KIND.leaders)
       .map((sent) => ({ sent, message: readEligibilityMessage(sent.body.subarray(1)) }));
   }
 

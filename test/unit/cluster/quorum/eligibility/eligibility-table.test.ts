@@ -39,7 +39,7 @@ test('a late or duplicate eligibility update changes nothing', (t) => {
     fc.property(UPDATES, (updates) => {
       const table = after(updates);
       const before = known(table);
-      for (const update of updates) t.is(table.merge(update), undefined);
+      for (const update of updates) t.false(table.merge(update));
       t.deepEqual(known(table), before);
     }),
   );
@@ -49,14 +49,14 @@ test('a revocation ends the epoch that it names, and no later one', (t) => {
   const [node = '' as NodeId] = NODES;
   const table = new EligibilityTable();
   t.false(table.isEligible(node));
-  t.is(table.merge({ node, epoch: 5 }), 'eligibility');
-  t.is(table.merge({ node, revoked: 4 }), 'eligibility');
+  t.true(table.merge({ node, epoch: 5 }));
+  t.true(table.merge({ node, revoked: 4 }));
   t.true(table.isEligible(node));
   table.merge({ node, revoked: 5 });
   t.false(table.isEligible(node));
   table.merge({ node, epoch: 6 });
   t.true(table.isEligible(node));
-  t.is(table.merge({ node, revoked: 5 }), undefined);
+  t.false(table.merge({ node, revoked: 5 }));
   t.true(table.isEligible(node));
 });
 
@@ -65,7 +65,7 @@ test('the caught-up state applies to the current epoch until it is revoked', (t)
   const table = new EligibilityTable();
   table.merge({ node, epoch: 5 });
   t.false(table.isCaughtUp(node));
-  t.is(table.merge({ node, caughtUp: 5 }), 'caught up');
+  t.true(table.merge({ node, caughtUp: 5 }));
   t.true(table.isCaughtUp(node));
   table.merge({ node, revoked: 5 });
   t.false(table.isCaughtUp(node));
