@@ -110,19 +110,28 @@ async function raceWithRevokedLeader(t: ExecutionContext): Promise<string[]> {
   await scenario.advance(3 * SECOND_MS);
   scenario.cutOff(leader);
   await scenario.advance(3 * SECOND_MS);
-  const { merge } = EligibilityTable.prototype;
-  stubMethod(t, EligibilityTable.prototype, 'merge', function (this: EligibilityTable, update, at) {
-    return merge.call(this, { ...update, revoked: 0 }, at);
-  });
+  const restore = ignoreRevocations(t);
   scenario.heal();
   await scenario.advance(5 * SECOND_MS);
   const requests = [scenario.command(leader, 'append', KEY, 'a')];
-  // A message takes 0.5 ms: the replicas have answered the leader's read, and its write has not left yet.
-  await scenario.advance(0.75);
+  // A message takes 0.5 ms, so the leader's record is still on its way.
+  await scenario.advance(0.25);
   requests.push(scenario.command(successor, 'append', KEY, 'b'));
   await scenario.until('both', () => requests.every(({ answer }) => answer !== undefined));
-  EligibilityTable.prototype.merge = merge;
+  restore();
   return requests.map(({ answer = '' }) => (Number(answer) > 0 ? answer : REFUSED));
+}
+
+/** Returns a function that ends the mutation early. */
+function ignoreRevocations(t: ExecutionContext): () => void {
+  const { changesLeaders, merge } = EligibilityTable.prototype;
+  stubMethod(t, EligibilityTable.prototype, 'changesLeaders', function (this: EligibilityTable, update) {
+    return changesLeaders.call(this, { ...update, revoked: 0 });
+  });
+  stubMethod(t, EligibilityTable.prototype, 'merge', function (this: EligibilityTable, update, at) {
+    return merge.call(this, { ...update, revoked: 0 }, at);
+  });
+  return () => void Object.assign(EligibilityTable.prototype, { changesLeaders, merge });
 }
 
 /** Whether a leader that was isolated and its successor ever give the same reply to concurrent appends. */
@@ -200,7 +209,7 @@ detects(
     const leader = this.leaderOf(placement, address);
     return leader === undefined || leader.peer === undefined;
   },
-  { seed: 3 },
+  { seed: 16 },
 );
 
 detects(
@@ -236,7 +245,7 @@ detects(
   LeaderSelection.prototype,
   'checkStall',
   () => undefined,
-  { seed: 17, isUnfenced: true },
+  { seed: 27, isUnfenced: true },
 );
 
 detects(
@@ -272,11 +281,7 @@ test.serial('detects a leadership transfer that does not wait for requests in fl
 test.serial('without revocation, the keys of a dead leader cannot be updated', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   t.is(await appendAfterLeaderDeath(), '7');
-  const { merge } = EligibilityTable.prototype;
-  const ignoreRevocations: EligibilityTable['merge'] = function (this: EligibilityTable, { revoked: _, ...update }) {
-    return merge.call(this, update);
-  };
-  stubMethod(t, EligibilityTable.prototype, 'merge', ignoreRevocations);
+  ignoreRevocations(t);
   t.is(await appendAfterLeaderDeath(), REFUSED);
 });
 

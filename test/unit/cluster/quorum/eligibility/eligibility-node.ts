@@ -140,6 +140,17 @@ export class EligibilityNode {
     return { outcomes, name: address.name };
   }
 
+  /** Like `change`, but takes no lock. Returns only the outcomes. */
+  request(slot: HashSlot, prefix?: string): string[] {
+    const outcomes: string[] = [];
+    this.leaders.begin({
+      address: this.keyIn(slot, prefix),
+      begin: () => outcomes.push('begun'),
+      redirect: () => outcomes.push('went elsewhere'),
+    });
+    return outcomes;
+  }
+
   /** Returns the peer's unanswered eligibility queries. */
   pendingQueries({ queries }: FakePeer): PendingQuery[] {
     return queries
