@@ -54,6 +54,9 @@ export class LocalConfig {
   readonly #synced = new Set<NodeId>();
   #onSynced: () => void = () => undefined;
   #isStopped = false;
+  #lastSurvey: Promise<unknown> = Promise.resolve();
+  /** The survey that starts when the one in flight has ended. */
+  #nextSurvey: Promise<ConfigState[]> | undefined;
 
   /** `stored` and `history` are loaded from this node's store. */
   constructor(deps: LocalConfigDependencies, stored: ConfigState, history: ConfigState) {
@@ -193,7 +196,7 @@ export class LocalConfig {
     void this.#record();
     // Usually nothing would change even if all members agreed with this node.
     if (this.#rollOut([this.#state], 1).facts.versions.size === 0) return;
-    const configs = await this.#survey();
+    const configs = await this.#sharedSurvey();
     if (configs.length < this.#majority || this.#isStopped) return;
     const { users, facts } = this.#rollOut(configs, this.#majority);
     await Promise.all([this.#deps.replicated.adopt(users), this.history.adopt(facts)]);
@@ -203,6 +206,16 @@ export class LocalConfig {
     const { hybridClock, replicated, self } = this.#deps;
     const survey = { configs, majority, shared: replicated.state, history: this.history.state };
     return rollOut(survey, { stamp: hybridClock.next(), node: self });
+  }
+
+  /** Each new link calls for a survey of all members, so the callers that arrive during one share the next. */
+  #sharedSurvey(): Promise<ConfigState[]> {
+    this.#nextSurvey ??= this.#lastSurvey.then(() => {
+      this.#nextSurvey = undefined;
+      return this.#survey();
+    });
+    this.#lastSurvey = this.#nextSurvey;
+    return this.#nextSurvey;
   }
 
   /** Resolves to the configurations of the members that answer. A member counts only once its history has arrived. */

@@ -24,7 +24,10 @@ interface CatchUpDependencies {
   readonly timers: Timers;
   readonly leaders: LeaderSelection;
   readonly others: { values(): Iterable<Peer> };
-  readonly coverage: Pick<SyncCoverage, 'dueRecord' | 'isEnough' | 'keep' | 'needsAllPeers' | 'needsFallbacks'>;
+  readonly coverage: Pick<
+    SyncCoverage,
+    'dueRecord' | 'fellowReplicas' | 'isEnough' | 'keep' | 'needsAllPeers' | 'needsFallbacks'
+  >;
   /** Resolves to whether this node has compared its membership and ownership with a peer's. */
   readonly gossip: (peer: Peer) => Promise<boolean>;
   /**
@@ -197,7 +200,9 @@ export class CatchUp implements BackgroundTask {
     const owes = await Promise.all(present.map((holder) => mayHoldHints(holder, selfId)));
     const confirmed = new Map(present.filter((_, at) => !owes[at]).map(({ id }) => [id, synced.get(id) === true]));
     if (!coverage.isEnough(confirmed)) return false;
-    for (const peer of present.filter(({ id }) => confirmed.get(id) === false)) {
+    // The hints for other peers hold none of this node's keys.
+    const fellows = coverage.fellowReplicas();
+    for (const peer of present.filter(({ id }) => confirmed.get(id) === false && fellows.has(id))) {
       const owed = await Promise.all(present.map((holder) => holder !== peer && mayHoldHints(holder, peer.id)));
       if (owed.includes(true) || !(await compare(peer))) confirmed.delete(peer.id);
     }

@@ -87,6 +87,12 @@ export class SyncCoverage {
     return this.#rows.some(({ n }) => n < nodeCount) && !this.#hasSources(synced);
   }
 
+  /** The nodes that receive the writes to any of this node's partitions. */
+  fellowReplicas(): Set<NodeId> {
+    const placements = this.#rows.flatMap((row) => this.#placementsOf(row));
+    return new Set(placements.flatMap(({ targets, written }) => targets.slice(0, written).map(({ id }) => id)));
+  }
+
   /** Whether each of this node's partitions was synced with a caught-up primary. */
   #hasSources(synced: Synced): boolean {
     return this.#rows.every((row) => this.#placementsOf(row).every((placement) => hasSource(placement, synced)));
