@@ -134,7 +134,6 @@ export const SHORT_FORMS = {
   'simulation/server/profiles/leader-faults': [],
   'simulation/server/profiles/profiles': ['commands take effect exactly once around faults'],
   'simulation/server/run': ['a node that steps down while it announces its view *'],
-  'simulation/server/scaling': [],
   'simulation/server/score-index': [
     'the next leader has the index of a large set before *',
     'an index survives a clean restart, is rebuilt after *',

@@ -51,6 +51,8 @@ export interface SmallClusterOptions {
   readonly print?: ((line: string) => void) | undefined;
   /** Defaults to `USUAL`. */
   readonly times?: Times | undefined;
+  /** By default there is no periodic anti-entropy. */
+  readonly exchangePeriodMs?: number;
 }
 
 export class SmallCluster {
@@ -87,7 +89,7 @@ export class SmallCluster {
       protocolVersionMax: options.protocolVersionMax,
       scheme: options.scheme,
       keyspaces,
-      exchangePeriodMs: 0,
+      exchangePeriodMs: options.exchangePeriodMs ?? 0,
       memoryBytesMax: 2 ** 26,
       flushPeriodMs: 100,
       retireAfterMs: 2_000,

@@ -179,7 +179,7 @@ export async function awaitConvergence(small: SmallCluster): Promise<string[]> {
   }
 }
 
-function strictProblems({ machines }: SmallCluster): string[] {
+export function strictProblems({ machines }: SmallCluster): string[] {
   return machines.flatMap(({ host, node }) => {
     if (node === undefined) return [];
     const { keyspaces, withoutMajority, shortOfVoters } = node.strict.stats();

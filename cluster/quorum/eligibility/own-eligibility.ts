@@ -76,7 +76,7 @@ export class OwnEligibility {
     this.publish({ node: self, epoch, claims: { version, list, ...this.share.announced } });
   }
 
-  /** Gives up the share for good. Returns whether that has moved any keys. */
+  /** Releases the share permanently. Returns whether that has moved any keys. */
   resign(): boolean {
     this.share.withhold('resigned', this.share.isAllowed);
     if (!this.share.isAllowed || !this.table.isEligible(this.deps.self)) return false;

@@ -3,6 +3,7 @@ import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces
 import type { PlacementScheme } from '../../../cluster/ring/ring.js';
 import type { Thresholds } from '../../../cluster/thresholds.js';
 import { VERSION_MAX, VERSION_MIN } from '../../../cluster/wire/versions.js';
+import type { Times } from '../cluster.js';
 import type { Prng } from '../prng.js';
 import { ROW } from '../small-cluster.js';
 
@@ -40,6 +41,10 @@ export interface Configuration {
   readonly unreplicatedPrefixes?: readonly string[];
   /** A second keyspace, with R + W <= N. */
   readonly cacheKeyspace?: KeyspaceRow;
+  /** Keys with this prefix are strict. */
+  readonly strictPrefix?: string;
+  readonly times?: Times;
+  readonly exchangePeriodMs?: number;
   /** Clients connect to this many of the nodes. */
   readonly origins: number;
   /** Whether nodes can join. */

@@ -6,6 +6,7 @@ import { isCaughtUp } from '../leaks.js';
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import { SmallCluster } from '../small-cluster.js';
+import { STRICT_KEYS } from '../strict.js';
 import { type Configuration, machineOption } from './configuration.js';
 import { InterruptibleProcess } from './interruptible-process.js';
 import { simulatedServer } from './simulated-server.js';
@@ -34,11 +35,13 @@ export class ServerCluster {
   constructor(configuration: Configuration, random: Prng, print: ((line: string) => void) | undefined) {
     const { keyspace, cacheKeyspace = [], clockReadUs, backgroundRate, unreplicatedPrefixes = [] } = configuration;
     const unreplicated = unreplicatedPrefixes.map((prefix) => ({ ...keyspace, prefix, n: 1, r: 1, w: 1 }));
+    const { strictPrefix } = configuration;
+    const strict = strictPrefix === undefined ? [] : { ...STRICT_KEYS, prefix: strictPrefix };
     this.small = new SmallCluster({
       ...configuration,
       random,
       print,
-      keyspaces: [keyspace, cacheKeyspace, unreplicated].flat(),
+      keyspaces: [keyspace, cacheKeyspace, unreplicated, strict].flat(),
       machineOption: (host) => machineOption(configuration, host),
       placementPatterns: ['group:*:'],
       tampering: {
