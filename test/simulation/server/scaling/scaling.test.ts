@@ -19,15 +19,6 @@ const UNITS = ['frames', 'records', 'writes', 'bytes'] as const;
 const KNOWN_GROWTH = new Set([
   // Each node passes the flush on to all others, in case its origin cannot reach them.
   'FLUSHALL',
-  'MGET of 300 keys',
-  'EXISTS of 300 keys',
-  'DEL of 300 keys',
-  'SET beside tracking clients on all nodes',
-  'SET beside BCAST clients of other prefixes',
-  'SET of a key that one client tracks',
-  'load of GET',
-  'load of SET',
-  'load of INCR',
 ]);
 
 type Counts = (count: (tally: Tally) => number) => number[];
