@@ -54,6 +54,11 @@ export class FaultyProxy {
     for (const forward of held) forward();
   }
 
+  /** The open connections still forward requests, but nothing in the other direction. */
+  dropReplies(): void {
+    for (const socket of this.#sockets) if (socket.remotePort === this.targetPort) socket.removeAllListeners('data');
+  }
+
   /** Closes all open connections and drops the bytes in flight. New connections still work. */
   cut(): void {
     for (const socket of this.#sockets) socket.destroy();

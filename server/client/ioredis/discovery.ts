@@ -57,6 +57,8 @@ export class Discovery {
     const version = this.#version;
     const command = new this.Plain.Command('dynamo', ['routes', ...shas]);
     this.request = command;
+    // Only the command's own `resolve` stops the timer of `commandTimeout`, which would keep the process alive.
+    command.setTimeout = () => undefined;
     // Not through the promise: the routes must apply before the application sees a later reply.
     command.resolve = (text) => {
       this.request = undefined;

@@ -1,7 +1,9 @@
 /** The connections to further nodes. Each is a plain ioredis client that never reconnects. */
 import { isIPv4 } from 'node:net';
 import type { Redis, RedisOptions } from 'ioredis';
+import { expectClosingNotice } from './closing-notice.js';
 import { COMMANDS_BEFORE_LINK, RELINK_MS_MAX, RELINK_MS_MIN } from './limits.js';
+import type { Loss } from './lost-requests.js';
 import { Lane } from './request.js';
 import { type NodeAddress, parseRoutes, type RoutesReply } from './routes.js';
 
@@ -11,9 +13,8 @@ export interface Endpoint {
 }
 
 export class Connection extends Lane {
-  /** The pipelines of the last command that was sent, and of the last that was answered. */
+  /** The pipeline of the last command that was sent. */
   sentPipeline: object | undefined = undefined;
-  answeredPipeline: object | undefined = undefined;
   pipelineIndex = 0;
   isUsed = false;
   hasWritten = false;
@@ -64,7 +65,7 @@ export class Links {
   constructor(
     private readonly Plain: typeof Redis,
     private readonly home: Redis,
-    private readonly onLost: (connection: Connection) => void,
+    private readonly onLost: (connection: Connection, loss: Loss) => void,
   ) {}
 
   /** HOT PATH. The connection to the node, if it is ready. Otherwise one may be opened for later commands. */
@@ -94,7 +95,7 @@ export class Links {
       const { id, db, connection, wanted } = link;
       const isNeeded = wanted >= COMMANDS_BEFORE_LINK || connection === undefined || connection.isUsed;
       if (isNeeded && id !== homeId && nodes.some((node) => node.id === id)) continue;
-      if (connection !== undefined && connection.requests.length > 0) continue;
+      if (connection !== undefined && connection.requests.length + connection.waits > 0) continue;
       this.#links.get(db)?.delete(id);
       close(link);
     }
@@ -128,13 +129,16 @@ export class Links {
     const client = new this.Plain({ ...this.home.options, ...LINK_OPTIONS, ...endpoint, db: link.db });
     const connection = new Connection(client, endpoint);
     link.connection = connection;
-    const onClosed = (): void => {
+    const end = (loss: Loss): void => {
       if (link.connection !== connection) return;
       Object.assign(link, { connection: undefined, isVerified: false, wanted: 0 });
       link.retryAtMs = performance.now() + link.delayMs;
       link.delayMs = Math.min(2 * link.delayMs, RELINK_MS_MAX);
-      this.onLost(connection);
+      this.onLost(connection, loss);
+      client.stream?.destroy();
     };
+    const onClosed = (): void => end('closed');
+    const token = expectClosingNotice(client, () => end('dismissed'));
     client.on('error', () => client.stream?.destroy()).on('end', onClosed);
     const verify = (text: unknown): void => {
       // Behind NAT or a tunnel, the announced address can belong to another server.
@@ -148,7 +152,7 @@ export class Links {
       link.delayMs = RELINK_MS_MIN;
       client.stream.prependOnceListener('close', onClosed);
     };
-    client.call('dynamo', 'routes').then(verify, verify);
+    client.call('dynamo', 'routes', 'link', token).then(verify, verify);
   }
 
   #endpointOf(node: NodeAddress): Endpoint | undefined {

@@ -1,38 +1,35 @@
-/** What happens to the requests in flight on a connection that has failed. */
-import type { RedisOptions } from 'ioredis';
-import type { Connection } from './links.js';
-import type { Request } from './request.js';
+/** What happens to the requests in flight on a connection that has ended. */
+import { BARRIER, type Rank, type Request, UNORDERED } from './request.js';
 
-export type Loss = 'closed' | 'silent';
+/** `dismissed`: the node has said that it ran none of them. */
+export type Loss = 'dismissed' | 'closed' | 'silent';
 
-const ERRORS: Readonly<Record<Loss, string>> = {
+const ERRORS = {
   closed: 'INDOUBT the connection to the node of this command was closed, so the command may or may not have run',
   silent: 'INDOUBT the node of this command does not respond, so the command may have run, or may still run',
 };
 
-/**
- * Rejects the requests that must not be sent again. A write is repeated only if ioredis would repeat it after losing
- * the same connection. ioredis never gives up a silent node, which may still run the write.
- */
-export function rejectUnrepeatable(
-  requests: readonly Request[],
-  { answeredPipeline }: Connection,
-  loss: Loss,
-  options: RedisOptions,
-): void {
-  const repeatsWrites = loss === 'closed' && requests.some(({ isRead }) => !isRead) && resendsCommands(options);
-  const isRepeatable = ({ commands, unanswered, isRead, pipeline }: Request): boolean =>
-    unanswered === commands.length &&
-    (isRead || (repeatsWrites && (pipeline === undefined || pipeline !== answeredPipeline)));
-  for (const request of requests.filter((each) => !isRepeatable(each)))
-    for (const command of request.commands.slice(-request.unanswered)) command.reject(new Error(ERRORS[loss]));
+/** Rejects the requests that must not be sent again. */
+export function rejectUnrepeatable(requests: readonly Request[], loss: Loss): void {
+  if (loss === 'dismissed') return;
+  for (const { commands, unanswered } of unrepeatable(requests))
+    for (const command of commands.slice(commands.length - unanswered)) command.reject(new Error(ERRORS[loss]));
 }
 
-function resendsCommands({
-  autoResendUnfulfilledCommands,
-  maxRetriesPerRequest,
-  retryStrategy,
-}: RedisOptions): boolean {
-  if (!autoResendUnfulfilledCommands || maxRetriesPerRequest === 0) return false;
-  return typeof retryStrategy === 'function' && typeof retryStrategy(1) === 'number';
+/** The writes, and the reads that one of them had to follow: a repeated `GET` could see the `DEL` behind it. */
+function unrepeatable(requests: readonly Request[]): Request[] {
+  const writtenSlots = new Set<number>();
+  let writtenRank: Rank = UNORDERED;
+  const found: Request[] = [];
+  for (const request of requests.toReversed()) {
+    const { isRead, rank, slots } = request;
+    if (!isRead) {
+      for (const slot of slots) writtenSlots.add(slot);
+      if (rank > writtenRank) writtenRank = rank;
+    }
+    const precedesWrite =
+      rank === BARRIER ? writtenRank !== UNORDERED : rank < writtenRank || slots.some((at) => writtenSlots.has(at));
+    if (!isRead || (rank !== UNORDERED && precedesWrite)) found.push(request);
+  }
+  return found.reverse();
 }

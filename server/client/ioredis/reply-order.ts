@@ -3,9 +3,6 @@ import type { Command } from 'ioredis';
 import { Queue } from './queue.js';
 import type { Request } from './request.js';
 
-/** The error of the option `commandTimeout`. The command is still in flight afterwards. */
-const TIMED_OUT = 'Command timed out';
-
 /** A class, because V8 can allocate an object literal in old space, where it would keep its command alive. */
 class Reply {
   readonly resolve: Command['resolve'];
@@ -39,7 +36,7 @@ export class ReplyOrder {
       else if (reply.state === 'released') deliver(reply, 'resolved', value);
     };
     const reject = (error: Error): void => {
-      if (reply.state === 'released' || error.message === TIMED_OUT) deliver(reply, 'rejected', error);
+      if (reply.state === 'released' || isTimeout(error)) deliver(reply, 'rejected', error);
       else if (reply.state === 'open') this.#settle(reply, request, 'rejected', error);
     };
     command.resolve = resolve;
@@ -62,9 +59,16 @@ export class ReplyOrder {
     for (let first = replies.first; first !== undefined && first.state !== 'open'; first = replies.first) {
       replies.shift();
       deliver(first, first.state, first.value);
+      // The start of a transaction can be sent again, and its second reply must stop the timer of `commandTimeout`.
+      first.state = 'released';
     }
     this.onReply(request);
   }
+}
+
+/** The error of the option `commandTimeout`, after which the command is still in flight. A script can relay its text. */
+function isTimeout({ name, message }: Error): boolean {
+  return message === 'Command timed out' && name !== 'ReplyError';
 }
 
 function deliver({ command, resolve, reject }: Reply, state: Reply['state'], value: unknown): void {

@@ -6,10 +6,12 @@ import { type CommandKind, Request } from './request.js';
 
 export class RequestBuilder {
   /** Whether the application is between `MULTI` and `EXEC`. */
-  isInTransaction = false;
+  #isInTransaction = false;
   #isWatching = false;
   /** A transaction whose pipeline is still being submitted. */
   #open: Request | undefined;
+  /** The last request that depends on a `WATCH` or `MULTI` that was sent separately. */
+  #lastBound: Request | undefined;
 
   constructor(
     private readonly discovery: Discovery,
@@ -17,18 +19,29 @@ export class RequestBuilder {
     private readonly submit: (request: Request) => void,
   ) {}
 
+  /** Whether a command of the client's own would land inside the application's transaction, or overtake it. */
+  get isInTransaction(): boolean {
+    return this.#isInTransaction || this.#open !== undefined;
+  }
+
+  /** Whether commands that have not been sent rely on a `WATCH` or `MULTI` of the home connection. */
+  get needsHome(): boolean {
+    const last = this.#lastBound;
+    return this.#isInTransaction || this.#isWatching || (last?.lane === undefined && Boolean(last?.unanswered));
+  }
+
   /** Call for every command, after `add` if that is called. */
   observe({ name, role }: CommandKind): void {
     if (role === 'state') this.discovery.invalidate();
-    if (name === 'multi') this.isInTransaction = true;
+    if (name === 'multi') this.#isInTransaction = true;
     else if (name === 'watch') this.#isWatching = true;
-    else if (name === 'unwatch') this.#isWatching &&= this.isInTransaction;
-    else if (name === 'reset' || (this.isInTransaction && (name === 'exec' || name === 'discard'))) this.reset();
+    else if (name === 'unwatch') this.#isWatching &&= this.#isInTransaction;
+    else if (name === 'reset' || (this.#isInTransaction && (name === 'exec' || name === 'discard'))) this.reset();
   }
 
   /** Forgets the transaction and the watches. */
   reset(): void {
-    this.isInTransaction = false;
+    this.#isInTransaction = false;
     this.#isWatching = false;
   }
 
@@ -36,19 +49,20 @@ export class RequestBuilder {
     if (this.#open !== undefined && this.#open.pipeline !== pipeline) this.flush();
     const request = this.#open ?? new Request(pipeline);
     this.expect(command, request);
+    copyBuffers(command);
     if (request === this.#open && kind.name === 'exec') {
       request.append(command);
       request.raise(RELEASE);
       this.#open = undefined;
-    } else if (kind.name === 'multi' && pipeline !== undefined && !this.isInTransaction && !this.#isWatching) {
+    } else if (kind.name === 'multi' && pipeline !== undefined && !this.#isInTransaction && !this.#isWatching) {
       request.append(command);
       this.#open = request;
       // In case the pipeline has no `EXEC`.
       queueMicrotask(() => this.#open === request && this.flush());
     } else {
       request.add(command, kind, this.discovery.valid, this.discovery.scripts);
-      if (this.isInTransaction) request.isBlocking = false;
-      if (this.isInTransaction && request !== this.#open) request.runAloneAtHome();
+      if (this.#isInTransaction) request.isBlocking = false;
+      if (request !== this.#open && (this.#isInTransaction || kind.name === 'multi')) this.#bind(request);
     }
     if (request !== this.#open) this.submit(request);
   }
@@ -58,7 +72,22 @@ export class RequestBuilder {
     const request = this.#open;
     if (request === undefined) return;
     this.#open = undefined;
-    request.runAloneAtHome();
+    this.#bind(request);
     this.submit(request);
+  }
+
+  /** For a part of a transaction, which another connection would run alone or without its watches. */
+  #bind(request: Request): void {
+    request.runAloneAtHome();
+    request.isRead = false;
+    this.#lastBound = request;
+  }
+}
+
+/** A plain client has serialized the command when the call returns, so the application may then reuse its buffers. */
+function copyBuffers({ args }: Command): void {
+  for (let at = 0; at < args.length; at++) {
+    const argument = args[at];
+    if (typeof argument !== 'string' && Buffer.isBuffer(argument)) args[at] = Buffer.from(argument);
   }
 }

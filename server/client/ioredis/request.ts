@@ -37,7 +37,7 @@ const ROLES: readonly (readonly [CommandKind['role'], readonly string[]])[] = [
   ],
 ];
 /** Commands that are safe to repeat. One that is missing here is treated as a write. */
-const READS = words(`ping multi exec get mget getrange strlen exists type ttl pttl expiretime pexpiretime dump getbit
+const READS = words(`ping get mget getrange strlen exists type ttl pttl expiretime pexpiretime dump getbit
   bitcount bitpos hget hmget hgetall hkeys hvals hlen hexists hstrlen hrandfield hscan httl hpttl lrange lindex llen lpos
   smembers sismember smismember scard srandmember sscan sinter sunion sdiff zrange zrevrange zrangebyscore
   zrevrangebyscore zrangebylex zscore zmscore zcard zcount zrank zrevrank zscan xrange xrevrange xlen xread xpending

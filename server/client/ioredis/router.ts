@@ -29,6 +29,8 @@ export class Router implements Transport {
   #isHomeUp = false;
   #mayMove = true;
   #onDrained: (() => void)[] = [];
+  /** Set while `disconnect` waits for commands that a plain client would have sent already. */
+  #onSent: (() => void) | undefined;
 
   /** `sendHome` is ioredis's own `sendCommand`. */
   constructor(
@@ -39,7 +41,7 @@ export class Router implements Transport {
     const { host = 'localhost', port = 6379 } = client.options;
     this.#client = client;
     this.#home = new Connection(client, { host, port });
-    this.#links = new Links(Plain, client, (connection) => this.#lose(connection, 'closed'));
+    this.#links = new Links(Plain, client, (connection, loss) => this.#lose(connection, loss));
     this.discovery = new Discovery(Plain, client, ({ reply }) => {
       this.#links.homeAddress = client.stream.remoteAddress ?? '';
       this.#links.prune(reply);
@@ -63,6 +65,10 @@ export class Router implements Transport {
 
   /** Returns false if the caller must send the command as a plain client does. */
   take(command: Command, pipeline: object | undefined): boolean {
+    if (this.#onSent !== undefined) {
+      command.reject(new Error('Connection is closed.'));
+      return true;
+    }
     const kind = kindOf(command);
     const { options } = this.#client;
     const isInPipeline = pipeline !== undefined && command.pipelineIndex !== 0;
@@ -143,10 +149,7 @@ export class Router implements Transport {
 
   #onReply(request: Request): void {
     const lane = request.lane as Connection | undefined;
-    if (lane !== undefined) {
-      lane.silentTicks = 0;
-      lane.answeredPipeline = request.pipeline;
-    }
+    if (lane !== undefined) lane.silentTicks = 0;
     if (request.unanswered > 0) return;
     this.#scheduler.finish(request);
     if (this.#scheduler.hasWaiting || !this.#isHomeUp) this.#resumeSoon();
@@ -159,6 +162,7 @@ export class Router implements Transport {
       this.#isResumeDue = false;
       if (!this.#isHomeUp) return this.#releaseIfDrained();
       this.#scheduler.resume();
+      if (this.#onSent !== undefined && !this.#hasUnsent()) this.#onSent();
     });
   }
 
@@ -169,6 +173,7 @@ export class Router implements Transport {
       links.length > 0 &&
       this.#isHomeUp &&
       this.#mayMove &&
+      !this.#builder.needsHome &&
       this.discovery.valid !== undefined &&
       typeof this.#client.options.retryStrategy === 'function';
     return [...links, ...(mayLeaveHome ? [home] : [])].filter(
@@ -181,7 +186,7 @@ export class Router implements Transport {
     if (connection.requests.length > 0) {
       client.commandQueue.clear();
       client.stream.removeAllListeners('data');
-      rejectUnrepeatable(this.#scheduler.recall(connection), connection, loss, this.#client.options);
+      rejectUnrepeatable(this.#scheduler.recall(connection), loss);
       this.#resumeSoon();
     }
     if (loss === 'silent') client.stream.destroy();
@@ -199,6 +204,7 @@ export class Router implements Transport {
     const { discovery } = this;
     const { commandQueue } = this.#client;
     this.#isHomeUp = false;
+    this.#onSent?.();
     this.#builder.flush();
     this.#builder.reset();
     discovery.invalidate();
@@ -231,6 +237,27 @@ export class Router implements Transport {
 
   moveTo(endpoint: Endpoint): void {
     this.#home.endpoint = endpoint;
+  }
+
+  /** Calls `disconnect` once the waiting commands have been sent, or after ioredis's `disconnectTimeout`. */
+  whenSent(disconnect: () => void): void {
+    if (this.#onSent !== undefined) return;
+    if (this.#isHomeUp) this.#builder.flush();
+    if (!this.#hasUnsent()) {
+      disconnect();
+      return;
+    }
+    const timer = setTimeout(() => this.#onSent?.(), this.#client.options.disconnectTimeout);
+    this.#onSent = () => {
+      this.#onSent = undefined;
+      clearTimeout(timer);
+      disconnect();
+    };
+  }
+
+  /** Commands behind a blocked one do not count, because a disconnect discards them in Redis too. */
+  #hasUnsent(): boolean {
+    return this.#isHomeUp && this.#scheduler.hasWaiting && this.#home.requests.first?.isBlocking !== true;
   }
 
   close(): void {

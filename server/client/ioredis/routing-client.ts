@@ -70,11 +70,16 @@ export function routingClient(Plain: typeof Redis): typeof Redis {
     }
 
     override disconnect(reconnect = false): void {
-      if (!reconnect) {
-        this.disconnections++;
-        this.router?.close();
+      const { router } = this;
+      if (reconnect || router === undefined) {
+        super.disconnect(reconnect);
+        return;
       }
-      super.disconnect(reconnect);
+      this.disconnections++;
+      router.whenSent(() => {
+        router.close();
+        super.disconnect();
+      });
     }
 
     override setStatus(status: string, argument?: unknown): void {

@@ -11,6 +11,10 @@ export function spreadWait(Plain: typeof Redis, command: Command, links: readonl
     link.waits++;
     try {
       return await link.client.sendCommand(new Plain.Command(name, args));
+    } catch (error) {
+      if ((error as Error).name === 'ReplyError') throw error;
+      // The link has closed, so no replica is known to have its writes.
+      return name.toLowerCase() === 'wait' ? 0 : [0, 0];
     } finally {
       link.waits--;
       link.silentTicks = 0;

@@ -46,5 +46,5 @@ function killAt({ server, connection, slot }: Call, address: string | undefined)
 /** A client that kills its own connection still gets the reply. */
 function end(victim: ClientConnection, killer: ClientConnection | undefined): void {
   if (victim === killer) victim.closeAfterReplies();
-  else victim.close('it was killed by CLIENT KILL');
+  else victim.dismiss('it was killed by CLIENT KILL');
 }

@@ -1,4 +1,4 @@
-/** `DYNAMO ROUTES [sha …]`: all that `cartwheel/ioredis` needs to send a connection's commands to their leaders. */
+/** `DYNAMO ROUTES [LINK token] [sha …]`: what `cartwheel/ioredis` needs to send commands to their leaders. */
 
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import { isLinearizable } from '../../../cluster/quorum/linearizable.js';
@@ -7,20 +7,24 @@ import type { Partition } from '../../../cluster/ring/slots.js';
 import type { RoutesReply, ScriptTraits } from '../../client/ioredis/routes.js';
 import { usesOnlyDeclaredKeys } from '../../scripting/declared-keys.js';
 import { parseScriptShebang } from '../../scripting/shebang.js';
+import { keyword } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail } from '../command-error.js';
 import { hasFullOrder } from '../ordering.js';
 import type { Server } from '../server.js';
 
 const SCRIPTS_MAX = 64;
+const TOKEN = /^[\w-]{1,64}$/;
 
 function run(call: Call): void {
   const { server, connection, job, args, slot } = call;
-  if (args.length > 2 + SCRIPTS_MAX) fail(`ERR DYNAMO ROUTES takes at most ${SCRIPTS_MAX} scripts`);
+  const isLink = args.length > 2 && keyword(args[2]) === 'LINK';
+  const shas = args.slice(isLink ? 4 : 2).map((sha) => sha.toString('latin1').toLowerCase());
+  if (shas.length > SCRIPTS_MAX) fail(`ERR DYNAMO ROUTES takes at most ${SCRIPTS_MAX} scripts`);
+  if (isLink) connection.closingNotice = closingNotice(args[3]?.toString('latin1') ?? '');
   const { membership, portRegistry, routes, patterns, keyspaces } = server.node;
   const members = membership.nodes();
   const indexes = new Map(members.map(({ id }, index) => [id, index]));
-  const shas = args.slice(2).map((sha) => sha.toString('latin1').toLowerCase());
   const reply: RoutesReply = {
     id: membership.self.id,
     db: job.db,
@@ -38,6 +42,12 @@ function run(call: Call): void {
   };
   slot.out.bulk(Buffer.from(JSON.stringify(reply)));
   slot.complete();
+}
+
+/** The token tells the notice from an error that a script returns. */
+function closingNotice(token: string): string {
+  if (!TOKEN.test(token)) fail('ERR LINK takes a token of 1 to 64 letters, digits, hyphens or underscores');
+  return `-CLOSING ${token} no further command of this connection has run\r\n`;
 }
 
 /** False if the connection has state that affects commands on keys, which other connections would lack. */
@@ -75,6 +85,9 @@ export const routesRow: CommandRow = {
   complexity: 'O(P) per keyspace, where P is the number of partitions',
   summary: 'Returns the leaders of all keys and the traits of the given scripts, as JSON',
   tips: ['nondeterministic_output'],
-  arguments: [{ name: 'sha1', type: 'string', flags: ['optional', 'multiple'] }],
+  arguments: [
+    { name: 'token', type: 'string', token: 'LINK', flags: ['optional'] },
+    { name: 'sha1', type: 'string', flags: ['optional', 'multiple'] },
+  ],
   run,
 };

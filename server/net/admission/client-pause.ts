@@ -38,7 +38,11 @@ export class ClientPause {
   /** Suspends the client's requests, and calls `run` when the pause ends, unless the client has disconnected. */
   hold(connection: ClientConnection, run: () => void): void {
     connection.requests.suspendBlocked();
-    connection.block = { end: undefined, canUnblock: false, abandon: () => this.#held.delete(connection) };
+    const abandon = (): boolean => this.#held.delete(connection);
+    const drop = (): void => {
+      if (abandon()) release(connection, run);
+    };
+    connection.block = { end: undefined, canUnblock: false, abandon, drop };
     this.#held.set(connection, run);
   }
 
@@ -54,10 +58,7 @@ export class ClientPause {
     this.#timer = undefined;
     const held = this.#held;
     this.#held = new Map();
-    for (const [connection, run] of held) {
-      connection.block = undefined;
-      connection.requests.resumeWith(run);
-    }
+    for (const [connection, run] of held) release(connection, run);
   }
 
   /** Waits in steps, because a pause may be longer than the longest timer. */
@@ -69,4 +70,9 @@ export class ClientPause {
       else this.#wait();
     });
   }
+}
+
+function release(connection: ClientConnection, run: () => void): void {
+  connection.block = undefined;
+  connection.requests.resumeWith(run);
 }

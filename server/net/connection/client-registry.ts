@@ -4,7 +4,7 @@ import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
 import { AdmissionWindow } from './admission-window.js';
 import type { ClientConnection } from './connection.js';
-import { type ClientLimits, LINGER_US, OUTPUT_STALL_US, SWEEP_PERIOD_MS } from './limits.js';
+import { type ClientLimits, LINGER_US, NOTICE_GRACE_MS, OUTPUT_STALL_US, SWEEP_PERIOD_MS } from './limits.js';
 import { TrafficTotals } from './traffic-totals.js';
 
 const US_PER_S = 1_000_000;
@@ -66,17 +66,26 @@ export class ClientRegistry implements Iterable<ClientConnection> {
     this.#checkEmpty();
   }
 
-  /** Closes all clients after their pending replies, and force-closes any that remain after `deadlineMs`. */
+  /**
+   * Closes all clients after their pending replies, and force-closes any that remain after `deadlineMs`. Those that
+   * await a closing notice get longer.
+   */
   async endAll(deadlineMs: number): Promise<void> {
     const emptied = new Promise<void>((resolve) => this.#whenEmpty.push(resolve));
     this.window.lift();
     for (const connection of this) connection.closeAfterReplies();
-    const timer = this.world.timers.after(deadlineMs, () => {
-      for (const connection of [...this, ...this.#lingering.keys()]) connection.close('the server is shutting down');
-    });
+    const closeAfter = (delayMs: number, isDue: (connection: ClientConnection) => boolean): Timer =>
+      this.world.timers.after(delayMs, () => {
+        for (const connection of [...this, ...this.#lingering.keys()].filter(isDue))
+          connection.close('the server is shutting down');
+      });
+    const timers = [
+      closeAfter(deadlineMs, ({ closingNotice }) => closingNotice === undefined),
+      closeAfter(deadlineMs + NOTICE_GRACE_MS, () => true),
+    ];
     this.#checkEmpty();
     await emptied;
-    timer.stop();
+    for (const timer of timers) timer.stop();
   }
 
   /** Closes idle, stalled and lingering clients. One periodic sweep avoids a timer per client. */
@@ -102,7 +111,7 @@ export class ClientRegistry implements Iterable<ClientConnection> {
         connection.isIdle &&
         nowUs - Math.max(connection.lastInteractionUs, connection.lastReplyUs) > idleUs
       ) {
-        connection.close('it was idle for longer than timeout');
+        connection.dismiss('it was idle for longer than timeout');
       }
     }
     for (const [connection, untilUs] of this.#lingering) {

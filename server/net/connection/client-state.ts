@@ -19,6 +19,8 @@ export interface Block {
   readonly abandon?: () => void;
   /** Called when `CLIENT UNBLOCK` has set `end`. */
   readonly onUnblocked?: () => void;
+  /** Drops a command that has not started. Call only once the connection is closing. */
+  readonly drop?: () => void;
 }
 
 /** A transaction whose commands are running. */
@@ -46,6 +48,8 @@ export class ClientState extends Caller {
   isNoTouch = false;
   /** Whether the client has queried the cluster's masters. If so, each node lists only its own keys to it. */
   knowsMasters = false;
+  /** Set by `DYNAMO ROUTES LINK`. Sent after the last reply, to say that no further request has run. */
+  closingNotice: string | undefined = undefined;
   /** Set while the client is blocked. Waiting for replica responses does not count. */
   block: Block | undefined = undefined;
   /** The requests queued since `MULTI`, or undefined outside a transaction. */

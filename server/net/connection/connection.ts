@@ -163,7 +163,14 @@ export class ClientConnection extends ClientState {
     }
     this.requests.stop();
     this.#isClosing = true;
+    if (this.closingNotice !== undefined) this.block?.drop?.();
     this.replies.flushSoon();
+  }
+
+  /** Closes a healthy connection: immediately, unless its client has asked for a closing notice. */
+  dismiss(reason: string): void {
+    if (this.closingNotice === undefined) this.close(reason);
+    else this.closeAfterReplies();
   }
 
   /** Closes immediately, dropping unsent replies. */
@@ -198,6 +205,7 @@ export class ClientConnection extends ClientState {
    * reply.
    */
   #end(): void {
+    if (this.closingNotice !== undefined && this.socket.writable) this.socket.write(this.closingNotice);
     this.socket.end();
     this.socket.resume();
     this.#markDisconnected('it was closed after its last reply');

@@ -56,6 +56,8 @@ export const REPLY_BYTES_ESTIMATE = 512 * 1024;
 export const OUTPUT_STALL_US = 60_000_000;
 /** After this node has ended a connection, the client has this long to close its side. */
 export const LINGER_US = 2_000_000;
+/** At shutdown, the further time for the running commands of a client that has asked for a closing notice. */
+export const NOTICE_GRACE_MS = 15_000;
 /** Maximum input buffered from a blocked client. Beyond that, reading stops and a disconnect goes unnoticed. */
 export const BLOCKED_INPUT_BYTES_MAX = 1024 * 1024;
 /**

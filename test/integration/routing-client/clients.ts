@@ -55,7 +55,12 @@ export function untilDirect(client: Redis, ports: readonly number[], timeoutMs =
 /** A new key whose master, according to `CLUSTER SLOTS`, has this port. */
 export async function keyAt(port: number, prefix: string): Promise<string> {
   const client = new Redis(port, '127.0.0.1');
-  const ranges = await client.cluster('SLOTS');
+  let ranges = await client.cluster('SLOTS');
+  await waitUntil('the node leads a slot', READY_MS, async () => {
+    if (ranges.some(([, , master]) => master[1] === port)) return true;
+    ranges = await client.cluster('SLOTS');
+    return 'not yet';
+  });
   for (let index = 0; ; index++) {
     const slot = await client.cluster('KEYSLOT', `${prefix}${index}`);
     if (!ranges.some(([first, last, master]) => first <= slot && slot <= last && master[1] === port)) continue;

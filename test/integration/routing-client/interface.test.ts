@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import anyTest, { type TestFn } from 'ava';
 import { Redis } from 'ioredis';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
-import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
+import { infoField, sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { clientTlsOptions, TestAuthority, tlsArgs } from '../certificates.js';
 import { READY_MS, TestCluster } from '../processes.js';
@@ -147,22 +147,106 @@ for (const [version, Client] of VERSIONS) {
     t.true((await directShare(client, ports)) < 0.8);
   });
 
-  test(`${version}: a write on a broken link is repeated only if ioredis would repeat it`, async (t) => {
+  test(`${version}: a write on a broken link is not repeated, nor is a read that would see it`, async (t) => {
     const key = await keyAt(ports[1], `lost${tag}-`);
-    const variants = [{}, { autoResendUnfulfilledCommands: false }, { retryStrategy: () => null }];
-    for (const [at, variant] of variants.entries()) {
-      const { proxies, options } = await proxiesFor(t, ports);
-      const client = connect(t, Client, { ...options, ...variant });
-      await client.set(key, 0);
+    const { proxies, options } = await proxiesFor(t, ports);
+    const client = connect(t, Client, options);
+    const observer = connect(t, Redis, { port });
+    await untilDirect(client, ports);
+    proxies[1].dropReplies();
+    const sent = Promise.allSettled([client.get(key), client.incr(key), client.get(key)]);
+    await waitUntil('the write has run', READY_MS, async () => (await observer.get(key)) === '1' || 'not yet');
+    proxies[1].cut();
+    const outcomes = (await sent).map((each) => (each.status === 'fulfilled' ? each.value : each.reason.message));
+    t.deepEqual(
+      outcomes.map((text) => text.split(' ')[0]),
+      ['INDOUBT', 'INDOUBT', '1'],
+    );
+  });
+
+  test(`${version}: a buffer may be reused once the call has returned`, async (t) => {
+    const client = connect(t, Client, { port, keyPrefix: `buffer${tag}-` });
+    await untilDirect(client, ports);
+    const buffer = Buffer.alloc(1);
+    // Each push waits for the increments before it.
+    const send = (key: string, at: number) => [client.incr(key), client.rpush(`list${at}`, buffer.fill(at))];
+    await Promise.all(KEYS.flatMap(send));
+    const stored = await Promise.all(KEYS.map((_, at) => client.lpopBuffer(`list${at}`)));
+    t.deepEqual(
+      stored.map((value) => value?.[0]),
+      [...KEYS.keys()],
+    );
+  });
+
+  test(`${version}: the commands before disconnect() run, and those after it do not`, async (t) => {
+    const client = new Client(port, '127.0.0.1', { keyPrefix: `last${tag}-`, disconnectTimeout: READY_MS });
+    await untilDirect(client, ports);
+    const ended = once(client, 'end');
+    const sent = [...KEYS.map((key) => client.set(key, 1)), client.del(KEYS[0]), client.publish('done', 'x')];
+    client.disconnect();
+    await t.throwsAsync(client.del(KEYS[1]), { message: 'Connection is closed.' });
+    t.deepEqual((await Promise.all(sent)).slice(-3), ['OK', 1, 0]);
+    await ended;
+  });
+
+  test(`${version}: no timer or socket outlives quit(), even after a transaction was interrupted`, async (t) => {
+    const key = await keyAt(ports[1], `quit${tag}-`);
+    const timers = () => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
+    const links = async () => `${await sendCommand(ports[1], 'CLIENT', 'LIST')}`.match(/cmd=(incr|exec)/g) ?? [];
+    const before = timers();
+    const client = new Client(port, '127.0.0.1', { commandTimeout: 2 * READY_MS });
+    await untilDirect(client, ports);
+    await sendCommand(ports[1], 'CLIENT', 'PAUSE', `${READY_MS}`, 'WRITE');
+    const transaction = client.multi().get(key).incr(key).exec();
+    const isPaused = async () => (await infoField(ports[1], 'clients', 'blocked_clients')) === '1' || 'not yet';
+    await waitUntil('the increment is paused', READY_MS, isPaused);
+    await sendCommand(ports[1], 'CLIENT', 'KILL', 'TYPE', 'normal');
+    await sendCommand(ports[1], 'CLIENT', 'UNPAUSE');
+    t.deepEqual(await transaction, [
+      [null, null],
+      [null, 1],
+    ]);
+    await untilDirect(client, ports);
+    await client.quit();
+    await waitUntil(
+      'all has ended',
+      READY_MS,
+      async () => (timers() <= before && (await links()).length === 0) || 'no',
+    );
+  });
+
+  test(`${version}: a script's error is never taken for a timeout or a closing notice`, async (t) => {
+    const client = connect(t, Client, { port });
+    const key = await keyAt(ports[1], `relay${tag}-`);
+    const script = "redis.call('incr', KEYS[1]) return {err = ARGV[1]}";
+    for (let count = 0; count < 20; count++) {
       await untilDirect(client, ports);
-      proxies[1].onRequest = () => {
-        proxies[1].stall();
-        proxies[1].cut();
-      };
-      const [write, read] = await Promise.allSettled([client.incr(key), client.get(key)]);
-      t.regex(write.status === 'fulfilled' ? `${write.value}` : write.reason.message, at === 0 ? /^1$/ : /^INDOUBT/);
-      t.deepEqual(read, { status: 'fulfilled', value: at === 0 ? '1' : '0' });
+      const message = count % 2 === 0 ? 'Command timed out' : 'CLOSING no further command';
+      await t.throwsAsync(client.eval(script, 1, key, message), { message });
     }
+    t.is(await client.get(key), '20');
+  });
+
+  anyTest(`${version}: a silent home never turns a transaction into an empty or unwatched one`, async (t) => {
+    const key = await keyAt(port, `watched${tag}-`);
+    const start = async () => {
+      const { proxies, options } = await proxiesFor(t, ports);
+      const client = connect(t, Client, options);
+      await waitUntil('both links carry commands', READY_MS, async () => {
+        await Promise.all(KEYS.map((each) => client.get(each)));
+        return proxies.every(({ forwardedBytes }) => forwardedBytes > 10_000) || 'not yet';
+      });
+      await client.watch(key);
+      proxies[0].stall();
+      return { client, home: proxies[0] };
+    };
+    const [reader, writer] = [await start(), await start()];
+    const read = reader.client.get(key);
+    await t.throwsAsync(writer.client.multi().set(key, 'lost').exec(), { message: /^INDOUBT/ });
+    await writer.client.set(key, 'changed');
+    reader.home.resume();
+    await read;
+    t.is(await reader.client.multi().set(key, 'stale').exec(), null);
   });
 
   for (const [at, name] of ['home', 'link'].entries()) {
