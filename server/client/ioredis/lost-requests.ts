@@ -16,6 +16,17 @@ export function rejectUnrepeatable(requests: readonly Request[], loss: Loss): vo
     for (const command of commands.slice(commands.length - unanswered)) command.reject(new Error(ERRORS[loss]));
 }
 
+/**
+ * ioredis aborts the rest of a partly answered pipeline instead of repeating it, and recognizes one by a gap in its
+ * indexes. Those on the home connection restart after every other command in between.
+ */
+export function markPartlyAnswered(requests: readonly Request[], answeredPipelines: WeakSet<object>): void {
+  for (const { pipeline, commands } of requests) {
+    if (pipeline === undefined || !answeredPipelines.has(pipeline)) continue;
+    for (const command of commands) command.pipelineIndex = -1;
+  }
+}
+
 /** The writes, and the reads that one of them had to follow: a repeated `GET` could see the `DEL` behind it. */
 function unrepeatable(requests: readonly Request[]): Request[] {
   const writtenSlots = new Set<number>();

@@ -28,9 +28,13 @@ export class Queue<Item> {
     return item;
   }
 
+  toArray(): Item[] {
+    return this.#items.slice(this.#start) as Item[];
+  }
+
   /** Removes all items, and returns them. */
   drain(): Item[] {
-    const items = this.#items.slice(this.#start) as Item[];
+    const items = this.toArray();
     this.#items = [];
     this.#start = 0;
     return items;

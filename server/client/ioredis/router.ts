@@ -3,7 +3,7 @@ import type { Command, Redis } from 'ioredis';
 import { Discovery } from './discovery.js';
 import { SILENT_TICKS } from './limits.js';
 import { Connection, type Endpoint, Links } from './links.js';
-import { type Loss, rejectUnrepeatable } from './lost-requests.js';
+import { type Loss, markPartlyAnswered, rejectUnrepeatable } from './lost-requests.js';
 import { ReplyOrder } from './reply-order.js';
 import { kindOf, Request } from './request.js';
 import { RequestBuilder } from './request-builder.js';
@@ -22,6 +22,8 @@ export class Router implements Transport {
   #scheduler = new Scheduler(this);
   /** The pipeline of the last command that was taken. ioredis writes a pipeline only once it has all its commands. */
   #pipeline: object | undefined;
+  /** The pipelines that have had a reply from the home. */
+  readonly #answeredPipelines = new WeakSet<object>();
   #isResumeDue = false;
   /** `WAIT` must then reach the links, even without valid routes. */
   #hasUsedLinks = false;
@@ -150,6 +152,7 @@ export class Router implements Transport {
   #onReply(request: Request): void {
     const lane = request.lane as Connection | undefined;
     if (lane !== undefined) lane.silentTicks = 0;
+    if (request.pipeline !== undefined && lane === this.#home) this.#answeredPipelines.add(request.pipeline);
     if (request.unanswered > 0) return;
     this.#scheduler.finish(request);
     if (this.#scheduler.hasWaiting || !this.#isHomeUp) this.#resumeSoon();
@@ -208,6 +211,7 @@ export class Router implements Transport {
     this.#builder.flush();
     this.#builder.reset();
     discovery.invalidate();
+    markPartlyAnswered(this.#home.requests.toArray(), this.#answeredPipelines);
     // A proxy may have closed the connection because of the request, so ioredis must not repeat it.
     for (let at = 0; at < commandQueue.length; at++) {
       if (commandQueue.peekAt(at)?.command !== discovery.request) continue;

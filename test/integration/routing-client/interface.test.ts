@@ -5,7 +5,8 @@ import anyTest, { type TestFn } from 'ava';
 import { Redis } from 'ioredis';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { infoField, sendCommand } from '../../../scripts/harness/processes/send-command.js';
-import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { URGENT_REFRESH_MS } from '../../../server/client/ioredis/limits.js';
 import { clientTlsOptions, TestAuthority, tlsArgs } from '../certificates.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { connect, directShare, KEYS, keyAt, proxiesFor, untilDirect, VERSIONS } from './clients.js';
@@ -159,9 +160,23 @@ for (const [version, Client] of VERSIONS) {
     proxies[1].cut();
     const outcomes = (await sent).map((each) => (each.status === 'fulfilled' ? each.value : each.reason.message));
     t.deepEqual(
-      outcomes.map((text) => text.split(' ')[0]),
+      outcomes.map((text) => `${text}`.split(' ')[0]),
       ['INDOUBT', 'INDOUBT', '1'],
     );
+  });
+
+  test(`${version}: no part of a partly answered pipeline is repeated when the home closes`, async (t) => {
+    const key = await keyAt(port, `partly${tag}-`);
+    const client = connect(t, Client, { port });
+    await untilDirect(client, ports);
+    const id = await client.client('ID');
+    // The client now requests the routes in the middle of the pipeline.
+    await pause(2 * URGENT_REFRESH_MS);
+    const replies = client.pipeline([['incr', key], ['blpop', 'never', 0], ...KEYS.map(() => ['incr', key])]).exec();
+    const isBlocked = async () => (await infoField(port, 'clients', 'blocked_clients')) === '1' || 'not yet';
+    await waitUntil('the pop is blocked', READY_MS, isBlocked);
+    await sendCommand(port, 'CLIENT', 'KILL', 'ID', `${id}`);
+    t.deepEqual(new Set((await replies)?.slice(1).map(([error]) => error?.name)), new Set(['AbortError']));
   });
 
   test(`${version}: a buffer may be reused once the call has returned`, async (t) => {

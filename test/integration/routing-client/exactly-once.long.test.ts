@@ -1,14 +1,22 @@
 /** `cartwheel/ioredis` runs no write twice when a node other than its home closes a link, stops or dies. */
 import anyTest, { type ExecutionContext, type TestFn } from 'ava';
 import type { Redis } from 'ioredis';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { infoField, sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { byMode } from '../../run-mode.js';
+import { clientTlsOptions, TestAuthority, tlsArgs } from '../certificates.js';
 import { READY_MS, TestCluster, waitUntilCaughtUp } from '../processes.js';
 import { connect, KEYS, keyAt, untilDirect, VERSIONS } from './clients.js';
 
 const test = (anyTest as TestFn).serial;
-const cluster = await TestCluster.start({ nodeCount: 4, args: ['--partitions', '32', '--transfer-settle-ms', '1000'] });
+const authority = await TestAuthority.make();
+const [certificate, tlsPorts] = await Promise.all([authority.issue('node'), freePorts(4)]);
+const cluster = await TestCluster.start({
+  nodeCount: 4,
+  args: ['--partitions', '32', '--transfer-settle-ms', '1000'],
+  argsOf: (index) => tlsArgs(tlsPorts[index], authority, certificate),
+});
 const [port, otherPort] = cluster.ports;
 const WORKERS = 16;
 const KILLS = byMode(2, 20);
@@ -16,7 +24,10 @@ const KILLS = byMode(2, 20);
 const BUSY_MS = 4_000;
 const INCREMENT = "return redis.call('incr', KEYS[1])";
 
-anyTest.after.always(() => cluster.close());
+anyTest.after.always(async () => {
+  await cluster.close();
+  authority.close();
+});
 
 /** Each increments the key three times without waiting, and returns the results or errors. */
 const WRITES: readonly ((client: Redis, key: string) => Promise<unknown[]>)[] = [
@@ -37,7 +48,7 @@ function resultsOf(replies: [Error | null, unknown][] | null): unknown[] {
 async function underLoad(
   t: ExecutionContext,
   name: string,
-  disturb: (direct: () => Promise<void>) => Promise<unknown>,
+  disturb: (direct: () => Promise<void>, errors: readonly string[]) => Promise<unknown>,
 ) {
   const clients = VERSIONS.map(([, Client]) => connect(t, Client, { port }));
   const errors: string[] = [];
@@ -73,7 +84,7 @@ async function underLoad(
       return (list.match(/cmd=(incr|eval|exec)/g) ?? []).length >= clients.length || list;
     });
   await direct()
-    .then(() => disturb(direct))
+    .then(() => disturb(direct, errors))
     .finally(() => {
       isRunning = false;
     });
@@ -98,7 +109,8 @@ test('CLIENT KILL of busy or paused links costs no error and no duplicate', asyn
 
 test('a link that timed out while the application was busy costs no error and no duplicate', async (t) => {
   const key = await keyAt(otherPort, 'idle-');
-  const clients = VERSIONS.map(([, Client]) => connect(t, Client, { port }));
+  const variants = [{ port }, { port: tlsPorts[0], tls: clientTlsOptions(authority, certificate) }];
+  const clients = VERSIONS.flatMap(([, Client]) => variants.map((options) => connect(t, Client, options)));
   for (const client of clients) await untilDirect(client, cluster.ports);
   await sendCommand(otherPort, 'CONFIG', 'SET', 'timeout', '1');
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000 + BUSY_MS);
@@ -110,6 +122,15 @@ test('a link that timed out while the application was busy costs no error and no
 test('a graceful restart costs no error and no duplicate', async (t) => {
   t.deepEqual(await underLoad(t, 'restarted', () => cluster.restart(1, [])), []);
   await waitUntilCaughtUp(cluster.ports);
+});
+
+test('after a freeze, writes in flight fail with INDOUBT, and none runs twice', async (t) => {
+  const errors = await underLoad(t, 'frozen', async (_, seen) => {
+    cluster.node(1).signal('SIGSTOP');
+    await waitUntil('a client gives up the node', READY_MS, async () => seen.length > 0 || 'not yet');
+    cluster.node(1).signal('SIGCONT');
+  });
+  t.deepEqual([...new Set(errors.map((message) => message.split(' ')[0]))], ['INDOUBT']);
 });
 
 test('after a crash, writes in flight fail with INDOUBT, and none runs twice', async (t) => {
