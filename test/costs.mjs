@@ -54,6 +54,7 @@ export const SHORT_FORMS = {
   'integration/password-rotation': [],
   'integration/released': [],
   'integration/released-replies': ['a cluster of release 1.2.0 *'],
+  'integration/routing-client/exactly-once': ['CLIENT KILL *', 'a graceful restart *'],
   'integration/routing-client/interface': ['ioredis 6: pipelines, *', 'ioredis 5: a write on a broken link *'],
   'integration/routing-client/membership': [],
   'integration/routing-client/order': ['ioredis 6: histories *', 'ioredis 5: a command on a fast link *'],
