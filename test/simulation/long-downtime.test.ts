@@ -101,7 +101,7 @@ test('nodes restarted one by one after long downtime serve as soon as a majority
   a.start();
   await scenario.advance(LONG_DOWNTIME_MS);
   t.true(a.node?.validator.isNothingServed, 'a lone node cannot rule out that its data is stale');
-  t.deepEqual(new Set(a.node?.validator.awaited), new Set([b.id, c.id]));
+  t.deepEqual([...new Set(a.node?.validator.awaited)].sort(), [b.id, c.id].sort());
   b.start();
   await scenario.advance(1_500);
   t.is(a.node?.validator.pendingCount, 0);

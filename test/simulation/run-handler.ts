@@ -55,8 +55,8 @@ function runHandler(keys: Keys, name: string, args: readonly Buffer[], done: Don
   });
   const job: JobContext = Reflect.construct(JobContext, [observed, DB]);
   const server = { ...NO_PAUSES, node: nodeBehind(keys), config: CONFIG, statistics: { countLookup: () => undefined } };
-  // The handlers of key commands use no user, no connection and no other parts of the server.
-  handler({ server, job, slot, args } as unknown as Call);
+  // The handlers of key commands use no user and no other parts of the server, and the connection tracks no keys.
+  handler({ server, connection: {}, job, slot, args } as unknown as Call);
 }
 
 /** Handlers turn failures into error texts, but the callers need them as values. */
