@@ -109,6 +109,11 @@ export class Network {
     for (const connection of [...this.#connections]) if (connection.isBetween(a, b)) connection.reset('reset');
   }
 
+  /** Like `reset`, but only `host` notices it, as behind a firewall that rejects its packets. */
+  resetAt(host: string, other: string): void {
+    for (const connection of [...this.#connections]) if (connection.isBetween(host, other)) connection.resetAt(host);
+  }
+
   /** Closes all connections of a killed process, as its operating system would. */
   processDied(process: Process): void {
     for (const connection of [...this.#connections]) connection.processDied(process);
@@ -277,6 +282,11 @@ export class Connection {
     this.ended = true;
     this.#toAccepter.cut(reason);
     this.#toDialler.cut(reason);
+  }
+
+  resetAt(host: string): void {
+    (this.dialler.host === host ? this.#toDialler : this.#toAccepter).cut('reset');
+    this.lose(VANISHED_TIMEOUT_US);
   }
 
   processDied(process: Process): void {

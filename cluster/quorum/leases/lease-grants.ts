@@ -12,8 +12,10 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Partition } from '../../ring/slots.js';
 import type { KeyWritten } from '../../storage/replica/record-writer.js';
 import type { Replica } from '../../storage/replica/replica.js';
-import { INCARNATION_BYTES } from '../../versioning/actor.js';
-import { siblingCount, siblingsOffset } from '../../versioning/encoded.js';
+import { INCARNATION_BYTES, readActor } from '../../versioning/actor.js';
+import { siblingCount, siblingEnd, siblingsOffset } from '../../versioning/encoded.js';
+import { SWEEPER } from '../../versioning/merging/row-entries.js';
+import { isStagingActor } from '../../versioning/staged-rows.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
@@ -156,13 +158,13 @@ export class LeaseGrants {
     });
   }
 
-  /** Elements are ignored, because a lease replaces only the comparison of a large collection's header. */
   readonly #written: KeyWritten = (row, isSameVersion, record) => {
-    if (isSameVersion || isElement(row)) return;
+    if (isSameVersion) return;
     const keyspace = this.deps.keyspaces.ofRow(row);
     const id = leaseId(keyspace.n, row.partition);
     const grant = this.#grants.get(id);
-    if (grant === undefined || !allowsLeases(keyspace) || !this.bypasses(grant, record)) return;
+    if (grant === undefined || !allowsLeases(keyspace)) return;
+    if (!(isElement(row) ? elementBypasses(grant, record) : this.bypasses(grant, record))) return;
     this.#grants.delete(id);
     void this.#recall(id, row.partition, grant);
   };
@@ -201,6 +203,16 @@ export class LeaseGrants {
       });
     });
   }
+}
+
+/** HOT PATH. Staged rows appear only with a new header, and the sweep removes only rows that are hidden already. */
+function elementBypasses({ incarnation }: Grant, record: Buffer): boolean {
+  for (let left = siblingCount(record), at = siblingsOffset(record); left > 0; left--, at = siblingEnd(record, at)) {
+    if (incarnationAt(record, at) === incarnation) continue;
+    const actor = readActor(record, at);
+    if (actor !== SWEEPER && !isStagingActor(actor)) return true;
+  }
+  return false;
 }
 
 function incarnationAt(bytes: Buffer, offset: number): number {

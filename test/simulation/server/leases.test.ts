@@ -5,6 +5,7 @@ import { LEASE_REQUEST, leaseId } from '../../../cluster/quorum/leases/lease-mes
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { completeConfig } from '../../../server/config/config.js';
 import { SEED } from '../../run-mode.js';
+import { leadersAt } from '../leaks.js';
 import { ROW } from '../small-cluster.js';
 import { type Command, itemsOf } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
@@ -40,7 +41,6 @@ test.serial('a busy leader answers all but a sample of its reads alone, also in 
 test.serial('writes through the leader keep its lease, and a write with a token recalls it', async (t) => {
   const play = async (stage: Stage): Promise<void> => {
     const other = await stage.connect(stage.origins.filter((each) => each !== stage.leaderOf('k')));
-    const recalls = (): number => stage.origins.reduce((sum, { node }) => sum + (node?.counters.lease_recalls ?? 0), 0);
     const writes: Command[] = [
       ['SET', 'k', 1],
       ['INCR', 'k'],
@@ -51,14 +51,70 @@ test.serial('writes through the leader keep its lease, and a write with a token 
       await other.call(...write);
       t.true((await leasedShare(stage, GET)) > 0.95, `${write}`);
     }
-    t.is(recalls(), 0);
+    t.is(recallCount(stage), 0);
     const [token] = itemsOf((await other.call('GET', 'k', 'CONTEXT')).value);
     await other.call('SET', 'k', 4, 'CONTEXT', `${token}`);
     t.true((await leasedShare(stage, GET)) > 0.95);
-    t.true(recalls() > 0);
+    t.true(recallCount(stage) > 0);
   };
   await onHealthyCluster(3, SEED, play, LEASED);
 });
+
+const FIELDS = Array.from({ length: 600 }, (_, at) => [`f${at}`, 0]).flat();
+const HGET: Command = ['HGET', 'k', 'f0'];
+
+function recallCount({ origins }: Stage): number {
+  return origins.reduce((sum, { node }) => sum + (node?.counters.lease_recalls ?? 0), 0);
+}
+
+test.serial('changes of a large collection through its leader keep the lease', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const other = await stage.connect(stage.origins.filter((each) => each !== stage.leaderOf('k')));
+    await other.call('HSET', 'k', ...FIELDS);
+    const writes: Command[] = [
+      ['HINCRBY', 'k', 'f0', 1],
+      ['HDEL', 'k', 'f1'],
+      ['HPEXPIRE', 'k', 10, 'FIELDS', 1, 'f2'],
+      ['COPY', 'k', '{k}copy'],
+      ['DEL', '{k}copy'],
+    ];
+    for (const write of writes) {
+      await leasedShare(stage, HGET);
+      await other.call(...write);
+      t.true((await leasedShare(stage, HGET)) > 0.95, `${write}`);
+    }
+    await leasedShare(stage, HGET, 3_000, 300);
+    t.is(recallCount(stage), 0);
+  };
+  await onHealthyCluster(3, SEED, play, LEASED);
+});
+
+test.serial(
+  "a new leader's write of an element recalls the lease, although it leaves the header unchanged",
+  async (t) => {
+    const play = async (stage: Stage): Promise<void> => {
+      const { cluster } = stage.cluster.small;
+      const [leader, next, third] = cluster.primariesOf('k', 3);
+      const [reader, writer] = [await stage.connect([leader]), await stage.connect([next])];
+      const leasedCount = (): number => leader.node?.counters.leased_reads ?? 0;
+      stage.excuses = () => true;
+      await writer.call('HSET', 'k', ...FIELDS);
+      // A node rewrites the header once a second, so the next leader must have led within that time.
+      leadersAt(leader).stepDown();
+      await stage.sleep(1_800_000);
+      await writer.call('HSET', 'k', 'f0', 1);
+      for (const before = leasedCount(); leasedCount() === before; await stage.sleep(500)) await reader.call(...HGET);
+      for (const { host } of [next, third]) {
+        cluster.network.resetAt(host, leader.host);
+        cluster.network.stall(host, leader.host, 20_000_000);
+        cluster.network.stall(leader.host, host, 20_000_000);
+      }
+      t.is((await writer.call('HSET', 'k', 'f0', 2)).outcome, 'ok');
+      t.not((await reader.call(...HGET)).value, '1');
+    };
+    await onHealthyCluster(3, SEED, play, { ...LEASED, sloppy: false });
+  },
+);
 
 test.serial('no read uses a lease unless its keyspace allows it, and all its replicas are up', async (t) => {
   for (const keyspace of [ROW, { ...LEASED, r: 3, w: 1 }])
