@@ -6,6 +6,7 @@
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
+import type { LateReply } from '../../net/connection/client-state.js';
 import { AFTER_ALL } from '../../net/connection/command-order.js';
 import { Caller } from '../../net/connection/job-context.js';
 import {
@@ -44,6 +45,7 @@ import { type Program, runProgram, type Steps } from '../program.js';
 import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
+import { insertLateReplies } from './late-replies.js';
 import { keysOf, type TransactionKeys } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';
@@ -167,6 +169,7 @@ function runTransaction(
   let { selected } = job;
   let outcome: Outcome = 'done';
   const outbox: Outgoing[] = [];
+  const late: LateReply[] = [];
   const send = outboxSender(call);
   const isLarge = isLargeJob(call, wanted);
   const resolved = (isLarge ? [] : requests).flatMap((args) => {
@@ -186,11 +189,15 @@ function runTransaction(
     if (selected !== job.selected) connection.select(selected);
     done(failure ? errorOf(failure) : outcome);
   };
-  const finish = afterLookups(call, () => forwarded?.result?.outbox ?? outbox, ended);
+  const replied = afterLookups(call, () => forwarded?.result?.outbox ?? outbox, ended);
+  const finish = (failure?: Failure): void => {
+    if (late.length === 0 || failure !== undefined) replied(failure);
+    else void insertLateReplies(execReplies, late).then(() => replied());
+  };
   const run = (keys: Keys, end: () => void): void => {
     // Discard earlier output: the transaction is rerun if it needs more keys.
     execReplies.clear();
-    outbox.length = 0;
+    outbox.length = late.length = 0;
     selected = job.selected;
     const begin = (change: Outcome): void => {
       outcome = change;
@@ -199,7 +206,7 @@ function runTransaction(
         return;
       }
       const caller = new Caller(job.nested('transaction', keys, outbox));
-      connection.execution = { caller, commandCount: requests.length, replies: execReplies };
+      connection.execution = { caller, commandCount: requests.length, replies: execReplies, late };
       const logged = server.slowLog.addedCount;
       runAll(call, caller, execReplies, requests, () => {
         // As in Redis, slow commands are logged in place of their `EXEC`.

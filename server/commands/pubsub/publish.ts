@@ -4,7 +4,7 @@ import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { respond } from '../reply.js';
-import { withRemoteCounts } from './shard-counts.js';
+import { respondWithCounts } from './shard-counts.js';
 
 const NOTHING = Buffer.alloc(0);
 const SPUBLISH = /^spublish$/i;
@@ -25,10 +25,10 @@ function publishHandler(kind: ChannelKind): Handler {
     if (job.outbox !== undefined) {
       job.outbox.push({ kind, channel, message });
       if (kind === 'channel') respond(slot, pubSub.receivers(channel));
-      else
-        withRemoteCounts(call, [channel], ([count]) =>
-          respond(slot, count + server.subscribers.receivers(kind, channel)),
-        );
+      else {
+        const local = server.subscribers.receivers(kind, channel);
+        respondWithCounts(call, [channel], ([remote]) => local + remote);
+      }
       return;
     }
     const publish = (): void => respond(slot, pubSub.publish(kind, channel, message));

@@ -6,29 +6,30 @@ import { type ChannelKind, isInternalTopic, type TopicKind } from '../../../clus
 import { compileExactGlob } from '../../protocol/catalog/glob.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
-import { binary, respond } from '../reply.js';
+import { binary, type Reply, respond } from '../reply.js';
 import { isNodeScoped } from '../scan-scope.js';
 import { HELP_ROW, subcommandError } from '../subcommand-help.js';
-import { withAllRemoteCounts, withRemoteCounts } from './shard-counts.js';
+import { respondWithAllCounts, respondWithCounts } from './shard-counts.js';
 
-/** Passes the channels or patterns of this kind that have subscribers to `done`. */
-function withNames(call: Call, kind: TopicKind, done: (names: readonly string[]) => void): void {
-  const { server, connection } = call;
+/** Responds with `reply`, given the channels or patterns of this kind that have subscribers. */
+function respondWithNames(call: Call, kind: TopicKind, reply: (names: readonly string[]) => Reply): void {
+  const { server, connection, slot } = call;
   const { node, subscribers } = server;
-  const end = (remote: Iterable<string>): void =>
-    done([...new Set([...subscribers.names(kind), ...remote])].filter((name) => !isInternalTopic(name)));
-  if (isNodeScoped(server, connection)) end([]);
-  else if (kind === 'shard') withAllRemoteCounts(call, (counts) => end(counts.keys()));
-  else end(node.pubSub.remoteNames(kind));
+  const local = [...subscribers.names(kind)];
+  const replyWith = (remote: Iterable<string>): Reply =>
+    reply([...new Set([...local, ...remote])].filter((name) => !isInternalTopic(name)));
+  if (isNodeScoped(server, connection)) respond(slot, replyWith([]));
+  else if (kind === 'shard') respondWithAllCounts(call, (counts) => replyWith(counts.keys()));
+  else respond(slot, replyWith(node.pubSub.remoteNames(kind)));
 }
 
 function channels(kind: ChannelKind): Handler {
   return (call) => {
-    const { args, slot } = call;
+    const { args } = call;
     const [, , pattern] = args;
     if (args.length > 3) fail(subcommandError(args), 'latin1');
     const matches = pattern === undefined ? () => true : compileExactGlob(pattern.toString('latin1'));
-    withNames(call, kind, (names) => respond(slot, names.filter(matches).map(binary)));
+    respondWithNames(call, kind, (names) => names.filter(matches).map(binary));
   };
 }
 
@@ -37,20 +38,16 @@ function counts(kind: ChannelKind): Handler {
     const { server, connection, args, slot } = call;
     const { node, subscribers } = server;
     const names = args.slice(2).map((name) => name.toString('latin1'));
-    const end = (remote: readonly number[]): void => {
-      const pairs = names.flatMap((name, at) => [
-        binary(name),
-        subscribers.countOf({ kind, name }) + (remote[at] ?? 0),
-      ]);
-      respond(slot, pairs);
-    };
-    if (isNodeScoped(server, connection)) end([]);
-    else if (kind === 'shard') withRemoteCounts(call, names, end);
-    else end(names.map((name) => node.pubSub.remoteCount({ kind, name })));
+    const local = names.map((name) => subscribers.countOf({ kind, name }));
+    const pairs = (remote: readonly number[]): Reply =>
+      names.flatMap((name, at) => [binary(name), local[at] + (remote[at] ?? 0)]);
+    if (isNodeScoped(server, connection)) respond(slot, pairs([]));
+    else if (kind === 'shard') respondWithCounts(call, names, pairs);
+    else respond(slot, pairs(names.map((name) => node.pubSub.remoteCount({ kind, name }))));
   };
 }
 
-const countPatterns: Handler = (call) => withNames(call, 'pattern', ({ length }) => respond(call.slot, length));
+const countPatterns: Handler = (call) => respondWithNames(call, 'pattern', ({ length }) => length);
 
 const PER_CHANNEL = 'O(N) where N is the number of active channels of the cluster';
 const PER_NAME = 'O(N) where N is the number of names';

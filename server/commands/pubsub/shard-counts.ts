@@ -1,11 +1,14 @@
 /**
- * Subscriber counts of shard channels, which may need a lookup at another node. A transaction or script cannot wait for
- * that. It continues with counts of 0, so that one run finds all its channels, and then reruns with the true counts.
+ * Subscriber counts of shard channels, which may need a lookup at another node. A script cannot wait for that. It
+ * continues with counts of 0, so that one run finds all its channels, and then reruns with the true counts.
  */
 
+import assert from 'node:assert/strict';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { ClusterPubSub } from '../../../cluster/services/pubsub/cluster-pubsub.js';
 import type { Call } from '../command.js';
+import { mayRespondLater, respondLater } from '../connection/late-replies.js';
+import { type Reply, respond } from '../reply.js';
 
 /** A job that keeps naming new channels, such as random ones, then gets the counts of all channels. */
 const RERUNS_BEFORE_SURVEY = 4;
@@ -31,52 +34,51 @@ class FetchedCounts {
 
 const BY_JOB = new WeakMap<object, FetchedCounts>();
 
-function fetchedBy({ runsOf }: Keys): FetchedCounts | undefined {
-  if (runsOf === undefined) return undefined;
+function fetchedBy({ runsOf }: Keys): FetchedCounts {
+  assert(runsOf !== undefined, 'a job that holds locks cannot be rerun');
   const fetched = BY_JOB.get(runsOf) ?? new FetchedCounts();
   BY_JOB.set(runsOf, fetched);
   return fetched;
 }
 
-/** Passes the number of subscribers on other nodes of each channel to `done`, synchronously if the job holds locks. */
-export function withRemoteCounts(
-  { server, job: { keys } }: Call,
+/** Responds with `reply`, given the number of subscribers on other nodes of each channel. */
+export function respondWithCounts(
+  call: Call,
   channels: readonly string[],
-  done: (counts: readonly number[]) => void,
+  reply: (counts: readonly number[]) => Reply,
 ): void {
+  const { server, job, slot } = call;
   const { pubSub } = server.node;
   const known = channels.map((channel) => pubSub.knownShardCount(channel));
-  if (known.every((count) => count !== undefined)) {
-    done(known);
-    return;
-  }
-  const fetched = fetchedBy(keys);
-  if (fetched === undefined)
-    void Promise.all(channels.map((channel, at) => known[at] ?? pubSub.findShardCount(channel))).then(done);
-  else done(channels.map((channel, at) => known[at] ?? countInJob(pubSub, keys, fetched, channel)));
+  if (known.every((count) => count !== undefined)) respond(slot, reply(known));
+  else if (mayRespondLater(call))
+    respondLater(call, Promise.all(channels.map((name, at) => known[at] ?? pubSub.findShardCount(name))).then(reply));
+  else respond(slot, reply(channels.map((name, at) => known[at] ?? countInJob(pubSub, job.keys, name))));
 }
 
-/** Like `withRemoteCounts`, for all shard channels that have subscribers on other nodes. */
-export function withAllRemoteCounts({ server, job: { keys } }: Call, done: (counts: Counts) => void): void {
+/** Like `respondWithCounts`, for all shard channels that have subscribers on other nodes. */
+export function respondWithAllCounts(call: Call, reply: (counts: Counts) => Reply): void {
+  const { server, job, slot } = call;
   const { pubSub } = server.node;
-  const fetched = fetchedBy(keys);
   const known = pubSub.shards.knownSurvey();
-  if (known !== undefined) done(known);
-  else if (fetched === undefined) void pubSub.shards.survey().then(done);
-  else done(allInJob(pubSub, keys, fetched));
+  if (known !== undefined) respond(slot, reply(known));
+  else if (mayRespondLater(call)) respondLater(call, pubSub.shards.survey().then(reply));
+  else respond(slot, reply(allInJob(pubSub, job.keys)));
 }
 
-function countInJob(pubSub: ClusterPubSub, keys: Keys, fetched: FetchedCounts, channel: string): number {
+function countInJob(pubSub: ClusterPubSub, keys: Keys, channel: string): number {
+  const fetched = fetchedBy(keys);
   const count = fetched.byChannel.get(channel);
   if (count !== undefined) return count;
   if (fetched.all !== undefined || fetched.reruns >= RERUNS_BEFORE_SURVEY)
-    return allInJob(pubSub, keys, fetched).get(channel) ?? 0;
+    return allInJob(pubSub, keys).get(channel) ?? 0;
   fetched.pending.push(pubSub.findShardCount(channel).then((found) => fetched.byChannel.set(channel, found)));
   keys.rerunAfter?.(fetched.awaitPending, ++fetched.assumptions < ASSUMPTIONS_PER_RUN_MAX);
   return 0;
 }
 
-function allInJob(pubSub: ClusterPubSub, keys: Keys, fetched: FetchedCounts): Counts {
+function allInJob(pubSub: ClusterPubSub, keys: Keys): Counts {
+  const fetched = fetchedBy(keys);
   if (fetched.all !== undefined) return fetched.all;
   keys.rerunAfter?.(async () => {
     fetched.all = await pubSub.shards.survey();

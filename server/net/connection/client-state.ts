@@ -23,12 +23,21 @@ export interface Block {
   readonly drop?: () => void;
 }
 
+/** A reply that depends on another node, and is inserted at `offset` once the transaction has run. */
+export interface LateReply {
+  readonly offset: number;
+  /** Never rejects. */
+  readonly write: Promise<(out: ReplyBuffer) => void>;
+}
+
 /** A transaction whose commands are running. */
 interface Execution {
   readonly caller: Caller;
   readonly commandCount: number;
   /** Collects the replies, and any output interleaved with them. */
   readonly replies: ReplyBuffer;
+  /** The replies that are still missing from `replies`, in order. */
+  readonly late: LateReply[];
 }
 
 /** Per-client state: identity, settings, and any open transaction, subscriptions or blocked command. */

@@ -82,6 +82,31 @@ test.serial('a script counts the subscribers of many channels, even if it names 
   });
 });
 
+test.serial('a transaction that needs subscriber counts runs its commands once', async (t) => {
+  await onHealthyCluster(5, 1, async (stage) => {
+    const { clients, inbox } = await subscribers(stage);
+    const [publisher] = await connectAll(stage);
+    for (let round = 0; round < 10; round++) {
+      const [first, second, key] = ['first', 'second', 'key'].map((name) => stage.unique(name));
+      for (const channel of [first, second]) await stage.random.pick(clients).call('SSUBSCRIBE', channel);
+      await publisher.call('CONFIG', 'RESETSTAT');
+      await publisher.call('ACL', 'SETUSER', 'gone');
+      const { value } = await publisher.multi([
+        ['SPUBLISH', first, 'a'],
+        ['INCR', key],
+        ['ACL', 'DELUSER', 'gone'],
+        ['PUBSUB', 'SHARDNUMSUB', second, 'all'],
+        ['PUBSUB', 'SHARDCHANNELS', first],
+        ['SPUBLISH', second, 'b'],
+      ]);
+      t.deepEqual(value, [1, 1, 1, [second, 1, 'all', 5], [first], 1]);
+      t.regex(`${(await publisher.call('INFO', 'commandstats')).value}`, /cmdstat_spublish:calls=2,/);
+      await stage.until(() => inbox.length >= 2);
+      t.deepEqual(inbox.splice(0).toSorted(), ['a', 'b']);
+    }
+  });
+});
+
 test.serial('SHARDCHANNELS lists more channels than fit in one response', async (t) => {
   await onHealthyCluster(3, 1, async (stage) => {
     const [first, second] = await connectAll(stage);
