@@ -155,7 +155,7 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
       this.withinMs = Math.min(Math.max(delayMs, PUT_DEADLINE_MS_MIN), forwarding.withinMs);
     }
     this.#inFlight++;
-    if (this.onlyReads) readBatcher.send(this, peer);
+    if (this.onlyReads) readBatcher.send(this, peer, mayHedge);
     else {
       const stamp = encodeStamp({ process: forwarding.process, sentUs: nowUs, withinMs: this.withinMs });
       peer.forward(this, encodeRequest(this.#request, routes.partitionCount, stamp));

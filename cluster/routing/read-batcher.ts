@@ -17,7 +17,9 @@ export interface ForwardedRead extends QueryHandler {
 }
 
 export class ReadBatcher {
-  readonly #due = new Map<Peer, ForwardedRead[]>();
+  /** A response waits for its slowest key. Reads that no hedge would rescue therefore avoid those with a larger quorum. */
+  readonly #hedged = new Map<Peer, ForwardedRead[]>();
+  readonly #unhedged = new Map<Peer, ForwardedRead[]>();
 
   constructor(
     private readonly quorum: Pick<QuorumDependencies, 'routes' | 'world'>,
@@ -26,18 +28,20 @@ export class ReadBatcher {
   ) {}
 
   /** `read` gets the same reply as to a FORWARD frame of its own. */
-  send(read: ForwardedRead, peer: Peer): void {
+  send(read: ForwardedRead, peer: Peer, mayHedge: boolean): void {
     if (!this.features.has('batchedReads')) {
       this.#sendAlone(read, peer);
       return;
     }
-    if (this.#due.size === 0) this.quorum.world.timers.endOfTick(this.#flush);
-    this.#due.get(peer)?.push(read) ?? this.#due.set(peer, [read]);
+    if (this.#hedged.size + this.#unhedged.size === 0) this.quorum.world.timers.endOfTick(this.#flush);
+    const due = mayHedge ? this.#hedged : this.#unhedged;
+    due.get(peer)?.push(read) ?? due.set(peer, [read]);
   }
 
   readonly #flush = (): void => {
-    const due = [...this.#due];
-    this.#due.clear();
+    const due = [...this.#hedged, ...this.#unhedged];
+    this.#hedged.clear();
+    this.#unhedged.clear();
     for (const [peer, all] of due) {
       if (all.length === 1) this.#sendAlone(all[0], peer);
       else

@@ -16,7 +16,7 @@ import { acceptsForwarded } from './serve.js';
 
 const BYTES_PER_RESULT_EXPECTED = 128;
 
-/** Serves `QUERY_KIND.reads`. A plain read waits for no lock, so no key delays the others for long. */
+/** Serves `QUERY_KIND.reads`. A plain read waits for no lock. If one key's replicas stall, the origin hedges the others. */
 export function serveReads(node: Omit<InboundDependencies, 'valueBytesMax'>): QueryResponder {
   const { quorum } = node;
   const { counters, keyspaces, replica, routes } = quorum;

@@ -11,6 +11,7 @@ import type { Stage } from './stage.js';
 
 /** A longer `MGET` is sent in steps, which bounds the memory for its values. */
 const KEYS = 120;
+const STALL_US = 300_000;
 
 interface Load {
   readonly prepare?: Command[];
@@ -91,6 +92,21 @@ test.serial('values that do not fit in one response are fetched one by one', asy
     for (const [at, key] of keys.entries()) await client.call('SET', key, values[at]);
     t.true(`${(await client.call('MGET', ...keys)).value}` === `${values}`);
   });
+});
+
+test.serial('a read with R = 1 does not wait for the stalled quorum of a read that is forwarded with it', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const client = await connect(stage);
+    const { cluster } = stage.cluster.small;
+    const tag = keysOf('tag', 100).find((name) => !cluster.primariesOf(name, 3).includes(client.machine));
+    const keys = [`cache:{${tag}}`, `{${tag}}`];
+    await client.pipeline(keys.map((key) => ['SET', key, key]));
+    for (const machine of cluster.primariesOf(keys[0], 3).slice(1)) machine.freeze(STALL_US);
+    const [cached, other] = await client.pipeline(keys.map((key) => ['GET', key]));
+    t.deepEqual([cached.value, other.value], keys);
+    t.true(cached.endedUs < other.endedUs - STALL_US / 2);
+  };
+  await onHealthyCluster(5, 1, play, ROW, {}, { cacheKeyspace: { ...ROW, prefix: 'cache:', r: 1, w: 1 } });
 });
 
 test.serial('reads are forwarded one by one until the upgrade is finalized', async (t) => {
