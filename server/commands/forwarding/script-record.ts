@@ -33,6 +33,9 @@ export class ScriptRecord {
   #rejected: Command[] = [];
   #errors: string[] = [];
   #shown: PortableRecord['shown'][number][] = [];
+  /** The ACL denials of this run, and the most of any run. */
+  #denials = 0;
+  #denialsMax = 0;
 
   constructor(
     private readonly server: Server,
@@ -55,12 +58,20 @@ export class ScriptRecord {
 
   /** Resets the record before each run. */
   begin(): void {
+    this.#denials = 0;
     if (this.#ran.length + this.#errors.length === 0) return;
     this.#ran = [];
     this.#failed = [];
     this.#rejected = [];
     this.#errors = [];
     this.#shown = [];
+  }
+
+  /** Records an ACL denial. Returns false if it repeats one of an earlier run. */
+  denied(): boolean {
+    if (++this.#denials <= this.#denialsMax) return false;
+    this.#denialsMax++;
+    return true;
   }
 
   /** Records a rejected call. `command` is undefined if its name is unknown. */

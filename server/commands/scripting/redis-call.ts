@@ -180,8 +180,8 @@ export class ScriptCalls extends Caller implements ScriptHost {
     const denial = user.isUnrestricted ? undefined : denialOf(user, command, args);
     if (denial === undefined) return undefined;
     // Only the origin can log a denial with its client.
-    if (this.rights.remote === undefined) this.server.access.denial(this.connection, user, command, args, 'lua');
-    else this.rights.remote.giveUp();
+    if (this.rights.remote !== undefined) this.rights.remote.giveUp();
+    else if (this.rights.record.denied()) this.server.access.denial(this.connection, user, command, args, 'lua');
     return `ERR ACL failure in script: ${denialReason(user, command, denial)}`;
   }
 }

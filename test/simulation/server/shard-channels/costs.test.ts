@@ -107,6 +107,19 @@ test.serial('a transaction that needs subscriber counts runs its commands once',
   });
 });
 
+test.serial('a script that reruns for its counts logs each ACL denial once', async (t) => {
+  await onHealthyCluster(5, 1, async (stage) => {
+    await subscribers(stage);
+    const [client] = await connectAll(stage);
+    await client.call('ACL', 'SETUSER', 'user', 'on', '>secret', '&reply*', '+@all');
+    await client.call('AUTH', 'user', 'secret');
+    const script =
+      "redis.pcall('spublish', 'denied', '') for at = 1, 20 do redis.call('spublish', 'reply' .. at, '') end";
+    t.is((await client.call('EVAL', script, 0)).outcome, 'ok');
+    t.deepEqual([(await client.call('ACL', 'LOG')).value].flat(2).slice(0, 2), ['count', 1]);
+  });
+});
+
 test.serial('SHARDCHANNELS lists more channels than fit in one response', async (t) => {
   await onHealthyCluster(3, 1, async (stage) => {
     const [first, second] = await connectAll(stage);
