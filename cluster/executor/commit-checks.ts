@@ -69,7 +69,7 @@ export class CommitChecks {
   /** For a batch that writes nothing: counts its keys as verified if leases show that they are still current. */
   verifyByLeases(): void {
     const { deps, remote, unverified } = this.batch;
-    const { keyspaces, leases, replica, routes } = deps.quorum;
+    const { counters, getLatency, keyspaces, leases, replica, routes } = deps.quorum;
     let areCurrent = remote === undefined;
     // Every key counts towards the demand for its lease.
     for (const { address, key } of unverified) {
@@ -79,8 +79,10 @@ export class CommitChecks {
       areCurrent &&=
         local && key.object ? versionFingerprint(local) === versionFingerprint(key.object) : local === key.object;
     }
-    if (areCurrent && unverified.length > 0 && !leases.takesSample())
-      deps.quorum.counters.leased_reads += unverified.splice(0).length;
+    if (!areCurrent || unverified.length === 0 || leases.takesSample()) return;
+    counters.leased_reads += unverified.splice(0).length;
+    // Without samples, the throttle of background work would take this node for idle.
+    getLatency.record(0);
   }
 
   /** Has a replica verify, in a separate round trip, the keys that were read only locally. */

@@ -5,7 +5,7 @@ import type { SessionDependencies } from '../../cluster/routing/session.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
 
-function partsOf({ node }: Machine): SessionDependencies | undefined {
+export function partsOf({ node }: Machine): SessionDependencies | undefined {
   return node && Reflect.get(node.openSession(), 'routing');
 }
 

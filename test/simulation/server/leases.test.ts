@@ -1,12 +1,14 @@
 /** Tests which reads a leader answers alone. `workloads/leased-reads.ts` checks that they are never stale. */
+import assert from 'node:assert/strict';
 import test from 'ava';
 import { encode } from '../../../cluster/bytes/codecs.js';
 import { LEASE_REQUEST, leaseId } from '../../../cluster/quorum/leases/lease-messages.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { completeConfig } from '../../../server/config/config.js';
 import { SEED } from '../../run-mode.js';
-import { leadersAt } from '../leaks.js';
+import { leadersAt, partsOf } from '../leaks.js';
 import { ROW } from '../small-cluster.js';
+import { stubMethod } from '../stub-method.js';
 import { type Command, itemsOf } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
@@ -36,6 +38,17 @@ test.serial('a busy leader answers all but a sample of its reads alone, also in 
     }
   };
   await onHealthyCluster(4, SEED, play, LEASED);
+});
+
+test.serial('a leader that serves only read-only scripts under a lease reports their latency', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const latency = partsOf(stage.leaderOf('k'))?.quorum.getLatency ?? assert.fail();
+    let samples = 0;
+    stubMethod(t, latency, 'record', () => void samples++);
+    t.true((await leasedShare(stage, ['EVAL_RO', "return redis.call('get', KEYS[1])", 1, 'k'], 500, 300)) > 0.95);
+    t.is(samples, 600);
+  };
+  await onHealthyCluster(3, SEED, play, LEASED);
 });
 
 test.serial('writes through the leader keep its lease, and a write with a token recalls it', async (t) => {
