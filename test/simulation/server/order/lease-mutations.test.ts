@@ -10,7 +10,7 @@ const expected = /^stale lease/;
 testMutations({
   'a lease without its margin': {
     expected,
-    firstSeed: 5,
+    firstSeed: 58,
     plant: (t) => stubMethod(t, LeaseGrants.prototype, 'grantEndUs', (nowUs) => nowUs + LEASE_MS * 1000),
   },
   'a bypassing write that is confirmed before its recall has ended': {
@@ -20,7 +20,7 @@ testMutations({
   },
   'a lease that survives a change of leader': {
     expected,
-    firstSeed: 5,
+    firstSeed: 90,
     plant(t) {
       const { bypasses } = LeaseGrants.prototype;
       stubMethod(t, LeaseGrants.prototype, 'bypasses', function (this: LeaseGrants, grant, record) {
