@@ -281,12 +281,14 @@ test.serial(
 
 test.serial('a transaction restarts if it needs more keys after losing its first locks', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const scenario = await Scenario.begin([STRICT_ROW]);
-  const [x, leaderOfX] = scenario.key();
-  const more = scenario.keyLedBy(leaderOfX);
-  const y = scenario.keyLedBy(scenario.another(leaderOfX));
-  const slow = scenario.another(leaderOfX, scenario.leaderOf(y));
-  for (const keys of [[x], [x, y]]) {
+  for (const count of [1, 2]) {
+    // In the same cluster, links that fail a second time would stay on probation for longer.
+    const scenario = await Scenario.begin([STRICT_ROW]);
+    const [x, leaderOfX] = scenario.key();
+    const more = scenario.keyLedBy(leaderOfX);
+    const y = scenario.keyLedBy(scenario.another(leaderOfX));
+    const slow = scenario.another(leaderOfX, scenario.leaderOf(y));
+    const keys = [x, y].slice(0, count);
     let runs = 0;
     const request = scenario.transact(slow, keys, async (within) => {
       const [before = ''] = await read(within, x);
