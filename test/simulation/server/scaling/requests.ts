@@ -1,5 +1,7 @@
 /** The kinds of request whose traffic is counted. Each is sent alone, so that none shares a frame with another. */
+
 import { createHash } from 'node:crypto';
+import { WINDOW } from '../../../../server/net/connection/limits.js';
 import type { Client, Command, Reply } from '../client.js';
 import { type Bench, succeed } from './bench.js';
 
@@ -149,7 +151,8 @@ export const REQUESTS: Readonly<Record<string, RequestKind>> = {
   RENAME: plain((key) => [['RENAME', key, `${key}.to`]], written(set)),
   'MGET of keys with one hash tag': plain((key) => [['MGET', ...tagged(key, 20)]]),
   'MSET of keys with one hash tag': plain((key) => [['MSET', ...tagged(key, 20).flatMap((each) => [each, 1])]]),
-  'a pipeline on one key': plain((key) => times(20, () => ['INCR', key])),
+  // A longer pipeline would be split at the nodes whose admission window is still small after the load.
+  'a pipeline on one key': plain((key) => times(WINDOW.min, () => ['INCR', key])),
   'a pipeline of SET on four keys': plain((key) => spread(key, 4).flatMap(set)),
   'a pipeline of INCR on four keys': plain((key) => spread(key, 4).flatMap(incr)),
   'BRPOP and LPUSH': blocking(
