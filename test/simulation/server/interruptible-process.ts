@@ -13,9 +13,6 @@ import type { Scheduler } from '../scheduler.js';
 /** Maximum lead of a busy process's clock. A script that took 20 ms could move to a real worker thread. */
 export const LEAD_US_MAX = 8_000;
 
-/** A slew corrects the wall clock, so it cannot take that clock far from the true time. `TTL` would show it. */
-const SLEW_SKEW_US_MAX = 20_000;
-
 /** A read costs as much as this many bytes. Larger reads than the maximum consist of values, which are only copied. */
 const READ_BYTES = { fixed: 50, max: 32_768 };
 
@@ -95,9 +92,7 @@ export class InterruptibleProcess {
     const { incarnation } = this;
     if (this.hasExactClock && !incarnation.hasOpened)
       incarnation.frozenUntilUs = Math.ceil(this.#eventUs / 1000) * 1000;
-    const trueUs = this.#readClock();
-    const skewUs = Math.max(-SLEW_SKEW_US_MAX, Math.min(SLEW_SKEW_US_MAX, this.#slewed(trueUs) - trueUs));
-    return Math.floor((trueUs + skewUs) / 1000);
+    return Math.floor(this.#slewed(this.#readClock()) / 1000);
   }
 
   #slewed(trueUs: number): number {

@@ -13,8 +13,9 @@ const SALT = 0x103;
 const PERCENT = { conversion: 6, scattered: 25 };
 /** Faults begin before the transfers, during them, or while the former replicas are released. */
 const FAULT_DELAYS_US = [1, 100_000, 600_000, 3_000_000];
-/** The fastest rate at which chrony slews a clock. */
-const SLEW = 0.083;
+/** Clocks are slewed at chrony's fastest rate as the ring changes, and then drift like poor oscillators. */
+const SLEW = { rate: 0.083, usMax: 200_000 };
+const DRIFT = 0.0004;
 
 /** Uses a generator of its own, so that it does not affect what else a seed draws. */
 export function drawPlacement(seed: number): { scheme: PlacementScheme; converts: boolean } {
@@ -27,7 +28,11 @@ export async function convertDuring(stage: Stage, burst: Burst, injectFaults: ()
   const { cluster, random } = stage;
   const { machines } = cluster.small;
   const drifting = stage.configuration.hasExactClocks ? [] : machines;
-  for (const machine of drifting) cluster.serverOn(machine)?.process.setClockRate(1 + SLEW * random.between(-1, 1));
+  const drift = (by: number): void => {
+    for (const machine of drifting) cluster.serverOn(machine)?.process.setClockRate(1 + by * random.between(-1, 1));
+  };
+  drift(SLEW.rate);
+  void stage.sleep(random.below(SLEW.usMax)).then(() => drift(DRIFT));
   const { work, end } = workAroundChanges(stage, burst);
   cluster.isThrottled = false;
   void work();
