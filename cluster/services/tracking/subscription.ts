@@ -141,6 +141,8 @@ export class Subscription {
     this.#listener = undefined;
     this.#pollTimer.stop();
     this.#rounds.endAll();
+    // A registration that fails later would unregister a key that the next subscription relies on.
+    this.registrations.clear();
   }
 
   #prefixesFor(peer: Peer): readonly string[] | undefined {

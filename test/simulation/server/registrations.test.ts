@@ -229,3 +229,28 @@ test.serial('a repeated CLIENT TRACKING ON BCAST waits for the reports of a slow
     t.is(tracking.countOf('k'), 1);
   }),
 );
+
+test.serial('a registration that fails after tracking has ended does not undo the next one', (t) =>
+  onHealthyCluster(5, 1, async (stage) => {
+    // The origin is not the first fallback, which would store the write itself.
+    const [leader, , silent, , origin] = stage.cluster.small.cluster.primariesOf('k', 5);
+    const [tracking, writer] = [await TrackingClient.open(stage, '', origin), await stage.connect([leader])];
+    stage.excuses = () => true;
+    stage.cluster.small.cluster.network.stall(origin.host, silent.host, SECOND_US);
+    await tracking.client.call('GET', 'k');
+    const restarted = tracking.client.pipeline([
+      ['CLIENT', 'TRACKING', 'OFF'],
+      ['CLIENT', 'TRACKING', 'ON'],
+      ['GET', 'k'],
+    ]);
+    await stage.sleep(100_000);
+    silent.crash('process');
+    await restarted;
+    await stage.sleep(5 * SECOND_US);
+    await tracking.client.call('GET', 'k');
+    tracking.received.length = 0;
+    await writer.call('SET', 'k', 'new');
+    await stage.sleep(SECOND_US);
+    t.true(tracking.hasLost('k'));
+  }),
+);
