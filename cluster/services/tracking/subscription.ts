@@ -44,6 +44,9 @@ export class Subscription {
   readonly #pollTimer: Timer;
   /** The peers that have been sent the current prefixes. */
   readonly #informed = new Set<Peer>();
+  /** The peers that were unreachable when a prefix was added, and so have not buffered its writes. */
+  readonly #lackingPrefix = new WeakSet<Peer>();
+  #prefixes: readonly string[] = [];
   /** Keys whose expiry was reported, with the monotonic time of their last invalidation. The first replaces the second. */
   #expired = [new Map<string, number>(), new Map<string, number>()];
   #listener: WriteListener | undefined;
@@ -51,10 +54,11 @@ export class Subscription {
   constructor(
     private readonly deps: SubscriptionDependencies,
     listener: WriteListener,
-    private prefixes: readonly string[],
+    prefixes: readonly string[],
   ) {
     const { world, locator } = deps;
     this.#listener = listener;
+    this.setPrefixes(prefixes);
     this.registrations = new Registrations(world, locator, (name) => this.#invalidate(name, 0));
     this.#rounds = new Rounds(
       world.timers,
@@ -67,7 +71,10 @@ export class Subscription {
 
   /** The peers learn of them with the next poll. */
   setPrefixes(prefixes: readonly string[]): void {
-    this.prefixes = prefixes;
+    const known = new Set(this.#prefixes);
+    if (prefixes.some((prefix) => !known.has(prefix)))
+      for (const peer of this.deps.peers.values()) if (!peer.reachable()) this.#lackingPrefix.add(peer);
+    this.#prefixes = prefixes;
     this.#informed.clear();
   }
 
@@ -109,8 +116,8 @@ export class Subscription {
   linkChanged(peer: Peer): void {
     this.#informed.delete(peer);
     if (peer.reachable()) void this.poll(peer);
-    // A peer that returns lacks the keys that were read meanwhile.
-    if (!peer.reachable() || !this.registrations.isEmpty) this.#doubt();
+    // A peer that returns lacks the keys that were read meanwhile, and the prefixes that were added.
+    if (!peer.reachable() || this.#lackingPrefix.delete(peer) || !this.registrations.isEmpty) this.#doubt();
   }
 
   pollAll(isInitial = false): Promise<unknown> {
@@ -148,11 +155,13 @@ export class Subscription {
   #prefixesFor(peer: Peer): readonly string[] | undefined {
     if (this.#informed.has(peer)) return undefined;
     this.#informed.add(peer);
-    return this.prefixes.reduce((bytes, { length }) => bytes + length + 4, 0) > NAMES_BYTES_MAX ? [''] : this.prefixes;
+    return this.#prefixes.reduce((bytes, { length }) => bytes + length + 4, 0) > NAMES_BYTES_MAX
+      ? ['']
+      : this.#prefixes;
   }
 
   #hasPrefixOf(name: string): boolean {
-    return this.prefixes.some((prefix) => name.startsWith(prefix));
+    return this.#prefixes.some((prefix) => name.startsWith(prefix));
   }
 
   /**

@@ -254,3 +254,22 @@ test.serial('a registration that fails after tracking has ended does not undo th
     t.true(tracking.hasLost('k'));
   }),
 );
+
+test.serial('a prefix that is added while its only replica is unreachable misses no write', (t) =>
+  onHealthyCluster(
+    3,
+    1,
+    async (stage) => {
+      const [primary, , origin] = primariesOf(stage, 'k');
+      await TrackingClient.open(stage, 'BCAST PREFIX other', origin);
+      stage.excuses = () => true;
+      stage.cluster.small.cluster.network.drop(origin.host, primary.host, 2 * SECOND_US);
+      await stage.sleep(1.5 * SECOND_US);
+      const tracking = await TrackingClient.open(stage, 'BCAST PREFIX k', origin);
+      await stage.callAt(primary, ['SET', 'k', 'new']);
+      await stage.sleep(20 * SECOND_US);
+      t.true(tracking.hasLost('k'));
+    },
+    { ...ROW, n: 1, r: 1, w: 1 },
+  ),
+);
