@@ -26,6 +26,8 @@ const ROLES: readonly (readonly [CommandKind['role'], readonly string[]])[] = [
   ['ping', ['ping']],
   // These have keys according to ioredis, but may use others or publish.
   ['home', words('sort sort_ro migrate move copy fcall fcall_ro spublish')],
+  // It must not pass an earlier transaction, whose `EXEC` would end it.
+  ['home', ['watch']],
   [
     'blocking',
     words('blpop brpop brpoplpush blmove blmovem blmpop bzpopmin bzpopmax bzmpop wait waitaof debug shutdown'),
@@ -105,7 +107,6 @@ export class Request {
     for (const key of keys) this.#addKey(typeof key === 'string' ? Buffer.from(key) : key, routes);
     this.raise(name === 'set' && has(command, 'nx', 2) ? ACQUIRE : kind.orderClass);
     if (role === 'script') this.#addScript(command, name, scripts);
-    else if (name === 'watch') this.staysHome = true;
   }
 
   /** Adds a command that has no effect on the order. */

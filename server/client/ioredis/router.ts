@@ -3,7 +3,7 @@ import type { Command, Redis } from 'ioredis';
 import { Discovery } from './discovery.js';
 import { SILENT_TICKS } from './limits.js';
 import { Connection, type Endpoint, Links } from './links.js';
-import { type Loss, markPartlyAnswered, rejectUnrepeatable } from './lost-requests.js';
+import { abortRequests, type Loss, markPartlyAnswered, rejectUnrepeatable } from './lost-requests.js';
 import { ReplyOrder } from './reply-order.js';
 import { kindOf, Request } from './request.js';
 import { RequestBuilder } from './request-builder.js';
@@ -205,13 +205,20 @@ export class Router implements Transport {
 
   onHomeClosed(): void {
     const { discovery } = this;
-    const { commandQueue } = this.#client;
+    const { commandQueue, options } = this.#client;
     this.#isHomeUp = false;
     this.#onSent?.();
     this.#builder.flush();
     this.#builder.reset();
     discovery.invalidate();
-    markPartlyAnswered(this.#home.requests.toArray(), this.#answeredPipelines);
+    const unanswered = this.#home.requests.toArray();
+    const dropped = markPartlyAnswered(unanswered, this.#answeredPipelines);
+    const dropsAll =
+      unanswered.length > 0 && (!options.autoResendUnfulfilledCommands || options.maxRetriesPerRequest === 0);
+    const waiting = this.#scheduler.waiting();
+    abortRequests(waiting.filter(({ pipeline }) => dropsAll || dropped.has(pipeline)));
+    // A plain client would have sent its `QUIT`, and would now end instead of reconnecting.
+    if (waiting.some(({ commands }) => kindOf(commands[0]).name === 'quit')) this.#client.disconnect();
     // A proxy may have closed the connection because of the request, so ioredis must not repeat it.
     for (let at = 0; at < commandQueue.length; at++) {
       if (commandQueue.peekAt(at)?.command !== discovery.request) continue;
@@ -273,7 +280,7 @@ export class Router implements Transport {
   /** Leaves all commands to ioredis, whose offline queue and retry options then apply as in a plain client. */
   #releaseIfDrained(): void {
     if (this.#scheduler.inFlight > this.#home.requests.length) return;
-    const waiting = this.#scheduler.takeWaiting();
+    const waiting = this.#scheduler.waiting();
     this.#scheduler = new Scheduler(this);
     this.#home = new Connection(this.#client, this.#home.endpoint);
     this.#pipeline = undefined;

@@ -16,6 +16,7 @@ export interface ScriptTraits {
 export interface RoutesReply {
   /** The node that replies. */
   readonly id: string;
+  /** The number given to `SELECT`, which `SWAPDB` does not change. */
   readonly db: number;
   readonly user: string;
   readonly protocol: number;

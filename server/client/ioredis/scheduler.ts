@@ -95,9 +95,9 @@ export class Scheduler {
     this.#isResuming = false;
   }
 
-  /** Removes the waiting requests, and returns them in order. The scheduler must not be used afterwards. */
-  takeWaiting(): Request[] {
-    return [...this.#passed.splice(0), ...this.#behind.drain()].filter(({ unanswered }) => unanswered > 0);
+  /** The requests that have not been sent, in order. */
+  waiting(): Request[] {
+    return [...this.#passed, ...this.#behind.toArray()].filter(({ unanswered }) => unanswered > 0);
   }
 
   #examine(request: Request): void {

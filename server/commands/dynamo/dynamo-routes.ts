@@ -27,7 +27,7 @@ function run(call: Call): void {
   const indexes = new Map(members.map(({ id }, index) => [id, index]));
   const reply: RoutesReply = {
     id: membership.self.id,
-    db: job.db,
+    db: job.selected,
     user: job.user.name,
     protocol: connection.resp,
     maySpread: maySpread(call),

@@ -179,6 +179,70 @@ for (const [version, Client] of VERSIONS) {
     t.deepEqual(new Set((await replies)?.slice(1).map(([error]) => error?.name)), new Set(['AbortError']));
   });
 
+  test(`${version}: no push runs without the write before it that a closed home has dropped`, async (t) => {
+    const [job, queue] = [await keyAt(port, `job${tag}-`), await keyAt(ports[1], `queue${tag}-`)];
+    const isPaused = async () => (await infoField(port, 'clients', 'blocked_clients')) === '1' || 'not yet';
+    for (const options of [undefined, { autoResendUnfulfilledCommands: false }, { maxRetriesPerRequest: 0 }]) {
+      const client = connect(t, Client, { port, ...options });
+      const id = await client.client('ID');
+      await untilDirect(client, ports);
+      await sendCommand(port, 'CLIENT', 'PAUSE', `${READY_MS}`, 'WRITE');
+      if (options === undefined) void client.pipeline().ping().set(job, 1).rpush(queue, job).exec();
+      else void Promise.allSettled([client.set(job, 1), client.rpush(queue, job)]);
+      await waitUntil('the write is paused', READY_MS, isPaused);
+      const ready = once(client, 'ready');
+      await sendCommand(port, 'CLIENT', 'KILL', 'ID', `${id}`);
+      await sendCommand(port, 'CLIENT', 'UNPAUSE');
+      await ready;
+      t.deepEqual([await client.get(job), await client.llen(queue)], [null, 0]);
+    }
+  });
+
+  test(`${version}: a SELECT or QUIT that waits when the home closes takes effect`, async (t) => {
+    const keys = await Promise.all(ports.slice(0, 2).map((each) => keyAt(each, `state${tag}-`)));
+    const interrupt = async (last: 'select' | 'quit') => {
+      const { proxies, options } = await proxiesFor(t, ports);
+      const client = connect(t, Client, { ...options, maxRetriesPerRequest: last === 'select' ? 0 : 20 });
+      await untilDirect(client, ports);
+      for (const proxy of proxies) proxy.stall();
+      const sent = [...keys.map((key) => client.incr(key)), last === 'select' ? client.select(9) : client.quit()];
+      const settled = Promise.allSettled(sent);
+      client.stream.destroy();
+      await once(client, 'close');
+      for (const proxy of proxies) proxy.resume();
+      return { client, settled };
+    };
+    const selecting = await interrupt('select');
+    await selecting.settled;
+    t.regex(await selecting.client.client('INFO'), / db=9 /);
+    const quitting = await interrupt('quit');
+    t.is(quitting.client.status, 'end');
+    await quitting.settled;
+  });
+
+  test(`${version}: an earlier transaction does not end a later WATCH`, async (t) => {
+    const [watched, counter] = [await keyAt(port, `guard${tag}-`), await keyAt(port, `count${tag}-`)];
+    const remote = await keyAt(ports[1], `remote${tag}-`);
+    const client = connect(t, Client, { port });
+    await untilDirect(client, ports);
+    // The transaction waits for the write on the link.
+    await Promise.all([client.set(remote, 1), client.multi().incr(counter).exec(), client.watch(watched)]);
+    await sendCommand(port, 'SET', watched, 'changed');
+    t.is(await client.multi().set(watched, 'stale').exec(), null);
+  });
+
+  test(`${version}: commands use the selected database after SWAPDB`, async (t) => {
+    const [one, other] = tag === 'v5' ? [5, 6] : [7, 8];
+    const key = await keyAt(ports[1], 'swapped');
+    const client = connect(t, Client, { port, db: one });
+    await untilDirect(client, ports);
+    await client.swapdb(one, other);
+    await client.select(other);
+    await untilDirect(client, ports);
+    await client.set(key, 'here');
+    t.is(await connect(t, Redis, { port, db: other }).get(key), 'here');
+  });
+
   test(`${version}: a buffer may be reused once the call has returned`, async (t) => {
     const client = connect(t, Client, { port, keyPrefix: `buffer${tag}-` });
     await untilDirect(client, ports);
