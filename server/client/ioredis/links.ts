@@ -16,6 +16,8 @@ export class Connection extends Lane {
   /** The pipeline of the last command that was sent. */
   sentPipeline: object | undefined = undefined;
   pipelineIndex = 0;
+  /** The version of RESP that a link was verified with. `HELLO` and `RESET` change only that of the home. */
+  protocol = 0;
   isUsed = false;
   hasWritten = false;
   /** Copies of `WAIT` in flight. */
@@ -71,7 +73,9 @@ export class Links {
   /** HOT PATH. The connection to the node, if it is ready. Otherwise one may be opened for later commands. */
   to(node: NodeAddress, routes: RoutesReply): Connection | undefined {
     const link = this.#linkTo(node, routes.db);
-    if (link.isVerified) return link.connection?.client.stream.writable ? link.connection : undefined;
+    const { connection } = link;
+    if (link.isVerified)
+      return connection?.client.stream.writable && connection.protocol === routes.protocol ? connection : undefined;
     if (++link.wanted >= COMMANDS_BEFORE_LINK) this.#open(link, node, routes);
     return undefined;
   }
@@ -148,6 +152,7 @@ export class Links {
         client.stream?.destroy();
         return;
       }
+      connection.protocol = routes.protocol;
       link.isVerified = true;
       link.delayMs = RELINK_MS_MIN;
       client.stream.prependOnceListener('close', onClosed);

@@ -20,7 +20,7 @@ export class ReplyOrder {
   readonly #replies = new Queue<Reply>();
 
   /** `onReply` is called once for each command, after its request's `unanswered` has been reduced. */
-  constructor(private readonly onReply: (request: Request) => void) {}
+  constructor(private readonly onReply: (request: Request, error: Error | undefined) => void) {}
 
   get isEmpty(): boolean {
     return this.#replies.length === 0;
@@ -62,7 +62,7 @@ export class ReplyOrder {
       // The start of a transaction can be sent again, and its second reply must stop the timer of `commandTimeout`.
       first.state = 'released';
     }
-    this.onReply(request);
+    this.onReply(request, state === 'rejected' ? (value as Error) : undefined);
   }
 }
 

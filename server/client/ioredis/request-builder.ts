@@ -65,6 +65,8 @@ export class RequestBuilder {
       if (request !== this.#open && (this.#isInTransaction || kind.name === 'multi')) this.#bind(request);
     }
     if (request !== this.#open) this.submit(request);
+    // ioredis must see a `SELECT` before the next command of its offline queue, or it inserts another.
+    else if (kind.name === 'select') this.flush();
   }
 
   /** The rest of an unfinished transaction will follow on the home connection. */

@@ -143,11 +143,19 @@ export class Request {
 }
 
 function keysOf(command: Command, name: string): readonly (string | Buffer)[] {
+  if (mayHideKeys(command, name)) return NO_KEYS;
   const found = command.getKeys();
   if (found.length === 0) return command.args.length > 0 && ONE_KEY.test(name) ? [command.args[0] as string] : NO_KEYS;
   // ioredis does not check the number of arguments, so a key can be missing.
   for (const key of found) if (typeof key !== 'string' && !Buffer.isBuffer(key)) return NO_KEYS;
   return found;
+}
+
+/** ioredis finds only the first destination, or none in early versions, and expects `GROUP` to be the first option. */
+function mayHideKeys(command: Command, name: string): boolean {
+  if (name === 'xreadgroup') return String(command.args[0]).toLowerCase() !== 'group';
+  const mayStore = name === 'georadius' || name === 'georadiusbymember';
+  return mayStore && (has(command, 'store', 4) || has(command, 'storedist', 4));
 }
 
 function has({ args }: Command, word: string, from: number): boolean {

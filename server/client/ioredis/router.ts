@@ -8,6 +8,7 @@ import { ReplyOrder } from './reply-order.js';
 import { kindOf, Request } from './request.js';
 import { RequestBuilder } from './request-builder.js';
 import { Scheduler, type Transport } from './scheduler.js';
+import { SentScripts } from './sent-scripts.js';
 import { spreadWait } from './spread-wait.js';
 import { Watchdog } from './watchdog.js';
 
@@ -17,7 +18,8 @@ export class Router implements Transport {
   readonly #links: Links;
   readonly #watchdog: Watchdog;
   readonly #builder: RequestBuilder;
-  readonly #replies = new ReplyOrder((request) => this.#onReply(request));
+  readonly #replies = new ReplyOrder((request, error) => this.#onReply(request, error));
+  readonly #sentScripts = new SentScripts();
   #home: Connection;
   #scheduler = new Scheduler(this);
   /** The pipeline of the last command that was taken. ioredis writes a pipeline only once it has all its commands. */
@@ -105,7 +107,8 @@ export class Router implements Transport {
   }
 
   laneFor(request: Request): Connection | undefined {
-    if (!this.#isHomeUp) return undefined;
+    // ioredis would queue a command for a closing home, and send it even if it drops the earlier ones.
+    if (!this.#isHomeUp || !this.#client.stream.writable) return undefined;
     const { leader, staysHome } = request;
     const routes = this.discovery.valid?.reply;
     if (routes === undefined || staysHome || leader === undefined || leader.id === routes.id) return this.#home;
@@ -137,6 +140,7 @@ export class Router implements Transport {
         command.pipelineIndex = lane.pipelineIndex;
       }
       lane.sentPipeline = pipeline;
+      this.#sentScripts.prepare(command);
       if (lane === this.#home) this.sendHome(command);
       else lane.client.sendCommand(command);
     }
@@ -149,7 +153,8 @@ export class Router implements Transport {
     if (links.length > 0) spreadWait(this.Plain, command, links);
   }
 
-  #onReply(request: Request): void {
+  #onReply(request: Request, error: Error | undefined): void {
+    if (error !== undefined && this.#hasUsedLinks) this.#sentScripts.onError(error);
     const lane = request.lane as Connection | undefined;
     if (lane !== undefined) lane.silentTicks = 0;
     if (request.pipeline !== undefined && lane === this.#home) this.#answeredPipelines.add(request.pipeline);

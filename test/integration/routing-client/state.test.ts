@@ -1,0 +1,93 @@
+/** `cartwheel/ioredis` with commands that change the state of a connection, or use keys that ioredis does not report. */
+import { once } from 'node:events';
+import anyTest, { type TestFn } from 'ava';
+import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
+import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { URGENT_REFRESH_MS } from '../../../server/client/ioredis/limits.js';
+import { READY_MS, TestCluster } from '../processes.js';
+import { connect, directShare, KEYS, keyAt, proxiesFor, untilDirect, VERSIONS } from './clients.js';
+
+const test = (anyTest as TestFn).serial;
+const cluster = await TestCluster.start({});
+const { ports } = cluster;
+const [port] = ports;
+
+anyTest.after.always(() => cluster.close());
+
+for (const [version, Client] of VERSIONS) {
+  const tag = `v${version.at(-1)}`;
+
+  test(`${version}: a transaction with SELECT may be sent before the client is ready`, async (t) => {
+    const client = connect(t, Client, { port });
+    const key = `early${tag}`;
+    const transaction = client.multi().select(1).set(key, 'one').exec();
+    const later = [...Array(4).keys()].map((at) => client.echo(`${at}`));
+    t.deepEqual(await transaction, [
+      [null, 'OK'],
+      [null, 'OK'],
+    ]);
+    t.deepEqual(await Promise.all([...later, client.get(key)]), ['0', '1', '2', '3', 'one']);
+  });
+
+  test(`${version}: a defined command recovers from NOSCRIPT on another connection`, async (t) => {
+    const client = connect(t, Client, { port });
+    const key = await keyAt(ports[1], `flushed${tag}-`);
+    client.defineCommand('count', { numberOfKeys: 1, lua: `return redis.call('incr', KEYS[1]) -- ${tag}` });
+    const count = () => (client as unknown as { count(key: string): Promise<number> }).count(key);
+    await untilDirect(client, ports);
+    await waitUntil('the script uses a link', READY_MS, async () => {
+      await count();
+      return `${await sendCommand(ports[1], 'CLIENT', 'LIST')}`.includes('cmd=evalsha') || 'not yet';
+    });
+    const before = await count();
+    // The first attempt follows the flush on the home connection.
+    t.deepEqual(await Promise.all([client.script('FLUSH'), count()]), ['OK', before + 1]);
+  });
+
+  test(`${version}: a command follows one whose keys ioredis misreads`, async (t) => {
+    const { options } = await proxiesFor(t, ports, [0, 0, 30]);
+    const client = connect(t, Client, options);
+    const [fast, slow] = await Promise.all(ports.slice(1).map((each) => keyAt(each, `misread${tag}-`)));
+    await client.geoadd(slow, 0, 0, 'here');
+    await untilDirect(client, ports);
+    const stored = client.georadius(slow, 0, 0, 1, 'km', 'STORE', slow, 'STORE', fast);
+    t.deepEqual(await Promise.all([stored, client.zcard(fast)]), [1, 1]);
+    await client.del(slow);
+    await client.xgroup('CREATE', slow, 'group', '$', 'MKSTREAM');
+    const [, read] = await Promise.all([
+      client.xadd(slow, '1-1', 'f', 'v'),
+      client.call('xreadgroup', 'COUNT', 1, 'GROUP', 'group', 'streams', 'STREAMS', slow, '>'),
+    ]);
+    t.regex(JSON.stringify(read), /1-1/);
+  });
+
+  test(`${version}: no push runs without the write before it while the home is closing`, async (t) => {
+    const [job, queue] = [await keyAt(port, `job${tag}-`), await keyAt(port, `queue${tag}-`)];
+    const remote = await keyAt(ports[1], `remote${tag}-`);
+    const { proxies, options } = await proxiesFor(t, ports);
+    const client = connect(t, Client, { ...options, autoResendUnfulfilledCommands: false });
+    await untilDirect(client, ports);
+    proxies[0].stall();
+    const first = client.set(remote, 1);
+    void Promise.allSettled([client.set(job, 1), client.rpush(queue, job)]);
+    // The push waits only for the link, which replies after ioredis has stopped writing to the home.
+    client.disconnect(true);
+    await first;
+    const ready = once(client, 'ready');
+    client.stream.destroy();
+    await ready;
+    t.deepEqual([await client.get(job), await client.llen(queue)], [null, 0]);
+  });
+}
+
+test('ioredis 6: all keys reply in the protocol that HELLO has chosen', async (t) => {
+  const client = connect(t, VERSIONS[1][1], { port, protocol: 2 });
+  await untilDirect(client, ports);
+  await Promise.all(KEYS.map((key) => client.zadd(`z${key}`, 1, 'a')));
+  await client.hello(3);
+  // The client then requests the routes again.
+  await pause(2 * URGENT_REFRESH_MS);
+  await directShare(client, ports);
+  const replies = await Promise.all(KEYS.map((key) => client.call('ZRANGE', `z${key}`, 0, -1, 'WITHSCORES')));
+  t.deepEqual([...new Set(replies.map((reply) => JSON.stringify(reply)))], ['[["a","1"]]']);
+});
