@@ -50,6 +50,8 @@ export class RequestBuilder {
     const request = this.#open ?? new Request(pipeline);
     this.expect(command, request);
     copyBuffers(command);
+    // ioredis would throw while sending it, and all later commands would wait for its reply.
+    if (typeof command.name !== 'string') command.name = kind.name;
     if (request === this.#open && kind.name === 'exec') {
       request.append(command);
       request.raise(RELEASE);

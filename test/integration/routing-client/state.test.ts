@@ -29,6 +29,13 @@ for (const [version, Client] of VERSIONS) {
     t.deepEqual(await Promise.all([...later, client.get(key)]), ['0', '1', '2', '3', 'one']);
   });
 
+  test(`${version}: a command whose name is no string does not block the later ones`, async (t) => {
+    const client = connect(t, Client, { port });
+    await untilDirect(client, ports);
+    await t.throwsAsync(async () => client.call(['get', 'key'] as never));
+    t.is(await client.echo('next'), 'next');
+  });
+
   test(`${version}: a defined command recovers from NOSCRIPT on another connection`, async (t) => {
     const client = connect(t, Client, { port });
     const key = await keyAt(ports[1], `flushed${tag}-`);
