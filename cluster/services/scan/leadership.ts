@@ -52,9 +52,24 @@ export class Leadership implements BackgroundTask {
     return leader !== undefined && isReachable(leader) ? leader : firstReachable(targets, targets.length);
   }
 
-  isLeader(partition: Partition): boolean {
+  /**
+   * The master that `CLUSTER SLOTS` shows. A reachable node that leads nothing for now keeps its first partition, because
+   * a cluster client that does not know it would leave it out of every later scan.
+   */
+  masterOf(partition: Partition): Target | undefined {
     const leader = this.leaderOf(partition);
-    return leader !== undefined && leader.peer === undefined;
+    const owner = this.#ownerOf(partition);
+    if (leader?.id === owner.id || !isReachable(owner)) return leader;
+    for (let other = 0 as Partition; other < this.routes.partitionCount; other++) {
+      const ownsEarlier = other < partition && this.#ownerOf(other).id === owner.id;
+      if (ownsEarlier || this.leaderOf(other)?.id === owner.id) return leader;
+    }
+    return owner;
+  }
+
+  isLeader(partition: Partition): boolean {
+    const master = this.masterOf(partition);
+    return master !== undefined && master.peer === undefined;
   }
 
   /**
@@ -69,6 +84,10 @@ export class Leadership implements BackgroundTask {
   led(): readonly Partition[] {
     const all = Array.from({ length: this.routes.partitionCount }, (_, partition) => partition as Partition);
     return all.filter((partition) => this.isLeader(partition));
+  }
+
+  #ownerOf(partition: Partition): Target {
+    return this.routes.placement(partition, this.keyspace.n).targets[0];
   }
 
   #poll(): void {

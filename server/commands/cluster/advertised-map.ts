@@ -23,7 +23,7 @@ export function mapOf(server: Server, connection?: ClientConnection): ClusterMap
     partitionCount: node.routes.partitionCount,
     keyspace,
     placement: (partition) => node.routes.placement(partition, keyspace.n),
-    leaderOf: (partition) => node.leadership.leaderOf(partition)?.id,
+    leaderOf: (partition) => node.leadership.masterOf(partition)?.id,
     lacksDomains: (partition) => {
       const placement = node.routes.placement(partition, keyspace.n);
       const lacksZones = keyspace.writeZones !== undefined && writableZones(placement, keyspace) < keyspace.writeZones;

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { Routes } from '../../../../../cluster/placement/routes.js';
+import type { Target } from '../../../../../cluster/placement/target.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { Leadership } from '../../../../../cluster/services/scan/leadership.js';
@@ -16,7 +17,7 @@ const PARTITIONS = [0, 1, 2] as Partition[];
 const TEN_MINUTES_MS = 600_000;
 
 /** Builds the cluster view of the node at `index`. */
-function seenBy(index: number, leaderPosition = -1) {
+function seenBy(index: number, leaderIn: (targets: readonly Target[]) => Target | undefined = () => undefined) {
   const timers = new ManualTimers();
   const nodes = [...MEMBERS.slice(index), ...MEMBERS.slice(0, index)];
   const peers = nodes.slice(1).map(({ id }) => new FakePeer(id));
@@ -25,7 +26,7 @@ function seenBy(index: number, leaderPosition = -1) {
   const leadership = new Leadership(
     { clock: timers, timers },
     routes,
-    { leaderOf: ({ targets }) => targets[leaderPosition] },
+    { leaderOf: ({ targets }) => leaderIn(targets) },
     { n: 3, prefix: '' },
   );
   leadership.start();
@@ -86,9 +87,18 @@ test('partitions led at startup, before any peer was reached, do not count as re
 });
 
 test('a node reports the partitions that leader selection gives it, although it is not their first primary', (t) => {
-  const { timers, leadership, recentlyLed } = seenBy(1, 1);
+  const { timers, leadership, recentlyLed } = seenBy(1, (targets) => targets[1]);
   t.deepEqual(seenBy(1).leadership.led(), [1]);
   t.deepEqual(leadership.led(), [0]);
   timers.advance(TEN_MINUTES_MS);
   t.deepEqual(recentlyLed(), [0]);
+});
+
+test('a reachable node that leads nothing is still the master of one partition', (t) => {
+  const [a, , c] = OWNERS;
+  const { leadership, setReachable } = seenBy(0, (targets) => targets.find(({ id }) => id === a));
+  const masters = () => PARTITIONS.map((partition) => leadership.masterOf(partition)?.id);
+  t.deepEqual(masters(), OWNERS);
+  setReachable('b', false);
+  t.deepEqual(masters(), [a, a, c]);
 });
