@@ -43,6 +43,7 @@ import {
   MESSAGE_BYTES,
   RENEW_MS,
   SET_KEYS_MIN,
+  WAITER_TTL_MS,
   WAKE_CHECK_MS,
 } from './limits.js';
 import { KeySplitter, type KeysByLeader } from './split-keys.js';
@@ -271,10 +272,19 @@ export class BlockedClients {
         check.stop();
         resolve(outcome);
       };
-      void this.#send(peer, { kind: 'call', id, key }).then((answer) =>
-        ended(typeof answer === 'string' ? 'gone' : decodeOutcome(answer)),
-      );
+      void this.#call(peer, id, key).then(ended);
     });
+  }
+
+  /** An attempt may outlast the request timeout, as when it waits for another key. The client then keeps its place. */
+  async #call(peer: Peer, id: number, key: string): Promise<Outcome> {
+    const { clock } = this.node.world;
+    const untilUs = clock.monotonicUs() + WAITER_TTL_MS * 1000;
+    for (;;) {
+      const answer = await this.#send(peer, { kind: 'call', id, key });
+      if (typeof answer !== 'string') return decodeOutcome(answer);
+      if (answer !== 'timeout' || clock.monotonicUs() > untilUs) return 'gone';
+    }
   }
 
   #renewSoon(): void {

@@ -4,6 +4,7 @@ import test from 'ava';
 import { OVERDUE_MS_MAX } from '../../../cluster/services/blocking/limits.js';
 import { SEED } from '../../run-mode.js';
 import { onHealthyCluster } from './healthy-cluster.js';
+import { holdJob } from './held-job.js';
 import { lockKey } from './lock-key.js';
 
 const TIMEOUT_S = 2;
@@ -31,6 +32,22 @@ test('a client times out although a client ahead of it cannot finish its attempt
     await client.call('LPUSH', 'queue', 'job');
     const reply = await stage.within(2 * OVERDUE_MS_MAX * 1_000, client.call('BRPOP', 'queue', TIMEOUT_S));
     t.is(reply?.value, null);
+  });
+});
+
+test('a client keeps its place although its attempt outlasts the request timeout', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const others = stage.cluster.small.machines.filter((machine) => machine !== stage.leaderOf('queue'));
+    const [first, second, pusher] = [await stage.connect(others), await stage.connect(), await stage.connect()];
+    const moved = first.call('BLMOVE', 'queue', 'busy', 'LEFT', 'RIGHT', 0);
+    await stage.sleep(20 * DELAY_US);
+    const popped = second.call('BLPOP', 'queue', 0);
+    await stage.sleep(20 * DELAY_US);
+    const finish = await holdJob(stage.leaderOf('busy'), 'busy');
+    await pusher.call('RPUSH', 'queue', 'a', 'b');
+    await stage.sleep(TIMEOUT_S * 1_000_000);
+    await finish();
+    t.deepEqual([(await moved).value, (await popped).value], ['a', ['queue', 'b']]);
   });
 });
 
