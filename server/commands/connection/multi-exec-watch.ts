@@ -40,12 +40,12 @@ import {
   stateOf,
 } from '../key-state.js';
 import { isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
+import { insertLateReplies } from '../late-replies.js';
 import { delay, hasFullOrder } from '../ordering.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
-import { insertLateReplies } from './late-replies.js';
 import { keysOf, type TransactionKeys } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { ClusterPubSub } from '../../../cluster/services/pubsub/cluster-pubsub.js';
 import type { Call } from '../command.js';
-import { mayRespondLater, respondLater } from '../connection/late-replies.js';
+import { mayRespondLater, respondLater } from '../late-replies.js';
 import { type Reply, respond } from '../reply.js';
 
 /** A job that keeps naming new channels, such as random ones, then gets the counts of all channels. */

@@ -3,10 +3,10 @@
  * goes on. A rerun would repeat the effects of commands such as `CLIENT KILL`, which cannot be rolled back.
  */
 
-import type { LateReply } from '../../net/connection/client-state.js';
-import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
-import type { Call } from '../command.js';
-import { type Reply, respond, writeReply } from '../reply.js';
+import type { LateReply } from '../net/connection/client-state.js';
+import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
+import type { Call } from './command.js';
+import { type Reply, respond, writeReply } from './reply.js';
 
 /** Whether the command may use `respondLater`. A script needs each reply at once. */
 export function mayRespondLater(call: Call): boolean {
