@@ -142,7 +142,7 @@ test.serial('the reply of a read is recovered with that of the write that follow
   const { node } = leader;
   node?.receivePrograms((name) => {
     const session = node.openSession();
-    // A local program shares the first batch, which leaves no room for the write.
+    // A local program shares the first batch, so the write does not fit into it.
     if (name.toString() === 'read') session.transact(wantedBy(session), bodies.read, () => undefined);
     const takeReply = () => {
       scenario.cut(leader, origin);

@@ -75,7 +75,7 @@ export class Registrations {
       const registration = this.#byName.get(name) ?? this.#create(name);
       if (registration.epoch === this.#epoch) continue;
       registration.epoch = this.#epoch;
-      // A third node may still read the primaries for this one, which would never hear of their writes.
+      // A third node may still read the primaries for this one, which would never learn of their writes.
       if (!primariesOf(registration.placement).some(isReachable)) {
         this.world.timers.endOfTick(() => this.invalidate(name));
         continue;

@@ -82,7 +82,7 @@ for (const [nodes, keyspace] of [
   );
 }
 
-test.serial('a NOLOOP client is told of all writes but its own SET, through every node', (t) =>
+test.serial('a NOLOOP client is notified of all writes but its own SET, through every node', (t) =>
   onHealthyCluster(5, 1, async (stage) => {
     const other = await stage.connect();
     for (const machine of stage.origins) {

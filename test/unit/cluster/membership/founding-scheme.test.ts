@@ -26,7 +26,7 @@ async function restart(node: GossipNode): Promise<void> {
   await node.start({ founders });
 }
 
-test('a cluster keeps its scheme when nodes join, and when founders lose their disks and reach nobody', async (t) => {
+test('a cluster keeps its scheme when nodes join, and when founders lose their disks and reach no node', async (t) => {
   const victims = fc.shuffledSubarray([0, 1, 2, 3, 4], { minLength: 1, maxLength: 4 });
   const keeps = fc.asyncProperty(anyScheme, victims, fc.boolean(), async (scheme, lost, isCutOff) => {
     const net = new GossipNet();
