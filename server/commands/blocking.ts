@@ -4,6 +4,7 @@ import { binaryText, hasSameBytes, partOf } from '../../cluster/bytes/short-byte
 import { isTransient } from '../../cluster/failure.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
+import type { BlockedClient } from '../../cluster/services/blocking/blocked-clients.js';
 import { OVERDUE_MS_MAX, SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
 import type { Outcome } from '../../cluster/services/blocking/wait-queue.js';
 import { denialOf } from '../acl/permission.js';
@@ -127,7 +128,18 @@ class BlockingCommand {
   async run(): Promise<void> {
     const { type, group, timeoutMs } = this.#spec;
     const connection = this.#connection;
-    if ((await this.#attempt()) !== 'nothing') return;
+    const { blockedClients } = this.#server.node;
+    const client: BlockedClient = {
+      id: this.#id,
+      type,
+      group,
+      addresses: () => sourcesOf(this.#spec.attempt()),
+      // A change of leaders registers the client early, so a wake-up can arrive during the first attempt.
+      attempt: async (keys) => (this.#attempts.isWaiting || (await first) === 'nothing' ? this.#attempt(keys) : 'gone'),
+    };
+    blockedClients.arrive(client);
+    const first = this.#attempt();
+    if ((await first) !== 'nothing') return;
     this.#attempts.isWaiting = true;
     if (timeoutMs > 0) {
       if (!this.#wasOverdue) this.#endUs = this.#server.clock.monotonicUs() + timeoutMs * 1000;
@@ -138,13 +150,7 @@ class BlockingCommand {
     connection.requests.markBlocked();
     if (this.#isEnding) return;
     if (connection.isClosed) return this.#end();
-    await this.#server.node.blockedClients.begin({
-      id: this.#id,
-      type,
-      group,
-      addresses: () => sourcesOf(this.#spec.attempt()),
-      attempt: (keys) => this.#attempt(keys),
-    });
+    await blockedClients.begin(client);
     if (!this.#isEnding && connection.isClosed) this.#end();
   }
 

@@ -34,6 +34,7 @@ import {
   type WaiterAtKey,
   type WaiterAtSet,
 } from './blocking-message.js';
+import { FirstAttempts } from './first-attempts.js';
 import { FirstLinks } from './first-links.js';
 import { type AwaitedKey, LeaderQueues } from './leader-queues.js';
 import {
@@ -82,6 +83,7 @@ export class BlockedClients {
   readonly #waiters = new Map<number, LocalWaiter>();
   readonly #awaitedKeys: LeaderQueues;
   readonly #firstLinks: FirstLinks;
+  readonly #firstAttempts: FirstAttempts<BlockedClient>;
   readonly #splitter = new KeySplitter((address) => leaderOf(this.node, address)?.id);
   /** Unsent key set changes, by leader. */
   readonly #setChanges = new Map<NodeId, { left: number[]; entered: WaiterAtSet[] }>();
@@ -107,16 +109,32 @@ export class BlockedClients {
       listen: (written) => node.replica.onKeyWritten('waiting', written),
     });
     this.#firstLinks = new FirstLinks(node.world, peers);
+    this.#firstAttempts = new FirstAttempts(node.world, (client) => void this.begin(client));
     popGate.queues = this.#awaitedKeys;
     // Register again whenever leaders may have changed, and so before this node confirms a new leader's view.
-    node.leaders.onChange(() => this.#renewSoon());
+    node.leaders.onChange(() => {
+      this.#renewSoon();
+      this.#firstAttempts.leadersChanged();
+    });
     peers.onAdded((peer) => peer.onReachableChange(() => this.#renewSoon()));
+  }
+
+  /** Notes a client that starts its first attempt. `begin` or `end` must follow. */
+  arrive(client: BlockedClient): void {
+    if (this.hasTurns) this.#firstAttempts.add(client);
   }
 
   /** Registers a blocked client. Resolves once it is in the wait queues of its keys, or after `ENTER_MS_MAX`. */
   async begin(client: BlockedClient): Promise<void> {
     const { timers } = this.node.world;
-    const waiter: LocalWaiter = { ...client, registeredKeys: [], sets: undefined, trying: undefined, next: undefined };
+    this.#firstAttempts.delete(client.id);
+    const waiter: LocalWaiter = this.#waiters.get(client.id) ?? {
+      ...client,
+      registeredKeys: [],
+      sets: undefined,
+      trying: undefined,
+      next: undefined,
+    };
     this.#waiters.set(waiter.id, waiter);
     this.#renewTimer ??= timers.every(RENEW_MS, () => this.#notifyLeaders('enter', this.#waiters.values()));
     await withTimeout(timers, ENTER_MS_MAX, Promise.all(this.#notifyLeaders('enter', [waiter])));
@@ -171,6 +189,7 @@ export class BlockedClients {
 
   /** Deregisters a client that is no longer blocked. */
   end(id: number): void {
+    this.#firstAttempts.delete(id);
     const waiter = this.#waiters.get(id);
     if (waiter === undefined) return;
     this.#waiters.delete(id);
@@ -228,6 +247,7 @@ export class BlockedClients {
     this.#renewTimer = undefined;
     this.#leaveTimer?.stop();
     this.#waiters.clear();
+    this.#firstAttempts.stop();
     this.#awaitedKeys.stop();
   }
 
