@@ -200,6 +200,12 @@ export const OPTION_ROWS = [
     'Number of ring partitions. Must be the same on all nodes and can never be changed.',
   ),
   row(
+    'placement',
+    oneOf('neighbours', 'scattered'),
+    'neighbours',
+    "How a [partition's replicas](operating.md#placement) are chosen. Applies only when a cluster is created. Give all founders the same value.",
+  ),
+  row(
     'placement-patterns',
     listOf('patterns', PATTERNS_MAX, patternError),
     DEFAULT_PATTERNS,

@@ -104,7 +104,7 @@ function membershipPlan(config: Config, peers: readonly ParsedPeer[]): Membershi
   }
   const replaced = replace === '' ? undefined : (replace as NodeId);
   const plan = planOf({ host, port, peerPort, zone, weight }, peers, seeds, replaced, partitions);
-  return { ...plan, machine: config.machine || undefined };
+  return { ...plan, machine: config.machine || undefined, scheme: config.placement };
 }
 
 function peerOf(text: string): ParsedPeer {

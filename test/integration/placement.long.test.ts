@@ -1,5 +1,6 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { screenLines } from '../../server/cli/status-screen.js';
 import { CATCH_UP_MS, TestCluster } from './processes.js';
@@ -59,4 +60,13 @@ test.serial('DYNAMO PLACEMENT says what a conversion copies, and CONVERT copies 
   t.is(copied.length, Number(planned['keys-to-copy']));
   t.like(await plan('CONVERT'), { 'replicas-to-move': 0, 'replica-sets': 5 });
   t.deepEqual(await client.mget(keys), keys);
+});
+
+test.serial('the option placement applies only when the cluster is created', async (t) => {
+  t.timeout(10 * CATCH_UP_MS);
+  const cluster = await TestCluster.start({ nodeCount: 4, args: ['--placement', 'scattered'] });
+  t.teardown(() => cluster.close());
+  await cluster.restart(0, ['--placement', 'neighbours']);
+  for (const port of cluster.ports)
+    t.regex(`${await sendCommand(port, 'INFO', 'everything')}`, /^placement:scattered/m);
 });
