@@ -47,6 +47,8 @@ export interface StartupState {
   readonly world: World & { readonly clock: WallClock };
   readonly store: Store;
   readonly hybridClock: HybridClock;
+  /** Whether the data directory was empty. */
+  readonly isFirstStart: boolean;
   /** How many peers have answered during startup. */
   readonly reachedPeerCount: number;
   /** Whether this node takes over its keys step by step. One that holds no partition gets them gradually anyway. */
@@ -79,7 +81,10 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
   const store = new TombstoneStore(disk);
   const contacted = new Set<NodeId>();
   const { partitionCount } = 'founders' in options.membership ? options.membership : options.membership.ring();
-  const patterns = await openPatterns(machine, store, options, partitionCount);
+  const isFirstStart =
+    !(await Identity.isStored(store)) && !(await new MembershipRows(store, partitionCount).holdsKeys());
+  const { placementPatterns = [] } = options;
+  const patterns = await PlacementPatterns.open(store, machine.log, partitionCount, placementPatterns, isFirstStart);
   // A temporary actor for the queries during startup. The node gets its real actor later.
   const wireAs: WireAs = (id) => {
     const actor = makeActor(machine.random.bytes(INCARNATION_BYTES), 0);
@@ -149,6 +154,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     world,
     store,
     hybridClock,
+    isFirstStart,
     reachedPeerCount: Math.max(reachedPeerCount, contacted.size),
     startsGradually: isClusterBusy && holdsAny(membership, forest),
     membership,
@@ -161,16 +167,6 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     upgrade,
     heldBack,
   };
-}
-
-async function openPatterns(
-  { log }: World,
-  store: Store,
-  { placementPatterns = [] }: NodeOptions,
-  partitionCount: number,
-): Promise<PlacementPatterns> {
-  const isUsed = (await Identity.isStored(store)) || (await new MembershipRows(store, partitionCount).holdsKeys());
-  return PlacementPatterns.open(store, log, partitionCount, placementPatterns, !isUsed);
 }
 
 /** Starts the hybrid clock from the peers' time or, if none responds, from the value saved by the last run. */

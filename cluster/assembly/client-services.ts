@@ -96,7 +96,7 @@ export function assembleFsync({ queries, replica, sync }: NodeBase): ReplicaFsyn
 }
 
 export function assembleHealth(
-  { gossip, keyspaces, membership, peers, reachedPeerCount, replica }: NodeBase,
+  { gossip, isFirstStart, keyspaces, membership, peers, reachedPeerCount, replica, world }: NodeBase,
   { hints, leaders, quorum }: QuorumServices,
   strict: Strict,
   { rebalancer }: RepairServices,
@@ -106,6 +106,8 @@ export function assembleHealth(
   const readiness = new Readiness({
     ...view,
     peers,
+    clock: world.clock,
+    isFirstStart,
     hasReachedPeers: reachedPeerCount > 0,
     hasGossiped: () => gossip?.hasGossiped ?? true,
     refill: () => rebalancer?.refill(),

@@ -10,6 +10,7 @@ import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import { countReachable, isReachable } from '../placement/target.js';
 import { majoritiesSpan } from '../placement/zones.js';
+import type { Clock } from '../ports/clock.js';
 import type { ReadDependencies } from '../quorum/dependencies.js';
 import type { LeaderSelection } from '../quorum/eligibility/leader-selection.js';
 import { missingWriters } from '../quorum/key-placement.js';
@@ -18,6 +19,7 @@ import { canAcknowledge } from '../quorum/write-rule.js';
 import type { CatchUp } from '../repair/anti-entropy/catch-up.js';
 import type { RefillProgress } from '../repair/rebalance/refill.js';
 import type { Partition } from '../ring/slots.js';
+import { FOUNDING_MS_MAX } from './limits.js';
 
 export interface Unready {
   readonly state: 'starting' | 'refilling' | 'draining' | 'no quorum';
@@ -27,10 +29,19 @@ export interface Unready {
 interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'routes'> {
   readonly leaders: Pick<
     LeaderSelection,
-    'isCaughtUp' | 'isKnownToLag' | 'isLinkExpected' | 'mayMissWrites' | 'via' | 'yieldsForSpace'
+    | 'isCaughtUp'
+    | 'isIneligible'
+    | 'isKnownToLag'
+    | 'isNodeCaughtUp'
+    | 'isLinkExpected'
+    | 'mayMissWrites'
+    | 'via'
+    | 'yieldsForSpace'
   >;
   readonly membership: Membership;
   readonly peers: Pick<PeerSet, 'values'>;
+  readonly clock: Clock;
+  readonly isFirstStart: boolean;
   /** Whether a peer responded during startup, before any link was connected. */
   readonly hasReachedPeers: boolean;
   readonly hasGossiped: () => boolean;
@@ -54,14 +65,18 @@ const BY_MEMBER_STATE: Readonly<Partial<Record<MemberState, Unready>>> = {
 };
 const STOPPING: Unready = { state: 'draining', reason: 'this node is shutting down' };
 const CATCHING_UP: Unready = { state: 'starting', reason: 'this node is catching up on missed writes' };
+const FOUNDING: Unready = { state: 'starting', reason: 'this new node is waiting for all nodes to catch up' };
 const BECOMING_STRICT: Unready = { state: 'starting', reason: 'the default keyspace is not strict yet' };
 
 export class Readiness {
   /** Set when the process begins to shut down. */
   isStopping = false;
   #hasBeenReady = false;
+  readonly #startedUs: number;
 
-  constructor(private readonly deps: ReadinessDependencies) {}
+  constructor(private readonly deps: ReadinessDependencies) {
+    this.#startedUs = deps.clock.monotonicUs();
+  }
 
   /** Returns undefined if this node has its data, and should serve the default keyspace. */
   check(): Unready | undefined {
@@ -71,7 +86,8 @@ export class Readiness {
       (isElastic(membership) ? BY_MEMBER_STATE[membership.state()] : undefined) ??
       this.#checkQuorums() ??
       refilling(refill()) ??
-      (this.#awaitsCatchUp() ? CATCHING_UP : undefined);
+      (this.#awaitsCatchUp() ? CATCHING_UP : undefined) ??
+      (this.#awaitsFounders() ? FOUNDING : undefined);
     this.#hasBeenReady ||= unready === undefined;
     return unready;
   }
@@ -89,6 +105,19 @@ export class Readiness {
     if ((hasReachedPeers || up.length > 0) && !hasGossiped()) return true;
     if (leaders.isCaughtUp) return up.length === others.length && up.some(({ id }) => catchUp.awaits(id));
     return catchUp.canFinishWith(up) && up.some(({ id }) => !leaders.isKnownToLag(id));
+  }
+
+  /** Until all its nodes have caught up once, a new cluster may refuse reads if it loses a zone or W nodes. */
+  #awaitsFounders(): boolean {
+    const { clock, isFirstStart, leaders, membership } = this.deps;
+    if (this.#hasBeenReady || !isFirstStart) return false;
+    const nodes = membership.nodes();
+    const isEarly = clock.monotonicUs() - this.#startedUs < FOUNDING_MS_MAX * 1000;
+    return (
+      isEarly &&
+      nodes.length > 1 &&
+      !nodes.every((node) => leaders.isNodeCaughtUp(node) || leaders.isIneligible(node.id))
+    );
   }
 
   #checkQuorums(): Unready | undefined {

@@ -3,8 +3,9 @@ import test from 'ava';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
 import type { Machine } from './machine.js';
+import { Prng } from './prng.js';
 import { REFUSED, Scenario } from './scenario.js';
-import { ROW } from './small-cluster.js';
+import { ROW, SmallCluster } from './small-cluster.js';
 
 const LOGGED = { ...ROW, durability: 'log' } as const;
 const ZONED = { ...LOGGED, writeZones: 2 } as const;
@@ -48,6 +49,19 @@ for (const [keyspace, waiting] of [
     t.is((await scenario.tryRun(a[0], 'get', 'key')) === REFUSED, waiting > 0);
   });
 }
+
+test.serial('a new cluster serves reads without a zone that is lost as soon as all nodes are ready', async (t) => {
+  for (let seed = 1; seed <= 4; seed++) {
+    const scenario = new Scenario(new SmallCluster({ nodes: 6, zones: 3, random: new Prng(seed), keyspaces: [ZONED] }));
+    const { machines } = scenario;
+    for (const machine of machines) machine.start();
+    // Like probes, this asks every node each time.
+    const ready = () => machines.filter(({ node }) => node !== undefined && node.readiness.check() === undefined);
+    await scenario.until('readiness', () => ready().length === machines.length);
+    await crash(scenario, [scenario.node(3), scenario.node(6)]);
+    for (let key = 0; key < 20; key++) t.not(await scenario.tryRun(machines[0], 'get', `key${key}`), REFUSED);
+  }
+});
 
 test.serial('two zones that were cut off from each other catch up without the third', async (t) => {
   const [scenario, a, b, c] = await begin(ZONED);
