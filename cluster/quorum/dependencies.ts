@@ -82,6 +82,7 @@ export interface WriteDependencies extends PlacementDependencies, VersioningDepe
   readonly hints: HintKeeper;
   readonly writes: WritesInFlight;
   readonly leases: ReadLeases;
+  readonly leaseGrants: LeaseGrants;
   readonly leaders: LeaderView;
   readonly putLatency: LatencyRecorder;
   readonly thresholds: Thresholds;

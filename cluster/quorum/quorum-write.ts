@@ -436,11 +436,24 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     if (this.#trySecondMachine()) return;
     const w = this.#w;
     const verdict = this.#tally.verdict(w);
-    if (verdict === QUORUM_MET && (this.#isSynced || !this.#plan.localRequired)) this.#finish(undefined);
-    else if (verdict === QUORUM_FAILED || this.#tally.outstanding === 0) {
+    if (verdict === QUORUM_MET && (this.#isSynced || !this.#plan.localRequired)) {
+      if (!this.#awaitsRecall()) this.#finish(undefined);
+    } else if (verdict === QUORUM_FAILED || this.#tally.outstanding === 0) {
       // A local store failure is more informative than the number of acknowledgements.
       this.#finish(this.#localFailure ?? { code: 'WriteQuorumNotMet', ...this.#shortfall(), attempted: true });
     }
+  }
+
+  /** The other responses may all come from fallbacks, which know of no lease. */
+  #awaitsRecall(): boolean {
+    const { leaseGrants } = this.node;
+    if (!leaseGrants.isRecallingAny) return false;
+    for (const { address } of this.rows) {
+      if (!leaseGrants.isRecalling(address.partition)) continue;
+      leaseGrants.afterRecalls([address], this.#decide.bind(this));
+      return true;
+    }
+    return false;
   }
 
   /** What a failed write lacks: replicas, zones or machines. */

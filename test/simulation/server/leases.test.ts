@@ -7,6 +7,7 @@ import type { Partition } from '../../../cluster/ring/slots.js';
 import { completeConfig } from '../../../server/config/config.js';
 import { SEED } from '../../run-mode.js';
 import { leadersAt, partsOf } from '../leaks.js';
+import type { Machine } from '../machine.js';
 import { ROW } from '../small-cluster.js';
 import { stubMethod } from '../stub-method.js';
 import { type Command, itemsOf } from './client.js';
@@ -107,7 +108,7 @@ test.serial(
   async (t) => {
     const play = async (stage: Stage): Promise<void> => {
       const { cluster } = stage.cluster.small;
-      const [leader, next, third] = cluster.primariesOf('k', 3);
+      const [leader, next] = cluster.primariesOf('k', 2);
       const [reader, writer] = [await stage.connect([leader]), await stage.connect([next])];
       const leasedCount = (): number => leader.node?.counters.leased_reads ?? 0;
       stage.excuses = () => true;
@@ -117,17 +118,45 @@ test.serial(
       await stage.sleep(1_800_000);
       await writer.call('HSET', 'k', 'f0', 1);
       for (const before = leasedCount(); leasedCount() === before; await stage.sleep(500)) await reader.call(...HGET);
-      for (const { host } of [next, third]) {
-        cluster.network.resetAt(host, leader.host);
-        cluster.network.stall(host, leader.host, 20_000_000);
-        cluster.network.stall(leader.host, host, 20_000_000);
-      }
+      cutOff(stage, leader);
       t.is((await writer.call('HSET', 'k', 'f0', 2)).outcome, 'ok');
       t.not((await reader.call(...HGET)).value, '1');
     };
     await onHealthyCluster(3, SEED, play, { ...LEASED, sloppy: false });
   },
 );
+
+/** Resets the links to a machine, which notices nothing. */
+function cutOff({ cluster: { small } }: Stage, victim: Machine): void {
+  const { network } = small.cluster;
+  for (const { host } of small.machines.filter((machine) => machine !== victim)) {
+    network.resetAt(host, victim.host);
+    network.stall(host, victim.host, 20_000_000);
+    network.stall(victim.host, host, 20_000_000);
+  }
+}
+
+/** Returns what the holder of a lease on `k` reads, just after it was cut off and `write` was acknowledged. */
+function readAfter(write: (token: string) => Command, gapUs: number, sloppy = true): Promise<unknown> {
+  const play = async (stage: Stage): Promise<unknown> => {
+    const [leader, next] = stage.cluster.small.cluster.primariesOf('k', 2);
+    const [reader, writer] = [await stage.connect([leader]), await stage.connect([next])];
+    stage.excuses = () => true;
+    await writer.call('SET', 'k', 'old');
+    const [token] = itemsOf((await writer.call('GET', 'k', 'CONTEXT')).value);
+    assert((await leasedShare(stage, GET)) > 0.95);
+    cutOff(stage, leader);
+    await stage.sleep(gapUs);
+    assert.equal((await writer.call(...write(`${token}`))).outcome, 'ok');
+    return (await reader.call(...GET)).value;
+  };
+  return onHealthyCluster(5, SEED, play, { ...LEASED, sloppy });
+}
+
+test.serial('a write waits for the recall at its coordinator, although a fallback completes its quorum', async (t) => {
+  t.not(await readAfter((token) => ['SET', 'k', 'new', 'CONTEXT', token], 3_000), 'old');
+  t.not(await readAfter(() => ['MSET', 'k', 'new', 'a', 1, 'b', 2], 30_000), 'old');
+});
 
 test.serial('no read uses a lease unless its keyspace allows it, and all its replicas are up', async (t) => {
   for (const keyspace of [ROW, { ...LEASED, r: 3, w: 1 }])
