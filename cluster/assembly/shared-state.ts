@@ -2,6 +2,8 @@
 
 import { PortRegistry } from '../membership/client-ports.js';
 import { KeyspaceAgreement } from '../placement/keyspaces/keyspace-agreement.js';
+import { allowsLeases } from '../quorum/leases/lease-messages.js';
+import { GRANT_MS } from '../quorum/leases/limits.js';
 import { Databases } from '../replicated-config/databases/databases.js';
 import { LocalConfig } from '../replicated-config/local-config.js';
 import { FOLLOWING, LIBRARIES, ReplicatedConfig, STRICT_RULES, USERS } from '../replicated-config/replicated-config.js';
@@ -28,7 +30,8 @@ export class SharedState {
     const shared = { world, store, peers, hybridClock, self: membership.self.id };
     this.keyspaceAgreement = new KeyspaceAgreement(world.log, options.keyspaces);
     this.portRegistry = new PortRegistry(membership.self, options.clientPorts);
-    this.databases = new Databases({ ...shared, replica, counters }, stored.databases);
+    const leaseMs = options.keyspaces.some(allowsLeases) ? GRANT_MS : 0;
+    this.databases = new Databases({ ...shared, replica, counters, leaseMs }, stored.databases);
     this.scripts = new ScriptRegistry(peers);
     this.libraries = new ReplicatedConfig(LIBRARIES, shared, stored.libraries);
     this.users = new ReplicatedConfig(USERS, shared, stored.users);

@@ -1,6 +1,7 @@
 /** Implements FLUSHDB, FLUSHALL and SWAPDB, and replicates their state to all nodes (../README.md). */
 import type { Counters } from '../../counters.js';
 import type { Failure } from '../../failure.js';
+import { sleep } from '../../ports/timers.js';
 import { DB_COUNT } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Replica } from '../../storage/replica/replica.js';
@@ -37,6 +38,8 @@ export interface DatabasesDependencies extends ReplicationDependencies {
   readonly hybridClock: HybridClock;
   readonly counters: Counters;
   readonly self: NodeId;
+  /** How long a node that is cut off can still answer reads under a lease. */
+  readonly leaseMs: number;
 }
 
 /** A database with flushed rows that are still in this node's store. */
@@ -196,14 +199,21 @@ export class Databases {
   }
 
   /** Applies a local change, and stores it here and on all reachable peers. */
-  #commit(state: DatabaseState): Promise<Failure | undefined> {
+  async #commit(state: DatabaseState): Promise<Failure | undefined> {
+    const { leaseMs, peers, world } = this.#deps;
     const before = this.#state.current;
     this.#state.current = state;
     this.#onChanged(before);
-    return this.#state.broadcast(async (peer) => {
+    const uninformed = new Set(peers.values());
+    const failure = await this.#state.broadcast(async (peer) => {
       const result = await this.#sync(peer, ONCE_STORED);
-      return typeof result === 'string' ? result : result.verdict === ACCEPTED;
+      if (typeof result === 'string') return result;
+      uninformed.delete(peer);
+      return result.verdict === ACCEPTED;
     });
+    // The change writes no row, so no replica recalls a lease.
+    if (failure === undefined && uninformed.size > 0 && leaseMs > 0) await sleep(world.timers, leaseMs);
+    return failure;
   }
 
   /** Exchanges state with a peer. The peer's flushes take effect before its next response is read. */

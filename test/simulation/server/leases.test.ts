@@ -158,6 +158,11 @@ test.serial('a write waits for the recall at its coordinator, although a fallbac
   t.not(await readAfter(() => ['MSET', 'k', 'new', 'a', 1, 'b', 2], 30_000), 'old');
 });
 
+test.serial('a flush or a swap outlasts the lease of a node that it cannot reach', async (t) => {
+  const commands: Command[] = [['FLUSHALL'], ['SWAPDB', 0, 1]];
+  for (const command of commands) t.not(await readAfter(() => command, 3_000, false), 'old');
+});
+
 test.serial('no read uses a lease unless its keyspace allows it, and all its replicas are up', async (t) => {
   for (const keyspace of [ROW, { ...LEASED, r: 3, w: 1 }])
     await onHealthyCluster(3, SEED, async (stage) => t.is(await leasedShare(stage, GET), 0), keyspace);

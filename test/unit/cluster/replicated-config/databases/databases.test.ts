@@ -45,7 +45,7 @@ class Node {
       hybridClock: clock,
       counters: this.counters,
     };
-    this.databases = new Databases({ ...parts, self: id }, kept);
+    this.databases = new Databases({ ...parts, self: id, leaseMs: 0 }, kept);
   }
 
   /** `aheadMs` is how far this node's clock runs ahead of the others. */
