@@ -117,11 +117,12 @@ export const SET: UpdateKind<SetUpdate> = {
     const isOwn = isEqual && (update.keepExpiry || mayBeExpiryOf(update, newest.expiryMs, env.nowMs));
     if (!isOwn) {
       const outcome = applySet(state, update, env);
-      // A write since then may have replaced the first attempt. A second would undo it, and a client whose comparison
+      // A write since then may have replaced the first attempt. A second would undo it, and a client whose condition
       // seems to have failed would repeat its change.
       const isWritten = state.siblings.some(({ dot }) => dot.counter > sinceCounter);
       const mayUndo = outcome.applied && isPlainContext(update.context);
-      return isWritten && (mayUndo || typeof update.condition !== 'string') ? undefined : outcome;
+      const mayDeny = !outcome.applied && update.unlessSeen === undefined;
+      return isWritten && (mayUndo || mayDeny || typeof update.condition !== 'string') ? undefined : outcome;
     }
     // The old value is lost, so the reply is unknown.
     if (update.returnsPrevious) return undefined;

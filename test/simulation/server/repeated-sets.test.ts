@@ -236,3 +236,21 @@ test.serial('a retried SET IFEQ does not deny a write on which another client ha
   };
   await onHealthyCluster(4, SEED, play, { ...ROW, r: 3, w: 1 });
 });
+
+test.serial('a SET NX whose value was incremented does not reply nil when its leader fails: W = 1', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const scene = await sceneOf(stage);
+    const { key, leader, origin, other } = scene;
+    await stage.callAt(other, ['DEL', key]);
+    await stage.sleep(STEP_US);
+    stage.excuses = () => true;
+    stage.cluster.small.cluster.network.stall(leader.host, origin.host, HELD_US);
+    const written = stage.callAt(origin, ['SET', key, 100, 'NX']);
+    await stage.sleep(STEP_US);
+    t.is((await stage.callAt(other, ['INCR', key])).value, 101);
+    crash(stage, scene);
+    const { error, value } = await written;
+    t.regex(`${error ?? value}`, /^(OK|INDOUBT)/);
+  };
+  await onHealthyCluster(5, SEED, play, { ...ROW, r: 3, w: 1 });
+});

@@ -78,7 +78,18 @@ test('a retried SET does not replace what was written or deleted since its reque
   for (const object of [held('theirs'), held('mine', LATER), held(undefined), held('expired', NOW_MS - 1)])
     t.is(applyRetry(object, set(), envOf(false)), undefined);
   t.is(applyRetry(held(undefined), set({ condition: 'absent' }), envOf(false)), undefined);
-  t.false(applyRetry(held('theirs'), set({ condition: 'absent' }), envOf(false))?.applied);
+});
+
+test('a retried SET NX or XX does not deny a first attempt that another client may have used', (t) => {
+  const cases: [Buffer, Update][] = [
+    [held('mine, appended'), set({ condition: 'absent' })],
+    [held('mine, appended'), set({ condition: 'absent', returnsPrevious: true })],
+    [held(undefined), set({ condition: 'present' })],
+  ];
+  for (const [object, change] of cases) {
+    t.is(applyRetry(object, change, envOf(false)), undefined);
+    t.false(retryOnOlder(object, change, envOf(false))?.applied);
+  }
 });
 
 test('a retried SET KEEPTTL keeps the expiry', (t) => {
@@ -149,7 +160,7 @@ test('a retried conditional write with a relative TTL does not claim a later exp
 test('a retried SET NX does not deny a first attempt that a slower clock has timed', (t) => {
   const lock = set({ ttlMs: LATER - NOW_MS, expiryMs: LATER - 100, condition: 'absent' });
   t.is(applyRetry(held('mine', LATER - 110), lock, envOf(true)), undefined);
-  t.false(applyRetry(held('theirs', LATER - 110), lock, envOf(true))?.applied);
+  t.false(retryOnOlder(held('theirs', LATER - 110), lock, envOf(true))?.applied);
   t.false(retryOnOlder(held('mine', LATER - 110), lock, envOf(true))?.applied);
 });
 
