@@ -46,6 +46,13 @@ const READS = words(`ping get mget getrange strlen exists type ttl pttl expireti
   geopos geodist geosearch eval_ro evalsha_ro json.get json.type`);
 /** ioredis does not know the keys of these commands, at least in version 5. They have one, which comes first. */
 const ONE_KEY = /^(?:json\.(?!mget|mset|debug)|delex$|delifeq$)/;
+/** The index of the number of keys. ioredis lists that many, even if it runs out of memory. */
+const KEY_COUNT_AT = new Map(
+  [
+    words('lmpop zmpop msetex sdiffcard sintercard sunioncard zdiff zinter zintercard zunion'),
+    words('eval evalsha eval_ro evalsha_ro zdiffstore zinterstore zunionstore'),
+  ].flatMap((names, at) => names.map((name) => [name, at] as const)),
+);
 const KINDS_MAX = 2_000;
 const NO_KEYS: readonly (string | Buffer)[] = [];
 
@@ -143,10 +150,18 @@ export class Request {
 }
 
 function keysOf(command: Command, name: string): readonly (string | Buffer)[] {
-  if (mayHideKeys(command, name)) return NO_KEYS;
+  const { args } = command;
+  const { length } = args;
+  const countAt = KEY_COUNT_AT.get(name);
+  if ((countAt !== undefined && Number(args[countAt]) > length) || mayHideKeys(command, name)) return NO_KEYS;
   const found = command.getKeys();
-  if (found.length === 0) return command.args.length > 0 && ONE_KEY.test(name) ? [command.args[0] as string] : NO_KEYS;
-  // ioredis does not check the number of arguments, so a key can be missing.
+  // ioredis appends `undefined` for a missing key, and would throw while sending it.
+  if (args.length > length) {
+    args.length = length;
+    return NO_KEYS;
+  }
+  if (found.length === 0) return length > 0 && ONE_KEY.test(name) ? [args[0] as string] : NO_KEYS;
+  // ioredis remembers the keys, including missing ones, and a command can be sent again.
   for (const key of found) if (typeof key !== 'string' && !Buffer.isBuffer(key)) return NO_KEYS;
   return found;
 }

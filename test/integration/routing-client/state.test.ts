@@ -36,6 +36,16 @@ for (const [version, Client] of VERSIONS) {
     t.is(await client.echo('next'), 'next');
   });
 
+  test(`${version}: a command that lacks keys gets the node's error, and the later ones run`, async (t) => {
+    const client = connect(t, Client, { port });
+    await untilDirect(client, ports);
+    const commands = [['get'], ['rename', 'a'], ['eval', 'return 1', 2, 'a'], ['eval', 'return 1', Date.now()]];
+    for (const [name, ...args] of commands) {
+      await t.throwsAsync(async () => client.call(`${name}`, args), { name: 'ReplyError' });
+      t.is(await client.echo('next'), 'next');
+    }
+  });
+
   test(`${version}: a defined command recovers from NOSCRIPT on another connection`, async (t) => {
     const client = connect(t, Client, { port });
     const key = await keyAt(ports[1], `flushed${tag}-`);
