@@ -10,14 +10,18 @@ class Reply {
   state: 'open' | 'resolved' | 'rejected' | 'released' = 'open';
   value: unknown = undefined;
 
-  constructor(readonly command: Command) {
+  constructor(
+    readonly command: Command,
+    readonly queue: Queue<Reply>,
+    readonly mayOvertake: boolean,
+  ) {
     this.resolve = command.resolve;
     this.reject = command.reject;
   }
 }
 
 export class ReplyOrder {
-  readonly #replies = new Queue<Reply>();
+  #replies = new Queue<Reply>();
 
   /** `onReply` is called once for each command, after its request's `unanswered` has been reduced. */
   constructor(private readonly onReply: (request: Request, error: Error | undefined) => void) {}
@@ -26,9 +30,9 @@ export class ReplyOrder {
     return this.#replies.length === 0;
   }
 
-  /** Intercepts the outcome of the command. */
-  expect(command: Command, request: Request): void {
-    const reply = new Reply(command);
+  /** Intercepts the outcome of the command. `mayOvertake` is for a command that the application did not send. */
+  expect(command: Command, request: Request, mayOvertake = false): void {
+    const reply = new Reply(command, this.#replies, mayOvertake);
     this.#replies.push(reply);
     // V8 also allocates a function in old space if it is assigned directly to a property.
     const resolve = (value: unknown): void => {
@@ -43,11 +47,16 @@ export class ReplyOrder {
     command.reject = reject;
   }
 
+  /** Starts afresh. The commands so far still settle in their order, but without `onReply`. */
+  detach(): void {
+    this.#replies = new Queue();
+  }
+
   /** Delivers the replies that have arrived, and stops intercepting the others. */
   release(): void {
     for (const reply of this.#replies.drain()) {
       if (reply.state === 'open') reply.state = 'released';
-      else deliver(reply, reply.state, reply.value);
+      else deliverHeld(reply);
     }
   }
 
@@ -55,20 +64,25 @@ export class ReplyOrder {
     reply.state = state;
     reply.value = value;
     request.unanswered--;
-    const replies = this.#replies;
+    if (reply.mayOvertake) deliverHeld(reply);
+    const replies = reply.queue;
     for (let first = replies.first; first !== undefined && first.state !== 'open'; first = replies.first) {
       replies.shift();
-      deliver(first, first.state, first.value);
-      // The start of a transaction can be sent again, and its second reply must stop the timer of `commandTimeout`.
-      first.state = 'released';
+      deliverHeld(first);
     }
-    this.onReply(request, state === 'rejected' ? (value as Error) : undefined);
+    if (replies === this.#replies) this.onReply(request, state === 'rejected' ? (value as Error) : undefined);
   }
 }
 
 /** The error of the option `commandTimeout`, after which the command is still in flight. A script can relay its text. */
 function isTimeout({ name, message }: Error): boolean {
   return message === 'Command timed out' && name !== 'ReplyError';
+}
+
+function deliverHeld(reply: Reply): void {
+  if (reply.state !== 'released') deliver(reply, reply.state, reply.value);
+  // The start of a transaction can be sent again, and its second reply must stop the timer of `commandTimeout`.
+  reply.state = 'released';
 }
 
 function deliver({ command, resolve, reject }: Reply, state: Reply['state'], value: unknown): void {

@@ -102,7 +102,7 @@ export class Router implements Transport {
     const request = new Request(undefined);
     request.append(command);
     request.staysHome = true;
-    this.#replies.expect(command, request);
+    this.#replies.expect(command, request, true);
     this.#scheduler.submit(request);
   }
 
@@ -289,7 +289,9 @@ export class Router implements Transport {
     this.#scheduler = new Scheduler(this);
     this.#home = new Connection(this.#client, this.#home.endpoint);
     this.#pipeline = undefined;
-    this.#replies.release();
+    // ioredis never settles the commands that it does not send again.
+    if (this.#client.options.autoResendUnfulfilledCommands) this.#replies.detach();
+    else this.#replies.release();
     for (const command of waiting.flatMap(({ commands }) => commands)) {
       if (command === this.discovery.request) command.reject(new Error('closed'));
       else this.sendHome(command);

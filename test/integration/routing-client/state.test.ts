@@ -46,6 +46,27 @@ for (const [version, Client] of VERSIONS) {
     }
   });
 
+  test(`${version}: a link's reply waits for an earlier write that the home must repeat`, async (t) => {
+    const [first, second] = await Promise.all(ports.slice(0, 2).map((each) => keyAt(each, `repeat${tag}-`)));
+    const { proxies, options } = await proxiesFor(t, ports);
+    const client = connect(t, Client, options);
+    await untilDirect(client, ports);
+    proxies[0].stall();
+    const replied: string[] = [];
+    const sent = [first, second].map((key) => client.set(key, 1).then(() => replied.push(key)));
+    await waitUntil(
+      'the link has written',
+      READY_MS,
+      async () => (await sendCommand(port, 'EXISTS', second)) === 1 || 'not yet',
+    );
+    client.stream.destroy();
+    await once(client, 'close');
+    proxies[0].resume();
+    await Promise.all(sent);
+    t.deepEqual(replied, [first, second]);
+    await untilDirect(client, ports);
+  });
+
   test(`${version}: a defined command recovers from NOSCRIPT on another connection`, async (t) => {
     const client = connect(t, Client, { port });
     const key = await keyAt(ports[1], `flushed${tag}-`);
