@@ -23,8 +23,14 @@ class Reply {
 export class ReplyOrder {
   #replies = new Queue<Reply>();
 
-  /** `onReply` is called once for each command, after its request's `unanswered` has been reduced. */
-  constructor(private readonly onReply: (request: Request, error: Error | undefined) => void) {}
+  /**
+   * @param onReply is called once for each command, after its request's `unanswered` has been reduced
+   * @param isAtHome tells whether the home connection still awaits the command's reply
+   */
+  constructor(
+    private readonly onReply: (request: Request, error: Error | undefined) => void,
+    private readonly isAtHome: (command: Command) => boolean,
+  ) {}
 
   get isEmpty(): boolean {
     return this.#replies.length === 0;
@@ -36,8 +42,10 @@ export class ReplyOrder {
     this.#replies.push(reply);
     // V8 also allocates a function in old space if it is assigned directly to a property.
     const resolve = (value: unknown): void => {
-      if (reply.state === 'open') this.#settle(reply, request, 'resolved', value);
-      else if (reply.state === 'released') deliver(reply, 'resolved', value);
+      // The option `blockingTimeout` resolves a command that is still blocked.
+      const isEarly = value === null && request.isBlocking && this.isAtHome(command);
+      if (reply.state === 'released' || isEarly) deliver(reply, 'resolved', value);
+      else if (reply.state === 'open') this.#settle(reply, request, 'resolved', value);
     };
     const reject = (error: Error): void => {
       if (reply.state === 'released' || isTimeout(error)) deliver(reply, 'rejected', error);

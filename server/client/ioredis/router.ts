@@ -18,7 +18,10 @@ export class Router implements Transport {
   readonly #links: Links;
   readonly #watchdog: Watchdog;
   readonly #builder: RequestBuilder;
-  readonly #replies = new ReplyOrder((request, error) => this.#onReply(request, error));
+  readonly #replies = new ReplyOrder(
+    (request, error) => this.#onReply(request, error),
+    (command) => this.#client.commandQueue.toArray().some((item) => item.command === command),
+  );
   readonly #sentScripts = new SentScripts();
   #home: Connection;
   #scheduler = new Scheduler(this);

@@ -129,3 +129,15 @@ test('ioredis 6: all keys reply in the protocol that HELLO has chosen', async (t
   const replies = await Promise.all(KEYS.map((key) => client.call('ZRANGE', `z${key}`, 0, -1, 'WITHSCORES')));
   t.deepEqual([...new Set(replies.map((reply) => JSON.stringify(reply)))], ['[["a","1"]]']);
 });
+
+test('ioredis 6: a pop that blockingTimeout has ended does not take a later push', async (t) => {
+  const key = await keyAt(ports[1], 'abandoned');
+  const client = connect(t, VERSIONS[1][1], { port, blockingTimeout: 50 });
+  await untilDirect(client, ports);
+  t.is(await client.blpop(key, 0), null);
+  const pushed = client.rpush(key, 'later');
+  await Promise.race([pushed, pause(500)]);
+  await sendCommand(port, 'RPUSH', key, 'other');
+  await pushed;
+  t.deepEqual(await client.lrange(key, 0, -1), ['later']);
+});
