@@ -13,6 +13,8 @@ export class Discovery {
   known: Routes | undefined;
   /** Defined while commands may be sent to other nodes. */
   valid: Routes | undefined;
+  /** When the last routes arrived. */
+  knownSinceMs = 0;
   /** False if the server is known to have no routes for this connection. */
   isOffered = true;
   /** The request in flight. */
@@ -80,6 +82,7 @@ export class Discovery {
     // Links log in with the options, which an `AUTH` command does not change.
     const isSameUser = user === (this.home.options.username || 'default');
     this.known = routes;
+    this.knownSinceMs = performance.now();
     this.valid = isCurrent && maySpread && isSameUser && nodes.length > 1 ? routes : undefined;
     this.onRoutes(routes);
   }

@@ -9,6 +9,10 @@ export const REFRESH_COMMANDS = 16;
 export const REFRESH_MS = 1_000;
 /** Replaces `REFRESH_MS` while the routes are known to be out of date. */
 export const URGENT_REFRESH_MS = 50;
+/** Older routes are not used, because they may name a node that has lost contact with the others. */
+export const ROUTES_AGE_MS_MAX = 5_000;
+/** A link whose node cannot reach enough replicas is not used for this long, in which the home finds a new leader. */
+export const AVOID_MS = 5_000;
 /** After a user was denied the routes, no client of this process asks for it again for this long. */
 export const DENIAL_MS = 600_000;
 export const DENIALS_MAX = 1_000;

@@ -20,6 +20,7 @@ export class Connection extends Lane {
   protocol = 0;
   isUsed = false;
   hasWritten = false;
+  avoidedUntilMs = 0;
   /** Copies of `WAIT` in flight. */
   waits = 0;
   /** For the watchdog. Every reply resets it. */

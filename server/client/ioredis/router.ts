@@ -1,7 +1,7 @@
 /** HOT PATH. Spreads the commands of one client over its home connection and its links. See `README.md`. */
 import type { Command, Redis } from 'ioredis';
 import { Discovery } from './discovery.js';
-import { SILENT_TICKS } from './limits.js';
+import { AVOID_MS, ROUTES_AGE_MS_MAX, SILENT_TICKS } from './limits.js';
 import { Connection, type Endpoint, Links } from './links.js';
 import { abortRequests, type Loss, markPartlyAnswered, rejectUnrepeatable } from './lost-requests.js';
 import { ReplyOrder } from './reply-order.js';
@@ -11,6 +11,8 @@ import { Scheduler, type Transport } from './scheduler.js';
 import { SentScripts } from './sent-scripts.js';
 import { spreadWait } from './spread-wait.js';
 import { Watchdog } from './watchdog.js';
+
+const UNAVAILABLE = /^(?:NOREPLICAS|CLUSTERDOWN|INDOUBT) /;
 
 export class Router implements Transport {
   readonly discovery: Discovery;
@@ -116,7 +118,9 @@ export class Router implements Transport {
     const routes = this.discovery.valid?.reply;
     if (routes === undefined || staysHome || leader === undefined || leader.id === routes.id) return this.#home;
     const link = this.#links.to(leader, routes);
-    return link === undefined || link.silentTicks > SILENT_TICKS ? this.#home : link;
+    if (link === undefined || link.silentTicks > SILENT_TICKS) return this.#home;
+    const nowMs = performance.now();
+    return nowMs < link.avoidedUntilMs || nowMs - this.discovery.knownSinceMs > ROUTES_AGE_MS_MAX ? this.#home : link;
   }
 
   mayUse({ staysHome }: Request, lane: Connection): boolean {
@@ -159,7 +163,10 @@ export class Router implements Transport {
   #onReply(request: Request, error: Error | undefined): void {
     if (error !== undefined && this.#hasUsedLinks) this.#sentScripts.onError(error);
     const lane = request.lane as Connection | undefined;
-    if (lane !== undefined) lane.silentTicks = 0;
+    if (lane !== undefined) {
+      lane.silentTicks = 0;
+      if (error !== undefined && UNAVAILABLE.test(error.message)) lane.avoidedUntilMs = performance.now() + AVOID_MS;
+    }
     if (request.pipeline !== undefined && lane === this.#home) this.#answeredPipelines.add(request.pipeline);
     if (request.unanswered > 0) return;
     this.#scheduler.finish(request);
