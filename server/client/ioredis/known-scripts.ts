@@ -5,7 +5,7 @@ import type { RoutesReply, ScriptTraits } from './routes.js';
 
 export class KnownScripts {
   /** By source or SHA-1, as the commands name them. Undefined for a script that was seen, but is not yet known. */
-  readonly #traits = new Map<string, ScriptTraits | undefined>();
+  readonly #traits = new Map<string, (ScriptTraits & { readonly sha: string }) | undefined>();
   /** The SHA-1 of each script to ask about. */
   readonly #wanted = new Map<string, string>();
 
@@ -15,6 +15,8 @@ export class KnownScripts {
 
   traitsOf(script: string, isSource: boolean): ScriptTraits | undefined {
     const traits = this.#traits.get(script);
+    // An `EVAL` also loads its script, so a later `EVALSHA` on any key must follow it.
+    if (isSource && traits !== undefined && this.#traits.has(traits.sha)) return undefined;
     if (traits !== undefined || this.#wanted.has(script)) return traits;
     // A script that is used only once is not worth a request.
     if (!this.#traits.has(script)) {
@@ -32,7 +34,8 @@ export class KnownScripts {
     const learn = (scripts: RoutesReply['scripts']): void => {
       for (const [script, sha] of asked) {
         this.#wanted.delete(script);
-        this.#traits.set(script, Object.hasOwn(scripts, sha) ? scripts[sha] : undefined);
+        const traits = Object.hasOwn(scripts, sha) ? scripts[sha] : undefined;
+        this.#traits.set(script, traits && { ...traits, sha });
       }
     };
     return [asked.map(([, sha]) => sha), learn];
