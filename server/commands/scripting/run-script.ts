@@ -88,9 +88,11 @@ export function runScript(call: Call, count: number, { script, flags, isReadonly
     if (isLarge) transactLarge(call, { wanted, run, done, mayRunUnlocked: false });
     else job.keys.transact(wanted, run, done, mayNeedMore, forwarded);
   };
+  // Undeclared keys are tracked as the script finds them, by the connection's latest reply and `CLIENT CACHING` flag.
+  const tracksLater = mayNeedMore && connection.tracker !== undefined;
   if (job.isNested) start();
   // A subscriber gets the reply before the messages that it publishes.
-  else if (isLarge || connection.subscriptions !== undefined) requests.runExclusive(slot, start);
+  else if (isLarge || tracksLater || connection.subscriptions !== undefined) requests.runExclusive(slot, start);
   else if (mayNeedMore) requests.runAsScript(slot, start);
   else start();
 }
