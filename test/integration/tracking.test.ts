@@ -6,6 +6,7 @@ import { BasicClientSideCache, createClient } from 'redis';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
+import { TestCluster } from './processes.js';
 import { cluster } from './shared-cluster.js';
 
 const TIMEOUT_MS = 60_000;
@@ -137,5 +138,24 @@ test('keys stay tracked after a node failure triggers a full invalidation', asyn
   await waitUntil('the full invalidation arrives', TIMEOUT_MS, async () => received.includes('') || 'not yet');
   await writer.set('key', 'value');
   await waitUntil('the key is invalidated', TIMEOUT_MS, async () => received.includes('key') || 'not yet');
+  t.pass();
+});
+
+test('a key that expires during a script is invalidated, although the script reads it only then', async (t) => {
+  const script = "redis.call('SETNX', ARGV[1], 'new') for i = 1, 2e7 do end return redis.call('GET', ARGV[1])";
+  // In a cluster, the script would rerun after it has fetched the key.
+  const single = await TestCluster.start({ nodeCount: 1 });
+  t.teardown(() => single.close());
+  const { client, cache } = await connectCaching(t, single.node(0).port);
+  const invalidated = new Set<string>();
+  cache.on('invalidate', (key) => invalidated.add(`${key}`));
+  for (let round = 0, reads = 0; reads < 3; round++) {
+    const key = `expiring${round}`;
+    await client.set(key, 'old', { PX: 50 });
+    // A slow machine may start the script too late.
+    if ((await client.eval(script, { arguments: [key] })) !== 'old') continue;
+    await waitUntil('the key is invalidated', TIMEOUT_MS, async () => invalidated.has(key) || key);
+    reads++;
+  }
   t.pass();
 });

@@ -89,8 +89,8 @@ export class ScriptCalls extends Caller implements ScriptHost {
     slot.resp = out.resp = resp;
     out.isOverfull = false;
     slot.isComplete = false;
-    // Track keys for client-side caching before they are read, since the script may not have declared them.
-    if (connection.tracker !== undefined) server.tracking.trackReads(connection, connection.tracker, args);
+    // Track undeclared keys from their first use, even by a write: a later read still sees a value that expires meanwhile.
+    if (connection.tracker !== undefined) server.tracking.trackKeys(connection, connection.tracker, args, command);
     if (args[1] !== undefined) this.rights.uses?.(args[1]);
     const observed = server.events.isOn && !traits.listsKeys ? server.events.observe(job, command) : job;
     const call = { server, connection, caller: this, job: observed, args, slot };

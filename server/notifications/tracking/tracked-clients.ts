@@ -186,9 +186,13 @@ export class TrackedClients implements WriteListener {
   /** Registers the keys that a request is about to read. Ignores all but read-only commands and scripts. */
   trackReads(client: ClientConnection, tracker: Tracker, args: readonly Buffer[], known?: Command): void {
     const command = known ?? this.#parts.commands.resolve(args);
-    if (command === undefined || !tracker.tracksReads) return;
-    const { row, fullName } = command;
-    if (!row.flags.includes('readonly') && !SCRIPTS.includes(fullName)) return;
+    if (command?.row.flags.includes('readonly') || (command !== undefined && SCRIPTS.includes(command.fullName)))
+      this.trackKeys(client, tracker, args, command);
+  }
+
+  /** Like `trackReads`, for any command. */
+  trackKeys(client: ClientConnection, tracker: Tracker, args: readonly Buffer[], command: Command): void {
+    if (!tracker.tracksReads) return;
     const names = keyNames(command, args);
     const slot = client.replies.last;
     if (names.length === 0 || slot === undefined) return;
