@@ -31,7 +31,9 @@ export const DELETE: UpdateKind<DeleteUpdate> = {
     const { context } = update;
     if (context === undefined && wasWrittenSince(state, sinceCounter)) return undefined;
     const outcome = applyDelete(state, update, env);
-    if (outcome.applied || !wasDeletedSince(state, sinceCounter)) return outcome;
+    if (outcome.applied || !state.siblings.some(({ dot }) => dot.counter > sinceCounter)) return outcome;
+    // A new value may have replaced the tombstone of the first attempt.
+    if (!wasDeletedSince(state, sinceCounter)) return undefined;
     // The tombstone may be another client's, and only one of the two has removed the key.
     return context === undefined ? undefined : changed(undefined, [TOMBSTONE], context);
   },

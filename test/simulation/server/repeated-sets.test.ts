@@ -3,7 +3,7 @@ import test from 'ava';
 import { SEED } from '../../run-mode.js';
 import type { Machine } from '../machine.js';
 import { ROW } from '../small-cluster.js';
-import type { Command } from './client.js';
+import { type Command, itemsOf } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { holdJob } from './held-job.js';
 import type { Stage } from './stage.js';
@@ -251,6 +251,24 @@ test.serial('a SET NX whose value was incremented does not reply nil when its le
     crash(stage, scene);
     const { error, value } = await written;
     t.regex(`${error ?? value}`, /^(OK|INDOUBT)/);
+  };
+  await onHealthyCluster(5, SEED, play, { ...ROW, r: 3, w: 1 });
+});
+
+test.serial('an unlock with a token does not reply 0 if the lock was taken again and its leader fails', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const scene = await sceneOf(stage);
+    const { key, leader, origin, other } = scene;
+    const [token] = itemsOf((await stage.callAt(origin, ['GET', key, 'CONTEXT'])).value);
+    stage.excuses = () => true;
+    stage.cluster.small.cluster.network.stall(leader.host, origin.host, HELD_US);
+    const unlocked = stage.callAt(origin, ['DELEX', key, 'CONTEXT', `${token}`]);
+    await stage.sleep(STEP_US);
+    t.is((await stage.callAt(other, ['SET', key, 'theirs', 'NX'])).value, 'OK');
+    crash(stage, scene);
+    const { error, value } = await unlocked;
+    t.regex(`${error ?? value}`, /^(1$|INDOUBT)/);
+    t.is(await valueAfterReturn(stage, scene), 'theirs');
   };
   await onHealthyCluster(5, SEED, play, { ...ROW, r: 3, w: 1 });
 });
