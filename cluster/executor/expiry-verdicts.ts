@@ -4,12 +4,14 @@
  * saw the deadline as passed, or leaves the deadline in place.
  */
 
+import { hiddenBy } from '../collections/element-rows.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { isLinearizable } from '../quorum/linearizable.js';
 import type { Address } from '../ring/address.js';
 import { hasKind } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
+import { covers, type VersionVector } from '../versioning/object.js';
 import type { Features } from '../wire/versions.js';
 import type { LockTable } from './lock-table.js';
 import type { StrictKeys } from './strict-keys.js';
@@ -28,13 +30,20 @@ interface LockedExpiries {
   /** The holder has seen the deadlines up to this time as passed. */
   passedMs: number;
   undecided: Expiry[];
-  /** Whether the key was a large collection when the holder reported that time. */
-  wasLarge: boolean;
+  /** The header's `hidden` clock, if the key was a large collection when the holder reported that time. */
+  hidden: VersionVector | undefined;
+}
+
+/** The end of a large collection. Its fields with deadlines after `passedMs` never expire. */
+export interface CollectionEnd {
+  readonly passedMs: number;
+  /** Covers its rows, once another large collection has taken its place. */
+  hidden: VersionVector | undefined;
 }
 
 export class ExpiryVerdicts {
-  /** Called when a job has deleted or replaced a large collection. Its fields with later deadlines never expire. */
-  onRemoved: (address: Address, passedMs: number) => void = () => undefined;
+  /** Called when a job has deleted or replaced a large collection. */
+  onRemoved: (address: Address, removal: CollectionEnd) => void = () => undefined;
   /** Keyed by address name. An entry lasts as long as the key's current lock. */
   readonly #locked = new Map<string, LockedExpiries>();
 
@@ -77,7 +86,7 @@ export class ExpiryVerdicts {
   notePassed(address: Address, passedMs: number): void {
     const locked = this.#ofLock(address);
     if (locked === undefined || passedMs <= locked.passedMs) return;
-    locked.wasLarge ||= this.#isLarge(address);
+    locked.hidden ??= this.#hiddenOf(address);
     const { undecided } = locked;
     locked.passedMs = passedMs;
     locked.undecided = undecided.filter(({ expiryMs }) => expiryMs > passedMs);
@@ -88,19 +97,26 @@ export class ExpiryVerdicts {
     const { name } = address;
     const known = this.#locked.get(name);
     if (known !== undefined || !this.table.isLocked(name) || !this.covers(address)) return known;
-    const locked: LockedExpiries = { passedMs: 0, undecided: [], wasLarge: false };
+    const locked: LockedExpiries = { passedMs: 0, undecided: [], hidden: undefined };
     this.#locked.set(name, locked);
     this.table.beforeUnlock(name, () => {
       // Reading the replica can make it notice a further expiry, so the loop comes last.
-      if (locked.wasLarge && !this.#isLarge(address)) this.onRemoved(address, locked.passedMs);
+      if (locked.hidden !== undefined) this.#reportRemoval(address, locked.hidden, locked.passedMs);
       for (const expiry of locked.undecided) if (expiry.isStored()) expiry.announce();
       this.#locked.delete(name);
     });
     return locked;
   }
 
-  #isLarge(address: Address): boolean {
-    const object = this.quorum.replica.peek(address);
-    return object !== undefined && object !== null && hasKind(object, LARGE);
+  #reportRemoval(address: Address, hiddenBefore: VersionVector, passedMs: number): void {
+    const hidden = this.#hiddenOf(address);
+    if (hidden === undefined || !covers(hiddenBefore, hidden)) this.onRemoved(address, { passedMs, hidden });
+  }
+
+  /** Returns undefined unless the key is a large collection. */
+  #hiddenOf(address: Address): VersionVector | undefined {
+    const { replica, world } = this.quorum;
+    const object = replica.peek(address);
+    return object && hasKind(object, LARGE) ? hiddenBy(object, world.clock.nowMs()) : undefined;
   }
 }

@@ -33,8 +33,8 @@ export function reportPassedDeadlines(
     if (replaced.has(object ?? slot)) continue;
     replaced.add(object ?? slot);
     // The write of a hash may replace rows, also of an earlier hash. Their deadlines are not in the object.
-    const opened = live ?? slot.manyRows;
-    const isHash = areWanted && (opened ? opened.type.name === 'hash' : object !== null && hasKind(object, LARGE));
+    const mayBeLargeHash = areWanted && object !== null && hasKind(object, LARGE) && mayBeHash(slot);
+    const isHash = mayBeLargeHash || (areWanted && (live ?? slot.manyRows)?.type.name === 'hash');
     // A large hash keeps the fields that were live when the batch opened it.
     const keptMs = slot.manyRows?.expiries.firstMs ?? Number.POSITIVE_INFINITY;
     const passedMs = isHash ? Math.min(nowMs, keptMs - 1) : object === null ? 0 : lastDeadlineMs(object, nowMs);
@@ -44,4 +44,9 @@ export function reportPassedDeadlines(
     if (remoteLeader === undefined) verdicts.notePassed(address, passedMs);
     else if (verdicts.covers(address)) remote?.reportPassed(remoteLeader, address, passedMs);
   }
+}
+
+/** The type of a large collection is not decoded unless a job has opened it. */
+function mayBeHash({ manyRows }: Slot): boolean {
+  return manyRows === undefined || manyRows.header.type === 'hash';
 }

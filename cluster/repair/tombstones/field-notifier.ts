@@ -8,7 +8,8 @@
  */
 
 import { ElementExpiries } from '../../collections/element-expiries.js';
-import type { ExpiryVerdicts } from '../../executor/expiry-verdicts.js';
+import { hiddenBy } from '../../collections/element-rows.js';
+import type { CollectionEnd, ExpiryVerdicts } from '../../executor/expiry-verdicts.js';
 import type { Timer } from '../../ports/timers.js';
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import { isLeader } from '../../quorum/key-placement.js';
@@ -20,6 +21,8 @@ import { strippedDeadlineMs } from '../../versioning/deadlines.js';
 import { hasKind, newestDot, siblingCount, siblingsOffset, storedValue } from '../../versioning/encoded.js';
 import { foldedObject, visibleSibling } from '../../versioning/folded.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
+import type { Dot } from '../../versioning/object.js';
+import { isObsolete } from '../../versioning/staged-rows.js';
 import { FIELD_POLL_MS, RECENT_FIELDS_MAX, WATCHED_FIELDS_MAX, WRITE_TIME_TOLERANCE_MS } from './limits.js';
 import { RecentExpiries } from './recent-expiries.js';
 
@@ -56,11 +59,11 @@ export class FieldNotifier {
   #checks = new ElementExpiries();
   #expired = new Map<string, Expired>();
   /** The expired rows of large hashes. They are reported during a write, when the replica must not be read. */
-  readonly #rows: { readonly row: Address; readonly expiryMs: number }[] = [];
+  readonly #rows: { readonly row: Address; readonly expiryMs: number; readonly dot: Dot }[] = [];
   /** By address name, the due fields that await the end of a lock, unless a write has replaced their deadlines. */
   readonly #undecided = new Map<string, Set<Deadline>>();
-  /** By address name, the time of the job that removed a large hash, oldest first. Its rows are swept later. */
-  readonly #removedMs = new Map<string, number>();
+  /** By address name, the last removal of a large hash, oldest first. Its rows are swept later. */
+  readonly #removals = new Map<string, CollectionEnd>();
   #recent = new RecentExpiries(0);
   #watchedCount = 0;
   /** The hashes that were forgotten since `#checks` was built. It keeps their names until their deadlines. */
@@ -70,9 +73,9 @@ export class FieldNotifier {
     private readonly node: QuorumDependencies,
     private readonly verdicts: ExpiryVerdicts,
   ) {
-    verdicts.onRemoved = ({ name }, passedMs) => {
-      const [oldest] = this.#removedMs.set(name, passedMs).keys();
-      if (this.#removedMs.size > RECENT_FIELDS_MAX) this.#removedMs.delete(oldest);
+    verdicts.onRemoved = ({ name }, removal) => {
+      const [oldest] = this.#removals.set(name, removal).keys();
+      if (this.#removals.size > RECENT_FIELDS_MAX) this.#removals.delete(oldest);
     };
   }
 
@@ -87,23 +90,24 @@ export class FieldNotifier {
     this.#timer = listener && world.timers.every(FIELD_POLL_MS, () => this.#announce());
     if (listener !== undefined) return;
     this.#hashes.clear();
-    this.#removedMs.clear();
+    this.#removals.clear();
     this.#expired.clear();
     this.#rows.length = 0;
     this.#checks = new ElementExpiries();
     this.#watchedCount = 0;
   }
 
-  readonly #rowExpired = (row: Address, expiryMs: number): void => {
+  readonly #rowExpired = (row: Address, expiryMs: number, dot: Dot): void => {
     this.verdicts.decide(row.owner, {
       expiryMs,
       isStored: () => false,
-      announce: () => this.#rows.push({ row, expiryMs }),
+      announce: () => this.#rows.push({ row, expiryMs, dot }),
     });
   };
 
   readonly #watch = (entry: Entry, record: Buffer): void => {
-    if (this.#removedMs.size > 0 && hasKind(record, LARGE)) this.#removedMs.delete(entry.address.name);
+    const removal = this.#removals.size > 0 && hasKind(record, LARGE) && this.#removals.get(entry.address.name);
+    if (removal) removal.hidden ??= hiddenBy(record, this.node.world.clock.nowMs());
     const isCollection = hasKind(record, COLLECTION);
     if ((!isCollection && this.#hashes.size === 0) || isElement(entry)) return;
     const { address } = entry;
@@ -136,10 +140,10 @@ export class FieldNotifier {
       if (hash.deadlines.length === 0) this.#forget(hash);
       else this.#checks.add([{ name, expiryMs: hash.deadlines[0].expiryMs }]);
     }
-    for (const { row, expiryMs } of this.#rows.splice(0)) {
+    for (const { row, expiryMs, dot } of this.#rows.splice(0)) {
       const [{ owner }, name] = [row, elementName(row)];
       // A field that expires while its hash becomes large is noticed in both forms.
-      if (this.#recent.has(owner.name, name, expiryMs) || this.#endedBefore(owner, expiryMs, nowMs)) continue;
+      if (this.#recent.has(owner.name, name, expiryMs) || this.#endedBefore(owner, dot, expiryMs, nowMs)) continue;
       this.#expiredOf(owner).fields.push(name);
     }
     this.#recent.trim(nowMs);
@@ -151,15 +155,16 @@ export class FieldNotifier {
     }
   }
 
-  /** Whether a large hash expired, or was deleted or replaced, before this time. Its rows are swept later. */
-  #endedBefore(owner: Address, expiryMs: number, nowMs: number): boolean {
+  /** Whether the large hash that had this row expired, or was deleted or replaced, before this time. */
+  #endedBefore(owner: Address, dot: Dot, expiryMs: number, nowMs: number): boolean {
     const { hybridClock, replica } = this.node;
     const header = replica.peek(owner);
     if (!header) return false;
     const keyExpiryMs = siblingExpiryMs(header, siblingsOffset(header));
     if (keyExpiryMs !== 0 && keyExpiryMs <= expiryMs) return true;
-    const removedMs = this.#removedMs.get(owner.name);
-    if (removedMs !== undefined) return removedMs < expiryMs;
+    const removal = this.#removals.get(owner.name);
+    if (removal !== undefined && (removal.hidden === undefined || isObsolete(removal.hidden, dot)))
+      return removal.passedMs < expiryMs;
     const writtenMs = nowMs - hybridClock.ageMs(newestDot(header).counter);
     return !hasKind(header, LARGE) && writtenMs + WRITE_TIME_TOLERANCE_MS < expiryMs;
   }

@@ -1,6 +1,7 @@
 import { type Address, isElement, type KeyCursor } from '../../ring/address.js';
 import { siblingExpiryMs } from '../../versioning/codec.js';
-import { siblingsOffset } from '../../versioning/encoded.js';
+import { dotAt, newestLiveSibling, siblingsOffset } from '../../versioning/encoded.js';
+import type { Dot } from '../../versioning/object.js';
 import type { Entry } from '../cache/entry.js';
 import { EXPIRING, isLiveRecord, recordExpiryMs } from '../cache/record.js';
 import { EXPIRY_SAMPLE_STEPS, LATE_EXPIRY_MS } from './limits.js';
@@ -19,8 +20,8 @@ export class ExpiryStats {
   expiredBySweep = 0;
   /** Called for each expired key, during the write that replaces or removes it. */
   onExpired: ((address: Address, expiryMs: number) => void) | undefined = undefined;
-  /** The same for each expired field of a large hash. */
-  onFieldExpired: ((address: Address, expiryMs: number) => void) | undefined = undefined;
+  /** The same for each expired field of a large hash, with the dot of its row. */
+  onFieldExpired: ((address: Address, expiryMs: number, dot: Dot) => void) | undefined = undefined;
   /** Returns the counter from which the row's expired data is kept (see `Settling.renewable`). */
   renewable: (row: KeyCursor) => number = () => 0;
   readonly #averagesMs = new Map<number, number>();
@@ -39,8 +40,11 @@ export class ExpiryStats {
     const expiryMs = recordExpiryMs(record);
     // A merge can replace the record by one with the same expired value. That does not count.
     if (expiryMs > this.nowMs() || (next !== undefined && recordExpiryMs(next) === expiryMs)) return;
-    if (!isField) this.expired++;
-    (isField ? this.onFieldExpired : this.onExpired)?.(key.address, expiryMs);
+    if (isField) this.onFieldExpired?.(key.address, expiryMs, dotAt(record, newestLiveSibling(record, 0)));
+    else {
+      this.expired++;
+      this.onExpired?.(key.address, expiryMs);
+    }
   }
 
   /** Called when `object` expired before it could be stored, so that its tombstone replaces `record`. */

@@ -92,6 +92,42 @@ for (const [name, setUp, command, isLate, expected] of CASES) {
   });
 }
 
+const largeHash = (key: string): Command => ['HSET', key, ...Array.from({ length: 1_400 }, (_, at) => `new${at}`)];
+const REPLACEMENTS: Readonly<Record<string, readonly Command[]>> = {
+  RENAME: [['RENAME', 'other', 'k']],
+  COPY: [['COPY', 'other', 'k', 'REPLACE']],
+  'a transaction': [['MULTI'], ['DEL', 'k'], largeHash('k'), ['EXEC']],
+  'two commands': [['DEL', 'k'], largeHash('k')],
+};
+
+for (const [name, commands] of Object.entries(REPLACEMENTS)) {
+  test.serial(`a field of a large hash does not expire once ${name} put another in its place`, async (t) => {
+    await onHealthyCluster(3, SEED, async (stage) => {
+      const events = await listen(stage);
+      for (const machine of stage.origins) {
+        const client = await stage.connect([machine]);
+        // The shorter TTLs end before the old rows are swept.
+        for (const ttlMs of [40, 80, 160, 1_000]) {
+          await client.pipeline([['DEL', 'k', 'other'], hashOf(700)[0], largeHash('other')]);
+          await stage.sleep(2_000 * MS);
+          await client.call('HPEXPIRE', 'k', ttlMs, 'FIELDS', 1, 'f');
+          await client.pipeline(commands);
+          await stage.sleep(3_000 * MS);
+          t.deepEqual(events.splice(0), [], `${ttlMs} ms`);
+        }
+        await client.call('HPEXPIRE', 'k', 50, 'FIELDS', 1, 'new0');
+        await stage.sleep(3_000 * MS);
+        t.deepEqual(events.splice(0), ['hexpired'], 'a field of the new hash');
+        await client.pipeline([largeHash('other'), ['HSETEX', 'k', 'PX', 2, 'FIELDS', 1, 'f', 'v']]);
+        await stage.sleep(5 * MS);
+        await client.pipeline(commands);
+        await stage.sleep(3_000 * MS);
+        t.deepEqual(events.splice(0), ['hexpired'], 'a field that has expired before');
+      }
+    });
+  });
+}
+
 test.serial('a job that overwrites a key before any replica has noticed its expiry leads to one event', async (t) => {
   await onHealthyCluster(3, SEED, async (stage) => {
     const events = await listen(stage);
