@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../ports/transport.js';
+import { DirectWrites } from './direct-writes.js';
 import { TimedLookup } from './node-lookup.js';
 import { connectShared, readingShared } from './shared-reads.js';
 
@@ -21,6 +22,7 @@ export class SocketLink implements Link {
   /** Writes that wait for the socket to drain. */
   readonly #waiting: Buffer[] = [];
   #waitingBytes = 0;
+  readonly #direct: DirectWrites;
 
   constructor(
     private readonly socket: net.Socket,
@@ -28,6 +30,7 @@ export class SocketLink implements Link {
     private readonly lookup?: TimedLookup,
     private readonly formatError = errorText,
   ) {
+    this.#direct = new DirectWrites(socket);
     socket.on('drain', () => this.#writeWaiting());
   }
 
@@ -57,7 +60,9 @@ export class SocketLink implements Link {
       this.#waitingBytes += bytes.length;
       return false;
     }
-    socket.write(bytes);
+    const sent = this.#direct.write(bytes);
+    if (sent === bytes.length) return true;
+    socket.write(bytes.subarray(sent));
     // Node writes at once. If nothing is queued, the kernel has copied everything.
     return socket.writableLength === 0;
   }

@@ -2,6 +2,7 @@
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
+import { DirectWrites } from '../../../cluster/wire/direct-writes.js';
 import type { ClientScheduler } from './client-scheduler.js';
 
 /** Writes to a socket one chunk at a time, because a socket reports progress only when an entire write completes. */
@@ -11,6 +12,7 @@ export class SocketWriter {
   #unsent = 0;
   #writesPending = 0;
   #discards = false;
+  readonly #direct: DirectWrites;
   readonly #written = (error?: Error | null): void => this.#writeDone(error);
 
   /**
@@ -20,7 +22,9 @@ export class SocketWriter {
     private readonly socket: Duplex,
     private readonly clock: Clock,
     private readonly onSent: () => void,
-  ) {}
+  ) {
+    this.#direct = new DirectWrites(socket);
+  }
 
   /** Size of the chunk still being written. The next chunk may be written only when this is 0. */
   get unsentBytes(): number {
@@ -38,10 +42,12 @@ export class SocketWriter {
    */
   write(bytes: Buffer): boolean {
     if (this.#discards) return true;
+    const sent = this.#direct.write(bytes);
+    if (sent === bytes.length) return true;
     // A destroyed socket silently drops writes. Count the bytes as unsent, so that no more replies are produced.
     if (!this.socket.destroyed) {
       this.#writesPending++;
-      this.socket.write(bytes, this.#written);
+      this.socket.write(sent === 0 ? bytes : bytes.subarray(sent), this.#written);
       if (this.socket.writableLength === 0) return true;
     }
     this.#unsent = bytes.length;
