@@ -12,6 +12,15 @@ const POOL_BYTES = 8 * 1024;
 let pool = new ArrayBuffer(0);
 let poolUsed = POOL_BYTES;
 
+type BufferClass = new (memory: ArrayBufferLike, offset: number, length: number) => Buffer<ArrayBuffer>;
+/** The class that `subarray` uses. `Buffer.from` calls into C++ to check the type of its argument. */
+const BufferView: BufferClass = Reflect.get(Buffer, Symbol.species);
+
+/** Like `Buffer.from(memory, offset, length)`. */
+export function viewOf(memory: ArrayBufferLike, offset: number, length: number): Buffer<ArrayBuffer> {
+  return new BufferView(memory, offset, length);
+}
+
 /** Like `Buffer.allocUnsafe`, but without alignment. */
 export function allocBytes(length: number): Buffer {
   if (poolUsed + length >= POOL_BYTES) {
@@ -20,7 +29,7 @@ export function allocBytes(length: number): Buffer {
     poolUsed = 0;
   }
   poolUsed += length;
-  return Buffer.from(pool, poolUsed - length, length);
+  return viewOf(pool, poolUsed - length, length);
 }
 
 /** Copies `from[start .. end)` to `to`, which must be long enough. Returns the offset after the copy. */
@@ -40,7 +49,7 @@ export function copyOf(from: Uint8Array, start = 0, end = from.length): Buffer {
 
 /** Like `from.subarray(start, end)`. The range must lie within `from`. */
 export function partOf(from: Uint8Array, start: number, end: number): Buffer {
-  return Buffer.from(from.buffer, from.byteOffset + start, end - start);
+  return viewOf(from.buffer, from.byteOffset + start, end - start);
 }
 
 /** Whether `bytes` equals `from[start .. end)`. */

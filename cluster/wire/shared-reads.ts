@@ -5,6 +5,7 @@
  * ready sockets have been read (`ports/node-timers.ts`).
  */
 import net from 'node:net';
+import { viewOf } from '../bytes/short-bytes.js';
 import { afterReads } from '../ports/node-timers.js';
 
 /** Matches libuv's read size. */
@@ -45,7 +46,7 @@ function deliverReads(): void {
   if (isDelivering || count === 0) return;
   isDelivering = true;
   for (let i = 0, start = READ_BYTES; i < count; start = ends[i++]) {
-    receivers[i]?.(Buffer.from(gatheredMemory, start, ends[i] - start));
+    receivers[i]?.(viewOf(gatheredMemory, start, ends[i] - start));
     receivers[i] = undefined;
   }
   count = 0;

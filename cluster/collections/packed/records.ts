@@ -7,7 +7,7 @@
  * ```
  */
 import { type FieldReader, FieldWriter, MalformedFields, readEach } from '../../bytes/byte-fields.js';
-import { copyBytes, textOf, writeText } from '../../bytes/short-bytes.js';
+import { copyBytes, textOf, viewOf, writeText } from '../../bytes/short-bytes.js';
 import type { ActorId } from '../../versioning/actor.js';
 import type { Element } from '../../versioning/collection.js';
 import { decodeSums, encodeSums } from '../../versioning/format-10/sums.js';
@@ -247,7 +247,7 @@ export class Records {
   #view({ bytes, memory }: Slab): Buffer {
     const length = this.#length(bytes);
     this.#at += length;
-    return length === 0 ? EMPTY : Buffer.from(memory, this.#at - length, length);
+    return length === 0 ? EMPTY : viewOf(memory, this.#at - length, length);
   }
 
   #double({ view }: Slab): number {

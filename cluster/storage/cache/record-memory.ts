@@ -8,6 +8,7 @@
  *   chunk   | entry i32 | bytes u32 | bytes |
  * ```
  */
+import { viewOf } from '../../bytes/short-bytes.js';
 import { readU32, readWord, writeU32 } from '../../bytes/words.js';
 import { SLAB_BYTES, SLAB_LIVE_SHARE_MIN, SLABS_COMPACTED_MAX } from './limits.js';
 
@@ -75,7 +76,7 @@ export class RecordMemory {
     this.#lastViewSlab = held;
     this.#lastViewAt = at;
     // `subarray` would ask the engine for the underlying memory each time.
-    this.#lastView = Buffer.from(this.#memory[slab], at, bytes);
+    this.#lastView = viewOf(this.#memory[slab], at, bytes);
     return this.#lastView;
   }
 

@@ -153,22 +153,24 @@ export class ClientListener {
 
   #acceptPlain(accepted: net.Socket, path?: string): void {
     const socket = readingShared(accepted, true, (from, bytes) => {
-      // A socket that could not be replaced has emitted the event itself.
-      if (from !== accepted) from.emit('data', bytes);
+      // A socket that could not be replaced has emitted a 'data' event.
+      if (from !== accepted) connection?.requests.received(bytes);
     });
-    this.#accept(socket, path);
+    const connection = this.#accept(socket, path);
     socket.resume();
   }
 
   /** `path` is set for a connection on a Unix socket. */
-  #accept(socket: net.Socket, path?: string): void {
+  #accept(socket: net.Socket, path?: string): ClientConnection | undefined {
     const rejection = this.clients.isFull ? FULL : this.#rejectionFor(socket, path);
     if (rejection !== undefined) {
       this.#refuse(socket, rejection);
-      return;
+      return undefined;
     }
     if (!(socket instanceof TLSSocket)) this.#keepAlive(socket);
-    this.clients.add(new ClientConnection(this.ids.next(), socket, this.#context, path));
+    const connection = new ClientConnection(this.ids.next(), socket, this.#context, path);
+    this.clients.add(connection);
+    return connection;
   }
 
   /** Returns the error reply if the client's address is not allowed. Unix socket clients are always allowed. */

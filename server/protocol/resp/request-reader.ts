@@ -1,5 +1,6 @@
 /** HOT PATH. */
 import RedisParser from 'redis-parser';
+import { viewOf } from '../../../cluster/bytes/short-bytes.js';
 import { splitInline } from './inline-command.js';
 import type { RequestLimits } from './limits.js';
 import { FEW_ARGUMENTS, PARSED_AHEAD_BYTES, RUN_REQUESTS_MAX } from './limits.js';
@@ -62,6 +63,7 @@ export class RequestReader {
   #stopped = false;
   /** Requests that the parser has yet to return from its current input. */
   #leftInRun = 0;
+  #hasExpectedKeys = false;
   /** Bytes of the incomplete request that were already passed to the parser. */
   #parsedBytes = 0;
   /** The current chunk, while it still refers to the caller's reusable memory. */
@@ -160,8 +162,6 @@ export class RequestReader {
     let at = from;
     let runStart = from;
     let runCount = 0;
-    // The previous request may have logged the client in, which changes what it may send.
-    let needsAuth = this.#needsAuth();
     while (at < chunk.length) {
       if (this.#held) {
         this.#unread.unshift(this.#retain(chunk));
@@ -172,9 +172,11 @@ export class RequestReader {
       if (end > 0 && this.#framer.kind === MULTIBULK && this.#pending.length === 0) {
         at = end;
         if (this.#keys !== undefined && this.#framer.keyAt >= 0 && (runCount > 0 || at < chunk.length)) {
+          this.#hasExpectedKeys = true;
           this.#keys.expect(chunk, this.#framer.keyAt, this.#framer.keyAt + this.#framer.keyBytes);
         }
-        if (++runCount < RUN_REQUESTS_MAX && at < chunk.length && !needsAuth) continue;
+        // A request that logs the client in changes what may follow it, so it must run first.
+        if (++runCount < RUN_REQUESTS_MAX && at < chunk.length && !this.#needsAuth()) continue;
         chunk = this.#retain(chunk);
         this.#parse(chunk, runStart, at, runCount);
       } else {
@@ -197,13 +199,13 @@ export class RequestReader {
       if (this.#stopped) return;
       runStart = at;
       runCount = 0;
-      needsAuth = this.#needsAuth();
     }
   }
 
   #parse(chunk: Buffer, start: number, end: number, count = 1): void {
     this.#leftInRun = count;
-    this.#keys?.fetch();
+    if (this.#hasExpectedKeys) this.#keys?.fetch();
+    this.#hasExpectedKeys = false;
     this.#parser.execute(new RequestRun(chunk, start, end) as Uint8Array as Buffer);
   }
 
@@ -287,7 +289,7 @@ export class RequestRun extends Uint8Array<ArrayBuffer> {
   override slice(start = 0, end = this.length): Buffer<ArrayBuffer> {
     const length = end - start;
     if (length <= WORD_BYTES_MAX) return this.#intern(start, length);
-    return Buffer.from(this.#memory, this.#from + start, length);
+    return viewOf(this.#memory, this.#from + start, length);
   }
 
   #intern(start: number, length: number): Buffer<ArrayBuffer> {
@@ -296,7 +298,7 @@ export class RequestRun extends Uint8Array<ArrayBuffer> {
     const index = hash & (INTERN_TABLE_SIZE - 1);
     const known = interned[index];
     if (known !== undefined && this.#hasAt(start, length, known)) return known;
-    const word = Buffer.from(this.#memory, this.#from + start, length);
+    const word = viewOf(this.#memory, this.#from + start, length);
     if (missed[index] === hash) interned[index] = Buffer.from(new Uint8Array(word).buffer, 0, length);
     else missed[index] = hash;
     return word;
