@@ -31,6 +31,8 @@ export class Router implements Transport {
   #pipeline: object | undefined;
   /** The pipelines that have had a reply from the home. */
   readonly #answeredPipelines = new WeakSet<object>();
+  /** The pipelines of the commands that were left to ioredis, which sends them again without one. */
+  #formerPipelines: WeakMap<Command, object> | undefined;
   #isResumeDue = false;
   /** `WAIT` must then reach the links, even without valid routes. */
   #hasUsedLinks = false;
@@ -87,7 +89,7 @@ export class Router implements Transport {
     if (isTaken) {
       this.#pipeline = pipeline;
       if (typeof options.commandTimeout === 'number') command.setTimeout(options.commandTimeout);
-      this.#builder.add(command, kind, pipeline);
+      this.#builder.add(command, kind, pipeline ?? this.#formerPipelines?.get(command));
     }
     this.#builder.observe(kind);
     // ioredis would repeat the command at the next home, and so stop one node after the other.
@@ -296,6 +298,9 @@ export class Router implements Transport {
   #releaseIfDrained(): void {
     if (this.#scheduler.inFlight > this.#home.requests.length) return;
     const waiting = this.#scheduler.waiting();
+    this.#formerPipelines ??= new WeakMap();
+    for (const { commands, pipeline } of [...this.#home.requests.toArray(), ...waiting])
+      if (pipeline !== undefined) for (const command of commands) this.#formerPipelines.set(command, pipeline);
     this.#scheduler = new Scheduler(this);
     this.#home = new Connection(this.#client, this.#home.endpoint);
     this.#pipeline = undefined;

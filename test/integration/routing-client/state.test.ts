@@ -67,6 +67,35 @@ for (const [version, Client] of VERSIONS) {
     await untilDirect(client, ports);
   });
 
+  test(`${version}: a repeated pipeline is not repeated again once it is partly answered`, async (t) => {
+    const { proxies, options } = await proxiesFor(t, ports);
+    for (const [name, Each] of Object.entries({ plain: Object.getPrototypeOf(Client), routing: Client })) {
+      const key = await keyAt(port, `twice${name}${tag}-`);
+      const client = connect(t, Each, options);
+      await (Each === Client ? untilDirect(client, ports) : client.ping());
+      // The client now requests the routes in the middle of the pipeline.
+      await client.client('ID');
+      await pause(2 * URGENT_REFRESH_MS);
+      proxies[0].stall();
+      const pipeline = client.pipeline();
+      const started = new Promise((resolve) => pipeline.ping(resolve));
+      pipeline.blpop(`gate${key}`, 0);
+      for (const _ of KEYS) pipeline.incr(key);
+      const replies = pipeline.exec();
+      client.stream.destroy();
+      proxies[0].cut();
+      proxies[0].resume();
+      await started;
+      for (const proxy of proxies) proxy.dropReplies();
+      await sendCommand(port, 'RPUSH', `gate${key}`, 'open');
+      const count = async () => Number(await sendCommand(port, 'GET', key));
+      await waitUntil('the pipeline has run', READY_MS, async () => (await count()) === KEYS.length || 'not yet');
+      client.stream.destroy();
+      await replies;
+      t.is(await count(), KEYS.length, name);
+    }
+  });
+
   test(`${version}: EVALSHA finds the script of an earlier EVAL on another link`, async (t) => {
     const { options } = await proxiesFor(t, ports, [0, 0, 30]);
     const client = connect(t, Client, options);
