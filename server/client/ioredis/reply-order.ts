@@ -1,7 +1,7 @@
 /** HOT PATH. Settles commands in the order in which the application sent them, whichever connection replies first. */
 import type { Command } from 'ioredis';
 import { Queue } from './queue.js';
-import type { Request } from './request.js';
+import { kindOf, type Request } from './request.js';
 
 /** A class, because V8 can allocate an object literal in old space, where it would keep its command alive. */
 class Reply {
@@ -25,11 +25,11 @@ export class ReplyOrder {
 
   /**
    * @param onReply is called once for each command, after its request's `unanswered` has been reduced
-   * @param isAtHome tells whether the home connection still awaits the command's reply
+   * @param isAwaited tells whether the request's connection still awaits the command's reply
    */
   constructor(
     private readonly onReply: (request: Request, error: Error | undefined) => void,
-    private readonly isAtHome: (command: Command) => boolean,
+    private readonly isAwaited: (command: Command, request: Request) => boolean,
   ) {}
 
   get isEmpty(): boolean {
@@ -42,8 +42,7 @@ export class ReplyOrder {
     this.#replies.push(reply);
     // V8 also allocates a function in old space if it is assigned directly to a property.
     const resolve = (value: unknown): void => {
-      // The option `blockingTimeout` resolves a command that is still blocked.
-      const isEarly = value === null && request.isBlocking && this.isAtHome(command);
+      const isEarly = value === null && hasBlockingTimeout(command) && this.isAwaited(command, request);
       if (reply.state === 'released' || isEarly) deliver(reply, 'resolved', value);
       else if (reply.state === 'open') this.#settle(reply, request, 'resolved', value);
     };
@@ -80,6 +79,12 @@ export class ReplyOrder {
     }
     if (replies === this.#replies) this.onReply(request, state === 'rejected' ? (value as Error) : undefined);
   }
+}
+
+/** The option `blockingTimeout` resolves these with null while they are in flight, even an `XREAD` without `BLOCK`. */
+function hasBlockingTimeout(command: Command): boolean {
+  const { role } = kindOf(command);
+  return role === 'blocking' || role === 'stream-read';
 }
 
 /** The error of the option `commandTimeout`, after which the command is still in flight. A script can relay its text. */

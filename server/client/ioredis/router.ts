@@ -22,7 +22,10 @@ export class Router implements Transport {
   readonly #builder: RequestBuilder;
   readonly #replies = new ReplyOrder(
     (request, error) => this.#onReply(request, error),
-    (command) => this.#client.commandQueue.toArray().some((item) => item.command === command),
+    (command, { lane }) => {
+      const { client } = (lane as Connection | undefined) ?? this.#home;
+      return client.commandQueue.toArray().some((item) => item.command === command);
+    },
   );
   readonly #sentScripts = new SentScripts();
   #home: Connection;

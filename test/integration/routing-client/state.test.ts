@@ -186,3 +186,18 @@ test('ioredis 6: a pop that blockingTimeout has ended does not take a later push
   await pushed;
   t.deepEqual(await client.lrange(key, 0, -1), ['later']);
 });
+
+test('ioredis 6: a write follows a read without BLOCK that blockingTimeout has ended', async (t) => {
+  const [fast, slow] = await Promise.all(ports.slice(1).map((each) => keyAt(each, 'unblocked')));
+  const { proxies, options } = await proxiesFor(t, ports);
+  const client = connect(t, VERSIONS[1][1], { ...options, blockingTimeout: 50 });
+  await client.xgroup('CREATE', slow, 'group', '$', 'MKSTREAM');
+  await untilDirect(client, ports);
+  proxies[2].stall();
+  t.is(await client.xreadgroup('GROUP', 'group', 'consumer', 'STREAMS', slow, '>'), null);
+  const added = client.multi().set(fast, 1).xadd(slow, '*', 'f', 'v').exec();
+  await Promise.race([added, pause(500)]);
+  proxies[2].resume();
+  await added;
+  t.regex(JSON.stringify(await client.xreadgroup('GROUP', 'group', 'consumer', 'STREAMS', slow, '>')), /"f","v"/);
+});
