@@ -4,7 +4,7 @@ import { ASKED_SCRIPTS_MAX, SCRIPTS_MAX } from './limits.js';
 import type { RoutesReply, ScriptTraits } from './routes.js';
 
 export class KnownScripts {
-  /** By source or SHA-1, as the commands name them. Undefined for a script that was seen, but is not yet known. */
+  /** By source or lowercase SHA-1. Undefined for a script that was seen, but is not yet known. */
   readonly #traits = new Map<string, (ScriptTraits & { readonly sha: string }) | undefined>();
   /** The SHA-1 of each script to ask about. */
   readonly #wanted = new Map<string, string>();
@@ -13,7 +13,8 @@ export class KnownScripts {
     return this.#wanted.size > 0;
   }
 
-  traitsOf(script: string, isSource: boolean): ScriptTraits | undefined {
+  traitsOf(given: string, isSource: boolean): ScriptTraits | undefined {
+    const script = isSource ? given : given.toLowerCase();
     const traits = this.#traits.get(script);
     // An `EVAL` also loads its script, so a later `EVALSHA` on any key must follow it.
     if (isSource && traits !== undefined && this.#traits.has(traits.sha)) return undefined;
@@ -23,7 +24,7 @@ export class KnownScripts {
       if (this.#traits.size >= SCRIPTS_MAX) this.#traits.clear();
       this.#traits.set(script, undefined);
     } else if (this.#wanted.size < ASKED_SCRIPTS_MAX) {
-      this.#wanted.set(script, isSource ? createHash('sha1').update(script).digest('hex') : script.toLowerCase());
+      this.#wanted.set(script, isSource ? createHash('sha1').update(script).digest('hex') : script);
     }
     return undefined;
   }

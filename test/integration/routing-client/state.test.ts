@@ -100,16 +100,18 @@ for (const [version, Client] of VERSIONS) {
     const { options } = await proxiesFor(t, ports, [0, 0, 30]);
     const client = connect(t, Client, options);
     const [fast, slow] = await Promise.all(ports.slice(1).map((each) => keyAt(each, `loaded${tag}-`)));
-    const source = "return redis.call('exists', KEYS[1])";
-    const sha = `${await client.script('LOAD', source)}`;
-    const both = () => Promise.all([client.eval(source, 1, slow), client.evalsha(sha, 1, fast)]);
-    for (let round = 0; round < 5; round++) {
-      await both();
-      await pause(URGENT_REFRESH_MS);
-      await untilDirect(client, ports);
+    for (const spell of ['toLowerCase', 'toUpperCase'] as const) {
+      const source = `return redis.call('exists', KEYS[1]) -- ${spell}`;
+      const sha = `${await client.script('LOAD', source)}`[spell]();
+      const both = () => Promise.all([client.eval(source, 1, slow), client.evalsha(sha, 1, fast)]);
+      for (let round = 0; round < 5; round++) {
+        await both();
+        await pause(URGENT_REFRESH_MS);
+        await untilDirect(client, ports);
+      }
+      await client.script('FLUSH');
+      t.deepEqual(await both(), [0, 0]);
     }
-    await client.script('FLUSH');
-    t.deepEqual(await both(), [0, 0]);
   });
 
   test(`${version}: a defined command recovers from NOSCRIPT on another connection`, async (t) => {
