@@ -2,7 +2,7 @@
 
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { BasicClientSideCache, createClient } from 'redis';
+import { BasicClientSideCache, createClient, WatchError } from 'redis';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
@@ -156,6 +156,33 @@ test('a key that expires during a script is invalidated, although the script rea
     if ((await client.eval(script, { arguments: [key] })) !== 'old') continue;
     await waitUntil('the key is invalidated', TIMEOUT_MS, async () => invalidated.has(key) || key);
     reads++;
+  }
+  t.pass();
+});
+
+test('a script reads an undeclared key that its transaction has fetched, and its expiry is reported', async (t) => {
+  const script = "for i = 1, 2e7 do end return redis.call('GET', ARGV[1])";
+  const single = await TestCluster.start({ nodeCount: 1 });
+  t.teardown(() => single.close());
+  const { client, cache } = await connectCaching(t, single.node(0).port);
+  const invalidated = new Set<string>();
+  cache.on('invalidate', (key) => invalidated.add(`${key}`));
+  for (const use of ['SETNX', 'WATCH']) {
+    for (let round = 0, reads = 0; reads < 2; round++) {
+      const key = `${use}${round}`;
+      await client.set(key, 'old', { PX: 50 });
+      if (use === 'WATCH') await client.watch(key);
+      const transaction = client.multi();
+      if (use === 'SETNX') transaction.setNX(key, 'new');
+      transaction.eval(script, { arguments: [key] });
+      // A slow machine may start the transaction too late.
+      const replies = await transaction
+        .exec()
+        .catch((error) => (error instanceof WatchError ? [] : Promise.reject(error)));
+      if (`${replies.at(-1)}` !== 'old') continue;
+      await waitUntil('the key is invalidated', TIMEOUT_MS, async () => invalidated.has(key) || key);
+      reads++;
+    }
   }
   t.pass();
 });

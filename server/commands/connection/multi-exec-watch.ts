@@ -166,6 +166,7 @@ function runTransaction(
   done: (outcome: Outcome) => void,
 ): void {
   const { server, connection, job } = call;
+  if (connection.tracker !== undefined) server.tracking.trackFetched(connection, connection.tracker, requests, wanted);
   let { selected } = job;
   let outcome: Outcome = 'done';
   const outbox: Outgoing[] = [];

@@ -1,4 +1,5 @@
 /** `CLIENT TRACKING`: sends invalidations to this node's clients when keys they may have cached change. */
+import type { WantedKey } from '../../../cluster/executor/locked-key.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { WriteListener } from '../../../cluster/services/tracking/subscription.js';
 import type { Tracking } from '../../../cluster/services/tracking/tracking.js';
@@ -192,8 +193,30 @@ export class TrackedClients implements WriteListener {
 
   /** Like `trackReads`, for any command. */
   trackKeys(client: ClientConnection, tracker: Tracker, args: readonly Buffer[], command: Command): void {
-    if (!tracker.tracksReads) return;
-    const names = keyNames(command, args);
+    if (tracker.tracksReads) this.#track(client, tracker, keyNames(command, args));
+  }
+
+  /**
+   * Call before a transaction fetches its keys. A script may read any of them undeclared, and would register it too
+   * late for a change or expiry since the fetch.
+   */
+  trackFetched(
+    client: ClientConnection,
+    tracker: Tracker,
+    requests: readonly (readonly Buffer[])[],
+    wanted: readonly WantedKey[],
+  ): void {
+    const { commands } = this.#parts;
+    if (!tracker.tracksReads || !requests.some((args) => SCRIPTS.includes(commands.resolve(args)?.fullName ?? '')))
+      return;
+    this.#track(
+      client,
+      tracker,
+      wanted.map(({ address }) => address.key),
+    );
+  }
+
+  #track(client: ClientConnection, tracker: Tracker, names: string[]): void {
     const slot = client.replies.last;
     if (names.length === 0 || slot === undefined) return;
     slot.reads ??= { names: [], startSequence: this.#changes };
