@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import { encode } from '../../../cluster/bytes/codecs.js';
 import { LEASE_REQUEST, leaseId } from '../../../cluster/quorum/leases/lease-messages.js';
+import { QUORUM_READ_EVERY } from '../../../cluster/quorum/leases/limits.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { completeConfig } from '../../../server/config/config.js';
 import { SEED } from '../../run-mode.js';
@@ -33,7 +34,7 @@ test.serial('a busy leader answers all but a sample of its reads alone, also in 
   const play = async (stage: Stage): Promise<void> => {
     t.is(await leasedShare(stage, GET, 50_000, 10), 0);
     for (const command of [GET, ['EVAL_RO', "return redis.call('get', KEYS[1])", 1, 'k']]) {
-      const share = await leasedShare(stage, command);
+      const share = await leasedShare(stage, command, 500, QUORUM_READ_EVERY);
       t.true(share > 0.95 && share < 1, `${command[0]}: ${share}`);
       await stage.callAt(stage.origins[0], ['SET', 'k', 'v']);
     }

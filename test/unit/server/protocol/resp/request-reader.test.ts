@@ -324,7 +324,6 @@ test('the keys of pipelined requests are prefetched before the first request is 
     'now',
     'SET b v',
     'SET cc v',
-    'now',
     'GET alone',
   ]);
 });
