@@ -25,7 +25,7 @@ export class ReplyOrder {
 
   /**
    * @param onReply is called once for each command, after its request's `unanswered` has been reduced
-   * @param isAwaited tells whether the request's connection still awaits the command's reply
+   * @param isAwaited tells whether `blockingTimeout` has ended the command while its connection awaits the reply
    */
   constructor(
     private readonly onReply: (request: Request, error: Error | undefined) => void,

@@ -23,6 +23,8 @@ export class Router implements Transport {
   readonly #replies = new ReplyOrder(
     (request, error) => this.#onReply(request, error),
     (command, { lane }) => {
+      // A search for every empty reply would take quadratic time. ioredis clears its timer before it gives up.
+      if (!this.#client.options.blockingTimeout || Reflect.get(command, '_blockingTimeoutTimer')) return false;
       const { client } = (lane as Connection | undefined) ?? this.#home;
       return client.commandQueue.toArray().some((item) => item.command === command);
     },

@@ -203,3 +203,21 @@ test('ioredis 6: a write follows a read without BLOCK that blockingTimeout has e
   await added;
   t.regex(JSON.stringify(await client.xreadgroup('GROUP', 'group', 'consumer', 'STREAMS', slow, '>')), /"f","v"/);
 });
+
+test('ioredis 6: an empty reply to XREAD causes no search of the commands in flight', async (t) => {
+  const key = await keyAt(port, 'empty');
+  for (const options of [{}, { blockingTimeout: READY_MS }]) {
+    const client = connect(t, VERSIONS[1][1], { port, ...options });
+    await untilDirect(client, ports);
+    const { commandQueue } = client;
+    const { toArray } = commandQueue;
+    let searches = 0;
+    commandQueue.toArray = () => {
+      searches++;
+      return toArray.call(commandQueue);
+    };
+    const replies = await Promise.all(KEYS.map(() => client.xread('STREAMS', key, '0')));
+    t.deepEqual([...new Set(replies)], [null]);
+    t.is(searches, 0);
+  }
+});
