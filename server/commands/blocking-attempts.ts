@@ -74,12 +74,18 @@ export class BlockingAttempts {
       const all = this.spec.attempt();
       const tried = await (this.spec.type === 'stream' ? this.#read(all, written) : this.#pop(all, round, promising));
       if (!isNotNext(tried.result)) return tried;
+      if (this.#isQueuedEarly) return { ...tried, result: undefined };
       const sources = sourcesOf(tried.attempt);
       for (const { key } of sources) promising.add(key);
       const contested = await this.#contested(sources);
       const isExhausted = contested.size === sources.length && sources.at(-1)?.key === sourcesOf(all).at(-1)?.key;
       if (isExhausted || round === ROUNDS_MAX) return { ...tried, result: undefined };
     }
+  }
+
+  /** Such a first attempt does not wait for the clients ahead, because the leader serves woken clients much faster. */
+  get #isQueuedEarly(): boolean {
+    return !this.isWaiting && this.call.server.node.blockedClients.isRegistered(this.id);
   }
 
   /** Whether a plain read finds any of the keys that supply data. */
@@ -179,7 +185,8 @@ export class BlockingAttempts {
 
   #contested(addresses: readonly Address[]): Promise<Contested> {
     const { type, group } = this.spec;
-    return this.call.server.node.blockedClients.contested({ id: this.id, type, group }, addresses, this.isOverdue);
+    const givesUp = (): boolean => this.isOverdue() || this.#isQueuedEarly;
+    return this.call.server.node.blockedClients.contested({ id: this.id, type, group }, addresses, givesUp);
   }
 
   #existing(addresses: readonly Address[], keepsUnreadable = true): Promise<readonly Address[]> {

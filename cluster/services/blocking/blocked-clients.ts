@@ -140,6 +140,10 @@ export class BlockedClients {
     await withTimeout(timers, ENTER_MS_MAX, Promise.all(this.#notifyLeaders('enter', [waiter])));
   }
 
+  isRegistered(id: number): boolean {
+    return this.#waiters.has(id);
+  }
+
   /** Whether all leaders understand a `PopTurn`. */
   get hasTurns(): boolean {
     return this.features.has('ordering');

@@ -6,7 +6,7 @@
 import type { Clock } from '../../ports/clock.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { LEADER_WAIT_MS_MAX } from '../../routing/limits.js';
-import { FIRST_ATTEMPT_MS_MAX } from './limits.js';
+import { FIRST_ATTEMPT_CHECK_MS } from './limits.js';
 
 export class FirstAttempts<Client extends { readonly id: number }> {
   readonly #clients = new Map<number, Client>();
@@ -21,8 +21,7 @@ export class FirstAttempts<Client extends { readonly id: number }> {
 
   add(client: Client): void {
     this.#clients.set(client.id, client);
-    if (this.world.clock.monotonicUs() < this.#settledUs)
-      this.#timer ??= this.world.timers.after(FIRST_ATTEMPT_MS_MAX, () => this.#registerAll());
+    this.#watch();
   }
 
   delete(id: number): void {
@@ -31,7 +30,7 @@ export class FirstAttempts<Client extends { readonly id: number }> {
 
   leadersChanged(): void {
     this.#settledUs = this.world.clock.monotonicUs() + LEADER_WAIT_MS_MAX * 1000;
-    this.#registerAll();
+    this.#registerAll([...this.#clients.keys()]);
   }
 
   stop(): void {
@@ -40,9 +39,23 @@ export class FirstAttempts<Client extends { readonly id: number }> {
     this.#clients.clear();
   }
 
-  #registerAll(): void {
-    const clients = [...this.#clients.values()];
-    this.stop();
-    for (const client of clients) this.register(client);
+  /** Spares prompt attempts: a busy queue is much slower if its workers keep joining the wait queue. */
+  #watch(): void {
+    const { clock, timers } = this.world;
+    if (this.#timer !== undefined || this.#clients.size === 0 || clock.monotonicUs() >= this.#settledUs) return;
+    const watched = [...this.#clients.keys()];
+    this.#timer = timers.after(FIRST_ATTEMPT_CHECK_MS, () => {
+      this.#timer = undefined;
+      this.#registerAll(watched);
+      this.#watch();
+    });
+  }
+
+  #registerAll(ids: readonly number[]): void {
+    for (const id of ids) {
+      const client = this.#clients.get(id);
+      this.#clients.delete(id);
+      if (client !== undefined) this.register(client);
+    }
   }
 }

@@ -27,8 +27,8 @@ export const OVERDUE_MS_MAX = 10_000;
 export const READER_WAKE_CONCURRENCY = 16;
 /** Maximum wait for leaders to acknowledge a registration. After that the client counts as blocked anyway. */
 export const ENTER_MS_MAX = 1_000;
-/** After a change of leaders, a client is registered at the latest when its first attempt has taken this long. */
-export const FIRST_ATTEMPT_MS_MAX = 50;
+/** After a change of leaders, a client is registered once its first attempt has taken one to two of these periods. */
+export const FIRST_ATTEMPT_CHECK_MS = 40;
 /** Approximate maximum size of a registration message. */
 export const MESSAGE_BYTES = 256 * 1024;
 /** A waiter with at least this many keys registers them as one set per leader. */

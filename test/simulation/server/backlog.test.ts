@@ -1,6 +1,8 @@
 /** Compares blocked workers with workers that never block, in simulated time. */
 import test from 'ava';
+import type { LeaderSelection } from '../../../cluster/quorum/eligibility/leader-selection.js';
 import { byMode } from '../../run-mode.js';
+import { leadersAt } from '../leaks.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
@@ -36,3 +38,16 @@ for (const nodes of byMode([5], [3, 5])) {
     });
   });
 }
+
+test.serial('workers keep their speed when leaders change during a drain', async (t) => {
+  await onHealthyCluster(5, 1, async (stage) => {
+    const plainUs = await drainUs(stage, ['RPOP', 'jobs'], false);
+    const changed = stage.sleep(REGISTERED_US + plainUs / 2).then(() => {
+      for (const machine of stage.cluster.small.machines) (leadersAt(machine) as LeaderSelection).membersChanged();
+    });
+    const ratio = (await drainUs(stage, ['BRPOP', 'jobs', 0], true)) / plainUs;
+    await changed;
+    t.log(`${ratio.toFixed(2)} times as long`);
+    t.true(ratio < 3);
+  });
+});
