@@ -96,6 +96,9 @@ export function caching(stage: Stage): Workload {
   const repeat = async (count: number, action: () => Promise<unknown>): Promise<void> => {
     for (let left = count; left > 0; left--) await stage.sleep(random.below(THINK_US_MAX)).then(action);
   };
+  /** A command with many elements is written in steps, and replicas report each. */
+  const stepsOf = ({ length }: Words): number =>
+    Math.max(1, Math.ceil((length - 2) / (stage.configuration.thresholds.writeRowsPerStep ?? Infinity)));
   const isClosed = async ({ client, listener }: Cache): Promise<boolean> =>
     (await Promise.all([client.call('PING'), listener.call('PING')])).some(({ isLost }) => isLost);
   const checkEntries = async (cache: Cache, reader: Client, startUs: number): Promise<void> => {
@@ -130,7 +133,7 @@ export function caching(stage: Stage): Workload {
     let slowestUs = 0;
     const send: Send = async (client, words) => {
       const sentUs = stage.nowUs;
-      if (client === writer) written.push(...keysOf(words));
+      if (client === writer) for (let left = stepsOf(words); left > 0; left--) written.push(...keysOf(words));
       const reply = await random.pick(forms)(client, words);
       slowestUs = Math.max(slowestUs, stage.nowUs - sentUs);
       return reply;
