@@ -17,7 +17,7 @@ import { type Mutation, testMutations } from './mutation-search.js';
 const MUTATIONS: Readonly<Record<string, Mutation>> = {
   'witnesses that do not check for versions that the leader has missed': {
     expected: /^(?:leader missed a write|writes not serializable)/,
-    firstSeed: 62,
+    firstSeed: 14,
     plant(t) {
       const { refusal } = BatchReplica.prototype;
       stubMethod(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, ...args) {
