@@ -83,7 +83,7 @@ export class BlockingAttempts {
     }
   }
 
-  /** Such a first attempt does not wait for the clients ahead, because the leader serves woken clients much faster. */
+  /** Whether the client was registered during its first attempt. It then waits for a wake-up, which is much faster. */
   get #isQueuedEarly(): boolean {
     return !this.isWaiting && this.call.server.node.blockedClients.isRegistered(this.id);
   }
