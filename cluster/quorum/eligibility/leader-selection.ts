@@ -57,7 +57,7 @@ export class LeaderSelection implements LeaderView {
   readonly #eligibility = new EligibilityTable();
   #rule = new LeaderRule([]);
   readonly #led: LedPlacements;
-  readonly #own: OwnEligibility;
+  readonly own: OwnEligibility;
   readonly #peers: PeerStates;
   readonly #policy: ClaimPolicy;
   readonly #view: ViewConfirmation;
@@ -80,7 +80,7 @@ export class LeaderSelection implements LeaderView {
     this.#checkedUs = deps.world.clock.monotonicUs();
     this.#led = new LedPlacements(deps);
     this.#peers = new PeerStates(deps.others, this.#eligibility);
-    this.#own = new OwnEligibility(deps, this.#eligibility, this.#peers, (update) => this.#publish(update));
+    this.own = new OwnEligibility(deps, this.#eligibility, this.#peers, (update) => this.#publish(update));
     this.#policy = new ClaimPolicy(deps, this);
     this.#lostLinks = new LostLinks(deps, {
       isEligible: (id) => this.#eligibility.isEligible(id),
@@ -104,12 +104,12 @@ export class LeaderSelection implements LeaderView {
     const relief = new Relief(self, keyspaces.of('').n, routes, this.#eligibility);
     this.#timer = world.timers.every(STALL_CHECK_MS, () => {
       this.checkStall();
-      this.#own.reviewShare(this.#checkedUs / 1000);
-      if (this.#own.share.isWithheld) return;
-      if (this.#own.share.relieve(relief.shareAt(this.#checkedUs / 1000))) this.setClaims(this.claimed);
+      this.own.reviewShare(this.#checkedUs / 1000);
+      if (this.own.share.isWithheld) return;
+      if (this.own.share.relieve(relief.shareAt(this.#checkedUs / 1000))) this.setClaims(this.claimed);
       this.#policy.review(this.#checkedUs / 1000);
     });
-    this.#own.start(isUnready, isGradual);
+    this.own.start(isUnready, isGradual);
     others.onAdded((peer) => {
       this.#view.addPeer(peer.id);
       peer.onReachableChange((reachable) => {
@@ -128,19 +128,19 @@ export class LeaderSelection implements LeaderView {
     this.isStopped = true;
     this.#lostLinks.stop();
     this.#timer?.stop();
-    this.#own.stop();
+    this.own.stop();
   }
 
   /** Before a shutdown: gives this node's keys to the other primaries. Resolves once its work on them has ended. */
   async resign(): Promise<void> {
-    if (!this.#own.resign()) return;
+    if (!this.own.resign()) return;
     await this.#view.announceToAll();
     await whenTransferred(this.deps.world.timers, this.work(), (key) => this.#leaderOfKey(key)?.peer !== undefined);
   }
 
   /** A slow node gives its keys to the other primaries. Once it has recovered, it takes them back step by step. */
   setSlow(isSlow: boolean): void {
-    this.#own.setSlow(isSlow);
+    this.own.setSlow(isSlow);
   }
 
   /** Announces the full view to a peer that has reconnected. */
@@ -174,12 +174,12 @@ export class LeaderSelection implements LeaderView {
 
   /** The prefixes that this node claims. */
   get claimed(): string[] {
-    return this.#own.claimed;
+    return this.own.claimed;
   }
 
   /** Claims these prefixes, and releases all others. */
   setClaims(prefixes: readonly string[]): void {
-    this.#own.setClaims(prefixes);
+    this.own.setClaims(prefixes);
   }
 
   /** HOT PATH. The claim that decides who leads the key. */
@@ -212,7 +212,7 @@ export class LeaderSelection implements LeaderView {
 
   /** Whether this node is ready to lead more than its own keys. */
   get mayClaim(): boolean {
-    return this.isCaughtUp && isHealthyShare(this.#own.share.announced.share);
+    return this.isCaughtUp && isHealthyShare(this.own.share.announced.share);
   }
 
   /** Whether the node is eligible, and has not caught up yet. */
@@ -318,17 +318,17 @@ export class LeaderSelection implements LeaderView {
   }
 
   stepDown(): void {
-    this.#own.stepDown();
+    this.own.stepDown();
   }
 
   /** HOT PATH. Whether this node leaves its keys to the others, because it could not store what it writes to them. */
   get yieldsForSpace(): boolean {
-    return this.#own.yieldsForSpace;
+    return this.own.yieldsForSpace;
   }
 
   /** Sets the listener for each time this node becomes eligible again, after which it may need to catch up. */
   onEligible(listener: () => void): void {
-    this.#own.onEligible = listener;
+    this.own.onEligible = listener;
   }
 
   /** The number of this node's latest period of eligibility. */
@@ -355,7 +355,7 @@ export class LeaderSelection implements LeaderView {
   readonly answer = serveEligibility({
     reaches: (id) => this.#lostLinks.reaches(id),
     isBusyFor: async (id) => {
-      const isBusy = this.#own.share.isAllowed && this.deps.hasClientTraffic();
+      const isBusy = this.own.share.isAllowed && this.deps.hasClientTraffic();
       // The starting node's disk may hold plain writes that must not be seen before they are repeated.
       await this.work().whenRecovered(id);
       return isBusy;
@@ -410,7 +410,7 @@ export class LeaderSelection implements LeaderView {
     }
     if (!table.isEligible(self) && this.#timer !== undefined) {
       this.work().revoke(() => true);
-      this.#own.planReturn();
+      this.own.planReturn();
     }
     this.#expectLinks();
     this.#notify();

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { LeaderSelection } from '../../../../cluster/quorum/eligibility/leader-selection.js';
+import { SHARE } from '../../../../cluster/quorum/eligibility/limits.js';
 import { leadersAt } from '../../leaks.js';
 import type { Machine } from '../../machine.js';
 import type { Prng } from '../../prng.js';
@@ -41,7 +42,8 @@ export async function changeShare(stage: Stage, burst: Burst): Promise<void> {
   const incrementAtFocus = () => Promise.all(counters.map((each) => each.increment(focus)));
   const others = stage.origins.filter((origin) => origin !== focus);
   if (others.length === 0) return;
-  const setClaims = leaders.setClaims.bind(leaders);
+  const { own } = leaders;
+  const setClaims = own.setClaims.bind(own);
   /** The announcement comes while another node's transactions are in flight, and that node is the last to learn of it. */
   const announce = async (claimed: readonly string[], hasBurst: boolean): Promise<void> => {
     const other = random.pick(others);
@@ -53,7 +55,7 @@ export async function changeShare(stage: Stage, burst: Burst): Promise<void> {
     await Promise.all([...running, incrementAtFocus()]);
   };
   const changes: Promise<void>[] = [];
-  leaders.setClaims = (claimed) => {
+  own.setClaims = (claimed) => {
     changes.push(announce(claimed, changes.length === 0 || random.chance(BURST_CHANCE)));
   };
 
@@ -63,8 +65,12 @@ export async function changeShare(stage: Stage, burst: Burst): Promise<void> {
   await checkProgress(stage, others);
   leaders.setSlow(false);
   await stage.until(() => leaders.mayClaim);
-  leaders.setClaims = setClaims;
+  own.setClaims = setClaims;
   await Promise.all(changes);
+  assert(
+    !own.share.isAllowed || changes.length >= SHARE.steps.length,
+    'the run did not notice the changes of the share',
+  );
 }
 
 /** Writes through the other nodes must not wait for the slow node, if those nodes have a quorum. */

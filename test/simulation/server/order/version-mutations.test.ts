@@ -114,7 +114,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'a change of shares that is not confirmed': {
     expected: /^(?:lost increment|writes not serializable|key not linearizable)/,
-    firstSeed: 196,
+    firstSeed: 27,
     // No placement then loses its `ledAt`.
     plant: (t) => stubMethod(t, Routes.prototype, 'cachedPlacements', () => []),
   },
