@@ -6,6 +6,8 @@ import { PATIENCE } from './limits.js';
 
 /** The shortest round trip is forgotten at 2 ms a second, because a route can become longer. */
 const LENGTH_DRIFT = 0.002;
+/** A lag below this is far from the default timeouts, so it is measured at most once in `pauseUs`. */
+const SHORT_LAG = { us: 25_000, pauseUs: 250_000 };
 export const NO_PING = Number.POSITIVE_INFINITY;
 
 export class LinkLag {
@@ -25,6 +27,12 @@ export class LinkLag {
   /** The same for the last or the open round trip, whichever is longer. */
   queuedUs(nowUs: number): number {
     return Math.max(this.lastQueuedUs, nowUs - this.pingSentUs - this.#shortestUs);
+  }
+
+  /** Whether another PING would tell nothing of use. `replyUs` is the round trip of the last request. */
+  isCurrent(nowUs: number, replyUs: number): boolean {
+    const isShort = Math.max(this.roundTripUs, replyUs) - this.#shortestUs < SHORT_LAG.us;
+    return isShort && this.#pongUs !== undefined && nowUs - this.#pongUs < SHORT_LAG.pauseUs;
   }
 
   /** Records a round trip that only bounds the link's length, such as that of the handshake. */

@@ -207,11 +207,12 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     return Math.max(1, this.#patienceUs(nowUs) / this.#timeoutUs);
   }
 
-  /** Returns the link's lag and measures it again, unless the latest reply took at most `quickUs`. */
-  probe(quickUs: number): LinkLag | undefined {
+  /** Returns the link's lag and measures it again, if that is due. Undefined if the last reply took at most `quickUs`. */
+  probe(quickUs: number, nowUs: number): LinkLag | undefined {
     if (this.#lastRoundTripUs <= quickUs) return undefined;
-    this.#ready?.ping();
-    return this.#ready?.lag;
+    const lag = this.#ready?.lag;
+    if (lag?.isCurrent(nowUs, this.#lastRoundTripUs) === false) this.#ready?.ping();
+    return lag;
   }
 
   /** Returns the monotonic time of the last GET, or 0 if none was sent. */

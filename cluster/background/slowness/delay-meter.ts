@@ -101,7 +101,7 @@ export class DelayMeter implements BackgroundTask {
     const window = this.#window;
     const lateUs = Math.max(0, nowUs - this.#dueUs);
     const peers = window.peers.filter((peer) => peer.reachable());
-    const links = peers.map((peer) => peer.probe(PROBE_ABOVE_US));
+    const links = peers.map((peer) => peer.probe(PROBE_ABOVE_US, nowUs));
     window.count++;
     window.lateUs += lateUs;
     window.linkUs += lowerMedian(links.map((lag) => lag?.roundTripUs ?? 0)) ?? 0;
