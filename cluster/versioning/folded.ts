@@ -12,8 +12,8 @@ import { foldFormat10 } from './format-10/fold.js';
 import { isSketch, startsLikeSketch, uniteSketches } from './hyperloglog/sketch.js';
 import { COLLECTION, LARGE } from './kinds.js';
 import { foldHistories } from './merging/fold.js';
-import { isBare } from './merging/history.js';
-import { isLive, type Sibling } from './object.js';
+import { isBare, isRowHistory, originIn } from './merging/history.js';
+import { isLive, NEVER_WRITTEN, type Sibling } from './object.js';
 
 /**
  * An object whose siblings have been merged, for reading only. The newest stored sibling says nothing about a key's
@@ -30,6 +30,9 @@ export function foldSiblings(siblings: readonly Sibling[], nowMs: number): reado
     const [{ dot, tombstone, expiryMs, value, history }] = siblings;
     // A deleted collection, such as an empty queue.
     if (tombstone && value.length > 0 && history && isBare(history)) return [{ dot, tombstone, expiryMs, value }];
+    // A counter, or a string whose TTL was changed. As for a plain read, its history need not be decoded.
+    if (kind === undefined && history && !isRowHistory(history) && isLive(siblings[0], nowMs))
+      return [{ dot: originIn(history) ?? NEVER_WRITTEN, tombstone, expiryMs, value }];
   }
   if (siblings.some(({ history }) => history !== undefined))
     return withUnitedSketches(foldHistories(siblings, nowMs), nowMs);

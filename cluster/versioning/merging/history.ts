@@ -324,7 +324,11 @@ export function holdsOnlyElements(history: Buffer): boolean {
 
 /** The write by which a collection's sibling is ordered among others. */
 export function originOf({ dot, history }: Sibling): Dot {
-  return history && Number.isFinite(originCounterIn(history)) ? readDot(new FieldReader(history, FLAGS_BYTES)) : dot;
+  return (history && originIn(history)) ?? dot;
+}
+
+export function originIn(history: Buffer): Dot | undefined {
+  return Number.isFinite(originCounterIn(history)) ? readDot(new FieldReader(history, FLAGS_BYTES)) : undefined;
 }
 
 /** The counter of the origin, or Infinity if there is none. */

@@ -10,6 +10,7 @@ import { foldSiblings } from '../../../../cluster/versioning/folded.js';
 import { encodeCounter, TOTALS_MAX } from '../../../../cluster/versioning/format-10/counter.js';
 import { startingAt } from '../../../../cluster/versioning/format-10/counter-fold.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
+import { foldHistories } from '../../../../cluster/versioning/merging/fold.js';
 import {
   join,
   NEVER_WRITTEN,
@@ -107,6 +108,33 @@ const anyStep = fc.record({
   replica: fc.nat(ACTORS.length - 1),
   other: fc.nat(ACTORS.length - 1),
   by: fc.integer({ min: -5, max: 9 }),
+});
+
+test('a string with one sibling folds to the result of the general merge', (t) => {
+  const step = fc.record({
+    kind: fc.constantFrom('incr', 'incr', 'merge', 'merge', 'set', 'del', 'expire', 'expire', 'wait'),
+    replica: fc.nat(1),
+    ms: fc.constantFrom(0, 10, 100, 1_000),
+    absentOrigin: fc.constantFrom(undefined, NEVER_WRITTEN),
+  });
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 10, maxLength: 60, size: 'max' }), (steps) => {
+      const replicas = new Replicas();
+      for (const { kind, replica, ms, absentOrigin } of steps) {
+        const expiryMs = ms && replicas.nowMs + ms;
+        if (kind === 'incr') replicas.incr(replica, 1, { absentOrigin });
+        else if (kind === 'merge') replicas.merge(replica, 1 - replica);
+        else if (kind === 'set') replicas.set(replica, '7', expiryMs);
+        else if (kind === 'del') replicas.del(replica);
+        else if (kind === 'expire') replicas.expire(replica, expiryMs);
+        else replicas.nowMs += ms;
+        const siblings = replicas.objects[replica]?.siblings ?? [];
+        if (siblings.length === 1 && siblings[0].history !== undefined)
+          t.deepEqual(foldSiblings(siblings, replicas.nowMs), foldHistories(siblings, replicas.nowMs));
+      }
+    }),
+  );
+  t.pass();
 });
 
 test('concurrent increments on several replicas add up in any merge order', (t) => {
