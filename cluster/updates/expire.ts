@@ -6,9 +6,9 @@ import { keyExpiryMs } from '../versioning/key-expiry.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { expireCollection } from '../versioning/merging/collection-write.js';
 import { expireHeader } from '../versioning/merging/header-write.js';
-import { writeString } from '../versioning/merging/string-write.js';
+import { expirePlainString, writeString } from '../versioning/merging/string-write.js';
 import type { Sibling } from '../versioning/object.js';
-import { type Expiring, mayBeExpiryOf, startTtl } from '../versioning/ttl.js';
+import { type Expiring, expiryAt, mayBeExpiryOf } from '../versioning/ttl.js';
 import {
   changed,
   refused,
@@ -49,7 +49,8 @@ export const EXPIRE: UpdateKind<ExpireUpdate> = {
   bytesMax: () => 0,
   apply(state, given, env) {
     const isLate = (given.condition & EXPIRE_AFTER_TTL) !== 0 && isPast(given, env);
-    const update = isLate ? { ...given, expiryMs: env.nowMs + 1 } : startTtl(given, env.nowMs);
+    const expiryMs = isLate ? env.nowMs + 1 : expiryAt(given, env.nowMs);
+    const update: ExpireUpdate = { kind: 'expire', condition: given.condition, expiryMs };
     const [newest] = state.live;
     if (newest?.kind !== undefined && (update.condition & EXPIRE_IF_STRING) !== 0) return refused(WRONG_TYPE);
     if (newest === undefined || !meetsCondition(keyExpiryMs(newest), update)) return unchanged(newest?.value);
@@ -87,6 +88,9 @@ function setExpiry({ live, siblings }: UpdatedKey, { expiryMs }: ExpireUpdate, {
     const { kind, value } = before;
     if (kind === COLLECTION) return expireCollection(siblings, before, expiryMs, revise());
     if (kind === LARGE) return expireHeader(collectionTypeOf(value), siblings, expiryMs, revise());
+    const [{ history, kind: storedKind }] = siblings;
+    const isPlain = siblings.length === 1 && history === undefined && storedKind === undefined;
+    if (isPlain) return expirePlainString(before, expiryMs, revise());
     return writeString(siblings, { before, value, intent: { kind: 'expire' }, expiryMs }, revise());
   };
   return changed(live[0]?.value, live.toReversed().map(expire));

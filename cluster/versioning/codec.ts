@@ -29,7 +29,7 @@ import {
   type VersionedObject,
   type VersionVector,
 } from './object.js';
-import type { Expiring } from './ttl.js';
+import { type Expiring, expiryAt } from './ttl.js';
 
 /** An encoded object starting at offset 0. Other bytes, such as record metadata, may follow it. */
 export type ObjectBytes = Buffer;
@@ -56,6 +56,14 @@ export interface Written extends Expiring {
   readonly kind?: number;
   readonly value: Uint8Array;
   readonly history?: Buffer | undefined;
+}
+
+/** Converts the relative TTL of a write that takes effect at `nowMs`. */
+export function startTtl(write: Written, nowMs: number): Written {
+  if (write.ttlMs === undefined) return write;
+  // Writes have many shapes, which makes a spread slow.
+  const { tombstone, value, kind, history } = write;
+  return { tombstone, expiryMs: expiryAt(write, nowMs), value, kind, history };
 }
 
 /** The size of a sibling after its header. */

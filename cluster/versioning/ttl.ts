@@ -1,5 +1,4 @@
 /** HOT PATH. A relative TTL starts where its write takes effect, however long the request has waited. */
-
 export interface Expiring {
   /** Unix time in ms, or 0 for no expiry. With `ttlMs` it is only an estimate, made when the command was parsed. */
   readonly expiryMs: number;
@@ -12,11 +11,6 @@ export const NO_EXPIRY: Expiring = { expiryMs: 0, ttlMs: undefined };
 /** The expiry of a write that takes effect at `nowMs`. */
 export function expiryAt({ expiryMs, ttlMs }: Expiring, nowMs: number): number {
   return ttlMs === undefined ? expiryMs : Math.min(Math.floor(nowMs) + ttlMs, Number.MAX_SAFE_INTEGER);
-}
-
-/** Converts the relative TTL of a write that takes effect at `nowMs`. */
-export function startTtl<T extends Expiring>(write: T, nowMs: number): T {
-  return write.ttlMs === undefined ? write : { ...write, expiryMs: expiryAt(write, nowMs), ttlMs: undefined };
 }
 
 /** Whether an earlier attempt of the write could have set this expiry. */

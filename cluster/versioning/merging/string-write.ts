@@ -3,10 +3,11 @@
 import type { Written } from '../codec.js';
 import { isLive, isSameDot, NEVER_WRITTEN, type Sibling } from '../object.js';
 import { dataAfterWrite, type Intent } from './element-entries.js';
+import { clockWith, type Entry, RANK } from './entries.js';
 import { splitSiblings } from './fold.js';
 import { encodeHistory } from './history.js';
-import { withEntries } from './idle-actors.js';
-import { NEVER, storedExpiryMs, ttlsAfterWrite } from './lifetime.js';
+import { NO_MARKS, withEntries } from './idle-actors.js';
+import { NEVER, storedExpiryMs, ttlOf, ttlsAfterWrite } from './lifetime.js';
 import { mergeOrigin, type Origin } from './origins.js';
 import type { Revision } from './revision.js';
 import { withoutSpentMarkers } from './subtotals.js';
@@ -46,6 +47,15 @@ export function writeString(siblings: readonly Sibling[], write: StringWrite, re
     value,
   );
   return { tombstone: false, expiryMs: storedExpiryMs(inherited), value, history };
+}
+
+/** HOT PATH. Like `writeString`, for a change of the TTL of a live value that is a plain string and the only sibling. */
+export function expirePlainString({ dot: origin, value }: Sibling, expiryMs: number, revision: Revision): Written {
+  const { dot, aheadMs } = revision;
+  const born = Math.min(origin.counter, dot.counter);
+  const entries: Entry[] = [{ kind: 'assignment', dot: origin, value }, ttlOf(dot, RANK.set, expiryMs, aheadMs, born)];
+  const own = { clock: clockWith(NO_MARKS, entries), idleSince: NO_MARKS, entries };
+  return { tombstone: false, expiryMs, value, history: encodeHistory({ origin, born, aheadMs, own }, dot, value) };
 }
 
 function originOf(siblings: readonly Sibling[], before: Sibling | undefined, { key, nowMs }: Revision): Origin {

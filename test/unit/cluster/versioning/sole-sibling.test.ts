@@ -1,6 +1,7 @@
 /** Compares the writes that edit bytes and skip merging with those that decode and merge everything. */
 import assert from 'node:assert/strict';
 import test from 'ava';
+import fc from 'fast-check';
 import { loggedWrite } from '../../../../cluster/collections/closing.js';
 import { runToCompletion } from '../../../../cluster/collections/key-command.js';
 import { OneRow } from '../../../../cluster/collections/one-row.js';
@@ -13,10 +14,12 @@ import {
   expireCollection,
   writeCollection,
 } from '../../../../cluster/versioning/merging/collection-write.js';
+import { expirePlainString, writeString } from '../../../../cluster/versioning/merging/string-write.js';
 import type { Sibling } from '../../../../cluster/versioning/object.js';
 import { byMode, SEED } from '../../../run-mode.js';
 import { Prng } from '../../../simulation/prng.js';
 import { COMMANDS, heldOf, meet, requestOf, Side } from '../collections/partition-side.js';
+import { updateEnv } from '../updates/update-env.js';
 import { ACTORS } from './objects.js';
 
 /** A deleted string changes no collection, but makes a write take the general path. */
@@ -86,3 +89,20 @@ for (const type of ['hash', 'set', 'zset', 'list'] as const) {
     }
   });
 }
+
+test('a change of the TTL of a plain string gives the bytes of the general merge', (t) => {
+  const dot = fc.record({ actor: fc.constantFrom(...ACTORS), counter: fc.integer({ min: 1, max: 9 }) });
+  const expiry = fc.constantFrom(0, 1_001, 5_000);
+  const write = fc.record({ dot, aheadMs: fc.constantFrom(0, 3), prunable: fc.nat(20) });
+  fc.assert(
+    fc.property(dot, fc.string(), expiry, expiry, write, (origin, text, oldMs, expiryMs, circumstances) => {
+      const value = Buffer.from(text);
+      const before: Sibling = { dot: origin, tombstone: false, expiryMs: oldMs, value };
+      const revision = { ...updateEnv(1_000).revise(), ...circumstances };
+      t.deepEqual(
+        expirePlainString(before, expiryMs, revision),
+        writeString([before], { before, value, intent: { kind: 'expire' }, expiryMs }, revision),
+      );
+    }),
+  );
+});
