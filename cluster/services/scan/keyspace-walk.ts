@@ -89,6 +89,7 @@ export class KeyspaceWalk {
     let examined = 0;
     let partitions = 0;
     let stalls = 0;
+    let isFirstWave = true;
     while (
       position !== undefined &&
       keys.length < count &&
@@ -107,9 +108,12 @@ export class KeyspaceWalk {
       examined += result.examined;
       partitions += result.partitions;
       position = result.next;
-      // Request more next time: many keys may be invisible, or other partitions may be smaller than this node's.
-      wave = Math.max(1, wave) * 2;
-      rows *= 2;
+      // The first wave may have begun near the end of a partition, so the second requests only what is missing. Later
+      // ones request more: many keys may be invisible, or other partitions may be smaller than this node's.
+      const isOnTrack = isFirstWave && result.keys.length === result.examined;
+      wave = isOnTrack ? Math.ceil((count - keys.length) / live) : Math.max(1, wave) * 2;
+      rows = isOnTrack ? count - keys.length : rows * 2;
+      isFirstWave = false;
     }
     return { keys, next: position };
   }

@@ -25,6 +25,8 @@ export const SKIPS_PER_PAGE = 512;
 export const RESPONSE_BYTES = 512 * 1024;
 /** Maximum wait before responding that the query must be retried. Must be below the request timeout. */
 export const RESPONSE_WAIT_MS = 100;
+/** After this time without a quorum of pages, the other primaries are queried too. */
+export const HEDGE_MS = 50;
 /** How many keys are read from the store at a time, for a page. */
 export const STORE_READS_MAX = 32;
 

@@ -49,6 +49,7 @@ export class ScanResponder {
         continue;
       }
       if (this.replica.counts.hasNoLiveKeys(db, position.partition)) {
+        this.windows.dropAll(db, position.partition);
         pages.push({ rows: [], upTo: HASH_MAX });
         continue;
       }
@@ -99,12 +100,16 @@ export class ScanResponder {
     window: KeyWindow,
   ): Promise<(ScanRow | undefined)[] | undefined> {
     const nowMs = this.world.clock.nowMs();
+    const { prefetcher } = this.replica;
+    const addresses = keys.map(({ key }) => new Address(partition, db, key));
+    for (const address of addresses) prefetcher.expectRow(address);
+    prefetcher.fetchToRead();
     return new Promise((resolve) => {
       const rows: (ScanRow | undefined)[] = [];
       let missing = keys.length;
       let hasFailed = false;
       for (const [index, { hash, key }] of keys.entries()) {
-        this.replica.readWithoutCaching(new Address(partition, db, key), {
+        this.replica.readWithoutCaching(addresses[index], {
           loaded: (failure, object) => {
             hasFailed ||= failure !== undefined;
             const isGone = object === undefined || !isLiveRecord(object);

@@ -1,15 +1,18 @@
 /**
  * A wave queries the primaries of several partitions in parallel for their next keys, and merges the pages once every
- * keyspace class has a read quorum. Fallbacks replace unreachable primaries, as for a get. Without a quorum, the result
- * is a read failure rather than an incomplete list.
+ * keyspace class has a read quorum. As for a get, the primaries beyond that quorum are queried only if one is late or
+ * fails, and fallbacks replace unreachable ones. Without a quorum, the result is a read failure rather than an
+ * incomplete list.
  */
 
 import { addTo } from '../../bytes/add-to.js';
 import type { Failure } from '../../failure.js';
 import { isReachable, type Target } from '../../placement/target.js';
+import type { Timer } from '../../ports/timers.js';
 import type { ReadDependencies } from '../../quorum/dependencies.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
+import { HEDGE_MS } from './limits.js';
 import { type HolderRole, type MergedPage, mergePages, type ReceivedPage, siblingCandidates } from './merge-pages.js';
 import { decodeScanResponse, encodeScanQuery, type ScanPage, type ScanQuery } from './page.js';
 import type { ScanPosition } from './scan-position.js';
@@ -45,6 +48,7 @@ export function runWave(
 class ScanWave {
   readonly #reads: readonly PartitionRead[];
   #pending: number;
+  #hedge: Timer | undefined;
 
   constructor(
     private readonly node: ReadDependencies,
@@ -66,7 +70,29 @@ class ScanWave {
   }
 
   start(): void {
-    this.#send(this.#reads, primariesOf);
+    const { leaders, world } = this.node;
+    if (!leaders.areAllCaughtUp) {
+      this.#send(this.#reads, unqueriedPrimaries);
+      return;
+    }
+    this.#hedge = world.timers.after(HEDGE_MS, () => {
+      const unfinished = this.#reads.filter(({ outcome }) => outcome === undefined);
+      this.#send(unfinished, unqueriedPrimaries);
+    });
+    this.#send(this.#reads, (read) => this.#firstChoice(read));
+  }
+
+  /** The choice is stable, so that only these nodes need a window. A slow node has given up its share. */
+  #firstChoice({ quorums }: PartitionRead): readonly Target[] {
+    const rankOf = ({ id, peer }: Target): number =>
+      peer === undefined ? 0 : this.node.leaders.hasFullShare(id) ? 1 : 2;
+    const chosen = quorums.flatMap(({ primaries, needed }) =>
+      primaries
+        .filter(isReachable)
+        .sort((a, b) => rankOf(a) - rankOf(b))
+        .slice(0, needed),
+    );
+    return [...new Set(chosen)];
   }
 
   /** Queries the nodes that `targetsOf` returns for each read, with one query per node. */
@@ -106,11 +132,17 @@ class ScanWave {
   #advance(read: PartitionRead): void {
     if (read.outcome !== undefined) return;
     const { quorums, received, late, outstanding, position } = read;
-    if (quorums.every((quorum) => this.#missing(quorum, [...received.keys()], outstanding + late.size > 0) === 0)) {
+    const spare = unqueriedPrimaries(read);
+    const isAnyAwaited = outstanding + late.size + spare.length > 0;
+    if (quorums.every((quorum) => this.#missing(quorum, [...received.keys()], isAnyAwaited) === 0)) {
       this.#finish(read, this.#merged(read));
       return;
     }
     if (outstanding > 0) return;
+    if (spare.length > 0) {
+      this.#send([read], () => spare);
+      return;
+    }
     const responders = [...received.keys(), ...late];
     const missing = quorums.map((quorum) => this.#missing(quorum, responders, false));
     const lacking = missing.findIndex((count) => count > 0);
@@ -153,13 +185,15 @@ class ScanWave {
   #finish(read: PartitionRead, outcome: MergedPage | Failure): void {
     read.outcome = outcome;
     this.#pending--;
-    if (this.#pending === 0) this.done(this.#reads.flatMap((read) => read.outcome ?? []));
+    if (this.#pending > 0) return;
+    this.#hedge?.stop();
+    this.done(this.#reads.flatMap((read) => read.outcome ?? []));
   }
 }
 
-function primariesOf({ quorums }: PartitionRead): readonly Target[] {
+function unqueriedPrimaries({ quorums, queried }: PartitionRead): readonly Target[] {
   const primaries = new Set(quorums.flatMap((quorum) => quorum.primaries));
-  return [...primaries].filter(isReachable);
+  return [...primaries].filter((target) => isReachable(target) && !queried.has(target));
 }
 
 /** Picks one fallback for each missing response. */

@@ -84,6 +84,11 @@ export class KeyWindows {
     return built.finally(() => this.#pending.delete(name));
   }
 
+  /** Call when the partition has no keys left. Its windows would only slow down the writes that fill it again. */
+  dropAll(db: number, partition: Partition): void {
+    for (const cached of [...(this.#buckets.get(bucketOf(partition, db))?.cached ?? [])]) this.#drop(cached);
+  }
+
   /** Switches to another order, and drops the windows of the old one. */
   reorder(hashOf: HashOf): void {
     this.#hashOf = hashOf;

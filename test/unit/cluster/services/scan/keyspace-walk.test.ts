@@ -2,11 +2,13 @@ import test from 'ava';
 import fc from 'fast-check';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { partitionOf, slotOf } from '../../../../../cluster/ring/slots.js';
+import { HEDGE_MS } from '../../../../../cluster/services/scan/limits.js';
+import { decodeScanQuery, encodeScanResponse } from '../../../../../cluster/services/scan/page.js';
 import { cursorOf, FIRST_POSITION, type ScanPosition } from '../../../../../cluster/services/scan/scan-position.js';
 import { addressAt } from '../../../address-at.js';
 import { actorNamed, objectWith } from '../../../scripted-node.js';
 import { PARTITIONS } from '../../storage/replica/opened-replica.js';
-import { pageOf, replyPages, ScriptedScan } from './scripted-scan.js';
+import { pageOf, ScriptedScan } from './scripted-scan.js';
 
 const COUNTER = 1_000;
 const live = (counter: number) => objectWith({ actor: actorNamed('a'), counter, value: 'x' });
@@ -83,23 +85,17 @@ test('a walk over many tombstones fetches each row about once', async (t) => {
   const scan = await ScriptedScan.open({ nodes: 1, memoryBytesMax: 10_000_000 });
   const names = Array.from({ length: 8_000 }, (_, index) => `k${index}`);
   for (const [index, name] of names.entries()) hold(scan, name, index % 200 === 0 ? live(COUNTER) : dead(COUNTER));
-  let rows = 0;
-  const pagesOf = scan.responder.pages.bind(scan.responder);
-  scan.responder.pages = async (query) => {
-    const pages = await pagesOf(query);
-    for (const page of pages) rows += page?.rows.length ?? 0;
-    return pages;
-  };
-  const returned: string[] = [];
-  let position: ScanPosition | undefined = FIRST_POSITION;
-  while (position !== undefined) {
-    const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, position, 10));
-    if ('code' in result) throw new Error(result.code);
-    returned.push(...result.keys);
-    position = result.next;
-  }
-  t.is(returned.length, names.length / 200);
+  const { keys, rows } = await walkAll(scan, 10);
+  t.is(keys, names.length / 200);
   t.true(rows < 2 * names.length, `${rows} rows were fetched`);
+});
+
+test('a walk in steps of a little more than a partition fetches each row about once', async (t) => {
+  const scan = await ScriptedScan.open({ nodes: 1, memoryBytesMax: 10_000_000 });
+  for (let index = 0; index < 100 * PARTITIONS; index++) hold(scan, `k${index}`, live(COUNTER));
+  const { keys, rows } = await walkAll(scan, 120);
+  t.is(keys, 100 * PARTITIONS);
+  t.true(rows < 1.2 * keys, `${rows} rows were fetched`);
 });
 
 test('if replicas disagree about a deletion, a quorum read decides', async (t) => {
@@ -108,15 +104,35 @@ test('if replicas disagree about a deletion, a quorum read decides', async (t) =
   hold(scan, deleted, live(COUNTER));
   hold(scan, kept, dead(COUNTER));
   const step = scan.walk.step(0, FIRST_POSITION, 10);
-  await scan.scripted.advance(50);
-  const peer = scan.scripted.peer(0);
-  replyPages(peer, pageOf(`-${deleted} ${kept}`), pageOf(''), pageOf(''), pageOf(''));
+  await scan.scripted.advance(HEDGE_MS);
+  const pageAt = ({ partition }: ScanPosition) => pageOf(partition === 0 ? `-${deleted} ${kept}` : '');
+  for (const query of scan.scripted.peer(0).queries)
+    query.reply(encodeScanResponse(decodeScanQuery(query.body.subarray(1), PARTITIONS)?.positions.map(pageAt) ?? []));
   await scan.scripted.advance(1);
   const reads = scan.scripted.peers.flatMap(({ gets }) => gets);
   t.is(reads.length, 2);
   for (const read of reads) read.reply(read.key === deleted ? dead(COUNTER + 1) : live(COUNTER + 1));
   t.deepEqual(await scan.settled(step), { keys: [kept], next: undefined });
 });
+
+/** Counts the keys that a walk returns, and the rows that it fetches. */
+async function walkAll(scan: ScriptedScan, count: number): Promise<{ keys: number; rows: number }> {
+  const counts = { keys: 0, rows: 0 };
+  const pagesOf = scan.responder.pages.bind(scan.responder);
+  scan.responder.pages = async (query) => {
+    const pages = await pagesOf(query);
+    for (const page of pages) counts.rows += page?.rows.length ?? 0;
+    return pages;
+  };
+  let position: ScanPosition | undefined = FIRST_POSITION;
+  while (position !== undefined) {
+    const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, position, count));
+    if ('code' in result) throw new Error(result.code);
+    counts.keys += result.keys.length;
+    position = result.next;
+  }
+  return counts;
+}
 
 /** Returns a key name that maps to `partition`. */
 function nameIn(partition: number, letter: string): string {

@@ -1,21 +1,21 @@
 import test from 'ava';
+import { HEDGE_MS } from '../../../../../cluster/services/scan/limits.js';
 import { quorumClasses } from '../../../../../cluster/services/scan/scan-quorum.js';
 import { runWave, type WaveOutcome } from '../../../../../cluster/services/scan/scan-wave.js';
 import { actorNamed, objectWith } from '../../../scripted-node.js';
 import { FIRST_PARTITION, pageOf, replyPages, ScriptedScan } from './scripted-scan.js';
 
 const OBJECT = objectWith({ actor: actorNamed('a'), counter: 1, value: 'x' });
-const STORE_MS = 50;
 const ONE_REPLICA = { prefix: 'one:', n: 1, r: 1, w: 1, sloppy: true, reconcile: 'newest', durability: 'log' } as const;
 
 /** Starts a scan of the first partition. `outcome` is set when it completes. */
-async function startWave(scan: ScriptedScan): Promise<{ outcome?: WaveOutcome }> {
+async function startWave(scan: ScriptedScan, waitMs = HEDGE_MS): Promise<{ outcome?: WaveOutcome }> {
   const ended: { outcome?: WaveOutcome } = {};
   const query = { db: 0, rows: 10, positions: [{ partition: FIRST_PARTITION, after: 0 }] };
   void runWave(scan.node, scan.responder, quorumClasses(scan.node.keyspaces), query).then((outcome) => {
     ended.outcome = outcome;
   });
-  await scan.scripted.advance(STORE_MS);
+  await scan.scripted.advance(waitMs);
   return ended;
 }
 
@@ -24,7 +24,23 @@ function keysOf({ outcome }: { outcome?: WaveOutcome }): unknown {
   return first === undefined || 'code' in first ? first : first.keys.map(({ key }) => key).sort();
 }
 
-test('a scan wave queries all primaries and completes with R responses', async (t) => {
+test('a scan wave queries only R primaries, and another as soon as one fails', async (t) => {
+  const scan = await ScriptedScan.open();
+  const queryCounts = (): number[] => scan.scripted.peers.map(({ queries }) => queries.length);
+  const first = await startWave(scan, 1);
+  replyPages(scan.scripted.peer(0), pageOf('a'));
+  await scan.scripted.advance(2 * HEDGE_MS);
+  t.deepEqual([keysOf(first), queryCounts()], [['a'], [1, 0]]);
+
+  const second = await startWave(scan, 1);
+  scan.scripted.peer(0).queries[1].fail('timeout');
+  await scan.scripted.advance(1);
+  replyPages(scan.scripted.peer(1), pageOf('b'));
+  await scan.scripted.advance(1);
+  t.deepEqual([keysOf(second), queryCounts()], [['b'], [2, 1]]);
+});
+
+test('a late scan wave queries all primaries and completes with R responses', async (t) => {
   const scan = await ScriptedScan.open();
   scan.scripted.hold('mine', OBJECT);
   const ended = await startWave(scan);
