@@ -12,7 +12,7 @@ export const RENEW_MS = 50;
 /** Without renewals for this long, both sides forget a lease, and stop observing writes. */
 export const IDLE_MS = 1_000;
 /** One read in this many takes a quorum despite the lease. It repairs replicas, and keeps their caches warm. */
-export const QUORUM_READ_EVERY = 1_024;
+export const QUORUM_READ_EVERY = 4_096;
 /** A lease ends if more of its keys than this have a version whose quorum is unknown. */
 export const UNSETTLED_KEYS_MAX = 4_096;
 /** The wait before a recalled lease is requested again. It doubles while recalls follow each other within `resetMs`. */

@@ -85,8 +85,10 @@ export class ReadLeases {
     if (lease === undefined && !this.#leads(placement)) return false;
     const nowUs = this.deps.world.clock.monotonicUs();
     this.#reads++;
-    if (nowUs - this.#reviewedUs >= RENEW_MS * 1000) this.#review(nowUs);
-    lease = this.#leases.get(id);
+    if (nowUs - this.#reviewedUs >= RENEW_MS * 1000) {
+      this.#review(nowUs);
+      lease = this.#leases.get(id);
+    }
     if (lease === undefined && this.#isBusy) this.#want(id, placement, nowUs);
     if (lease === undefined || nowUs >= lease.untilUs || lease.placement !== placement) return false;
     const { unsettled } = lease;
