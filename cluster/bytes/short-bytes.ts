@@ -14,7 +14,10 @@ let poolUsed = POOL_BYTES;
 
 type BufferClass = new (memory: ArrayBufferLike, offset: number, length: number) => Buffer<ArrayBuffer>;
 /** The class that `subarray` uses. `Buffer.from` calls into C++ to check the type of its argument. */
-const BufferView: BufferClass = Reflect.get(Buffer, Symbol.species);
+export const BufferView: BufferClass = Reflect.get(Buffer, Symbol.species);
+
+/** V8 looks these up on every call if they are called as methods of a buffer. */
+export const { set: setBytes, copyWithin } = Uint8Array.prototype;
 
 /** Like `Buffer.from(memory, offset, length)`. */
 export function viewOf(memory: ArrayBufferLike, offset: number, length: number): Buffer<ArrayBuffer> {
@@ -35,8 +38,8 @@ export function allocBytes(length: number): Buffer {
 /** Copies `from[start .. end)` to `to`, which must be long enough. Returns the offset after the copy. */
 export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): number {
   const length = end - start;
-  if (length > WHOLE_COPY_LOOP_MAX && length === from.length) to.set(from, at);
-  else if (length > COPY_LOOP_MAX) to.set(partOf(from, start, end), at);
+  if (length > WHOLE_COPY_LOOP_MAX && length === from.length) setBytes.call(to, from, at);
+  else if (length > COPY_LOOP_MAX) setBytes.call(to, partOf(from, start, end), at);
   else for (let i = 0; i < length; i++) to[at + i] = from[start + i];
   return at + length;
 }

@@ -19,10 +19,12 @@ const COMPACT_FROM = 1024;
  */
 export class KeyOrder {
   readonly #queues = new Map<string, WaitQueue>();
+  /** The size of `#queues`, which would take two more cache misses to read. */
+  #count = 0;
 
   /** Whether no key is held. */
   get isEmpty(): boolean {
-    return this.#queues.size === 0;
+    return this.#count === 0;
   }
 
   /** Whether the key has no holder and no waiter. */
@@ -64,6 +66,7 @@ export class KeyOrder {
     const queue = this.#queues.get(key);
     if (queue === undefined) {
       this.#queues.set(key, { waiting: [], head: 0, held: true, isResuming: false, draining: false });
+      this.#count++;
     } else {
       queue.held = true;
     }
@@ -96,6 +99,7 @@ export class KeyOrder {
     queue.draining = false;
     if (!queue.held) {
       this.#queues.delete(key);
+      this.#count--;
     } else if (queue.head >= COMPACT_FROM && queue.head * 2 >= queue.waiting.length) {
       queue.waiting.splice(0, queue.head);
       queue.head = 0;

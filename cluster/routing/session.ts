@@ -30,10 +30,10 @@ import { isPrimary, leaderOf, placementOf } from '../quorum/key-placement.js';
 import { afterAll } from '../quorum/outcome.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
 import type { Address } from '../ring/address.js';
+import type { KeyPrefetcher } from '../storage/cache/key-prefetcher.js';
 import type { Update } from '../updates/update.js';
 import type { Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
-import type { KeyPrefetcher } from '../wire/messages.js';
 import { ClientOrder, orderingKeys } from './client-order.js';
 import { ClientPuts } from './client-puts.js';
 import { ClientReads } from './client-reads.js';
@@ -97,6 +97,11 @@ export class Session implements Keys, JobClient {
   /** Prefetches the keys of pipelined requests. */
   get prefetcher(): KeyPrefetcher {
     return this.#node.replica.prefetcher;
+  }
+
+  /** Reads the memory that the next request needs. The result means nothing. */
+  prefetch(): number {
+    return this.#reads.evaluatedAtMs ^ Number(this.#order.isEmpty);
   }
 
   nowMs(): number {

@@ -10,17 +10,17 @@ export class DirectWrites {
   /** Negative if the socket has no usable descriptor, and undefined until it has connected. */
   #descriptor: number | undefined;
 
-  constructor(private readonly socket: Duplex) {}
+  constructor(readonly socket: Duplex) {}
 
   /** Returns how many bytes the kernel has taken. Give the rest to `socket.write`, which waits or reports the error. */
-  write(bytes: Buffer): number {
+  write(bytes: Buffer, length = bytes.length): number {
     const { socket } = this;
     // The descriptor of a destroyed socket may belong to another file.
     if (!socket.writable || socket.writableLength > 0) return 0;
     this.#descriptor ??= descriptorOf(socket);
     if (this.#descriptor === undefined || this.#descriptor < 0) return 0;
     try {
-      return writeSync(this.#descriptor, bytes, 0, bytes.length);
+      return writeSync(this.#descriptor, bytes, 0, length);
     } catch {
       return 0;
     }

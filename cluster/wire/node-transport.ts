@@ -4,7 +4,7 @@ import net from 'node:net';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../ports/transport.js';
 import { DirectWrites } from './direct-writes.js';
 import { TimedLookup } from './node-lookup.js';
-import { connectShared, readingShared } from './shared-reads.js';
+import { connectShared, readingShared, receiveFrom } from './shared-reads.js';
 
 const BACKLOG = 128;
 /**
@@ -112,7 +112,7 @@ function errorText(error: NodeJS.ErrnoException): string {
 /** Starts a connection without TLS. */
 export function dialPlain({ host, port }: PeerAddress, events: LinkEvents): SocketLink {
   const lookup = new TimedLookup();
-  const socket = connectShared({ host, port, lookup: lookup.run, noDelay: true }, (bytes) => events.received(bytes));
+  const socket = connectShared({ host, port, lookup: lookup.run, noDelay: true }, events);
   const link = new SocketLink(socket, `${host}:${port}`, lookup);
   link.watch(events);
   socket.once('connect', () => events.opened());
@@ -121,14 +121,7 @@ export function dialPlain({ host, port }: PeerAddress, events: LinkEvents): Sock
 
 /** Wraps a plaintext connection that was accepted in the current tick. */
 export function acceptPlain(accepted: net.Socket, accept: (link: Link) => LinkEvents): SocketLink {
-  let events: LinkEvents | undefined;
-  const socket = readingShared(accepted, false, (_socket, bytes) => events?.received(bytes));
-  const link = linkOver(socket);
-  events = accept(link);
-  link.watch(events);
-  socket.resume();
-  events.opened();
-  return link;
+  return acceptSocket(readingShared(accepted, false).resume(), accept);
 }
 
 /** Makes a link from a connection whose first bytes were already checked, or from TLS on top of one. */
@@ -136,7 +129,7 @@ export function acceptSocket(socket: net.Socket, accept: (link: Link) => LinkEve
   const link = linkOver(socket);
   const events = accept(link);
   link.watch(events);
-  socket.on('data', (chunk: Buffer) => events.received(chunk));
+  receiveFrom(socket, events);
   events.opened();
   return link;
 }

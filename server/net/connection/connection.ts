@@ -3,6 +3,7 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { Session } from '../../../cluster/routing/session.js';
+import { receiveFrom } from '../../../cluster/wire/shared-reads.js';
 import type { Login } from '../../acl/login.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { endpointText } from '../endpoint.js';
@@ -85,7 +86,7 @@ export class ClientConnection extends ClientState {
     this.replies = new ReplyQueue(this, socket, context);
     this.out = this.replies.out;
     this.requests = new RequestQueue(this, socket, context);
-    socket.on('data', (chunk: Buffer) => this.requests.received(chunk));
+    receiveFrom(socket, this.requests);
     socket.on('end', () => this.requests.ended());
     socket.on('error', (error) => this.requests.outlivesSocket() || this.close(error.message));
     socket.on('close', () => {

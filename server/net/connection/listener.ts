@@ -152,25 +152,20 @@ export class ClientListener {
   }
 
   #acceptPlain(accepted: net.Socket, path?: string): void {
-    const socket = readingShared(accepted, true, (from, bytes) => {
-      // A socket that could not be replaced has emitted a 'data' event.
-      if (from !== accepted) connection?.requests.received(bytes);
-    });
-    const connection = this.#accept(socket, path);
+    const socket = readingShared(accepted, true);
+    this.#accept(socket, path);
     socket.resume();
   }
 
   /** `path` is set for a connection on a Unix socket. */
-  #accept(socket: net.Socket, path?: string): ClientConnection | undefined {
+  #accept(socket: net.Socket, path?: string): void {
     const rejection = this.clients.isFull ? FULL : this.#rejectionFor(socket, path);
     if (rejection !== undefined) {
       this.#refuse(socket, rejection);
-      return undefined;
+      return;
     }
     if (!(socket instanceof TLSSocket)) this.#keepAlive(socket);
-    const connection = new ClientConnection(this.ids.next(), socket, this.#context, path);
-    this.clients.add(connection);
-    return connection;
+    this.clients.add(new ClientConnection(this.ids.next(), socket, this.#context, path));
   }
 
   /** Returns the error reply if the client's address is not allowed. Unix socket clients are always allowed. */

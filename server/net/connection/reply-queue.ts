@@ -231,6 +231,13 @@ export class ReplyQueue {
     return this.#writer.stalledUs(nowUs);
   }
 
+  /** Reads the memory that the next reply needs. The result means nothing. */
+  prefetch(): number {
+    const slot = this.#free;
+    const ofSlot = slot === undefined ? 0 : slot.startedUs ^ slot.resp;
+    return this.bytes ^ this.#replyBytesExpected ^ ofSlot ^ this.#writer.prefetch();
+  }
+
   /** Whether `slot` is at the head of the queue. */
   isFirst(slot: ReplySlot): boolean {
     return this.#head === slot;
@@ -381,14 +388,15 @@ export class ReplyQueue {
         this.flushSoon();
         return;
       }
-      const chunk = out.first();
+      const chunk = out.soleBuffer ?? out.first();
+      const length = Math.min(chunk.length, out.length);
       const memory = out.dropFirst();
-      this.#replyEnd -= chunk.length;
-      this.#tickBytes += chunk.length;
-      this.bytesSent += chunk.length;
-      totals.bytesOut += chunk.length;
+      this.#replyEnd -= length;
+      this.#tickBytes += length;
+      this.bytesSent += length;
+      totals.bytesOut += length;
       totals.writes++;
-      if (!this.#writer.write(chunk)) this.#inFlightBuffer = memory;
+      if (!this.#writer.write(chunk, length)) this.#inFlightBuffer = memory;
       else if (memory !== undefined) pool.release(memory);
     }
   }

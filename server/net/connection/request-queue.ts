@@ -2,8 +2,10 @@
 
 import type { Duplex } from 'node:stream';
 import { binaryText } from '../../../cluster/bytes/short-bytes.js';
+import type { Prefetcher, Receiver } from '../../../cluster/wire/shared-reads.js';
+import { FirstKey } from '../../protocol/resp/first-key.js';
 import { ownCopy } from '../../protocol/resp/request-bytes.js';
-import { RequestReader } from '../../protocol/resp/request-reader.js';
+import { RequestReader, type RequestSink } from '../../protocol/resp/request-reader.js';
 import type { Schedulable } from './client-scheduler.js';
 import type { ClientState } from './client-state.js';
 import { CommandOrder } from './command-order.js';
@@ -14,6 +16,10 @@ import type { ReplyQueue, ReplySlot } from './reply-queue.js';
 /** The names of commands that run scripts. */
 const SCRIPTS = /^(eval|evalsha|fcall)(_ro)?$/i;
 
+const FIRST_KEY = new FirstKey();
+/** Keeps the prefetched values a small integer, which V8 stores without allocating. */
+const SINK_MASK = 0xff;
+
 /** The connection that owns a request queue. */
 interface RequestingClient extends ClientState {
   /** Total bytes and requests received from the client. */
@@ -22,6 +28,7 @@ interface RequestingClient extends ClientState {
   /** Number of requests awaiting a reply. */
   readonly outstanding: number;
   lastInteractionUs: number;
+  readonly lastReplyUs: number;
   readonly replies: ReplyQueue;
   /** Whether the connection has stopped accepting requests, and whether replies can no longer be delivered. */
   readonly isClosed: boolean;
@@ -41,7 +48,7 @@ interface RequestingClient extends ClientState {
  * buffer space or the client's next time slice. Parsed requests are queued. Other input stays in the reader or the
  * socket.
  */
-export class RequestQueue implements Schedulable {
+export class RequestQueue implements Schedulable, Receiver, RequestSink {
   /** Admitted commands that wait for the next request, which may join them. Set only while `hasMore`. */
   pipeline: { run(): void } | undefined;
   /** The command that was admitted last. */
@@ -84,23 +91,7 @@ export class RequestQueue implements Schedulable {
     this.#connection = connection;
     this.#socket = socket;
     this.#context = context;
-    this.#reader = new RequestReader(context.limits, {
-      request: (args) => this.#onRequest(args),
-      // A blocked client's input may be buffered for a long time. A private copy avoids pinning a buffer shared with
-      // other clients.
-      keep: (bytes) => (this.#isBlocked ? ownCopy(bytes) : context.requestMemory.keep(bytes)),
-      protocolError: (text) => this.#refuse(`ERR ${text}`),
-      queryBufferFull: () => {
-        context.totals.queryBufferCloses++;
-        this.#refuse('ERR Protocol error: the request is larger than client-query-buffer-limit');
-      },
-      needsAuth: () => connection.login.needsAuth,
-      keys: {
-        expect: (bytes, start, end) =>
-          connection.clusterSession.prefetcher.expect(connection.job.db, bytes, start, end),
-        fetch: () => connection.clusterSession.prefetcher.fetch(),
-      },
-    });
+    this.#reader = new RequestReader(context.limits, this);
   }
 
   /** Bytes that were read, but are not complete requests yet. */
@@ -301,6 +292,56 @@ export class RequestQueue implements Schedulable {
     if (this.#reader.holding && this.#reader.bufferedBytes > BLOCKED_INPUT_BYTES_MAX) this.#socket.pause();
   }
 
+  /**
+   * Prefetches what `received` is about to need: the input's likely key, and the objects of this connection. With many
+   * clients, each of them has left the CPU cache since the last request.
+   */
+  expect(bytes: Buffer, start: number, end: number): Prefetcher {
+    const connection = this.#connection;
+    const { clusterSession, login, replies } = connection;
+    const { prefetcher } = clusterSession;
+    const counts = connection.bytesIn ^ connection.lastInteractionUs ^ connection.lastReplyUs ^ connection.resp;
+    const flags = Number(login.isUnrestricted) ^ Number(this.#reader.holding) ^ Number(this.order.mayWait(1));
+    const own = this.#series.size ^ this.#waiting.length ^ this.#burstBytes;
+    prefetcher.sink ^= (counts ^ flags ^ own ^ replies.prefetch() ^ clusterSession.prefetch()) & SINK_MASK;
+    if (FIRST_KEY.find(bytes, start, end)) prefetcher.expect(connection.job.db, bytes, FIRST_KEY.start, FIRST_KEY.end);
+    return prefetcher;
+  }
+
+  /** This method and the next six are for the reader only. */
+  request(args: Buffer[]): void {
+    this.#connection.commandCount++;
+    if (this.#mustQueue) this.#waiting.push(args);
+    else this.#run(args);
+  }
+
+  /** A blocked client's input may be buffered for long. A private copy avoids pinning a buffer shared with others. */
+  keep(bytes: Buffer): Buffer {
+    return this.#isBlocked ? ownCopy(bytes) : this.#context.requestMemory.keepInput(bytes);
+  }
+
+  protocolError(text: string): void {
+    this.#refuse(`ERR ${text}`);
+  }
+
+  queryBufferFull(): void {
+    this.#context.totals.queryBufferCloses++;
+    this.#refuse('ERR Protocol error: the request is larger than client-query-buffer-limit');
+  }
+
+  needsAuth(): boolean {
+    return this.#connection.login.needsAuth;
+  }
+
+  expectKey(bytes: Buffer, start: number, end: number): void {
+    const { clusterSession, job } = this.#connection;
+    clusterSession.prefetcher.expect(job.db, bytes, start, end);
+  }
+
+  fetchKeys(): void {
+    this.#connection.clusterSession.prefetcher.fetch();
+  }
+
   /** Handles the end of the client's input. */
   ended(): void {
     this.#inputEnded = true;
@@ -392,12 +433,6 @@ export class RequestQueue implements Schedulable {
   /** Whether new requests must be queued instead of dispatched. */
   get #mustQueue(): boolean {
     return this.#isSuspended || this.#waiting.length > 0;
-  }
-
-  #onRequest(args: Buffer[]): void {
-    this.#connection.commandCount++;
-    if (this.#mustQueue) this.#waiting.push(args);
-    else this.#run(args);
   }
 
   #run(args: Buffer[]): void {

@@ -31,26 +31,31 @@ export class SocketWriter {
     return this.#unsent;
   }
 
+  /** Reads the memory that the next write needs. The result means nothing. */
+  prefetch(): number {
+    return this.#direct.socket.writableLength;
+  }
+
   /** How long the current write has been pending, in µs. */
   stalledUs(nowUs: number): number {
     return this.#unsent === 0 ? 0 : nowUs - this.#progressUs;
   }
 
   /**
-   * Returns true if the kernel accepted all of `bytes`, so the memory can be reused. Otherwise the writer owns the
+   * Returns true if the kernel accepted the first `length` bytes, so the memory can be reused. Otherwise the writer owns the
    * memory until `onSent`.
    */
-  write(bytes: Buffer): boolean {
+  write(bytes: Buffer, length = bytes.length): boolean {
     if (this.#discards) return true;
-    const sent = this.#direct.write(bytes);
-    if (sent === bytes.length) return true;
+    const sent = this.#direct.write(bytes, length);
+    if (sent === length) return true;
     // A destroyed socket silently drops writes. Count the bytes as unsent, so that no more replies are produced.
     if (!this.socket.destroyed) {
       this.#writesPending++;
-      this.socket.write(sent === 0 ? bytes : bytes.subarray(sent), this.#written);
+      this.socket.write(bytes.subarray(sent, length), this.#written);
       if (this.socket.writableLength === 0) return true;
     }
-    this.#unsent = bytes.length;
+    this.#unsent = length;
     this.#progressUs = this.clock.monotonicUs();
     return false;
   }

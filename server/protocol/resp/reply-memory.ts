@@ -45,6 +45,11 @@ export abstract class ReplyMemory {
     return this.#chunks === undefined ? this.filled : this.#chunks.length + this.filled;
   }
 
+  /** The buffer that begins with the whole content, if that is at most one chunk. Unlike `first`, it creates no view. */
+  get soleBuffer(): Buffer | undefined {
+    return this.#chunks === undefined && this.filled <= REPLY_CHUNK_BYTES ? this.bytes : undefined;
+  }
+
   /** Returns the next bytes to send, at most one chunk. Valid until the next method call. */
   first(): Buffer {
     const chunks = this.#chunks;

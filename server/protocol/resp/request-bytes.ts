@@ -1,8 +1,9 @@
 /** HOT PATH (`RequestMemory`). Storage for complete and partially received requests. */
 
 import { bufferPool, POOLED_BYTES_MIN, type PooledBlock } from '../../../cluster/bytes/buffer-pool.js';
-import { partOf } from '../../../cluster/bytes/short-bytes.js';
+import { setBytes, viewOf } from '../../../cluster/bytes/short-bytes.js';
 import { GATHER_BYTES_INITIAL, GATHER_BYTES_MAX, ZERO_COPY_PIECE_BYTES_MIN } from './limits.js';
+import { RequestRun } from './request-run.js';
 
 /**
  * Small requests from many clients share a slab of this size, to save allocations. Any live request pins the whole
@@ -93,6 +94,8 @@ export class PendingBytes {
 export class RequestMemory {
   readonly #slabBytes: number;
   #slab = EMPTY;
+  /** `#slab.buffer`, which calls into C++. */
+  #memory = EMPTY.buffer;
   #used = 0;
 
   /** Use a smaller `slabBytes` if requests may be retained for long. */
@@ -102,16 +105,32 @@ export class RequestMemory {
 
   /** Returns a copy of `bytes` that is never overwritten. */
   keep(bytes: Buffer): Buffer {
-    const { length } = bytes;
-    if (length > this.#slabBytes * SHARED_SHARE_MAX) return ownCopy(bytes);
-    if (this.#used + length > this.#slab.length) {
-      this.#slab = Buffer.allocUnsafeSlow(this.#slabBytes);
-      this.#used = 0;
-    }
+    if (!this.#makeRoom(bytes.length)) return ownCopy(bytes);
+    return viewOf(this.#memory, this.#append(bytes), bytes.length);
+  }
+
+  /** Like `keep`, for unparsed input. The parser can then use the copy without a further view. */
+  keepInput(bytes: Buffer): Buffer {
+    if (!this.#makeRoom(bytes.length)) return ownCopy(bytes);
+    return new RequestRun(this.#memory, this.#append(bytes), bytes.length);
+  }
+
+  /** Returns false if that many bytes should not share a slab. */
+  #makeRoom(length: number): boolean {
+    if (length > this.#slabBytes * SHARED_SHARE_MAX) return false;
+    if (this.#used + length <= this.#slab.length) return true;
+    this.#slab = Buffer.allocUnsafeSlow(this.#slabBytes);
+    this.#memory = this.#slab.buffer;
+    this.#used = 0;
+    return true;
+  }
+
+  /** Returns the offset of the copy. */
+  #append(bytes: Buffer): number {
     const from = this.#used;
-    this.#used += length;
-    this.#slab.set(bytes, from);
-    return partOf(this.#slab, from, this.#used);
+    this.#used += bytes.length;
+    setBytes.call(this.#slab, bytes, from);
+    return from;
   }
 }
 

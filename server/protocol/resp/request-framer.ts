@@ -51,6 +51,11 @@ export const INLINE_REQUEST = 1;
 /** An empty request, which gets no answer: `*0` or a negative count. */
 export const EMPTY = 2;
 
+export interface FramedClient {
+  /** Whether the client is unauthenticated, and so limited to small requests. Defaults to false. */
+  needsAuth?(): boolean;
+}
+
 /**
  * Finds request boundaries without buffering. Parses headers incrementally and checks them against the limits. Results
  * do not depend on how the stream is split into chunks.
@@ -78,17 +83,16 @@ export class RequestFramer {
   #negative = false;
   #numberForm = NUMBER_EMPTY;
 
-  /** @param needsAuth whether the client has yet to authenticate. */
-  constructor(
-    private readonly limits: RequestLimits,
-    private readonly needsAuth: () => boolean,
-  ) {}
+  /** Whether no request has begun. */
+  get isBetweenRequests(): boolean {
+    return this.#state === START;
+  }
 
   /**
    * Continues parsing at `from`. Returns the end offset of the next complete request, INCOMPLETE or MALFORMED. Parsing
    * cannot continue after MALFORMED.
    */
-  next(chunk: Buffer, from: number): number {
+  next(chunk: Buffer, from: number, limits: RequestLimits, client: FramedClient): number {
     const end = chunk.length;
     this.headerAt = -1;
     let at = from;
@@ -131,7 +135,7 @@ export class RequestFramer {
           if (this.#number > ARGUMENTS_MAX && !this.#negative) {
             return this.#fail(`invalid multibulk length: a request has at most ${ARGUMENTS_MAX} arguments`);
           }
-          if (this.#number > UNAUTHENTICATED_ARGUMENTS_MAX && !this.#negative && this.needsAuth()) {
+          if (this.#number > UNAUTHENTICATED_ARGUMENTS_MAX && !this.#negative && client.needsAuth?.()) {
             return this.#fail('unauthenticated multibulk length');
           }
           if (this.#negative || this.#number === 0) {
@@ -148,10 +152,10 @@ export class RequestFramer {
         case LENGTH_END:
           at++;
           if (this.#mark !== DOLLAR) return this.#fail(`expected '$', got '${String.fromCharCode(this.#mark)}'`);
-          if (!this.#isNumber() || this.#negative || this.#number > this.limits.bulkBytesMax) {
+          if (!this.#isNumber() || this.#negative || this.#number > limits.bulkBytesMax) {
             return this.#fail('invalid bulk length');
           }
-          if (this.#number > UNAUTHENTICATED_BULK_BYTES_MAX && this.needsAuth()) {
+          if (this.#number > UNAUTHENTICATED_BULK_BYTES_MAX && client.needsAuth?.()) {
             return this.#fail('unauthenticated bulk length');
           }
           this.#bodyLeft = this.#number + 2;

@@ -1,35 +1,28 @@
 /** HOT PATH. */
 import RedisParser from 'redis-parser';
-import { viewOf } from '../../../cluster/bytes/short-bytes.js';
 import { splitInline } from './inline-command.js';
 import type { RequestLimits } from './limits.js';
 import { FEW_ARGUMENTS, PARSED_AHEAD_BYTES, RUN_REQUESTS_MAX } from './limits.js';
 import { PendingBytes } from './request-bytes.js';
-import { EMPTY, INCOMPLETE, INLINE_REQUEST, MALFORMED, MULTIBULK, RequestFramer } from './request-framer.js';
+import {
+  EMPTY,
+  type FramedClient,
+  INCOMPLETE,
+  INLINE_REQUEST,
+  MALFORMED,
+  MULTIBULK,
+  RequestFramer,
+} from './request-framer.js';
+import { RequestRun } from './request-run.js';
 
 const NEWLINE_BYTES = 1;
 const CARRIAGE_RETURN = 13;
 
-/** Arguments up to this length are interned, because they are mostly recurring command names. */
-const WORD_BYTES_MAX = 8;
-/** Must be a power of two. */
-const INTERN_TABLE_SIZE = 64;
-
-/** Short arguments that were seen twice. Stored as copies, because a slice would pin the whole request in memory. */
-const interned: (Buffer<ArrayBuffer> | undefined)[] = new Array(INTERN_TABLE_SIZE).fill(undefined);
-/** For each table entry, the hash of the last argument that missed. */
-const missed = new Int32Array(INTERN_TABLE_SIZE);
-
-/** Receives the keys of pipelined requests before the first of them is dispatched. */
-export interface KeyPrefetcher {
-  /** Announces a likely key: a request's second argument, `bytes[start .. end)`. */
-  expect(bytes: Buffer, start: number, end: number): void;
-  /** Called after the last key of a batch, before its requests are dispatched. */
-  fetch(): void;
-}
+/** More than one is in use only while a request makes another reader dispatch. */
+const IDLE_PARSINGS_MAX = 4;
 
 /** Receives requests and errors from a reader. The reader stops after an error. */
-export interface RequestSink {
+export interface RequestSink extends FramedClient {
   /** `args` is never empty, and may be retained indefinitely. */
   request(args: Buffer[]): void;
   /** Returns a copy of `bytes` that is never overwritten. Request arguments will be slices of it. */
@@ -38,22 +31,44 @@ export interface RequestSink {
   protocolError(text: string): void;
   /** A request has grown beyond `queryBufferBytesMax`. */
   queryBufferFull(): void;
-  /** Whether the client is unauthenticated, and so limited to small requests. Defaults to false. */
-  needsAuth?(): boolean;
-  /** Receives the keys when several requests arrive together. */
-  readonly keys?: KeyPrefetcher;
+  /** Announces a likely key when several requests arrive together: a second argument, `bytes[start .. end)`. */
+  expectKey?(bytes: Buffer, start: number, end: number): void;
+  /** Called after the last key of a batch, before its requests are dispatched. */
+  fetchKeys?(): void;
 }
+
+/**
+ * The state of a reader within a request. Between requests, readers return it to `idleParsings`, so that it stays in
+ * the CPU cache, and idle connections need no memory for it.
+ */
+class Parsing {
+  readonly framer = new RequestFramer();
+  readonly pending = new PendingBytes();
+  /** Bytes of the incomplete request that were already passed to the parser. */
+  parsedBytes = 0;
+  reader: { parsed(args: Buffer[]): void } | undefined;
+  readonly parser = new RedisParser({
+    returnBuffers: true,
+    returnReply: (args: Buffer[]) => this.reader?.parsed(args),
+    returnError: unreachable,
+    returnFatalError: unreachable,
+  });
+
+  /** The size of the incomplete request. */
+  get bytes(): number {
+    return this.parsedBytes + this.pending.length;
+  }
+}
+
+const idleParsings: Parsing[] = [];
 
 /**
  * Parses a client's byte stream into requests, in order. redis-parser extracts the arguments. It trusts all lengths and
  * lacks inline commands, so it is given only input that the framer has validated.
  */
 export class RequestReader {
-  readonly #framer: RequestFramer;
-  readonly #parser: RedisParser;
-  readonly #needsAuth: () => boolean;
-  readonly #keys: KeyPrefetcher | undefined;
-  readonly #pending = new PendingBytes();
+  /** Set while a request is incomplete, and not being read. */
+  #unfinished: Parsing | undefined;
   /** Chunks received during a hold, and the read offset in the first one. */
   #unread: Buffer[] = [];
   #unreadFrom = 0;
@@ -64,32 +79,17 @@ export class RequestReader {
   /** Requests that the parser has yet to return from its current input. */
   #leftInRun = 0;
   #hasExpectedKeys = false;
-  /** Bytes of the incomplete request that were already passed to the parser. */
-  #parsedBytes = 0;
   /** The current chunk, while it still refers to the caller's reusable memory. */
   #borrowed: Buffer | undefined;
 
   constructor(
     private readonly limits: RequestLimits,
     private readonly sink: RequestSink,
-  ) {
-    this.#needsAuth = () => sink.needsAuth?.() ?? false;
-    this.#keys = sink.keys;
-    this.#framer = new RequestFramer(limits, this.#needsAuth);
-    this.#parser = new RedisParser({
-      returnBuffers: true,
-      returnReply: (parsed: Buffer[]) => {
-        this.#leftInRun--;
-        if (!this.#stopped) this.sink.request(parsed);
-      },
-      returnError: unreachable,
-      returnFatalError: unreachable,
-    });
-  }
+  ) {}
 
   /** Buffered bytes: the incomplete request, plus input queued while parsing is paused. */
   get bufferedBytes(): number {
-    let bytes = this.#parsedBytes + this.#pending.length - this.#unreadFrom;
+    let bytes = (this.#unfinished?.bytes ?? 0) - this.#unreadFrom;
     for (const chunk of this.#unread) bytes += chunk.length;
     return bytes;
   }
@@ -145,9 +145,15 @@ export class RequestReader {
   /** Stops dispatch permanently and drops the buffered input. */
   stop(): void {
     this.#stopped = true;
-    this.#pending.clear();
+    this.#unfinished = undefined;
     this.#unread = [];
     this.#unreadFrom = 0;
+  }
+
+  /** For the parser only. */
+  parsed(args: Buffer[]): void {
+    this.#leftInRun--;
+    if (!this.#stopped) this.sink.request(args);
   }
 
   /** Returns a chunk that is safe to retain, copying it if it is borrowed. */
@@ -157,7 +163,20 @@ export class RequestReader {
     return this.sink.keep(chunk);
   }
 
-  #read(arrived: Buffer, from: number): void {
+  #read(chunk: Buffer, from: number): void {
+    const parsing = this.#unfinished ?? idleParsings.pop() ?? new Parsing();
+    this.#unfinished = undefined;
+    parsing.reader = this;
+    this.#readWith(parsing, chunk, from);
+    parsing.reader = undefined;
+    if (this.#stopped) return;
+    if (!parsing.framer.isBetweenRequests) this.#unfinished = parsing;
+    else if (idleParsings.length < IDLE_PARSINGS_MAX) idleParsings.push(parsing);
+  }
+
+  #readWith(parsing: Parsing, arrived: Buffer, from: number): void {
+    const { framer, pending } = parsing;
+    const { limits, sink } = this;
     let chunk = arrived;
     let at = from;
     let runStart = from;
@@ -168,30 +187,30 @@ export class RequestReader {
         this.#unreadFrom = at;
         return;
       }
-      const end = this.#framer.next(chunk, at);
-      if (end > 0 && this.#framer.kind === MULTIBULK && this.#pending.length === 0) {
+      const end = framer.next(chunk, at, limits, sink);
+      if (end > 0 && framer.kind === MULTIBULK && pending.length === 0) {
         at = end;
-        if (this.#keys !== undefined && this.#framer.keyAt >= 0 && (runCount > 0 || at < chunk.length)) {
+        if (framer.keyAt >= 0 && (runCount > 0 || at < chunk.length)) {
           this.#hasExpectedKeys = true;
-          this.#keys.expect(chunk, this.#framer.keyAt, this.#framer.keyAt + this.#framer.keyBytes);
+          sink.expectKey?.(chunk, framer.keyAt, framer.keyAt + framer.keyBytes);
         }
         // A request that logs the client in changes what may follow it, so it must run first.
-        if (++runCount < RUN_REQUESTS_MAX && at < chunk.length && !this.#needsAuth()) continue;
+        if (++runCount < RUN_REQUESTS_MAX && at < chunk.length && !sink.needsAuth?.()) continue;
         chunk = this.#retain(chunk);
-        this.#parse(chunk, runStart, at, runCount);
+        this.#parse(parsing, chunk, runStart, at, runCount);
       } else {
         // Anything but a complete multibulk request ends the batch. Dispatch the requests before it first.
         if (runCount > 0) {
           chunk = this.#retain(chunk);
-          this.#parse(chunk, runStart, at, runCount);
+          this.#parse(parsing, chunk, runStart, at, runCount);
         }
         if (this.#stopped) return;
-        if (end === MALFORMED) this.#fail();
-        else if (end === INCOMPLETE) this.#keep(chunk, at);
+        if (end === MALFORMED) this.#fail(framer.error);
+        else if (end === INCOMPLETE) this.#keep(parsing, chunk, at);
         else {
           // A request that arrived in pieces needs no copy here, because `finish` joins them into a new buffer.
-          if (this.#pending.length === 0) chunk = this.#retain(chunk);
-          this.#finish(chunk, at, end);
+          if (pending.length === 0) chunk = this.#retain(chunk);
+          this.#finish(parsing, chunk, at, end);
         }
         if (end < 0) return;
         at = end;
@@ -202,31 +221,32 @@ export class RequestReader {
     }
   }
 
-  #parse(chunk: Buffer, start: number, end: number, count = 1): void {
+  #parse({ parser }: Parsing, chunk: Buffer, start: number, end: number, count = 1): void {
     this.#leftInRun = count;
-    if (this.#hasExpectedKeys) this.#keys?.fetch();
+    if (this.#hasExpectedKeys) this.sink.fetchKeys?.();
     this.#hasExpectedKeys = false;
-    this.#parser.execute(new RequestRun(chunk, start, end) as Uint8Array as Buffer);
+    parser.execute(RequestRun.over(chunk, start, end));
   }
 
   /** Dispatches a single request that ends at `end`. It may have started in an earlier chunk. */
-  #finish(chunk: Buffer, start: number, end: number): void {
-    const kind = this.#framer.kind;
+  #finish(parsing: Parsing, chunk: Buffer, start: number, end: number): void {
+    const { framer, parser, pending } = parsing;
+    const kind = framer.kind;
     if (kind === EMPTY) {
-      this.#pending.clear();
+      pending.clear();
       return;
     }
-    const isSplit = this.#pending.length > 0;
-    const bytes = isSplit ? this.#pending.take(chunk, start, end) : chunk;
+    const isSplit = pending.length > 0;
+    const bytes = isSplit ? pending.take(chunk, start, end) : chunk;
     const first = isSplit ? 0 : start;
     const last = isSplit ? bytes.length : end;
     if (kind === INLINE_REQUEST) {
       this.#inline(bytes, first, last - NEWLINE_BYTES);
-    } else if (this.#parsedBytes > 0) {
-      this.#parsedBytes = 0;
-      this.#parser.execute(bytes);
+    } else if (parsing.parsedBytes > 0) {
+      parsing.parsedBytes = 0;
+      parser.execute(bytes);
     } else {
-      this.#parse(bytes, first, last);
+      this.#parse(parsing, bytes, first, last);
     }
   }
 
@@ -242,71 +262,29 @@ export class RequestReader {
   }
 
   /** Buffers the start of an incomplete request. If it has many arguments, parses the complete ones now. */
-  #keep(chunk: Buffer, start: number): void {
-    const { headerAt, bulks } = this.#framer;
+  #keep(parsing: Parsing, chunk: Buffer, start: number): void {
+    const { framer, parser, pending } = parsing;
+    const { headerAt, bulks } = framer;
     let from = start;
-    if (bulks > FEW_ARGUMENTS && headerAt - start + this.#pending.length >= PARSED_AHEAD_BYTES && headerAt > start) {
+    if (bulks > FEW_ARGUMENTS && headerAt - start + pending.length >= PARSED_AHEAD_BYTES && headerAt > start) {
       // Parsing all arguments at the end would stall other clients. The parser accumulates them across calls.
-      const bytes = this.#pending.take(chunk, start, headerAt);
-      this.#parsedBytes += bytes.length;
-      this.#parser.execute(bytes);
+      const bytes = pending.take(chunk, start, headerAt);
+      parsing.parsedBytes += bytes.length;
+      parser.execute(bytes);
       from = headerAt;
     }
-    this.#pending.append(chunk, from, chunk.length, chunk === this.#borrowed);
-    if (this.#parsedBytes + this.#pending.length <= this.limits.queryBufferBytesMax) return;
+    pending.append(chunk, from, chunk.length, chunk === this.#borrowed);
+    if (parsing.bytes <= this.limits.queryBufferBytesMax) return;
     this.stop();
     this.sink.queryBufferFull();
   }
 
-  #fail(): void {
+  #fail(error: string): void {
     this.stop();
-    this.sink.protocolError(this.#framer.error);
+    this.sink.protocolError(error);
   }
 }
 
 function unreachable(error: Error): never {
   throw new Error('redis-parser rejected a request that the framer had accepted', { cause: error });
-}
-
-/**
- * A view of complete requests for redis-parser, with a faster `slice`: Node's own would dominate parsing time.
- * Arguments are immutable, so short ones can be interned.
- */
-export class RequestRun extends Uint8Array<ArrayBuffer> {
-  readonly #memory: ArrayBuffer;
-  readonly #from: number;
-
-  /** Creates a view of `chunk[start .. end)` without copying. */
-  constructor(chunk: Buffer, start: number, end: number) {
-    const memory = chunk.buffer as ArrayBuffer;
-    const from = chunk.byteOffset + start;
-    super(memory, from, end - start);
-    this.#memory = memory;
-    this.#from = from;
-  }
-
-  /** As `Buffer.slice`: the result shares the memory. */
-  override slice(start = 0, end = this.length): Buffer<ArrayBuffer> {
-    const length = end - start;
-    if (length <= WORD_BYTES_MAX) return this.#intern(start, length);
-    return viewOf(this.#memory, this.#from + start, length);
-  }
-
-  #intern(start: number, length: number): Buffer<ArrayBuffer> {
-    let hash = length;
-    for (let i = 0; i < length; i++) hash = (Math.imul(hash, 31) + (this[start + i] ?? 0)) | 0;
-    const index = hash & (INTERN_TABLE_SIZE - 1);
-    const known = interned[index];
-    if (known !== undefined && this.#hasAt(start, length, known)) return known;
-    const word = viewOf(this.#memory, this.#from + start, length);
-    if (missed[index] === hash) interned[index] = Buffer.from(new Uint8Array(word).buffer, 0, length);
-    else missed[index] = hash;
-    return word;
-  }
-
-  #hasAt(start: number, length: number, known: Buffer): boolean {
-    if (known.length !== length) return false;
-    for (let i = 0; i < length; i++) if (this[start + i] !== known[i]) return false;
-    return true;
-  }
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import test, { type ExecutionContext } from 'ava';
-import { readingShared } from '../../../../cluster/wire/shared-reads.js';
+import { readingShared, receiveFrom } from '../../../../cluster/wire/shared-reads.js';
 import { until } from '../../server/net/connection/loopback.js';
 
 interface Side {
@@ -24,9 +24,11 @@ async function connected(server: net.Server, t: ExecutionContext): Promise<Side>
   const [socket] = await accepted;
   const served = socketOf.get(socket);
   if (served === undefined) throw new Error('the connection was not taken');
-  received.set(served, (bytes) => {
-    texts.push(bytes.toString());
-    buffers.push(bytes.buffer);
+  receiveFrom(served, {
+    received(bytes) {
+      texts.push(bytes.toString());
+      buffers.push(bytes.buffer);
+    },
   });
   t.teardown(() => {
     client.destroy();
@@ -36,14 +38,10 @@ async function connected(server: net.Server, t: ExecutionContext): Promise<Side>
 }
 
 const socketOf = new WeakMap<net.Socket, net.Socket>();
-const received = new WeakMap<net.Socket, (bytes: Buffer) => void>();
 
 async function listening(t: ExecutionContext): Promise<net.Server> {
   const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (accepted) => {
-    socketOf.set(
-      accepted,
-      readingShared(accepted, true, (socket, bytes) => received.get(socket)?.(bytes)),
-    );
+    socketOf.set(accepted, readingShared(accepted, true));
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -73,13 +71,35 @@ test('all ready sockets are read before any data is delivered', async (t) => {
   const sides = [await connected(server, t), await connected(server, t), await connected(server, t)];
   const bytesRead: number[] = [];
   for (const { served } of sides) {
-    received.set(served, () => bytesRead.push(sides.reduce((sum, side) => sum + side.served.bytesRead, 0)));
+    receiveFrom(served, {
+      received: () => bytesRead.push(sides.reduce((sum, side) => sum + side.served.bytesRead, 0)),
+    });
     served.resume();
   }
   // Node performs small writes synchronously, so all three sockets are readable at the next poll.
   for (const { client } of sides) client.write('short');
   await until(() => bytesRead.length === 3);
   t.deepEqual(bytesRead, [15, 15, 15]);
+});
+
+test('the reads of a tick are announced and prefetched together before the first is delivered', async (t) => {
+  const server = await listening(t);
+  const sides = [await connected(server, t), await connected(server, t)];
+  const events: string[] = [];
+  const prefetcher = { fetchToRead: () => events.push('fetch') };
+  for (const { served } of sides) {
+    receiveFrom(served, {
+      expect(bytes, start, end) {
+        events.push(`soon ${bytes.toString('latin1', start, end)}`);
+        return prefetcher;
+      },
+      received: (bytes) => events.push(`${bytes}`),
+    });
+    served.resume();
+  }
+  for (const { client } of sides) client.write('GET');
+  await until(() => events.filter((event) => event === 'GET').length === 2);
+  t.deepEqual(events, ['soon GET', 'soon GET', 'fetch', 'GET', 'GET']);
 });
 
 test('small reads, large reads and the end of the stream are delivered in order', async (t) => {
@@ -138,7 +158,7 @@ test('closing the server does not wait for shared-read sockets', async (t) => {
 
 test('wrapping an already disconnected socket returns a socket that can close', async (t) => {
   const lost = new net.Socket();
-  const served = readingShared(lost, true, () => t.fail());
+  const served = readingShared(lost, true);
   const closed = once(served, 'close');
   served.destroy();
   await closed;

@@ -71,7 +71,8 @@ export class Loopback {
       // A stub is enough, because these tests never access the cluster.
       openSession: () =>
         Object.create(Session.prototype, {
-          prefetcher: { value: { expect: () => undefined, fetch: () => undefined } },
+          prefetcher: { value: { expect: () => undefined, fetch: () => undefined, fetchToRead: () => undefined } },
+          prefetch: { value: () => 0 },
           storedDatabase: { value: () => 0 },
         }),
       openLogin: () => login,

@@ -6,7 +6,9 @@ import {
   type RequestLimits,
   RUN_REQUESTS_MAX,
 } from '../../../../../server/protocol/resp/limits.js';
-import { RequestReader, RequestRun, type RequestSink } from '../../../../../server/protocol/resp/request-reader.js';
+import { RequestMemory } from '../../../../../server/protocol/resp/request-bytes.js';
+import { RequestReader, type RequestSink } from '../../../../../server/protocol/resp/request-reader.js';
+import { RequestRun } from '../../../../../server/protocol/resp/request-run.js';
 
 const LIMITS: RequestLimits = { bulkBytesMax: 512 * 1024 * 1024, queryBufferBytesMax: 64 * 1024 * 1024 };
 
@@ -299,15 +301,45 @@ test('a request with many arguments parses with any chunking, and counts as buff
   }
 });
 
+test('readers that share parsers get their own requests, also if one is fed while another dispatches', (t) => {
+  const requests = fc.array(fc.array(fc.string(), { minLength: 1 }), { minLength: 1 });
+  const feeds = fc.array(fc.record({ at: fc.nat(2), bytes: fc.integer({ min: 1, max: 60 }), isNested: fc.boolean() }));
+  fc.assert(
+    fc.property(fc.tuple(requests, requests, requests), feeds, (sent, drawn) => {
+      const due = [...drawn];
+      const unsent = sent.map((all) => Buffer.concat(all.map((args) => encode(args.map((arg) => Buffer.from(arg))))));
+      const received = sent.map((): string[][] => []);
+      const busy = new Set<number>();
+      const feed = ({ at, bytes }: { at: number; bytes: number }): void => {
+        if (busy.has(at)) return;
+        const chunk = unsent[at].subarray(0, bytes);
+        unsent[at] = unsent[at].subarray(bytes);
+        busy.add(at);
+        readers[at].feed(chunk);
+        busy.delete(at);
+      };
+      const memory = new RequestMemory();
+      const readers = received.map((output) => {
+        const request = (args: Buffer[]): void => {
+          output.push(args.map(String));
+          if (due[0]?.isNested) due.splice(0, 1).forEach(feed);
+        };
+        return new RequestReader(LIMITS, { ...failOnError(t), request, keep: (bytes) => memory.keepInput(bytes) });
+      });
+      while (due.length > 0) due.splice(0, 1).forEach(feed);
+      for (const [at, { length }] of unsent.entries()) feed({ at, bytes: length });
+      t.deepEqual(received, sent);
+    }),
+  );
+});
+
 test('the keys of pipelined requests are prefetched before the first request is dispatched', (t) => {
   const output: string[] = [];
   const reader = new RequestReader(LIMITS, {
     request: (args) => output.push(args.join(' ')),
     ...failOnError(t),
-    keys: {
-      expect: (bytes, start, end) => output.push(`soon ${bytes.toString('latin1', start, end)}`),
-      fetch: () => output.push('now'),
-    },
+    expectKey: (bytes, start, end) => output.push(`soon ${bytes.toString('latin1', start, end)}`),
+    fetchKeys: () => output.push('now'),
   });
   reader.feed(Buffer.concat([encode([Buffer.from('GET'), Buffer.from('a')]), encode([Buffer.from('PING')])]));
   reader.feed(
@@ -333,7 +365,7 @@ test('RequestRun.slice matches a Buffer slice, also for repeated arguments', (t)
   fc.assert(
     fc.property(fc.array(word, { maxLength: 300 }), fc.nat({ max: 5 }), (all, start) => {
       const chunk = Buffer.from(`${' '.repeat(start)}${all.join('')}`, 'latin1');
-      const run = new RequestRun(chunk, start, chunk.length);
+      const run = RequestRun.over(chunk, start, chunk.length);
       let at = 0;
       const given = all.map((text) => {
         const argument = run.slice(at, at + text.length);
@@ -352,7 +384,7 @@ test('RequestRun.slice matches a Buffer slice, also for repeated arguments', (t)
 
 test("a repeated argument is interned and does not retain its request's buffer", (t) => {
   const chunk = Buffer.concat([Buffer.from('COMMAND'), Buffer.alloc(1000)]);
-  const words = Array.from({ length: 4 }, () => new RequestRun(chunk, 0, chunk.length).slice(0, 7));
+  const words = Array.from({ length: 4 }, () => RequestRun.over(chunk, 0, chunk.length).slice(0, 7));
   t.is(words[3], words[2]);
   t.is(words[3]?.buffer.byteLength, 7);
 });
