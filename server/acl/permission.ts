@@ -1,11 +1,13 @@
 import type { Command } from '../protocol/catalog/command-table.js';
-import type { DescribedCommand, KeySpec } from '../protocol/catalog/described-command.js';
+import type { DescribedCommand, KeyFlag, KeySpec } from '../protocol/catalog/described-command.js';
 import { keyFlags, keyPositions } from '../protocol/catalog/described-command.js';
 import type { KnownCommand } from '../protocol/catalog/known-commands.js';
 import { ARGUMENTS_MAX } from '../protocol/resp/limits.js';
 import { deniedChannel } from './channel-arguments.js';
-import type { Selector } from './selector.js';
+import type { KeyPattern, Selector } from './selector.js';
 import type { User } from './user.js';
+
+const NO_KEY = Buffer.alloc(0);
 
 /** Why a request is denied: the command itself, or the key or channel at argument index `position`. */
 export interface Denial {
@@ -78,18 +80,23 @@ function denialBy(
   return position === undefined ? undefined : { kind: 'channel', position };
 }
 
+/** HOT PATH. Most patterns grant full access, so the key's flags are computed only for the others. */
 function mayAccessKey(selector: Selector, keys: KeySpec, position: number, args: readonly Buffer[]): boolean {
-  const flags = keyFlags(keys, position, args);
-  const key = args[position]?.toString('latin1') ?? '';
-  const reads = flags.includes('access');
+  const key = args[position] ?? NO_KEY;
+  for (const pattern of selector.keyPatterns) {
+    if (!pattern.matches(key)) continue;
+    if ((pattern.reads && pattern.writes) || grants(pattern, keyFlags(keys, position, args))) return true;
+  }
+  return false;
+}
+
+function grants(pattern: KeyPattern, flags: readonly KeyFlag[]): boolean {
   const writes = flags.includes('insert') || flags.includes('delete') || flags.includes('update');
-  return selector.keyPatterns.some(
-    (pattern) => (pattern.reads || !reads) && (pattern.writes || !writes) && pattern.matches(key),
-  );
+  return (pattern.reads || !flags.includes('access')) && (pattern.writes || !writes);
 }
 
 function mayRun(selector: Selector, known: KnownCommand, row: DescribedCommand, args: readonly Buffer[]): boolean {
-  if (selector.commands.allowsAll || row.flags.includes('no_auth') || selector.commands.allows(known)) return true;
+  if (selector.commands.allowsAll || selector.commands.allows(known) || row.flags.includes('no_auth')) return true;
   const argument = args[known.container === undefined ? 1 : 2]?.toString('latin1').toLowerCase();
   return selector.commands.firstArgumentsOf(known).some((allowed) => allowed.toLowerCase() === argument);
 }

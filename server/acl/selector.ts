@@ -1,4 +1,4 @@
-import { compileExactGlob } from '../protocol/catalog/glob.js';
+import { compileBytesGlob, compileExactGlob } from '../protocol/catalog/glob.js';
 import type { CommandCatalogue } from '../protocol/catalog/known-commands.js';
 import { CommandPermissions } from './command-permissions.js';
 
@@ -8,7 +8,7 @@ export interface KeyPattern {
   readonly pattern: string;
   readonly reads: boolean;
   readonly writes: boolean;
-  readonly matches: (key: string) => boolean;
+  readonly matches: (key: Buffer) => boolean;
 }
 
 /** An ACL selector: a set of allowed commands, keys and channels. Each user has a root selector and may have more. */
@@ -50,7 +50,7 @@ export class Selector {
       pattern,
       reads: reads || before?.reads === true,
       writes: writes || before?.writes === true,
-      matches: before?.matches ?? compileExactGlob(pattern),
+      matches: before?.matches ?? compileBytesGlob(pattern),
     };
     this.keyPatterns = before === undefined ? [...this.keyPatterns, added] : this.keyPatterns.with(at, added);
   }

@@ -41,6 +41,20 @@ export function compileExactGlob(pattern: string): (text: string) => boolean {
   return (text) => matches(tokens, text);
 }
 
+/** HOT PATH (the matcher). Like `compileExactGlob`, for bytes. A literal prefix and a star need no decoding. */
+export function compileBytesGlob(pattern: string): (bytes: Buffer) => boolean {
+  if (!/^[^*?[\\]*\*$/.test(pattern)) {
+    const matchesText = compileExactGlob(pattern);
+    return (bytes) => matchesText(bytes.toString('latin1'));
+  }
+  const { length } = pattern;
+  return (bytes) => {
+    if (bytes.length < length - 1) return false;
+    for (let at = 0; at < length - 1; at++) if (bytes[at] !== pattern.charCodeAt(at)) return false;
+    return true;
+  };
+}
+
 function parse(pattern: string): Token[] {
   const tokens: Token[] = [];
   for (let at = 0; at < pattern.length; at++) {
@@ -107,6 +121,7 @@ function matches(tokens: readonly Token[], text: string): boolean {
   while (at < text.length) {
     const current = token < tokens.length ? tokens[token] : NO_CHAR;
     if (current === STAR) {
+      if (token === tokens.length - 1) return true;
       starToken = token++;
       starAt = at;
     } else if (current !== undefined && current[text.charCodeAt(at)] === 1) {

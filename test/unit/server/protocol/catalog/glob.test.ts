@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { compileGlob } from '../../../../../server/protocol/catalog/glob.js';
+import { compileBytesGlob, compileExactGlob, compileGlob } from '../../../../../server/protocol/catalog/glob.js';
 
 const CASES: readonly (readonly [pattern: string, text: string, matches: boolean])[] = [
   ['maxmemory', 'maxmemory', true],
@@ -52,5 +52,17 @@ test('any pattern is accepted', (t) => {
     fc.property(fc.string(), fc.string(), (pattern, text) => {
       t.is(typeof compileGlob(pattern)(text), 'boolean');
     }),
+  );
+});
+
+test('a pattern matches bytes as it matches their text', (t) => {
+  const joined = (letters: string) =>
+    fc.array(fc.constantFrom(...letters), { maxLength: 4 }).map((all) => all.join(''));
+  fc.assert(
+    fc.property(joined('aaé*?[]\\'), fc.boolean(), joined('aaé*['), (start, hasStar, text) => {
+      const pattern = hasStar ? `${start}*` : start;
+      t.is(compileBytesGlob(pattern)(Buffer.from(text, 'latin1')), compileExactGlob(pattern)(text));
+    }),
+    { numRuns: 2000 },
   );
 });
