@@ -35,7 +35,7 @@ export interface Receiver {
    * Announces `bytes[start .. end)` before any read of the tick is delivered. Returns the prefetcher that was told of
    * the memory which these bytes will need.
    */
-  expect?(bytes: Buffer, start: number, end: number): Prefetcher;
+  prepareFor?(bytes: Buffer, start: number, end: number): Prefetcher;
 }
 
 export interface Prefetcher {
@@ -74,7 +74,7 @@ function deliverReads(): void {
 function prefetch(): void {
   let last: Prefetcher | undefined;
   for (let i = 0, start = READ_BYTES; i < count; start = ends[i++]) {
-    const prefetcher = receivers[i]?.expect?.(gathered, start, ends[i]) ?? last;
+    const prefetcher = receivers[i]?.prepareFor?.(gathered, start, ends[i]) ?? last;
     if (prefetcher !== last) last?.fetchToRead();
     last = prefetcher;
   }

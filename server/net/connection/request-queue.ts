@@ -296,7 +296,7 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
    * Prefetches what `received` is about to need: the input's likely key, and the objects of this connection. With many
    * clients, each of them has left the CPU cache since the last request.
    */
-  expect(bytes: Buffer, start: number, end: number): Prefetcher {
+  prepareFor(bytes: Buffer, start: number, end: number): Prefetcher {
     const connection = this.#connection;
     const { clusterSession, login, replies } = connection;
     const { prefetcher } = clusterSession;

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import test, { type ExecutionContext } from 'ava';
+import type { LinkEvents } from '../../../../cluster/ports/transport.js';
 import { readingShared, receiveFrom } from '../../../../cluster/wire/shared-reads.js';
 import { until } from '../../server/net/connection/loopback.js';
 
@@ -89,7 +90,7 @@ test('the reads of a tick are announced and prefetched together before the first
   const prefetcher = { fetchToRead: () => events.push('fetch') };
   for (const { served } of sides) {
     receiveFrom(served, {
-      expect(bytes, start, end) {
+      prepareFor(bytes, start, end) {
         events.push(`soon ${bytes.toString('latin1', start, end)}`);
         return prefetcher;
       },
@@ -100,6 +101,20 @@ test('the reads of a tick are announced and prefetched together before the first
   for (const { client } of sides) client.write('GET');
   await until(() => events.filter((event) => event === 'GET').length === 2);
   t.deepEqual(events, ['soon GET', 'soon GET', 'fetch', 'GET', 'GET']);
+});
+
+test('a read is not mistaken for a frame by a receiver that also handles frames', async (t) => {
+  const server = await listening(t);
+  const sides = [await connected(server, t), await connected(server, t)];
+  const events: string[] = [];
+  const link = { expect: () => void events.push('frame'), received: (bytes: Buffer) => events.push(`${bytes}`) };
+  for (const { served } of sides) {
+    receiveFrom(served, link as Pick<LinkEvents, 'received'>);
+    served.resume();
+  }
+  for (const { client } of sides) client.write('PUT');
+  await until(() => events.filter((event) => event === 'PUT').length === 2);
+  t.deepEqual(events, ['PUT', 'PUT']);
 });
 
 test('small reads, large reads and the end of the stream are delivered in order', async (t) => {
