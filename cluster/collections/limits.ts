@@ -56,6 +56,8 @@ export const HUGE_SHARE = 0.25;
 /** Maximum attempts to compare a collection with a replica, and the delay between attempts. */
 export const SYNC_TRIES_MAX = 40;
 export const SYNC_RETRY_MS = 5;
+/** How long after its first dial has begun a node does not yet count as one that may hold missing rows. */
+export const FIRST_DIAL_WAIT_MS = 250;
 /** Rows are exchanged only from this attempt on. Earlier differences may just be writes in flight. */
 export const EXCHANGE_FROM_TRY = 3;
 /** A comparison ends after this many complete exchanges that change neither summary. Each one reads all rows. */

@@ -25,6 +25,7 @@ import { awaitingIn, keyStateOf, mayHaveRows } from './key-state.js';
 import {
   EXCHANGE_CONCURRENCY,
   EXCHANGE_FROM_TRY,
+  FIRST_DIAL_WAIT_MS,
   FUTILE_EXCHANGES_MAX,
   NAMES_PER_PAGE,
   SYNC_RETRY_MS,
@@ -88,6 +89,17 @@ export class ReplicaSync {
     return this.#partial.has(address.name) || !this.#reachesAllWrites(address);
   }
 
+  /** Whether `mayLackRows` counts nodes whose first dial has just begun, as after a join. They are probably up. */
+  awaitsFirstDial(address: Address): boolean {
+    if (this.#reachesAllWrites(address)) return false;
+    const views = placementOf(this.#node, address).targets.map(({ peer }) => peer?.view());
+    return views.some((view) => view?.changes === 0 && view.forMs < FIRST_DIAL_WAIT_MS);
+  }
+
+  async afterFirstDials(address: Address): Promise<void> {
+    while (this.awaitsFirstDial(address)) await sleep(this.#node.world.timers, SYNC_RETRY_MS);
+  }
+
   /**
    * Whether fewer than W of the primaries and their fallbacks are unreachable, so that every acknowledged write is on a
    * reachable node.
@@ -142,6 +154,7 @@ export class ReplicaSync {
    * Resolves to false if a required replica failed or kept changing. Rejects with `StoreError`.
    */
   async syncWithReplicas(address: Address, mayExchange = true): Promise<boolean> {
+    if (this.awaitsFirstDial(address)) await this.afterFirstDials(address);
     const { keyspaces, replica, leaders } = this.#node;
     const { ledSinceUs } = placementOf(this.#node, address);
     const { peers, needed } = this.#peersOf(address);
@@ -164,6 +177,7 @@ export class ReplicaSync {
     }
     if (agreed < (mayExchange ? needed : wanted)) return false;
     if (mayExchange && asksAll) await this.#compareWithTransitional(address);
+    if (this.awaitsFirstDial(address)) await this.afterFirstDials(address);
     this.#missed.delete(address.name);
     this.markSynced(address, ledSinceUs);
     const isComplete = agreed >= wanted && reachedAllWrites && this.#reachesAllWrites(address);

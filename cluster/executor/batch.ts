@@ -227,6 +227,7 @@ export class Batch {
     for (const all of needs.values()) if (all.some(({ kind }) => kind === 'order')) this.orderLoads++;
     for (const [slot, all] of needs) {
       if (!slot.isManyRows) continue;
+      if (large.sync.awaitsFirstDial(slot.address)) await large.sync.afterFirstDials(slot.address);
       slot.orderLoads = this.orderLoads;
       const ofElements = all.filter(({ kind }) => kind !== 'clock' && kind !== 'removal' && kind !== 'dump');
       const loaded = await (ofElements.length === 0

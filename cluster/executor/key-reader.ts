@@ -209,6 +209,7 @@ export class KeyReader {
     if ('code' in summary) return summary;
     const source = this.large.localRows(address);
     if (sibling === undefined) {
+      if (this.large.sync.awaitsFirstDial(address)) await this.large.sync.afterFirstDials(address);
       const extent = rows === 'asked' ? source.extent(held.flushedUpTo) : undefined;
       const atLeader =
         rows === 'asked' ? { clock: source.clock(), extent: isRegular(extent) ? extent : undefined } : undefined;

@@ -382,6 +382,10 @@ export class Tx implements Keys {
   #removeEmpty(slot: Slot): boolean {
     const batch = this.#batch;
     const isDeleted = mayDelete(batch, slot);
+    if (!isDeleted && batch.deps.large.sync.awaitsFirstDial(slot.address)) {
+      this.#recordNeed(slot, NEEDS_CLOCK, true);
+      return false;
+    }
     if (isDeleted && !this.#mayRemove(slot)) return false;
     const { stored, values } = slot.held;
     const revision = slot.revision(slot.nextDot());
