@@ -1,4 +1,4 @@
-import { compileBytesGlob, compileExactGlob } from '../protocol/catalog/glob.js';
+import { compileBytesGlob, compileExactGlob } from '../../cluster/bytes/glob.js';
 import type { CommandCatalogue } from '../protocol/catalog/known-commands.js';
 import { CommandPermissions } from './command-permissions.js';
 

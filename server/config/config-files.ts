@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
-import { compileExactGlob } from '../protocol/catalog/glob.js';
+import { compileExactGlob } from '../../cluster/bytes/glob.js';
 import { ConfigError } from './config-lines.js';
 import { bytesOf } from './text-lines.js';
 

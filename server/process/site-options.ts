@@ -1,5 +1,6 @@
 /** Derives the options for links between sites from the current settings. */
 import { resolve } from 'node:path';
+import { compileExactGlob } from '../../cluster/bytes/glob.js';
 import type { Log } from '../../cluster/ports/log.js';
 import type { PeerAddress, Transport } from '../../cluster/ports/transport.js';
 import type { SiteOptions } from '../../cluster/sites/site-node.js';
@@ -7,7 +8,6 @@ import { spaceOf } from '../../cluster/storage/disk/node-free-space.js';
 import { type Config, WILDCARDS } from '../config/config.js';
 import { parseLinkAddress } from '../config/link-options.js';
 import type { Settings } from '../config/settings.js';
-import { compileExactGlob } from '../protocol/catalog/glob.js';
 import { linkSecrets } from './secret-file.js';
 
 const RETAINED_DISK_SHARE = 0.1;

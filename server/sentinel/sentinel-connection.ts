@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { compileExactGlob } from '../../cluster/bytes/glob.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import type { LoginDelay } from '../acl/login-delay.js';
 import { hashPassword, verifyPassword } from '../acl/password.js';
@@ -8,7 +9,6 @@ import { portFor } from '../commands/cluster/cluster-map.js';
 import { CommandError, caught } from '../commands/command-error.js';
 import { binary, type Reply, writeReply } from '../commands/reply.js';
 import type { Server } from '../commands/server.js';
-import { compileExactGlob } from '../protocol/catalog/glob.js';
 import { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import { BufferPool } from '../protocol/resp/reply-memory.js';
 import { RequestReader } from '../protocol/resp/request-reader.js';

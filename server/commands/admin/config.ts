@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { compileGlob } from '../../../cluster/bytes/glob.js';
 import { audit } from '../../../cluster/ports/log.js';
 import { DEFAULT_USER } from '../../acl/user-store.js';
 import { canonicalName } from '../../config/option-aliases.js';
@@ -7,7 +8,6 @@ import { replaceFile } from '../../config/replace-file.js';
 import { rewrittenConfig } from '../../config/rewrite-config.js';
 import { decodeUtf8 } from '../../config/text-lines.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
-import { compileGlob } from '../../protocol/catalog/glob.js';
 import { secretValues } from '../arguments/secret-arguments.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

@@ -1,6 +1,6 @@
+import { compileGlob } from '../../../cluster/bytes/glob.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { keyFlags, keyPositions } from '../../protocol/catalog/described-command.js';
-import { compileGlob } from '../../protocol/catalog/glob.js';
 import { keyword } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

@@ -1,5 +1,5 @@
 /** The cursor and the options of `SCAN`, `HSCAN`, `SSCAN` and `ZSCAN`. */
-import { compileKeyGlob } from '../../protocol/catalog/glob.js';
+import { compileKeyGlob } from '../../../cluster/bytes/glob.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { keyword, parseInt64 } from './words.js';
 

@@ -1,11 +1,12 @@
 /** `ARGREP`: finds the array elements whose values match strings, globs or regular expressions. */
 
+import { BoundedCache } from '../../../cluster/bytes/bounded-cache.js';
+import { compileExactGlob } from '../../../cluster/bytes/glob.js';
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
 import { indexOfName, parseIndex } from '../../datatypes/array-names.js';
 import { ARRAY } from '../../datatypes/sparse-array.js';
 import { eachOf } from '../../datatypes/work.js';
-import { compileExactGlob } from '../../protocol/catalog/glob.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
@@ -19,6 +20,8 @@ const PREDICATES_MAX = 250;
 const REGEX_BYTES_MAX = 2_048;
 /** Maximum automaton states across all regular expressions of a command, with repetitions expanded. */
 const STATES_MAX = 10_000;
+/** The total states and pattern bytes of the regular expressions that stay compiled between commands. */
+const STATES_CACHED_MAX = 50_000;
 /**
  * A step matches one byte of a value against one automaton state or glob character. Matching a single value blocks the
  * event loop, hence the limit.
@@ -53,6 +56,7 @@ const TEXT_PREDICATES: ReadonlyMap<string, (pattern: string) => Predicate> = new
   ['MATCH', (pattern: string): Predicate => ({ matches: (text) => text.includes(pattern), weight: 1 })],
   ['GLOB', glob],
 ]);
+const REGEXES = new BoundedCache<Predicate>(STATES_CACHED_MAX, ({ length }, { weight }) => length + weight);
 const FLAGS: readonly string[] = ['AND', 'OR', 'NOCASE', 'WITHVALUES'];
 
 /** As in Redis, not even `*` matches an empty value. */
@@ -87,15 +91,29 @@ function predicatesOf(given: readonly PredicateArgument[], ignoresCase: boolean)
       predicates.push(makePredicate(textOf(pattern, ignoresCase)));
       continue;
     }
-    const regex = parseRegex(pattern.toString('latin1'), ignoresCase);
-    if (typeof regex === 'string') fail(regex);
-    const weight = countStates(regex);
-    states += weight;
+    const predicate = regexOf(pattern.toString('latin1'), ignoresCase);
+    states += predicate.weight;
     if (states > STATES_MAX) fail(`ERR regular expressions are too large, maximum is ${STATES_MAX} states`);
-    const automaton = new Automaton(regex);
-    predicates.push({ matches: (_text, value) => automaton.matches(value), weight });
+    predicates.push(predicate);
   }
   return predicates;
+}
+
+/** The automaton is built on first use, after its size has been checked. */
+function regexOf(pattern: string, ignoresCase: boolean): Predicate {
+  const key = `${Number(ignoresCase)}${pattern}`;
+  const cached = REGEXES.get(key);
+  if (cached !== undefined) return cached;
+  const regex = parseRegex(pattern, ignoresCase);
+  if (typeof regex === 'string') fail(regex);
+  let automaton: Automaton | undefined;
+  return REGEXES.set(key, {
+    matches(_text, value) {
+      automaton ??= new Automaton(regex);
+      return automaton.matches(value);
+    },
+    weight: countStates(regex),
+  });
 }
 
 function parseSearch(args: readonly Buffer[]): Search {

@@ -2,8 +2,9 @@
  * `PUBSUB`: reports subscriptions cluster-wide, or only local ones to clients that query every node and sum the
  * results.
  */
+
+import { compileExactGlob } from '../../../cluster/bytes/glob.js';
 import { type ChannelKind, isInternalTopic, type TopicKind } from '../../../cluster/services/pubsub/topics.js';
-import { compileExactGlob } from '../../protocol/catalog/glob.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
 import { binary, type Reply, respond } from '../reply.js';

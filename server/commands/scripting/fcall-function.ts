@@ -1,10 +1,10 @@
 /** `FCALL` and `FUNCTION`. Libraries are persisted and replicated to all nodes. */
 
+import { compileGlob } from '../../../cluster/bytes/glob.js';
 import { CONFIG_BYTES_MAX } from '../../../cluster/replicated-config/limits.js';
 import type { ConfigChanges } from '../../../cluster/replicated-config/replicated-config.js';
 import { dumpLibraries, restoredLibraries } from '../../datatypes/rdb/library-payload.js';
 import type { ReplySlot } from '../../net/connection/reply-queue.js';
-import { compileGlob } from '../../protocol/catalog/glob.js';
 import { type FunctionIndex, indexOf, type KnownLibrary } from '../../scripting/function-index.js';
 import { parseLibraryShebang } from '../../scripting/shebang.js';
 import { keyword } from '../arguments/words.js';

@@ -8,6 +8,12 @@ export const FILTER_DEPTH_MAX = 32;
 export const PATTERN_CHARS_MAX = 512;
 /** A search discards its compiled patterns once they have taken this many steps. A step holds at most 64 bytes. */
 export const PATTERN_STEPS_KEPT_MAX = 1_000_000;
+/** The same limit for the patterns that stay compiled between searches, and for the DFA that each of them keeps. */
+export const PATTERN_STEPS_CACHED_MAX = 2_000_000;
+export const DFA_STEPS_KEPT_MAX = 16_000;
+/** The total length of the paths that stay parsed between commands. Each counts as `PATH_OVERHEAD_CHARS` longer. */
+export const PATH_CHARS_CACHED_MAX = 256 * 1024;
+export const PATH_OVERHEAD_CHARS = 32;
 /** A command may take this many steps, and `STEPS_PER_BYTE` more for each byte of its document and arguments. */
 export const STEPS_MIN = 500_000;
 export const STEPS_PER_BYTE = 2;

@@ -17,7 +17,12 @@ export interface Match {
 
 /** Returns the matches in the order of RedisJSON's replies. Throws `JsonError`. */
 export function matchesOf(steps: readonly Step[], root: Json, budget: Budget): Match[] {
-  return new Search(root, budget, new Patterns(budget)).run(steps);
+  const patterns = new Patterns(budget);
+  try {
+    return new Search(root, budget, patterns).run(steps);
+  } finally {
+    patterns.release();
+  }
 }
 
 class Search {

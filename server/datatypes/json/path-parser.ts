@@ -1,7 +1,8 @@
-/** Parses the two path dialects of RedisJSON. A *legacy* path is JSONPath without its `$`. Pure. */
+/** Parses the two path dialects of RedisJSON. A *legacy* path is JSONPath without its `$`. */
 
+import { BoundedCache } from '../../../cluster/bytes/bounded-cache.js';
 import { InvalidPath, JsonError } from './json-error.js';
-import { FILTER_DEPTH_MAX, PATH_BYTES_MAX } from './limits.js';
+import { FILTER_DEPTH_MAX, PATH_BYTES_MAX, PATH_CHARS_CACHED_MAX, PATH_OVERHEAD_CHARS } from './limits.js';
 import { type Json, numberOf } from './value.js';
 
 export type Selector =
@@ -24,6 +25,8 @@ export type Filter =
   | { readonly kind: 'exists'; readonly term: Term }
   | { readonly kind: 'compare'; readonly left: Term; readonly operator: Operator; readonly right: Term };
 
+const PARSED = new BoundedCache<readonly Step[]>(PATH_CHARS_CACHED_MAX, ({ length }) => length + PATH_OVERHEAD_CHARS);
+
 /** As in RedisJSON, a path is parsed only when it is evaluated, so a missing key hides its errors. */
 export class Path {
   readonly isLegacy: boolean;
@@ -41,11 +44,13 @@ export class Path {
 
   /** Throws `InvalidPath`. */
   get steps(): readonly Step[] {
-    const prefix = this.isLegacy && !this.#text.startsWith('.') ? '.' : '';
-    this.#steps ??= this.isRoot
-      ? []
-      : new PathParser(prefix + this.#text, Number(!this.isLegacy), prefix.length).whole();
+    this.#steps ??= this.isRoot ? [] : (PARSED.get(this.#text) ?? PARSED.set(this.#text, this.#parse()));
     return this.#steps;
+  }
+
+  #parse(): Step[] {
+    const prefix = this.isLegacy && !this.#text.startsWith('.') ? '.' : '';
+    return new PathParser(prefix + this.#text, Number(!this.isLegacy), prefix.length).whole();
   }
 }
 

@@ -4,17 +4,20 @@
  */
 
 import { RE2JS, RE2JSException } from 're2js';
+import { BoundedCache } from '../../../cluster/bytes/bounded-cache.js';
 import type { Budget } from './budget.js';
 import { JsonError } from './json-error.js';
 import {
   ATOMS_PER_CLASS,
+  DFA_STEPS_KEPT_MAX,
   PATTERN_CHARS_MAX,
+  PATTERN_STEPS_CACHED_MAX,
   PATTERN_STEPS_KEPT_MAX,
   STEPS_PER_ATOM,
   STEPS_PER_CLASS,
   STEPS_PER_FOLDED_RANGE,
-  STEPS_PER_TRANSITION,
 } from './limits.js';
+import { type Meter, MeteredRegex } from './metered-regex.js';
 
 const WORD = '\\p{Alphabetic}\u200c\u200d\\p{M}\\p{Nd}\\p{Pc}';
 const WORD_CHAR = new RegExp(`[${WORD}]`, 'u');
@@ -50,10 +53,15 @@ const ANY = '(?s:.)';
  */
 type Form = 'ascii' | 'unicode' | 'padded';
 
-type Meter = Pick<Budget, 'spend'>;
+/** The patterns of all searches, by form and source. */
+const COMPILED = new BoundedCache<Pattern>(PATTERN_STEPS_CACHED_MAX, (_key, { steps }) => steps + DFA_STEPS_KEPT_MAX);
 
-/** The patterns of one search. They may come from the document, so there may be any number of them. */
+/**
+ * The patterns of one search. They may come from the document, so there may be any number of them. The search pays for
+ * compiling each, even if it is cached, so that every node gives the same reply.
+ */
 export class Patterns implements Meter {
+  /** The patterns that the search has paid for, with the keys of `COMPILED`. */
   readonly #kept = new Map<string, Pattern>();
   #steps = 0;
 
@@ -61,47 +69,59 @@ export class Patterns implements Meter {
 
   /** Throws `JsonError`. */
   isFound(source: string, text: string): boolean {
-    if (this.#steps > PATTERN_STEPS_KEPT_MAX) {
-      this.#kept.clear();
-      this.#steps = 0;
+    if (source.length > PATTERN_CHARS_MAX)
+      throw new JsonError(`ERR a regular expression may have at most ${PATTERN_CHARS_MAX} characters`);
+    if (this.#steps > PATTERN_STEPS_KEPT_MAX) this.release();
+    const isAscii = !NOT_ASCII.test(text);
+    const key = (isAscii ? 'a' : 'u') + source;
+    let pattern = this.#kept.get(key);
+    if (pattern === undefined) {
+      pattern = COMPILED.get(key) ?? COMPILED.set(key, new Pattern(source, isAscii));
+      this.spend(pattern.steps);
+      this.#kept.set(key, pattern);
     }
-    const pattern = this.#kept.get(source) ?? new Pattern(source, this);
-    this.#kept.set(source, pattern);
-    return pattern.isFoundIn(text);
+    return pattern.isFoundIn(text, this);
   }
 
   spend(steps: number, chars = 0): void {
     this.#steps += steps;
     this.budget.spend(steps, chars);
   }
+
+  /** Call at the end of the search, so that the cache keeps no large DFA. */
+  release(): void {
+    for (const pattern of this.#kept.values()) pattern.release();
+    this.#kept.clear();
+    this.#steps = 0;
+  }
 }
 
+/** A pattern for either ASCII texts or others. It is compiled on first use. */
 class Pattern {
+  /** The cost of compiling. */
+  readonly steps: number;
   readonly #source: string;
-  /** Undefined if the pattern is invalid. It then matches nothing. */
-  readonly #compiled = new Map<Form, RE2JS | undefined>();
+  readonly #form: Form;
+  #regex: MeteredRegex | 'invalid' | undefined;
 
-  constructor(
-    source: string,
-    private readonly budget: Meter,
-  ) {
-    if (source.length > PATTERN_CHARS_MAX)
-      throw new JsonError(`ERR a regular expression may have at most ${PATTERN_CHARS_MAX} characters`);
+  constructor(source: string, isAscii: boolean) {
     this.#source = source.replace(QUOTED, (escaped, text?: string) =>
       text === undefined ? escaped : RE2JS.quote(text),
     );
+    this.#form = isAscii ? 'ascii' : /\\[bB]/.test(this.#source) ? 'padded' : 'unicode';
+    this.steps = compileSteps(this.#source, this.#form);
   }
 
-  isFoundIn(text: string): boolean {
-    const { budget } = this;
-    const source = this.#source;
-    const form = !NOT_ASCII.test(text) ? 'ascii' : /\\[bB]/.test(source) ? 'padded' : 'unicode';
-    if (!this.#compiled.has(form)) {
-      budget.spend(compileSteps(source, form));
-      this.#compiled.set(form, compiled(translated(source, form), budget));
-    }
-    budget.spend(1 + (form === 'padded' ? text.length / 2 : 0), text.length);
-    return this.#compiled.get(form)?.test(form === 'padded' ? text.replace(/./gsu, withPadding) : text) === true;
+  /** An invalid pattern matches nothing. */
+  isFoundIn(text: string, meter: Meter): boolean {
+    const isPadded = this.#form === 'padded';
+    this.#regex ??= compiled(translated(this.#source, this.#form));
+    meter.spend(1 + (isPadded ? text.length / 2 : 0), text.length);
+    return this.#regex !== 'invalid' && this.#regex.test(isPadded ? text.replace(/./gsu, withPadding) : text, meter);
+  }
+
+  release(): void {
+    if (this.#regex !== 'invalid') this.#regex?.release();
   }
 }
 
@@ -137,32 +157,14 @@ function compileSteps(source: string, form: Form): number {
   return (source.length + atoms) * STEPS_PER_ATOM + classes * STEPS_PER_CLASS + foldedRanges * STEPS_PER_FOLDED_RANGE;
 }
 
-/**
- * The work of matching varies a hundredfold for the same sizes, because RE2 builds the states of its DFA on demand.
- * Each new transition is therefore charged as it is built, and a search for which the DFA gives up is charged its worst
- * case.
- */
-function compiled(pattern: string, budget: Meter): RE2JS | undefined {
-  let regex: RE2JS;
+function compiled(pattern: string): MeteredRegex | 'invalid' {
   try {
-    regex = RE2JS.compile(pattern);
+    return new MeteredRegex(RE2JS.compile(pattern));
   } catch (error) {
     if (!(error instanceof RE2JSException)) throw error;
-    if (!BEYOND_RE2.test(error.message)) return undefined;
+    if (!BEYOND_RE2.test(error.message)) return 'invalid';
     throw new JsonError(`ERR regular expressions do not support this: ${error.message.slice(0, PATTERN_CHARS_MAX)}`);
   }
-  const { dfa } = regex.re2();
-  const [step, match] = [dfa.step.bind(dfa), dfa.match.bind(dfa)];
-  dfa.step = (state, kind, rune, anchor) => {
-    if (!state.next?.[kind]) budget.spend(STEPS_PER_TRANSITION + 2 * state.nfaStates.length + dfa.numClasses / 8);
-    return step(state, kind, rune, anchor);
-  };
-  dfa.match = (input, at, anchor) => {
-    const isFound = match(input, at, anchor);
-    if (isFound === null) budget.spend(input.endPos() * regex.programSize());
-    return isFound;
-  };
-  return regex;
 }
 
 function translated(source: string, form: Form): string {

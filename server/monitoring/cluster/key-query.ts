@@ -1,7 +1,8 @@
 /** The request type and helpers shared by the reports that list keys. */
+
+import { compileExactGlob } from '../../../cluster/bytes/glob.js';
 import type { Databases } from '../../../cluster/replicated-config/databases/databases.js';
 import { DB_COUNT } from '../../../cluster/ring/address.js';
-import { compileExactGlob } from '../../protocol/catalog/glob.js';
 import { LIST_BYTES_MAX } from './limits.js';
 import type { NamedKey } from './report-fields.js';
 

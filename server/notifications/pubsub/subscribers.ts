@@ -1,4 +1,6 @@
 /** HOT PATH (`deliver`). This node's pub/sub subscribers, indexed by channel and pattern. */
+
+import { compileExactGlob } from '../../../cluster/bytes/glob.js';
 import type { LocalSubscribers } from '../../../cluster/services/pubsub/cluster-pubsub.js';
 import {
   type ChannelKind,
@@ -8,7 +10,6 @@ import {
   type TopicKind,
 } from '../../../cluster/services/pubsub/topics.js';
 import { type Subscriber, Subscriptions } from '../../net/connection/subscriptions.js';
-import { compileExactGlob } from '../../protocol/catalog/glob.js';
 import { EncodedMessage } from './encoded-message.js';
 
 const MESSAGE_TYPES = { channel: 'message', shard: 'smessage' } as const;

@@ -4,6 +4,7 @@
 import test from 'ava';
 import { encode, Token, Type } from 'cborg';
 import fc from 'fast-check';
+import { RE2JS } from 're2js';
 import { Budget } from '../../../../../server/datatypes/json/budget.js';
 import { JsonError } from '../../../../../server/datatypes/json/json-error.js';
 import { matchesOf } from '../../../../../server/datatypes/json/path-matches.js';
@@ -16,6 +17,7 @@ import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js';
 import { dumped, restored } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { byMode } from '../../../../run-mode.js';
+import { stubMethod } from '../../../../simulation/stub-method.js';
 
 const RUNS = { numRuns: byMode(1_500, 10_000) };
 const text = fc.string({ unit: 'binary', maxLength: 5 });
@@ -248,4 +250,37 @@ test('a search compiles each of its patterns once, and pays for every copy of a 
     for (let rule = 0; rule < 20; rule++) t.is(patterns.isFound(`fruit ${rule};`, `fruit ${item};`), item === rule);
   t.true(new Patterns(new Budget(0)).isFound('^\\w{1,64}@\\w{1,255}$', 'é@é'));
   t.throws(() => new Patterns(new Budget(0)).isFound('\\w{1000}'.repeat(17), 'é'), { message: /too much work/ });
+});
+
+test.serial('searches share a compiled pattern, and pay the same whatever earlier ones have left in it', (t) => {
+  const { compile } = RE2JS;
+  let compilations = 0;
+  stubMethod(t, RE2JS, 'compile', (...args) => {
+    compilations++;
+    return compile.apply(RE2JS, args);
+  });
+  const stepsOf = (source: string, values: readonly string[]): number => {
+    let spent = 0;
+    const budget = new Budget(0);
+    budget.spend = (steps) => {
+      spent += steps;
+    };
+    matchesOf(new Path(Buffer.from(`$[?(@ =~ "${source}")]`)).steps, { names: undefined, values: [...values] }, budget);
+    return spent;
+  };
+  // The DFA of this pattern has thousands of states, so long texts overflow what is kept of it.
+  const texts = fc.array(fc.string({ unit: fc.constantFrom(...'ab'), maxLength: 400, size: 'max' }), { minLength: 1 });
+  let run = 0;
+  const property = fc.property(texts, texts, (first, second) => {
+    const source = `a[ab]{12}c${run++}`;
+    const before = compilations;
+    const cold = stepsOf(source, first);
+    t.is(stepsOf(source, first), cold);
+    stepsOf(source, second);
+    t.is(stepsOf(source, first), cold);
+    t.is(compilations - before, 1);
+  });
+  fc.assert(property, { numRuns: 30 });
+  const [one, other] = ['$.a[?(@.b > 1)]', '$.a[?(@.b > 1)]'].map((text) => new Path(Buffer.from(text)).steps);
+  t.is(one, other);
 });

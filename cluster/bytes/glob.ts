@@ -10,11 +10,7 @@ const STAR: Token = new Uint8Array(CHARS);
 /** Matches no character. Used past the end of the pattern. */
 const NO_CHAR: Token = new Uint8Array(CHARS);
 const ANY_CHAR = new Uint8Array(CHARS).fill(1);
-const LITERALS = Array.from({ length: CHARS }, (_, code) => oneOf((other) => other === code));
-
-function oneOf(accepts: (code: number) => boolean): Uint8Array {
-  return Uint8Array.from({ length: CHARS }, (_, code) => (accepts(code) ? 1 : 0));
-}
+const LITERALS = Array.from({ length: CHARS }, (_, code) => new Uint8Array(CHARS).fill(1, code, code + 1));
 
 /**
  * Compiles a Redis glob pattern (`*`, `?`, `[a-c]`, `[^a-c]`, and `\` to escape) into a case-insensitive matcher of
@@ -81,7 +77,7 @@ function parse(pattern: string): Token[] {
  */
 function characterClass(pattern: string, start: number): { token: Token; end: number } {
   const isNegated = pattern.charAt(start) === '^';
-  const ranges: [number, number][] = [];
+  const token = new Uint8Array(CHARS).fill(Number(isNegated));
   let at = isNegated ? start + 1 : start;
   for (; at < pattern.length; at++) {
     const isEscape = pattern.charAt(at) === '\\' && at + 1 < pattern.length;
@@ -94,22 +90,14 @@ function characterClass(pattern: string, start: number): { token: Token; end: nu
       at += 2;
       to = signedAt(pattern, at);
     }
-    ranges.push(from <= to ? [from, to] : [to, from]);
+    for (let code = Math.min(from, to); code <= Math.max(from, to); code++) token[code & 0xff] = Number(!isNegated);
   }
-  const token = oneOf((code) => {
-    const value = signed(code);
-    return ranges.some(([from, to]) => value >= from && value <= to) !== isNegated;
-  });
   return { token, end: at };
 }
 
 /** Ranges compare bytes as C's signed `char`, so bytes of 128 and above sort first. */
 function signedAt(text: string, at: number): number {
-  return signed(text.charCodeAt(at));
-}
-
-function signed(code: number): number {
-  return (code << 24) >> 24;
+  return (text.charCodeAt(at) << 24) >> 24;
 }
 
 /** On a mismatch, backtracks only to the last `*`, which consumes one more character. Earlier stars need no retry. */

@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { compileBytesGlob, compileExactGlob, compileGlob } from '../../../../../server/protocol/catalog/glob.js';
+import { compileBytesGlob, compileExactGlob, compileGlob } from '../../../../cluster/bytes/glob.js';
 
 const CASES: readonly (readonly [pattern: string, text: string, matches: boolean])[] = [
   ['maxmemory', 'maxmemory', true],
