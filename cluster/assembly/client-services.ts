@@ -70,7 +70,7 @@ export function assembleScans(base: NodeBase, { quorum }: QuorumServices, core: 
   queries.on(QUERY_KIND.scan, responder.answer);
   queries.on(QUERY_KIND.countKeys, keyCountHandler(replica));
   tasks.add('leadership', leadership);
-  return { leadership, windows, walk: new KeyspaceWalk(quorum, responder, core.openSession()) };
+  return { leadership, windows, walk: new KeyspaceWalk(quorum, responder, core.openSession(), base.upgrade) };
 }
 
 export function assembleExpiryEvents(base: NodeBase, { quorum }: QuorumServices, { routing, verdicts }: Core) {

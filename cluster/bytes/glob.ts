@@ -6,6 +6,9 @@ const CHARS = 256;
  */
 type Token = Uint8Array;
 
+/** Tests a text, or the part of it from index `from` up to `to`. */
+export type KeyGlob = (text: string, from?: number, to?: number) => boolean;
+
 const STAR: Token = new Uint8Array(CHARS);
 /** Matches no character. Used past the end of the pattern. */
 const NO_CHAR: Token = new Uint8Array(CHARS);
@@ -25,10 +28,20 @@ export function compileGlob(pattern: string): (text: string) => boolean {
  * Like `compileGlob`, but case-sensitive, for binary strings such as keys and channels. As in Redis, only `*` and the
  * empty pattern match the empty key.
  */
-export function compileKeyGlob(pattern: string): (text: string) => boolean {
+export function compileKeyGlob(pattern: string): KeyGlob {
   const tokens = parse(pattern);
   const matchesEmpty = pattern === '' || pattern === '*';
-  return (text) => (text === '' ? matchesEmpty : matches(tokens, text));
+  return (text, from = 0, to = text.length) => (from === to ? matchesEmpty : matches(tokens, text, from, to));
+}
+
+/** The text with which every match of the pattern begins. */
+export function literalPrefixOf(pattern: string): string {
+  let prefix = '';
+  for (let at = 0; at < pattern.length && !'*?['.includes(pattern[at]); at++) {
+    if (pattern[at] === '\\' && at + 1 < pattern.length) at++;
+    prefix += pattern[at];
+  }
+  return prefix;
 }
 
 /** Like `compileGlob`, but case-sensitive, as needed for key patterns. */
@@ -101,12 +114,12 @@ function signedAt(text: string, at: number): number {
 }
 
 /** On a mismatch, backtracks only to the last `*`, which consumes one more character. Earlier stars need no retry. */
-function matches(tokens: readonly Token[], text: string): boolean {
+function matches(tokens: readonly Token[], text: string, from = 0, to = text.length): boolean {
   let token = 0;
-  let at = 0;
+  let at = from;
   let starToken = -1;
   let starAt = 0;
-  while (at < text.length) {
+  while (at < to) {
     const current = token < tokens.length ? tokens[token] : NO_CHAR;
     if (current === STAR) {
       if (token === tokens.length - 1) return true;

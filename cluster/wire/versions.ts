@@ -42,6 +42,8 @@ export const FEATURE_VERSIONS = {
   batchedReads: 17,
   /** Subscriptions to a shard channel are registered at its home, instead of being announced to all nodes. */
   shardHomes: 17,
+  /** Replicas apply the pattern and the type of a scan. */
+  scanFilters: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

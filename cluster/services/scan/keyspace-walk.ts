@@ -2,11 +2,11 @@
 
 import type { Failure } from '../../failure.js';
 import type { ReadDependencies } from '../../quorum/dependencies.js';
-import type { ReadDone } from '../../quorum/get.js';
-import { Address } from '../../ring/address.js';
+import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Session } from '../../routing/session.js';
-import { isVisible } from './is-visible.js';
+import type { Features } from '../../wire/versions.js';
+import { isVisible, type KeyFilter, nameFilterOf } from './key-filter.js';
 import {
   EXAMINED_MIN,
   EXAMINED_PER_KEY_MAX,
@@ -17,9 +17,10 @@ import {
   ROWS_SLACK,
   STALLS_MAX,
   UNCERTAIN_READS_MAX,
+  WAVE_GROWTH_MAX,
 } from './limits.js';
 import type { MergedKey, MergedPage } from './merge-pages.js';
-import type { ScanQuery } from './page.js';
+import { isSendable, type ScanQuery } from './page.js';
 import { FIRST_POSITION, firstPositionFrom, HASH_MAX, type ScanPosition } from './scan-position.js';
 import { type QuorumClass, quorumClasses } from './scan-quorum.js';
 import type { ScanResponder } from './scan-responder.js';
@@ -40,7 +41,7 @@ type IsWalked = (partition: Partition) => boolean;
 type NextPosition = (partition: number) => ScanPosition | undefined;
 
 /** Which keys a step returns. */
-type Search = Pick<ScanQuery, 'db' | 'findsSiblings'>;
+export type Search = Pick<ScanQuery, 'db' | 'findsSiblings' | 'filter'>;
 
 const ALL: IsWalked = () => true;
 const NO_PROGRESS: Failure = { code: 'Overloaded', reason: 'the nodes are still sorting their keys' };
@@ -53,28 +54,34 @@ export class KeyspaceWalk {
     private readonly node: ReadDependencies,
     private readonly responder: ScanResponder,
     private readonly session: Session,
+    private readonly features: Features,
   ) {
     this.#classes = quorumClasses(node.keyspaces);
     this.#scheduler = new WalkScheduler(node.world.timers);
   }
 
   /**
-   * Returns about `count` keys (binary strings) starting at `from`; fewer or none if the range has many deleted keys. A
-   * key that exists throughout the scan is returned by one of its steps. Never rejects.
+   * Returns about `count` keys (binary strings) starting at `from`; fewer or none if the range has many keys that are
+   * deleted or do not match. A key that matches throughout the scan is returned by one of its steps. Never rejects.
    */
-  step(db: number, from: ScanPosition, count: number, isWalked = ALL): Promise<WalkStep | Failure> {
-    return this.#scheduler.run(count, () => this.#step({ db }, from, count, isWalked));
+  step(search: Search, from: ScanPosition, count: number, isWalked = ALL): Promise<WalkStep | Failure> {
+    const { filter, findsSiblings } = search;
+    // Names are cheap to test, but these searches may read every key that they examine.
+    const reads = findsSiblings || filter?.type !== undefined ? count * EXAMINED_PER_KEY_MAX : count;
+    return this.#scheduler.run(reads, async () => {
+      if (filter === undefined || (isSendable(filter) && this.features.has('scanFilters')))
+        return this.#step(search, from, count, isWalked);
+      const step = await this.#step({ ...search, filter: undefined }, from, count, isWalked);
+      return 'code' in step ? step : this.#filtered(step, search, filter);
+    });
   }
 
-  /** Like `step`, but returns only keys with siblings. These are rare, so a step usually ends at its work limit. */
-  siblingsStep(db: number, from: ScanPosition, count: number, isWalked = ALL): Promise<WalkStep | Failure> {
-    const search = { db, findsSiblings: true };
-    return this.#scheduler.run(count * EXAMINED_PER_KEY_MAX, () => this.#step(search, from, count, isWalked));
-  }
-
-  /** Reads a key for a scan. It waits for no job, because a script that has declared the key may await the scan. */
-  read(address: Address, done: ReadDone<undefined>): void {
-    this.session.getWithoutWaiting(address, undefined, done);
+  /** Applies a filter that the replicas could not be given. */
+  async #filtered({ keys, next }: WalkStep, search: Search, filter: KeyFilter): Promise<WalkStep | Failure> {
+    const { matches } = nameFilterOf(filter);
+    const named = keys.filter((key) => matches(key));
+    const absent = await this.#absentAmong(filter.type === undefined ? [] : named, search);
+    return 'code' in absent ? absent : { keys: named.filter((key) => !absent.has(key)), next };
   }
 
   async #step(search: Search, from: ScanPosition, count: number, isWalked: IsWalked): Promise<WalkStep | Failure> {
@@ -97,7 +104,11 @@ export class KeyspaceWalk {
       partitions < PARTITIONS_PER_STEP
     ) {
       const wanted = count - keys.length;
-      const partitionsLeft = Math.floor((examinedMax - examined) / Math.max(live, examined / Math.max(1, partitions)));
+      // With a prefix, replicas examine only a part of their keys.
+      const expected = search.filter !== undefined && partitions > 0 ? 1 : live;
+      const partitionsLeft = Math.floor(
+        (examinedMax - examined) / Math.max(expected, examined / Math.max(1, partitions)),
+      );
       const positions = positionsFrom(position, Math.min(wave, partitionsLeft, QUERY_PARTITIONS_MAX), nextPosition);
       const query = { ...search, positions, rows: Math.min(PAGE_ROWS_MAX, rows) };
       const result = await this.#wave(query, wanted, nextPosition);
@@ -112,6 +123,7 @@ export class KeyspaceWalk {
       // ones request more: many keys may be invisible, or other partitions may be smaller than this node's.
       const isOnTrack = isFirstWave && result.keys.length === result.examined;
       wave = isOnTrack ? Math.ceil((count - keys.length) / live) : Math.max(1, wave) * 2;
+      if (search.filter !== undefined) wave = filteredWave(partitions, keys.length, count);
       rows = isOnTrack ? count - keys.length : rows * 2;
       isFirstWave = false;
     }
@@ -127,7 +139,7 @@ export class KeyspaceWalk {
     for (const from of [start, FIRST_POSITION]) {
       let position: ScanPosition | undefined = from;
       while (position !== undefined && keys.size < RANDOM_KEYS && (from === start || isBefore(position, start))) {
-        const step: WalkStep | Failure = await this.step(db, position, RANDOM_KEYS - keys.size);
+        const step: WalkStep | Failure = await this.step({ db }, position, RANDOM_KEYS - keys.size);
         if ('code' in step) return step;
         for (const key of step.keys) keys.add(key);
         position = step.next;
@@ -140,43 +152,41 @@ export class KeyspaceWalk {
     const { positions } = query;
     const outcomes = await runWave(this.node, this.responder, this.#classes, query);
     const result = new WaveResult(nextPosition, positions);
-    for (const [at, outcome] of outcomes.entries()) {
+    for (const outcome of outcomes) {
       // Return the keys found so far. If the failure persists, the next step reports it.
       if ('code' in outcome) return result.partitions > 0 ? result : outcome;
-      const confirmed = await this.#confirmKeys(positions[at].partition, query, outcome);
-      if ('code' in confirmed) return confirmed;
+      const uncertain = outcome.keys.filter(({ isCertain }) => !isCertain).map(({ key }) => key);
+      const absent = uncertain.length === 0 ? undefined : await this.#absentAmong(uncertain, query);
+      if (absent !== undefined && 'code' in absent) return absent;
+      const confirmed = absent === undefined ? outcome : { keys: outcome.keys.filter(({ key }) => !absent.has(key)) };
       if (!result.take(outcome, confirmed, wanted)) break;
     }
     return result;
   }
 
-  /** Returns the page's keys that match the search. An uncertain key is resolved by a read. */
-  async #confirmKeys(
-    partition: Partition,
-    search: Search,
-    { keys }: MergedPage,
-  ): Promise<{ readonly keys: readonly MergedKey[] } | Failure> {
-    const uncertain = keys.filter(({ isCertain }) => !isCertain);
-    if (uncertain.length === 0) return { keys };
+  /** Reads the keys, and returns those that do not match the search. */
+  async #absentAmong(keys: readonly string[], search: Search): Promise<ReadonlySet<string> | Failure> {
     const absent = new Set<string>();
-    for (let at = 0; at < uncertain.length; at += UNCERTAIN_READS_MAX) {
-      const reads = uncertain.slice(at, at + UNCERTAIN_READS_MAX).map(async ({ key }) => {
-        const matches = await this.#matches(new Address(partition, search.db, key), search);
+    for (let at = 0; at < keys.length; at += UNCERTAIN_READS_MAX) {
+      const reads = keys.slice(at, at + UNCERTAIN_READS_MAX).map(async (key) => {
+        const matches = await this.#matches(this.session.addressOf(search.db, Buffer.from(key, 'latin1')), search);
         if (matches === false) absent.add(key);
         return matches;
       });
       for (const matches of await Promise.all(reads)) if (typeof matches !== 'boolean') return matches;
     }
-    return { keys: keys.filter(({ key }) => !absent.has(key)) };
+    return absent;
   }
 
-  #matches(address: Address, { findsSiblings }: Search): Promise<boolean | Failure> {
+  /** The read waits for no job, because a script that has declared the key may await the scan. */
+  #matches(address: Address, { findsSiblings, filter }: Search): Promise<boolean | Failure> {
     const { keyspaces, world } = this.node;
     return new Promise((resolve) => {
-      this.read(address, (_state, failure, object) => {
+      this.session.getWithoutWaiting(address, undefined, (_state, failure, object) => {
         const nowMs = world.clock.nowMs();
         if (failure !== undefined) resolve(failure);
-        else if (object === undefined || !isVisible(keyspaces, address.key, object, nowMs)) resolve(false);
+        else if (object === undefined || !isVisible(keyspaces, address.key, object, nowMs, filter?.type))
+          resolve(false);
         else resolve(!findsSiblings || hasSiblings(object, nowMs));
       });
     });
@@ -188,6 +198,11 @@ export class KeyspaceWalk {
     const own = routes.own(keyspaces.ns[0] ?? 1);
     return Math.max(1, replica.counts.live(db, own)) / Math.max(1, own.length);
   }
+}
+
+/** The number of partitions that probably hold the missing keys, if `partitions` have held `found` of `count`. */
+function filteredWave(partitions: number, found: number, count: number): number {
+  return Math.ceil(partitions * Math.min(WAVE_GROWTH_MAX, (count - found) / found));
 }
 
 /** Returns `from` and the starts of the following partitions, up to `count` positions in total. */

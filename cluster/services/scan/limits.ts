@@ -16,6 +16,17 @@ export const WINDOW_SWEEP_MS = 5_000;
 /** Maximum windows waiting to be built. A query that needs another one must be retried. */
 export const WINDOWS_WAITING_MAX = 64;
 
+/**
+ * Maximum windows of a partition that list only the keys with some prefix. Beyond it, a partition of up to
+ * `WHOLE_WINDOW_KEYS_MAX` keys gets a window for all prefixes, which is cheaper to search than a range of the store.
+ */
+export const PREFIX_WINDOWS_MAX = 4;
+export const WHOLE_WINDOW_KEYS_MAX = 4_096;
+/** A window is rebuilt once its stale names exceed the partition's keys by this number. */
+export const STALE_NAMES_SLACK = 256;
+/** A longer pattern or type is applied by the client's node, so that a costly match holds up no other. */
+export const FILTER_BYTES_MAX = 1_024;
+
 /** Maximum partitions per query, and maximum rows per partition. */
 export const QUERY_PARTITIONS_MAX = 128;
 export const PAGE_ROWS_MAX = 1_024;
@@ -44,6 +55,8 @@ export const STALLS_MAX = 300;
 export const EXAMINED_PER_KEY_MAX = 10;
 export const EXAMINED_MIN = 1_000;
 export const PARTITIONS_PER_STEP = 1_024;
+/** A filtered step queries at most this many times the partitions that it has covered. */
+export const WAVE_GROWTH_MAX = 16;
 /** Partitions differ in size, so a step that wants a whole partition requests this multiple of the average. */
 export const ROWS_SLACK = 1.5;
 /**

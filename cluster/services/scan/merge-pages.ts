@@ -23,7 +23,7 @@ export interface MergedKey {
 export interface MergedPage {
   /** Keys that exist or may exist, in hash order. */
   readonly keys: readonly MergedKey[];
-  /** Number of distinct keys the replicas reported. */
+  /** Number of distinct keys the replicas reported, or with a filter, the most that one of them examined. */
   readonly examined: number;
   /** Highest hash that the page covers. */
   readonly upTo: number;
@@ -61,7 +61,7 @@ export function mergePages(received: readonly ReceivedPage[]): MergedPage {
       });
   }
   keys.sort((a, b) => a.hash - b.hash || (a.key < b.key ? -1 : 1));
-  return { keys, examined: tallies.size, upTo };
+  return { keys, examined: Math.max(tallies.size, ...received.map(({ page }) => page.examined ?? 0)), upTo };
 }
 
 /**

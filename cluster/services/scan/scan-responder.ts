@@ -1,14 +1,22 @@
 /** Serves scan queries from the local replica, for peers and for this node. */
 
+import type { KeyGlob } from '../../bytes/glob.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { World } from '../../ports/world.js';
 import { Address } from '../../ring/address.js';
 import { isLiveRecord } from '../../storage/cache/record.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import type { QueryResponder } from '../../wire/queries.js';
-import { isVisible } from './is-visible.js';
-import type { HashedKey, KeyWindow } from './key-window.js';
-import { RESPONSE_BYTES, RESPONSE_WAIT_MS, SKIPS_PER_PAGE, STORE_READS_MAX } from './limits.js';
+import { isVisible, nameFilterOf } from './key-filter.js';
+import type { HashedKey, KeyRun, KeyWindow } from './key-window.js';
+import {
+  EXAMINED_MIN,
+  EXAMINED_PER_KEY_MAX,
+  RESPONSE_BYTES,
+  RESPONSE_WAIT_MS,
+  SKIPS_PER_PAGE,
+  STORE_READS_MAX,
+} from './limits.js';
 import { decodeScanQuery, encodeScanResponse, type ScanPage, type ScanQuery, type ScanRow } from './page.js';
 import { HASH_MAX, type ScanPosition } from './scan-position.js';
 import { versionOf } from './siblings.js';
@@ -31,7 +39,7 @@ export class ScanResponder {
   readonly answer: QueryResponder = (_from, body, respond) => {
     const query = decodeScanQuery(body, this.partitionCount);
     if (query === undefined) respond(NOTHING);
-    else void this.pages(query).then((pages) => respond(encodeScanResponse(pages, query.findsSiblings)));
+    else void this.pages(query).then((pages) => respond(encodeScanResponse(pages, query)));
   };
 
   /**
@@ -39,7 +47,8 @@ export class ScanResponder {
    * Never rejects.
    */
   async pages(query: ScanQuery): Promise<(ScanPage | undefined)[]> {
-    const { db, positions } = query;
+    const { db, positions, filter } = query;
+    const names = filter && nameFilterOf(filter);
     const pages: (ScanPage | undefined)[] = [];
     let deadline: Deadline | undefined;
     let bytesLeft = RESPONSE_BYTES;
@@ -53,10 +62,11 @@ export class ScanResponder {
         pages.push({ rows: [], upTo: HASH_MAX });
         continue;
       }
-      let window: KeyWindow | 'late' | undefined = bytesLeft > 0 ? this.windows.find(db, position) : 'late';
+      let window: KeyWindow | 'late' | undefined =
+        bytesLeft > 0 ? this.windows.find(db, position, names?.prefix) : 'late';
       if (window === undefined) {
         deadline ??= new Deadline(this.world.timers);
-        window = await Promise.race([this.windows.build(db, position), deadline.passed]);
+        window = await Promise.race([this.windows.build(db, position, names?.prefix), deadline.passed]);
         // Wait out the deadline, so that the requester does not retry in a tight loop.
         if (window === 'late') await deadline.passed;
       }
@@ -64,7 +74,7 @@ export class ScanResponder {
         pages.push(window && { rows: [], upTo: position.after });
         continue;
       }
-      const page = await this.#page(query, position, window);
+      const page = await this.#page(query, position, window, names?.matches);
       for (const { key, version = '' } of page?.rows ?? []) bytesLeft -= ROW_BYTES + key.length + version.length;
       pages.push(page);
     }
@@ -73,28 +83,44 @@ export class ScanResponder {
   }
 
   /** Builds a page. The window may list deleted keys, which yield no rows, so more than `count` keys may be checked. */
-  async #page(query: ScanQuery, { partition, after }: ScanPosition, window: KeyWindow): Promise<ScanPage | undefined> {
+  async #page(
+    query: ScanQuery,
+    { partition, after }: ScanPosition,
+    window: KeyWindow,
+    matches: KeyGlob | undefined,
+  ): Promise<ScanPage | undefined> {
     const count = query.rows;
     const rows: ScanRow[] = [];
-    let upTo = after;
-    let left = Math.max(count, SKIPS_PER_PAGE);
-    while (rows.length < count && left > 0 && upTo < window.upTo) {
-      const wanted = Math.min(count - rows.length, left);
-      const [next, end] = [window.next(upTo, wanted), window.upTo];
-      for (let at = 0; at < next.length; at += STORE_READS_MAX) {
-        const batch = await this.#rowsOf(query, partition, next.slice(at, at + STORE_READS_MAX), window);
+    const examinedMax = matches
+      ? Math.max(count * EXAMINED_PER_KEY_MAX, EXAMINED_MIN)
+      : Math.max(count, SKIPS_PER_PAGE);
+    let [upTo, examined] = [after, 0];
+    while (rows.length < count && examined < examinedMax && upTo < window.upTo) {
+      const left = examinedMax - examined;
+      // Few of the keys may have the type. Searching for each missing row alone would sort a segment many times.
+      const wanted = Math.min(
+        query.filter?.type === undefined ? count - rows.length : Math.max(count, SKIPS_PER_PAGE),
+        left,
+      );
+      const run = matches ? window.matching(upTo, wanted, matches, left) : nextRun(window, upTo, wanted);
+      for (let at = 0; at < run.keys.length; at += STORE_READS_MAX) {
+        const keys = run.keys.slice(at, at + STORE_READS_MAX);
+        const batch = await this.#rowsOf(query, partition, keys, window);
         if (batch === undefined) return undefined;
         for (const row of batch) if (row !== undefined) rows.push(row);
+        const { hash } = keys[keys.length - 1];
+        const isCut = rows.length >= count && (run.keys[at + STORE_READS_MAX]?.hash ?? hash) !== hash;
+        if (isCut) return { rows, upTo: hash, examined: examined + at + keys.length };
       }
-      left -= next.length;
-      upTo = next.length < wanted ? end : (next.at(-1)?.hash ?? end);
+      examined += run.examined;
+      upTo = run.upTo;
     }
-    return { rows, upTo };
+    return matches ? { rows, upTo, examined } : { rows, upTo };
   }
 
-  /** Returns a row for each key that has a value, or undefined if a store read fails. */
+  /** Returns a row for each key that has a value of the filter's type, or undefined if a store read fails. */
   #rowsOf(
-    { db, findsSiblings }: ScanQuery,
+    { db, findsSiblings, filter }: ScanQuery,
     partition: ScanPosition['partition'],
     keys: readonly HashedKey[],
     window: KeyWindow,
@@ -115,8 +141,9 @@ export class ScanResponder {
             const isGone = object === undefined || !isLiveRecord(object);
             if (isGone && failure === undefined) window.remove({ hash, key });
             if (!isGone) {
-              const row = { hash, key, isLive: isVisible(this.keyspaces, key, object, nowMs) };
-              rows[index] = findsSiblings ? { ...row, version: versionOf(object, nowMs) } : row;
+              const row = { hash, key, isLive: isVisible(this.keyspaces, key, object, nowMs, filter?.type) };
+              if (findsSiblings) rows[index] = { ...row, version: versionOf(object, nowMs) };
+              else if (row.isLive || filter === undefined) rows[index] = row;
             }
             missing--;
             if (missing === 0) resolve(hasFailed ? undefined : rows);
@@ -125,6 +152,11 @@ export class ScanResponder {
       }
     });
   }
+}
+
+function nextRun(window: KeyWindow, after: number, count: number): KeyRun {
+  const keys = window.next(after, count);
+  return { keys, upTo: keys.length < count ? window.upTo : keys[keys.length - 1].hash, examined: keys.length };
 }
 
 /** Time limit for building all the windows of one query. */

@@ -126,7 +126,7 @@ class ScanWave {
     if (peer === undefined) return this.responder.pages(query);
     const response = await queryPeer(peer, QUERY_KIND.scan, encodeScanQuery(query));
     if (typeof response === 'string') return undefined;
-    return decodeScanResponse(response, query.positions, query.findsSiblings);
+    return decodeScanResponse(response, query.positions, query);
   }
 
   #advance(read: PartitionRead): void {

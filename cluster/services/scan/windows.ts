@@ -10,10 +10,14 @@ import type { World } from '../../ports/world.js';
 import { type Address, DB_COUNT, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { isLiveRecord } from '../../storage/cache/record.js';
+import type { TakeRows } from '../../storage/replica/partition-scan.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import { KeyWindow } from './key-window.js';
 import {
+  PREFIX_WINDOWS_MAX,
   SEGMENT_BYTES,
+  STALE_NAMES_SLACK,
+  WHOLE_WINDOW_KEYS_MAX,
   WINDOW_IDLE_US,
   WINDOW_OVERHEAD_BYTES,
   WINDOW_SHARE,
@@ -28,6 +32,8 @@ import type { HashOf, ScanPosition } from './scan-position.js';
 interface CachedWindow {
   readonly bucket: number;
   readonly window: KeyWindow;
+  /** By how many its names exceeded the partition's count of keys when it was built. That count may be incomplete. */
+  readonly surplus: number;
   usedUs: number;
 }
 
@@ -61,24 +67,36 @@ export class KeyWindows {
     replica.onKeyAdded((address) => this.#onKeyAdded(address));
   }
 
-  /** Returns the cached window that covers the position, if any. */
-  find(db: number, { partition, after }: ScanPosition): KeyWindow | undefined {
-    const cached = this.#buckets.get(bucketOf(partition, db))?.cached.find(({ window }) => window.covers(after));
-    if (cached === undefined) return undefined;
-    cached.usedUs = this.#clock.monotonicUs();
-    return cached.window;
+  /** Returns the narrowest cached window that covers the position and lists all keys with the prefix, if any. */
+  find(db: number, { partition, after }: ScanPosition, prefix = ''): KeyWindow | undefined {
+    let found: CachedWindow | undefined;
+    for (const cached of this.#buckets.get(bucketOf(partition, db))?.cached ?? []) {
+      const { window } = cached;
+      const isNarrower = found === undefined || window.prefix.length > found.window.prefix.length;
+      if (isNarrower && window.covers(after) && prefix.startsWith(window.prefix)) found = cached;
+    }
+    if (found === undefined) return undefined;
+    // A filter skips names without finding out that their keys were deleted, so only a rebuild drops those.
+    if (found.window.count - found.surplus > 2 * this.#liveKeys(db, partition) + STALE_NAMES_SLACK) {
+      this.#drop(found);
+      return undefined;
+    }
+    found.usedUs = this.#clock.monotonicUs();
+    return found.window;
   }
 
   /**
    * Resolves to the new window, to undefined if the store read failed (which is logged), or to 'late' if the caller
    * must retry. Never rejects.
    */
-  build(db: number, position: ScanPosition): Promise<KeyWindow | 'late' | undefined> {
-    const name = `${db} ${position.partition} ${position.after}`;
+  build(db: number, position: ScanPosition, wanted = ''): Promise<KeyWindow | 'late' | undefined> {
+    const isVaried = this.#prefixWindows(bucketOf(position.partition, db)).length >= PREFIX_WINDOWS_MAX;
+    const prefix = isVaried && this.#liveKeys(db, position.partition) <= WHOLE_WINDOW_KEYS_MAX ? '' : wanted;
+    const name = `${db} ${position.partition} ${position.after} ${prefix}`;
     const pending = this.#pending.get(name);
     if (pending !== undefined) return pending;
     if (this.#stopped || this.#pending.size >= WINDOWS_WAITING_MAX) return Promise.resolve('late');
-    const built = this.#last.then(() => this.find(db, position) ?? this.#build(db, position));
+    const built = this.#last.then(() => this.find(db, position, prefix) ?? this.#build(db, position, prefix));
     this.#last = built;
     this.#pending.set(name, built);
     return built.finally(() => this.#pending.delete(name));
@@ -106,21 +124,32 @@ export class KeyWindows {
     return Math.max(WINDOWS_BYTES_MIN, this.#replica.memoryBytesMax * WINDOWS_MEMORY_SHARE);
   }
 
-  async #build(db: number, { partition, after }: ScanPosition): Promise<KeyWindow | undefined> {
+  #liveKeys(db: number, partition: Partition): number {
+    return this.#replica.counts.live(db, [partition]);
+  }
+
+  /** The least recently used comes first. */
+  #prefixWindows(bucket: number): CachedWindow[] {
+    const cached = this.#buckets.get(bucket)?.cached ?? [];
+    return cached.filter(({ window }) => window.prefix !== '').sort((a, b) => a.usedUs - b.usedUs);
+  }
+
+  async #build(db: number, { partition, after }: ScanPosition, prefix: string): Promise<KeyWindow | undefined> {
     if (this.#stopped) return undefined;
-    const builder = new KeyWindow(after, this.#bytesMax * WINDOW_SHARE);
+    const builder = new KeyWindow(after, this.#bytesMax * WINDOW_SHARE, prefix);
     const number = bucketOf(partition, db);
     const bucket = this.#bucket(number);
     bucket.builders.push(builder);
     const hashOf = this.#hashOf;
     try {
-      await this.#replica.scans.scanDatabase(partition, db, (rows) => {
+      const take: TakeRows = (rows) => {
         for (const { address, record } of rows) if (isLiveRecord(record)) builder.add(hashOf(address.key), address.key);
         return !this.#stopped;
-      });
+      };
+      await this.#replica.scans.scanDatabase(partition, db, take, prefix);
       if (this.#stopped) return undefined;
-      if (hashOf !== this.#hashOf) return await this.#build(db, { partition, after });
-      this.#keep(bucket, number, builder);
+      if (hashOf !== this.#hashOf) return await this.#build(db, { partition, after }, prefix);
+      this.#keep(bucket, number, builder, Math.max(0, builder.count - this.#liveKeys(db, partition)));
       return builder;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
@@ -142,8 +171,9 @@ export class KeyWindows {
     for (const { window } of bucket.cached) window.add(hash, key);
   }
 
-  #keep(bucket: Bucket, number: number, window: KeyWindow): void {
-    bucket.cached.push({ bucket: number, window, usedUs: this.#clock.monotonicUs() });
+  #keep(bucket: Bucket, number: number, window: KeyWindow, surplus: number): void {
+    bucket.cached.push({ bucket: number, window, surplus, usedUs: this.#clock.monotonicUs() });
+    for (const cached of this.#prefixWindows(number).slice(0, -PREFIX_WINDOWS_MAX)) this.#drop(cached);
     this.#bytes += memoryOf(window);
     if (this.#bytes > this.#bytesMax) this.#shrink();
     this.#sweep ??= this.#timers.after(WINDOW_SWEEP_MS, () => this.#sweepIdle());

@@ -55,9 +55,9 @@ export class ReplicaScans {
     return this.#scan(partition, from, { db: 2 * DB_COUNT, key: '' }, takeRows);
   }
 
-  /** As `scanPartition`, for one database. It may omit tombstones. */
-  scanDatabase(partition: Partition, db: number, takeRows: TakeRows): Promise<void> {
-    return this.#scan(partition, { db, key: '' }, { db: db + 1, key: '' }, takeRows, true);
+  /** As `scanPartition`, for the keys of one database that begin with `prefix`. It may omit tombstones. */
+  scanDatabase(partition: Partition, db: number, takeRows: TakeRows, prefix = ''): Promise<void> {
+    return this.#scan(partition, { db, key: prefix }, endOfPrefix(db, prefix), takeRows, true);
   }
 
   /** Entries of a partition that the store may not have yet. */
@@ -137,4 +137,12 @@ export class ReplicaScans {
 /** Returns the smallest key greater than the given one. */
 function keyAfter({ db, key }: KeyCursor): KeyCursor {
   return { db, key: `${key}\0` };
+}
+
+/** Returns the smallest key greater than all that begin with `prefix`. */
+function endOfPrefix(db: number, prefix: string): KeyCursor {
+  let last = prefix.length - 1;
+  while (prefix[last] === '\xff') last--;
+  if (last < 0) return { db: db + 1, key: '' };
+  return { db, key: prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1) };
 }

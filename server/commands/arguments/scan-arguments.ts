@@ -1,5 +1,6 @@
 /** The cursor and the options of `SCAN`, `HSCAN`, `SSCAN` and `ZSCAN`. */
 import { compileKeyGlob } from '../../../cluster/bytes/glob.js';
+import type { KeyFilter } from '../../../cluster/services/scan/key-filter.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { keyword, parseInt64 } from './words.js';
 
@@ -16,9 +17,9 @@ const CURSOR_BYTES_MAX = 4096;
 export interface ScanOptions {
   /** The `MATCH` filter. `name` is a binary string. */
   readonly matches: (name: string) => boolean;
+  /** `MATCH` and `TYPE`, unless they accept every key. */
+  readonly filter: KeyFilter | undefined;
   readonly count: number;
-  /** The `TYPE` filter, in upper case. */
-  readonly type: string | undefined;
   /** `SCOPE CLUSTER`: scan the entire cluster, regardless of `scan-scope`. */
   readonly isClusterWide: boolean;
   /** `SIBLINGS`: return only keys that have siblings. */
@@ -54,7 +55,7 @@ export function parseScanOptions(
   variant: string,
   defaultCount = COUNT_DEFAULT,
 ): ScanOptions | string {
-  let matches = filterOf(ANY);
+  let pattern = ANY;
   let count = defaultCount;
   let type: string | undefined;
   let isClusterWide = false;
@@ -82,7 +83,7 @@ export function parseScanOptions(
       if (number < 1n) return SYNTAX_ERROR;
       count = Number(number);
     } else if (option === 'MATCH') {
-      matches = filterOf(value.toString('latin1'));
+      pattern = value.toString('latin1');
     } else if (option === 'TYPE' && isKeyScan) {
       type = keyword(value);
     } else if (option === 'SCOPE' && isKeyScan && keyword(value) === 'CLUSTER') {
@@ -91,9 +92,22 @@ export function parseScanOptions(
       return SYNTAX_ERROR;
     }
   }
-  return { matches, count, type, isClusterWide, findsSiblings, namesOnly };
+  return {
+    matches: filterOf(pattern),
+    filter: keyFilterOf(pattern, type),
+    count,
+    isClusterWide,
+    findsSiblings,
+    namesOnly,
+  };
 }
 
 export function filterOf(pattern: string): (name: string) => boolean {
-  return pattern === ANY ? () => true : compileKeyGlob(pattern);
+  if (pattern === ANY) return () => true;
+  const matches = compileKeyGlob(pattern);
+  return (name) => matches(name);
+}
+
+export function keyFilterOf(pattern: string, type?: string): KeyFilter | undefined {
+  return pattern === ANY && type === undefined ? undefined : { pattern, type };
 }

@@ -13,9 +13,8 @@ import {
   positionOf,
   type ScanPosition,
 } from '../../../cluster/services/scan/scan-position.js';
-import type { JobContext } from '../../net/connection/job-context.js';
 import type { ReplySlot } from '../../net/connection/reply-queue.js';
-import { filterOf, INVALID_CURSOR, parseCursor, parseScanOptions } from '../arguments/scan-arguments.js';
+import { INVALID_CURSOR, keyFilterOf, parseCursor, parseScanOptions } from '../arguments/scan-arguments.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
@@ -23,7 +22,6 @@ import { replyIfFailed } from '../errors.js';
 import { binary, respond } from '../reply.js';
 import { isNodeScoped, isNodeScopedFor } from '../scan-scope.js';
 import type { Server } from '../server.js';
-import { visibleType } from '../visible-sibling.js';
 
 /** Maximum keys per `SCAN` reply, regardless of COUNT. */
 export const COUNT_MAX = 1_000;
@@ -67,44 +65,20 @@ function runScan(call: Call, args: readonly Buffer[], scope?: HashSlot | 'cluste
   }
   connection.requests.runExclusive(slot, () => {
     const { walk, leadership } = server.node;
-    const { matches, count, type, isClusterWide, findsSiblings } = options;
+    const { filter, count, isClusterWide, findsSiblings } = options;
     const isNodeScoped = !isClusterWide && scope === undefined && isNodeScopedFor('scan', server, connection);
     const isLed = isNodeScoped ? leadership.ledRecently.bind(leadership) : undefined;
     const ofSlot = typeof scope === 'number' ? partitionOf(scope, server.node.routes.partitionCount) : undefined;
     const isWalked = ofSlot === undefined ? isLed : (partition: Partition) => partition === ofSlot;
-    const takeStep = (findsSiblings ? walk.siblingsStep : walk.step).bind(walk);
-    void takeStep(job.db, position, Math.min(count, COUNT_MAX), isWalked).then(async (step) => {
-      if (refusesWalk(server, slot, step)) return;
-      const isInSlot = (key: string): boolean =>
-        typeof scope !== 'number' || server.node.routes.partitioner.slotOf(Buffer.from(key, 'latin1')) === scope;
-      const matching = step.keys.filter((key) => matches(key) && isInSlot(key));
-      const keys = type === undefined ? matching : await keysOfType(server, job, matching, type);
-      if (!refusesWalk(server, slot, keys)) writeScan(slot, step.next, keys);
-    });
+    void walk
+      .step({ db: job.db, filter, findsSiblings }, position, Math.min(count, COUNT_MAX), isWalked)
+      .then((step) => {
+        if (refusesWalk(server, slot, step)) return;
+        const isInSlot = (key: string): boolean =>
+          typeof scope !== 'number' || server.node.routes.partitioner.slotOf(Buffer.from(key, 'latin1')) === scope;
+        writeScan(slot, step.next, step.keys.filter(isInSlot));
+      });
   });
-}
-
-/** Filters keys by type. Reads every key, as Redis does. */
-export async function keysOfType(
-  server: Server,
-  job: JobContext,
-  keys: readonly string[],
-  type: string,
-): Promise<readonly string[] | Failure> {
-  let failed: Failure | undefined;
-  const areOfType = await Promise.all(
-    keys.map(
-      (key) =>
-        new Promise<boolean>((resolve) => {
-          const address = job.addressOf(Buffer.from(key, 'latin1'));
-          server.node.walk.read(address, (_state, failure, object) => {
-            failed ??= failure;
-            resolve(failure === undefined && visibleType(server, address, object, job.nowMs())?.toUpperCase() === type);
-          });
-        }),
-    ),
-  );
-  return failed ?? keys.filter((_key, at) => areOfType[at]);
 }
 
 function writeScan(slot: ReplySlot, next: ScanPosition | undefined, keys: readonly string[]): void {
@@ -141,16 +115,16 @@ export async function matchingKeys(
   pattern: string,
   partitions?: ReadonlySet<Partition>,
 ): Promise<{ readonly keys: readonly string[] } | Failure | string> {
-  const matches = filterOf(pattern);
+  const search = { db, filter: keyFilterOf(pattern) };
   const { walk } = server.node;
   const isWalked = partitions && ((partition: Partition) => partitions.has(partition));
   const found: string[] = [];
   let bytes = 0;
   let position: ScanPosition | undefined = FIRST_POSITION;
   while (position !== undefined) {
-    const step: Awaited<ReturnType<typeof walk.step>> = await walk.step(db, position, KEYS_PER_STEP, isWalked);
+    const step: Awaited<ReturnType<typeof walk.step>> = await walk.step(search, position, KEYS_PER_STEP, isWalked);
     if ('code' in step) return step;
-    for (const key of step.keys.filter(matches)) {
+    for (const key of step.keys) {
       found.push(key);
       bytes += key.length + BULK_OVERHEAD_BYTES;
     }

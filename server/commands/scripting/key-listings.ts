@@ -17,7 +17,7 @@ import {
 } from '../arguments/scan-arguments.js';
 import { CommandError } from '../command-error.js';
 import { errorOf } from '../errors.js';
-import { COUNT_FIRST, COUNT_MAX, keysOfType, matchingKeys } from '../keys/scan-keys-randomkey.js';
+import { COUNT_FIRST, COUNT_MAX, matchingKeys } from '../keys/scan-keys-randomkey.js';
 import { binary, type Reply } from '../reply.js';
 import type { Server } from '../server.js';
 import { hasVisibleValue, visibleType } from '../visible-sibling.js';
@@ -115,7 +115,7 @@ export class KeyListings {
     const isReturned = (key: string): boolean => {
       if (!written.has(key)) return true;
       const type = this.#typeOf(job.keys, job.db, key);
-      return type !== undefined && (options.type === undefined || options.type === type.toUpperCase());
+      return type !== undefined && (options.filter?.type ?? type.toUpperCase()) === type.toUpperCase();
     };
     // Keys that the script has created are on no page, so the last one returns them.
     const created = page.next !== 0 || options.findsSiblings ? [] : unlisted(written, pages).filter(options.matches);
@@ -135,17 +135,14 @@ export class KeyListings {
   }
 
   async #fetchPage(job: JobContext, options: ScanOptions, cursor: number, count: number): Promise<Page | CommandError> {
-    const { server } = this;
-    const { node, config } = server;
-    const { matches, type, findsSiblings } = options;
+    const { node, config } = this.server;
+    const { filter, findsSiblings } = options;
     if (this.#scannedBytes > config.clientOutputBufferLimit.normal) return TOO_LONG;
     const position = positionOf(cursor, node.routes.partitionCount);
     if (position === undefined) return { keys: [], next: 0 };
-    const step = await node.walk[findsSiblings ? 'siblingsStep' : 'step'](job.db, position, count);
+    const step = await node.walk.step({ db: job.db, filter, findsSiblings }, position, count);
     if ('code' in step) return errorOf(step);
-    const matching = step.keys.filter(matches);
-    const keys = type === undefined ? matching : await keysOfType(server, job, matching, type);
-    if ('code' in keys) return errorOf(keys);
+    const { keys } = step;
     for (const key of keys) this.#scannedBytes += key.length;
     return { keys, next: cursorOf(step.next) };
   }

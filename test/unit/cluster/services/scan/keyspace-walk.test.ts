@@ -38,7 +38,7 @@ test('a walk returns every key that exists throughout, despite inserts and delet
       let position: ScanPosition | undefined = FIRST_POSITION;
       for (let step = 0; position !== undefined; step++) {
         const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(
-          scan.walk.step(0, position, count),
+          scan.walk.step({ db: 0 }, position, count),
         );
         if ('code' in result) throw new Error(result.code);
         for (const name of result.keys) returned.add(name);
@@ -70,7 +70,9 @@ test('a step returns the requested number of keys, and the next step resumes aft
   const returned: string[] = [];
   let position: ScanPosition | undefined = FIRST_POSITION;
   while (position !== undefined) {
-    const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, position, 7));
+    const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(
+      scan.walk.step({ db: 0 }, position, 7),
+    );
     if ('code' in result) throw new Error(result.code);
     if (result.next !== undefined) t.is(result.keys.length, 7);
     returned.push(...result.keys);
@@ -103,7 +105,7 @@ test('if replicas disagree about a deletion, a quorum read decides', async (t) =
   const [deleted, kept] = ['a', 'e'].map((letter) => nameIn(0, letter));
   hold(scan, deleted, live(COUNTER));
   hold(scan, kept, dead(COUNTER));
-  const step = scan.walk.step(0, FIRST_POSITION, 10);
+  const step = scan.walk.step({ db: 0 }, FIRST_POSITION, 10);
   await scan.scripted.advance(HEDGE_MS);
   const pageAt = ({ partition }: ScanPosition) => pageOf(partition === 0 ? `-${deleted} ${kept}` : '');
   for (const query of scan.scripted.peer(0).queries)
@@ -126,7 +128,9 @@ async function walkAll(scan: ScriptedScan, count: number): Promise<{ keys: numbe
   };
   let position: ScanPosition | undefined = FIRST_POSITION;
   while (position !== undefined) {
-    const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, position, count));
+    const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(
+      scan.walk.step({ db: 0 }, position, count),
+    );
     if ('code' in result) throw new Error(result.code);
     counts.keys += result.keys.length;
     position = result.next;
@@ -152,7 +156,7 @@ test('walks over disjoint partitions together return every key once', async (t) 
     let position: ScanPosition | undefined = FIRST_POSITION;
     while (position !== undefined) {
       const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(
-        scan.walk.step(0, position, 7, isWalked),
+        scan.walk.step({ db: 0 }, position, 7, isWalked),
       );
       if ('code' in result) throw new Error(result.code);
       returned.push(...result.keys);
@@ -160,7 +164,10 @@ test('walks over disjoint partitions together return every key once', async (t) 
     }
   }
   t.deepEqual(returned.sort(), names.sort());
-  t.deepEqual(await scan.settled(scan.walk.step(0, FIRST_POSITION, 7, () => false)), { keys: [], next: undefined });
+  t.deepEqual(await scan.settled(scan.walk.step({ db: 0 }, FIRST_POSITION, 7, () => false)), {
+    keys: [],
+    next: undefined,
+  });
 });
 
 test('a step requests no more keys than it returns, even from a large partition', async (t) => {
@@ -173,7 +180,7 @@ test('a step requests no more keys than it returns, even from a large partition'
     return pagesOf(query);
   };
   const partition = partitionOf(slotOf(Buffer.from('{one}')), PARTITIONS);
-  const result = await scan.settled(scan.walk.step(0, { partition, after: 0 }, 10));
+  const result = await scan.settled(scan.walk.step({ db: 0 }, { partition, after: 0 }, 10));
   t.deepEqual('keys' in result && result.keys.length, 10);
   t.deepEqual(requested, [10]);
 });

@@ -31,7 +31,7 @@ export class ScriptedScan {
     this.node = { ...scripted.node, keyspaces };
     const { world, replica } = this.node;
     this.responder = new ScanResponder(world, replica, keyspaces, PARTITIONS, new KeyWindows(world, replica, hashOf));
-    this.walk = new KeyspaceWalk(this.node, this.responder, scripted.core.openSession());
+    this.walk = new KeyspaceWalk(this.node, this.responder, scripted.core.openSession(), { has: () => true });
   }
 
   /** @param rows keyspaces in addition to the default one from `options` */

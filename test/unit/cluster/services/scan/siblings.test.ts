@@ -27,7 +27,7 @@ test('a search for siblings reads a key whose replicas hold different writes, an
   const other = await ScriptedScan.open({ nodes: 2 });
   other.scripted.hold('same', objectWith(A));
   other.scripted.hold('split', objectWith(B));
-  const response = encodeScanResponse(await other.settled(other.responder.pages(QUERY)), true);
+  const response = encodeScanResponse(await other.settled(other.responder.pages(QUERY)), QUERY);
   t.deepEqual(await candidates(async ({ scripted }) => scripted.peer(0).queries[0].reply(response)), ['split']);
 });
 
@@ -39,7 +39,7 @@ test('a search for siblings takes bounded steps, and ignores deleted and expired
   scan.scripted.hold('deleted', objectWith(A, { ...B, value: '', tombstone: true }));
   const pages: (readonly string[])[] = [];
   for (let position: ScanPosition | undefined = FIRST_POSITION; position !== undefined; ) {
-    const step: WalkStep | Failure = await scan.settled(scan.walk.siblingsStep(0, position, 10));
+    const step: WalkStep | Failure = await scan.settled(scan.walk.step({ db: 0, findsSiblings: true }, position, 10));
     if ('code' in step) throw new Error(step.code);
     pages.push(step.keys);
     position = step.next;
