@@ -115,7 +115,7 @@ export function spansLeaders(job: Job): job is ProgramJob {
 
 function mayMove(job: Job): job is ProgramJob {
   if (!spansLeaders(job) || job.forwardable?.isUnsuited === true) return false;
-  return job.offers < HOSTS_PER_JOB_MAX && job.earlierPuts?.haveEnded !== false;
+  return job.offers < HOSTS_PER_JOB_MAX;
 }
 
 function costlySlots({ deps }: Batch, needs: Needs): Slot[] {

@@ -135,8 +135,6 @@ export class ProgramJob extends Job {
   forwardable: ForwardableProgram | undefined;
   /** How many nodes have been asked to run it. */
   offers = 0;
-  /** It may move to a host only after these puts of its client. */
-  earlierPuts: { readonly haveEnded: boolean } | undefined;
 
   /** `unlocked` returns the non-transactional `Keys` to use for a separable program that its leader has not run. */
   constructor(

@@ -117,13 +117,12 @@ export class ClientOrder extends KeyOrder {
     return last ?? 'anywhere';
   }
 
-  /** Calls `submit` once the earlier requests on the keys have ended and `load` has resolved. */
-  async submitWhenFree(all: readonly string[], submit: Submit, load?: () => Promise<unknown>): Promise<void> {
+  /** Calls `submit` once the earlier requests on the keys have ended. */
+  async submitWhenFree(all: readonly string[], submit: Submit): Promise<void> {
     const whenHeld = this.holdAll(all);
     const group: WaitingGroup = { keys: new Set(all), members: [submit] };
     for (const held of all) this.#lastGroups.set(held, group);
     await whenHeld;
-    if (load !== undefined) await load();
     for (const held of group.keys) if (this.#lastGroups.get(held) === group) this.#lastGroups.delete(held);
     let position: QueuePosition | undefined;
     for (const member of group.members) position = member(position);

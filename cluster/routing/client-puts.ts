@@ -1,6 +1,6 @@
 /**
- * HOT PATH. One client's plain writes (`put-route.ts`). A write that this node coordinates does not hold its key: the
- * local replica applies it at once, and frames to a peer arrive in order. Of the overwrites that queue behind one
+ * HOT PATH. One client's plain writes (`put-route.ts`). A write holds its key until it has a reply, unless this node
+ * orders it as the key's leader, through which all later requests pass. Of the overwrites that queue behind one
  * another, only the last is written.
  */
 
@@ -17,7 +17,6 @@ import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
 import { ClientOrder, orderingKey } from './client-order.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { EarlierPuts } from './earlier-puts.js';
 import { ForwardOperation } from './forward.js';
 import type { ForwardedReply } from './forward-message.js';
 import type { Transport } from './leader-request.js';
@@ -47,7 +46,7 @@ class QueuedPut implements ClientPut {
 
 export class ClientPuts {
   readonly #routing: RoutingDependencies;
-  #puts = new EarlierPuts();
+  #within: ClientPuts | undefined;
   readonly #policy: Policy = {
     reusesMemory: true,
     onStoreFailure: (rows, storeFailure, done) => this.#putElsewhere(rows, storeFailure, done),
@@ -60,12 +59,10 @@ export class ClientPuts {
     this.#routing = transport.node;
   }
 
-  /** Returns the puts that this node has coordinated so far, if any of them lacks its quorum. */
-  takeInFlight(): EarlierPuts | undefined {
-    const puts = this.#puts;
-    if (puts.haveEnded) return undefined;
-    this.#puts = new EarlierPuts(puts);
-    return puts;
+  /** For writes whose keys are held already, and which would otherwise wait for themselves. */
+  get #held(): ClientPuts {
+    this.#within ??= new ClientPuts(this.transport, new ClientOrder());
+    return this.#within;
   }
 
   /** See `Keys.put`. */
@@ -84,12 +81,9 @@ export class ClientPuts {
     const routes = rows.map(({ address }) => putRouteOf(routing, address));
     const isOrdered = routes.some((route) => route !== 'unordered');
     if (isOrdered) quorum.leaders.noteJob(rows[0].address, false);
-    if (!routes.includes('leader') && this.#tryPutManyNow(rows, isOrdered, done)) return;
-    if (!isOrdered) {
-      void this.#putUnordered(rows, this.#counted(done));
-      return;
-    }
-    this.#putInTransaction(rows, session, done);
+    if (!routes.includes('leader') && this.#tryPutManyNow(rows, isOrdered, routes.includes('unordered'), done)) return;
+    if (isOrdered) this.#putInTransaction(rows, session, done);
+    else void this.#putUnordered(rows, done);
   }
 
   /**
@@ -139,14 +133,15 @@ export class ClientPuts {
     const keyspace = quorum.keyspaces.ofRow(address);
     const placement = quorum.routes.placement(address.partition, keyspace.n);
     if (!placement.isPrimary || (!table.isEmpty && table.isLocked(address.name))) return false;
-    if (placement.targets.length > 1 && isOverwrite(context, written)) {
-      const route = putRouteOf(this.#routing, address, keyspace, placement);
-      if (route === 'leader' || quorum.replica.peek(address) === undefined) return false;
-      if (route === 'here') quorum.leaders.noteJob(address, false);
+    if (placement.targets.length > 1) {
+      if (!isOverwrite(context, written) || putRouteOf(this.#routing, address, keyspace, placement) !== 'here')
+        return false;
+      if (quorum.replica.peek(address) === undefined) return false;
+      quorum.leaders.noteJob(address, false);
     }
     const isAlone = placement.n === 1 && context === undefined;
     const record = isAlone ? putLocally(quorum, placement, keyspace, address, written) : undefined;
-    if (record === undefined) this.#coordinate({ address, context, written: [written] }, state, done);
+    if (record === undefined) this.#coordinate({ address, context, written: [written] }, this.#policy, state, done);
     else done(state, undefined, record);
     return true;
   }
@@ -162,7 +157,7 @@ export class ClientPuts {
       this.#sendToLeader(put);
     else if (route === 'here' && !put.isLoaded && quorum.replica.peek(address) === undefined) this.#load(put);
     else if (this.order.waitsForLock(table, address, retry)) return;
-    else if (isPrimary(quorum, address)) this.#coordinate({ address, context, written: [written] }, put, endPut);
+    else if (isPrimary(quorum, address)) this.#coordinateQueued(put, route === 'here');
     else this.#forward(put, (failure, object) => endPut(put, failure, object));
   }
 
@@ -195,14 +190,24 @@ export class ClientPuts {
     }).start();
   }
 
-  #coordinate<T>(row: RowPut, state: T, done: WriteDone<T>): void {
+  #coordinate<T>(row: RowPut, policy: Policy, state: T, done: WriteDone<T>): void {
     const { quorum } = this.#routing;
     quorum.paths['plain put']++;
-    const puts = this.#puts;
-    puts.inFlight++;
-    replicate(quorum, [row], this.#policy, (failure, objects) => {
-      puts.inFlight--;
-      done(state, failure, objects[0]);
+    replicate(quorum, [row], policy, (failure, objects) => done(state, failure, objects[0]));
+  }
+
+  /** `isOrdered` is false if the write bypasses the key's leader. */
+  #coordinateQueued(put: QueuedPut, isOrdered: boolean): void {
+    const { address, context, written } = put;
+    const row = { address, context, written: [written] };
+    if (isOrdered) {
+      this.#coordinate(row, this.#policy, put, endPut);
+      return;
+    }
+    this.order.hold(orderingKey(address));
+    this.#coordinate(row, this.#held.#policy, put, (_put, failure, object) => {
+      endPut(put, failure, object);
+      this.order.release(orderingKey(address));
     });
   }
 
@@ -239,15 +244,24 @@ export class ClientPuts {
     return isUnderstood ? written : { ...written, ttlMs: undefined };
   }
 
-  #tryPutManyNow(rows: readonly ClientPut[], isAtomic: boolean, done: PutsDone): boolean {
+  #tryPutManyNow(rows: readonly ClientPut[], isAtomic: boolean, bypasses: boolean, done: PutsDone): boolean {
     const { quorum } = this.#routing;
     const local = this.#localRows(rows);
     if (local.length < rows.length || !rows.every(({ address }) => this.order.isUnused(address))) return false;
     if (isAtomic && !formOneWrite(quorum, local)) return false;
     for (const { address } of rows) quorum.replica.prefetcher.expectRow(address);
     quorum.replica.prefetcher.fetch();
-    const isStarted = replicateLoaded(quorum, local, this.#policy, this.#counted(done));
-    if (!isStarted) this.#puts.inFlight--;
+    if (!bypasses) return replicateLoaded(quorum, local, this.#policy, done);
+    const held = new Set(rows.map(({ address }) => orderingKey(address)));
+    const release = (): void => {
+      for (const key of held) this.order.release(key);
+    };
+    for (const key of held) this.order.hold(key);
+    const isStarted = replicateLoaded(quorum, local, this.#held.#policy, (failure) => {
+      done(failure);
+      release();
+    });
+    if (!isStarted) release();
     return isStarted;
   }
 
@@ -263,15 +277,6 @@ export class ClientPuts {
       .map(({ address, context, written }) => ({ address, context, written: [written] }));
   }
 
-  #counted(done: PutsDone): PutsDone {
-    const puts = this.#puts;
-    puts.inFlight++;
-    return (failure) => {
-      puts.inFlight--;
-      done(failure);
-    };
-  }
-
   async #putUnordered(rows: readonly ClientPut[], done: PutsDone): Promise<void> {
     const held = new Set(rows.map(({ address }) => orderingKey(address)));
     await this.order.holdAll([...held]);
@@ -282,7 +287,7 @@ export class ClientPuts {
       done(failure);
       for (const key of held) this.order.release(key);
     });
-    const within = new ClientPuts(this.transport, new ClientOrder());
+    const within = this.#held;
     for (const { address, context, written } of separate) {
       within.put(address, context, written, undefined, (_state, failure) => ended(failure));
     }

@@ -111,11 +111,6 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     const { quorum } = this.node;
     const leader = leaderOf(quorum, address);
     const isHere = leader !== undefined && leader.peer === undefined;
-    if (this.acceptedAt === 0 && !isHere && quorum.replica.peek(address) === undefined && isPrimary(quorum, address)) {
-      // Puts of the same client may be waiting for the key to be loaded, and must be sent first.
-      quorum.replica.load(address, { loaded: () => this.#startLoaded() });
-      return;
-    }
     if (this.acceptedAt === 0) quorum.leaders.noteJob(address, false);
     this.acceptedAt ||= quorum.hybridClock.next();
     if (isHere) {
@@ -133,11 +128,6 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     quorum.counters.forwarded++;
     if (!isPrimary(quorum, address)) this.sendAhead(leader.peer);
     this.transport.send(this, leader.peer, via);
-  }
-
-  #startLoaded(): void {
-    this.acceptedAt = this.node.quorum.hybridClock.next();
-    this.start();
   }
 
   /**

@@ -26,7 +26,7 @@ import type { StrictKeys } from '../executor/strict-keys.js';
 import { countReachable, type Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { GetOperation, type ReadDone } from '../quorum/get.js';
-import { isPrimary, leaderOf, placementOf } from '../quorum/key-placement.js';
+import { placementOf } from '../quorum/key-placement.js';
 import { afterAll } from '../quorum/outcome.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
 import type { Address } from '../ring/address.js';
@@ -324,25 +324,20 @@ export class Session implements Keys, JobClient {
       return;
     }
     const submit = (after: QueuePosition | undefined): QueuePosition => {
-      if (portable?.spansLeaders === true) job.earlierPuts = this.#puts.takeInFlight();
       // Behind the enclosing job, this one would wait forever.
       const at = executor.submitProgram(job, after ?? (this.isWithinJob ? executor.newPosition() : undefined));
       order.beginTransaction(held, at);
       return at;
     };
-    const unloaded = isStrict ? [] : job.keys.filter(({ address }) => this.#mayWaitUnsent(address));
-    const load =
-      unloaded.length > 0 ? () => Promise.all(unloaded.map(({ address }) => this.#loaded(address))) : undefined;
     if (!mayRunNow || isFree || wanted.length === 0) {
-      const position = load === undefined ? order.positionAfter(held) : undefined;
+      const position = order.positionAfter(held);
       if (position !== undefined) submit(position === 'anywhere' ? undefined : position);
-      else if (load !== undefined || !order.joinsGroup(held, submit)) void order.submitWhenFree(held, submit, load);
+      else if (!order.joinsGroup(held, submit)) void order.submitWhenFree(held, submit);
       return;
     }
     // Wait and retry the fast path instead of queueing. If this job queued, all later ones would too, and a busy client
     // would never get back to the per-tick batch.
-    void order.holdAll(held).then(async (distinct) => {
-      if (load !== undefined) await load();
+    void order.holdAll(held).then((distinct) => {
       const ranLate = executor.runNow(job, wanted[0].address);
       if (ranLate === 'no') return void submit(undefined);
       if (ranLate === 'paused') return order.beginTransaction(held, undefined);
@@ -352,20 +347,6 @@ export class Session implements Keys, JobClient {
   }
 
   readonly #unlocked = (): Keys => new Session(this.routing, true);
-
-  /**
-   * Whether this session may have puts waiting for the key to load. They must be sent before a remote leader locks the
-   * key for a transaction.
-   */
-  #mayWaitUnsent(address: Address): boolean {
-    const node = this.#node;
-    if (!node.replica.isLoading(address) || !isPrimary(node, address)) return false;
-    return leaderOf(node, address)?.peer !== undefined;
-  }
-
-  #loaded(address: Address): Promise<void> {
-    return new Promise((resolve) => this.#node.replica.load(address, { loaded: () => resolve() }));
-  }
 
   /** The keys that this session has written last, or is writing: at most `LAST_WRITES_MAX`. */
   lastWrites(): readonly Address[] {

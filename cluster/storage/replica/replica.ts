@@ -168,11 +168,6 @@ export class Replica {
     return entry.loading ? undefined : (entry.record ?? null);
   }
 
-  /** Whether the key is being read from the store, so that operations on it wait. */
-  isLoading(address: Address): boolean {
-    return this.#loader.loadsInFlight > 0 && this.#cache.peek(address)?.loading === true;
-  }
-
   /** See `KeyLoader.afterHeldWrites`. */
   afterHeldWrites(done: () => void): void {
     this.#loader.afterHeldWrites(done);
