@@ -21,10 +21,16 @@ export class KeyOrder {
   readonly #queues = new Map<string, WaitQueue>();
   /** The size of `#queues`, which would take two more cache misses to read. */
   #count = 0;
+  #waiterCount = 0;
 
   /** Whether no key is held. */
   get isEmpty(): boolean {
     return this.#count === 0;
+  }
+
+  /** The number of waiting operations, on all keys. */
+  get waiterCount(): number {
+    return this.#waiterCount;
   }
 
   /** Whether the key has no holder and no waiter. */
@@ -40,10 +46,9 @@ export class KeyOrder {
     return [...this.#queues.keys()];
   }
 
-  /** Whether anything waits for the key. */
-  isAwaited(key: string): boolean {
+  waitersOn(key: string): number {
     const queue = this.#queues.get(key);
-    return queue !== undefined && queue.head < queue.waiting.length;
+    return queue === undefined ? 0 : queue.waiting.length - queue.head;
   }
 
   /**
@@ -58,6 +63,7 @@ export class KeyOrder {
       return false;
     }
     queue.waiting.push(retry);
+    this.#waiterCount++;
     return true;
   }
 
@@ -75,6 +81,7 @@ export class KeyOrder {
   /** Like `hold`, and also puts `first` at the front of the queue. */
   holdWith(key: string, first: () => void): void {
     this.hold(key);
+    this.#waiterCount++;
     const queue = this.#queues.get(key);
     // Reuse the array entry freed by a dequeued operation, if there is one.
     if (queue === undefined || queue.head === 0) queue?.waiting.unshift(first);
@@ -92,6 +99,7 @@ export class KeyOrder {
     while (!queue.held && queue.head < queue.waiting.length) {
       const retry = queue.waiting[queue.head] ?? NOOP;
       queue.waiting[queue.head++] = NOOP;
+      this.#waiterCount--;
       queue.isResuming = true;
       retry();
       queue.isResuming = false;

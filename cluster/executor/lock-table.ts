@@ -63,7 +63,7 @@ export class LockTable {
   }
 
   isAwaited(name: string): boolean {
-    return this.#order.isAwaited(name);
+    return this.#order.waitersOn(name) > 0;
   }
 
   isBusy(name: string): boolean {

@@ -110,7 +110,7 @@ export class ClientOrder extends KeyOrder {
     for (const held of all) {
       if (this.isFree(held)) continue;
       const position = this.#transactions.get(held)?.position;
-      if (position === undefined || this.isAwaited(held)) return undefined;
+      if (position === undefined || this.waitersOn(held) > 0) return undefined;
       if (last !== undefined && position.chain !== last.chain) return undefined;
       if (last === undefined || position.at > last.at) last = position;
     }

@@ -61,6 +61,8 @@ export const REPLY_BUFFER_BYTES = 256 * 1024;
 export const REPLY_CHUNK_BYTES = 4 * 1024 * 1024;
 export const REPLY_KEPT_MS = 30_000;
 export const REPLIES_KEPT_BYTES_MAX = 512 * 1024 * 1024;
+/** A client's requests on a key are a backlog if this many wait separately. Requests of one kind wait as one. */
+export const BACKLOG_MIN = 2;
 
 // A program waits for a leader as long as a single-key request does.
 assert(RETRIES_MAX * RETRY_MS >= LEADER_WAIT_MS_MAX);

@@ -34,13 +34,14 @@ import type { KeyPrefetcher } from '../storage/cache/key-prefetcher.js';
 import type { Update } from '../updates/update.js';
 import type { Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
-import { ClientOrder, orderingKeys } from './client-order.js';
+import { ClientOrder, orderingKey, orderingKeys } from './client-order.js';
 import { ClientPuts } from './client-puts.js';
 import { ClientReads } from './client-reads.js';
 import { ClientUpdates } from './client-updates.js';
 import type { RoutingDependencies } from './dependencies.js';
 import type { ExpiryReads } from './expiry-reads.js';
 import { LastWrites } from './last-writes.js';
+import { BACKLOG_MIN } from './limits.js';
 import { putRouteOf } from './put-route.js';
 import type { RequestBatcher } from './request-batcher.js';
 import { type Done, StrictQueue } from './strict-queue.js';
@@ -102,6 +103,21 @@ export class Session implements Keys, JobClient {
   /** Reads the memory that the next request needs. The result means nothing. */
   prefetch(): number {
     return this.#reads.evaluatedAtMs ^ Number(this.#order.isEmpty);
+  }
+
+  /** False if `hasBacklogOn` is false for all keys. */
+  get hasBacklog(): boolean {
+    return this.#order.waiterCount >= BACKLOG_MIN;
+  }
+
+  /** Whether several requests wait for the key that could not be combined, and so take a round trip each. */
+  hasBacklogOn(address: Address): boolean {
+    return this.#order.waitersOn(orderingKey(address)) >= BACKLOG_MIN;
+  }
+
+  /** Calls `next` once this session's earlier operations on the key have ended. */
+  afterEarlier(address: Address, next: () => void): void {
+    if (!this.#order.waits(orderingKey(address), () => this.afterEarlier(address, next))) next();
   }
 
   nowMs(): number {

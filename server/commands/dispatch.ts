@@ -16,12 +16,12 @@ import type { Command, CommandTable } from '../protocol/catalog/command-table.js
 import { accessError } from './access-check.js';
 import type { Call, Handler } from './command.js';
 import { wrongArity } from './command-error.js';
+import { joinsOthers } from './command-group.js';
 import { failureText } from './errors.js';
-import { joinsWaitingCommands } from './full-order.js';
+import { hasFullOrder } from './full-order.js';
 import { homeRefusal } from './home-check.js';
 import { tryAsTransaction } from './implicit-transaction.js';
-import { KeyPipeline } from './key-pipeline.js';
-import { hasFullOrder, type Start, startInOrder } from './ordering.js';
+import { type Start, startInOrder } from './ordering.js';
 import { unconfirmedPatternError } from './pattern-check.js';
 import { declaresNoWrites } from './scripting/eval-script.js';
 import type { Server } from './server.js';
@@ -223,7 +223,7 @@ export class Dispatcher implements RequestHandler {
     const { isShown } = command.row;
     if (server.monitors.isOn && isShown === 'first') server.monitors.feed(connection, command, args);
     if (call.job.isNested) this.#start(call, command);
-    else if (!this.#joinsOthers(call, command)) startInOrder(call, command, this.#start);
+    else if (!joinsOthers(call, command, runAlone)) startInOrder(call, command, this.#start);
     if (server.monitors.isOn && isShown === undefined) server.monitors.feed(connection, command, args);
   }
 
@@ -233,26 +233,6 @@ export class Dispatcher implements RequestHandler {
     else if (tracker === undefined) handle(command, call);
     else this.#runTracking(call, tracker, command);
   };
-
-  /** Whether the command runs together with its neighbours. If not, those before it have their place in the order. */
-  #joinsOthers(call: Call, command: RunnableCommand): boolean {
-    const { server, connection } = call;
-    const { requests } = connection;
-    const isRepeated = command === requests.lastRun;
-    requests.lastRun = command;
-    const pipeline = requests.pipeline as KeyPipeline | undefined;
-    if (pipeline?.tryAdd(call, command) === true) {
-      if (pipeline.isFull) requests.runPipeline();
-      return true;
-    }
-    if (pipeline !== undefined) requests.runPipeline();
-    if (hasFullOrder(call)) return joinsWaitingCommands(call, command, runAlone);
-    // A long run of one command rarely ends with another on the same key, and is not worth delaying.
-    if (isRepeated || !requests.hasMore || connection.tracker !== undefined) return false;
-    if (server.events.isOn && server.node.pubSub.isFull) return false;
-    requests.pipeline = KeyPipeline.begin(call, command, runAlone);
-    return requests.pipeline !== undefined;
-  }
 
   /**
    * Runs a command with keyspace notifications enabled. If pub/sub is backed up, a write waits for capacity, as

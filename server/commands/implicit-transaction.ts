@@ -14,8 +14,8 @@ import { keyPositions, repliesSynchronously } from '../protocol/catalog/describe
 import { retainCall } from './blocking.js';
 import type { Call, Handler } from './command.js';
 import { replyIfFailed } from './errors.js';
+import { hasFullOrder, locksInFullOrder } from './full-order.js';
 import { isLargeJob, transactLarge } from './large-job.js';
-import { hasFullOrder, locksInFullOrder } from './ordering.js';
 
 const MULTI_REQUEST_WRITES: readonly string[] = ['mset', 'del', 'unlink', 'sort'];
 /** These are flagged as writes, but only read unless they have a destination key. */

@@ -5,6 +5,7 @@
 
 import { binaryText } from '../../cluster/bytes/short-bytes.js';
 import { AFTER_ALL } from '../net/connection/command-order.js';
+import type { Joinable, Obstacle } from '../net/connection/delayed-commands.js';
 import { DELAYED_KEYS_MAX } from '../net/connection/limits.js';
 import type { Command } from '../protocol/catalog/command-table.js';
 import { keyPositions } from '../protocol/catalog/described-command.js';
@@ -12,27 +13,26 @@ import { ACQUIRE } from '../protocol/catalog/order-class.js';
 import { usesOnlyDeclaredKeys } from '../scripting/declared-keys.js';
 import type { Call } from './command.js';
 import { isPortable, isScript } from './forwarding/job-forwarding.js';
+import { hasFullOrder } from './full-order.js';
 import { knownScriptOf } from './scripting/eval-script.js';
 
-/** Commands without keys that need not wait for delayed ones. `EXEC` finds its own place. */
-const UNORDERED: readonly string[] = ['multi', 'exec', 'ping'];
+/**
+ * Commands without keys that wait for no others. Most use neither data nor state that a delayed command needs. `EXEC`
+ * and messages find their own place.
+ */
+const UNORDERED: ReadonlySet<string> = new Set([
+  ...['multi', 'exec', 'discard', 'publish', 'spublish'],
+  ...['ping', 'echo', 'time', 'select', 'client|id', 'client|getname', 'client|setname', 'client|setinfo'],
+]);
 
 export type Start = (call: Call, command: Command) => void;
-
-export function hasFullOrder({ server, connection }: Call): boolean {
-  return (connection.requests.order.mode ?? server.config.commandOrder) === 'full';
-}
-
-/** `DUMP` reads one key, and can serialize a large collection only without a lock. */
-export function locksInFullOrder({ fullName }: Command): boolean {
-  return fullName !== 'dump';
-}
 
 export function startInOrder(call: Call, command: Command, start: Start): void {
   const { order } = call.connection.requests;
   const orderClass = command.orderClassFor(call.args);
   const rank = orderClass === undefined ? ACQUIRE : hasFullOrder(call) ? AFTER_ALL : orderClass;
-  const waits = order.mayWait(rank) && (orderClass !== undefined || !UNORDERED.includes(command.fullName));
+  const waits =
+    order.mayWait(rank, isScript(command)) && (orderClass !== undefined || !UNORDERED.has(command.fullName));
   if (waits) delayCommand(call, command, rank, start);
   if (orderClass !== undefined) order.enter(call.slot, orderClass);
   if (waits) order.startReady();
@@ -49,7 +49,7 @@ function delayCommand(call: Call, command: Command, rank: number, start: Start):
       () => start(call, command),
     );
   else
-    call.connection.requests.suspendInOrder(rank, () =>
+    call.connection.requests.order.hold(rank, () =>
       call.connection.isClosed ? call.slot.complete() : start(call, command),
     );
 }
@@ -60,12 +60,16 @@ export function delay(
   rank: number,
   keys: readonly string[] | undefined,
   start: () => void,
+  group?: Joinable,
+  obstacle?: Obstacle,
 ): void {
   const { events } = server;
   connection.requests.order.delay(
     rank,
     keys,
     events.isOn ? events.orderOf(connection.clusterSession).postpone(start) : start,
+    group,
+    obstacle,
   );
 }
 

@@ -27,6 +27,7 @@ import { errorOf } from '../errors.js';
 import { ForwardedJob, type Request } from '../forwarding/forwarded-job.js';
 import type { JobResult } from '../forwarding/job-message.js';
 import { ScriptRecord } from '../forwarding/script-record.js';
+import { hasFullOrder } from '../full-order.js';
 import { Gather } from '../gather.js';
 import { homeErrorOfRequest } from '../home-check.js';
 import { readRow } from '../key-access.js';
@@ -41,7 +42,7 @@ import {
 } from '../key-state.js';
 import { isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { insertLateReplies } from '../late-replies.js';
-import { delay, hasFullOrder } from '../ordering.js';
+import { delay } from '../ordering.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';

@@ -1,16 +1,12 @@
 import type { Failure } from '../../../cluster/failure.js';
 import type { Audience, ChannelKind } from '../../../cluster/services/pubsub/topics.js';
-import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
 import type { Call, CommandRow, Handler } from '../command.js';
+import { hasFullOrder } from '../full-order.js';
 import { respond } from '../reply.js';
 import { respondWithCounts } from './shard-counts.js';
 
 const NOTHING = Buffer.alloc(0);
-const SPUBLISH = /^spublish$/i;
-
-/** For each connection, the end of its last `SPUBLISH` that had to wait. */
-const LAST_PUBLISHED = new WeakMap<ClientConnection, Promise<void>>();
 
 /**
  * Publishes only after the client's earlier commands complete, so that a subscriber who then reads a key sees their
@@ -31,36 +27,38 @@ function publishHandler(kind: ChannelKind): Handler {
       }
       return;
     }
-    const publish = (): void => respond(slot, pubSub.publish(kind, channel, message));
-    // As in Redis, a subscribed publisher gets the reply before its message: an exclusive command holds messages back.
-    const mayRunNow = connection.replies.isFirst(slot) && !pubSub.isFull && connection.subscriptions === undefined;
-    if (mayRunNow && (kind === 'channel' || pubSub.shards.audiences.known(channel) !== undefined)) publish();
-    else if (kind === 'shard') publishAfterLookup(call, channel, message);
-    else connection.requests.runExclusive(slot, () => pubSub.whenWritable(publish));
+    const isKnown = kind === 'channel' || pubSub.shards.audiences.known(channel) !== undefined;
+    if (isKnown && connection.replies.isFirst(slot) && !pubSub.isFull && connection.subscriptions === undefined) {
+      respond(slot, pubSub.publish(kind, channel, message));
+      return;
+    }
+    // Fill the cache while earlier commands run.
+    if (!isKnown) void pubSub.shards.audiences.find(channel);
+    publishInOrder(call, { kind, channel, message });
   };
 }
 
-/** The lookups of consecutive `SPUBLISH` commands overlap, and their messages are sent in order. */
-function publishAfterLookup({ server, connection, slot }: Call, channel: string, message: Buffer): void {
+/** The client's later commands go ahead meanwhile, but their messages and keyspace events follow this one. */
+function publishInOrder(call: Call, { kind, channel, message }: Outgoing): void {
+  const { server, connection, slot } = call;
+  const { requests, clusterSession } = connection;
   const { pubSub } = server.node;
   const { audiences } = pubSub.shards;
-  const { requests, replies } = connection;
-  const publish = (found?: Audience): void => respond(slot, pubSub.publish('shard', channel, message, found));
-  const inTurn = async (earlier: Promise<void> | undefined): Promise<void> => {
-    let found = audiences.known(channel) === undefined ? await audiences.find(channel) : undefined;
-    await earlier;
-    while (pubSub.isFull) await new Promise<void>((resolve) => pubSub.whenWritable(resolve));
-    if (audiences.known(channel) === undefined) found ??= await audiences.find(channel);
-    publish(found);
+  // As in Redis, a subscribed publisher gets the reply before its message: an exclusive command holds messages back.
+  const isAlone = requests.isExclusive || connection.subscriptions !== undefined || hasFullOrder(call);
+  const fillPosition = !isAlone && server.events.isOn ? server.events.orderOf(clusterSession).reserve() : undefined;
+  const publish = (found?: Audience): void => {
+    if (pubSub.isFull) pubSub.whenWritable(() => publish());
+    else if (kind === 'shard' && found === undefined && audiences.known(channel) === undefined)
+      void audiences.find(channel).then(publish);
+    else {
+      const receivers = pubSub.publish(kind, channel, message, found);
+      fillPosition?.(() => undefined);
+      respond(slot, receivers);
+    }
   };
-  const begin = (): void => {
-    if (replies.isFirst(slot) && !pubSub.isFull && audiences.known(channel) !== undefined) publish();
-    else LAST_PUBLISHED.set(connection, inTurn(LAST_PUBLISHED.get(connection)));
-  };
-  // Fill the cache while earlier commands run.
-  if (audiences.known(channel) === undefined) void audiences.find(channel);
-  if (connection.subscriptions === undefined) requests.runInSeries(slot, SPUBLISH, begin);
-  else requests.runExclusive(slot, begin);
+  if (isAlone) requests.runExclusive(slot, publish);
+  else requests.order.afterAll(slot, publish);
 }
 
 /**

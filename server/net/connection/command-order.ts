@@ -1,44 +1,76 @@
 /**
- * HOT PATH. Delays a connection's commands until the earlier ones of lower classes have replied (`order-class.ts`).
- * Later commands pass a delayed one unless they share a key with it. Once started, commands on one key are ordered by
- * the cluster session.
+ * HOT PATH. The scheduler of one connection: decides when each of its commands starts.
+ *
+ * - A command is *delayed* until the earlier ones of lower classes have replied (`order-class.ts`), and so have earlier
+ *   scripts that may use any key. Later commands pass it unless they share a key with it.
+ * - A *barrier* waits for all earlier commands, and holds back the connection's later requests.
+ *
+ * Once started, commands on one key are ordered by the cluster session.
  */
 
 import { type OrderClass, RELEASE } from '../../protocol/catalog/order-class.js';
+import { DelayedCommands, type Joinable, type Obstacle, type OrderedReply } from './delayed-commands.js';
 import { Sequence } from './sequence.js';
 
 /** A command waits for the classes below its rank. */
 export const AFTER_ALL = RELEASE + 1;
 
-/** A command's place among those of its class, until it has replied. */
-export interface OrderedReply {
-  sequence: Sequence | undefined;
-  number: number;
+/** The requests that a barrier holds back. */
+export interface HeldRequests {
+  suspend(): void;
+  /** Has no effect while `CommandOrder.holdsRequests`. */
+  resume(): void;
+  resumeWith(command: () => void): void;
+  /** Whether all earlier commands have replied. */
+  isFirst(reply: OrderedReply): boolean;
 }
 
-interface Delayed {
-  readonly keys: readonly string[] | undefined;
-  readonly number: number;
-  readonly start: () => void;
-  readonly followers: (() => void)[];
+interface Barrier {
+  readonly reply: OrderedReply;
+  readonly begin: () => void;
+  /** Whether later requests may run once it has begun, without waiting for its reply. */
+  readonly isLiftedEarly: boolean;
+  hasBegun: boolean;
 }
 
 export class CommandOrder {
   /** Set by `DYNAMO ORDER`. Otherwise the node's `command-order` applies. */
   mode: 'locks' | 'full' | undefined;
-  /** The last delayed command, if later ones may join it. */
-  joinable: object | undefined;
   readonly #classes = [new Sequence(), new Sequence(), new Sequence()];
-  readonly #delayed = new Sequence();
-  #lastOnKey: Map<string, Delayed> | undefined;
-  #lastOnAllKeys: Delayed | undefined;
-  readonly #ready: Delayed[] = [];
-  #isStarting = false;
+  readonly #delayed = new DelayedCommands(this.#classes);
+  /** The running scripts that may use any key, and the number of each. They keep their order among themselves. */
+  readonly #scripts = new Sequence();
+  #scriptNumbers: Map<OrderedReply, number> | undefined;
+  #barrier: Barrier | undefined;
+  #isBeginning = false;
+  #isHolding = false;
 
-  /** Whether a new command must go through `delay`. */
-  mayWait(rank: number): boolean {
-    for (let at = 0; at < rank; at++) if (!this.#classes[at].isEmpty) return true;
+  constructor(private readonly requests: HeldRequests) {}
+
+  get hasBarrier(): boolean {
+    return this.#barrier !== undefined;
+  }
+
+  get hasDelayed(): boolean {
     return !this.#delayed.isEmpty;
+  }
+
+  get scriptCount(): number {
+    return this.#scriptNumbers?.size ?? 0;
+  }
+
+  get holdsRequests(): boolean {
+    return this.#barrier !== undefined || this.#isBeginning || this.#isHolding;
+  }
+
+  isDelayed(key: string): boolean {
+    return this.#delayed.hasKey(key);
+  }
+
+  /** Whether a new command must go through `delay` or `hold`. */
+  mayWait(rank: number, isScript = false): boolean {
+    for (let at = 0; at < rank; at++) if (!this.#classes[at].isEmpty) return true;
+    return !this.#delayed.isEmpty || !(isScript || this.#scripts.isEmpty);
   }
 
   /** Makes later commands of higher classes wait for the reply. Call it after `delay`. */
@@ -47,50 +79,104 @@ export class CommandOrder {
     reply.number = reply.sequence.begin();
   }
 
-  /** `startReady` calls `start` once the command may run. Undefined `keys` stand for all keys. */
-  delay(rank: number, keys: readonly string[] | undefined, start: () => void): void {
-    const command: Delayed = { keys, number: this.#delayed.begin(), start, followers: [] };
-    let awaited = 1;
-    const passed = (): void => {
-      if (--awaited === 0) this.#ready.push(command);
-    };
-    const obstacle = (): typeof passed => {
-      awaited++;
-      return passed;
-    };
-    this.joinable = undefined;
-    for (let at = 0; at < rank; at++) this.#classes[at].before(this.#classes[at].next, obstacle());
-    this.#lastOnAllKeys?.followers.push(obstacle());
-    if (keys === undefined) {
-      this.#delayed.before(command.number, obstacle());
-      this.#lastOnAllKeys = command;
-    } else {
-      this.#lastOnKey ??= new Map();
-      for (const key of keys) this.#lastOnKey.get(key)?.followers.push(obstacle());
-      for (const key of keys) this.#lastOnKey.set(key, command);
-    }
-    passed();
+  /**
+   * `startReady` calls `start` once the command may run, and `obstacle` has passed. Undefined `keys` stand for all keys.
+   */
+  delay(
+    rank: number,
+    keys: readonly string[] | undefined,
+    start: () => void,
+    group?: Joinable,
+    obstacle?: Obstacle,
+  ): void {
+    const scripts = this.#scripts;
+    const obstacles = obstacle === undefined ? [] : [obstacle];
+    if (!scripts.isEmpty) obstacles.push((passed) => scripts.before(scripts.next, passed));
+    this.#delayed.add(rank, keys, start, group, obstacles);
   }
 
-  /** Call `startReady` afterwards. */
-  leave(reply: OrderedReply): void {
-    const { sequence, number } = reply;
-    reply.sequence = undefined;
-    sequence?.end(number);
+  /** Like `delay`, for a command that uses the connection's state. Later requests wait until it has started. */
+  hold(rank: number, start: () => void): void {
+    this.requests.suspend();
+    this.#isHolding = true;
+    this.delay(rank, undefined, () => {
+      this.#isHolding = false;
+      this.requests.resumeWith(start);
+    });
+  }
+
+  /** Starts a message once all earlier commands on keys and earlier messages have replied. It delays only messages. */
+  afterAll(reply: OrderedReply, start: () => void): void {
+    this.#delayed.addPassable(AFTER_ALL, start);
+    this.enter(reply, RELEASE);
+    this.startReady();
+  }
+
+  /** Calls `begin` once all earlier commands have replied, and holds later requests until `reply` is complete. */
+  runAlone(reply: OrderedReply, begin: () => void): void {
+    this.#raise({ reply, begin, isLiftedEarly: false, hasBegun: false });
+  }
+
+  /**
+   * Starts a script that may use any key, and makes all later commands but scripts wait for it. `followsOnlyScripts`
+   * says that no other earlier command awaits its reply.
+   */
+  runScript(reply: OrderedReply, followsOnlyScripts: boolean, start: () => void): void {
+    const begin = (): void => {
+      this.#scriptNumbers ??= new Map();
+      this.#scriptNumbers.set(reply, this.#scripts.begin());
+      start();
+    };
+    if (followsOnlyScripts) begin();
+    else this.#raise({ reply, begin, isLiftedEarly: true, hasBegun: false });
+  }
+
+  /** Starts what has waited for this reply. */
+  onReply(reply: OrderedReply): void {
+    this.#leave(reply);
+    // Resuming can reuse `reply` for another request, so compare it first.
+    if (this.#barrier?.reply === reply) {
+      this.#barrier = undefined;
+      this.requests.resume();
+    } else if (this.#barrier !== undefined) this.#beginBarrier();
+    this.startReady();
+  }
+
+  /** Delayed writes and messages still run after their client has disconnected. */
+  onDiscarded(reply: OrderedReply): void {
+    this.#leave(reply);
+    this.startReady();
   }
 
   startReady(): void {
-    if (this.#isStarting || this.#ready.length === 0) return;
-    this.#isStarting = true;
-    // The list grows meanwhile.
-    for (const command of this.#ready) {
-      this.#delayed.end(command.number);
-      if (this.#lastOnAllKeys === command) this.#lastOnAllKeys = undefined;
-      for (const key of command.keys ?? []) if (this.#lastOnKey?.get(key) === command) this.#lastOnKey.delete(key);
-      for (const follower of command.followers) follower();
-      command.start();
-    }
-    this.#ready.length = 0;
-    this.#isStarting = false;
+    this.#delayed.startReady();
+  }
+
+  #leave(reply: OrderedReply): void {
+    const { sequence, number } = reply;
+    reply.sequence = undefined;
+    sequence?.end(number);
+    const script = this.#scripts.isEmpty ? undefined : this.#scriptNumbers?.get(reply);
+    if (script === undefined) return;
+    this.#scriptNumbers?.delete(reply);
+    this.#scripts.end(script);
+  }
+
+  #raise(barrier: Barrier): void {
+    this.#barrier = barrier;
+    this.requests.suspend();
+    this.#beginBarrier();
+  }
+
+  #beginBarrier(): void {
+    const barrier = this.#barrier;
+    if (barrier === undefined || barrier.hasBegun || !this.requests.isFirst(barrier.reply)) return;
+    barrier.hasBegun = true;
+    // `begin` may complete at once, and later requests must not run before it returns.
+    this.#isBeginning = true;
+    barrier.begin();
+    this.#isBeginning = false;
+    if (barrier.isLiftedEarly && this.#barrier === barrier) this.#barrier = undefined;
+    if (this.#barrier === undefined) this.requests.resume();
   }
 }

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { SHARED_BYTES_MIN } from '../../protocol/resp/limits.js';
 import { ReplyBuffer, type RespVersion } from '../../protocol/resp/reply-buffer.js';
-import type { OrderedReply } from './command-order.js';
+import type { OrderedReply } from './delayed-commands.js';
 import {
   ALL_OUTPUT_BYTES_MAX,
   ALL_OUTSTANDING_MAX,
@@ -239,7 +239,7 @@ export class ReplyQueue {
   }
 
   /** Whether `slot` is at the head of the queue. */
-  isFirst(slot: ReplySlot): boolean {
+  isFirst(slot: OrderedReply): boolean {
     return this.#head === slot;
   }
 

@@ -1,20 +1,17 @@
 /** HOT PATH: every request passes through this queue. */
 
 import type { Duplex } from 'node:stream';
-import { binaryText } from '../../../cluster/bytes/short-bytes.js';
 import type { Prefetcher, Receiver } from '../../../cluster/wire/shared-reads.js';
 import { FirstKey } from '../../protocol/resp/first-key.js';
 import { ownCopy } from '../../protocol/resp/request-bytes.js';
 import { RequestReader, type RequestSink } from '../../protocol/resp/request-reader.js';
 import type { Schedulable } from './client-scheduler.js';
 import type { ClientState } from './client-state.js';
-import { CommandOrder } from './command-order.js';
+import { CommandOrder, type HeldRequests } from './command-order.js';
+import type { OrderedReply } from './delayed-commands.js';
 import { BLOCKED_INPUT_BYTES_MAX, FULL_READ_BYTES, TICK_READ_BYTES_MAX } from './limits.js';
 import type { QueueContext } from './queue-context.js';
 import type { ReplyQueue, ReplySlot } from './reply-queue.js';
-
-/** The names of commands that run scripts. */
-const SCRIPTS = /^(eval|evalsha|fcall)(_ro)?$/i;
 
 const FIRST_KEY = new FirstKey();
 /** Keeps the prefetched values a small integer, which V8 stores without allocating. */
@@ -48,14 +45,14 @@ interface RequestingClient extends ClientState {
  * buffer space or the client's next time slice. Parsed requests are queued. Other input stays in the reader or the
  * socket.
  */
-export class RequestQueue implements Schedulable, Receiver, RequestSink {
+export class RequestQueue implements Schedulable, Receiver, RequestSink, HeldRequests {
   /** Admitted commands that wait for the next request, which may join them. Set only while `hasMore`. */
   pipeline: { run(): void } | undefined;
   /** The command that was admitted last. */
   lastRun: unknown;
   /** Whether the admission window has held back the input that is being run, which may therefore be old. */
   wasHeldBack = false;
-  readonly order = new CommandOrder();
+  readonly order: CommandOrder = new CommandOrder(this);
   readonly #connection: RequestingClient;
   readonly #socket: Duplex;
   readonly #context: QueueContext;
@@ -68,16 +65,6 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
   #protocolError: string | undefined;
   #isDraining = false;
   #isDispatching = false;
-  /** The pending or running exclusive command. Later requests wait for it. */
-  #exclusive: { readonly slot: ReplySlot; readonly begin: () => void; hasBegun: boolean } | undefined;
-  #isBeginning = false;
-  /** In-flight commands of one kind that keep their own order, and exclude all other commands of this client. */
-  readonly #series = new Set<ReplySlot>();
-  #seriesNames = SCRIPTS;
-  /** Whether a command is waiting for that series to finish. */
-  #awaitsSeries = false;
-  /** Whether a command is waiting in `suspendInOrder`. */
-  #awaitsOrder = false;
   /** Whether dispatch is suspended while the socket is still read to detect a disconnect. */
   #isBlocked = false;
   /** Whether dispatch is paused until fewer replies are in flight. */
@@ -128,23 +115,13 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
 
   /** Whether an exclusive command is pending or running. Commands inside a transaction are exclusive. */
   get isExclusive(): boolean {
-    return this.#exclusive !== undefined || this.#connection.execution !== undefined;
+    return this.order.hasBarrier || this.#connection.execution !== undefined;
   }
 
   /** Stops dispatch until `resume`. For a command whose result affects the meaning of later requests. */
   suspend(): void {
     this.#isSuspended = true;
     this.hold();
-  }
-
-  /** Stops dispatch until `command` may start. See `CommandOrder.delay`. */
-  suspendInOrder(rank: number, command: () => void): void {
-    this.suspend();
-    this.#awaitsOrder = true;
-    this.order.delay(rank, undefined, () => {
-      this.#awaitsOrder = false;
-      this.resumeWith(command);
-    });
   }
 
   /**
@@ -178,9 +155,8 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
   resume(): void {
     const connection = this.#connection;
     this.#isBlocked = false;
-    if (this.#exclusive !== undefined || this.#isBeginning || this.#awaitsOrder) return;
+    if (this.order.holdsRequests) return;
     this.#context.window.withdraw(this);
-    this.#awaitsSeries = false;
     this.#isSuspended = false;
     if (this.#isDraining) return;
     this.#isDraining = true;
@@ -198,7 +174,7 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
   /** Runs the command that suspended the queue, then the later requests, unless the command suspends it again. */
   resumeWith(command: () => void): void {
     this.#isBlocked = false;
-    if (this.#exclusive === undefined) this.#isSuspended = false;
+    if (!this.order.hasBarrier) this.#isSuspended = false;
     command();
     if (!this.#isSuspended) this.resume();
   }
@@ -208,34 +184,24 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
    * commands on the whole keyspace. Commands on a single key stay ordered without this.
    */
   runExclusive(slot: ReplySlot, begin: () => void): void {
-    if (this.isExclusive) {
-      begin();
-      return;
-    }
-    this.#exclusive = { slot, begin, hasBegun: false };
-    this.suspend();
-    this.#beginExclusive();
+    if (this.isExclusive) begin();
+    else this.order.runAlone(slot, begin);
+  }
+
+  /** Like `runExclusive`, for a script that may access any key. Consecutive scripts can be pipelined. */
+  runAsScript(slot: ReplySlot, begin: () => void): void {
+    const { order } = this;
+    if (this.isExclusive) begin();
+    else order.runScript(slot, this.#connection.outstanding <= order.scriptCount + 1, begin);
   }
 
   /** Whether a script that may access any key is in flight. */
   get hasScripts(): boolean {
-    return this.#series.size > 0 && this.#seriesNames === SCRIPTS;
+    return this.order.scriptCount > 0;
   }
 
-  /** Like `runExclusive`, for a script that may access any key. Consecutive scripts of this kind can be pipelined. */
-  runAsScript(slot: ReplySlot, begin: () => void): void {
-    this.runInSeries(slot, SCRIPTS, begin);
-  }
-
-  /** Like `runExclusive`, but later commands whose names match `names` may start before `slot` is completed. */
-  runInSeries(slot: ReplySlot, names: RegExp, begin: () => void): void {
-    if (this.isExclusive || this.#connection.outstanding > this.#series.size + 1) {
-      this.runExclusive(slot, begin);
-      return;
-    }
-    this.#seriesNames = names;
-    this.#series.add(slot);
-    begin();
+  isFirst(reply: OrderedReply): boolean {
+    return this.#connection.replies.isFirst(reply);
   }
 
   /**
@@ -244,28 +210,15 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
    */
   onReply(slot: ReplySlot): void {
     this.#context.window.leave(slot);
-    this.order.leave(slot);
-    if (this.#series.size > 0) this.#series.delete(slot);
-    // Resuming can reuse `slot` for another request, so compare it first.
-    if (this.#exclusive?.slot === slot) {
-      this.#exclusive = undefined;
-      this.resume();
-    } else if (this.#exclusive !== undefined) {
-      this.#beginExclusive();
-    } else if (this.#awaitsSeries && this.#series.size === 0) {
-      this.resume();
-    }
-    this.order.startReady();
+    this.order.onReply(slot);
     if (!this.#awaitsReplies || this.#connection.replies.expectsTooMuch(0.5)) return;
     this.#awaitsReplies = false;
     this.#context.scheduler.defer(this);
   }
 
-  /** Delayed writes still run after their client has disconnected. */
   onDiscarded(slot: ReplySlot): void {
     this.#context.window.leave(slot);
-    this.order.leave(slot);
-    this.order.startReady();
+    this.order.onDiscarded(slot);
   }
 
   /** Handles input from the socket. `chunk` may be overwritten after this call. */
@@ -302,7 +255,7 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
     const { prefetcher } = clusterSession;
     const counts = connection.bytesIn ^ connection.lastInteractionUs ^ connection.lastReplyUs ^ connection.resp;
     const flags = Number(login.isUnrestricted) ^ Number(this.#reader.holding) ^ Number(this.order.mayWait(1));
-    const own = this.#series.size ^ this.#waiting.length ^ this.#burstBytes;
+    const own = this.#waiting.length ^ this.#burstBytes;
     prefetcher.sink ^= (counts ^ flags ^ own ^ replies.prefetch() ^ clusterSession.prefetch()) & SINK_MASK;
     if (FIRST_KEY.find(bytes, start, end)) prefetcher.expect(connection.job.db, bytes, FIRST_KEY.start, FIRST_KEY.end);
     return prefetcher;
@@ -412,18 +365,6 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
     if (!this.#connection.isDisconnected) this.resume();
   }
 
-  /** Starts the exclusive command if all earlier commands have replied. */
-  #beginExclusive(): void {
-    const exclusive = this.#exclusive;
-    if (exclusive === undefined || exclusive.hasBegun || !this.#connection.replies.isFirst(exclusive.slot)) return;
-    exclusive.hasBegun = true;
-    // `begin` may complete at once, and later requests must not run before it returns.
-    this.#isBeginning = true;
-    exclusive.begin();
-    this.#isBeginning = false;
-    if (this.#exclusive === undefined) this.resume();
-  }
-
   #canResumeReading(): boolean {
     const { isClosed, replies } = this.#connection;
     const hasInput = !this.#socket.destroyed || this.#outlivesSocket;
@@ -445,12 +386,6 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
 
   #dispatch(args: Buffer[]): void {
     const connection = this.#connection;
-    if (this.#series.size > 0 && !(args.length > 0 && this.#seriesNames.test(binaryText(args[0])))) {
-      this.#waiting.unshift(args);
-      this.#awaitsSeries = true;
-      this.suspend();
-      return;
-    }
     // A command that waits for this request to join it must not start while the queue is suspended.
     if (this.pipeline === undefined && this.#context.window.holds(this, args[0])) {
       this.wasHeldBack = true;
@@ -477,7 +412,7 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink {
     this.#context.scheduler.defer(this);
   }
 
-  /** Stops dispatch until the scheduler calls `runDeferred`. */
+  /** Stops dispatch until the scheduler calls `resumeScheduled`. */
   #pauseDispatch(): void {
     this.#isSuspended = true;
     this.#reader.hold();

@@ -36,6 +36,13 @@ export class Sequence {
     addTo(this.#waiters, number, waiter);
   }
 
+  /** The first operation from `from` on that has not ended and is not in `ignored`. The search stops at `limit`. */
+  firstOpen(from: number, limit: number, ignored: ReadonlySet<number>): number {
+    let number = Math.max(from, this.#first);
+    while (number < limit && (ignored.has(number) || this.#endedEarly?.has(number) === true)) number++;
+    return number;
+  }
+
   #notify(number: number): void {
     const waiters = this.#waiters?.get(number);
     if (waiters === undefined) return;

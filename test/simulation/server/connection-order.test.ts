@@ -156,3 +156,76 @@ test.serial('a closed client stops trying its pipelined passwords once its login
     t.regex(`${(await other.call('INFO', 'clients')).value}`, /connected_clients:1\r/);
   });
 });
+
+/** Each pattern is repeated, and returns the commands with the replies that they must get. */
+const PATTERNS: Readonly<Record<string, (at: number) => [Command, unknown][]>> = {
+  'a write and a message': (at) => [
+    [['SET', `k${at}`, 1], 'OK'],
+    [['PUBLISH', 'channel', at], 0],
+  ],
+  'a write and a shard message': (at) => [
+    [['SET', `k${at}`, 1], 'OK'],
+    [['SPUBLISH', `channel${at}`, at], 0],
+  ],
+  'a write, a release and commands without keys': (at) => [
+    [['SET', `k${at}`, 1], 'OK'],
+    [['DEL', `other${at}`], 0],
+    [['SELECT', 0], 'OK'],
+    [['ECHO', at], `${at}`],
+  ],
+  'writes and reads of two keys': (at) => [
+    [['SET', 'a', at], 'OK'],
+    [['INCR', 'b'], at + 1],
+    [['GET', 'a'], `${at}`],
+    [['GET', 'b'], `${at + 1}`],
+  ],
+  'a capped list and other keys': (at) => [
+    [['LPUSH', 'log', at], Math.min(at + 1, 11)],
+    [['LTRIM', 'log', 0, 9], 'OK'],
+    [['SET', `k${at}`, 1], 'OK'],
+  ],
+};
+
+for (const [name, pattern] of Object.entries(PATTERNS)) {
+  test.serial(`a pipeline that repeats ${name} takes a few round trips`, async (t) => {
+    await onHealthyCluster(5, 1, async (stage) => {
+      const steps = Array.from({ length: 100 }, (_, at) => pattern(at)).flat();
+      const client = await stage.connect();
+      const subscriber = await stage.connect(stage.origins.filter((machine) => machine !== client.machine));
+      await subscriber.call('SSUBSCRIBE', 'unused');
+      await client.pipeline(repeated(50, (at) => [['INCR', `warm${at}`]]));
+      spread(stage);
+      const replies = await client.pipeline(steps.map(([command]) => command));
+      t.deepEqual(
+        replies.map(({ value }) => value),
+        steps.map(([, reply]) => reply),
+      );
+      const roundTrips = (replies[replies.length - 1].endedUs - replies[0].sentUs) / (2 * DELAY_US);
+      t.true(roundTrips < 20, `${roundTrips} round trips`);
+    });
+  });
+}
+
+test.serial('messages and keyspace events keep the order of a pipeline, and follow its earlier writes', async (t) => {
+  await onHealthyCluster(5, 1, async (stage) => {
+    const [client, subscriber] = [await stage.connect(), await stage.connect()];
+    const received: string[] = [];
+    await client.call('CONFIG', 'SET', 'notify-keyspace-events', 'E$');
+    await subscriber.call('PSUBSCRIBE', '*');
+    subscriber.onPush = (push) => received.push(`${push.at(-1)}`);
+    spread(stage);
+    await client.pipeline(
+      repeated(20, (at) => [
+        ['SET', `${4 * at}`, 1],
+        ['PUBLISH', 'channel', 4 * at + 1],
+        ['EVAL', "redis.call('publish', 'channel', ARGV[1])", 0, 4 * at + 2],
+        ['PUBLISH', 'channel', 4 * at + 3],
+      ]),
+    );
+    await stage.sleep(10 * DELAY_US);
+    t.deepEqual(
+      received,
+      Array.from({ length: 80 }, (_, at) => `${at}`),
+    );
+  });
+});

@@ -1,53 +1,86 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { CommandOrder, type OrderedReply } from '../../../../../server/net/connection/command-order.js';
-import type { OrderClass } from '../../../../../server/protocol/catalog/order-class.js';
+import { CommandOrder } from '../../../../../server/net/connection/command-order.js';
+import type { Joinable, OrderedReply } from '../../../../../server/net/connection/delayed-commands.js';
+import { type OrderClass, RELEASE } from '../../../../../server/protocol/catalog/order-class.js';
 
 interface Command extends OrderedReply {
   readonly orderClass: OrderClass;
   readonly keys: string[] | undefined;
+  readonly isMessage: boolean;
   state: 'waiting' | 'running' | 'replied';
+}
+
+class Group implements Joinable {
+  constructor(public commands: Command[]) {}
+
+  replies = () => [...this.commands];
+
+  absorb(next: Group): boolean {
+    this.commands.push(...next.commands.splice(0));
+    return true;
+  }
 }
 
 const arrival = fc.record({
   orderClass: fc.constantFrom<OrderClass>(0, 1, 2),
-  keys: fc.option(fc.array(fc.constantFrom(...'abcde'), { maxLength: 2 }), { nil: undefined, freq: 10 }),
+  keys: fc.option(fc.array(fc.constantFrom(...'abc'), { maxLength: 2 }), { nil: undefined, freq: 10 }),
+  kind: fc.constantFrom('alone', 'joinable', 'joinable', 'message'),
   repliesAtOnce: fc.boolean(),
 });
 
-function holdsBack(earlier: Command, { orderClass, keys }: Command): boolean {
+function holdsBack(earlier: Command, { orderClass, keys, isMessage }: Command): boolean {
+  if (isMessage) return earlier.state !== 'replied';
+  if (earlier.isMessage) return false;
   const sharesKey = !keys || !earlier.keys || earlier.keys.some((key) => keys.includes(key));
   return (sharesKey && earlier.state === 'waiting') || (earlier.orderClass < orderClass && earlier.state !== 'replied');
 }
 
-test('a command starts exactly when lower classes have replied and those on its keys have started', (t) => {
+test('a command starts exactly when nothing holds it back but the commands of its own job', (t) => {
+  let joinedCount = 0;
   fc.assert(
     fc.property(fc.array(fc.oneof(arrival, arrival, fc.nat()), { size: 'medium' }), (steps) => {
-      const order = new CommandOrder();
+      const order = new CommandOrder({
+        suspend: t.fail,
+        resume: t.fail,
+        resumeWith: () => t.fail(),
+        isFirst: () => true,
+      });
       const all: Command[] = [];
-      const mustWait = (command: Command) =>
-        all.slice(0, all.indexOf(command)).some((each) => holdsBack(each, command));
+      const mustWait = (command: Command, job: Command[] = []) =>
+        all.slice(0, all.indexOf(command)).some((each) => !job.includes(each) && holdsBack(each, command));
       const reply = (command: Command) => {
         command.state = 'replied';
-        order.leave(command);
-        order.startReady();
+        order.onReply(command);
       };
       for (const step of steps) {
         const running = all.filter(({ state }) => state === 'running');
         if (typeof step !== 'number') {
-          const command: Command = { ...step, state: 'waiting', sequence: undefined, number: 0 };
+          const isMessage = step.kind === 'message';
+          const orderClass = isMessage ? RELEASE : step.orderClass;
+          const command: Command = { ...step, orderClass, isMessage, state: 'waiting', sequence: undefined, number: 0 };
+          const group = new Group([command]);
+          const start = () => {
+            const job = group.commands;
+            joinedCount += Math.max(0, job.length - 1);
+            for (const each of job) t.false(each.state !== 'waiting' || mustWait(each, job));
+            for (const each of job) each.state = 'running';
+            if (step.repliesAtOnce) job.forEach(reply);
+          };
           all.push(command);
-          t.true(order.mayWait(command.orderClass) || !mustWait(command));
-          order.delay(command.orderClass, command.keys, () => {
-            t.false(mustWait(command));
-            command.state = 'running';
-            if (step.repliesAtOnce) reply(command);
-          });
-          order.enter(command, command.orderClass);
-          order.startReady();
+          if (isMessage) order.afterAll(command, start);
+          else {
+            t.true(order.mayWait(orderClass) || !mustWait(command));
+            const isJoinable = step.kind === 'joinable' && command.keys?.length === 1;
+            order.delay(orderClass, command.keys, start, isJoinable ? group : undefined);
+            order.enter(command, orderClass);
+            order.startReady();
+          }
         } else if (running.length > 0) reply(running[step % running.length]);
         t.true(all.every((command) => command.state !== 'waiting' || mustWait(command)));
       }
     }),
+    { numRuns: 300 },
   );
+  t.true(joinedCount > 0);
 });

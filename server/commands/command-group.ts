@@ -1,0 +1,202 @@
+/**
+ * HOT PATH. Commands of a client that wait together, and then run as one job instead of a round trip each. They are
+ * commands of different kinds on one key or, with `command-order full`, any that wait behind one another.
+ */
+
+import { binaryText, hasSameBytes } from '../../cluster/bytes/short-bytes.js';
+import { toRead, type WantedKey } from '../../cluster/executor/locked-key.js';
+import { AFTER_ALL } from '../net/connection/command-order.js';
+import type { Joinable, Obstacle, OrderedReply } from '../net/connection/delayed-commands.js';
+import { JOINED_COMMANDS_MAX } from '../net/connection/limits.js';
+import type { Command } from '../protocol/catalog/command-table.js';
+import { ACQUIRE, RELEASE } from '../protocol/catalog/order-class.js';
+import type { Call } from './command.js';
+import { ForwardedJob, type Request } from './forwarding/forwarded-job.js';
+import { isPortable, isScript, mayTakeLong } from './forwarding/job-forwarding.js';
+import { hasFullOrder, locksInFullOrder } from './full-order.js';
+import { type Admitted, runJoined } from './joined-commands.js';
+import { delay, delayableKeys, type Start } from './ordering.js';
+
+const SINGLE_KEY = new WeakMap<Command, boolean>();
+
+/**
+ * Whether the command runs together with its neighbours. If not, those before it have their place in the order.
+ * `runAlone` runs a command in the ordinary way.
+ */
+export function joinsOthers(call: Call, command: Command, runAlone: Start): boolean {
+  const { server, connection } = call;
+  const { requests } = connection;
+  const isRepeated = command === requests.lastRun;
+  requests.lastRun = command;
+  const open = requests.pipeline as CommandGroup | undefined;
+  if (open?.tryAdd(call, command) === true) {
+    if (open.isFull) requests.runPipeline();
+    return true;
+  }
+  if (open !== undefined) requests.runPipeline();
+  if (hasFullOrder(call)) return waitsInFullOrder(call, command, runAlone);
+  // A long run of one command rarely ends with another on the same key, and is not worth delaying.
+  const mayBeJoined = !isRepeated && requests.hasMore;
+  if (!mayBeJoined && !requests.order.hasDelayed && !connection.clusterSession.hasBacklog) return false;
+  if (connection.tracker !== undefined || !hasSingleKey(command)) return false;
+  if (server.events.isOn && server.node.pubSub.isFull) return false;
+  const group = new CommandGroup({ call, command, args: call.args }, runAlone, undefined);
+  if (mayBeJoined) requests.pipeline = group;
+  else group.run();
+  return true;
+}
+
+/** Returns false if the command must run alone. */
+function waitsInFullOrder(call: Call, command: Command, runAlone: Start): boolean {
+  const { server, connection, job, args, slot } = call;
+  const addresses =
+    isScript(command) || !locksInFullOrder(command)
+      ? undefined
+      : delayableKeys(call, command)?.map((key) => job.addressOf(key));
+  if (addresses === undefined || addresses.some((address) => server.node.strict.covers(address))) return false;
+  if (mayTakeLong({ command }) && addresses.some((address) => job.keys.isOpen(address))) return false;
+  const { order } = connection.requests;
+  const group = new CommandGroup({ call, command, args }, runAlone, addresses.map(toRead));
+  delay(call, AFTER_ALL, undefined, () => group.start(), group);
+  order.enter(slot, RELEASE);
+  order.startReady();
+  return true;
+}
+
+class CommandGroup implements Joinable {
+  #admitted: Admitted[];
+
+  /** `wanted` is given in full order. Otherwise all commands have the same single key. */
+  constructor(
+    first: Admitted,
+    private readonly runAlone: Start,
+    private readonly wanted: WantedKey[] | undefined,
+  ) {
+    this.#admitted = [first];
+  }
+
+  get isFull(): boolean {
+    return this.#admitted.length >= JOINED_COMMANDS_MAX || this.#hasScript;
+  }
+
+  /**
+   * A script ends its group. It may hold the client's later requests, and if it is killed or runs too long, it takes the
+   * other commands' writes with it.
+   */
+  get #hasScript(): boolean {
+    return isScript(this.#admitted[this.#admitted.length - 1].command);
+  }
+
+  /** Adds the client's next command, if it has the same key. */
+  tryAdd(call: Call, command: Command): boolean {
+    const [first] = this.#admitted;
+    const key = hasSingleKey(command) ? call.args[1] : scriptKeyOf(call, command);
+    if (key === undefined || call.job !== first.call.job || !hasSameBytes(key, first.args[1])) return false;
+    this.#admitted.push({ call, command, args: call.args });
+    return true;
+  }
+
+  replies(): readonly OrderedReply[] {
+    return this.#admitted.map(({ call }) => call.slot);
+  }
+
+  absorb(next: this): boolean {
+    const [admitted, more] = [this.#admitted, next.#admitted];
+    if (this.#hasScript || next.#hasScript || admitted.length + more.length > JOINED_COMMANDS_MAX) return false;
+    if (more[0].call.job !== admitted[0].call.job || (this.wanted === undefined) !== (next.wanted === undefined))
+      return false;
+    // A job publishes its events together, so they would overtake those of the commands on other keys in between.
+    if (this.wanted === undefined && admitted[0].call.server.events.isOn) return false;
+    admitted.push(...more);
+    this.wanted?.push(...(next.wanted ?? []));
+    next.#admitted = [];
+    return true;
+  }
+
+  /** Gives the commands of one key their place in the order. They wait for all that any of them must follow. */
+  run(): void {
+    const admitted = this.#admitted;
+    const [{ call, args }] = admitted;
+    const { order } = call.connection.requests;
+    const classes = admitted.map((each) => each.command.orderClassFor(each.args) ?? ACQUIRE);
+    const rank = Math.max(...classes);
+    const backlog = call.connection.clusterSession.hasBacklog ? backlogOf(call) : undefined;
+    const waits = backlog !== undefined || order.mayWait(rank);
+    if (waits) delay(call, rank, [binaryText(args[1])], () => this.start(), this, backlog);
+    for (let at = 0; at < admitted.length; at++) order.enter(admitted[at].call.slot, classes[at]);
+    if (waits) order.startReady();
+    else this.start();
+  }
+
+  start(): void {
+    const { wanted } = this;
+    const admitted = this.#admitted;
+    if (admitted.length === 0) return;
+    if (wanted !== undefined && (admitted.length > 1 || admitted[0].command.row.flags.includes('readonly')))
+      runJoined(admitted, wanted, ForwardedJob.of(admitted[0].call, wanted, admitted));
+    else if (!this.#isMixed || !this.#runOnKey())
+      for (const { call, command } of admitted) this.runAlone(call, command);
+  }
+
+  /** Commands of one kind are combined by the session, which also combines those of different clients. */
+  get #isMixed(): boolean {
+    const admitted = this.#admitted;
+    return admitted.some(({ command }) => command !== admitted[0].command) && admitted.some(needsLeader);
+  }
+
+  #runOnKey(): boolean {
+    const admitted = this.#admitted;
+    const [{ call, args }] = admitted;
+    const { server, connection, job } = call;
+    const session = connection.clusterSession;
+    const wanted = [toRead(job.addressOf(args[1]))];
+    // Single commands can do without a leader or a read quorum in more cases.
+    const leader = session.hasAllPrimaries(wanted[0].address) ? session.soleLeader(wanted) : undefined;
+    if (leader === undefined || (admitted.some(mayTakeLong) && session.isOpen(wanted[0].address))) return false;
+    const forwarded = leader.peer && ForwardedJob.of(call, wanted, admitted);
+    if (forwarded !== undefined) forwarded.isSeparable = true;
+    else if (leader.peer !== undefined) return false;
+    server.node.paths['commands on one key run as one job']++;
+    runJoined(admitted, wanted, forwarded);
+    return true;
+  }
+}
+
+/** Behind a backlog of requests that the session could not combine, a command waits where later ones can join it. */
+function backlogOf({ server, connection, job, args }: Call): Obstacle | undefined {
+  const { clusterSession, requests } = connection;
+  const address = job.addressOf(args[1]);
+  if (server.events.isOn || requests.order.isDelayed(address.key) || !clusterSession.hasBacklogOn(address))
+    return undefined;
+  return (passed) =>
+    clusterSession.afterEarlier(address, () => {
+      passed();
+      requests.order.startReady();
+    });
+}
+
+function hasSingleKey(command: Command): boolean {
+  let known = SINGLE_KEY.get(command);
+  if (known === undefined) {
+    const { flags, keys } = command.row;
+    const isFirstArgument = keys?.first === 1 && keys.last === 1 && keys.find === undefined && keys.parts === undefined;
+    // `MOVE` also writes the key in another database.
+    known =
+      isFirstArgument &&
+      command.fullName !== 'move' &&
+      isPortable(command) &&
+      (flags.includes('write') || flags.includes('readonly'));
+    SINGLE_KEY.set(command, known);
+  }
+  return known;
+}
+
+/** The key of a script that can use no other. */
+function scriptKeyOf(call: Call, command: Command): Buffer | undefined {
+  const keys = isScript(command) ? delayableKeys(call, command) : undefined;
+  return keys?.length === 1 ? keys[0] : undefined;
+}
+
+function needsLeader({ command }: Request): boolean {
+  return isScript(command) || command.row.flags.includes('write');
+}
