@@ -1,4 +1,5 @@
 import test from 'ava';
+import { ROW } from '../small-cluster.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
@@ -228,4 +229,35 @@ test.serial('messages and keyspace events keep the order of a pipeline, and foll
       Array.from({ length: 80 }, (_, at) => `${at}`),
     );
   });
+});
+
+const ON_STRINGS = ['SET $ 1', 'SET $ 2 NX', 'GET $', 'INCR $', 'SETRANGE $ 0 7', 'DEL $', 'GETDEL $', 'STRLEN $'];
+const ON_LISTS = ['RPUSH # 1 2', 'LPOP #', 'LTRIM # 0 5', 'LRANGE # 0 -1', 'DEL #', 'EXPIRE # 999', 'PERSIST #'];
+const ON_SEVERAL = ['MSET $ 3 $ 4', 'EXISTS $ $', 'PUBLISH channel $', 'EVAL return(redis.call("del",ARGV[1])) 0 $'];
+
+test.serial('a long random pipeline gets the replies of its commands sent one by one', async (t) => {
+  for (const [seed, keyspace] of [ROW, ROW, { ...ROW, reconcile: 'siblings' as const }].entries()) {
+    const play = async (stage: Stage) => {
+      const { random } = stage;
+      const client = await stage.connect();
+      for (const order of ['LOCKS', 'LOCKS', 'FULL']) {
+        const lines = [...stage.someOf([...ON_STRINGS, ...ON_LISTS]), 'GET $', 'INCR $'];
+        const commands = Array.from({ length: 150 }, () =>
+          random
+            .pick(random.chance(0.03) ? ON_SEVERAL : lines)
+            .split(' ')
+            .map((word) => ('$#'.includes(word) ? word + random.below(2) : word)),
+        );
+        await client.pipeline([['FLUSHALL'], ['DYNAMO', 'ORDER', order]]);
+        const expected = [];
+        for (const command of commands) expected.push(await client.call(...command));
+        await client.call('FLUSHALL');
+        const [found, wanted] = [await client.pipeline(commands), expected].map((replies) =>
+          replies.map(({ command, value, error }) => `${command.join(' ')}: ${error ?? value}`),
+        );
+        t.deepEqual(found, wanted);
+      }
+    };
+    await onHealthyCluster(5, seed + 1, play, keyspace);
+  }
 });

@@ -115,8 +115,10 @@ test('a write waits for in-flight gets of its key, and later operations wait for
   answerRead();
   t.deepEqual(client.ended(), ['first', 'second']);
   t.is(puts('k'), 4);
+  for (const put of scripted.peers.flatMap((each) => each.puts).filter(({ key }) => key === 'k')) put.reply();
+  await scripted.advance(0);
   answerRead();
-  t.deepEqual(client.ended(), ['first', 'second', 'third']);
+  t.deepEqual(client.ended(), ['first', 'second', 'put', 'third']);
   t.deepEqual(client.last().values, ['v']);
 });
 
@@ -322,7 +324,7 @@ test('an update runs on the first reachable primary, which may be the local node
   );
 });
 
-test('a forwarded update is sent after earlier puts of its client that wait for the key to load', async (t) => {
+test('an update is forwarded only after an earlier put of its client that bypasses the leader', async (t) => {
   const before = await ScriptedNode.open({ nodes: 1 });
   before.openClient(SLOT_OF_PEER).put('k', 'stored', EMPTY_CONTEXT);
   const disk = await before.opened.stop(before.node.hybridClock.last);
@@ -333,15 +335,16 @@ test('a forwarded update is sent after earlier puts of its client that wait for 
   client.get('k', 'after');
   t.deepEqual(scripted.peer(0).order, []);
   await scripted.advance(10);
-  t.deepEqual(scripted.peer(0).order, ['put', 'forward']);
-  t.deepEqual(client.ended(), []);
+  t.deepEqual(scripted.peer(0).order, ['put']);
   scripted.peer(0).puts[0]?.reply();
+  await scripted.advance(0);
+  t.deepEqual(scripted.peer(0).order, ['put', 'forward']);
   scripted.peer(0).forwards[0]?.reply(replyWith());
   t.deepEqual(client.ended(), ['put k v', 'modify k']);
   t.is(scripted.peer(0).gets.length + scripted.peer(1).gets.length, 1);
 });
 
-test('a transaction requests a remote lock after earlier puts of its client that wait for the key to load', async (t) => {
+test('a transaction requests a remote lock only after an earlier put of its client that bypasses the leader', async (t) => {
   const before = await ScriptedNode.open({ nodes: 1 });
   before.openClient(SLOT_OF_PEER).put('k', 'stored', EMPTY_CONTEXT);
   const disk = await before.opened.stop(before.node.hybridClock.last);
@@ -355,6 +358,9 @@ test('a transaction requests a remote lock after earlier puts of its client that
     () => undefined,
   );
   await scripted.advance(10);
+  t.deepEqual(scripted.peer(0).order, ['put']);
+  scripted.peer(0).puts[0]?.reply();
+  await scripted.advance(0);
   t.deepEqual(scripted.peer(0).order, ['put', 'query']);
 });
 
