@@ -171,15 +171,17 @@ export class Preloader implements Preloading {
     const { identity, replica, routes } = this.#node;
     this.#store = store;
     const all = (await this.#logStoreError(readList(store))) ?? [];
-    for (const saved of all) {
-      const { address, header, pieces, summary } = saved;
-      // Only the counts saved at a clean shutdown prove that no row has changed since.
-      if (
-        pieces > 0 &&
-        identity.shutdownState !== undefined &&
-        isSameSummary(summary, replica.elements.knownSummary(address))
-      ) {
-        if (await this.#restoreIndex(store, saved)) continue;
+    // Only the counts saved at a clean shutdown prove that no row has changed since.
+    const isCurrent = ({ address, pieces, summary }: SavedCollection): boolean =>
+      pieces > 0 &&
+      identity.shutdownState !== undefined &&
+      isSameSummary(summary, replica.elements.knownSummary(address));
+    // Indexes come first, because a build would overwrite or delete the blocks of those that are not restored yet.
+    const others: SavedCollection[] = [];
+    for (const saved of all) if (!(isCurrent(saved) && (await this.#restoreIndex(store, saved)))) others.push(saved);
+    for (const saved of others) {
+      const { address, header, summary } = saved;
+      if (isCurrent(saved)) {
         const changed = this.#follow(address, summary);
         this.#enqueue(address, true, () => this.#restore(store, saved, changed));
       } else if (routes.isFirst(address.partition)) {
