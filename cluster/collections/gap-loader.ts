@@ -1,5 +1,6 @@
 /** Loads both ends of a list or stream, and then the parts in between that commands reach (`holes.ts`). */
 
+import { chunksOf } from '../bytes/chunks.js';
 import type { Failure } from '../failure.js';
 import type { Extent } from '../storage/counts/collection-counts.js';
 import { extraElementsIn, nameBeyond, rowBefore } from '../storage/counts/runs.js';
@@ -8,7 +9,7 @@ import type { ObjectBytes } from '../versioning/codec.js';
 import { STREAM_ENTRY } from '../versioning/collection.js';
 import { AFTER_ALL, type Gap, type GapNeed, type Search } from './data-type.js';
 import { type Hole, Holes } from './holes.js';
-import { END_BYTES, GAP_LOAD_FACTOR, SCATTERED_LOADS_PER_LEVEL, SEARCH_ROWS_MIN } from './limits.js';
+import { END_BYTES, GAP_LOAD_FACTOR, READS_PER_STEP, SCATTERED_LOADS_PER_LEVEL, SEARCH_ROWS_MIN } from './limits.js';
 import type { RowReader } from './row-reader.js';
 import { pagesIn } from './row-source.js';
 
@@ -76,12 +77,7 @@ export class GapLoader {
     this.#served++;
     if (need.kind === 'search') return this.#search(need.name, need.begin());
     if (need.kind === 'gap') return (await this.#loadFrom(need)) ?? this.#checkCount();
-    for (const name of need.names.toSorted()) {
-      const isMissing = this.#holes.all.some(({ from, end }) => from <= name && name < end);
-      const failure = isMissing ? await this.#jumpTo(name, false, need.names.length === 1) : undefined;
-      if (failure !== undefined) return failure;
-    }
-    return this.#checkCount();
+    return (await this.#loadEntries(need.names)) ?? this.#checkCount();
   }
 
   loadAll(): Promise<Failure | undefined> {
@@ -93,6 +89,19 @@ export class GapLoader {
     return this.#holes.count <= 0 ? this.loadAll() : undefined;
   }
 
+  async #loadEntries(names: readonly string[]): Promise<Failure | undefined> {
+    const holes = this.#holes;
+    const isMissing = (name: string): boolean => holes.all.some(({ from, end }) => from <= name && name < end);
+    if (names.length === 1) return isMissing(names[0]) ? this.#jumpTo(names[0], false) : undefined;
+    for (const step of chunksOf(names.toSorted(), READS_PER_STEP)) {
+      const ranges = joined(step.filter(isMissing).map((name) => [rowBefore(name, holes.reach), `${name}\0`]));
+      const isolated = ranges.flatMap(([from, to]) => holes.isolate(from, to));
+      const failures = await Promise.all(isolated.map((hole) => this.#fill([hole])));
+      for (const failure of failures) if (failure !== undefined) return failure;
+    }
+    return undefined;
+  }
+
   #loadFrom({ name, isReverse, skip }: Extract<GapNeed, { kind: 'gap' }>): Promise<Failure | undefined> {
     const { all } = this.#holes;
     const hole = isReverse ? all.findLast(({ end }) => end === name) : all.find(({ from }) => from === name);
@@ -101,14 +110,12 @@ export class GapLoader {
     return isFar ? this.#skip(hole, isReverse, skip) : this.#extend(hole, isReverse);
   }
 
-  /**
-   * Loads the rows that may hold `name` and, if `goesOn`, a few beyond it. The ranks of their elements stay unknown.
-   */
-  async #jumpTo(name: string, isReverse: boolean, goesOn = true): Promise<Failure | undefined> {
+  /** Loads the rows that may hold `name`, and a few beyond it. The ranks of their elements stay unknown. */
+  async #jumpTo(name: string, isReverse: boolean): Promise<Failure | undefined> {
     const holes = this.#holes;
     const [from, to] = [rowBefore(name, holes.reach), `${name}\0`];
     const failure = await this.#fill(holes.isolate(from, to));
-    return failure ?? (goesOn ? this.#extendBeyond(from, to, isReverse) : undefined);
+    return failure ?? this.#extendBeyond(from, to, isReverse);
   }
 
   #extendBeyond(from: string, to: string, isReverse: boolean): Promise<Failure | undefined> {
@@ -184,6 +191,19 @@ export class GapLoader {
     search.end();
     return undefined;
   }
+}
+
+/** Joins the overlapping ones of ranges that are sorted by their end. */
+function joined(ranges: readonly (readonly [from: string, to: string])[]): [from: string, to: string][] {
+  const all: [string, string][] = [];
+  for (let [from, to] of ranges) {
+    for (let last = all.at(-1); last !== undefined && last[1] >= from; last = all.at(-1)) {
+      if (last[0] < from) from = last[0];
+      all.pop();
+    }
+    all.push([from, to]);
+  }
+  return all;
 }
 
 function rangeOf({ from, to }: Hole, isReverse: boolean): Omit<ElementRange, 'limit'> {

@@ -36,6 +36,9 @@ export const END_SHARE = 0.25;
 export const END_BYTES = 32 * 1024;
 export const GAP_LOAD_FACTOR = 4;
 export const SCATTERED_LOADS_PER_LEVEL = 64;
+/** A sorted set that is consumed from one end reads ahead this multiple of a list's first load, or this many bytes. */
+export const READ_AHEAD_FACTOR = 2;
+export const READ_AHEAD_BYTES = 128 * 1024;
 /** Rows in the first page of a search through a stream. */
 export const SEARCH_ROWS_MIN = 4;
 /** Rows read to sample a collection. */
@@ -108,6 +111,8 @@ export const GROWTH_RETRY_MS = 100;
 export const LOAD_BATCH_SIZE = 2_000;
 export const LOAD_BATCH_BYTES = 1024 * 1024;
 export const APPLIED_PER_STEP = 500;
+/** Independent small reads that a batch makes at once. One by one, each would hold its locks for another tick. */
+export const READS_PER_STEP = 32;
 
 /** Maximum collections that a leader remembers as synced with their replicas. */
 export const SYNCED_MAX = 10_000;

@@ -3,8 +3,9 @@
  * state of each key (its slot), the locks at every leader, and the undo log for rollback.
  */
 
+import { chunksOf } from '../bytes/chunks.js';
 import type { Need } from '../collections/key-command.js';
-import { WORK_MS_MAX } from '../collections/limits.js';
+import { READS_PER_STEP, WORK_MS_MAX } from '../collections/limits.js';
 import type { LiveValue } from '../collections/live-value.js';
 import { ManyRows } from '../collections/many-rows.js';
 import { OneRow, type OneRowCache } from '../collections/one-row.js';
@@ -223,31 +224,34 @@ export class Batch {
   }
 
   async #load(needs: ReadonlyMap<Slot, readonly Need[]>): Promise<Failure | undefined> {
-    const { large, quorum } = this.deps;
     for (const all of needs.values()) if (all.some(({ kind }) => kind === 'order')) this.orderLoads++;
-    for (const [slot, all] of needs) {
-      if (!slot.isManyRows) continue;
-      if (large.sync.awaitsFirstDial(slot.address)) await large.sync.afterFirstDials(slot.address);
-      slot.orderLoads = this.orderLoads;
-      const ofElements = all.filter(({ kind }) => kind !== 'clock' && kind !== 'removal' && kind !== 'dump');
-      const loaded = await (ofElements.length === 0
-        ? large.completeRowClock(slot)
-        : large.load(slot, slot.manyRows, ofElements));
-      if (loaded instanceof ManyRows) slot.manyRows = loaded;
-      else if (loaded !== undefined) return beforeWriting(loaded);
-      for (const need of all.filter((each) => each.kind === 'dump')) {
-        const bytes = await large.dumps.read(slot, need);
-        slot.pieces = new Map(slot.pieces).set(need.id, { number: need.number, bytes });
-      }
-      if (slot.removal !== undefined || !all.some(({ kind }) => kind === 'removal')) continue;
-      const removal = await listRemoval(
-        slot,
-        quorum.horizon.of(slot.address),
-        slot.leaderRows ?? large.localRows(slot.address),
-      );
-      if ('code' in removal) return beforeWriting(removal);
-      slot.removal = removal;
+    for (const step of chunksOf(needs, READS_PER_STEP)) {
+      const failures = await Promise.all(step.map(([slot, all]) => this.#loadSlot(slot, all)));
+      for (const failure of failures) if (failure !== undefined) return beforeWriting(failure);
     }
+    return undefined;
+  }
+
+  async #loadSlot(slot: Slot, all: readonly Need[]): Promise<Failure | undefined> {
+    const { large, quorum } = this.deps;
+    if (!slot.isManyRows) return undefined;
+    if (large.sync.awaitsFirstDial(slot.address)) await large.sync.afterFirstDials(slot.address);
+    slot.orderLoads = this.orderLoads;
+    const ofElements = all.filter(({ kind }) => kind !== 'clock' && kind !== 'removal' && kind !== 'dump');
+    const loaded = await (ofElements.length === 0
+      ? large.completeRowClock(slot)
+      : large.load(slot, slot.manyRows, ofElements));
+    if (loaded instanceof ManyRows) slot.manyRows = loaded;
+    else if (loaded !== undefined) return loaded;
+    for (const need of all.filter((each) => each.kind === 'dump')) {
+      const bytes = await large.dumps.read(slot, need);
+      slot.pieces = new Map(slot.pieces).set(need.id, { number: need.number, bytes });
+    }
+    if (slot.removal !== undefined || !all.some(({ kind }) => kind === 'removal')) return undefined;
+    const source = slot.leaderRows ?? large.localRows(slot.address);
+    const removal = await listRemoval(slot, quorum.horizon.of(slot.address), source);
+    if ('code' in removal) return removal;
+    slot.removal = removal;
     return undefined;
   }
 
