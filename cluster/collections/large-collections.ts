@@ -21,7 +21,7 @@ import { hideByHeader } from './key-state.js';
 import type { LargeKey } from './large-key.js';
 import { APPLIED_PER_STEP, GROWN_KEPT_MAX, SYNC_TRIES_MAX } from './limits.js';
 import { isWorthExtending, LoadPolicy } from './load-policy.js';
-import type { CollectionOptions } from './many-rows.js';
+import type { CollectionOptions, Coverage } from './many-rows.js';
 import { ManyRows } from './many-rows.js';
 import { ManyRowsCache } from './many-rows-cache.js';
 import { NeedLoader, namesIn } from './need-loader.js';
@@ -88,7 +88,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
       address,
       this.options.oneRowElementsMax,
       () => this.#clockAtPeers(address),
-      (header, query) => this.scores.read(address, header, query),
+      this.scores,
     );
   }
 
@@ -198,6 +198,14 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const isReady =
       this.#loadGrown(rows, summary) || (rows.runs === undefined && this.#policy.beginByName(rows, summary.count));
     return isReady ? this.#use(key, this.#trackChanges(rows)) : undefined;
+  }
+
+  /** HOT PATH. Like `ManyRows.covers`, but a sorted set may first turn to its score index. */
+  covers(key: LargeKey, rows: ManyRows, need: Need): Coverage {
+    const { blocks, isByName } = rows.loader;
+    if (need.kind === 'order' && isByName && blocks === undefined && this.#policy.staysPartial(key, rows, [need]))
+      this.#loader.beginIndexed(rows);
+    return rows.covers(need);
   }
 
   /**

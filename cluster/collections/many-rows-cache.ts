@@ -17,8 +17,12 @@ import {
   RELOADED,
 } from './limits.js';
 import type { CollectionOptions, ManyRows } from './many-rows.js';
+import { BlockCache } from './scores/block-cache.js';
+import { CACHED_BYTES_MAX } from './scores/limits.js';
 
 export class ManyRowsCache {
+  /** The parts in use of the sorted sets that are not loaded. They count against the budget like one collection. */
+  readonly blocks = new BlockCache(() => Math.min(this.collectionBytesMax, CACHED_BYTES_MAX));
   /** By address name, the least recently used first. */
   readonly #entries = new Map<string, ManyRows>();
   readonly #spared = new Set<ManyRows>();
@@ -47,7 +51,7 @@ export class ManyRowsCache {
   takePeakBytes(): number {
     const peak = this.#peakBytes;
     this.#peakBytes = this.#bytes;
-    return peak;
+    return peak + this.blocks.bytes;
   }
 
   get({ name }: Address): ManyRows | undefined {
@@ -145,6 +149,7 @@ export class ManyRowsCache {
     const { replica, world } = this.node;
     const nowMs = world.clock.nowMs();
     let reloadedBytes = 0;
+    this.blocks.prune(nowMs, LOADED_IDLE_MS);
     for (const rows of this.#entries.values()) {
       const { address } = rows;
       rows.idleSinceMs ??= nowMs;
@@ -169,7 +174,7 @@ export class ManyRowsCache {
   }
 
   get #budgetedBytes(): number {
-    return this.#bytes - this.#sparedBytes;
+    return this.#bytes - this.#sparedBytes + this.blocks.bytes;
   }
 
   #noteEvicted({ address }: ManyRows): void {

@@ -3,7 +3,7 @@
 import { chunksOf } from '../bytes/chunks.js';
 import type { Failure } from '../failure.js';
 import type { Replica } from '../storage/replica/replica.js';
-import { loadBlocks } from './block-loader.js';
+import { BlockLoader } from './block-loader.js';
 import type { Need } from './key-command.js';
 import { HUGE_SHARE, LOAD_BATCH_SIZE } from './limits.js';
 import type { LoadPolicy } from './load-policy.js';
@@ -23,17 +23,25 @@ interface Collections {
 export class NeedLoader {
   /** Huge collections are loaded one after the other, because together they might not fit in memory. */
   #hugeLoads: Promise<unknown> = Promise.resolve();
+  readonly #blocks: BlockLoader;
 
   constructor(
     private readonly replica: Replica,
     private readonly large: Collections,
     private readonly policy: LoadPolicy,
     private readonly scans: ScansByName,
-  ) {}
+  ) {
+    this.#blocks = new BlockLoader(replica.elements, large.options);
+  }
+
+  /** HOT PATH. Starts reading a sorted set through its score index, if that needs no I/O. */
+  beginIndexed(rows: ManyRows): void {
+    if (this.#blocks.beginNow(rows)) this.policy.noteIndexed(rows.address);
+  }
 
   /** Resolves to false if the collection must be loaded completely. */
   async loadParts(rows: ManyRows, needs: readonly Need[]): Promise<boolean | Failure> {
-    const { address, changed, loader, source } = rows;
+    const { address, loader } = rows;
     const scans = needs.filter((need) => need.kind === 'scan');
     const scanned = await this.scans.read(address, scans).catch(storeFailure);
     if ('code' in scanned) return scanned;
@@ -42,15 +50,14 @@ export class NeedLoader {
     const ordered = needs.filter((need) => need.kind === 'order');
     if (ordered.length === 0 && loader.blocks === undefined) return (await this.loadNamed(rows, names)) ?? true;
     if (loader.blocks === undefined) this.policy.noteIndexed(address);
+    await this.#blocks.readAhead(rows, names);
     for (const part of chunksOf(names, LOAD_BATCH_SIZE)) {
       const failure = await this.loadNamed(rows, part);
       if (failure !== undefined) return failure;
     }
     const queries = ordered.flatMap(({ blocks }) => blocks ?? []);
-    const isLoaded = await loadBlocks(rows, queries, this.large.options.loadedBytesMax);
-    // All blocks and named rows of a batch must show the same state. A remote leader checks that itself.
-    const isExact = !source.isLocal || (changed.size === 0 && this.replica.elements.isFollowed(address, changed));
-    return isExact || isLoaded === false ? isLoaded : KEEPS_CHANGING;
+    const isLoaded = await this.#blocks.load(rows, queries);
+    return isLoaded === false || this.#blocks.isExact(rows) ? isLoaded : KEEPS_CHANGING;
   }
 
   async loadNamed(rows: ManyRows, names: readonly string[]): Promise<Failure | undefined> {

@@ -32,6 +32,8 @@ export interface RowSource extends RowsToWrite {
   read(range: ElementRange): Promise<StoredRow[] | Failure>;
   /** Reads the score index of the sorted set with this header. Resolves to undefined if there can be none. */
   blocks(header: Buffer, query: BlockQuery): Promise<BlockPage | Failure | undefined>;
+  /** Like `blocks`, but without I/O: the page has only the cached blocks. Undefined unless the index is ready. */
+  peekBlocks(header: Buffer, query: BlockQuery): BlockPage | undefined;
   /** Same contract as `Replica.peek`. */
   peek(row: Address): ObjectBytes | null | undefined;
   /** Loads the rows, so that `peek` can return them. */
@@ -39,6 +41,11 @@ export interface RowSource extends RowsToWrite {
   /** Same contract as the corresponding methods of `Elements`. */
   extent(flushedUpTo: number): Extent | undefined;
   clock(): VersionVector;
+}
+
+interface Indexes {
+  read(owner: Address, header: Buffer, query: BlockQuery): Promise<BlockPage | Failure | undefined>;
+  peek(owner: Address, header: Buffer, query: BlockQuery): BlockPage | undefined;
 }
 
 export class LocalRows implements RowSource {
@@ -54,7 +61,7 @@ export class LocalRows implements RowSource {
     owner: Address,
     oneRowElementsMax: number,
     private readonly atPeers: () => Promise<VersionVector | Failure>,
-    readonly blocks: RowSource['blocks'],
+    private readonly indexes: Indexes,
   ) {
     this.#quorum = quorum;
     this.#owner = owner;
@@ -64,6 +71,14 @@ export class LocalRows implements RowSource {
 
   read(range: ElementRange): Promise<StoredRow[] | Failure> {
     return this.#quorum.replica.elements.read(this.#owner, range).catch(storeFailure);
+  }
+
+  blocks(header: Buffer, query: BlockQuery): Promise<BlockPage | Failure | undefined> {
+    return this.indexes.read(this.#owner, header, query);
+  }
+
+  peekBlocks(header: Buffer, query: BlockQuery): BlockPage | undefined {
+    return this.indexes.peek(this.#owner, header, query);
   }
 
   peek(row: Address): ObjectBytes | null | undefined {

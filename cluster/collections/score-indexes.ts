@@ -73,6 +73,17 @@ export class ScoreIndexes {
     return page !== undefined && this.#isValid(set) ? page : KEEPS_CHANGING;
   }
 
+  /** HOT PATH. See `RowSource.peekBlocks`. */
+  peek(address: Address, header: Buffer, query: BlockQuery): BlockPage | undefined {
+    const set = this.#sets.get(address.name);
+    if (set?.index.isBuilt !== true || !set.header.equals(header) || !this.#isValid(set)) return undefined;
+    try {
+      return this.#use(set).index.peek(query);
+    } catch (error) {
+      return this.#fail(set, error);
+    }
+  }
+
   /** Builds an index that no command waits for. Resolves to whether it is ready. */
   async prepare(address: Address, header: Buffer): Promise<boolean> {
     const page = this.#nowMs < this.#pausedUntilMs ? undefined : await this.read(address, header, { by: 'size' });
@@ -114,7 +125,7 @@ export class ScoreIndexes {
    */
   restore(address: Address, header: Buffer, saved: Buffer): boolean {
     const rows = this.node.replica.elements.knownRows(address);
-    const index = new ScoreIndex(this.#blocks, this.#total);
+    const index = this.#newIndex();
     if (rows === undefined || !index.restore(saved)) return false;
     this.#add(address, header, index, rows);
     return true;
@@ -137,11 +148,18 @@ export class ScoreIndexes {
     const known = this.#sets.get(address.name);
     if (known !== undefined && !(known.header.equals(header) && this.#isValid(known))) this.#drop(known);
     const set = this.#sets.get(address.name) ?? this.#build(address, Buffer.from(header));
-    if (set === undefined) return undefined;
+    return set && this.#use(set);
+  }
+
+  #use(set: IndexedSet): IndexedSet {
     set.usedMs = this.#nowMs;
-    this.#sets.delete(address.name);
-    this.#sets.set(address.name, set);
+    this.#sets.delete(set.address.name);
+    this.#sets.set(set.address.name, set);
     return set;
+  }
+
+  #newIndex(): ScoreIndex {
+    return new ScoreIndex(this.#blocks, this.cache.blocks, this.#total);
   }
 
   #build(address: Address, header: Buffer): IndexedSet | undefined {
@@ -149,7 +167,8 @@ export class ScoreIndexes {
     const rows = replica.elements.knownRows(address);
     if (rows === undefined || replica.health.isDiskShort || this.#isStopping) return undefined;
     paths['score index built']++;
-    const set = this.#add(address, header, new ScoreIndex(this.#blocks, this.#total), rows);
+    const set = this.#add(address, header, this.#newIndex(), rows);
+    this.#run(this.#blocks.deleteLeftovers());
     this.#run(set.index.build(this.#pages(set, this.#decoder(set))), set);
     return set;
   }

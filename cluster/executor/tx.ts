@@ -519,7 +519,7 @@ export class Tx implements Keys {
     if (rows?.isComplete === true) return rows;
     const need = 'kind' in wanted ? wanted : wanted.need();
     if (need.kind === 'clock') return undefined;
-    const coverage = rows?.covers(need) ?? 'no';
+    const coverage = rows === undefined ? 'no' : this.#batch.deps.large.covers(slot, rows, need);
     if (coverage !== 'yes') this.#recordNeed(slot, need, coverage === 'no');
     return coverage === 'no' ? undefined : rows;
   }

@@ -102,6 +102,10 @@ export class LeaderRows implements RowSource {
     }
   }
 
+  peekBlocks(): undefined {
+    return undefined;
+  }
+
   peek(row: Address): ObjectBytes | null | undefined {
     const [known, ends] = [this.#known.get(row.name), this.#rows?.ends];
     return known === undefined && ends !== undefined && isBeyondEnds(ends, elementName(row)) ? null : known;

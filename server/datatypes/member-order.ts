@@ -5,6 +5,7 @@ import { NotLoaded } from '../../cluster/collections/data-type.js';
 import type { LoadedBlocks } from '../../cluster/collections/scores/loaded-blocks.js';
 import {
   type Block,
+  type BlockQuery,
   countBelow,
   END_KEY,
   FIRST_KEY,
@@ -89,7 +90,7 @@ export class IndexedOrder implements MemberOrder {
     const key = keyOf(place);
     if (key === FIRST_KEY) return 0;
     if (key === END_KEY) return this.#size;
-    const block = this.blocks.blockOf(key);
+    const block = this.#blockOf(key);
     if (block === undefined) throw new NotLoaded({ kind: 'order', names: [], blocks: { by: 'key', key } });
     return this.#rankOf(key, block);
   }
@@ -97,7 +98,7 @@ export class IndexedOrder implements MemberOrder {
   /** Guesses instead of throwing, so that one run of a job finds the blocks of all its `ZRANK` commands. */
   rank(member: Member): number {
     const key = keyOf(member);
-    const block = this.blocks.blockOf(key);
+    const block = this.#blockOf(key);
     if (block === undefined) this.blocks.missed.push({ by: 'key', key });
     return block === undefined ? 0 : this.#rankOf(key, block);
   }
@@ -112,12 +113,27 @@ export class IndexedOrder implements MemberOrder {
     for (let rank = first; rank >= 0 && rank < this.#size; ) {
       const block = all.at(binarySearch(all.length, (at) => this.#rankOf(all[at].to, all[at]) <= rank));
       const start = block === undefined ? Number.POSITIVE_INFINITY : this.#rankOf(block.from, block);
-      const taken = Math.abs(rank - first);
-      if (block === undefined || start > rank)
-        throw this.#missing(rank, rank + step * (taken < expected ? expected - taken : taken));
+      if (block === undefined || start > rank) {
+        if (this.blocks.addCached(this.#around(rank, rank))) continue;
+        const taken = Math.abs(rank - first);
+        const blocks = this.#around(rank, rank + step * (taken < expected ? expected - taken : taken));
+        throw new NotLoaded({ kind: 'order', names: [], blocks });
+      }
       const keys = this.#keysIn(block);
       for (; rank >= start && rank < start + keys.length; rank += step) yield memberOf(keys[rank - start]);
     }
+  }
+
+  /** Loads members by name, if that needs no I/O. Returns whether all are loaded. */
+  tryLoad(members: readonly Member[]): boolean {
+    const isLoaded = ({ name }: Member): boolean => this.loaded.byName.has(name);
+    if (members.every(isLoaded)) return true;
+    return this.blocks.inMemory.loadNamed(members.map(({ name }) => name)) && members.every(isLoaded);
+  }
+
+  #blockOf(key: string): Block | undefined {
+    const { blocks } = this;
+    return blocks.blockOf(key) ?? (blocks.addCached({ by: 'key', key }) ? blocks.blockOf(key) : undefined);
   }
 
   get #size(): number {
@@ -148,9 +164,10 @@ export class IndexedOrder implements MemberOrder {
     return merged.length + skipped > keys.length ? merged.sort() : merged;
   }
 
-  #missing(one: number, other: number): NotLoaded {
+  /** Selects the blocks that may hold the ranks between these two. */
+  #around(one: number, other: number): BlockQuery {
     const first = Math.max(0, Math.min(one, other) - this.touched);
     const last = Math.min(this.blocks.size, Math.max(one, other) + this.touched);
-    return new NotLoaded({ kind: 'order', names: [], blocks: { by: 'rank', first, last, from: FIRST_KEY } });
+    return { by: 'rank', first, last, from: FIRST_KEY };
   }
 }

@@ -97,7 +97,7 @@ export class SortedSet implements LoadedCollection {
   /** Removes up to `count` members starting at `rank`, and returns them in order. */
   *removeAt(rank: number, count: number): Work<readonly Member[]> {
     const removed = yield* this.range(rank, count, false);
-    if (this.#order instanceof IndexedOrder && !removed.every(({ name }) => this.byName.has(name))) {
+    if (this.#order instanceof IndexedOrder && !this.#order.tryLoad(removed)) {
       // The neighbours save reruns of a job that keeps popping.
       const extra = Math.min(this.#order.touched, NEIGHBOURS_MAX);
       const first = Math.max(0, rank - extra);

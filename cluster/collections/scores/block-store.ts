@@ -30,6 +30,7 @@ export class BlockStore {
   isStopped = false;
   readonly #scratch = Buffer.allocUnsafe(4 * BLOCK_BYTES);
   readonly #adopted = new Set<number>();
+  #lastAdoptedId = 0;
   #lastId = 0;
   #clearing: Promise<void> | undefined;
 
@@ -46,7 +47,7 @@ export class BlockStore {
   /** Keeps a block of the previous process. Call before any other method. */
   adopt(id: number): void {
     this.#adopted.add(id);
-    this.#lastId = Math.max(this.#lastId, id);
+    this.#lastId = this.#lastAdoptedId = Math.max(this.#lastId, id);
   }
 
   async read(id: number): Promise<readonly string[]> {
@@ -57,7 +58,6 @@ export class BlockStore {
   }
 
   async write(blocks: readonly StoredBlock[]): Promise<void> {
-    await this.deleteLeftovers();
     if (this.isStopped) throw new StoreError('the node is stopping');
     const writes = blocks.map(({ id, keys }) => ({ key: rowKey(id), value: keys && this.#encode(keys) }));
     await writeRows(this.store, writes, false);
@@ -67,7 +67,7 @@ export class BlockStore {
     for (const part of chunksOf(ids, DELETED_PER_STEP)) await this.write(part.map((id) => ({ id, keys: undefined })));
   }
 
-  /** Deletes the blocks of earlier processes, once. */
+  /** Deletes the blocks of earlier processes, once. Blocks may be written meanwhile. */
   deleteLeftovers(): Promise<void> {
     this.#clearing ??= this.#clear().catch((error: unknown) => {
       this.#clearing = undefined;
@@ -85,11 +85,11 @@ export class BlockStore {
     this.#adopted.clear();
   }
 
-  /** A damaged row may have a wrong key. */
+  /** An id that this process has issued is overwritten or deleted by its user. A damaged row may have a wrong key. */
   #isLeftover(key: Buffer): boolean {
-    return (
-      key[0] === STORAGE_KIND.scores && key.length === 1 + ID_BYTES && !this.#adopted.has(key.readUIntBE(1, ID_BYTES))
-    );
+    if (key[0] !== STORAGE_KIND.scores || key.length !== 1 + ID_BYTES) return false;
+    const id = key.readUIntBE(1, ID_BYTES);
+    return id > this.#lastId || (id <= this.#lastAdoptedId && !this.#adopted.has(id));
   }
 
   #encode(keys: readonly string[]): Buffer {

@@ -3,8 +3,14 @@ import assert from 'node:assert/strict';
 /** A new block has this fraction of the one-row element limit, or about this many bytes. It splits at twice that. */
 export const BLOCK_SHARE = 0.5;
 export const BLOCK_BYTES = 8 * 1024;
-/** Blocks that are read or rewritten at once. */
-export const BLOCKS_PER_STEP = 16;
+/** Blocks that a build or a query reads or writes at once. Each step takes a tick, which is long on a busy node. */
+export const BLOCKS_PER_STEP = 64;
+/** Blocks that are rewritten at once after the build. Reads of uncached blocks wait for that. */
+export const REWRITTEN_PER_STEP = 16;
+/** Empty blocks are removed once there are this many, because a queue of large members empties one every few pops. */
+export const EMPTIED_MIN = 8;
+/** Blocks that are read ahead at an end of the set at which blocks have been emptied. */
+export const BLOCKS_AHEAD = 16;
 /** A run stops once it has used the same unloaded member this many times. */
 export const GUESSES_MAX = 4;
 /** Ids of unused blocks that are deleted at once. */
@@ -15,6 +21,9 @@ export const SORTED_RUN_BYTES = 2 * 2 ** 20;
 /** The approximate memory of an index without blocks, and of a directory entry or a change without its key. */
 export const INDEX_BYTES = 1024;
 export const ENTRY_BYTES = 128;
+/** The memory of a cached key beyond its length, and the most that cached blocks take of the JavaScript heap. */
+export const CACHED_KEY_BYTES = 32;
+export const CACHED_BYTES_MAX = 256 * 2 ** 20;
 /**
  * Directories may take this fraction of `maxmemory`, or this many bytes. A large one is exempt if its set cannot be
  * loaded.
@@ -28,5 +37,5 @@ assert(CHANGE_BYTES.written < CHANGE_BYTES.max);
 
 /** After a store failure, or after writes have outrun an index, nothing is built in the background for this long. */
 export const BUILD_PAUSE_MS = 60_000;
-/** The blocks of an earlier process are deleted this long after the start, or before the first build. */
+/** The blocks of an earlier process are deleted this long after the start, or during the first build. */
 export const LEFTOVERS_MS = 10 * 60_000;

@@ -3,11 +3,11 @@
  *
  * ```
  *   memory   directory   │ from, count, changes │ from, count, changes │ …
+ *            cache       │ keys                 │                      │ …      of the blocks in use
  *   store    blocks      │ keys                 │ keys                 │ …      without the changes
  * ```
  */
 
-import { binarySearch } from '../../bytes/binary-search.js';
 import { tryDecode } from '../../bytes/byte-fields.js';
 import {
   type Codec,
@@ -24,19 +24,20 @@ import {
   U64,
 } from '../../bytes/codecs.js';
 import { StoreError } from '../../ports/store.js';
+import type { BlockCache } from './block-cache.js';
 import type { BlockStore, StoredBlock } from './block-store.js';
+import { Directory, type Entry } from './directory.js';
 import { blocksOf, sortedBlocks } from './external-sort.js';
-import { BLOCKS_PER_STEP, ENTRY_BYTES, INDEX_BYTES } from './limits.js';
-import { type BlockPage, type BlockQuery, END_KEY, FIRST_KEY, keyBetween } from './score-keys.js';
-
-interface Entry {
-  readonly id: number;
-  from: string;
-  /** Includes the changes. During the build, it is exact only if there are none. */
-  count: number;
-  /** Whether each changed key is present. */
-  changes: Map<string, boolean> | undefined;
-}
+import {
+  BLOCK_BYTES,
+  BLOCKS_AHEAD,
+  BLOCKS_PER_STEP,
+  EMPTIED_MIN,
+  ENTRY_BYTES,
+  INDEX_BYTES,
+  REWRITTEN_PER_STEP,
+} from './limits.js';
+import { type Block, type BlockPage, type BlockQuery, FIRST_KEY, keyBetween } from './score-keys.js';
 
 const CHANGES: Codec<Map<string, boolean>> = {
   write: mapOf(TEXT, FLAG).write,
@@ -59,102 +60,127 @@ export class ScoreIndex {
   changeBytes = 0;
   isBuilt = false;
   /** During the build, a single entry collects all changes. */
-  #entries: Entry[] = [{ id: 0, from: FIRST_KEY, count: 0, changes: undefined }];
-  #size = 0;
+  #directory = new Directory([{ id: 0, from: FIRST_KEY, count: 0, changes: undefined }]);
   /** The entries with changes, oldest first, and those that should be rewritten soon. */
   readonly #changed = new Set<Entry>();
   readonly #due = new Set<Entry>();
-  /** Reads and writes take turns, so that a read finds the blocks that the directory describes. */
+  readonly #emptied = new Set<Entry>();
+  /**
+   * The end of all queued work, and of the last write. A write runs alone, so that a read finds the blocks that the
+   * directory describes.
+   */
   #queue: Promise<unknown> = Promise.resolve();
+  #written = this.#queue;
+  /** The store reads in flight, by block id. */
+  readonly #reading = new Map<number, Promise<readonly string[]>>();
   #isDeleted = false;
 
   /** `total` sums the `changeBytes` of all indexes. */
   constructor(
     private readonly store: BlockStore,
+    private readonly cache: BlockCache,
     private readonly total: { changeBytes: number },
   ) {}
 
   get directoryBytes(): number {
-    return INDEX_BYTES + this.#entries.length * ENTRY_BYTES;
+    return INDEX_BYTES + this.#directory.entries.length * ENTRY_BYTES;
   }
 
-  /** Whether a block is empty or has many changes. */
+  /** Whether a block has many changes, or several are empty. */
   get isDue(): boolean {
     return this.#due.size > 0;
   }
 
   /** HOT PATH. Adds an absent key, or removes a present one. */
   change(key: string, isPresent: boolean): void {
-    const entry = this.#entries[this.#indexOf(key)];
+    const index = this.#directory.indexOf(key);
+    const entry = this.#directory.entries[index];
     const changes = entry.changes ?? new Map<string, boolean>();
     const isKnown = changes.has(key);
     entry.changes = changes.set(key, isPresent);
-    entry.count += isPresent ? 1 : -1;
-    this.#size += isPresent ? 1 : -1;
+    this.#directory.addToCount(index, isPresent ? 1 : -1);
+    const cached = this.cache.peek(entry.id);
+    if (cached !== undefined) cached.isCurrent = false;
     this.#changed.add(entry);
     if (!isKnown) this.#charge(ENTRY_BYTES + key.length);
-    if (entry.count === 0 || 2 * changes.size > this.store.blockKeys) this.#due.add(entry);
+    if (2 * changes.size > this.store.blockKeys) this.#due.add(entry);
+    if (entry.count > 0 || this.#emptied.add(entry).size < EMPTIED_MIN) return;
+    for (const emptied of this.#emptied) this.#due.add(emptied);
+    this.#emptied.clear();
   }
 
   /** `pages` need not be a snapshot, because the changes since this call override what they contain. */
   build(pages: AsyncIterable<readonly string[]>): Promise<void> {
     return this.#inTurn(async () => {
-      const [early] = this.#entries;
+      const [early] = this.#directory.entries;
       const entries: Entry[] = [];
       await this.#writeSorted(pages, entries).catch(async (error: unknown) => {
         await this.store.delete(entries.map(({ id }) => id));
         throw error;
       });
-      this.#entries = entries;
+      this.#directory = new Directory(entries);
       for (const [key, isPresent] of this.#takeChanges(early)) this.change(key, isPresent);
       for (const inexact = [...this.#changed]; inexact.length > 0; )
         await this.#rewrite(inexact.splice(-BLOCKS_PER_STEP));
-      this.#size = entries.reduce((sum, { count }) => sum + count, 0);
       this.isBuilt = true;
     });
   }
 
   /** The page describes the set at the moment when it is returned. It ends after about `bytesMax`. */
   read(query: BlockQuery, bytesMax: number): Promise<BlockPage> {
-    return this.#inTurn(async () => {
-      const entries = this.#entries;
-      const [start, end] = this.#select(query);
-      const stored = await this.#readBlocks(entries.slice(start, Math.min(end, start + BLOCKS_PER_STEP)));
-      const blocks = [];
-      let rank = 0;
-      for (let at = 0; at < start; at++) rank += entries[at].count;
-      for (let [at, bytes] = [start, 0]; at < start + stored.length && bytes < bytesMax; at++) {
-        const keys = this.#withChanges(entries[at], stored[at - start]);
-        blocks.push({ from: entries[at].from, to: entries.at(at + 1)?.from ?? END_KEY, rank, keys });
-        rank += keys.length;
-        for (const { length } of keys) bytes += length;
+    return this.#betweenWrites(async () => {
+      const directory = this.#directory;
+      const [start, end] = directory.select(query);
+      const count = Math.min(end - start, BLOCKS_PER_STEP, Math.ceil(bytesMax / BLOCK_BYTES));
+      const [aheadStart, aheadEnd] = directory.ahead(start, end, BLOCKS_AHEAD);
+      const [known, ahead] = await Promise.all([
+        this.#readBlocks(directory.entries.slice(start, start + count)),
+        this.#readBlocks(directory.entries.slice(aheadStart, aheadEnd)),
+      ]);
+      for (const [at, keys] of ahead.entries()) this.#use(aheadStart + at, keys);
+      const blocks: Block[] = [];
+      for (let bytes = 0; blocks.length < known.length && bytes < bytesMax; ) {
+        const block = this.#use(start + blocks.length, known[blocks.length]);
+        blocks.push(block);
+        for (const { length } of block.keys) bytes += length;
       }
-      return { size: this.#size, blocks, hasMore: start + blocks.length < end };
+      return { size: directory.size, blocks, hasMore: start + blocks.length < end };
     });
+  }
+
+  /** HOT PATH. Like `read`, but returns only the cached blocks. The index must be built. Throws `StoreError`. */
+  peek(query: BlockQuery): BlockPage {
+    const directory = this.#directory;
+    const [start, end] = directory.select(query);
+    const blocks: Block[] = [];
+    for (let index = start; index < end; index++) {
+      const cached = this.cache.peek(directory.entries[index].id);
+      if (cached !== undefined) blocks.push(this.#use(index, cached.keys));
+    }
+    return { size: directory.size, blocks, hasMore: start + blocks.length < end };
   }
 
   /** Writes the changes of a few blocks: those that are due, or else the oldest. */
   writeChanges(): Promise<void> {
     return this.#inTurn(() => {
       const entries: Entry[] = [];
-      for (const entry of this.isDue ? this.#due : this.#changed) if (entries.push(entry) === BLOCKS_PER_STEP) break;
+      for (const entry of this.isDue ? this.#due : this.#changed) if (entries.push(entry) === REWRITTEN_PER_STEP) break;
       return this.#rewrite(entries);
     });
   }
 
   /** Encodes the directory of a built index. No block may be written afterwards. */
   save(): Buffer {
-    return encode(SAVED, this.#entries);
+    return encode(SAVED, this.#directory.entries);
   }
 
   /** Takes the place of `build`. Returns false if `saved` is not a result of `save`. */
   restore(saved: Buffer): boolean {
     const entries = tryDecode(() => decode(SAVED, saved));
     if (entries === undefined) return false;
-    this.#entries = [...entries];
+    this.#directory = new Directory([...entries]);
     for (const entry of entries) {
       this.store.adopt(entry.id);
-      this.#size += entry.count;
       if (entry.changes !== undefined) this.#changed.add(entry);
       for (const { length } of entry.changes?.keys() ?? []) this.#charge(ENTRY_BYTES + length);
     }
@@ -167,7 +193,9 @@ export class ScoreIndex {
     this.#isDeleted = true;
     for (const entry of this.#changed) this.#takeChanges(entry);
     await this.#queue.catch(() => undefined);
-    await this.store.delete(this.#entries.map(({ id }) => id));
+    const ids = this.#directory.entries.map(({ id }) => id);
+    for (const id of ids) this.cache.delete(id);
+    await this.store.delete(ids);
   }
 
   async #writeSorted(pages: AsyncIterable<readonly string[]>, entries: Entry[]): Promise<void> {
@@ -183,43 +211,50 @@ export class ScoreIndex {
     await this.store.write(writes);
   }
 
-  #select(query: BlockQuery): [start: number, end: number] {
-    if (query.by === 'size') return [0, 0];
-    if (query.by === 'key') return [this.#indexOf(query.key), this.#indexOf(query.key) + 1];
-    const entries = this.#entries;
-    let [start, end] = [0, 0];
-    for (let rank = 0; end < entries.length && rank <= query.last; ) {
-      rank += entries[end++].count;
-      if (rank < query.first) start = end;
-    }
-    return [Math.max(start, this.#indexOf(query.from)), end];
+  /** Returns a block with its changes, and caches it. `known` is any state of it since it was last written. */
+  #use(index: number, known: readonly string[]): Block {
+    const directory = this.#directory;
+    const entry = directory.entries[index];
+    const keys = this.#withChanges(entry, known);
+    this.cache.put(entry.id, keys);
+    return { from: entry.from, to: directory.endOf(index), rank: directory.rankAt(index), keys };
   }
 
   async #rewrite(changed: readonly Entry[]): Promise<void> {
-    const entries = this.#entries;
+    const directory = this.#directory;
     const writes: StoredBlock[] = [];
-    for (const [at, stored] of (await this.#readBlocks(changed)).entries()) {
+    for (const [at, known] of (await this.#readBlocks(changed)).entries()) {
       const entry = changed[at];
-      const keys = this.#withChanges(entry, stored);
+      const index = directory.indexOf(entry.from);
+      const keys = this.#withChanges(entry, known);
       const parts = blocksOf(keys, this.store.blockKeys);
+      // A block that is only written must not displace those that commands read.
+      const isCached = this.cache.delete(entry.id);
       this.#takeChanges(entry);
-      entry.count = keys.length;
-      const stays = keys.length === 0 ? entries.length === 1 : parts.length <= 2;
+      directory.addToCount(index, keys.length - entry.count);
+      const stays = keys.length === 0 ? directory.entries.length === 1 : parts.length <= 2;
       writes.push({ id: entry.id, keys: stays ? keys : undefined });
+      if (stays && isCached) this.cache.put(entry.id, keys);
       if (stays) continue;
       const added = parts.map((part, number) =>
         this.#newEntry(number === 0 ? entry.from : keyBetween(parts[number - 1].at(-1) ?? '', part[0]), part, writes),
       );
-      entries.splice(this.#indexOf(entry.from), 1, ...added);
-      entries[0].from = FIRST_KEY;
+      directory.replace(index, added);
+      if (isCached) for (const [number, { id }] of added.entries()) this.cache.put(id, parts[number]);
     }
     await this.store.write(writes);
   }
 
   async #readBlocks(entries: readonly Entry[]): Promise<(readonly string[])[]> {
-    const blocks = await Promise.all(entries.map(({ id }) => this.store.read(id)));
+    const blocks = await Promise.all(entries.map(({ id }) => this.cache.peek(id)?.keys ?? this.#readOnce(id)));
     this.#checkNotDeleted();
     return blocks;
+  }
+
+  #readOnce(id: number): Promise<readonly string[]> {
+    const reading = this.#reading.get(id) ?? this.store.read(id).finally(() => this.#reading.delete(id));
+    this.#reading.set(id, reading);
+    return reading;
   }
 
   #newEntry(from: string, keys: readonly string[], writes: StoredBlock[]): Entry {
@@ -228,8 +263,10 @@ export class ScoreIndex {
     return { id, from, count: keys.length, changes: undefined };
   }
 
-  #withChanges({ changes, count }: Entry, stored: readonly string[]): readonly string[] {
-    const keys = changes === undefined ? stored : applyChanges(stored, changes);
+  #withChanges({ id, changes, count }: Entry, known: readonly string[]): readonly string[] {
+    const cached = this.cache.peek(id);
+    if (cached?.isCurrent === true) return cached.keys;
+    const keys = changes === undefined ? known : applyChanges(known, changes);
     if (this.isBuilt && keys.length !== count) throw new StoreError('a block of a score index has the wrong size');
     return keys;
   }
@@ -239,6 +276,7 @@ export class ScoreIndex {
     entry.changes = undefined;
     this.#changed.delete(entry);
     this.#due.delete(entry);
+    this.#emptied.delete(entry);
     for (const { length } of changes.keys()) this.#charge(-ENTRY_BYTES - length);
     return changes;
   }
@@ -248,20 +286,21 @@ export class ScoreIndex {
     this.total.changeBytes += bytes;
   }
 
-  #indexOf(key: string): number {
-    const entries = this.#entries;
-    return binarySearch(entries.length - 1, (at) => entries[at + 1].from <= key);
-  }
-
   #checkNotDeleted(): void {
     if (this.#isDeleted) throw new StoreError('the score index was deleted');
   }
 
   /** After a failure, all later work fails too. */
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(work);
+  #inTurn(write: () => Promise<void>): Promise<void> {
+    const result = this.#queue.then(write);
+    this.#queue = this.#written = result;
+    return result;
+  }
+
+  #betweenWrites<T>(read: () => Promise<T>): Promise<T> {
+    const result = this.#written.then(read);
     // Keep no page in memory.
-    this.#queue = result.then(() => undefined);
+    this.#queue = Promise.all([this.#queue, result]).then(() => undefined);
     this.#queue.catch(() => undefined);
     return result;
   }

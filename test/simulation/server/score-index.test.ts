@@ -24,8 +24,16 @@ function withoutMemory(
   seed: number,
   play: (stage: Stage) => Promise<void>,
   others?: Partial<Configuration>,
+  loadedBytesMin = NO_MEMORY.loadedBytesMin,
 ) {
-  return onHealthyCluster(nodes, seed, play, ROW, NO_MEMORY, { smallElementsMax: 8, partitionCount: 16, ...others });
+  return onHealthyCluster(
+    nodes,
+    seed,
+    play,
+    ROW,
+    { ...NO_MEMORY, loadedBytesMin },
+    { smallElementsMax: 8, partitionCount: 16, ...others },
+  );
 }
 
 /** A job is rolled back whenever it lacks a block, while the earlier writes of its batch remain. */
@@ -78,7 +86,7 @@ async function indexedBoard(stage: Stage, members: number): Promise<SortedSetMod
 for (let seed = SEED; seed < SEED + byMode(2, 20); seed++) {
   test.serial(`indexed sets match a model through restarts, partitions and deletions (seed ${seed})`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
-    await withoutMemory(5, seed, async (stage) => {
+    const play = async (stage: Stage): Promise<void> => {
       const { cluster, random } = stage;
       const sets = keysApart(stage).map((key, at) => new SortedSetModel(key, random, 300, [0, 5, 500][at]));
       const work = async (): Promise<void> => {
@@ -113,7 +121,9 @@ for (let seed = SEED; seed < SEED + byMode(2, 20); seed++) {
       }
       await work();
       t.true(cluster.paths['score index built'] >= sets.length);
-    });
+    };
+    // Every other seed has room for some blocks, but for no set.
+    await withoutMemory(5, seed, play, {}, seed % 2 === 0 ? 4_000 : 1);
   });
 }
 

@@ -3,6 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
+import { BlockLoader } from '../../../../cluster/collections/block-loader.js';
+import { NeedLoader } from '../../../../cluster/collections/need-loader.js';
 import { LocalRows } from '../../../../cluster/collections/row-source.js';
 import { BlockStore } from '../../../../cluster/collections/scores/block-store.js';
 import { CHANGE_BYTES } from '../../../../cluster/collections/scores/limits.js';
@@ -109,6 +111,104 @@ test.serial('sorted sets that do not fit in the cache are indexed, and loaded on
     await client.zrevrange('z0', 0, 1);
   }
   t.is(reads, 0);
+});
+
+test.serial('commands on the part in use of an indexed sorted set read no block, and run once', async (t) => {
+  const { client, node } = await start(t, 100_000);
+  for (const part of numbers(5)) await client.zadd('z', ...scored(1_000, 1_000 * part));
+  await client.zrange('z', '0', '99');
+  await client.zrevrange('z', 0, 9);
+  let reads = 0;
+  onIndexRead(t, () => reads++);
+  const reruns = node.counters.transactions_run_again;
+  const script = `local due = redis.call('zrangebyscore', KEYS[1], '-inf', ARGV[1], 'limit', 0, 1)[1]
+    redis.call('zrem', KEYS[1], due) return due`;
+  for (const at of numbers(40)) {
+    t.is(await client.eval(script, 1, 'z', 2 * at), `m${2 * at}`);
+    t.deepEqual(await client.zpopmin('z'), [`m${2 * at + 1}`, `${2 * at + 1}`]);
+    await client.zadd('z', 5_000 + at, `m${5_000 + at}`);
+    t.is(await client.zrevrank('z', 'm4999'), at + 1);
+  }
+  t.deepEqual([reads, node.counters.transactions_run_again - reruns], [0, 0]);
+  t.is(node.paths['score index built'], 1);
+});
+
+/** Returns a function that tells how often the node has begun to wait for reads of this kind. */
+function countWaits(t: ExecutionContext, method: 'blocks' | 'load' | 'read'): () => number {
+  const original: (...args: never[]) => Promise<unknown> = LocalRows.prototype[method];
+  let [waits, inFlight] = [0, 0];
+  const counted = function (this: LocalRows, ...args: never[]): Promise<unknown> {
+    if (inFlight++ === 0) waits++;
+    return original.apply(this, args).finally(() => inFlight--);
+  };
+  stubMethod(t, LocalRows.prototype, method, counted as never);
+  return () => waits;
+}
+
+for (const [command, first, step] of [
+  ['zpopmin', 0, 1],
+  ['zpopmax', 4_999, -1],
+] as const) {
+  test.serial(`${command} reads the blocks and rows of the next members ahead`, async (t) => {
+    const { client } = await start(t, 100_000);
+    for (const part of numbers(5)) await client.zadd('z', ...scored(1_000, 1_000 * part));
+    await client.zcard('z');
+    unloadRows(t);
+    let loads = 0;
+    const { loadParts } = NeedLoader.prototype;
+    stubMethod(t, NeedLoader.prototype, 'loadParts', function (this: NeedLoader, rows, needs) {
+      if (needs.some((need) => need.kind === 'order' && need.names.length > 0)) loads++;
+      return loadParts.call(this, rows, needs);
+    });
+    for (const at of numbers(80)) t.is((await client[command]('z'))[0], `m${first + step * at}`);
+    t.true(loads <= 20, `${loads} loads`);
+    // The rows of a recently written queue are cached, but its blocks are not.
+    stubMethod(t, BlockLoader.prototype, 'readAhead', async () => undefined);
+    let reads = 0;
+    onIndexRead(t, () => reads++);
+    for (const at of numbers(200)) t.is((await client[command]('z'))[0], `m${first + step * (80 + at)}`);
+    t.true(reads <= 10, `${reads} reads of 50 blocks`);
+  });
+}
+
+test.serial('a transaction reads scattered blocks of a score index together', async (t) => {
+  const { client } = await start(t, 1);
+  await client.zadd('z', ...scored(3_000));
+  await client.zcard('z');
+  await client.zrange('z', '0', '0');
+  const waits = countWaits(t, 'blocks');
+  const ranks = numbers(200).map((at) => 15 * at);
+  t.deepEqual(
+    await client.multi(ranks.map((at) => ['zrank', 'z', `m${at}`])).exec(),
+    ranks.map((at) => [null, at]),
+  );
+  t.true(waits() < 20, `${waits()} waits`);
+});
+
+test.serial('a transaction reads the rows of many collections together', async (t) => {
+  const { client } = await start(t, 1);
+  for (const key of numbers(100)) await client.zadd(`z${key}`, ...scored(100));
+  for (const key of numbers(100)) await client.zcard(`z${key}`);
+  unloadRows(t);
+  const waits = countWaits(t, 'load');
+  t.deepEqual(
+    await client.multi(numbers(100).map((key) => ['zscore', `z${key}`, 'm7'])).exec(),
+    numbers(100).map(() => [null, '7']),
+  );
+  t.true(waits() > 0 && waits() < 20, `${waits()} waits`);
+});
+
+test.serial('a command reads scattered entries of a stream together', async (t) => {
+  const { client } = await start(t, 1);
+  const ids = numbers(2_000).map((at) => `${1_000 * (at + 1)}-0`);
+  await client.pipeline(ids.map((id) => ['xadd', 's', id, 'field', id])).exec();
+  const waits = countWaits(t, 'read');
+  t.is(await client.xdel('s', ...ids.filter((_, at) => at % 10 === 5)), 200);
+  t.true(waits() > 0 && waits() < 40, `${waits()} waits`);
+  t.deepEqual(
+    (await client.xrange('s', '-', '+')).map(([id]) => id),
+    ids.filter((_, at) => at % 10 !== 5),
+  );
 });
 
 test.serial('a transaction on many uncached sorted sets is not rerun for each', async (t) => {

@@ -1,5 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
+import { BlockCache } from '../../../../../cluster/collections/scores/block-cache.js';
 import { BlockStore } from '../../../../../cluster/collections/scores/block-store.js';
 import { ScoreIndex } from '../../../../../cluster/collections/scores/score-index.js';
 import { END_KEY, FIRST_KEY, keyOf, memberOf } from '../../../../../cluster/collections/scores/score-keys.js';
@@ -41,7 +42,22 @@ test(`an index follows the changes that arrive during its build and its writes (
   const [store, total] = [new MemoryStore(new NodeTimers(), { disk }), { changeBytes: 0 }];
   const draw = (at: number): string => keyOf({ score: random.below(20), name: `${at}`.padStart(at % 40 ? 0 : 9_000) });
   const rows: (string | undefined)[] = Array.from({ length: 200 }, (_, at) => draw(at));
-  let index = new ScoreIndex(new BlockStore(store, 4), total);
+  let cache = new BlockCache(() => 0);
+  const open = (cachedBytes: number): ScoreIndex => {
+    cache = new BlockCache(() => cachedBytes);
+    return new ScoreIndex(new BlockStore(store, 4), cache, total);
+  };
+  let index = open(30_000);
+  let peeked = 0;
+  const checkCached = (): void => {
+    const expected = rows.filter((key) => key !== undefined).sort();
+    const { blocks, size } = index.peek({ by: 'rank', first: 0, last: 2 ** 30, from: FIRST_KEY });
+    const between = (from: string, to: string): string[] => expected.filter((key) => from <= key && key < to);
+    t.is(size, expected.length);
+    for (const { from, to, rank, keys } of blocks)
+      t.true(rank === between(FIRST_KEY, from).length && keys.join() === between(from, to).join());
+    peeked += blocks.length;
+  };
   const changeDuring = async (work: Promise<void>, presentShare: number): Promise<void> => {
     do {
       for (const at of Array.from({ length: 5 }, () => random.below(rows.length))) {
@@ -49,6 +65,7 @@ test(`an index follows the changes that arrive during its build and its writes (
         rows[at] = random.chance(presentShare) ? draw(at) : undefined;
         if (rows[at] !== undefined) index.change(rows[at], true);
       }
+      if (index.isBuilt && random.chance(0.05)) checkCached();
     } while (await Promise.race([work, new Promise((resolve) => setImmediate(resolve, true))]));
     const expected = rows.filter((key) => key !== undefined).sort();
     t.deepEqual(await keysOf(index), expected);
@@ -58,11 +75,15 @@ test(`an index follows the changes that arrive during its build and its writes (
     for (const key of rows) yield key === undefined ? [] : [key];
   }
   await changeDuring(index.build(pages()), 0.8);
-  for (const presentShare of [1, 0, 0.5]) {
+  for (const [presentShare, nextCachedBytes] of [
+    [1, 1e6],
+    [0, 30_000],
+    [0.5, 0],
+  ]) {
     for (let left = 100; left > 0; left--) await changeDuring(index.writeChanges(), presentShare);
     const saved = index.save();
     total.changeBytes = 0;
-    index = new ScoreIndex(new BlockStore(store, 4), total);
+    index = open(nextCachedBytes);
     t.true(index.restore(saved));
   }
   // Keys that are only among the pending changes would be found without any block.
@@ -70,5 +91,48 @@ test(`an index follows the changes that arrive during its build and its writes (
   for (const name of disk.rows.keys()) disk.rows.set(name, Buffer.alloc(4));
   await t.throwsAsync(keysOf(index), { instanceOf: StoreError });
   await index.delete();
-  t.deepEqual([disk.rows.size, total.changeBytes], [0, 0]);
+  t.deepEqual([disk.rows.size, total.changeBytes, cache.bytes], [0, 0, 0]);
+  t.true(peeked > 0);
+});
+
+const SCORES: Record<string, (at: number) => number> = {
+  scattered: (at) => (at * 7_919) % 100_003,
+  rising: (at) => at,
+  falling: (at) => -at,
+  equal: () => 0,
+};
+for (const [title, scoreOf] of Object.entries(SCORES)) {
+  test(`the build of an index of ${title} scores waits for the store once per many blocks`, async (t) => {
+    const blocks = new BlockStore(new MemoryStore(new NodeTimers()), 256);
+    let [waits, inFlight] = [0, 0];
+    const counted = <T>(call: Promise<T>): Promise<T> => {
+      if (inFlight++ === 0) waits++;
+      return call.finally(() => inFlight--);
+    };
+    const [read, write] = [blocks.read.bind(blocks), blocks.write.bind(blocks)];
+    blocks.read = (id) => counted(read(id));
+    blocks.write = (stored) => counted(write(stored));
+    const keyAt = (at: number): string => keyOf({ score: scoreOf(at), name: `${at}`.padStart(2_000) });
+    async function* pages(): AsyncGenerator<string[]> {
+      yield Array.from({ length: 5_000 }, (_, at) => keyAt(at));
+    }
+    const index = new ScoreIndex(blocks, new BlockCache(() => 0), { changeBytes: 0 });
+    await index.build(pages());
+    t.true(waits < 60, `${waits} waits for 1,000 blocks`);
+    t.is((await index.read({ by: 'size' }, 0)).size, 5_000);
+  });
+}
+
+test('leftover blocks are deleted while new ones are written', async (t) => {
+  const disk: MemoryDisk = { rows: new Map(), unsynced: [], synced: new Map() };
+  const store = new MemoryStore(new NodeTimers(), { disk });
+  const [earlier, blocks] = [new BlockStore(store, 4), new BlockStore(store, 4)];
+  await earlier.write(Array.from({ length: 2_000 }, () => ({ id: earlier.nextId(), keys: ['old'] })));
+  blocks.adopt(5);
+  const clearing = blocks.deleteLeftovers();
+  for (let left = 10; left > 0; left--)
+    await blocks.write(Array.from({ length: 100 }, () => ({ id: blocks.nextId(), keys: ['new'] })));
+  await clearing;
+  t.is(disk.rows.size, 1_001);
+  t.deepEqual(await Promise.all([5, 6, 1_005].map((id) => blocks.read(id))), [['old'], ['new'], ['new']]);
 });
