@@ -8,6 +8,7 @@ import type { SlowDetector } from './background/slowness/slow-detector.js';
 import type { Throttle } from './background/throttle.js';
 import type { OneRowCache } from './collections/one-row.js';
 import type { Counters } from './counters.js';
+import { Anchors } from './executor/anchors.js';
 import type { SpanningPrefix } from './executor/spanning-prefixes.js';
 import type { Failure } from './failure.js';
 import type { PortRegistry } from './membership/client-ports.js';
@@ -131,6 +132,7 @@ export class ClusterNode {
   /** Handlers for queries from other nodes. */
   readonly queries: Queries;
   readonly oneRows: Pick<OneRowCache, 'read'>;
+  readonly anchors: Anchors;
   readonly #parts: NodeParts;
   readonly #lifecycle: NodeLifecycle;
   readonly #quorum: QuorumDependencies;
@@ -184,6 +186,7 @@ export class ClusterNode {
     this.writes = services.quorum.writes;
     this.strict = core.strict;
     this.oneRows = core.oneRows;
+    this.anchors = new Anchors(services.quorum, core.routing.executor, core.routing.features);
     this.reaper = repair.reaper;
     this.validator = repair.validator;
     this.rebalancer = repair.rebalancer;

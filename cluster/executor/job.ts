@@ -9,6 +9,7 @@ import type { Batch } from './batch.js';
 import { SHARED_KEYS_MAX } from './limits.js';
 import type { WantedKey } from './locked-key.js';
 import { dedupeKeys, toRead } from './locked-key.js';
+import type { Slot } from './slot.js';
 import type { Tx } from './tx.js';
 
 /** The client that submits jobs. A client's jobs take effect in order on each key. */
@@ -18,6 +19,7 @@ export interface JobClient {
 }
 
 const NO_KEYS: readonly WantedKey[] = [];
+const NO_SLOTS: readonly Slot[] = [];
 
 export abstract class Job {
   /**
@@ -27,6 +29,8 @@ export abstract class Job {
   abstract readonly address: Address | undefined;
   /** The keys to lock before running, including undeclared keys found by earlier runs. */
   keys = NO_KEYS;
+  /** The keys that the latest run of a queued program has accessed. */
+  used = NO_SLOTS;
   client: JobClient | undefined;
   /** Set if another node forwarded the job and may query its outcome. */
   request: TrackedRequest | undefined;

@@ -207,10 +207,21 @@ export class BatchRunner {
     const failure = await new Promise<Failure | undefined>((resolve) => {
       new Commit(batch, ran, resolve, rest.length === 0 ? this.unlocked : undefined).start();
     });
+    if (failure === undefined && batch.remote !== undefined) this.#noteUndeclaredKeys(ran);
     if (isLate) await endOfTick(this.deps.quorum.world.timers);
     if (failure === undefined || mayHaveWritten(failure)) return [...this.#end(ran, failure), ...rest];
     for (const job of ran) if (job.state === 'run') job.state = 'waiting';
     return [...(await this.#fail(ran, failure, batch)), ...rest];
+  }
+
+  /** A claim of their prefix may give them one leader. */
+  #noteUndeclaredKeys(jobs: readonly Job[]): void {
+    const { leaders, thresholds } = this.deps.quorum;
+    for (const { keys, mayNeedMore, misses, used } of jobs) {
+      if (!mayNeedMore || keys.length + used.length > thresholds.keysPerStep) continue;
+      const needed = keys.filter(({ isGuess }) => isGuess !== true);
+      if (misses > 0 || used.length > needed.length) leaders.noteUndeclared(needed, used);
+    }
   }
 
   /** Retries or fails the jobs of a batch that wrote nothing. */

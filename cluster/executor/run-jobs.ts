@@ -98,6 +98,7 @@ function start(batch: Batch, job: Job, isAlone: boolean): Tx | undefined {
   const tx = new Tx(batch, job, isAlone);
   const excess = job.misses - quorum.thresholds.rerunsBeforeWaiting;
   if (excess >= 0) tx.waitsLeft = WAITS_GROWTH ** (excess + 1);
+  job.used = tx.used;
   job.run(tx);
   return tx;
 }

@@ -4,7 +4,7 @@
 import { hashOfShort, isTextOf, textOf } from '../bytes/short-bytes.js';
 import { Address } from './address.js';
 import { KeyPattern } from './key-pattern.js';
-import { type HashSlot, hasHashTag, partitionOf, slotOf } from './slots.js';
+import { type HashSlot, hasHashTag, partitionOf, slotOf, taggedLength } from './slots.js';
 
 const INTERNED_BYTES_MAX = 128;
 const INTERNED_COUNT = 1024;
@@ -27,6 +27,11 @@ export class Partitioner {
   /** Whether a pattern places the key. */
   matches(key: Buffer): boolean {
     return this.#matchedLength(key) > 0;
+  }
+
+  /** The length of the key's start that decides its slot, or 0 if it has neither a hash tag nor a pattern. */
+  placedLength(key: Buffer): number {
+    return taggedLength(key) || this.#matchedLength(key);
   }
 
   /** The slot in which the key is stored. It differs from `CLUSTER KEYSLOT` if a pattern places the key. */

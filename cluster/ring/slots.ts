@@ -37,9 +37,15 @@ export function slotOf(key: Buffer, length = key.length): HashSlot {
 }
 
 export function hasHashTag(key: Buffer): boolean {
+  return taggedLength(key) > 0;
+}
+
+/** The length of the key up to the end of its hash tag, or 0 if it has none. */
+export function taggedLength(key: Buffer): number {
   let at = 0;
   while (at < key.length && key[at] !== OPENING_BRACE) at++;
-  return tagEndOf(key, key.length, at + 1) > 0;
+  const end = tagEndOf(key, key.length, at + 1);
+  return end === 0 ? 0 : end + 1;
 }
 
 /** The slot of a key whose first opening brace is right before `tagStart`. */

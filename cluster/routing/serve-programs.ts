@@ -49,7 +49,6 @@ class ReceivedJob extends Job implements ProgramResult {
   readonly address = undefined;
   status: ProgramResult['status'] = 'unsuited';
   reply = NO_REPLY;
-  #batch: Batch | undefined;
   #isSkipped = false;
   /** Set once the job has failed. */
   #conflicts: Conflicts | undefined;
@@ -97,7 +96,7 @@ class ReceivedJob extends Job implements ProgramResult {
     const reply = this.program?.takeReply();
     const lacksKeys = missing.length > 0 && !this.#mayLock([...this.keys, ...missing.map(toRead)], batch);
     if (needsOwnBatch || lacksKeys || !reply || reply.length > PROGRAM_REPLY_BYTES_MAX) this.status = 'unsuited';
-    else [this.reply, this.#batch] = [reply, batch];
+    else this.reply = reply;
     return this.status === 'unsuited';
   }
 
@@ -111,12 +110,11 @@ class ReceivedJob extends Job implements ProgramResult {
     return executor.soleLeader(keys) !== undefined || (executor.mayHost(keys) && hasLarge());
   }
 
-  /** Adds to `rows` the small strings and tombstones that were committed for this job's keys. */
+  /** Adds to `rows` the small strings and tombstones that were committed for the keys that this job has used. */
   addRows(rows: Map<string, FinalRow>): void {
     if (this.status !== 'committed') return;
-    for (const { address } of this.keys) {
-      const slot = this.#batch?.slots.get(address.name);
-      const object = slot?.object;
+    for (const slot of this.used) {
+      const { address, object } = slot;
       if (
         !object ||
         object === slot.key.object ||
@@ -188,7 +186,7 @@ export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramD
       [job.request, job.mayNeedMore, job.notAfterUs] = [tracked, mayNeedMore, notAfterUs];
       const leader = executor.soleLeader(job.keys);
       const isHere = leader === undefined ? executor.mayHost(job.keys) : leader.peer === undefined;
-      if (isHere && job.keys.some(({ address }) => table.isBusy(address.name))) job.endAsBusy();
+      if (isHere && job.keys.some(({ address, isGuess }) => !isGuess && table.isBusy(address.name))) job.endAsBusy();
       else if (isHere && receipts.begin(tracked)) {
         if (delayed.delete(origin)) front = executor.newPosition();
         client.position = executor.submitProgram(job, client.position ?? front);

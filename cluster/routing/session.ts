@@ -364,6 +364,11 @@ export class Session implements Keys, JobClient {
 
   readonly #unlocked = (): Keys => new Session(this.routing, true);
 
+  /** For a key that a job may write although it does not want it locked. */
+  noteWrite(address: Address): void {
+    this.#lastWrites.note(address);
+  }
+
   /** The keys that this session has written last, or is writing: at most `LAST_WRITES_MAX`. */
   lastWrites(): readonly Address[] {
     return this.#lastWrites.all();

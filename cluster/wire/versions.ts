@@ -44,6 +44,8 @@ export const FEATURE_VERSIONS = {
   shardHomes: 17,
   /** Replicas apply the pattern and the type of a scan. */
   scanFilters: 17,
+  /** A forwarded script may name an anchor, which takes the place of its declared keys. */
+  anchors: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -50,7 +50,11 @@ class ReceivedJob implements ReceivedProgram, RequestsRun {
       ...(timestamp !== undefined && { timestamp }),
       ...(checksum !== undefined && { checksum }),
     }));
-    this.wanted = runToCompletion(keysOf(server, job, sent.requests, this.#watched)).wanted;
+    const { anchor } = sent;
+    this.wanted =
+      anchor === undefined
+        ? runToCompletion(keysOf(server, job, sent.requests, this.#watched)).wanted
+        : [{ address: job.keys.addressOf(job.db, bytesOfText(anchor.key)), reads: true, isGuess: anchor.isGuess }];
   }
 
   readonly run: TransactionBody = (within, end) => {

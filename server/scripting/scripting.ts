@@ -10,6 +10,8 @@ export class Scripting {
   /** As in Redis, scripts and functions have separate interpreters, and so separate settings. */
   readonly engine = new ScriptEngine();
   readonly #functionEngine = new ScriptEngine();
+  /** A probe of a function must not change the variables of its library. */
+  readonly #probeEngine = new ScriptEngine();
   readonly functions = new FunctionRegistry(this.#functionEngine);
   readonly keyPredictor = new KeyPredictor();
   readonly runner: ScriptRunner;
@@ -18,5 +20,9 @@ export class Scripting {
     const engineOf = ({ functionName }: Script): ScriptEngine =>
       functionName === undefined ? this.engine : this.#functionEngine;
     this.runner = new ScriptRunner(engineOf, timers, cpuUs);
+  }
+
+  probeEngineOf({ functionName }: Script): ScriptEngine {
+    return functionName === undefined ? this.engine : this.#probeEngine;
   }
 }

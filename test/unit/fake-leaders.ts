@@ -25,6 +25,7 @@ export class FakeLeaders implements LeaderView {
   readonly claimOn = () => undefined;
   readonly hasFullShare = () => true;
   readonly onChange = () => undefined;
+  readonly noteUndeclared = () => undefined;
   readonly noteJob = () => undefined;
 
   peersKnownTo(): number {

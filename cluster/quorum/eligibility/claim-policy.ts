@@ -10,6 +10,7 @@ import { type LiveClaim, SEPARATOR } from './claims.js';
 import type { LeaderView, ProgramKey } from './leader-view.js';
 import { CLAIM } from './limits.js';
 import { PrefixTraffic } from './prefix-traffic.js';
+import { RecurringKeys } from './recurring-keys.js';
 
 export interface ClaimDependencies {
   readonly self: NodeId;
@@ -34,6 +35,7 @@ export class ClaimPolicy {
   /** Both by prefix: the keys of a frequent program, and when this node last used its claim. */
   readonly #candidates = new Map<string, readonly Address[]>();
   #usedMs = new Map<string, number>();
+  readonly #recurring = new RecurringKeys();
   readonly #traffic = new PrefixTraffic();
   /** When each prefix was last considered for a traffic-based claim. The entry is kept as long as that claim lasts. */
   readonly #consideredMs = new Map<string, number>();
@@ -66,7 +68,8 @@ export class ClaimPolicy {
 
   /** HOT PATH. */
   noteProgram(keys: readonly ProgramKey[]): void {
-    if (keys.length < 2) return;
+    // A single predicted key is the anchor of several.
+    if (keys.length < 2 && keys.at(0)?.isGuess !== true) return;
     for (const { address } of keys) {
       const claim = this.leaders.claimOn(this.deps.placementOf(address), address);
       if (claim?.node === this.deps.self) this.#usedMs.set(claim.prefix, this.#nowMs);
@@ -83,11 +86,25 @@ export class ClaimPolicy {
       this.#candidates.set(commonPrefix(declared.map(({ key }) => key)), declared);
   }
 
+  /** Scripts find ever new keys under their prefix, so a claim helps only if it covers all partitions. */
+  noteUndeclared(named: readonly ProgramKey[], used: readonly ProgramKey[]): void {
+    const addresses = used.map(({ address }) => address);
+    if (addresses.length < 2 || this.#candidates.size >= CLAIM.perNodeMax) return;
+    const { n, targets } = this.deps.placementOf(addresses[0]);
+    if (targets.length > n) return;
+    const prefix = this.#recurring.add(
+      named.map(({ address }) => address.key),
+      addresses.map(({ key }) => key),
+    );
+    if (prefix !== undefined && this.#wouldHelp(addresses)) this.#candidates.set(prefix, addresses);
+  }
+
   /** Called periodically with the monotonic time. Publishes all due claims and releases as one change. */
   review(nowMs: number): void {
     this.#nowMs = nowMs;
     if (nowMs >= this.#windowEndMs) {
       this.#counts.clear();
+      this.#recurring.clear();
       this.#windowEndMs = nowMs + CLAIM.windowMs;
     }
     const { claimed, mayClaim } = this.leaders;

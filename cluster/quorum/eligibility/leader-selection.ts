@@ -168,6 +168,10 @@ export class LeaderSelection implements LeaderView {
     this.#policy.noteProgram(keys);
   }
 
+  noteUndeclared(named: readonly ProgramKey[], used: readonly ProgramKey[]): void {
+    this.#policy.noteUndeclared(named, used);
+  }
+
   noteJob(address: Address, isReceived: boolean): void {
     this.#policy.noteJob(address, isReceived);
   }

@@ -39,6 +39,8 @@ export interface LeaderView {
    * of their prefix.
    */
   noteProgram(keys: readonly ProgramKey[]): void;
+  /** The same for a program that has run with remote locks, and has `used` keys beyond those that it `named`. */
+  noteUndeclared(named: readonly ProgramKey[], used: readonly ProgramKey[]): void;
   /** HOT PATH. Whether node `id` is known to be ineligible for leadership. */
   isIneligible(id: NodeId): boolean;
   /** False while node `id` is slow, is taking over its keys step by step, or is about to stop. */

@@ -54,6 +54,8 @@ export const CLAIM = {
   programs: 16,
   windowMs: 4_000,
   sameKeys: 3,
+  /** Programs with undeclared keys need one key in common, among the first `recurringKeys` that each uses. */
+  recurringKeys: 8,
   /**
    * One job in `sampleEvery` is sampled. To be claimed, a prefix needs `samplesMin` samples within `changeMs`, and
    * `ownTimes` times more jobs from local clients than from other nodes.

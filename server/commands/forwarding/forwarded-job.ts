@@ -52,18 +52,20 @@ export class ForwardedJob implements ForwardableProgram {
     private readonly requests: readonly Request[],
     private readonly watched: readonly WatchedKey[],
     readonly spansLeaders: boolean,
+    private readonly anchor: WantedKey | undefined,
   ) {
     this.#context = call.job.toPortable();
     this.#resp = call.slot.resp;
   }
 
-  /** Returns undefined unless another node could run the requests. `name` identifies a script. */
+  /** Returns undefined unless another node could run the requests. `name` identifies a script, which `anchor` may locate. */
   static of(
     call: Call,
     wanted: readonly WantedKey[],
     requests: readonly Request[],
     watched: readonly WatchedKey[] = [],
     name?: string,
+    anchor?: WantedKey,
   ): ForwardedJob | undefined {
     const { server, connection, job } = call;
     const to = job.isNested || wanted.length > KEYS_MAX ? undefined : connection.clusterSession.forwardingOf(wanted);
@@ -71,7 +73,7 @@ export class ForwardedJob implements ForwardableProgram {
     const forwarding = JobForwarding.of(server);
     if (!forwarding.isOn || server.node.evictor.isOutOfMemory || requests.length > REQUESTS_MAX) return undefined;
     if (connection.follows !== undefined || connection.isMonitor || requests.length === 0) return undefined;
-    const forwarded = new ForwardedJob(call, name ?? nameOf(requests), requests, watched, to === 'host');
+    const forwarded = new ForwardedJob(call, name ?? nameOf(requests), requests, watched, to === 'host', anchor);
     return forwarded.#collect() && !forwarding.backsOff(forwarded.name) ? forwarded : undefined;
   }
 
@@ -97,6 +99,7 @@ export class ForwardedJob implements ForwardableProgram {
         ...{ state, timestamp, checksum },
       })),
       requests: this.requests.map(({ args }) => args),
+      anchor: this.anchor && { key: this.anchor.address.key, isGuess: this.anchor.isGuess === true },
     });
     return writer.finish();
   }
@@ -138,6 +141,7 @@ export class ForwardedJob implements ForwardableProgram {
       sourceBytes += source.length;
     }
     for (const { address, state } of this.watched) this.#bytes += WATCH_BYTES + address.key.length + state.length;
+    this.#bytes += this.anchor?.address.key.length ?? 0;
     return this.#bytes + sourceBytes <= JOB_BYTES_MAX;
   }
 }

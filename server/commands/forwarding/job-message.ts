@@ -24,6 +24,8 @@ const JOB_FORMAT = 0xffff;
 
 const WATCHED = fieldsOf({ number: U16, db: U8, key: TEXT, state: TEXT, timestamp: maybe(U64), checksum: maybe(TEXT) });
 
+const ANCHOR = fieldsOf({ key: TEXT, isGuess: FLAG });
+
 const [SOURCES, LIBRARIES, WATCHES] = [listOf(BYTES, U16), listOf(TEXT, U16), listOf(WATCHED, U16)];
 const REQUESTS = listOf(listOf(BYTES), U16);
 const FORMAT = where(U16, (format) => format === JOB_FORMAT, 'a script of an earlier release');
@@ -45,6 +47,8 @@ export interface PortableJob {
   readonly libraries: readonly string[];
   readonly watched: readonly ValueOf<typeof WATCHED>[];
   readonly requests: readonly (readonly Buffer[])[];
+  /** Takes the place of the keys that the requests declare. */
+  readonly anchor: ValueOf<typeof ANCHOR> | undefined;
 }
 
 /** HOT PATH. Written out, like `RESULT`, because `fieldsOf` is slow for this many values. */
@@ -58,6 +62,7 @@ export const JOB: Codec<PortableJob> = {
     LIBRARIES.write(to, job.libraries);
     WATCHES.write(to, job.watched);
     REQUESTS.write(to, job.requests);
+    if (job.anchor !== undefined) ANCHOR.write(to, job.anchor);
   },
   read(from) {
     FORMAT.read(from);
@@ -72,6 +77,7 @@ export const JOB: Codec<PortableJob> = {
       libraries: LIBRARIES.read(from),
       watched: WATCHES.read(from),
       requests: REQUESTS.read(from),
+      anchor: from.isAtEnd() ? undefined : ANCHOR.read(from),
     };
   },
 };

@@ -19,6 +19,7 @@ import { ForwardedJob } from '../forwarding/forwarded-job.js';
 import { JobForwarding } from '../forwarding/job-forwarding.js';
 import { RemoteCaller } from '../forwarding/run-requests.js';
 import { ScriptRecord } from '../forwarding/script-record.js';
+import { firstKeyOf } from './first-key.js';
 import { ScriptCalls, type ScriptRights } from './redis-call.js';
 
 /** The predictor learns from this many of a script's declared keys, missing keys and arguments. */
@@ -79,6 +80,7 @@ export class ScriptOperation extends ScriptExecution {
   /** Set if the script may run at another node. */
   readonly forwarded: ForwardedJob | undefined;
   readonly #forwarding: JobForwarding;
+  /** Identifies the script for the backoff of forwarding. */
   readonly #name: string;
   readonly #db: number;
   readonly #expected: KeyPrediction;
@@ -95,27 +97,29 @@ export class ScriptOperation extends ScriptExecution {
     const { db } = job;
     this.#db = db;
     this.#forwarding = JobForwarding.of(server);
-    this.#name = nameOf(script);
-    const wanted = keys.map((key) => ({
-      address: clusterSession.internedAddressOf(db, key),
-      reads: true,
-      isGuess: false,
-    }));
-    const isLocal = wanted.length === 0 || clusterSession.locksImmediately(wanted[0].address);
-    const leader = isLocal ? undefined : clusterSession.soleLeader(wanted);
+    const declared = keys.map((key): WantedKey => toRead(clusterSession.internedAddressOf(db, key)));
+    const first = firstKeyOf(call, invocation, declared.at(0)?.address);
+    const shared = first && server.node.anchors.of(first);
+    if (first !== undefined && declared.length === 0) declared.push(toRead(first));
+    const anchor = shared ?? (keys.length === 0 ? declared.at(0) : undefined);
+    const located = anchor === undefined ? declared : [anchor];
+    // A script that was unsuited while its keys had several leaders gets a new chance once they have a claim.
+    this.#name = shared === undefined ? nameOf(script) : `${nameOf(script)} anchored`;
+    const isLocal = located.length === 0 || clusterSession.locksImmediately(located[0].address);
+    const leader = isLocal ? undefined : clusterSession.soleLeader(located);
     const { command } = slot;
     this.forwarded =
       isLocal || command === undefined || (leader !== undefined && leader.peer === undefined)
         ? undefined
-        : ForwardedJob.of(call, wanted, [{ command, args: call.args }], [], this.#name);
+        : ForwardedJob.of(call, located, [{ command, args: call.args }], [], this.#name, anchor);
     this.#isLeader = leader !== undefined && leader.peer === undefined && !this.#forwarding.backsOff(this.#name);
+    const isAtLeader = isLocal || this.#isLeader || this.#goesToLeader;
+    const wanted = isAtLeader ? located : declared;
+    if (wanted !== declared && keys.length > 0) clusterSession.noteWrite(declared[0].address);
     // Undeclared keys are predicted from the declared ones. Skip that unless a missing key would force a rerun.
-    const named =
-      isLocal || this.#isLeader || this.#goesToLeader
-        ? []
-        : wanted.slice(0, LEARNED_KEYS_MAX).map(({ address }) => address.key);
+    const named = isAtLeader ? [] : wanted.slice(0, LEARNED_KEYS_MAX).map(({ address }) => address.key);
     this.#expected = server.scripting.keyPredictor.predict(
-      this.#name,
+      nameOf(script),
       named,
       args.length > LEARNED_KEYS_MAX ? args.slice(0, LEARNED_KEYS_MAX) : args,
     );
