@@ -1,6 +1,6 @@
 /**
  * HOT PATH. Commands of a client that wait together, and then run as one job instead of a round trip each. They are
- * commands of different kinds on one key or, with `command-order full`, any that wait behind one another.
+ * commands on one key or, with `command-order full`, any that wait behind one another.
  */
 
 import { binaryText, hasSameBytes } from '../../cluster/bytes/short-bytes.js';
@@ -17,7 +17,10 @@ import { hasFullOrder, locksInFullOrder } from './full-order.js';
 import { type Admitted, runJoined } from './joined-commands.js';
 import { delay, delayableKeys, type Start } from './ordering.js';
 
-const SINGLE_KEY = new WeakMap<Command, boolean>();
+/** The command groups whose writes are updates of a string or a key, which the session sends one by one. */
+const UPDATE_GROUPS: readonly string[] = ['string', 'bitmap', 'generic'];
+/** For each command, the most arguments with which its only key is the first. 0 if it never joins others. */
+const SINGLE_KEY_ARGUMENTS_MAX = new WeakMap<Command, number>();
 
 /**
  * Whether the command runs together with its neighbours. If not, those before it have their place in the order.
@@ -38,7 +41,7 @@ export function joinsOthers(call: Call, command: Command, runAlone: Start): bool
   // A long run of one command rarely ends with another on the same key, and is not worth delaying.
   const mayBeJoined = !isRepeated && requests.hasMore;
   if (!mayBeJoined && !requests.order.hasDelayed && !connection.clusterSession.hasBacklog) return false;
-  if (connection.tracker !== undefined || !hasSingleKey(command)) return false;
+  if (connection.tracker !== undefined || !hasSingleKey(command, call.args)) return false;
   if (server.events.isOn && server.node.pubSub.isFull) return false;
   const group = new CommandGroup({ call, command, args: call.args }, runAlone, undefined);
   if (mayBeJoined) requests.pipeline = group;
@@ -90,7 +93,7 @@ class CommandGroup implements Joinable {
   /** Adds the client's next command, if it has the same key. */
   tryAdd(call: Call, command: Command): boolean {
     const [first] = this.#admitted;
-    const key = hasSingleKey(command) ? call.args[1] : scriptKeyOf(call, command);
+    const key = hasSingleKey(command, call.args) ? call.args[1] : scriptKeyOf(call, command);
     if (key === undefined || call.job !== first.call.job || !hasSameBytes(key, first.args[1])) return false;
     this.#admitted.push({ call, command, args: call.args });
     return true;
@@ -134,14 +137,16 @@ class CommandGroup implements Joinable {
     if (admitted.length === 0) return;
     if (wanted !== undefined && (admitted.length > 1 || admitted[0].command.row.flags.includes('readonly')))
       runJoined(admitted, wanted, ForwardedJob.of(admitted[0].call, wanted, admitted));
-    else if (!this.#isMixed || !this.#runOnKey())
+    else if (!this.#savesRoundTrips || !this.#runOnKey())
       for (const { call, command } of admitted) this.runAlone(call, command);
   }
 
-  /** Commands of one kind are combined by the session, which also combines those of different clients. */
-  get #isMixed(): boolean {
+  /** The session combines reads, and the repetitions of a collection command with those of other clients too. */
+  get #savesRoundTrips(): boolean {
     const admitted = this.#admitted;
-    return admitted.some(({ command }) => command !== admitted[0].command) && admitted.some(needsLeader);
+    const { command: first } = admitted[0];
+    if (admitted.length === 1 || !admitted.some(needsLeader)) return false;
+    return UPDATE_GROUPS.includes(first.row.group) || admitted.some(({ command }) => command !== first);
   }
 
   #runOnKey(): boolean {
@@ -175,20 +180,22 @@ function backlogOf({ server, connection, job, args }: Call): Obstacle | undefine
     });
 }
 
-function hasSingleKey(command: Command): boolean {
-  let known = SINGLE_KEY.get(command);
-  if (known === undefined) {
-    const { flags, keys } = command.row;
-    const isFirstArgument = keys?.first === 1 && keys.last === 1 && keys.find === undefined && keys.parts === undefined;
-    // `MOVE` also writes the key in another database.
-    known =
-      isFirstArgument &&
-      command.fullName !== 'move' &&
-      isPortable(command) &&
-      (flags.includes('write') || flags.includes('readonly'));
-    SINGLE_KEY.set(command, known);
+function hasSingleKey(command: Command, args: readonly Buffer[]): boolean {
+  let argumentsMax = SINGLE_KEY_ARGUMENTS_MAX.get(command);
+  if (argumentsMax === undefined) {
+    argumentsMax = singleKeyArgumentsMax(command);
+    SINGLE_KEY_ARGUMENTS_MAX.set(command, argumentsMax);
   }
-  return known;
+  return args.length <= argumentsMax;
+}
+
+function singleKeyArgumentsMax(command: Command): number {
+  const { flags, keys } = command.row;
+  if (keys?.first !== 1 || keys.find !== undefined || keys.parts !== undefined || !isPortable(command)) return 0;
+  // `MOVE` also writes the key in another database.
+  if (command.fullName === 'move' || !(flags.includes('write') || flags.includes('readonly'))) return 0;
+  if (keys.last === 1) return Number.POSITIVE_INFINITY;
+  return keys.last === -1 ? 1 + keys.step : 0;
 }
 
 /** The key of a script that can use no other. */

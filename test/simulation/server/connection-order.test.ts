@@ -180,6 +180,12 @@ const PATTERNS: Readonly<Record<string, (at: number) => [Command, unknown][]>> =
     [['GET', 'a'], `${at}`],
     [['GET', 'b'], `${at + 1}`],
   ],
+  'an update of one key': (at) => [[['APPEND', 'a', 'x'], at + 1]],
+  'commands that could have several keys': () => [
+    [['SET', 'a', 1], 'OK'],
+    [['EXISTS', 'a'], 1],
+    [['DEL', 'a'], 1],
+  ],
   'a capped list and other keys': (at) => [
     [['LPUSH', 'log', at], Math.min(at + 1, 11)],
     [['LTRIM', 'log', 0, 9], 'OK'],
@@ -236,7 +242,7 @@ const ON_LISTS = ['RPUSH # 1 2', 'LPOP #', 'LTRIM # 0 5', 'LRANGE # 0 -1', 'DEL 
 const ON_SEVERAL = ['MSET $ 3 $ 4', 'EXISTS $ $', 'PUBLISH channel $', 'EVAL return(redis.call("del",ARGV[1])) 0 $'];
 
 test.serial('a long random pipeline gets the replies of its commands sent one by one', async (t) => {
-  for (const [seed, keyspace] of [ROW, ROW, { ...ROW, reconcile: 'siblings' as const }].entries()) {
+  for (const [seed, keyspace] of [ROW, ROW, { ...ROW, n: 1, r: 1, w: 1 }].entries()) {
     const play = async (stage: Stage) => {
       const { random } = stage;
       const client = await stage.connect();
