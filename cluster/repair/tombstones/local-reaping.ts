@@ -156,9 +156,7 @@ export class LocalReaping {
   }
 
   #dropOne({ address, fingerprint }: Candidate, done: (left: boolean) => void): boolean {
-    const dropped = this.replica.drop(address, fingerprint, {
-      stored: (failure) => done(failure === undefined),
-    });
+    const dropped = this.replica.drop(address, fingerprint, { stored: (failure) => done(failure === undefined) }, true);
     if (dropped) this.counters.reaped_keys++;
     return dropped;
   }

@@ -347,16 +347,16 @@ export class Replica {
    * Removes the key's record from memory and the store if it still has the version `fingerprint`. Used after handoff
    * and for reaping tombstones. `waiter` is called once the removal is stored. Returns false if the record has changed,
    * is not cached (`load` it), or is not persisted yet (retry later). If the current actor may have minted for the key,
-   * the next dot starts a new epoch.
+   * the next dot starts a new epoch, unless the key `isReaped`: a later dot may then supersede all earlier ones.
    */
-  drop(address: Address, fingerprint: number, waiter: WriteWaiter): boolean {
+  drop(address: Address, fingerprint: number, waiter: WriteWaiter, isReaped = false): boolean {
     const entry = this.#cache.find(address);
     const record = entry?.record;
     if (this.health.isClosed || entry === undefined || record === undefined || !entry.isAtRest()) return false;
     if (versionFingerprint(record) !== fingerprint || this.#watermarks.isFlushed(address.db, record)) return false;
     // An actor that mints for a key is named in its trailer. A trailer from an earlier epoch shows that the current
     // actor has not.
-    if (trailerIsActor(record, this.#identity.actorBytes)) this.#identity.requireNewEpoch();
+    if (!isReaped && trailerIsActor(record, this.#identity.actorBytes)) this.#identity.requireNewEpoch();
     this.#writer.drop(entry, record, waiter);
     return true;
   }

@@ -281,10 +281,10 @@ longTest('reaper scans repeat until stopped, even after a store failure', async 
   t.is(reaper.stats().lastScanMs, lastScanMs);
 });
 
-test('after reaping, every node writes the key under a new epoch', async (t) => {
+test('reaping starts no new epoch, which would grow the clocks of large collections', async (t) => {
   const cluster = await ReapingCluster.open();
   const actors = cluster.nodes.map(({ opened }) => opened.identity.actor);
   await cluster.hold('k', objectOf({ writtenMs: longAgo(cluster.world) }));
   await cluster.world.timers.until(cluster.reapers().scan());
-  for (const { opened, position } of cluster.nodes) t.not(opened.putKnown('k', 'again').actor, actors[position]);
+  for (const { opened, position } of cluster.nodes) t.is(opened.putKnown('k', 'again').actor, actors[position]);
 });
