@@ -26,7 +26,7 @@ export function assembleSweeps(
   const { partitionCount } = quorum.routes;
   const flushSweep = new FlushSweep({ world, replica, throttle, counters, partitionCount }, databases);
   // Tombstones cannot wait out their grace period where they count against `maxmemory`.
-  const reapsEarly = (): boolean => replica.space.isEvicting || Number.isFinite(replica.storeMemory?.dataBytesMax);
+  const reapsEarly = (): boolean => Number.isFinite(evictor.pressure.limitBytes);
   tasks.add('evictor', evictor);
   tasks.add('flushSweep', flushSweep);
   tasks.add('expirySweep', new ExpirySweep({ ...world, clock: world.clock.confirmed }, replica, throttle));

@@ -46,6 +46,8 @@ export interface StoreMemory {
   readonly bytes: number;
   /** The data size that the node aims to stay below. `isLow` is set if the rows take much more. */
   dataBytesMax: number;
+  /** How much more data the store can take while it stays well clear of `isLow`. Negative if it has too much. */
+  readonly roomBytes: number;
 }
 
 /** An ordered map from bytes to bytes on a disk or in memory. */

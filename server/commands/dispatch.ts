@@ -180,16 +180,24 @@ export class Dispatcher implements RequestHandler {
     });
   }
 
-  /** Runs the command. A write may first have to wait for in-flight writes to be replicated. */
-  #begin(call: Call, command: RunnableCommand): void {
+  /** Runs the command. A write may first have to wait for in-flight writes to be replicated, or for memory. */
+  #begin(call: Call, command: RunnableCommand, hasWaited = false): void {
     // Skip reads for a client that has gone. Only its writes still need to run.
     if (call.connection.discardsReplies && command.row.flags.includes('readonly')) {
       call.slot.complete();
       return;
     }
-    if (this.#server.node.evictor.isOutOfMemory && takesMemory(call, command)) {
+    const { evictor } = this.#server.node;
+    if (evictor.isOutOfMemory && takesMemory(call, command)) {
       this.#reject(call, OUT_OF_MEMORY, command);
+    } else if (!hasWaited && evictor.pressure.isAwaited && mayTakeMemory(call, command)) {
+      this.#server.waitingWrites.hold(
+        call.connection,
+        () => this.#begin(call, command, true),
+        () => this.#reject(call, TOO_MANY_IN_FLIGHT, command),
+      );
     } else if (
+      !hasWaited &&
       this.#server.waitingWrites.isOn &&
       command.row.flags.includes('write') &&
       // Writes inside a transaction don't wait here, because they are buffered until the commit.
@@ -361,6 +369,12 @@ function mayWrite({ server, connection: { transaction }, args }: Call, command: 
 function takesMemory({ connection, job }: Call, { fullName, row }: Command): boolean {
   if (fullName === 'exec') return connection.transaction?.mayGrowMemory === true;
   return !job.isNested && row.flags.includes('denyoom');
+}
+
+/** A script is rejected only at its first write, but it cannot wait there, because it holds its keys. */
+function mayTakeMemory(call: Call, command: Command): boolean {
+  const runsOthers = command.fullName === 'exec' || WRITING_SCRIPTS.includes(command.fullName);
+  return runsOthers ? !call.job.isNested && mayWrite(call, command) : takesMemory(call, command);
 }
 
 function bypassesQueue({ fullName }: Command): boolean {

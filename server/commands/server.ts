@@ -144,7 +144,9 @@ export class Server {
     this.startedMs = deps.clock.nowMs();
     if (this.config.clusterUsers) deps.access.enableReplication(deps.node);
     this.pause = new ClientPause(deps.clock, deps.timers);
-    this.waitingWrites = new WriteBackpressure(deps, deps.node.writes, () => this.config.requestTimeoutMs);
+    this.waitingWrites = new WriteBackpressure(deps, deps.node.writes, () =>
+      deps.node.evictor.pressure.boundsWait ? Number.POSITIVE_INFINITY : this.config.requestTimeoutMs,
+    );
     this.memory = new MemoryMeter(deps.node, deps.clients);
     this.disk = new DiskMeter(deps.host, deps.timers);
     this.lostPeers = new LostPeers(deps.node, deps.host, deps.log);

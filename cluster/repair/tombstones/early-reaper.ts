@@ -114,10 +114,9 @@ export class EarlyReaper extends BackgroundLoop {
     }
   }
 
-  /** Bypasses the throttle while over the memory limit, or tombstones would accumulate faster than they are reaped. */
+  /** Bypasses the throttle while memory is tight, or tombstones would accumulate faster than they are reaped. */
   #admit(versions: number): Promise<boolean> {
-    const { memoryBytesMax, space } = this.replica;
-    if (versions === 0 || space.bytes > memoryBytesMax) return this.pause.sleep(0);
+    if (versions === 0 || this.replica.space.isTight) return this.pause.sleep(0);
     return this.throttle.admit('reaping', Math.ceil(versions / CLEANED_PER_UNIT));
   }
 

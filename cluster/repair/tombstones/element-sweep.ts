@@ -47,7 +47,6 @@ import { HashDeadlines } from './hash-deadlines.js';
 import {
   BASE_RECHECK_MS,
   DELETED_POLL_MS,
-  LOW_MEMORY_SHARE,
   RECOUNTED_ROWS_MAX,
   STOP_MS_MAX,
   SWEEP_FULL_PERIOD_MS,
@@ -233,7 +232,7 @@ export class ElementSweep extends BackgroundLoop {
     for (let waitedMs = 0; await this.pause.sleep(SWEEP_FULL_PERIOD_MS); ) {
       waitedMs += SWEEP_FULL_PERIOD_MS;
       const isDue = waitedMs >= SWEEP_PERIOD_MS;
-      if (!isDue && space.bytes < space.bytesMax) continue;
+      if (!isDue && !space.isFull) continue;
       this.large.prune();
       const nowMs = world.clock.nowMs();
       const isKept = (owner: Address): boolean => elements.upkeep.isDue(owner, nowMs);
@@ -353,14 +352,9 @@ export class ElementSweep extends BackgroundLoop {
       const wanted = this.node.replica.elements.knownRows(owner) ?? GROWTH_ROWS_PER_STEP;
       const use = (rows: number) => this.#deletePages(owner, from, rows, this.node.hybridClock.next());
       const step: Step = (await this.#step(owner, wanted, use)) ?? ENDED;
-      if (!this.#isMemoryLow && !(await this.#pace.pay('flushing', step.examined, step.deleted))) return;
+      if (!this.node.replica.space.isTight && !(await this.#pace.pay('flushing', step.examined, step.deleted))) return;
       next = step.next;
     }
-  }
-
-  get #isMemoryLow(): boolean {
-    const { space } = this.node.replica;
-    return space.bytes > space.bytesMax * LOW_MEMORY_SHARE;
   }
 
   /** Runs `use` at the sweep's pace with the key locked, and then pauses. Returns undefined if it could not run. */
@@ -376,7 +370,7 @@ export class ElementSweep extends BackgroundLoop {
         return used;
       });
       // If commands are waiting, leave them the lock at least half of the time.
-      await this.pause.sleep(Math.max(SWEEP_PAUSE_MS, this.#isMemoryLow ? 0 : blockedMs));
+      await this.pause.sleep(Math.max(SWEEP_PAUSE_MS, this.node.replica.space.isTight ? 0 : blockedMs));
       return result;
     });
   }

@@ -34,7 +34,7 @@ export class ExpirySweep extends BackgroundLoop {
   async #waitForSweep(): Promise<boolean> {
     for (let leftMs = EXPIRY_SWEEP_MS; leftMs > 0; leftMs -= EXPIRY_SWEEP_FAST_MS) {
       if (!(await this.pause.sleep(Math.min(leftMs, EXPIRY_SWEEP_FAST_MS)))) return false;
-      if (this.#hasListeners) break;
+      if (this.#hasListeners || this.replica.space.isFull) break;
     }
     return true;
   }
@@ -69,7 +69,8 @@ export class ExpirySweep extends BackgroundLoop {
   }
 
   #admit(keys: number): Promise<boolean> {
-    return keys === 0 ? this.pause.sleep(0) : this.throttle.admit('expiry', Math.ceil(keys / CLEANED_PER_UNIT));
+    if (keys === 0 || this.replica.space.isTight) return this.pause.sleep(0);
+    return this.throttle.admit('expiry', Math.ceil(keys / CLEANED_PER_UNIT));
   }
 }
 

@@ -109,11 +109,8 @@ export const WAITING_LOG_PERIOD_MS = 60_000;
 
 /** Interval of the full sweep for elements of deleted collections. */
 export const SWEEP_PERIOD_MS = 10_000;
-/**
- * Poll interval for newly deleted collections, and the fraction of `maxmemory` above which the sweep is not throttled.
- */
+/** Poll interval for newly deleted collections. */
 export const DELETED_POLL_MS = 100;
-export const LOW_MEMORY_SHARE = 0.8;
 /** The sweep interval while writers wait for free space: a collection may have expired or been replaced. */
 export const SWEEP_FULL_PERIOD_MS = 500;
 /** The sweep's minimum pause after a step that deleted rows. */

@@ -81,7 +81,7 @@ export class FlushSweep extends BackgroundLoop {
     const rows = replica.flushedRows();
     let isClean = true;
     const takeKeys = async (keys: readonly Address[], scanned: number): Promise<boolean> => {
-      if (!(await throttle.admit('flushing', scanned))) this.pause.stop();
+      if (!replica.space.isTight && !(await throttle.admit('flushing', scanned))) this.pause.stop();
       for (let at = 0; at < keys.length && !this.pause.isStopped; at += SWEEP_KEYS) {
         const slice = keys.slice(at, at + SWEEP_KEYS);
         const gone = await Promise.all(slice.map((each) => this.#sweepKey(rows, each)));

@@ -4,10 +4,15 @@
  */
 import { BackgroundLoop } from '../../background/loop.js';
 import { keyStateOf, mayHaveRows } from '../../collections/key-state.js';
+import type { Keys } from '../../executor/keys.js';
+import type { LockTable } from '../../executor/lock-table.js';
+import type { StrictKeys } from '../../executor/strict-keys.js';
 import type { Failure } from '../../failure.js';
 import { firstReachable } from '../../placement/target.js';
 import { StoreError } from '../../ports/store.js';
+import type { WriteDependencies } from '../../quorum/dependencies.js';
 import { replicate } from '../../quorum/replicate.js';
+import type { Databases } from '../../replicated-config/databases/databases.js';
 import { type Address, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { type EvictionPolicy, isVolatile } from '../../storage/cache/eviction-policy.js';
@@ -29,8 +34,14 @@ import {
   IDLE_MS,
   POLL_MS,
 } from './limits.js';
-import type { EvictionDependencies } from './memory-pressure.js';
 import { MemoryPressure } from './memory-pressure.js';
+
+export interface EvictionDependencies extends WriteDependencies {
+  readonly databases: Pick<Databases, 'stored' | 'unswept'>;
+  readonly strict: Pick<StrictKeys, 'covers' | 'isOn'>;
+  readonly table: Pick<LockTable, 'isFree'>;
+  openSession(): Keys;
+}
 
 const DELETION: Update = { kind: 'delete', context: undefined };
 /** Deletes the key only if it still has an expiry. */
@@ -47,20 +58,18 @@ export class Evictor extends BackgroundLoop {
   /** Number of keys this node has evicted. */
   evicted = 0;
   onEvicted: ((address: Address) => void) | undefined;
+  readonly pressure: MemoryPressure;
   readonly #node: EvictionDependencies;
   #inFlight = 0;
-  readonly #pressure: MemoryPressure;
   /** Address names of the large collections that are being evicted. */
   readonly #evictingLarge = new Set<string>();
-  /** True if memory is full and no key can be evicted. */
-  #isExhausted = false;
   #hasFailed = false;
   #scan = newScan();
 
   constructor(node: EvictionDependencies, policy: EvictionPolicy) {
     super(node.world.timers);
     this.#node = node;
-    this.#pressure = new MemoryPressure(node);
+    this.pressure = new MemoryPressure(node);
     this.policy = policy;
   }
 
@@ -70,23 +79,16 @@ export class Evictor extends BackgroundLoop {
 
   set policy(policy: EvictionPolicy) {
     this.#node.replica.space.policy = policy;
-    this.#isExhausted = false;
+    this.pressure.isExhausted = false;
     this.#scan = newScan();
     this.#node.replica.space.isLfu = policy.endsWith('lfu');
     this.#node.replica.space.victims.trackSpilled(policy);
-    this.#updateLimit();
+    this.pressure.poll();
   }
 
-  /**
-   * HOT PATH. Whether to reject writes that need more memory. With a disk, only volatile policies reject: if an
-   * allkeys policy runs out of victims, only tombstones remain.
-   */
+  /** HOT PATH. See `MemoryPressure.isOutOfMemory`. */
   get isOutOfMemory(): boolean {
-    if (this.#isExhausted && isVolatile(this.policy)) return true;
-    const { replica } = this.#node;
-    const memory = replica.storeMemory;
-    if (memory === undefined) return false;
-    return replica.health.isDiskShort || (!replica.space.isEvicting && replica.space.bytes >= memory.dataBytesMax);
+    return this.pressure.isOutOfMemory;
   }
 
   protected async run(): Promise<void> {
@@ -96,16 +98,18 @@ export class Evictor extends BackgroundLoop {
   async #tick(): Promise<void> {
     do {
       this.#node.replica.updateTime();
-      this.#pressure.tick();
+      this.pressure.tick();
+      // The other loop pauses while the store is counted or scanned, and after a failure.
+      this.pressure.poll();
     } while (await this.pause.sleep(CLOCK_UPDATE_MS));
   }
 
   async #poll(): Promise<void> {
     await this.#node.replica.whenWarm();
     for (let pauseMs = POLL_MS; await this.pause.sleep(pauseMs); ) {
-      this.#updateLimit();
-      if (this.policy === 'noeviction') pauseMs = IDLE_MS;
-      else if (this.#pressure.share >= this.#scan.fromShare) await this.#evictStored();
+      this.pressure.poll();
+      if (this.policy === 'noeviction') pauseMs = Number.isFinite(this.pressure.limitBytes) ? POLL_MS : IDLE_MS;
+      else if (this.pressure.share >= this.#scan.fromShare) await this.#evictStored();
       else pauseMs = (this.#evictSampled() ?? (await this.#evictBySearch())) ? BUSY_POLL_MS : POLL_MS;
       // Back off: with too few reachable nodes or a failing store, further evictions would fail too.
       if (this.#hasFailed) pauseMs = IDLE_MS;
@@ -122,7 +126,7 @@ export class Evictor extends BackgroundLoop {
     try {
       for (const partition of routes.own(keyspaces.ns[0] ?? 1)) {
         if (scan.done.has(partition) || !mayEvict(partition) || this.#isEmpty(partition)) continue;
-        if (this.#pressure.share < scan.fromShare || !(await this.#evictStoredOf(partition))) return;
+        if (this.pressure.share < scan.fromShare || !(await this.#evictStoredOf(partition))) return;
         scan.done.add(partition);
       }
       scan.fromShare = all ? Number.POSITIVE_INFINITY : EVICTS_ALL_FROM_SHARE;
@@ -143,12 +147,12 @@ export class Evictor extends BackgroundLoop {
     const { replica } = this.#node;
     let isBelowLimit = false;
     await replica.scans.scanPartition(partition, async (rows) => {
-      this.#updateLimit();
+      this.pressure.poll();
       for (const { address, record } of rows) {
         // Element rows sort after all top-level keys, so the scan can stop here.
         if (isElement(address)) return false;
         if (!this.#policyCovers(record) || replica.space.isCached(address)) continue;
-        isBelowLimit = this.#pressure.share < EVICTS_FROM_SHARE;
+        isBelowLimit = this.pressure.share < EVICTS_FROM_SHARE;
         if (isBelowLimit) return false;
         this.#loadAndEvict(address, record.length);
         while (this.#inFlight >= EVICTIONS_MAX) if (!(await this.pause.sleep(BUSY_POLL_MS))) return false;
@@ -162,23 +166,15 @@ export class Evictor extends BackgroundLoop {
     return isVolatile(this.policy) ? livenessOf(record) === EXPIRING : isLiveRecord(record);
   }
 
-  /** Sets the data size above which writes must wait. */
-  #updateLimit(): void {
-    const { replica } = this.#node;
-    const isBounded = this.policy !== 'noeviction' && !this.#isExhausted;
-    replica.space.bytesMax = isBounded ? replica.memoryBytesMax + this.#pressure.exemptBytes : Number.POSITIVE_INFINITY;
-    this.#pressure.poll();
-  }
-
   /** Loads the key first, so that its current version is evicted. */
   #loadAndEvict(address: Address, headerBytes: number): void {
     const bytes = headerBytes + this.#node.replica.elements.bytesOf(address);
     this.#inFlight++;
-    this.#pressure.evictingBytes += bytes;
+    this.pressure.evictingBytes += bytes;
     this.#node.replica.load(address, {
       loaded: (_failure, record) => {
         this.#inFlight--;
-        this.#pressure.evictingBytes -= bytes;
+        this.pressure.evictingBytes -= bytes;
         if (record !== undefined && this.#policyCovers(record)) this.evict({ address, record, bytes: record.length });
       },
     });
@@ -187,9 +183,9 @@ export class Evictor extends BackgroundLoop {
   /** Returns whether to continue immediately, or undefined if random sampling found no victim. */
   #evictSampled(): boolean | undefined {
     const { replica } = this.#node;
-    const { share } = this.#pressure;
+    const { share } = this.pressure;
     if (share < EVICTS_FROM_SHARE) {
-      this.#isExhausted = false;
+      this.pressure.isExhausted = false;
       return false;
     }
     const mayEvict = this.#partitionFilter(share >= EVICTS_ALL_FROM_SHARE);
@@ -199,15 +195,15 @@ export class Evictor extends BackgroundLoop {
       const spilled = replica.space.victims.takeSpilled(this.policy, victim.address);
       if (spilled !== undefined && mayEvict(spilled.address.partition)) {
         this.#loadAndEvict(spilled.address, spilled.bytes);
-        if (this.#pressure.share < EVICTS_FROM_SHARE) break;
+        if (this.pressure.share < EVICTS_FROM_SHARE) break;
         continue;
       }
       // Skip a victim that another node is responsible for. Replacing it with a more recently used key would make this
       // node do every node's share of eviction.
       if (mayEvict(victim.address.partition) && !this.#sweep(victim)) this.evict(victim);
-      if (this.#evictingLarge.has(victim.address.name) && this.#pressure.share < EVICTS_FROM_SHARE) break;
+      if (this.#evictingLarge.has(victim.address.name) && this.pressure.share < EVICTS_FROM_SHARE) break;
     }
-    this.#isExhausted = false;
+    this.pressure.isExhausted = false;
     return true;
   }
 
@@ -220,10 +216,10 @@ export class Evictor extends BackgroundLoop {
     if (!this.#hasVictims()) return this.#foundNone(false);
     const found = await victims.search(this.policy, EVICTIONS_PER_TICK, () => this.pause.sleep(0));
     if (found.length === 0) return this.#foundNone(true);
-    this.#isExhausted = false;
-    const mayEvict = this.#partitionFilter(this.#pressure.share >= EVICTS_ALL_FROM_SHARE);
+    this.pressure.isExhausted = false;
+    const mayEvict = this.#partitionFilter(this.pressure.share >= EVICTS_ALL_FROM_SHARE);
     for (const address of found) {
-      if (this.#pressure.share < EVICTS_FROM_SHARE) break;
+      if (this.pressure.share < EVICTS_FROM_SHARE) break;
       const victim = victims.at(address, this.policy);
       if (victim !== undefined && mayEvict(address.partition) && !this.#sweep(victim)) this.evict(victim);
     }
@@ -236,13 +232,13 @@ export class Evictor extends BackgroundLoop {
    */
   #foundNone(hasVictims: boolean): boolean {
     const { databases, replica, world } = this.#node;
-    const { isStuck, isSweeping, share } = this.#pressure;
+    const { isStuck, isSweeping, share } = this.pressure;
     const isAllDone = this.#inFlight === 0 && !hasVictims && databases.unswept().length === 0;
-    const isWaitFutile = isVolatile(this.policy) ? !isSweeping : this.#isExhausted || isStuck;
+    const isWaitFutile = isVolatile(this.policy) ? !isSweeping : this.pressure.isExhausted || isStuck;
     const isExhausted = isAllDone && share >= 1 && isWaitFutile;
-    if (isExhausted && !this.#isExhausted && isVolatile(this.policy))
+    if (isExhausted && !this.pressure.isExhausted && isVolatile(this.policy))
       world.log.warn({ bytes: replica.space.bytes }, 'memory is full, and no key may be evicted: writes are refused');
-    this.#isExhausted = isExhausted;
+    this.pressure.isExhausted = isExhausted;
     if (hasVictims && this.#inFlight === 0) this.#scan = newScan();
     return this.#inFlight > 0;
   }
@@ -258,13 +254,13 @@ export class Evictor extends BackgroundLoop {
     if (!databases.unswept().some(({ db }) => db === address.db)) return true;
     const stored = (failure: Failure | undefined): void => {
       this.#inFlight--;
-      this.#pressure.evictingBytes -= bytes;
+      this.pressure.evictingBytes -= bytes;
       if (failure === undefined) counters.flushed_keys++;
       else this.#hasFailed = true;
     };
     if (replica.flushedRows().sweep(address, { stored }) !== 'going') return true;
     this.#inFlight++;
-    this.#pressure.evictingBytes += bytes;
+    this.pressure.evictingBytes += bytes;
     return true;
   }
 
@@ -314,10 +310,10 @@ export class Evictor extends BackgroundLoop {
     const written = { tombstone: true, expiryMs: clock.nowMs(), value: Buffer.alloc(0) };
     const context = decodeObject(record).clock;
     this.#inFlight++;
-    this.#pressure.evictingBytes += bytes;
+    this.pressure.evictingBytes += bytes;
     replicate({ ...node, hybridClock: dated }, [{ address, context, written: [written] }], {}, (failure) => {
       this.#inFlight--;
-      this.#pressure.evictingBytes -= bytes;
+      this.pressure.evictingBytes -= bytes;
       this.#hasFailed ||= failure !== undefined;
       if (failure === undefined) this.#recordEviction(address);
     });
@@ -332,12 +328,12 @@ export class Evictor extends BackgroundLoop {
     const bytes = headerBytes + this.#node.replica.elements.bytesOf(address);
     this.#evictingLarge.add(address.name);
     this.#inFlight++;
-    this.#pressure.evictingBytes += bytes;
+    this.pressure.evictingBytes += bytes;
     const change = isVolatile(this.policy) ? DELETION_OF_EXPIRING : DELETION;
     this.#node.openSession().modify(address, change, undefined, (_, failure, isApplied) => {
       this.#evictingLarge.delete(address.name);
       this.#inFlight--;
-      this.#pressure.evictingBytes -= bytes;
+      this.pressure.evictingBytes -= bytes;
       this.#hasFailed ||= failure !== undefined;
       if (failure === undefined && isApplied) this.#recordEviction(address);
     });
@@ -346,6 +342,6 @@ export class Evictor extends BackgroundLoop {
   #recordEviction(address: Address): void {
     this.evicted++;
     this.onEvicted?.(address);
-    this.#pressure.recordEviction();
+    this.pressure.recordEviction(address.key.length);
   }
 }

@@ -11,14 +11,16 @@ export const EVICTS_ALL_FROM_SHARE = 0.97;
  * waiting for a node that is down.
  */
 export const DEAD_SHARE_MAX = 0.5;
-/** Approximate size of a tombstone. */
+/** Above this fraction of the limit, the sweeps that free memory are not throttled. */
+export const TIGHT_SHARE = 0.8;
+/** Approximate size of a tombstone with a short key. */
 export const TOMBSTONE_BYTES = 220;
 
 /**
- * Time within which an evicted key's tombstone is reaped if all nodes are up. Until then, the tombstone does not
- * trigger more evictions.
+ * The intervals of `CLOCK_UPDATE_MS` within which an evicted key's tombstone is normally reaped. Until then, the
+ * tombstone does not trigger more evictions.
  */
-export const REAPED_AFTER_S = 4;
+export const REAPED_AFTER_TICKS = 4;
 
 /** Maximum keys evicted per tick, and maximum evictions in flight. */
 export const EVICTIONS_PER_TICK = 32;
@@ -32,13 +34,15 @@ export const BUSY_POLL_MS = 1;
  */
 export const SWEEP_WAIT_MS_MAX = 5_000;
 /**
- * Once writes have been blocked this long, the evictor stops waiting for cleanup and evicts more keys. Blocked writes
- * fail after five request timeouts.
+ * Once a node has been full for this long, it stops waiting for cleanup: it evicts more keys, or else no longer counts
+ * its garbage. Blocked writes would fail after five request timeouts.
  */
 export const FULL_WAIT_MS_MAX = 2_000;
-/** Poll interval under `noeviction`, and retry delay after a failed eviction. */
+/** How long writes wait for a memory store that is full of garbage. It covers the pause in reaping when a node fails or returns. */
+export const CEILING_WAIT_MS_MAX = 30_000;
+/** Poll interval without a limit, and retry delay after a failed eviction. */
 export const IDLE_MS = 1_000;
 /** Interval at which the replica's cached time is updated. */
 export const CLOCK_UPDATE_MS = 250;
 
-assert(EVICTS_FROM_SHARE < EVICTS_ALL_FROM_SHARE && EVICTS_ALL_FROM_SHARE < 1);
+assert(TIGHT_SHARE < EVICTS_FROM_SHARE && EVICTS_FROM_SHARE < EVICTS_ALL_FROM_SHARE && EVICTS_ALL_FROM_SHARE < 1);

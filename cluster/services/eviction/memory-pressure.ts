@@ -1,44 +1,74 @@
 /**
- * Estimates a node's memory usage, discounting data that will soon be removed: tombstones and the rows of deleted
- * collections.
+ * The one measure of how full a node is (README.md). Admission asks it whether a write waits or fails, the evictor how
+ * much to evict, and the sweeps whether to hurry. *Garbage* is data that clients can no longer see: tombstones and the
+ * rows of deleted collections.
  */
 
-import type { Keys } from '../../executor/keys.js';
-import type { LockTable } from '../../executor/lock-table.js';
-import type { StrictKeys } from '../../executor/strict-keys.js';
-import type { WriteDependencies } from '../../quorum/dependencies.js';
+import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import type { Databases } from '../../replicated-config/databases/databases.js';
-import { DEAD_SHARE_MAX, FULL_WAIT_MS_MAX, REAPED_AFTER_S, SWEEP_WAIT_MS_MAX, TOMBSTONE_BYTES } from './limits.js';
+import { isVolatile } from '../../storage/cache/eviction-policy.js';
+import {
+  CEILING_WAIT_MS_MAX,
+  DEAD_SHARE_MAX,
+  FULL_WAIT_MS_MAX,
+  REAPED_AFTER_TICKS,
+  SWEEP_WAIT_MS_MAX,
+  TIGHT_SHARE,
+  TOMBSTONE_BYTES,
+} from './limits.js';
 
 const US_PER_MS = 1000;
 
-export interface EvictionDependencies extends WriteDependencies {
-  readonly databases: Pick<Databases, 'stored' | 'unswept'>;
-  readonly strict: Pick<StrictKeys, 'covers' | 'isOn'>;
-  readonly table: Pick<LockTable, 'isFree'>;
-  openSession(): Keys;
+export interface PressureDependencies extends Pick<QuorumDependencies, 'replica' | 'world'> {
+  readonly databases: Pick<Databases, 'unswept'>;
 }
 
 export class MemoryPressure {
   /** Approximate bytes that in-flight evictions will free. */
   evictingBytes = 0;
+  /** Set while memory is full and the policy finds no key to evict. */
+  isExhausted = false;
   /** Bytes of tombstones created by eviction in each recent `tick` interval. They will be reaped soon. */
-  readonly #recentTombstoneBytes = new Array<number>(REAPED_AFTER_S).fill(0);
+  readonly #recentTombstoneBytes = new Array<number>(REAPED_AFTER_TICKS).fill(0);
   /** Row count of deleted collections at the last poll, and the monotonic time when that count last changed. */
   #remainingRows = 0;
   #sweptUs = Number.NEGATIVE_INFINITY;
-  /** When the data size was last below the limit that blocks writes. */
-  #belowLimitUs = 0;
+  /** When the node was last not full, and when it last had no flushed or expired value to sweep. */
+  #hadRoomUs = 0;
+  #noFlushUs = 0;
+  #noneExpiredUs = 0;
+  /** Garbage that does not count against the limit, because it was not reclaimed in time and nothing can be evicted. */
+  #overdraftBytes = 0;
+  /** The data size at which a memory store would come close to rejecting writes. */
+  #ceilingBytes = Number.POSITIVE_INFINITY;
 
-  constructor(private readonly node: EvictionDependencies) {}
+  constructor(private readonly node: PressureDependencies) {}
 
-  /** Call many times per second. */
+  /** Infinite if the data may spill to a disk. */
+  get limitBytes(): number {
+    const { memoryBytesMax, space, storeMemory } = this.node.replica;
+    return space.isEvicting ? memoryBytesMax : (storeMemory?.dataBytesMax ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Updates the thresholds in the replica's `Space`. Call many times per second while there is a limit. */
   poll(): void {
-    const { elements, space } = this.node.replica;
+    const { elements, expired, space, storeMemory } = this.node.replica;
+    const { limitBytes } = this;
     const { rows } = elements.hiddenRows();
     if (rows !== this.#remainingRows) this.#sweptUs = this.#nowUs;
     this.#remainingRows = rows;
-    if (space.bytes < space.bytesMax) this.#belowLimitUs = this.#nowUs;
+    if (!this.#isFlushing) this.#noFlushUs = this.#nowUs;
+    if (!expired.mayBeDue) this.#noneExpiredUs = this.#nowUs;
+    this.#ceilingBytes = space.bytes + (storeMemory?.roomBytes ?? Number.POSITIVE_INFINITY);
+    const garbageBytes = this.#evicts ? 0 : this.#garbageBytes;
+    this.#overdraftBytes = this.isStuck ? garbageBytes : Math.min(this.#overdraftBytes, garbageBytes);
+    const allowanceBytes = this.#evicts ? this.#exemptBytes : this.#overdraftBytes;
+    space.tightBytes = limitBytes * TIGHT_SHARE;
+    space.fullBytes = Math.min(limitBytes + allowanceBytes, this.#ceilingBytes);
+    if (!space.isFull) this.#hadRoomUs = this.#nowUs;
+    // While writes that need memory fail, the others must not wait.
+    space.bytesMax = this.isOutOfMemory ? Number.POSITIVE_INFINITY : space.fullBytes;
+    if (this.#hasOnlyGarbage) space.bytesMax = Math.max(space.bytesMax, this.#ceilingBytes);
   }
 
   tick(): void {
@@ -46,49 +76,96 @@ export class MemoryPressure {
     this.#recentTombstoneBytes.unshift(0);
   }
 
-  recordEviction(): void {
-    this.#recentTombstoneBytes[0] = (this.#recentTombstoneBytes[0] ?? 0) + TOMBSTONE_BYTES;
+  recordEviction(keyBytes: number): void {
+    this.#recentTombstoneBytes[0] += TOMBSTONE_BYTES + keyBytes;
+  }
+
+  /** HOT PATH. Whether writes wait for memory to be freed. */
+  get isAwaited(): boolean {
+    const { space } = this.node.replica;
+    return space.bytes >= space.bytesMax;
+  }
+
+  /** Whether waiting writes are sure to be admitted or rejected with `OOM`, so that they need no timeout. */
+  get boundsWait(): boolean {
+    return this.isAwaited && this.node.replica.space.bytes >= this.#ceilingBytes;
+  }
+
+  /**
+   * HOT PATH. Whether to reject writes that need more memory. It does not wait for a poll, because a write may directly
+   * follow the deletion that makes room for it.
+   */
+  get isOutOfMemory(): boolean {
+    const { expired, space } = this.node.replica;
+    if (!space.isFull) return false;
+    const isHopeless = space.bytes >= this.#ceilingBytes && this.#hasLasted(this.#hadRoomUs, CEILING_WAIT_MS_MAX);
+    if (isHopeless) return !this.#isFlushing || this.#hasLasted(this.#noFlushUs, CEILING_WAIT_MS_MAX);
+    if (this.#evicts || this.#hasOnlyGarbage || this.#isFlushing) return false;
+    // Some value is always due on a node with many TTLs, so that counts only for as long as a sweep should take.
+    if (expired.mayBeDue && !this.#hasLasted(this.#noneExpiredUs, FULL_WAIT_MS_MAX)) return false;
+    const garbageBytes = this.#garbageBytes;
+    return space.bytes - garbageBytes >= this.limitBytes && (garbageBytes === 0 || this.isStuck);
   }
 
   /**
    * Whether rows of deleted collections are being removed, or were removed so recently that their tombstones remain.
    */
   get isSweeping(): boolean {
-    return this.#nowUs - this.#sweptUs < SWEEP_WAIT_MS_MAX * US_PER_MS;
+    return !this.#hasLasted(this.#sweptUs, SWEEP_WAIT_MS_MAX);
   }
 
-  /** Whether writes have been blocked too long to keep waiting for cleanup to free memory. */
+  /** Whether the node has been full for too long to keep waiting for cleanup. */
   get isStuck(): boolean {
-    return this.#nowUs - this.#belowLimitUs >= FULL_WAIT_MS_MAX * US_PER_MS;
+    return this.#hasLasted(this.#hadRoomUs, FULL_WAIT_MS_MAX);
   }
 
   /** Expected usage as a fraction of `maxmemory` once pending removals finish, assuming no new writes. */
   get share(): number {
-    const { replica } = this.node;
-    const goneBytes = Math.max(this.exemptBytes, this.#reclaimableBytes());
-    return (replica.space.bytes - goneBytes - this.evictingBytes) / replica.memoryBytesMax;
+    const { memoryBytesMax, space } = this.node.replica;
+    // Tombstones that fill a memory store have nowhere to spill, so they displace keys after all.
+    const exemptBytesMax = this.isStuck ? this.#ceilingBytes - memoryBytesMax : Number.POSITIVE_INFINITY;
+    const goneBytes = Math.max(Math.min(this.#exemptBytes, exemptBytesMax), this.#reclaimableBytes);
+    return (space.bytes - goneBytes - this.evictingBytes) / memoryBytesMax;
+  }
+
+  get #isFlushing(): boolean {
+    return this.node.databases.unswept().length > 0;
+  }
+
+  get #evicts(): boolean {
+    return this.node.replica.space.isEvicting && !this.isExhausted;
+  }
+
+  /** A policy that may evict any key runs out of victims only if garbage is all that remains. */
+  get #hasOnlyGarbage(): boolean {
+    const { space } = this.node.replica;
+    return this.isExhausted && space.isEvicting && !isVolatile(space.policy);
+  }
+
+  get #garbageBytes(): number {
+    const { elements, space } = this.node.replica;
+    return space.deadBytes + elements.hiddenRows().bytes;
   }
 
   /**
-   * Tombstone bytes above `DEAD_SHARE_MAX`, which do not count against `maxmemory`. Rows of deleted collections count
-   * as the tombstones they will become, capped at `maxmemory`.
+   * Tombstone bytes above `DEAD_SHARE_MAX`, which displace no keys. Rows of deleted collections count as the tombstones
+   * they will become, capped at `maxmemory`.
    */
-  get exemptBytes(): number {
-    const { elements, memoryBytesMax } = this.node.replica;
+  get #exemptBytes(): number {
+    const { elements, memoryBytesMax, space } = this.node.replica;
     const { rows, bytes } = elements.hiddenRows();
     const dyingBytes = Math.min(rows * TOMBSTONE_BYTES, bytes, memoryBytesMax);
-    return Math.max(0, this.#deadBytes() + dyingBytes - memoryBytesMax * DEAD_SHARE_MAX);
+    return Math.max(0, space.deadBytes + dyingBytes - memoryBytesMax * DEAD_SHARE_MAX);
   }
 
-  #reclaimableBytes(): number {
-    if (this.isSweeping && !this.isStuck) return this.node.replica.elements.hiddenRows().bytes + this.#deadBytes();
+  get #reclaimableBytes(): number {
+    if (this.isSweeping && !this.isStuck) return this.#garbageBytes;
     const recentBytes = this.#recentTombstoneBytes.reduce((sum, bytes) => sum + bytes, 0);
-    return Math.min(recentBytes, this.#deadBytes());
+    return Math.min(recentBytes, this.node.replica.space.deadBytes);
   }
 
-  #deadBytes(): number {
-    const { keyspaces, replica, routes } = this.node;
-    return replica.counts.dead(routes.own(keyspaces.ns[0] ?? 1)) * TOMBSTONE_BYTES;
+  #hasLasted(sinceUs: number, ms: number): boolean {
+    return this.#nowUs - sinceUs >= ms * US_PER_MS;
   }
 
   get #nowUs(): number {

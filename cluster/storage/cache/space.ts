@@ -8,7 +8,9 @@ import { Victims } from './victims.js';
 
 /** A replica's interface for eviction: data size, key usage and eviction candidates. */
 export class Space {
-  /** Data size above which writes wait. */
+  /** Data sizes above which the sweeps hurry, the node is full, and writes wait. `MemoryPressure` sets them. */
+  tightBytes = Number.POSITIVE_INFINITY;
+  fullBytes = Number.POSITIVE_INFINITY;
   bytesMax = Number.POSITIVE_INFINITY;
   /** Change it through `Evictor.policy`. */
   policy: EvictionPolicy = 'noeviction';
@@ -28,6 +30,19 @@ export class Space {
   /** Total data size, cached or not, of the partitions counted so far. */
   get bytes(): number {
     return this.#size.bytes;
+  }
+
+  /** The part of `bytes` that tombstones take. */
+  get deadBytes(): number {
+    return this.#size.deadBytes;
+  }
+
+  get isTight(): boolean {
+    return this.#size.bytes >= this.tightBytes;
+  }
+
+  get isFull(): boolean {
+    return this.#size.bytes >= this.fullBytes;
   }
 
   get isEvicting(): boolean {

@@ -55,6 +55,11 @@ export class ExpiredValues {
     this.#cache.onRecord = listener;
   }
 
+  /** Whether some cached value may have expired without having been dropped yet. */
+  get mayBeDue(): boolean {
+    return this.#next > 0 || this.#elements.size > 0 || this.#cache.firstExpiryMs <= this.#clock.nowMs();
+  }
+
   /**
    * Advances the cache scan and returns the ids of expired entries. Returns undefined at the end of a pass, or
    * immediately if nothing can have expired. `batches` multiplies the size of the step.

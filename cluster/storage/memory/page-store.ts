@@ -12,6 +12,8 @@ import { SortedPages } from './sorted-pages.js';
 
 /** Pages are on average at least 42% full, so data within its limit never takes this multiple of the limit. */
 const PAGES_FACTOR_MAX = 2.5;
+/** The rest is left for writes through other nodes, which do not wait for this one. */
+const PAGES_FACTOR_AWAITED = 2.2;
 
 class PageSpace implements DiskSpace, StoreMemory {
   readonly memory: StoreMemory = this;
@@ -21,6 +23,10 @@ class PageSpace implements DiskSpace, StoreMemory {
 
   get bytes(): number {
     return this.pages.bytes;
+  }
+
+  get roomBytes(): number {
+    return (this.dataBytesMax * PAGES_FACTOR_AWAITED - this.bytes) / PAGES_FACTOR_MAX;
   }
 
   get isLow(): boolean {

@@ -240,10 +240,12 @@ export class RecordWriter {
     const isCleanup = this.#isCleanup(address, replaced, record);
     this.#observer.changed(row, fingerprint, row.fingerprint);
     if (replaced !== undefined) {
-      if (!this.#watermarks.isFlushed(db, replaced)) this.#counts.add(partition, db, livenessOf(replaced), -1);
+      const liveness = livenessOf(replaced);
+      if (!this.#watermarks.isFlushed(db, replaced)) this.#counts.add(partition, db, liveness, -1);
+      if (liveness === DEAD) this.#size.deadChanged(partition, record.length - replaced.length - bytes);
       this.#countElement(address, replaced, -1, 0);
     }
-    this.#countWritten(address, livenessOf(record));
+    this.#countWritten(address, livenessOf(record), bytes);
     this.#countElement(address, record, 1, bytes);
     this.#size.changed(partition, replaced === undefined ? bytes : record.length - replaced.length);
     this.#keyWritten?.(row, fingerprint === row.fingerprint, record, isFromLink, isCleanup);
@@ -409,10 +411,12 @@ export class RecordWriter {
     this.#queue.remove(entry, waiter);
   }
 
-  #countWritten({ partition, db }: Pick<Address, 'partition' | 'db'>, liveness: Liveness): void {
+  #countWritten({ partition, db }: Pick<Address, 'partition' | 'db'>, liveness: Liveness, bytes: number): void {
     this.#counts.add(partition, db, liveness, 1);
-    if (liveness === DEAD) this.written.tombstones++;
-    else if (liveness === EXPIRING) this.written.expiring++;
+    if (liveness === DEAD) {
+      this.written.tombstones++;
+      this.#size.deadChanged(partition, bytes);
+    } else if (liveness === EXPIRING) this.written.expiring++;
   }
 
   /** Removes the old record from the counts. `held` is that record, unless it was flushed. */
@@ -421,6 +425,7 @@ export class RecordWriter {
     if (isHeld) this.#counts.add(entry.partition, entry.db, entry.liveness, -1);
     if (isElement(entry)) this.#countElement(entry.address, entry.record, -1, 0, entry.fingerprint);
     else if (isHeld && hasKind(held, LARGE)) this.#collections.headerChanged(entry.address);
+    if (entry.liveness === DEAD && entry.hasRecord) this.#size.deadChanged(entry.partition, -entry.bytes);
     if (!isHeld || entry.liveness === DEAD) this.keyAdded(entry.address);
   }
 
@@ -437,7 +442,7 @@ export class RecordWriter {
     this.#observer.changed(entry, fingerprint, entry.fingerprint);
     this.#cache.wrote(entry, record, bytesBefore);
     this.#queue.changed(entry, bytesBefore);
-    this.#countWritten(entry, entry.liveness);
+    this.#countWritten(entry, entry.liveness, entry.bytes);
     if (isElement(entry)) this.#countElement(entry.address, record, 1, entry.bytes, entry.fingerprint);
     else if (entry.liveness === DEAD) this.#hideElements(entry, record);
     else if (siblingCount(record) === 1 && hasKind(record, LARGE))
@@ -484,6 +489,7 @@ export class RecordWriter {
   #recordRemoval(entry: Entry, record: Buffer | undefined): void {
     this.#observer.changed(entry, fingerprintOf(entry, record), 0);
     if (record !== undefined) this.#size.changed(entry.partition, -entry.bytes);
+    if (record !== undefined && entry.liveness === DEAD) this.#size.deadChanged(entry.partition, -entry.bytes);
     entry.fingerprint = 0;
   }
 }

@@ -11,7 +11,7 @@ import { isHidden } from '../../versioning/staged-rows.js';
 import type { DataSize } from '../cache/data-size.js';
 import { ENTRY_OVERHEAD_BYTES } from '../cache/limits.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { EXPIRING, isLiveRecord, livenessOf } from '../cache/record.js';
+import { DEAD, EXPIRING, isLiveRecord, livenessOf } from '../cache/record.js';
 import type { Collection } from '../counts/collection.js';
 import { checksumTerm } from '../counts/collection-counts.js';
 import type { CollectionTable } from '../counts/collection-table.js';
@@ -67,12 +67,15 @@ export function verify(stored: Iterable<StoreRow>, state: ReplicaState): Verific
     ...expiryErrors(held, byKind.get(STORAGE_KIND.expiry) ?? [], state),
     ...collectionErrors(held, state),
   ];
-  const bytes = rows.reduce(
-    (sum, { address, record }) => sum + ENTRY_OVERHEAD_BYTES + address.key.length + record.length,
-    0,
-  );
+  const bytes = bytesOf(rows);
+  const deadBytes = bytesOf(rows.filter(({ record }) => livenessOf(record) === DEAD));
+  if (deadBytes !== size.deadBytes) errors.push(`size of tombstones: ${size.deadBytes} instead of ${deadBytes}`);
   if (bytes !== size.bytes) errors.push(`data size: ${size.bytes} instead of ${bytes}`);
   return { rows, errors };
+}
+
+function bytesOf(rows: readonly Row[]): number {
+  return rows.reduce((sum, { address, record }) => sum + ENTRY_OVERHEAD_BYTES + address.key.length + record.length, 0);
 }
 
 function currentRows(stored: readonly StoreRow[], { cache: { table }, store }: ReplicaState): Row[] {

@@ -212,7 +212,7 @@ export class WarmUp {
       const { db } = address;
       if (!this.#watermarks.isFlushed(db, record)) this.#counts.found(partition, db, entry.liveness);
       this.#observer.found(address, record);
-      this.#size.found(address, record.length);
+      this.#size.found(address, record);
     };
     this.#queue.forEachPending(partition, take);
     for (const id of this.#cache.elements.of(partition)) take(this.#cache.table.at(id));
@@ -236,7 +236,7 @@ export class WarmUp {
           const { db } = address;
           if (!this.#watermarks.isFlushed(db, record)) this.#counts.found(partition, db, livenessOf(record));
           this.#observer.found(address, record);
-          this.#size.found(address, record.length);
+          this.#size.found(address, record);
         }
         if (this.#fill(address, record)) continue;
         this.#cache.markUncached(address);

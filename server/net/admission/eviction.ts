@@ -20,10 +20,10 @@ export function configureEviction(
   config: Config,
   isFollowing: boolean,
 ): void {
-  evictor.policy = isFollowing || sites?.isLinked ? 'noeviction' : evictionPolicy(config);
-  replica.space.isLfu = isLfuPolicy(config);
   if (replica.storeMemory !== undefined)
     replica.storeMemory.dataBytesMax = config.maxmemory === 0 ? Number.POSITIVE_INFINITY : cacheBytes(config.maxmemory);
+  evictor.policy = isFollowing || sites?.isLinked ? 'noeviction' : evictionPolicy(config);
+  replica.space.isLfu = isLfuPolicy(config);
 }
 
 export function isLfuPolicy({ maxmemoryPolicy }: Config): boolean {
