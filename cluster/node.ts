@@ -272,6 +272,11 @@ export class ClusterNode {
     return this.#parts.repair.localReaping.holds.hold(address);
   }
 
+  /** Changes when the other nodes may have reaped a held tombstone, because they had no link to this one. */
+  get holdLapses(): number {
+    return this.#parts.repair.localReaping.holds.lapses;
+  }
+
   /** Like `onExpired`, for hash fields. */
   onFieldsExpired(listener: FieldListener | undefined): void {
     this.#parts.clients.expiryEvents.fields.setListener(listener);

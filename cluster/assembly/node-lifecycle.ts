@@ -16,8 +16,10 @@ export class NodeLifecycle {
     this.#parts = parts;
     this.#service = new PeerService(world, wire, parts.core.serve(queries), (id) => {
       this.#wasDialled = true;
+      parts.repair.outage.noteContact(id);
       peers.get(id)?.dialSoon();
     });
+    parts.repair.outage.closeSilentLink = (id, ms) => this.#service.closeIfSilent(id, ms);
   }
 
   async start(): Promise<void> {

@@ -6,13 +6,15 @@ import { servePull } from '../repair/pull.js';
 import { Rebalancer } from '../repair/rebalance/rebalancer.js';
 import type { ReplicationGroup } from '../repair/rebalance/roles.js';
 import { DiskHeartbeat } from '../repair/tombstones/disk-heartbeat.js';
+import { URGENT_DEAD_SHARE } from '../repair/tombstones/limits.js';
 import { LocalReaping } from '../repair/tombstones/local-reaping.js';
 import { serveNodeState } from '../repair/tombstones/node-state.js';
+import { Outage } from '../repair/tombstones/outage.js';
+import { OutageInventories } from '../repair/tombstones/outage-inventories.js';
 import { PartitionValidator } from '../repair/tombstones/partition-validator.js';
 import { ReapTimes } from '../repair/tombstones/reap-times.js';
 import { reapingAgeMs } from '../repair/tombstones/reapable.js';
 import { ReapingRounds } from '../repair/tombstones/reaping-rounds.js';
-import { areLinksStable } from '../repair/tombstones/stable-links.js';
 import { TombstoneReaper } from '../repair/tombstones/tombstone-reaper.js';
 import type { Partition } from '../ring/slots.js';
 import type { Strict } from '../strict/strict.js';
@@ -23,6 +25,7 @@ import type { QuorumServices } from './quorum-services.js';
 
 export class RepairServices {
   readonly localReaping: LocalReaping;
+  readonly outage: Outage;
   readonly rounds: ReapingRounds;
   readonly reaper: TombstoneReaper;
   readonly validator: PartitionValidator;
@@ -39,6 +42,8 @@ export class RepairServices {
     const reapTimes = new ReapTimes(store, hybridClock, tombstoneGraceMs);
     const allowsEarlyReaping = (): boolean =>
       replica.space.isEvicting || (replica.storeMemory !== undefined && upgrade.has('reapingConsent'));
+    const outage = new Outage(peers, replica, routes.partitionCount);
+    this.outage = outage;
     this.localReaping = new LocalReaping(
       world.clock.confirmed,
       hybridClock,
@@ -49,15 +54,27 @@ export class RepairServices {
       reapTimes,
       ageMs,
       {
-        isAllowed: () => allowsEarlyReaping() && areLinksStable(peers.values()),
-        isHandingOff: (address) => this.orphanSweep.isHandingOff(address),
+        isAllowed: (isOutage) =>
+          allowsEarlyReaping() && (isOutage ? outage.isUnchanged : outage.absentNow()?.length === 0),
+        outage,
+        forgetHints: (address) => hints.forget(address),
+        isHandingOff: (address) => this.orphanSweep.isHandingOff(address) || hints.mayBeDelivering(address),
         isLocked: ({ name }) => routing.table.isLocked(name),
         sync,
       },
       // Only a node that was down for longer than the grace period waits for old orphans.
       identity.quarantine === undefined ? undefined : () => !leaders.isCaughtUp,
     );
-    const rounds = new ReapingRounds(routes, keyspaces, this.localReaping, upgrade);
+    const rounds = new ReapingRounds(routes, keyspaces, this.localReaping, upgrade, {
+      outage,
+      inventories: new OutageInventories(world, outage),
+      isUrgent: () =>
+        replica.space.isEvicting &&
+        leaders.isCaughtUp &&
+        replica.space.deadBytes > replica.memoryBytesMax * URGENT_DEAD_SHARE,
+    });
+    // Peers that had no link to this node may have reaped a watched key without asking.
+    this.localReaping.holds.lapseOnReconnect(peers, allowsEarlyReaping);
     this.rounds = rounds;
     this.reaper = new TombstoneReaper(
       { world, hybridClock, replica, routes, keyspaces, throttle, rounds, site: quorum.site },
@@ -97,6 +114,7 @@ export class RepairServices {
 
   #register({ identity, keyspaces, options, queries, replica, tasks, world }: NodeBase, partitionCount: number): void {
     queries.on(QUERY_KIND.reap, this.localReaping.answer);
+    queries.on(QUERY_KIND.inventory, this.outage.answer);
     queries.on(QUERY_KIND.nodeState, serveNodeState(partitionCount, this.validator.stateOf));
     queries.on(QUERY_KIND.pull, servePull(replica, keyspaces, partitionCount, this.rebalancer?.pageSent));
     tasks.add('orphanSweep', this.orphanSweep);

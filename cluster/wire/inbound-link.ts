@@ -324,8 +324,14 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
     // The handshake has one overall deadline, which incoming bytes do not extend.
     const limitMs =
       this.identity === undefined ? HANDSHAKE_TIME_LIMIT_MS : acceptedSilentMaxMs(this.options.peerTimeoutMs);
-    if (nowUs - this.#receivedUs < limitMs * 1000) return;
+    this.closeIfSilent(nowUs, limitMs);
+  }
+
+  /** Returns whether it has closed the link. */
+  closeIfSilent(nowUs: number, limitMs: number): boolean {
+    if (nowUs - this.#receivedUs < limitMs * 1000) return false;
     this.close('late', this.identity === undefined ? `no handshake within ${limitMs} ms` : `silent for ${limitMs} ms`);
+    return true;
   }
 
   /**

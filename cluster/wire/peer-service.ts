@@ -56,6 +56,11 @@ export class PeerService implements InboundOwner {
     });
   }
 
+  /** Closes the node's link if it has been silent for `ms`. Returns whether the node now has no link. */
+  closeIfSilent(node: NodeId, ms: number): boolean {
+    return this.#linkOf.get(node)?.closeIfSilent(this.world.clock.monotonicUs(), ms) ?? true;
+  }
+
   admits(newest: InboundLink): boolean {
     if (this.#unauthenticated.size <= UNAUTHENTICATED_LINKS_MAX) return true;
     const victim = chooseVictim(newest, [...this.#unauthenticated]);

@@ -56,6 +56,7 @@ export const QUERY_KIND = {
   expiryReferral: 54,
   reads: 62,
   shardChannels: 63,
+  inventory: 64,
 } as const;
 
 /**

@@ -46,6 +46,8 @@ export const FEATURE_VERSIONS = {
   scanFilters: 17,
   /** A forwarded script may name an anchor, which takes the place of its declared keys. */
   anchors: 17,
+  /** While nodes are absent, the others reap the tombstones of keys that those cannot hold. */
+  outageReaping: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -187,10 +187,10 @@ export class Dispatcher implements RequestHandler {
       call.slot.complete();
       return;
     }
-    const { evictor } = this.#server.node;
+    const { evictor, replica } = this.#server.node;
     if (evictor.isOutOfMemory && takesMemory(call, command)) {
       this.#reject(call, OUT_OF_MEMORY, command);
-    } else if (!hasWaited && evictor.pressure.isAwaited && mayTakeMemory(call, command)) {
+    } else if (!hasWaited && replica.space.isAwaited && mayTakeMemory(call, command)) {
       this.#server.waitingWrites.hold(
         call.connection,
         () => this.#begin(call, command, true),

@@ -87,6 +87,12 @@ export class HintIndex {
     return false;
   }
 
+  /** The key's hints, for all nodes. */
+  ofKey(address: Address): Hint[] {
+    const indexKey = indexKeyOf(address);
+    return [...this.#targets.values()].flatMap(({ byKey }) => byKey.get(indexKey) ?? []);
+  }
+
   /** All hints. The set may change during the iteration. */
   *all(): Iterable<Hint> {
     for (const { byKey } of this.#targets.values()) yield* byKey.values();

@@ -107,6 +107,16 @@ export class HintedHandoff implements HintKeeper, BackgroundTask, DeliveryOwner 
     return this.#index.isHinted(address);
   }
 
+  /** Whether the key is hinted for a reachable node, so that a copy may be on its way. */
+  mayBeDelivering(address: Address): boolean {
+    return this.count > 0 && this.#index.ofKey(address).some(({ target }) => this.#node.peers.get(target)?.reachable());
+  }
+
+  /** Drops the hints of a key that has been reaped. */
+  forget(address: Address): void {
+    for (const hint of this.#index.ofKey(address)) this.gone(hint);
+  }
+
   note(target: NodeId, address: Address): void {
     this.keep(target, address, BUFFER, NO_WAITER);
   }
@@ -129,6 +139,8 @@ export class HintedHandoff implements HintKeeper, BackgroundTask, DeliveryOwner 
       counters.hints_kept++;
     }
     hint.version++;
+    // Only a restart reads the rows, and a store in memory does not survive one.
+    if (this.#node.replica.storeMemory !== undefined) return STORED;
     return this.#rows.put(hint, durability, waiter);
   }
 

@@ -11,17 +11,28 @@ import { addTo } from '../../bytes/add-to.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import { StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
+import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { TombstoneVersion } from '../../storage/cache/cached-tombstones.js';
 import { ENTRY_OVERHEAD_BYTES } from '../../storage/cache/limits.js';
 import { isLiveRecord } from '../../storage/cache/record.js';
 import type { Replica } from '../../storage/replica/replica.js';
-import { EARLY_IDLE_MS, EARLY_ROUND_MS, EARLY_SHARE_MAX, STORED_DEAD_MIN, STORED_DEAD_SHARE } from './limits.js';
+import {
+  EARLY_FULL_SHARE_MAX,
+  EARLY_IDLE_MS,
+  EARLY_ROUND_MS,
+  EARLY_SHARE_MAX,
+  STORED_DEAD_IGNORED_SHARE,
+  STORED_DEAD_MIN,
+  STORED_DEAD_SHARE,
+} from './limits.js';
 import { splitIntoRequests } from './reap-request.js';
 import type { ReapingRounds } from './reaping-rounds.js';
 
 export class EarlyReaper extends BackgroundLoop {
   readonly #clock: World['clock'];
+  /** The tombstones that wait for an absent node, by partition, as of its last scan. */
+  readonly #staying = new Map<Partition, number>();
 
   constructor(
     { clock, timers }: Pick<World, 'clock' | 'timers'>,
@@ -39,9 +50,12 @@ export class EarlyReaper extends BackgroundLoop {
     let tidiedUs = this.#clock.monotonicUs();
     for (let pauseMs = EARLY_ROUND_MS; await this.pause.sleep(pauseMs); ) {
       const isOn = this.isOn();
-      pauseMs = isOn ? Math.max(EARLY_ROUND_MS, (await this.#runRound()) / 1000 / EARLY_SHARE_MAX) : EARLY_IDLE_MS;
+      // Counted before the round, so that newer tombstones do not seem to be missing from memory.
+      const dead = isOn ? this.#countDead() : undefined;
+      const share = this.replica.space.isFull ? EARLY_FULL_SHARE_MAX : EARLY_SHARE_MAX;
+      pauseMs = dead ? Math.max(EARLY_ROUND_MS, (await this.#runRound(dead)) / 1000 / share) : EARLY_IDLE_MS;
       try {
-        await (isOn ? this.#fetchStored() : this.#unloadDead());
+        await (dead ? this.#fetchStored(dead) : this.#unloadDead());
         if (isOn && this.#clock.monotonicUs() - tidiedUs < EARLY_IDLE_MS * 1000) continue;
         tidiedUs = this.#clock.monotonicUs();
         await this.#tidy(isOn);
@@ -76,36 +90,54 @@ export class EarlyReaper extends BackgroundLoop {
    * Reloads tombstones that left memory before they could be reaped. They would otherwise take space from live keys
    * until the grace period ends.
    */
-  async #fetchStored(): Promise<void> {
-    const replica = this.replica;
-    const { counts, scans, space } = replica;
-    const partitions = this.rounds.ownPartitions().filter((partition) => replica.serves(partition));
-    // Tombstones already in memory count against the budget. If a down node prevents reaping them, loading more would
-    // not help.
+  async #fetchStored(deadBefore: ReadonlyMap<Partition, number>): Promise<void> {
+    const { replica, rounds } = this;
+    const { memoryBytesMax, scans, space } = replica;
+    const partitions = [...deadBefore.keys()];
+    const tombstoneBytes = Math.max(
+      ENTRY_OVERHEAD_BYTES,
+      space.deadBytes / Math.max(1, replica.counts.dead(rounds.heldPartitions())),
+    );
+    // Tombstones already in memory count against the budget. If they cannot be reaped, loading more would not help.
     const found = partitions.reduce((sum, partition) => sum + space.tombstones.foundIn(partition), 0);
-    let budgetBytes = replica.memoryBytesMax * STORED_DEAD_SHARE - found * ENTRY_OVERHEAD_BYTES;
-    for (const partition of partitions) {
+    let budgetBytes = memoryBytesMax * STORED_DEAD_SHARE - found * tombstoneBytes;
+    const ignored = (memoryBytesMax * STORED_DEAD_IGNORED_SHARE) / partitions.length / tombstoneBytes;
+    for (const [partition, dead] of deadBefore) {
       if (budgetBytes <= 0 || this.pause.isStopped) return;
-      if (counts.dead([partition]) < space.tombstones.foundIn(partition) + STORED_DEAD_MIN) continue;
+      const stored = dead - space.tombstones.foundIn(partition) - (this.#staying.get(partition) ?? 0);
+      if (stored < Math.min(STORED_DEAD_MIN, ignored)) continue;
+      let staying = 0;
       await scans.scanPartition(partition, async (rows) => {
         for (const { address, record } of rows) {
           if (isLiveRecord(record)) continue;
-          budgetBytes -= ENTRY_OVERHEAD_BYTES + address.key.length + record.length;
-          if (!space.isCached(address)) replica.load(address, { loaded: () => undefined });
+          if (rounds.awaitsAbsent(address)) staying++;
+          else if (!space.isCached(address)) {
+            budgetBytes -= ENTRY_OVERHEAD_BYTES + address.key.length + record.length;
+            replica.load(address, { loaded: () => undefined });
+          }
         }
         return budgetBytes > 0 && this.#admit(rows.length);
       });
+      this.#staying.set(partition, staying);
     }
   }
 
+  /** The number of tombstones in each partition that this node reaps. */
+  #countDead(): Map<Partition, number> {
+    const { replica, rounds } = this;
+    for (const partition of this.#staying.keys()) if (!rounds.isInOutage(partition)) this.#staying.delete(partition);
+    const partitions = rounds.ownPartitions().filter((partition) => replica.serves(partition));
+    return new Map(partitions.map((partition) => [partition, replica.counts.dead([partition])]));
+  }
+
   /** Reaps the tombstones found in memory. Returns the time spent scanning, in µs. */
-  async #runRound(): Promise<number> {
-    const isWanted = (partition: Partition): boolean =>
-      this.replica.serves(partition) && this.rounds.isFirstPrimary(partition);
+  async #runRound(partitions: ReadonlyMap<Partition, number>): Promise<number> {
+    const isWanted = (partition: Partition): boolean => partitions.has(partition);
+    const mustStay = (address: Address): boolean => this.rounds.awaitsAbsent(address);
     let busyUs = 0;
     for (;;) {
       const startedUs = this.#clock.monotonicUs();
-      const batch = this.replica.space.tombstones.scanStep(isWanted);
+      const batch = this.replica.space.tombstones.scanStep(isWanted, mustStay);
       busyUs += this.#clock.monotonicUs() - startedUs;
       if (batch === undefined) return busyUs;
       if (!(await this.#admit(batch.length))) return busyUs;

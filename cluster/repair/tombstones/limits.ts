@@ -53,16 +53,23 @@ export const WRITE_TIME_TOLERANCE_MS = 10;
 export const EARLY_ROUND_MS = 500;
 /** Early reaping requires every participant to have been connected to all peers for this long. */
 export const STABLE_LINK_MS = 3_000;
+/** The fraction of `maxmemory` in tombstones above which a cache reaps although the absent nodes form a write quorum. */
+export const URGENT_DEAD_SHARE = 0.25;
+/** Partitions whose inventories a node requests at once during an outage, and its pause after a node has refused. */
+export const INVENTORIES_MAX = 16;
+export const INVENTORY_RETRY_MS = 1_000;
 /** Without eviction, the interval at which unused tombstones are unloaded from memory. */
 export const EARLY_IDLE_MS = 10_000;
 /**
- * Early reaping reloads a partition's tombstones if at least this many are only on disk, using at most the given
- * fraction of memory.
+ * Early reaping reloads a partition's tombstones if at least this many are only in the store, or fewer if that many in
+ * each partition would waste the first fraction of memory. It uses at most the second fraction.
  */
 export const STORED_DEAD_MIN = 256;
+export const STORED_DEAD_IGNORED_SHARE = 0.05;
 export const STORED_DEAD_SHARE = 0.25;
-/** Maximum fraction of time that early reaping spends scanning. */
+/** Maximum fraction of time that early reaping spends scanning: normally, and while the node is full. */
 export const EARLY_SHARE_MAX = 0.05;
+export const EARLY_FULL_SHARE_MAX = 0.5;
 
 /**
  * The resolution limits how often a node stores its reap time. The slack covers heartbeats lost in a power failure: a

@@ -12,14 +12,17 @@ import type { Replica } from '../../storage/replica/replica.js';
 import { newestLiveSibling, versionFingerprint } from '../../versioning/encoded.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import type { QueryResponder } from '../../wire/queries.js';
+import type { Outage } from './outage.js';
 import {
   type Candidate,
+  DROP_ROUNDS,
   decodeReapRequest,
+  OUTAGE_ROUNDS,
   ROUND_ABSENT,
   ROUND_DROP,
-  ROUND_DROP_YOUNG,
+  ROUND_DROP_NEW,
   ROUND_HELD,
-  ROUND_HELD_YOUNG,
+  ROUND_NO_OLDER,
   ROUND_UNWATCHED,
   ROUNDS,
 } from './reap-request.js';
@@ -30,8 +33,12 @@ import { ReapingHolds } from './reaping-holds.js';
 /** The extra safeguards needed to reap tombstones before the grace period ends. */
 export interface EarlyReaping {
   /** Whether this node expects early reaping, and its links are stable (`stable-links.ts`). */
-  readonly isAllowed: () => boolean;
-  /** Whether this node may be sending an orphan of the key to the primaries. */
+  readonly isAllowed: (isOutage: boolean) => boolean;
+  /** Undefined if nothing may be reaped while a node is absent. */
+  readonly outage?: Pick<Outage, 'hasInventory' | 'isNew'>;
+  /** Called with each key that is reaped while a node is absent. */
+  readonly forgetHints?: (address: Address) => void;
+  /** Whether this node may be sending its copy of the key to the primaries. */
   readonly isHandingOff: (address: Address) => boolean;
   /** Whether a job uses the key. If it began before the key expired, only the tombstone makes reads wait for it. */
   readonly isLocked: (address: Address) => boolean;
@@ -67,11 +74,11 @@ export class LocalReaping {
     const isRefused =
       !this.#mayReap(partition) ||
       (round !== ROUND_ABSENT && this.isCatchingUp()) ||
-      !(isOld || this.early?.isAllowed() === true);
-    const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
+      !(isOld || this.early?.isAllowed(OUTAGE_ROUNDS.includes(round)) === true);
+    const drops = DROP_ROUNDS.includes(round);
     if (isRefused || (drops && !(await this.#recordReapTime(partition)))) return candidates.map(() => false);
     const answers = await this.#handleAll(round, candidates);
-    if (isOld || round === ROUND_DROP_YOUNG || !answers.includes(true)) return answers;
+    if (isOld || drops || !answers.includes(true)) return answers;
     // Peers reap the tombstone once this node confirms, so sync first: a power failure must not revert it to an older
     // value. Old tombstones need no sync, because a node whose disk state predates the grace period is validated at
     // startup.
@@ -108,7 +115,8 @@ export class LocalReaping {
       return;
     }
     const { round, partition, candidates } = request;
-    this.runRound(round, partition, candidates).then((yes) => respond(Buffer.from(yes.map(Number))));
+    if (OUTAGE_ROUNDS.includes(round) && this.early?.outage?.hasInventory(partition) !== true) respond(Buffer.alloc(0));
+    else this.runRound(round, partition, candidates).then((yes) => respond(Buffer.from(yes.map(Number))));
   };
 
   /** Checked on each replica, because the initiator may not know yet that the partition is moving. */
@@ -124,18 +132,28 @@ export class LocalReaping {
     respond: (yes: boolean) => void,
   ): void {
     const { address } = candidate;
-    const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
+    const drops = DROP_ROUNDS.includes(round);
     // A watch that began after the first round has seen this tombstone, and does not need it.
     if (!drops && this.holds.has(address)) {
       respond(false);
       return;
     }
-    if (round === ROUND_ABSENT) {
-      respond(held === null && this.#isAtRest(address) && this.early?.isHandingOff(address) === false);
+    const isOutage = OUTAGE_ROUNDS.includes(round);
+    const isFallback = round === ROUND_ABSENT || round === ROUND_NO_OLDER;
+    const isUnsafe =
+      (isOutage && this.early?.outage?.isNew(address) !== true) ||
+      (isFallback && this.early?.isHandingOff(address) !== false);
+    if (isUnsafe || (round === ROUND_ABSENT && held !== null)) {
+      respond(false);
+      return;
+    }
+    if (held === null && (isFallback || round === ROUND_DROP_NEW)) {
+      if (drops) this.early?.forgetHints?.(address);
+      respond(this.#isAtRest(address));
       return;
     }
     const isVersion = held != null && versionFingerprint(held) === candidate.fingerprint;
-    const isYoung = round === ROUND_HELD_YOUNG || round === ROUND_DROP_YOUNG;
+    const isYoung = round !== ROUND_HELD && round !== ROUND_DROP;
     const nowMs = this.clock.nowMs();
     const canReap =
       isVersion &&
@@ -144,6 +162,7 @@ export class LocalReaping {
         : isReapable(held, nowMs, this.hybridClock, this.ageMs));
     if (!canReap || !drops) respond(canReap);
     else if (!this.#dropOne(candidate, respond)) respond(false);
+    else if (isOutage) this.early?.forgetHints?.(address);
   }
 
   /**

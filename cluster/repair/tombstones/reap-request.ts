@@ -7,7 +7,9 @@
  *   round:     1: do you hold exactly this version, and is it old enough?   2: drop it
  *              3: do you hold exactly this version, of any age?             4: drop it
  *              5: do you hold no version of this key?                 6: is the key unwatched? (since protocol 17)
- *              A node whose client watches the key also answers no in rounds 1, 3 and 5.
+ *              7, 8, 9: as 3, 4 and 5 during an outage, for keys that are not in your inventory (since protocol 17).
+ *              In rounds 8 and 9 a node may hold this version or none. Without an inventory, the response is empty.
+ *              A node whose client watches the key also answers no in rounds 1, 3, 5, 7 and 9.
  *   key:       length u32, then that many bytes
  * ```
  */
@@ -33,6 +35,11 @@ export const ROUND_HELD_YOUNG = 3;
 export const ROUND_DROP_YOUNG = 4;
 export const ROUND_ABSENT = 5;
 export const ROUND_UNWATCHED = 6;
+export const ROUND_HELD_NEW = 7;
+export const ROUND_DROP_NEW = 8;
+export const ROUND_NO_OLDER = 9;
+export const OUTAGE_ROUNDS: readonly number[] = [ROUND_HELD_NEW, ROUND_DROP_NEW, ROUND_NO_OLDER];
+export const DROP_ROUNDS: readonly number[] = [ROUND_DROP, ROUND_DROP_YOUNG, ROUND_DROP_NEW];
 export const ROUNDS: readonly number[] = [
   ROUND_HELD,
   ROUND_DROP,
@@ -40,6 +47,7 @@ export const ROUNDS: readonly number[] = [
   ROUND_DROP_YOUNG,
   ROUND_ABSENT,
   ROUND_UNWATCHED,
+  ...OUTAGE_ROUNDS,
 ];
 
 export interface ReapRequest {

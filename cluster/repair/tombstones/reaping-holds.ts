@@ -1,3 +1,4 @@
+import type { PeerSet } from '../../membership/peers.js';
 import type { Address } from '../../ring/address.js';
 
 /**
@@ -5,8 +6,23 @@ import type { Address } from '../../ring/address.js';
  * missing key was created and deleted again.
  */
 export class ReapingHolds {
+  /** Increases whenever other nodes may have ignored the holds. */
+  lapses = 0;
   /** The number of holds, by address name. */
   readonly #counts = new Map<string, number>();
+
+  /** Counts a lapse for each link that is established again while `isPossible`. */
+  lapseOnReconnect(peers: PeerSet, isPossible: () => boolean): void {
+    peers.onAdded((peer) => {
+      let wasLinked = false;
+      const linked = (): void => {
+        if (wasLinked && isPossible()) this.lapses++;
+        wasLinked = true;
+      };
+      peer.onProbation(linked);
+      peer.onReachableChange((isReachable) => isReachable && linked());
+    });
+  }
 
   has({ name }: Address): boolean {
     return this.#counts.size > 0 && this.#counts.has(name);

@@ -5,23 +5,38 @@
 
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Routes } from '../../placement/routes.js';
-import { isReachable } from '../../placement/target.js';
+import { firstReachable, isReachable } from '../../placement/target.js';
+import { canAcknowledge } from '../../quorum/write-rule.js';
+import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import type { Features } from '../../wire/versions.js';
 import type { LocalReaping } from './local-reaping.js';
+import type { Outage } from './outage.js';
+import type { OutageInventories } from './outage-inventories.js';
 import {
   type Candidate,
   encodeReapRequest,
   ROUND_ABSENT,
   ROUND_DROP,
+  ROUND_DROP_NEW,
   ROUND_DROP_YOUNG,
   ROUND_HELD,
+  ROUND_HELD_NEW,
   ROUND_HELD_YOUNG,
+  ROUND_NO_OLDER,
   ROUND_UNWATCHED,
 } from './reap-request.js';
+
+/** What reaping needs while nodes are absent. */
+export interface OutageReaping {
+  readonly outage: Outage;
+  readonly inventories: OutageInventories;
+  /** Whether this node is a cache that is filling with tombstones, and has all writes from before the outage. */
+  readonly isUrgent: () => boolean;
+}
 
 export class ReapingRounds {
   /** Set if this node can be linked to other sites. */
@@ -32,6 +47,7 @@ export class ReapingRounds {
     private readonly keyspaces: Keyspaces,
     private readonly local: LocalReaping,
     private readonly features: Features,
+    private readonly outages?: OutageReaping,
   ) {}
 
   /**
@@ -43,9 +59,35 @@ export class ReapingRounds {
     return this.keyspaces.ns.every((n) => this.routes.placement(partition, n).ownPosition === 0);
   }
 
-  /** The partitions for which this node is the first primary. */
+  /** Whether this node reaps early in the partition: it is the first reachable primary for some N. */
+  reapsEarly(partition: Partition): boolean {
+    if (this.routes.isMoving(partition, this.keyspaces.ns)) return false;
+    return this.keyspaces.ns.some((n) => this.#isFirstReachable(partition, n));
+  }
+
+  /** The partitions in which this node reaps early. */
   ownPartitions(): Partition[] {
-    return this.routes.own(this.keyspaces.ns[0] ?? 1).filter((partition) => this.isFirstPrimary(partition));
+    return this.heldPartitions().filter((partition) => this.reapsEarly(partition));
+  }
+
+  heldPartitions(): Partition[] {
+    return [...new Set(this.keyspaces.ns.flatMap((n) => this.routes.own(n)))];
+  }
+
+  /** Whether the partition is being reaped without some absent nodes. */
+  isInOutage(partition: Partition): boolean {
+    return this.outages?.inventories.has(partition) === true;
+  }
+
+  /** Whether the tombstone is known to stay until the absent nodes return. */
+  awaitsAbsent(address: Address): boolean {
+    return this.isInOutage(address.partition) && this.outages?.outage.isNew(address) === false;
+  }
+
+  #isFirstReachable(partition: Partition, n: number): boolean {
+    const { targets, n: primaryCount } = this.routes.placement(partition, n);
+    const first = firstReachable(targets, primaryCount);
+    return first !== undefined && first.peer === undefined;
   }
 
   /**
@@ -56,10 +98,10 @@ export class ReapingRounds {
    * resurrected.
    */
   async reap(partition: Partition, n: number, candidates: readonly Candidate[], isEarly = false): Promise<void> {
-    if (!this.isFirstPrimary(partition)) return;
     const { targets, n: primaryCount } = this.routes.placement(partition, n);
-    const participants = isEarly ? targets : targets.slice(0, primaryCount);
-    if (!participants.every(isReachable)) return;
+    if (isEarly && !targets.every(isReachable)) return this.#reapInOutage(partition, n, candidates);
+    if (!this.isFirstPrimary(partition)) return;
+    if (!targets.slice(0, primaryCount).every(isReachable)) return;
     const primaries = peersOf(targets.slice(0, primaryCount));
     const [hold, drop] = isEarly ? [ROUND_HELD_YOUNG, ROUND_DROP_YOUNG] : [ROUND_HELD, ROUND_DROP];
     const own = await this.local.runRound(hold, partition, candidates);
@@ -81,6 +123,31 @@ export class ReapingRounds {
     const dropped = await agreed(drop, partition, primaries, held);
     if (dropped.length > 0) await this.local.runRound(drop, partition, dropped);
   }
+
+  /** Reaps the candidates that no absent node can hold. Fallbacks hold them for those nodes, and drop them too. */
+  async #reapInOutage(partition: Partition, n: number, candidates: readonly Candidate[]): Promise<void> {
+    const { outages } = this;
+    if (outages === undefined || !this.features.has('outageReaping')) return;
+    if (!this.reapsEarly(partition) || !this.#isFirstReachable(partition, n)) return;
+    const { targets, n: primaryCount } = this.routes.placement(partition, n);
+    const absent = targets.filter((target) => !isReachable(target));
+    // If the absent nodes can acknowledge a write alone, it is in no inventory, and a tombstone might have hidden it.
+    const w = Math.min(primaryCount, ...this.keyspaces.rows().flatMap((row) => (row.n === n ? row.w : [])));
+    if (canAcknowledge(absent, { w }) && !outages.isUrgent()) return;
+    if (!outages.inventories.has(partition) || !outages.outage.isUnchanged) {
+      if (outages.outage.absentNow() !== undefined) outages.inventories.request(partition, targets);
+      return;
+    }
+    const lost = (): void => outages.inventories.discard(partition);
+    const primaries = peersOf(targets.slice(0, primaryCount).filter(isReachable));
+    const others = peersOf(targets.slice(primaryCount).filter(isReachable));
+    const own = await this.local.runRound(ROUND_HELD_NEW, partition, candidates);
+    let held: readonly Candidate[] = candidates.filter((_, at) => own[at]);
+    held = await agreed(ROUND_HELD_NEW, partition, primaries, held, lost);
+    held = await agreed(ROUND_NO_OLDER, partition, others, held, lost);
+    held = await agreed(ROUND_DROP_NEW, partition, [...primaries, ...others], held, lost);
+    if (held.length > 0) await this.local.runRound(ROUND_DROP_NEW, partition, held);
+  }
 }
 
 function peersOf(targets: readonly { readonly peer: Peer | undefined }[]): Peer[] {
@@ -93,10 +160,12 @@ async function agreed(
   partition: Partition,
   peers: readonly Peer[],
   candidates: readonly Candidate[],
+  onEmptyResponse?: () => void,
 ): Promise<readonly Candidate[]> {
   if (candidates.length === 0 || peers.length === 0) return candidates;
   const body = encodeReapRequest({ round, partition, candidates });
   const responses = await Promise.all(peers.map((peer) => queryPeer(peer, QUERY_KIND.reap, body)));
+  if (responses.some((response) => response.length === 0)) onEmptyResponse?.();
   return candidates.filter((_, at) =>
     responses.every((response) => typeof response !== 'string' && response[at] === 1),
   );

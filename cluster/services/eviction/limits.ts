@@ -11,10 +11,10 @@ export const EVICTS_ALL_FROM_SHARE = 0.97;
  * waiting for a node that is down.
  */
 export const DEAD_SHARE_MAX = 0.5;
+/** The fraction of the tombstones that may wait for an absent node by which a memory store can exceed its limit at once. */
+export const INVENTORY_SHARE = 1 - DEAD_SHARE_MAX;
 /** Above this fraction of the limit, the sweeps that free memory are not throttled. */
 export const TIGHT_SHARE = 0.8;
-/** Approximate size of a tombstone with a short key. */
-export const TOMBSTONE_BYTES = 220;
 
 /**
  * The intervals of `CLOCK_UPDATE_MS` within which an evicted key's tombstone is normally reaped. Until then, the
@@ -38,7 +38,11 @@ export const SWEEP_WAIT_MS_MAX = 5_000;
  * its garbage. Blocked writes would fail after five request timeouts.
  */
 export const FULL_WAIT_MS_MAX = 2_000;
-/** How long writes wait for a memory store that is full of garbage. It covers the pause in reaping when a node fails or returns. */
+/**
+ * How long a full memory store waits for tombstones to be reaped before it lets them exceed the limit. That covers the
+ * pause when a node fails or returns. After the second time without any space being freed, writes fail.
+ */
+export const REAPING_WAIT_MS_MAX = 10_000;
 export const CEILING_WAIT_MS_MAX = 30_000;
 /** Poll interval without a limit, and retry delay after a failed eviction. */
 export const IDLE_MS = 1_000;

@@ -7,14 +7,16 @@
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import type { Databases } from '../../replicated-config/databases/databases.js';
 import { isVolatile } from '../../storage/cache/eviction-policy.js';
+import { TOMBSTONE_BYTES } from '../../storage/cache/limits.js';
 import {
   CEILING_WAIT_MS_MAX,
   DEAD_SHARE_MAX,
   FULL_WAIT_MS_MAX,
+  INVENTORY_SHARE,
   REAPED_AFTER_TICKS,
+  REAPING_WAIT_MS_MAX,
   SWEEP_WAIT_MS_MAX,
   TIGHT_SHARE,
-  TOMBSTONE_BYTES,
 } from './limits.js';
 
 const US_PER_MS = 1000;
@@ -37,12 +39,26 @@ export class MemoryPressure {
   #hadRoomUs = 0;
   #noFlushUs = 0;
   #noneExpiredUs = 0;
+  /** The data size and the policy at the last poll, and when the node last had room, freed some or got a new policy. */
+  #bytes = 0;
+  #policy = '';
+  #progressUs = 0;
+  /** The number of overwritten large collections at the last poll, and when it last changed. */
+  #overwritten = 0;
+  #overwrittenUs = Number.NEGATIVE_INFINITY;
   /** Garbage that does not count against the limit, because it was not reclaimed in time and nothing can be evicted. */
   #overdraftBytes = 0;
+  /**
+   * How far garbage may take a memory store beyond the limit. Little at first: if a node failed, all of it would stay
+   * until that node returns.
+   */
+  #excessBytesMax = 0;
   /** The data size at which a memory store would come close to rejecting writes. */
   #ceilingBytes = Number.POSITIVE_INFINITY;
 
-  constructor(private readonly node: PressureDependencies) {}
+  constructor(private readonly node: PressureDependencies) {
+    node.replica.space.rejectsGrowth = () => this.isOutOfMemory;
+  }
 
   /** Infinite if the data may spill to a disk. */
   get limitBytes(): number {
@@ -52,23 +68,32 @@ export class MemoryPressure {
 
   /** Updates the thresholds in the replica's `Space`. Call many times per second while there is a limit. */
   poll(): void {
-    const { elements, expired, space, storeMemory } = this.node.replica;
+    const { elements, expired, space, storeMemory, written } = this.node.replica;
     const { limitBytes } = this;
     const { rows } = elements.hiddenRows();
     if (rows !== this.#remainingRows) this.#sweptUs = this.#nowUs;
     this.#remainingRows = rows;
+    if (written.overCollections !== this.#overwritten) this.#overwrittenUs = this.#nowUs;
+    this.#overwritten = written.overCollections;
     if (!this.#isFlushing) this.#noFlushUs = this.#nowUs;
     if (!expired.mayBeDue) this.#noneExpiredUs = this.#nowUs;
     this.#ceilingBytes = space.bytes + (storeMemory?.roomBytes ?? Number.POSITIVE_INFINITY);
     const garbageBytes = this.#evicts ? 0 : this.#garbageBytes;
     this.#overdraftBytes = this.isStuck ? garbageBytes : Math.min(this.#overdraftBytes, garbageBytes);
     const allowanceBytes = this.#evicts ? this.#exemptBytes : this.#overdraftBytes;
+    if (storeMemory === undefined || this.#hasLasted(this.#hadRoomUs, REAPING_WAIT_MS_MAX))
+      this.#excessBytesMax = Number.POSITIVE_INFINITY;
+    else {
+      const inventoryBytes = space.inventoryBytes * INVENTORY_SHARE;
+      this.#excessBytesMax = Math.max(allowanceBytes === 0 ? 0 : this.#excessBytesMax, inventoryBytes);
+    }
     space.tightBytes = limitBytes * TIGHT_SHARE;
-    space.fullBytes = Math.min(limitBytes + allowanceBytes, this.#ceilingBytes);
+    space.fullBytes = Math.min(limitBytes + Math.min(allowanceBytes, this.#excessBytesMax), this.#ceilingBytes);
     if (!space.isFull) this.#hadRoomUs = this.#nowUs;
-    // While writes that need memory fail, the others must not wait.
-    space.bytesMax = this.isOutOfMemory ? Number.POSITIVE_INFINITY : space.fullBytes;
-    if (this.#hasOnlyGarbage) space.bytesMax = Math.max(space.bytesMax, this.#ceilingBytes);
+    if (!space.isFull || space.bytes < this.#bytes || space.policy !== this.#policy) this.#progressUs = this.#nowUs;
+    this.#bytes = space.bytes;
+    this.#policy = space.policy;
+    space.bytesMax = this.#hasOnlyGarbage && storeMemory === undefined ? Number.POSITIVE_INFINITY : space.fullBytes;
   }
 
   tick(): void {
@@ -80,15 +105,10 @@ export class MemoryPressure {
     this.#recentTombstoneBytes[0] += TOMBSTONE_BYTES + keyBytes;
   }
 
-  /** HOT PATH. Whether writes wait for memory to be freed. */
-  get isAwaited(): boolean {
-    const { space } = this.node.replica;
-    return space.bytes >= space.bytesMax;
-  }
-
   /** Whether waiting writes are sure to be admitted or rejected with `OOM`, so that they need no timeout. */
   get boundsWait(): boolean {
-    return this.isAwaited && this.node.replica.space.bytes >= this.#ceilingBytes;
+    const { space, storeMemory } = this.node.replica;
+    return storeMemory !== undefined && space.isAwaited;
   }
 
   /**
@@ -96,13 +116,12 @@ export class MemoryPressure {
    * follow the deletion that makes room for it.
    */
   get isOutOfMemory(): boolean {
-    const { expired, space } = this.node.replica;
+    const { space, storeMemory } = this.node.replica;
     if (!space.isFull) return false;
-    const isHopeless = space.bytes >= this.#ceilingBytes && this.#hasLasted(this.#hadRoomUs, CEILING_WAIT_MS_MAX);
-    if (isHopeless) return !this.#isFlushing || this.#hasLasted(this.#noFlushUs, CEILING_WAIT_MS_MAX);
-    if (this.#evicts || this.#hasOnlyGarbage || this.#isFlushing) return false;
-    // Some value is always due on a node with many TTLs, so that counts only for as long as a sweep should take.
-    if (expired.mayBeDue && !this.#hasLasted(this.#noneExpiredUs, FULL_WAIT_MS_MAX)) return false;
+    const mayGiveUp = storeMemory !== undefined && (this.#evicts || space.bytes >= this.#ceilingBytes);
+    if (mayGiveUp && this.#hasLasted(this.#progressUs, CEILING_WAIT_MS_MAX))
+      return !this.#isFlushing || this.#hasLasted(this.#noFlushUs, CEILING_WAIT_MS_MAX);
+    if (this.#evicts || this.#hasOnlyGarbage || this.#hasUncountedGarbage) return false;
     const garbageBytes = this.#garbageBytes;
     return space.bytes - garbageBytes >= this.limitBytes && (garbageBytes === 0 || this.isStuck);
   }
@@ -130,6 +149,15 @@ export class MemoryPressure {
 
   get #isFlushing(): boolean {
     return this.node.databases.unswept().length > 0;
+  }
+
+  /** Whether the sweeps are about to find garbage whose size is not known yet. */
+  get #hasUncountedGarbage(): boolean {
+    const { expired, written } = this.node.replica;
+    if (this.#isFlushing || written.overCollections !== this.#overwritten) return true;
+    if (!this.#hasLasted(this.#overwrittenUs, FULL_WAIT_MS_MAX)) return true;
+    // Some value is always due on a node with many TTLs, so that counts only for as long as a sweep should take.
+    return expired.mayBeDue && !this.#hasLasted(this.#noneExpiredUs, FULL_WAIT_MS_MAX);
   }
 
   get #evicts(): boolean {

@@ -65,8 +65,14 @@ export class CachedTombstones {
     return true;
   }
 
-  /** Advances the scan and returns the unchanged tombstones found, or undefined at the end of a pass. */
-  scanStep(isWanted: (partition: Partition) => boolean): TombstoneVersion[] | undefined {
+  /**
+   * Advances the scan and returns the unchanged tombstones found, or undefined at the end of a pass. Those that
+   * `mustStay` are neither returned nor counted.
+   */
+  scanStep(
+    isWanted: (partition: Partition) => boolean,
+    mustStay: (address: Address) => boolean,
+  ): TombstoneVersion[] | undefined {
     const { table, usage } = this.#cache;
     if (this.#next >= table.end) {
       this.#next = 0;
@@ -86,16 +92,18 @@ export class CachedTombstones {
       entry.usage = usage.aged(entry.usage);
       if (entry.liveness !== DEAD) continue;
       if (entry.generation !== CHECKPOINTED) this.#journaled++;
-      if (!entry.hasRecord) continue;
+      if (!entry.hasRecord || !isWanted(entry.partition)) continue;
+      const { address } = entry;
+      if (mustStay(address)) continue;
       this.#found.set(entry.partition, this.foundIn(entry.partition) + 1);
       if (!entry.wasDead) {
         entry.wasDead = true;
         continue;
       }
       const { record } = entry;
-      if (record === undefined || !isWanted(entry.partition)) continue;
+      if (record === undefined) continue;
       const fingerprint = entry.fingerprint >>> 0 || versionFingerprint(record);
-      dead.push({ address: entry.address, fingerprint });
+      dead.push({ address, fingerprint });
     }
     return dead;
   }

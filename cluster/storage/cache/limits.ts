@@ -5,6 +5,8 @@ import assert from 'node:assert/strict';
  * fragmentation.
  */
 export const ENTRY_OVERHEAD_BYTES = 128;
+/** Approximate size of a tombstone with a short key. */
+export const TOMBSTONE_BYTES = 220;
 /** Entry ids must fit in 31 bits in the index. */
 export const ENTRIES_MAX = 2 ** 30;
 /** Log2 of the number of rows per block of the entry table. */

@@ -12,6 +12,9 @@ export class Space {
   tightBytes = Number.POSITIVE_INFINITY;
   fullBytes = Number.POSITIVE_INFINITY;
   bytesMax = Number.POSITIVE_INFINITY;
+  rejectsGrowth: () => boolean = () => false;
+  /** The size that the tombstones which wait for an absent node can reach. `Outage` sets it. */
+  inventoryBytes = 0;
   /** Change it through `Evictor.policy`. */
   policy: EvictionPolicy = 'noeviction';
   /** Finds keys that may be evicted. */
@@ -43,6 +46,11 @@ export class Space {
 
   get isFull(): boolean {
     return this.#size.bytes >= this.fullBytes;
+  }
+
+  /** HOT PATH. Whether writes wait for space. While those that need it fail, the others must not wait. */
+  get isAwaited(): boolean {
+    return this.#size.bytes >= this.bytesMax && !this.rejectsGrowth();
   }
 
   get isEvicting(): boolean {

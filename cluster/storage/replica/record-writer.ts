@@ -109,8 +109,8 @@ export class RecordWriter {
   readonly #expiry: ExpiryStats;
   readonly #journal: Journal;
   readonly #queue: WriteQueue;
-  /** Totals of the written records that will need cleanup. */
-  readonly written = { tombstones: 0, expiring: 0 };
+  /** Totals of the written records that will need cleanup, and of those that have replaced a large collection. */
+  readonly written = { tombstones: 0, expiring: 0, overCollections: 0 };
   /** Called synchronously when a key that was absent or deleted is written. */
   keyAdded: KeyAdded = () => undefined;
   /** Whether there is a listener for client-side caching, the only one that needs `isCleanup`. */
@@ -272,7 +272,7 @@ export class RecordWriter {
     if (isHeld && entry.liveness === EXPIRING) this.#expiry.recordRemoval(entry, replaced, object);
     const fingerprint = fingerprintOf(entry, replaced);
     const bytesBefore = entry.bytes;
-    this.#beforeReplace(entry, isHeld ? replaced : undefined);
+    this.#beforeReplace(entry, isHeld ? replaced : undefined, object);
     const record = entry.replaceRecord(length + RECORD_TRAILER_BYTES);
     this.#fill(record, replaced, object);
     this.#afterReplace(entry, record, fingerprint, bytesBefore, isFromLink, isCleanup);
@@ -419,12 +419,15 @@ export class RecordWriter {
     } else if (liveness === EXPIRING) this.written.expiring++;
   }
 
-  /** Removes the old record from the counts. `held` is that record, unless it was flushed. */
-  #beforeReplace(entry: Entry, held: Buffer | undefined): void {
+  /** Removes the old record from the counts. `held` is that record, unless it was flushed. `object` is its successor, unless that is a plain value. */
+  #beforeReplace(entry: Entry, held: Buffer | undefined, object?: Buffer): void {
     const isHeld = held !== undefined;
     if (isHeld) this.#counts.add(entry.partition, entry.db, entry.liveness, -1);
     if (isElement(entry)) this.#countElement(entry.address, entry.record, -1, 0, entry.fingerprint);
-    else if (isHeld && hasKind(held, LARGE)) this.#collections.headerChanged(entry.address);
+    else if (isHeld && hasKind(held, LARGE)) {
+      this.#collections.headerChanged(entry.address);
+      if (object === undefined || !hasKind(object, LARGE)) this.written.overCollections++;
+    }
     if (entry.liveness === DEAD && entry.hasRecord) this.#size.deadChanged(entry.partition, -entry.bytes);
     if (!isHeld || entry.liveness === DEAD) this.keyAdded(entry.address);
   }

@@ -80,7 +80,7 @@ export class WriteHealth {
    * rejection. A failing store does not count, because other replicas can take the writes.
    */
   get isBacklogged(): boolean {
-    if (this.#space.bytes >= this.#space.bytesMax) return true;
+    if (this.#space.isAwaited) return true;
     if (this.#queue.isFailing) return false;
     if (this.#journal.memoryBytes >= this.#cache.bytesMax + JOURNAL_EXCESS_BYTES_MAX) return true;
     return this.#queue.dirtyBytes >= this.#cache.bytesMax * PINNED_SHARE_MAX;

@@ -178,7 +178,8 @@ function runTransaction(
     const command = server.commands.resolve(args);
     return command === undefined ? [] : { command, args };
   });
-  const forwarded = ForwardedJob.of(call, wanted, resolved, watched);
+  const isLocal = watched.some((key) => hasLapsed(server, key));
+  const forwarded = isLocal ? undefined : ForwardedJob.of(call, wanted, resolved, watched);
   const ended = (failure: Failure | undefined): void => {
     const result = failure === undefined ? forwarded?.result : undefined;
     if (result !== undefined) {
@@ -302,6 +303,7 @@ const watch: Handler = (call) => {
   const addresses = args.slice(1).map((key) => job.keys.addressOf(db, key));
   if (!connection.isDisconnected)
     for (const address of addresses) watched.holds.push(server.node.holdTombstone(address));
+  const { holdLapses } = server.node;
   const gather = new Gather<WatchedKey>(call, args.length - 1, (keys) => {
     for (const key of keys) if (key !== undefined) watched.keys.push(key);
     return OK;
@@ -311,7 +313,7 @@ const watch: Handler = (call) => {
     const program: Program<KeySnapshot> = (keys) => snapshotKey(server, keys, address);
     runProgram(job.keys, program, (mark) => {
       if (mark instanceof CommandError) gather.arrived(index, mark.failure, undefined);
-      else gather.arrived(index, undefined, { number, address, ...mark });
+      else gather.arrived(index, undefined, { number, address, holdLapses, ...mark });
     });
   });
 };
@@ -320,6 +322,11 @@ const unwatch: Handler = ({ connection, slot }) => {
   connection.unwatch();
   respond(slot, OK);
 };
+
+/** Whether the key may have been written, deleted and reaped without a trace since the watch began. */
+function hasLapsed({ node }: Server, { holdLapses = node.holdLapses }: WatchedKey): boolean {
+  return holdLapses !== node.holdLapses;
+}
 
 /** Returns 'changed' if any watched key has changed, otherwise 'done'. */
 export function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]): Steps<Outcome> {
@@ -331,6 +338,7 @@ export function* firstChange(server: Server, keys: Keys, watched: readonly Watch
     // A key that was and still is missing is unchanged, even if `SWAPDB` or a reaped tombstone altered its state.
     const isStillMissing = (dbNow !== address.db || now === ABSENT_STATE) && !isVisible(now) && !isVisible(state);
     if (now !== state && !isStillMissing) return 'changed';
+    if (now === ABSENT_STATE && hasLapsed(server, key)) return 'changed';
     if (hasNewElements(server, keys, address.in(dbNow), object, key)) return 'changed';
     if (yield* hasRemoteChanges(keys, address.in(dbNow), key)) return 'changed';
   }

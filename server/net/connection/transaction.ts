@@ -27,6 +27,8 @@ export interface WatchedKey {
   /** See `KeySnapshot`. */
   readonly timestamp?: number;
   readonly checksum?: string;
+  /** The node's `holdLapses` when the watch began. It is not forwarded. */
+  readonly holdLapses?: number;
 }
 
 /** The keys that a client watches until its next `EXEC`. */

@@ -3,9 +3,11 @@ import { Prng } from '../../prng.js';
 import { type Configuration, recoversReplies } from '../configuration.js';
 import type { NodeFaultKind } from '../reply-checker.js';
 import type { CreateWorkload } from '../run-workloads.js';
+import { cacheOutage } from '../workloads/cache-outage.js';
 import { evictedKeys } from '../workloads/evicted-keys.js';
 import { expiryEvents } from '../workloads/expiry-events.js';
 import { failingLeaders } from '../workloads/failing-leaders.js';
+import { fullMemory } from '../workloads/full-memory.js';
 import { leasedReads, withLeases } from '../workloads/leased-reads.js';
 import { shortTtls } from '../workloads/timed-histories.js';
 
@@ -32,7 +34,9 @@ function withSpareNode(drawn: Configuration): Partial<Configuration> {
 export const SOLO_RUNS: readonly SoloRun[] = [
   { create: shortTtls, percent: 12, ...WITH_CLOCK },
   { create: expiryEvents, percent: 4, ...WITH_CLOCK },
-  { create: evictedKeys, percent: 4, faults: [] },
+  { create: evictedKeys, percent: 2, faults: [] },
+  { create: cacheOutage, percent: 1, settings: withSpareNode, faults: [] },
+  { create: fullMemory, percent: 1, settings: () => ({ backgroundRate: 50 }), faults: [] },
   { create: failingLeaders, percent: 6, settings: withSpareNode, faults: ['crash', 'crash', 'pause'] },
   { create: leasedReads, percent: 6, settings: withLeases, faults: [] },
 ];

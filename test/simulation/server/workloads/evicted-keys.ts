@@ -14,10 +14,10 @@ const EVICTION_GAP_US_MAX = 8_000;
 /** Nodes purge tombstones once they have been connected for three seconds. */
 const PURGE_US_MAX = 6_000_000;
 
-/** Makes the node that is responsible for a key choose it as a victim. */
-export function evict(stage: Stage, key: string): void {
+/** Makes a node, by default the one that is responsible for the key, choose it as a victim. */
+export function evict(stage: Stage, key: string, machine = stage.leaderOf(key)): void {
   const { cluster, scheduler, trace } = stage.cluster.small;
-  const { host, node, incarnation } = stage.leaderOf(key);
+  const { host, node, incarnation } = machine;
   const address = cluster.addressOf(key);
   scheduler.after(0, incarnation, () => {
     const record = node?.replica.peek(address);
@@ -27,7 +27,7 @@ export function evict(stage: Stage, key: string): void {
   });
 }
 
-function isPurged(stage: Stage, key: string): boolean {
+export function isPurged(stage: Stage, key: string): boolean {
   const { cluster, machines } = stage.cluster.small;
   return machines.every(({ node }) => node?.replica.peek(cluster.addressOf(key)) == null);
 }
