@@ -45,6 +45,7 @@ import type { ProgramDecoder } from './routing/serve-programs.js';
 import type { Session } from './routing/session.js';
 import type { Backfill } from './services/backfill.js';
 import type { BlockedClients } from './services/blocking/blocked-clients.js';
+import type { KeyVersions } from './services/blocking/key-versions.js';
 import type { Copies } from './services/copies.js';
 import type { Evictor } from './services/eviction/evictor.js';
 import { inspectReplicas, type ReplicaState } from './services/inspect-replicas.js';
@@ -106,6 +107,7 @@ export class ClusterNode {
   readonly walk: KeyspaceWalk;
   /** Clients blocked on keys: this node's clients, and those waiting on keys that this node leads. */
   readonly blockedClients: BlockedClients;
+  readonly keyVersions: KeyVersions;
   /** Tracks written keys for client-side caching. */
   readonly tracking: Tracking;
   readonly pubSub: ClusterPubSub;
@@ -199,6 +201,7 @@ export class ClusterNode {
     this.tokens = clients.tokens;
     this.backfill = clients.backfill;
     this.blockedClients = clients.blockedClients;
+    this.keyVersions = clients.keyVersions;
     this.tracking = clients.tracking;
     this.pubSub = clients.pubSub;
     this.walk = clients.scans.walk;

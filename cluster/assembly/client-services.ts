@@ -7,6 +7,7 @@ import { ExpiryNotifier } from '../repair/tombstones/expiry-notifier.js';
 import { ExpiryReferrals } from '../repair/tombstones/expiry-referrals.js';
 import { FieldNotifier } from '../repair/tombstones/field-notifier.js';
 import { BlockedClients } from '../services/blocking/blocked-clients.js';
+import { KeyVersions } from '../services/blocking/key-versions.js';
 import { Copies } from '../services/copies.js';
 import { ClusterPubSub } from '../services/pubsub/cluster-pubsub.js';
 import { Readiness } from '../services/readiness.js';
@@ -82,11 +83,13 @@ export function assembleExpiryEvents(base: NodeBase, { quorum }: QuorumServices,
   return { keys, referrals, fields: new FieldNotifier(quorum, verdicts) };
 }
 
-export function assembleBlocking(base: NodeBase, { quorum }: QuorumServices, { routing }: Core): BlockedClients {
+export function assembleBlocking(base: NodeBase, { quorum }: QuorumServices, { routing }: Core) {
   const { membership, peers, queries, upgrade } = base;
-  const blockedClients = new BlockedClients(quorum, peers, membership.self.id, upgrade, routing.popGate);
+  const keyVersions = new KeyVersions(quorum, base.world.clock, peers, upgrade);
+  queries.on(QUERY_KIND.keyVersions, keyVersions.answer);
+  const blockedClients = new BlockedClients(quorum, peers, membership.self.id, upgrade, routing.popGate, keyVersions);
   queries.on(QUERY_KIND.waiting, blockedClients.answer);
-  return blockedClients;
+  return { blockedClients, keyVersions };
 }
 
 export function assembleFsync({ queries, replica, sync }: NodeBase): ReplicaFsync {

@@ -53,9 +53,9 @@ export function assembleNode(startup: StartupState, sampled: SampledStore, optio
   const scans = assembleScans(base, services, core);
   const expiryEvents = assembleExpiryEvents(base, services, core);
   greetPeers(base, shared, core.routing.forwarding);
-  const blockedClients = assembleBlocking(base, services, core);
+  const blocking = assembleBlocking(base, services, core);
   const replicaFsync = assembleFsync(base);
   const tokens = new ContextTokens(() => base.clusterKeys.current.token);
-  const clients = { backfill, blockedClients, expiryEvents, pubSub, replicaFsync, scans, tokens, tracking };
+  const clients = { backfill, ...blocking, expiryEvents, pubSub, replicaFsync, scans, tokens, tracking };
   return { base, shared, services, core, repair, antiEntropy, evictor, flushSweep, sites, health, clients };
 }

@@ -57,6 +57,7 @@ export const QUERY_KIND = {
   reads: 62,
   shardChannels: 63,
   inventory: 64,
+  keyVersions: 65,
 } as const;
 
 /**

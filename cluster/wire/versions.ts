@@ -48,6 +48,8 @@ export const FEATURE_VERSIONS = {
   anchors: 17,
   /** While nodes are absent, the others reap the tombstones of keys that those cannot hold. */
   outageReaping: 17,
+  /** Replicas report the versions of many keys, and a client that blocks on many streams registers key sets. */
+  keyVersions: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

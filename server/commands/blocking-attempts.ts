@@ -28,6 +28,14 @@ const ROUNDS_MAX = 8;
 /** The connections whose last pop found elements in its first key without blocking. The next probably will too. */
 const servedFromFirst = new WeakSet<Call['connection']>();
 
+/** Narrows a command with many streams down to those that it has to read. */
+export interface Survey {
+  /** Resolves to their keys, as binary strings. `written` are the keys for which the client was woken. */
+  select(isWaiting: boolean, written?: ReadonlySet<string>): Promise<ReadonlySet<string> | CommandError>;
+  /** See `BlockedClient.versions`. */
+  readonly versions: Uint32Array | undefined;
+}
+
 export interface AttemptSpec {
   /** The data type that the keys must have. */
   readonly type: CollectionType;
@@ -35,6 +43,7 @@ export interface AttemptSpec {
   readonly group?: string | undefined;
   /** Counts a key's elements. Set if an attempt on one key is a single command, which the key's leader can run. */
   readonly size?: FunctionCall;
+  readonly survey?: Survey | undefined;
   /**
    * Creates a fresh attempt each time, because `SWAPDB` may run while the client is blocked. `only` restricts the
    * attempt to the given keys, as binary strings.
@@ -78,7 +87,8 @@ export class BlockingAttempts {
       const sources = sourcesOf(tried.attempt);
       for (const { key } of sources) promising.add(key);
       const contested = await this.#contested(sources);
-      const isExhausted = contested.size === sources.length && sources.at(-1)?.key === sourcesOf(all).at(-1)?.key;
+      const hasTriedAll = this.spec.type === 'stream' || sources.at(-1)?.key === sourcesOf(all).at(-1)?.key;
+      const isExhausted = contested.size === sources.length && hasTriedAll;
       if (isExhausted || round === ROUNDS_MAX) return { ...tried, result: undefined };
     }
   }
@@ -88,18 +98,18 @@ export class BlockingAttempts {
     return !this.isWaiting && this.call.server.node.blockedClients.isRegistered(this.id);
   }
 
-  /** Whether a plain read finds any of the keys that supply data. */
+  /** Whether a plain read finds any of the keys that supply data. A survey costs less than finding out. */
   async hasSource(): Promise<boolean> {
+    if (this.spec.survey !== undefined) return true;
     return (await this.#existing(sourcesOf(this.spec.attempt()), false)).length > 0;
   }
 
   async #read(all: Attempt, written: ReadonlySet<string> | undefined): Promise<Tried> {
-    if (written !== undefined && all.addresses.length > FEW_KEYS_MAX) {
-      const tried = await this.#try(this.spec.attempt(written));
-      // Another stream may have entries, which take precedence over an error.
-      if (!(tried.result instanceof CommandError) || tried.result.failure !== undefined) return tried;
-    }
-    return this.#try(all);
+    const { survey } = this.spec;
+    if (survey === undefined) return this.#try(all);
+    const due = await survey.select(this.isWaiting, written);
+    if (due instanceof CommandError) return { attempt: all, result: due };
+    return due.size === 0 ? { attempt: all, result: undefined } : this.#try(this.spec.attempt(due));
   }
 
   /** `promising` are the keys that are known to have had elements. */

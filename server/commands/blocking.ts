@@ -4,6 +4,7 @@ import { binaryText, hasSameBytes, partOf } from '../../cluster/bytes/short-byte
 import { isTransient } from '../../cluster/failure.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
+import type { Address } from '../../cluster/ring/address.js';
 import type { BlockedClient } from '../../cluster/services/blocking/blocked-clients.js';
 import { OVERDUE_MS_MAX, SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
 import type { Outcome } from '../../cluster/services/blocking/wait-queue.js';
@@ -57,6 +58,24 @@ export function retainCall({ server, connection, caller, job, slot, args }: Call
   if (args.length > SET_KEYS_MIN) lastArguments.set(connection, copies);
   slot.args = copies;
   return { server, connection, caller, job, args: copies, slot };
+}
+
+const lastAddresses = new WeakMap<ClientConnection, { keys: readonly Buffer[]; addresses: readonly Address[] }>();
+
+/**
+ * Returns the addresses of `keys`, which must come from `retainCall`. A repeated command with many keys reuses the same
+ * array, so its keys are hashed and encoded only once.
+ */
+export function addressesOf({ connection, job }: Call, keys: readonly Buffer[]): readonly Address[] {
+  if (keys.length < SET_KEYS_MIN) return keys.map((key) => job.addressOf(key));
+  const last = lastAddresses.get(connection);
+  const isSame =
+    last?.keys.length === keys.length &&
+    last.addresses[0].db === job.addressOf(keys[0]).db &&
+    (last.keys === keys || last.keys.every((key, at) => key === keys[at] || hasSameBytes(key, keys[at])));
+  const addresses = isSame ? last.addresses : keys.map((key) => job.addressOf(key));
+  lastAddresses.set(connection, { keys, addresses });
+  return addresses;
 }
 
 function copiesOf(args: readonly Buffer[]): Buffer[] {
@@ -126,7 +145,7 @@ class BlockingCommand {
   }
 
   async run(): Promise<void> {
-    const { type, group, timeoutMs } = this.#spec;
+    const { type, group, timeoutMs, survey } = this.#spec;
     const connection = this.#connection;
     const { blockedClients } = this.#server.node;
     const client: BlockedClient = {
@@ -134,6 +153,7 @@ class BlockingCommand {
       type,
       group,
       addresses: () => sourcesOf(this.#spec.attempt()),
+      versions: survey && (() => survey.versions),
       // A change of leaders registers the client early, so a wake-up can arrive during the first attempt.
       attempt: async (keys) => (this.#attempts.isWaiting || (await first) === 'nothing' ? this.#attempt(keys) : 'gone'),
     };

@@ -12,6 +12,7 @@ import type { CommandDone, Keys, LargeRead } from '../../cluster/executor/keys.j
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { REPLY_CHUNK_BYTES } from '../../cluster/routing/limits.js';
+import type { ObjectBytes } from '../../cluster/versioning/codec.js';
 import { KeyRequest, type NamedFunction, namedFunction } from '../datatypes/key-function.js';
 import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { RespVersion } from '../protocol/resp/reply-buffer.js';
@@ -31,6 +32,8 @@ export const SHARED_READ: LargeRead = { isContinuation: false, isShared: true };
 
 /** A key function and the arguments that follow the key. String arguments are latin1. */
 export type FunctionCall = readonly [called: NamedFunction, ...args: (Buffer | string)[]];
+
+type KeyCallAt = readonly [Address, FunctionCall, (PopTurn | undefined)?];
 
 /** Returns the key function that implements the named command. */
 export function functionOf(rows: readonly CommandRow[], name: string): NamedFunction {
@@ -67,7 +70,7 @@ export function callNow(tx: Keys, address: Address, call: FunctionCall, turn?: P
 /** Makes several calls in parallel, and returns their replies or errors in order. */
 export function callAll(
   keys: Keys,
-  calls: readonly (readonly [Address, FunctionCall, (PopTurn | undefined)?])[],
+  calls: readonly KeyCallAt[],
   resp: RespVersion,
   read: LargeRead | undefined,
 ): Steps<(Buffer | CommandError)[]> {
@@ -85,23 +88,18 @@ export function callAll(
 }
 
 /**
- * Like `callAll`, for one read-only call on many keys. Outside a transaction, the keys are read together, and only large
- * collections need a job at their leader.
+ * Like `callAll`, for read-only calls on many keys. Outside a transaction, the keys are read together. Only large
+ * collections need a job at their leader, and the keys whose object `isCurrent` rejects.
  */
 export function readAll(
   server: Server,
   keys: Keys,
-  addresses: readonly Address[],
-  call: FunctionCall,
+  calls: readonly KeyCallAt[],
   resp: RespVersion,
+  isCurrent?: (index: number, object: ObjectBytes | undefined) => boolean,
 ): Steps<(Buffer | CommandError)[]> {
-  if (keys.missing !== undefined)
-    return callAll(
-      keys,
-      addresses.map((address) => [address, call]),
-      resp,
-      SHARED_READ,
-    );
+  if (keys.missing !== undefined || calls.length === 0) return callAll(keys, calls, resp, SHARED_READ);
+  const addresses = calls.map(([address]) => address);
   return waitFor((done) => {
     const results: (Buffer | CommandError)[] = [];
     let pending = addresses.length;
@@ -111,10 +109,11 @@ export function readAll(
         if (--pending === 0) done(undefined, results);
       };
       if (readFailure !== undefined) return end(readFailure, NO_REPLY);
-      const address = addresses[index];
+      const [address, call] = calls[index];
       const request = requestOf(address, call, resp);
       const held = keyStateOf(server.node, address, object ?? null, keys.nowMs());
-      const reply = runOnObject(server, address, object, held, call[0], request);
+      const reply =
+        isCurrent?.(index, object) === false ? undefined : runOnObject(server, address, object, held, call[0], request);
       if (reply === undefined) send(keys, address, request, { isContinuation: true, isShared: true }, end);
       else end(undefined, Buffer.from(reply));
     });

@@ -1,13 +1,11 @@
 /** Blocking and non-blocking commands that pop from the first non-empty key of several. */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
 import type { CollectionType } from '../../cluster/versioning/collection.js';
-import type { ClientConnection } from '../net/connection/connection.js';
 import { checkKeys } from './arguments/key-argument.js';
 import { type MultiPop, parseMultiPop } from './arguments/pop-arguments.js';
 import { type Attempt, attemptOnce, ignoreIfWaiting, type TurnAt } from './attempt.js';
-import { attemptOrWait, retainCall, timeoutOf } from './blocking.js';
+import { addressesOf, attemptOrWait, retainCall, timeoutOf } from './blocking.js';
 import type { Call, CommandRow, Handler } from './command.js';
 import { callFunction, type FunctionCall, isEmptyReply, valuesIn } from './function-call.js';
 import { type Program, runProgram, type Steps } from './program.js';
@@ -86,21 +84,6 @@ function waitToPop(call: Call, keys: readonly Buffer[], pop: Pop, timeoutMs: num
     return popFirst(call, candidates, addressesOf(call, candidates), pop);
   };
   attemptOrWait(call, { type: pop.type, size: pop.size, timeoutMs, attempt, emptyReply: NULL_ARRAY });
-}
-
-const lastAddresses = new WeakMap<ClientConnection, { keys: readonly Buffer[]; addresses: readonly Address[] }>();
-
-/**
- * Returns the addresses of `keys`, which must come from `retainCall`. A repeated command with many keys reuses the same
- * array, so its keys are hashed and encoded only once.
- */
-function addressesOf({ connection, job }: Call, keys: readonly Buffer[]): readonly Address[] {
-  const last = lastAddresses.get(connection);
-  const isSame = last?.keys.length === keys.length && last.keys.every((key, at) => key === keys[at]);
-  if (isSame && last.addresses[0].db === job.addressOf(keys[0]).db) return last.addresses;
-  const addresses = keys.map((key) => job.addressOf(key));
-  if (keys.length >= SET_KEYS_MIN) lastAddresses.set(connection, { keys, addresses });
-  return addresses;
 }
 
 function popFirst(

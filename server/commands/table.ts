@@ -58,6 +58,7 @@ import { combinationCommands } from './sets/sinter-sunion-sdiff.js';
 import { setMoveCommands } from './sets/smove.js';
 import { setRandomCommands } from './sets/spop-srandmember.js';
 import { sortedSetCommands } from './sorted-sets/sorted-sets.js';
+import { SUMMARY, summarize } from './streams/stream-summary.js';
 import { pendingCommands } from './streams/xack-xpending.js';
 import { streamCommands } from './streams/xadd-xrange-xtrim.js';
 import { idempotencyCommands } from './streams/xcfgset-xidmprecord.js';
@@ -164,4 +165,5 @@ export const keyFunctions: ReadonlyMap<string, NamedFunction> = new Map([
     onKey === undefined ? [] : [[name, namedFunction(name, onKey)]],
   ),
   [CLAIM, namedFunction(CLAIM, claimOfGroup)],
+  [SUMMARY, namedFunction(SUMMARY, summarize)],
 ]);

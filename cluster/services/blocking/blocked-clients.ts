@@ -36,6 +36,7 @@ import {
 } from './blocking-message.js';
 import { FirstAttempts } from './first-attempts.js';
 import { FirstLinks } from './first-links.js';
+import { type KeyVersions, UNKNOWN } from './key-versions.js';
 import { type AwaitedKey, LeaderQueues } from './leader-queues.js';
 import {
   ENTER_MS_MAX,
@@ -43,11 +44,12 @@ import {
   LEAVE_DELAY_MS,
   MESSAGE_BYTES,
   RENEW_MS,
+  SET_BYTES_MAX,
   SET_KEYS_MIN,
   WAITER_TTL_MS,
   WAKE_CHECK_MS,
 } from './limits.js';
-import { KeySplitter, type KeysByLeader } from './split-keys.js';
+import { digestAt, KeySplitter, type KeysByLeader } from './split-keys.js';
 import type { Outcome, Waiter } from './wait-queue.js';
 
 const NOTHING = Buffer.alloc(0);
@@ -61,6 +63,8 @@ export interface BlockedClient {
   readonly group?: string | undefined;
   /** Returns the keys. Their addresses can change between calls because of `SWAPDB`. */
   readonly addresses: () => readonly Address[];
+  /** Set if the client may register its streams as key sets: their versions when it last found nothing in them. */
+  readonly versions?: (() => Uint32Array | undefined) | undefined;
   /** Retries the command because these keys were written, or any if undefined. Never rejects. */
   readonly attempt: (keys: ReadonlySet<string> | undefined) => Promise<Outcome>;
 }
@@ -97,6 +101,7 @@ export class BlockedClients {
     private readonly self: NodeId,
     private readonly features: Features,
     popGate: Pick<PopGate, 'queues'>,
+    versions: Pick<KeyVersions, 'local'>,
   ) {
     const { clock, timers } = node.world;
     this.#awaitedKeys = new LeaderQueues({
@@ -105,7 +110,8 @@ export class BlockedClients {
       mayHold: (address) => this.#mayHold(address),
       missesWrites: () => this.#missesWrites,
       decodeKeys: (keys) => tryDecode(() => decodeKeys(keys, node.routes.partitioner)) ?? [],
-      wake: (waiter, { key }) => this.#wake(waiter, key),
+      versionOf: (address) => (this.#missesWrites ? UNKNOWN : versions.local(address)),
+      wake: (waiter, address) => this.#wake(waiter, address?.key),
       listen: (written) => node.replica.onKeyWritten('waiting', written),
     });
     this.#firstLinks = new FirstLinks(node.world, peers);
@@ -208,12 +214,13 @@ export class BlockedClients {
   keyCounts(): { readonly all: number; readonly ofGroups: number } {
     const all = new Set<string>();
     const ofGroups = new Set<string>();
-    const countedSets = new Set<string>();
+    const countedSets = [new Set<string>(), new Set<string>()];
     for (const { sets, registeredKeys, addresses, group } of this.#waiters.values()) {
       // Queue workers often share a long list of keys, which is visited only once.
       const encoded = [...(sets?.values() ?? [])];
-      if (encoded.length > 0 && encoded.every((keys) => countedSets.has(keys))) continue;
-      for (const keys of encoded) countedSets.add(keys);
+      const counted = countedSets[Number(group !== undefined)];
+      if (encoded.length > 0 && encoded.every((keys) => counted.has(keys))) continue;
+      for (const keys of encoded) counted.add(keys);
       for (const { name } of sets === undefined ? registeredKeys : addresses()) {
         all.add(name);
         if (group !== undefined) ofGroups.add(name);
@@ -283,7 +290,7 @@ export class BlockedClients {
    * Wakes a waiter. Resolves to `gone` if its node becomes unreachable; the waiter regains its position when that node
    * registers it again.
    */
-  async #wake({ node, id }: Waiter, key: string): Promise<Outcome> {
+  async #wake({ node, id }: Waiter, key: string | undefined): Promise<Outcome> {
     if (node === this.self) return this.#attempt(id, key);
     if (!this.peers.get(node)?.reachable() && !this.node.leaders.via(node)) await this.#firstLinks.wait(node);
     const peer = this.peers.get(node);
@@ -301,11 +308,11 @@ export class BlockedClients {
   }
 
   /** An attempt may outlast the request timeout, as when it waits for another key. The client then keeps its place. */
-  async #call(peer: Peer, id: number, key: string): Promise<Outcome> {
+  async #call(peer: Peer, id: number, key: string | undefined): Promise<Outcome> {
     const { clock } = this.node.world;
     const untilUs = clock.monotonicUs() + WAITER_TTL_MS * 1000;
     for (;;) {
-      const answer = await this.#send(peer, { kind: 'call', id, key });
+      const answer = await this.#send(peer, { kind: 'call', id, ...(key !== undefined && { key }) });
       if (typeof answer !== 'string') return decodeOutcome(answer);
       if (answer !== 'timeout' || clock.monotonicUs() > untilUs) return 'gone';
     }
@@ -351,13 +358,21 @@ export class BlockedClients {
    * Refreshes the waiter's keys. If there are many, they are grouped into one set per leader and queued for sending.
    */
   #locate(waiter: LocalWaiter): void {
-    const { id, type } = waiter;
+    const { id, type, group, versions } = waiter;
     const addresses = waiter.addresses();
-    const hasMany = addresses.length >= SET_KEYS_MIN && type !== 'stream';
-    const sets = hasMany ? this.#splitter.split(addresses) : undefined;
-    waiter.sets = sets && [...sets.values()].every(({ length }) => length <= MESSAGE_BYTES) ? sets : undefined;
-    waiter.registeredKeys = waiter.sets === undefined ? addresses : [];
-    for (const [leader, keys] of waiter.sets ?? []) this.#changesFor(leader).entered.push({ id, type, keys });
+    const hasMany = addresses.length >= SET_KEYS_MIN && (type !== 'stream' || versions !== undefined);
+    const split = hasMany ? this.#splitter.split(addresses) : undefined;
+    const fits = split !== undefined && [...split.sets.values()].every(({ length }) => length <= SET_BYTES_MAX);
+    waiter.sets = fits ? split.sets : undefined;
+    waiter.registeredKeys = fits ? [] : addresses;
+    if (!fits) return;
+    for (const [leader, keys] of split.sets) {
+      const ofStreams = versions && {
+        digest: digestAt(leader, split, versions()),
+        ...(group !== undefined && { group }),
+      };
+      this.#changesFor(leader).entered.push({ id, type, keys, ...ofStreams });
+    }
   }
 
   /**

@@ -10,7 +10,8 @@
  *   call    u8 3 | id u64 | length u32, key
  *                  from the leader: wakes a waiter for this key, or for any key if omitted. Response: outcome u8
  *   sets    u8 4 | count u32 | count × id u64 | count u32 | count × (id u64 | type u8 | length u32, keys)
- *                  to the leader: waiters with many keys that leave, then those that enter
+ *                  to the leader: waiters with many keys that leave, then those that enter. For a stream (since version
+ *                  17), an optional consumer group and a digest u32 follow the keys
  *   contested  u8 5 | as enter
  *                  to the leader. Response: for each key u8, the clients ahead (`AHEAD`)
  *   keys    any number of (db u8 | length u32, key)
@@ -42,9 +43,11 @@ export interface WaiterAtKey {
 }
 
 /** A blocked client, with the subset of its keys that one node leads. */
-export interface WaiterAtSet extends Pick<WaiterAtKey, 'id' | 'type'> {
+export interface WaiterAtSet extends Pick<WaiterAtKey, 'id' | 'type' | 'group'> {
   /** The keys, encoded by `encodeKeys`. */
   readonly keys: string;
+  /** For streams: the digest of the versions in which the client has found nothing (`key-versions.ts`). */
+  readonly digest?: number;
 }
 
 export interface SetChanges {
@@ -68,15 +71,27 @@ export function encodeMessage(message: BlockingMessage): Buffer {
     writer.u32(message.left.length);
     for (const id of message.left) writer.u64(id);
     writer.u32(message.entered.length);
-    for (const { id, type, keys } of message.entered) writer.u64(id).u8(TYPES.indexOf(type)).text(keys);
+    for (const { id, type, keys, group, digest = 0 } of message.entered) {
+      writer.u64(id).u8(TYPES.indexOf(type)).text(keys);
+      if (type === 'stream') writeGroup(writer, group).u32(digest);
+    }
     return writer.finish();
   }
   writer.u32(message.entries.length);
   for (const { id, type, group, address } of message.entries) {
     writer.u64(id).u8(TYPES.indexOf(type)).u8(address.db).text(address.key);
-    if (type === 'stream') writer.optionalBytes(group === undefined ? undefined : Buffer.from(group, 'latin1'));
+    if (type === 'stream') writeGroup(writer, group);
   }
   return writer.finish();
+}
+
+function writeGroup(writer: FieldWriter, group: string | undefined): FieldWriter {
+  return writer.optionalBytes(group === undefined ? undefined : Buffer.from(group, 'latin1'));
+}
+
+function readGroup(reader: FieldReader): Pick<WaiterAtKey, 'group'> {
+  const group = reader.optionalBytes()?.toString('latin1');
+  return group === undefined ? {} : { group };
 }
 
 /** Throws `MalformedFields`. */
@@ -95,8 +110,7 @@ export function decodeMessage(body: Buffer, partitioner: Partitioner): BlockingM
     const [id, type, db] = [reader.u64(), TYPES[reader.u8()], reader.u8()];
     if (type === undefined || db >= DB_COUNT) throw new MalformedFields('invalid collection type or database number');
     const address = partitioner.addressOf(db, reader.bytes());
-    const group = type === 'stream' ? reader.optionalBytes()?.toString('latin1') : undefined;
-    entries.push({ id, type, address, ...(group !== undefined && { group }) });
+    entries.push({ id, type, address, ...(type === 'stream' && readGroup(reader)) });
   }
   return { kind, entries };
 }
@@ -108,7 +122,12 @@ function readSets(reader: FieldReader): BlockingMessage {
   for (let count = reader.u32(); count > 0; count--) {
     const [id, type] = [reader.u64(), TYPES[reader.u8()]];
     if (type === undefined) throw new MalformedFields('invalid collection type');
-    entered.push({ id, type, keys: reader.text() });
+    entered.push({
+      id,
+      type,
+      keys: reader.text(),
+      ...(type === 'stream' && { ...readGroup(reader), digest: reader.u32() }),
+    });
   }
   return { kind: 'sets', left, entered };
 }

@@ -25,8 +25,10 @@ export interface QueueDependencies {
   /** Whether keys may be written without a call of the listener. Each renewal then counts as a write. */
   readonly missesWrites: () => boolean;
   readonly decodeKeys: (keys: string) => readonly Address[];
-  /** Wakes a blocked client, which retries its command on the key. Never rejects. */
-  readonly wake: (waiter: Waiter, address: Address) => Promise<Outcome>;
+  /** See `KeyVersions.local`. */
+  readonly versionOf: (address: Address) => number;
+  /** Wakes a blocked client, which retries its command on the key, or on any if undefined. Never rejects. */
+  readonly wake: (waiter: Waiter, address: Address | undefined) => Promise<Outcome>;
   /**
    * Sets the listener that is called synchronously on every key write. Cleared with undefined while no client is
    * blocked.
@@ -61,7 +63,7 @@ export class LeaderQueues implements WaitQueues {
   #sweep: Timer | undefined;
 
   constructor(private readonly deps: QueueDependencies) {
-    this.#sets = new KeySets(this, deps.mayHold, deps.decodeKeys);
+    this.#sets = new KeySets(this, deps);
   }
 
   changeSets(node: NodeId, { left, entered }: SetChanges): void {

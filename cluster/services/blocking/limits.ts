@@ -33,8 +33,14 @@ export const FIRST_ATTEMPT_CHECK_MS = 40;
 export const MESSAGE_BYTES = 256 * 1024;
 /** A waiter with at least this many keys registers them as one set per leader. */
 export const SET_KEYS_MIN = 9;
+/** Maximum size of such a set. The keys of a larger one are registered individually. */
+export const SET_BYTES_MAX = 1024 * 1024;
 /** How long deregistering a key set may be delayed, so that it can share a message with the client's next wait. */
 export const LEAVE_DELAY_MS = 50;
+/** Without a replica's response in this time, its keys have unknown versions and are read instead. */
+export const VERSIONS_WAIT_MS = 500;
+/** A key has an unknown version while its deadline is within this time, plus the skew of the clocks. */
+export const DEADLINE_MARGIN_MS = 100;
 
 assert(ENTER_MS_MAX > 2 * HOLD_MS_MAX);
 assert(WAITER_TTL_MS > 2 * RENEW_MS);

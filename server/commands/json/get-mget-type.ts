@@ -74,9 +74,9 @@ const GET_ONE = namedFunction('json.mget', getOne);
 /** A key of another type, one without the legacy path, and an invalid path give nil. */
 const mget: Handler = (call) => {
   const request: FunctionCall = [GET_ONE, call.args[call.args.length - 1]];
-  const addresses = keysAt(call, 1, -1);
+  const calls = keysAt(call, 1, -1).map((address) => [address, request] as const);
   runDirectly(call, function* (keys) {
-    return (yield* readAll(call.server, keys, addresses, request, call.slot.out.resp)).map((reply) => {
+    return (yield* readAll(call.server, keys, calls, call.slot.out.resp)).map((reply) => {
       if (!(reply instanceof CommandError)) return encoded(reply);
       if (reply.text === NO_PATH || reply.text.startsWith('WRONGTYPE')) return undefined;
       throw reply;

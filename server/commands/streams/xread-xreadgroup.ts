@@ -3,36 +3,48 @@
 import { binaryText } from '../../../cluster/bytes/short-bytes.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import { SET_KEYS_MIN } from '../../../cluster/services/blocking/limits.js';
 import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import { namedFunction } from '../../datatypes/key-function.js';
 import type { KeyFunction } from '../../datatypes/key-type.js';
 import { STREAM, type Stream } from '../../datatypes/stream.js';
-import { INVALID_ID, parseId } from '../../datatypes/stream-id.js';
 import { checkKeys } from '../arguments/key-argument.js';
-import { type Attempt, attemptOnce, isNotNext, type TurnAt } from '../attempt.js';
-import { attemptOrWait, retainCall } from '../blocking.js';
-import type { Call, CommandRow } from '../command.js';
-import { CommandError, fail } from '../command-error.js';
-import { bulkIn, callAll, type FunctionCall, functionOf, integerIn, readOptionsFor } from '../function-call.js';
+import {
+  type Attempt,
+  type AttemptResult,
+  attemptInTransaction,
+  attemptOnce,
+  replyOf as attemptReplyOf,
+  isNotNext,
+  type TurnAt,
+} from '../attempt.js';
+import { addressesOf, attemptOrWait, retainCall } from '../blocking.js';
+import type { AttemptSpec } from '../blocking-attempts.js';
+import { type Call, type CommandRow, finish } from '../command.js';
+import { CommandError } from '../command-error.js';
+import {
+  bulkIn,
+  callAll,
+  type FunctionCall,
+  functionOf,
+  integerIn,
+  readAll,
+  readOptionsFor,
+} from '../function-call.js';
 import type { Steps } from '../program.js';
 import { NULL_ARRAY } from '../reply.js';
 import { writeFirst } from './entry-replies.js';
+import { LAST, LAST_ENTRY, StreamPositions } from './stream-positions.js';
+import { StreamSurvey } from './stream-survey.js';
 import { streamCommands } from './xadd-xrange-xtrim.js';
 import { parseXread, streamPositions, type XreadArguments } from './xread-arguments.js';
 import { CLAIM, claimOfGroup, readOfGroup } from './xreadgroup-delivery.js';
 
 /** Default `COUNT` for a client that was blocked. */
 const BLOCKED_COUNT_DEFAULT = 1_000;
-const LAST = '$';
-const LAST_ENTRY = '+';
-const NEW = '>';
 const ARRAY_REPLY = 42; // ASCII `*`
 const NO_ENTRIES = Buffer.from('*0\r\n');
 const INTEGER = 58; // ASCII `:`
-const MEANINGLESS_LAST =
-  'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.';
-const ONLY_OF_GROUPS =
-  'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.';
 
 /** The internal call `xread key id count`. Returns the entries after a 16-byte id, or the stream's last id for `$`. */
 const readAfter: KeyFunction<Stream> = {
@@ -49,40 +61,23 @@ const XREVRANGE = functionOf(streamCommands, 'xrevrange');
 const XREADGROUP = namedFunction('xreadgroup', readOfGroup);
 const XREADGROUP_CLAIM = namedFunction(CLAIM, claimOfGroup);
 
-/** The internal calls that read one stream. */
-interface StreamQuery {
-  /** Validates the key's type and the group. For `XREAD` it also returns the last id. */
-  readonly check: FunctionCall;
-  /** Undefined if the id is invalid, or is a `$` that is not yet resolved. */
-  readonly read: ((count: number, isWaiting: boolean) => FunctionCall) | undefined;
-  readonly error: string;
+/** The internal call that validates a stream's type and the group. For `XREAD` it also returns the last id. */
+function checkOf({ group }: XreadArguments): FunctionCall {
+  return group === undefined ? [XREAD, LAST, ''] : [XREADGROUP, group.name, group.consumer, '', '', '', ''];
 }
 
-function queryFor({ ids, group, isNoAck, claimMs }: XreadArguments, index: number): StreamQuery {
-  const text = ids[index].toString('latin1');
-  const id = text === NEW && group !== undefined ? NEW : parseId(ids[index]);
-  if (group === undefined && text === LAST_ENTRY) {
-    return { check: [XREAD, LAST, ''], read: () => [XREVRANGE, '+', '-', 'COUNT', '1'], error: INVALID_ID };
-  }
-  if (group === undefined) {
-    return {
-      check: [XREAD, LAST, ''],
-      read: id === undefined ? undefined : (count) => [XREAD, id, String(count)],
-      error: text === NEW ? ONLY_OF_GROUPS : INVALID_ID,
-    };
-  }
-  const { name, consumer } = group;
-  const read = (count: number, isWaiting: boolean): FunctionCall => {
-    const words = [name, consumer, id ?? '', String(count), isNoAck ? 'noack' : '', isWaiting ? 'waiting' : ''];
-    // `CLAIM` does not apply when reading the consumer's own pending entries, nor, in Redis, to any later stream.
-    const claims = claimMs !== undefined && ids.slice(0, index + 1).every((each) => each.toString('latin1') === NEW);
-    return claims ? [XREADGROUP_CLAIM, ...words, String(claimMs)] : [XREADGROUP, ...words];
-  };
-  return {
-    check: [XREADGROUP, name, consumer, '', '', '', ''],
-    read: id === undefined ? undefined : read,
-    error: text === LAST || text === LAST_ENTRY ? MEANINGLESS_LAST.replaceAll(LAST, text) : INVALID_ID,
-  };
+/** The internal call that reads the stream at `index`. */
+function readOf(
+  { group, count, isNoAck, claimMs }: XreadArguments,
+  positions: StreamPositions,
+  index: number,
+  isWaiting: boolean,
+): FunctionCall {
+  const id = positions.at(index);
+  const limit = String(count || (isWaiting ? BLOCKED_COUNT_DEFAULT : 0));
+  if (group === undefined) return id === LAST_ENTRY ? [XREVRANGE, '+', '-', 'COUNT', '1'] : [XREAD, id, limit];
+  const words = [group.name, group.consumer, id, limit, isNoAck ? 'noack' : '', isWaiting ? 'waiting' : ''];
+  return positions.claims(index) ? [XREADGROUP_CLAIM, ...words, String(claimMs)] : [XREADGROUP, ...words];
 }
 
 interface NamedStream {
@@ -95,28 +90,29 @@ interface NamedStream {
  * Streams are read independently. That is safe for groups, because entries stay pending if the reply is lost. `NOACK`
  * reads and strict keys use a transaction instead.
  */
-function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySet<string>) => Attempt {
-  const { server, job, slot } = call;
-  const { keys, ids, group, count, isNoAck } = reading;
-  const queries = keys.map((_key, index) => queryFor(reading, index));
-  const isLast = ids.map((id) => group === undefined && id.toString('latin1') === LAST);
+function readAttempt(
+  call: Call,
+  reading: XreadArguments,
+  positions: StreamPositions,
+  due?: ReadonlySet<string>,
+): Attempt {
+  const { server, slot } = call;
+  const { keys, group, isNoAck } = reading;
   const { resp } = slot.out;
   const only = readOptionsFor(slot);
-  let isChecked = queries.length === 1 && queries[0]?.read !== undefined;
+  const all = addressesOf(call, keys);
+  const addresses = due === undefined ? all : all.filter(({ key }) => due.has(key));
   /** Time until a pending entry becomes claimable, or infinity if unknown. */
   let claimableInMs = Number.POSITIVE_INFINITY;
 
   /** Checks the streams and the ids, and resolves `$`. */
-  function* check(within: Keys, all: readonly NamedStream[]): Steps<void> {
-    const calls = all.map(({ address }, index) => [address, queries[index].check] as const);
+  function* check(within: Keys): Steps<void> {
+    const calls = all.map((address) => [address, checkOf(reading)] as const);
     for (const [index, last] of (yield* callAll(within, calls, 2, only)).entries()) {
-      const query = queries[index];
       if (last instanceof CommandError) throw last;
-      const id = isLast[index] ? binaryText(bulkIn(last)) : undefined;
-      if (id !== undefined) queries[index] = { ...query, read: (limit) => [XREAD, id, String(limit)] };
-      else if (query.read === undefined) fail(query.error);
+      positions.check(index, group === undefined ? binaryText(bulkIn(last)) : '');
     }
-    isChecked = true;
+    positions.isChecked = true;
   }
 
   /**
@@ -130,9 +126,11 @@ function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySe
     isWaiting: boolean,
     turnAt?: TurnAt,
   ): Steps<(Buffer | CommandError)[]> {
-    const limit = count || (isWaiting ? BLOCKED_COUNT_DEFAULT : 0);
-    const callOf = ({ read, error }: StreamQuery): FunctionCall => read?.(limit, isWaiting) ?? fail(error);
-    const calls = some.map(({ address, index }) => [address, callOf(queries[index]), turnAt?.(address)] as const);
+    const calls = some.map(
+      ({ address, index }) => [address, readOf(reading, positions, index, isWaiting), turnAt?.(address)] as const,
+    );
+    if (due !== undefined && group === undefined && !isWaiting)
+      return yield* readAll(server, within, calls, resp, (at) => server.node.keyVersions.hasFreshReads(calls[at][0]));
     const replies: (Buffer | CommandError)[] = [];
     for (let asked = [...some.keys()]; asked.length > 0; ) {
       const found = yield* callAll(
@@ -178,21 +176,38 @@ function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySe
     return Buffer.concat([Buffer.from(resp === 2 ? `*${parts.length / 5}\r\n` : `%${parts.length / 4}\r\n`), ...parts]);
   }
 
-  return (changed) => {
-    const isAll = changed === undefined || !isChecked;
-    const streams = keys.flatMap((key, index): NamedStream[] =>
-      isAll || changed.has(key.toString('latin1')) ? [{ index, key, address: job.addressOf(key) }] : [],
-    );
-    function* run(within: Keys, isWaiting: boolean, turnAt?: TurnAt): Steps<Buffer | undefined> {
+  function* run(within: Keys, isWaiting: boolean, turnAt?: TurnAt): Steps<Buffer | undefined> {
+    const some: NamedStream[] = [];
+    all.forEach((address, index) => {
       // Streams that are read from `$` have no newer entries when they are checked.
-      const some = isChecked ? streams : streams.filter(({ index }) => !isLast[index]);
-      if (!isChecked) yield* check(within, streams);
-      return replyOf(some, yield* readStreams(within, some, isWaiting, turnAt), isWaiting);
-    }
-    const addresses = streams.map(({ address }) => address);
-    const areStrict = addresses.length > 0 && addresses.every((address) => server.node.strict.covers(address));
-    return { addresses, run, skipsTransaction: !isNoAck && !areStrict, retryAfterMs: () => claimableInMs };
-  };
+      const isRead = due?.has(address.key) ?? (positions.isChecked || !positions.isFromLast(index));
+      if (isRead) some.push({ index, key: keys[index], address });
+    });
+    if (!positions.isChecked) yield* check(within);
+    return replyOf(some, yield* readStreams(within, some, isWaiting, turnAt), isWaiting);
+  }
+
+  const areStrict = addresses.every((address) => server.node.strict.covers(address));
+  return { addresses, run, skipsTransaction: !isNoAck && !areStrict, retryAfterMs: () => claimableInMs };
+}
+
+/** A few streams are simply read, and so are those that a transaction locks. */
+function surveyFor(call: Call, reading: XreadArguments, positions: StreamPositions): StreamSurvey | undefined {
+  const { keyVersions, strict } = call.server.node;
+  if (reading.keys.length < SET_KEYS_MIN || call.job.isNested || call.job.holdsLocks || !keyVersions.isSupported)
+    return undefined;
+  const addresses = (): readonly Address[] => addressesOf(call, reading.keys);
+  if (strict.isOn && addresses().some((address) => strict.covers(address))) return undefined;
+  return new StreamSurvey(call, reading, positions, addresses);
+}
+
+async function readSurveyed(call: Call, survey: StreamSurvey, attempt: AttemptSpec['attempt']): Promise<void> {
+  const due = await survey.select(false);
+  const done = (result: AttemptResult): void =>
+    finish(call, result === undefined ? NULL_ARRAY : attemptReplyOf(result));
+  if (due instanceof CommandError) done(due);
+  else if (due.size === 0) done(undefined);
+  else attemptInTransaction(call.job.keys, attempt(due), { isWaiting: false, isWanted: () => true }, done);
 }
 
 function reading(name: 'xread' | 'xreadgroup'): CommandRow['run'] {
@@ -201,17 +216,20 @@ function reading(name: 'xread' | 'xreadgroup'): CommandRow['run'] {
     const { connection, job, args } = call;
     const options = parseXread(args, name === 'xreadgroup');
     checkKeys(call, args.length - 2 * options.keys.length);
-    const attempt = readAttempt(call, options);
+    const positions = new StreamPositions(options);
+    const attempt: AttemptSpec['attempt'] = (due) => readAttempt(call, options, positions, due);
+    const survey = surveyFor(call, options, positions);
     const { timeoutMs } = options;
     if (timeoutMs === undefined) {
-      const begin = (): void => attemptOnce(call, attempt(), NULL_ARRAY);
+      const begin = (): void =>
+        survey === undefined ? attemptOnce(call, attempt(), NULL_ARRAY) : void readSurveyed(call, survey, attempt);
       const isSingleRead = options.keys.length === 1 && options.ids[0]?.toString('latin1') !== LAST;
       // A multi-step read holds the client's later requests, so that it cannot see their writes.
       if (isSingleRead || job.holdsLocks) begin();
       else connection.requests.runExclusive(call.slot, begin);
     } else {
       const group = options.group?.name.toString('latin1');
-      attemptOrWait(call, { type: 'stream', group, timeoutMs, attempt, emptyReply: NULL_ARRAY });
+      attemptOrWait(call, { type: 'stream', group, timeoutMs, attempt, survey, emptyReply: NULL_ARRAY });
     }
   };
 }

@@ -12,9 +12,13 @@ import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
 /**
  * A read that finds nothing updates the consumer's seen time at most this often, because that is a replicated write.
  */
-const SEEN_INTERVAL_MS = 1000;
+export const SEEN_INTERVAL_MS = 1000;
 
 type Run = (stream: Stream, group: Group, call: KeyCall) => void;
+
+export function noGroupError(key: string | undefined, name: string): string {
+  return `NOGROUP No such key '${key}' or consumer group '${name}' in XREADGROUP with GROUP option`;
+}
 
 /** Wraps `run` with a lookup of the consumer group named in the arguments. */
 function onGroup(run: Run): KeyFunction<Stream> {
@@ -23,9 +27,7 @@ function onGroup(run: Run): KeyFunction<Stream> {
     run(stream, call) {
       const [, key, name, , id] = call.args.map((word) => word.toString('latin1'));
       const group = stream.group(name ?? '');
-      if (group === undefined) {
-        return `NOGROUP No such key '${key}' or consumer group '${name}' in XREADGROUP with GROUP option`;
-      }
+      if (group === undefined) return noGroupError(key, name);
       if (id === '>') return readUndelivered(run, stream, group, call);
       run(stream, group, call);
       return undefined;

@@ -21,6 +21,7 @@ const MESSAGES: readonly BlockingMessage[] = [
     ],
   },
   { kind: 'sets', left: [1, 2], entered: [{ id: 3, type: 'list', keys: '\x00k\xff' }] },
+  { kind: 'sets', left: [], entered: [{ id: 4, type: 'stream', keys: 'k', group: 'g', digest: 5 }] },
   { kind: 'leave', entries: [] },
   { kind: 'call', id: 7 },
   { kind: 'call', id: 7, key: '\x00k\xff' },

@@ -25,6 +25,7 @@ class Leader {
   readonly queues = new LeaderQueues({
     clock: { nowMs: () => 0, monotonicUs: () => this.nowUs },
     missesWrites: () => false,
+    versionOf: () => 0,
     timers: {
       every: (_ms: number, sweep: () => void) => {
         this.sweep = sweep;
@@ -115,9 +116,9 @@ test('a waiter is listed for all its keys, and expires with its key set when its
 test('keys are encoded regardless of their order, and again only when a leader changes', (t) => {
   let leader = NODE;
   const splitter = new KeySplitter((key) => (key === address ? leader : NODE));
-  const sets = splitter.split(ADDRESSES);
-  t.is(splitter.split(ADDRESSES), sets);
-  t.deepEqual(splitter.split(ADDRESSES.toReversed()), sets);
+  const sets = splitter.split(ADDRESSES).sets;
+  t.is(splitter.split(ADDRESSES).sets, sets);
+  t.deepEqual(splitter.split(ADDRESSES.toReversed()).sets, sets);
   leader = 'b' as NodeId;
-  t.is(splitter.split(ADDRESSES).get(leader), encodeKeys([address]));
+  t.is(splitter.split(ADDRESSES).sets.get(leader), encodeKeys([address]));
 });

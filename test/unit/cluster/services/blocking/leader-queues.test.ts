@@ -21,6 +21,7 @@ test('a waiter that arrives while the last one is being served is woken by the n
     decodeKeys: () => [],
     mayHold: () => hasElement,
     missesWrites: () => false,
+    versionOf: () => 0,
     wake: ({ id }) => new Promise((end) => wakeUps.push({ id, end })),
     listen(given) {
       written = given;
@@ -50,6 +51,7 @@ test('a leader that may miss writes wakes a stream reader at each renewal', asyn
     decodeKeys: () => [],
     mayHold: () => true,
     missesWrites: () => missesWrites,
+    versionOf: () => 0,
     wake: async () => {
       wakeUps++;
       return 'nothing';
