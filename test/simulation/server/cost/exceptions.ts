@@ -1,0 +1,64 @@
+/** The cases whose cost may grow faster than in Redis. They are named as by `labelOf`. */
+import type { DimensionName } from './dimensions.js';
+import type { Cost } from './meter.js';
+
+interface Exception {
+  /** Applies to all dimensions whose name begins with this. */
+  readonly dimension: DimensionName;
+  /** A label that ends with `.` stands for all that begin with it. */
+  readonly labels: string;
+  /** The count that may grow. Without it, the cases are not run. */
+  readonly only?: keyof Cost;
+  readonly reason: string;
+}
+
+const EXCEPTIONS: readonly Exception[] = [
+  {
+    dimension: 'a pipeline',
+    labels: `flushall flushdb swapdb script|flush function|load function|restore function|delete+function|load
+      function|flush+function|load acl|setuser+acl|deluser client|pause`,
+    reason: 'It takes effect on all nodes before the next command starts.',
+  },
+  {
+    dimension: 'a pipeline',
+    labels: 'set+wait set+waitaof',
+    only: 'roundTrips',
+    reason: 'Its purpose is to wait for the replicas, which takes a round trip in Redis too.',
+  },
+  {
+    dimension: 'other elements',
+    labels: 'rename',
+    reason: 'The name of a key decides which nodes store it, so its elements move.',
+  },
+  {
+    dimension: 'other elements',
+    labels: 'json.',
+    only: 'steps',
+    reason: 'A document is one row.',
+  },
+  {
+    dimension: 'other state',
+    labels: 'acl|setuser+acl|deluser function|load function|restore function|delete+function|load',
+    reason: 'All users are one row, and so are all libraries. After a change, nodes compare the versions in it.',
+  },
+  {
+    dimension: 'other state',
+    labels: 'cluster|countkeysinslot cluster|getkeysinslot cluster|slot-stats',
+    reason: 'Rows are ordered by partition. An index by slot would cost every write, and only resharding tools use it.',
+  },
+  {
+    dimension: 'arguments',
+    labels: 'pfadd client|tracking acl|setuser+acl|deluser',
+    reason: 'Redis also compares each argument with the earlier ones: sparse registers, prefixes or key patterns.',
+  },
+];
+
+/** `excess` describes a count that has grown, and begins with its name. Without it: whether all counts may grow. */
+export function isExcepted(dimension: DimensionName, label: string, excess = ''): boolean {
+  return EXCEPTIONS.some(
+    (each) =>
+      dimension.startsWith(each.dimension) &&
+      excess.startsWith(each.only ?? '') &&
+      each.labels.split(/\s+/).some((word) => (word.endsWith('.') ? label.startsWith(word) : label === word)),
+  );
+}

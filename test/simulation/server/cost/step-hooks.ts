@@ -1,0 +1,42 @@
+/**
+ * A module loader hook that adds a counter to each block, loop and callback of the compiled product, and to each copy
+ * or search of a whole array, map or set. It relies on the compiler's layout of one statement per line.
+ */
+import type { LoadHook } from 'node:module';
+
+const PRODUCT = /\/dist\/((?:server|cluster)\/.*\.js)$/;
+/** These loop over the bytes of one name or number. Their callers' lines say more. */
+const BYTE_LOOPS = /\/(?:words|short-bytes|sip-hash|key-hash|reply-buffer)\.js$/;
+/** It holds at most 1,024 elements, and searches them natively, much as Redis searches a listpack. */
+const SHORT_LIST = 'element-list.js';
+const BLOCK = /^(?!\s*switch |.*\bclass\b).*\) \{$/;
+const LOOP_WITHOUT_BLOCK = /^\s*(?:for|while) .*\)$/;
+const ARROW = /\) => (\{)?/g;
+const COPY = /(\[\.\.\.|Array\.from\(|new (?:Set|Map)\()([\w.#]+(?:\(\))?)(?=[,)\]])/g;
+const SEARCH = /(?<![\w.#$/])([a-z][\w.#]*)(?=\.(?:indexOf|lastIndexOf|includes)\()/g;
+
+export const load: LoadHook = async (url, context, nextLoad) => {
+  const loaded = await nextLoad(url, context);
+  const path = PRODUCT.exec(url)?.[1];
+  if (path === undefined || BYTE_LOOPS.test(path) || loaded.source === undefined) return loaded;
+  return { ...loaded, source: withCounters(path, Buffer.from(loaded.source as Uint8Array).toString()) };
+};
+
+function withCounters(path: string, source: string): string {
+  const countedLines: number[] = [];
+  const lines = source.split('\n').map((line, at) => {
+    const site = countedLines.length;
+    const step = `++$steps[${site}]`;
+    let counted = line
+      .replaceAll(ARROW, (_, block) => (block ? `) => { ${step};` : `) => ${step} < 0 ? 0 : `))
+      .replaceAll(COPY, (_, start, items) => `${start}$copied($steps, ${site}, ${items})`)
+      .replaceAll(SEARCH, (items) => (path.endsWith(SHORT_LIST) ? items : `$searched($steps, ${site}, ${items})`));
+    if (BLOCK.test(line)) counted += ` ${step};`;
+    else if (LOOP_WITHOUT_BLOCK.test(line)) counted += ` if (${step} < 0); else`;
+    if (counted !== line) countedLines.push(at + 1);
+    return counted;
+  });
+  const counter = new URL('step-counter.js', import.meta.url);
+  const imports = `import { countersOf as $countersOf, copied as $copied, searched as $searched } from '${counter}';`;
+  return `${imports} const $steps = $countersOf('${path}', [${countedLines}]); ${lines.join('\n')}`;
+}
