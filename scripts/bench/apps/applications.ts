@@ -58,4 +58,10 @@ export const APPLICATIONS: readonly Application[] = [
     load: async () => (await import('./programs/external-queues.js')).runCelery,
   },
   { name: 'bullmq', keyPattern: 'bull:*', load: async () => (await import('./programs/bullmq.js')).runBullMq },
+  {
+    name: 'groupmq',
+    keyPattern: 'groupmq:*',
+    backlogDivisor: 4,
+    load: async () => (await import('./programs/groupmq.js')).runGroupMq,
+  },
 ];
