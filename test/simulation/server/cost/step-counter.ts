@@ -1,5 +1,5 @@
 /**
- * Counts how often each line of the product runs, and so the entries that it visits in any structure. Copies of bytes
+ * Counts how often each loop and callback of the product runs, and so the entries that it visits in any structure. Copies of bytes
  * and the work inside Lua are not counted.
  */
 import { register } from 'node:module';

@@ -1,5 +1,5 @@
 /**
- * A module loader hook that adds a counter to each block, loop and callback of the compiled product, and to each copy
+ * A module loader hook that adds a counter to each loop and arrow function of the compiled product, and to each copy
  * or search of a whole array, map or set. It relies on the compiler's layout of one statement per line.
  */
 import type { LoadHook } from 'node:module';
@@ -9,11 +9,11 @@ const PRODUCT = /\/dist\/((?:server|cluster)\/.*\.js)$/;
 const BYTE_LOOPS = /\/(?:words|short-bytes|sip-hash|key-hash|reply-buffer)\.js$/;
 /** It holds at most 1,024 elements, and searches them natively, much as Redis searches a listpack. */
 const SHORT_LIST = 'element-list.js';
-const BLOCK = /^(?!\s*switch |.*\bclass\b).*\) \{$/;
+const LOOP = /^\s*(?:\w+: )?(?:(?:for|while) .*\)|do) \{$/;
 const LOOP_WITHOUT_BLOCK = /^\s*(?:for|while) .*\)$/;
 const ARROW = /\) => (\{)?/g;
 const COPY = /(\[\.\.\.|Array\.from\(|new (?:Set|Map)\()([\w.#]+(?:\(\))?)(?=[,)\]])/g;
-const SEARCH = /(?<![\w.#$/])([a-z][\w.#]*)(?=\.(?:indexOf|lastIndexOf|includes)\()/g;
+const SEARCH = /(?<![\w.#$/])[a-z][\w.#]*(?=\.(?:(?:indexOf|lastIndexOf|includes)\(|(?:map|flatMap|filter)\(\w+\)))/g;
 
 export const load: LoadHook = async (url, context, nextLoad) => {
   const loaded = await nextLoad(url, context);
@@ -31,7 +31,7 @@ function withCounters(path: string, source: string): string {
       .replaceAll(ARROW, (_, block) => (block ? `) => { ${step};` : `) => ${step} < 0 ? 0 : `))
       .replaceAll(COPY, (_, start, items) => `${start}$copied($steps, ${site}, ${items})`)
       .replaceAll(SEARCH, (items) => (path.endsWith(SHORT_LIST) ? items : `$searched($steps, ${site}, ${items})`));
-    if (BLOCK.test(line)) counted += ` ${step};`;
+    if (LOOP.test(line)) counted += ` ${step};`;
     else if (LOOP_WITHOUT_BLOCK.test(line)) counted += ` if (${step} < 0); else`;
     if (counted !== line) countedLines.push(at + 1);
     return counted;
