@@ -1,23 +1,43 @@
-/** HOT PATH (`note`). The last keys that a client wrote, up to a limit. */
+/** HOT PATH (`note`). The last keys that a client wrote, up to a limit, and which of them need no further `WAIT`. */
 import type { Address } from '../ring/address.js';
 import { LAST_WRITES_MAX } from './limits.js';
 
+/** The keys that a `WAIT` must check. */
+export interface UnconfirmedWrites {
+  /** Without duplicates. */
+  readonly addresses: readonly Address[];
+  /** Lets later calls skip the writes before the first whose key is not fully replicated. */
+  confirm(isFullyReplicated: (address: Address) => boolean): void;
+}
+
 export class LastWrites {
   readonly #addresses: Address[] = [];
-  #next = 0;
+  #count = 0;
+  /** How many of the first writes are known to be on all primaries, and on their disks. */
+  #replicatedCount = 0;
+  #syncedCount = 0;
 
   note(address: Address): void {
-    const at = this.#next;
-    const before = at === 0 ? LAST_WRITES_MAX - 1 : at - 1;
-    const last = this.#addresses[before];
+    const last = this.#count === 0 ? undefined : this.#addresses[(this.#count - 1) % LAST_WRITES_MAX];
     if (last !== undefined && last.key === address.key && last.db === address.db) return;
-    this.#addresses[at] = address;
-    this.#next = at + 1 < LAST_WRITES_MAX ? at + 1 : 0;
+    this.#addresses[this.#count++ % LAST_WRITES_MAX] = address;
   }
 
-  /** Returns the keys without duplicates. */
-  all(): readonly Address[] {
-    const each = new Map(this.#addresses.map((address) => [address.name, address]));
-    return [...each.values()];
+  unconfirmed(mustBeSynced: boolean): UnconfirmedWrites {
+    const first = Math.max(this.#count - LAST_WRITES_MAX, mustBeSynced ? this.#syncedCount : this.#replicatedCount);
+    const writes = Array.from(
+      { length: this.#count - first },
+      (_, at) => this.#addresses[(first + at) % LAST_WRITES_MAX],
+    );
+    return {
+      addresses: [...new Map(writes.map((address) => [address.name, address])).values()],
+      confirm: (isFullyReplicated) => {
+        // The last write is never confirmed, because `note` does not count further writes to its key.
+        const at = writes.findIndex((address, index) => index === writes.length - 1 || !isFullyReplicated(address));
+        const count = first + Math.max(at, 0);
+        this.#replicatedCount = Math.max(this.#replicatedCount, count);
+        if (mustBeSynced) this.#syncedCount = count;
+      },
+    };
   }
 }

@@ -40,7 +40,7 @@ import { ClientReads } from './client-reads.js';
 import { ClientUpdates } from './client-updates.js';
 import type { RoutingDependencies } from './dependencies.js';
 import type { ExpiryReads } from './expiry-reads.js';
-import { LastWrites } from './last-writes.js';
+import { LastWrites, type UnconfirmedWrites } from './last-writes.js';
 import { BACKLOG_MIN } from './limits.js';
 import { putRouteOf } from './put-route.js';
 import type { RequestBatcher } from './request-batcher.js';
@@ -370,7 +370,7 @@ export class Session implements Keys, JobClient {
   }
 
   /** The keys that this session has written last, or is writing: at most `LAST_WRITES_MAX`. */
-  lastWrites(): readonly Address[] {
-    return this.#lastWrites.all();
+  unconfirmedWrites(mustBeSynced: boolean): UnconfirmedWrites {
+    return this.#lastWrites.unconfirmed(mustBeSynced);
   }
 }

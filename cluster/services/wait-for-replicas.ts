@@ -55,7 +55,7 @@ export async function waitForReplicas(
 ): Promise<number | Failure> {
   const { clock, timers } = node.world;
   const startedUs = clock.monotonicUs();
-  const written = session.lastWrites();
+  const { addresses: written, confirm } = session.unconfirmedWrites(wait.makeDurable !== undefined);
   const versions = await Promise.all(written.map((one) => versionOf(node, session, one, wait.isInTransaction)));
   const watched: Watched[] = [];
   for (const [index, version] of versions.entries()) {
@@ -69,7 +69,13 @@ export async function waitForReplicas(
       watched.length === 0 ? countReachablePrimaries(node) : Math.min(...watched.map(({ holders }) => holders.size));
     const leftMs = wait.timeoutMs - (clock.monotonicUs() - startedUs) / 1000;
     const isLate = wait.timeoutMs > 0 && leftMs <= 0;
-    if (held >= wait.replicas || isLate || wait.isCancelled()) return held;
+    if (held >= wait.replicas || isLate || wait.isCancelled()) {
+      // Such a key cannot lower the count of a later wait, whichever keyspace that is about.
+      const nMax = Math.max(...node.keyspaces.rows().map(({ n }) => n));
+      const lacking = new Set(watched.flatMap(({ address, holders }) => (holders.size < nMax ? address.name : [])));
+      if (wait.isInTransaction !== true) confirm(({ name }) => !lacking.has(name));
+      return held;
+    }
     const pauseMs = wait.timeoutMs > 0 ? Math.min(WAIT_POLL_MS, Math.ceil(leftMs)) : WAIT_POLL_MS;
     await new Promise<void>((resolve) => timers.after(pauseMs, resolve));
   }

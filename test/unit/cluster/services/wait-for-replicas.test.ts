@@ -89,6 +89,7 @@ test('a replica of a large collection counts once it has the same elements as th
     value: encodeHeader({ type: 'hash', hidden: new Map(), grownFrom: new Map() }),
   };
   session.put(address, undefined, header, undefined, () => undefined);
+  for (const { puts } of peers) puts[0]?.reply();
   const dot = { actor: '0a'.repeat(8) as ActorId, counter: node.hybridClock.next() };
   const field = { dot, tombstone: false, expiryMs: 0, value: Buffer.from('v') };
   const row = encodeObject({ clock: new Map([[dot.actor, dot.counter]]), siblings: [field] });
@@ -160,9 +161,27 @@ test('LastWrites keeps only the most recently written keys, without duplicates',
     last.note(addressAt(0, 0, `k${number}`));
     last.note(addressAt(0, 0, `k${number}`));
   }
-  const keys = last.all().map(({ key }) => key);
+  const keys = last.unconfirmed(false).addresses.map(({ key }) => key);
   t.is(new Set(keys).size, LAST_WRITES_MAX);
   t.true(keys.includes(`k${LAST_WRITES_MAX}`) && keys.includes(`k${2 * LAST_WRITES_MAX - 1}`));
   last.note(addressAt(0, 1, `k${LAST_WRITES_MAX + 1}`));
-  t.is(last.all().filter(({ key }) => key === `k${LAST_WRITES_MAX + 1}`).length, 2, 'two databases');
+  t.is(
+    last.unconfirmed(false).addresses.filter(({ key }) => key === `k${LAST_WRITES_MAX + 1}`).length,
+    2,
+    'two databases',
+  );
+});
+
+test('LastWrites skips the keys that a wait has confirmed, except the last, and a sync needs its own wait', (t) => {
+  const last = new LastWrites();
+  const keysOf = (mustBeSynced: boolean): string[] => last.unconfirmed(mustBeSynced).addresses.map(({ key }) => key);
+  for (const key of 'abcd') last.note(addressAt(0, 0, key));
+  last.unconfirmed(false).confirm(({ key }) => key !== 'b');
+  t.deepEqual(keysOf(false), [...'bcd']);
+  last.unconfirmed(false).confirm(() => true);
+  for (const key of 'da') last.note(addressAt(0, 0, key));
+  t.deepEqual(keysOf(false), [...'da']);
+  t.deepEqual(keysOf(true), [...'abcd']);
+  last.unconfirmed(true).confirm(() => true);
+  t.deepEqual([keysOf(false), keysOf(true)], [['a'], ['a']]);
 });
