@@ -29,6 +29,7 @@ import { JSON_TYPE } from '../versioning/json-type.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import { refreshHeader, vacantHeader } from '../versioning/merging/header-write.js';
 import { isVacant } from '../versioning/merging/history.js';
+import { isEditedInPlace } from '../versioning/patch.js';
 import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
 import type { Batch } from './batch.js';
 import { convert } from './convert.js';
@@ -134,7 +135,10 @@ export class CommitRows {
     )
       return 'slow';
     slot.object = object;
-    this.rows.push({ address: slot.address, object, leader: slot.leader, base: (value && key.object) ?? undefined });
+    const before = key.object ?? undefined;
+    const { patchSavesBytesMin } = quorum.thresholds;
+    const base = before && (value || isEditedInPlace(before, object, patchSavesBytesMin)) ? before : undefined;
+    this.rows.push({ address: slot.address, object, leader: slot.leader, base });
     for (const row of slot.removedRows) this.rows.push({ ...row, leader: slot.leader });
     this.#hasConversion ||= slot.removedRows.length > 0;
     return undefined;

@@ -22,9 +22,22 @@ const CLOSE_SEARCHES_MAX = 4;
 const SEARCHES_MAX = 64;
 /** From this length on, a native comparison is faster than a loop. */
 const BLOCK_BYTES_MIN = 128;
+/** How far a longer clock or header may move the bytes of a value. */
+const SHIFT_BYTES_MAX = 128;
 
 export function isPatch(bytes: Buffer): boolean {
   return bytes[0] === PATCH;
+}
+
+/** A cheap test that spares `patchOf` its searches in a string that was replaced rather than edited. */
+export function isEditedInPlace(base: ObjectBytes, object: ObjectBytes, savedBytesMin: number): boolean {
+  if (base.length < savedBytesMin) return false;
+  return keepsBytesAt(base, object, base.length >> 2) || keepsBytesAt(base, object, base.length - (base.length >> 2));
+}
+
+function keepsBytesAt(base: Buffer, object: Buffer, at: number): boolean {
+  const nearby = object.subarray(Math.max(0, at - SHIFT_BYTES_MAX), at + MATCH_BYTES_MIN + SHIFT_BYTES_MAX);
+  return nearby.includes(base.subarray(at, at + MATCH_BYTES_MIN));
 }
 
 /** Neither object may have trailing bytes. Returns undefined unless the patch saves `savedBytesMin`. */
