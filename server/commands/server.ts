@@ -11,6 +11,7 @@ import { BackupTimes } from '../migration/backups/backup-times.js';
 import { Following } from '../migration/from-redis/following.js';
 import { ClusterReports } from '../monitoring/cluster/cluster-reports.js';
 import { ScatterGather } from '../monitoring/cluster/scatter-gather.js';
+import { ClientSurvey } from '../monitoring/node/client-survey.js';
 import { CommandTimings } from '../monitoring/node/command-timings.js';
 import { DiskMeter } from '../monitoring/node/disk-meter.js';
 import { EventLoopMonitor } from '../monitoring/node/event-loop-monitor.js';
@@ -96,6 +97,7 @@ export class Server {
   readonly subscribers: Subscribers;
   readonly tracking: TrackedClients;
   readonly events: KeyspaceEvents;
+  readonly clientSurvey: ClientSurvey;
   readonly memory: MemoryMeter;
   readonly disk: DiskMeter;
   readonly lostPeers: LostPeers;
@@ -147,7 +149,8 @@ export class Server {
     this.waitingWrites = new WriteBackpressure(deps, deps.node.writes, () =>
       deps.node.evictor.pressure.boundsWait ? Number.POSITIVE_INFINITY : this.config.requestTimeoutMs,
     );
-    this.memory = new MemoryMeter(deps.node, deps.clients);
+    this.clientSurvey = new ClientSurvey(deps.node, deps.clients);
+    this.memory = new MemoryMeter(deps.node, this.clientSurvey);
     this.disk = new DiskMeter(deps.host, deps.timers);
     this.lostPeers = new LostPeers(deps.node, deps.host, deps.log);
     this.saves = new Saves(deps.node, deps.clock);

@@ -123,6 +123,7 @@ export function selectClients(
   const rules = RULES[command];
   const filters: Filter[] = [];
   let remoteIds: number[] = [];
+  let candidates: Iterable<ClientConnection> = server.clients;
   let skipsMe: boolean = rules.skipsMe;
   for (let at = 2; at < args.length; ) {
     const option = keyword(args[at]);
@@ -132,8 +133,12 @@ export function selectClients(
     let filter: Filter;
     if (bare === 'ID') {
       const ids = idsFrom(args, at + 1, rules);
-      filter = ({ id }) => ids.includes(BigInt(id));
-      if (option === 'ID') remoteIds = ids.map(Number).filter((id) => server.peerClients.mayBeRemote(id));
+      const named = new Set(ids);
+      filter = ({ id }) => named.has(BigInt(id));
+      if (option === 'ID') {
+        remoteIds = ids.map(Number).filter((id) => server.peerClients.mayBeRemote(id));
+        candidates = [...named].flatMap((id) => server.clients.byId(Number(id)) ?? []).sort((a, b) => a.id - b.id);
+      }
       at += 1 + ids.length;
     } else {
       const maker = MAKERS.get(bare) ?? AGES.get(option);
@@ -144,7 +149,7 @@ export function selectClients(
     }
     filters.push(bare === option ? filter : not(filter));
   }
-  const local = [...server.clients].filter(
+  const local = [...candidates].filter(
     (client) => !(skipsMe && client === caller) && filters.every((matches) => matches(client)),
   );
   return { local, remoteIds };

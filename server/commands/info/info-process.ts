@@ -71,42 +71,23 @@ function listenerFields({ config, node }: Server): InfoField[] {
 }
 
 function clientFields(server: Server): InfoField[] {
-  let largestInput = 0;
-  let largestOutput = 0;
-  let held = 0;
-  let blocked = 0;
-  let timed = 0;
-  let subscribed = 0;
-  let watching = 0;
-  let watched = 0;
-  for (const connection of server.clients) {
-    largestInput = Math.max(largestInput, connection.requestBytes);
-    largestOutput = Math.max(largestOutput, connection.queuedBytes);
-    if (connection.isHeld) held++;
-    if (connection.block !== undefined) blocked++;
-    if (connection.block?.hasTimeout === true) timed++;
-    if (connection.subscriptions !== undefined) subscribed++;
-    const { length } = connection.watched.keys;
-    if (length > 0) watching++;
-    watched += length;
-  }
-  const blockingKeys = server.node.blockedClients.keyCounts();
+  const totals = server.clientSurvey.totals();
   return [
     ['connected_clients', server.clients.count],
     ['cluster_connections', [...server.node.peers.values()].filter((peer) => peer.reachable()).length],
     ['maxclients', server.config.maxclients],
-    ['client_recent_max_input_buffer', largestInput],
-    ['client_recent_max_output_buffer', largestOutput],
-    ['blocked_clients', blocked],
+    ['client_recent_max_input_buffer', totals.largestInputBytes],
+    ['client_recent_max_output_buffer', totals.largestOutputBytes],
+    ['blocked_clients', totals.blocked],
     ['tracking_clients', server.tracking.clientCount],
-    ['pubsub_clients', subscribed],
-    ['watching_clients', watching],
-    ['clients_in_timeout_table', timed],
-    ['total_watched_keys', watched],
-    ['total_blocking_keys', blockingKeys.all],
+    ['pubsub_clients', totals.subscribed],
+    ['watching_clients', totals.watching],
+    ['clients_in_timeout_table', totals.blockedWithTimeout],
+    ['total_watched_keys', totals.watchedKeys],
+    ['total_blocking_keys', totals.blockingKeys.all],
     // Only `XREADGROUP` stops waiting when its key is deleted.
-    ['total_blocking_keys_on_nokey', blockingKeys.ofGroups],
-    ['held_clients', held],
+    ['total_blocking_keys_on_nokey', totals.blockingKeys.ofGroups],
+    ['held_clients', totals.held],
   ];
 }
 

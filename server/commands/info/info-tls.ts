@@ -11,7 +11,6 @@ function tlsFields(server: Server): InfoField[] {
   const { security, config, clock } = server;
   const { clients, peers, links } = security.certificates;
   const nowMs = clock.nowMs();
-  const secureClients = [...server.clients].filter((client) => client.isSecure).length;
   const linkFields: InfoField[] = [
     ['tls_link_handshakes', security.links.admitted],
     ['tls_link_handshakes_failed', security.links.refused],
@@ -21,7 +20,7 @@ function tlsFields(server: Server): InfoField[] {
     ['tls_port', config.tlsPort],
     ['tls_cluster', config.tlsCluster],
     ['tls_auth_clients', config.tlsAuthClients],
-    ['tls_connected_clients', secureClients],
+    ['tls_connected_clients', server.clientSurvey.totals().secure],
     ['tls_handshakes', security.clients.admitted],
     ['tls_handshakes_failed', security.clients.refused],
     ['tls_handshakes_pending', security.clients.pending],

@@ -223,15 +223,15 @@ const stats: Handler = ({ server, slot }) => {
     out.bulkText('duration_ms');
     out.integer(Math.round(performance.now() - running.startedMs));
   }
-  const libraries = [...functionsOf(server).libraries.values()];
+  const { libraries, functions } = functionsOf(server);
   out.bulkText('engines');
   out.map(1);
   out.bulkText('LUA');
   out.map(2);
   out.bulkText('libraries_count');
-  out.integer(libraries.length);
+  out.integer(libraries.size);
   out.bulkText('functions_count');
-  out.integer(libraries.reduce((count, { functions }) => count + functions.length, 0));
+  out.integer(functions.size);
   slot.complete();
 };
 

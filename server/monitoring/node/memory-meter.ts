@@ -1,6 +1,6 @@
 import type { ClusterNode } from '../../../cluster/node.js';
-import type { ClientRegistry } from '../../net/connection/client-registry.js';
 import { codeOf } from '../../net/listen-error.js';
+import type { ClientSurvey } from './client-survey.js';
 
 /** Memory usage of this process, in bytes. */
 export interface ProcessMemory {
@@ -32,7 +32,7 @@ export class MemoryMeter {
 
   constructor(
     private readonly node: ClusterNode,
-    private readonly clients: ClientRegistry,
+    private readonly clients: ClientSurvey,
   ) {
     this.#peakAtMs = node.clock.nowMs();
   }
@@ -43,8 +43,6 @@ export class MemoryMeter {
     if (used > this.#peak) this.#peakAtMs = this.node.clock.nowMs();
     this.#peak = Math.max(this.#peak, used);
     const dataset = Math.min(used, this.node.replica.stats().bytes);
-    let clients = 0;
-    for (const connection of this.clients) clients += connection.queuedBytes + connection.requestBytes;
     return {
       used,
       peak: this.#peak,
@@ -54,7 +52,7 @@ export class MemoryMeter {
       resident,
       dataset,
       overhead: used - dataset,
-      clients,
+      clients: this.clients.totals().bufferedBytes,
     };
   }
 }
