@@ -17,7 +17,7 @@ const FIRST_PARTITION = 0 as Partition;
 export class Anchors {
   constructor(
     private readonly quorum: QuorumDependencies,
-    private readonly executor: Pick<Executor, 'soleLeader'>,
+    private readonly executor: Pick<Executor, 'soleLeader' | 'mayHost'>,
     private readonly features: Features,
   ) {}
 
@@ -30,16 +30,16 @@ export class Anchors {
   }
 
   /**
-   * Returns the anchor of a key with a hash tag, a placement pattern or a claimed prefix. It is a guess, so no program
-   * waits for its lock.
+   * Returns the key itself, unless it has a hash tag, a placement pattern or a claimed prefix. That prefix is a guess,
+   * so no program waits for its lock.
    */
-  of(address: Address): WantedKey | undefined {
+  of(address: Address): WantedKey {
     const { leaders, routes } = this.quorum;
     const key = bytesOfText(address.key);
     const length =
       routes.partitioner.placedLength(key) ||
       leaders.claimOn(placementOf(this.quorum, address), address)?.prefix.length;
-    if (length === undefined) return undefined;
+    if (length === undefined) return toRead(address);
     const anchor = {
       address: routes.partitioner.intern(address.db, key.subarray(0, length)),
       reads: true,
@@ -47,5 +47,9 @@ export class Anchors {
     };
     // A keyspace with a longer prefix may separate the two.
     return this.executor.soleLeader([anchor, toRead(address)]) === undefined ? toRead(address) : anchor;
+  }
+
+  mayHost(keys: readonly WantedKey[]): boolean {
+    return this.executor.mayHost(keys);
   }
 }

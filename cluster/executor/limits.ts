@@ -40,6 +40,8 @@ export const TRANSACTION_RUNS_MAX = 1_000;
  * writes.
  */
 export const WRONG_ASSUMPTIONS_MAX = 2;
+/** A script that seems independent of those jobs still does, until it has run this often. */
+export const SPECULATIVE_RUNS_MAX = 8;
 /** Maximum members of a sorted set that a run may request by rank after it has guessed a reply. */
 export const GUESSED_RANKS_MAX = 2_000;
 /** Maximum retries of a job after a leader failure or a concurrent row change, and the delay before each retry. */

@@ -13,7 +13,7 @@ import { Batch } from './batch.js';
 import { Commit } from './commit.js';
 import { isPending, type Job } from './job.js';
 import { byKeys } from './job-groups.js';
-import type { JobHosts } from './job-hosts.js';
+import { type JobHosts, spansLeaders } from './job-hosts.js';
 import { runEach, runRemaining } from './job-precedence.js';
 import { ProgramJob } from './jobs.js';
 import {
@@ -157,7 +157,7 @@ export class BatchRunner {
   ): Promise<readonly Job[]> {
     const { quorum } = this.deps;
     const needed = dedupeKeys(jobs.flatMap(({ keys }) => keys.filter(({ isGuess }) => isGuess !== true)));
-    if (jobs.length > 1 || needed.length < wanted.length || !this.#haveOneLeader(wanted)) {
+    if (jobs.length > 1 || needed.length < wanted.length || spansLeaders(jobs[0]) || !this.#haveOneLeader(wanted)) {
       const batch = new Batch(this.deps, kind);
       const failure = await withTimeout(quorum.world.timers, TRY_LOCK_MS_MAX, batch.lock(wanted, 'try'));
       if (failure === undefined) return this.#runLocked(batch, jobs);

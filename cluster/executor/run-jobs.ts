@@ -16,6 +16,7 @@ import type { JobHosts } from './job-hosts.js';
 import {
   BATCH_MS_MAX,
   SHARED_ORDER_LOADS_MAX,
+  SPECULATIVE_RUNS_MAX,
   TRANSACTION_RUNS_MAX,
   WAITS_GROWTH,
   WRONG_ASSUMPTIONS_MAX,
@@ -53,7 +54,8 @@ export async function runJobs(batch: Batch, jobs: readonly Job[], hosts: JobHost
     const job = at < end ? jobs[at] : undefined;
     // Only jobs that expect reruns may run on top of other jobs' speculative writes.
     const maySpeculate =
-      (job?.mayNeedMore === true || job?.address !== undefined) && wrongGuesses < WRONG_ASSUMPTIONS_MAX;
+      (job?.mayNeedMore === true || job?.address !== undefined) &&
+      (wrongGuesses < WRONG_ASSUMPTIONS_MAX || isLikelyIndependent(job, jobs, speculative));
     if (job !== undefined && (speculative.length === 0 || (maySpeculate && speculative.at(-1)?.tx.isStuck === false))) {
       const { savepoint } = batch;
       const tx = start(batch, job, (jobs.length === 1 && job.request === undefined) || job.address !== undefined);
@@ -86,6 +88,13 @@ export async function runJobs(batch: Batch, jobs: readonly Job[], hosts: JobHost
   const behindMs = batch.remote === undefined ? 0 : batch.clock.leadersBehindMs(batch.slots.values());
   if (behindMs > 0) await sleep(batch.deps.quorum.world.timers, behindMs);
   return { count: at, isLate };
+}
+
+/** Scripts that start from different keys can look for their further keys in the same round trips. */
+function isLikelyIndependent(job: Job, jobs: readonly Job[], speculative: readonly SpeculativeRun[]): boolean {
+  const name = job.keys.at(0)?.address.name;
+  if (name === undefined || job.address !== undefined || job.runs >= SPECULATIVE_RUNS_MAX) return false;
+  return speculative.every(({ at }) => jobs[at].keys.at(0)?.address.name !== name);
 }
 
 /** Returns undefined if the job ended without running. */

@@ -27,6 +27,8 @@ import { NO_REPLY, PROGRAMS, type ProgramResult, programResults } from './progra
 
 export interface ReceivedProgram {
   readonly wanted: readonly WantedKey[];
+  /** Whether its origin has chosen this node to lock its undeclared keys, whichever leaders they have. */
+  readonly isHosted?: boolean;
   readonly run: TransactionBody;
   /** Returns the encoded reply and effects of the last run, or undefined if they are too large. */
   takeReply(): Buffer | undefined;
@@ -77,6 +79,10 @@ class ReceivedJob extends Job implements ProgramResult {
     super.addTracked(to);
   }
 
+  get isHosted(): boolean {
+    return this.program?.isHosted === true;
+  }
+
   /** Such a job does not start, so that the origin can run its client's jobs in order. */
   get #followsFailure(): boolean {
     return this.client.failed.some((job) => job.at < this.at && job.#mayConflictWith(this));
@@ -107,7 +113,7 @@ class ReceivedJob extends Job implements ProgramResult {
     const { executor } = this.node;
     if (keys.length > SHARED_KEYS_MAX) return false;
     const hasLarge = (): boolean => this.keys.some(({ address }) => slots.get(address.name)?.isManyRows === true);
-    return executor.soleLeader(keys) !== undefined || (executor.mayHost(keys) && hasLarge());
+    return executor.soleLeader(keys) !== undefined || (executor.mayHost(keys) && (this.isHosted || hasLarge()));
   }
 
   /** Adds to `rows` the small strings and tombstones that were committed for the keys that this job has used. */
@@ -184,7 +190,7 @@ export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramD
       const tracked: TrackedRequest = { origin, id, confirmed, peersKnown, end, writeReply: (to) => to.raw(job.reply) };
       jobs.push(job);
       [job.request, job.mayNeedMore, job.notAfterUs] = [tracked, mayNeedMore, notAfterUs];
-      const leader = executor.soleLeader(job.keys);
+      const leader = job.isHosted ? undefined : executor.soleLeader(job.keys);
       const isHere = leader === undefined ? executor.mayHost(job.keys) : leader.peer === undefined;
       if (isHere && job.keys.some(({ address, isGuess }) => !isGuess && table.isBusy(address.name))) job.endAsBusy();
       else if (isHere && receipts.begin(tracked)) {

@@ -30,6 +30,7 @@ import type { Server } from './server.js';
 
 class ReceivedJob implements ReceivedProgram, RequestsRun {
   readonly wanted: readonly WantedKey[];
+  readonly isHosted: boolean;
   readonly resp: 2 | 3;
   caller: RemoteCaller;
   readonly #watched: readonly WatchedKey[];
@@ -54,7 +55,14 @@ class ReceivedJob implements ReceivedProgram, RequestsRun {
     this.wanted =
       anchor === undefined
         ? runToCompletion(keysOf(server, job, sent.requests, this.#watched)).wanted
-        : [{ address: job.keys.addressOf(job.db, bytesOfText(anchor.key)), reads: true, isGuess: anchor.isGuess }];
+        : [
+            {
+              address: job.keys.addressOf(job.db, bytesOfText(anchor.key)),
+              reads: true,
+              isGuess: anchor.role === 'prefix',
+            },
+          ];
+    this.isHosted = anchor?.role === 'host';
   }
 
   readonly run: TransactionBody = (within, end) => {

@@ -17,7 +17,7 @@ import { isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { outboxSender } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
 import { isPortable, isScript, JobForwarding } from './job-forwarding.js';
-import { JOB, type JobResult, RESULT } from './job-message.js';
+import { type Anchor, JOB, type JobResult, RESULT } from './job-message.js';
 import { ScriptRecord } from './script-record.js';
 
 /** Including the sources of scripts, and chosen so that a full batch of jobs fits into one frame. */
@@ -52,7 +52,7 @@ export class ForwardedJob implements ForwardableProgram {
     private readonly requests: readonly Request[],
     private readonly watched: readonly WatchedKey[],
     readonly spansLeaders: boolean,
-    private readonly anchor: WantedKey | undefined,
+    private readonly anchor: Anchor | undefined,
   ) {
     this.#context = call.job.toPortable();
     this.#resp = call.slot.resp;
@@ -65,7 +65,7 @@ export class ForwardedJob implements ForwardableProgram {
     requests: readonly Request[],
     watched: readonly WatchedKey[] = [],
     name?: string,
-    anchor?: WantedKey,
+    anchor?: Anchor,
   ): ForwardedJob | undefined {
     const { server, connection, job } = call;
     const to = job.isNested || wanted.length > KEYS_MAX ? undefined : connection.clusterSession.forwardingOf(wanted);
@@ -73,7 +73,8 @@ export class ForwardedJob implements ForwardableProgram {
     const forwarding = JobForwarding.of(server);
     if (!forwarding.isOn || server.node.evictor.isOutOfMemory || requests.length > REQUESTS_MAX) return undefined;
     if (connection.follows !== undefined || connection.isMonitor || requests.length === 0) return undefined;
-    const forwarded = new ForwardedJob(call, name ?? nameOf(requests), requests, watched, to === 'host', anchor);
+    const spansLeaders = to === 'host' || anchor?.role === 'host';
+    const forwarded = new ForwardedJob(call, name ?? nameOf(requests), requests, watched, spansLeaders, anchor);
     return forwarded.#collect() && !forwarding.backsOff(forwarded.name) ? forwarded : undefined;
   }
 
@@ -99,7 +100,7 @@ export class ForwardedJob implements ForwardableProgram {
         ...{ state, timestamp, checksum },
       })),
       requests: this.requests.map(({ args }) => args),
-      anchor: this.anchor && { key: this.anchor.address.key, isGuess: this.anchor.isGuess === true },
+      anchor: this.anchor,
     });
     return writer.finish();
   }
@@ -141,7 +142,7 @@ export class ForwardedJob implements ForwardableProgram {
       sourceBytes += source.length;
     }
     for (const { address, state } of this.watched) this.#bytes += WATCH_BYTES + address.key.length + state.length;
-    this.#bytes += this.anchor?.address.key.length ?? 0;
+    this.#bytes += this.anchor?.key.length ?? 0;
     return this.#bytes + sourceBytes <= JOB_BYTES_MAX;
   }
 }

@@ -24,7 +24,9 @@ const JOB_FORMAT = 0xffff;
 
 const WATCHED = fieldsOf({ number: U16, db: U8, key: TEXT, state: TEXT, timestamp: maybe(U64), checksum: maybe(TEXT) });
 
-const ANCHOR = fieldsOf({ key: TEXT, isGuess: FLAG });
+/** With 'host', the script's other keys may have any leader. */
+const ANCHOR = fieldsOf({ key: TEXT, role: enumOf(['key', 'prefix', 'host']) });
+export type Anchor = ValueOf<typeof ANCHOR>;
 
 const [SOURCES, LIBRARIES, WATCHES] = [listOf(BYTES, U16), listOf(TEXT, U16), listOf(WATCHED, U16)];
 const REQUESTS = listOf(listOf(BYTES), U16);
@@ -48,7 +50,7 @@ export interface PortableJob {
   readonly watched: readonly ValueOf<typeof WATCHED>[];
   readonly requests: readonly (readonly Buffer[])[];
   /** Takes the place of the keys that the requests declare. */
-  readonly anchor: ValueOf<typeof ANCHOR> | undefined;
+  readonly anchor: Anchor | undefined;
 }
 
 /** HOT PATH. Written out, like `RESULT`, because `fieldsOf` is slow for this many values. */

@@ -15,12 +15,12 @@ import type { KeyPrediction } from '../../scripting/key-predictor.js';
 import { nameOf, type ScriptRequest } from '../../scripting/script-host.js';
 import type { Call } from '../command.js';
 import { failureText } from '../errors.js';
-import { ForwardedJob } from '../forwarding/forwarded-job.js';
+import type { ForwardedJob } from '../forwarding/forwarded-job.js';
 import { JobForwarding } from '../forwarding/job-forwarding.js';
 import { RemoteCaller } from '../forwarding/run-requests.js';
 import { ScriptRecord } from '../forwarding/script-record.js';
-import { firstKeyOf } from './first-key.js';
 import { ScriptCalls, type ScriptRights } from './redis-call.js';
+import { routeOf } from './script-route.js';
 
 /** The predictor learns from this many of a script's declared keys, missing keys and arguments. */
 const LEARNED_KEYS_MAX = 256;
@@ -80,7 +80,6 @@ export class ScriptOperation extends ScriptExecution {
   /** Set if the script may run at another node. */
   readonly forwarded: ForwardedJob | undefined;
   readonly #forwarding: JobForwarding;
-  /** Identifies the script for the backoff of forwarding. */
   readonly #name: string;
   readonly #db: number;
   readonly #expected: KeyPrediction;
@@ -91,31 +90,17 @@ export class ScriptOperation extends ScriptExecution {
 
   constructor(call: Call, invocation: ScriptRequest) {
     super(call, invocation);
-    const { server, connection, job, slot } = call;
-    const { script, keys, args } = invocation;
+    const { server, connection, job } = call;
+    const { script, args } = invocation;
     const { clusterSession } = connection;
     const { db } = job;
     this.#db = db;
     this.#forwarding = JobForwarding.of(server);
-    const declared = keys.map((key): WantedKey => toRead(clusterSession.internedAddressOf(db, key)));
-    const first = firstKeyOf(call, invocation, declared.at(0)?.address);
-    const shared = first && server.node.anchors.of(first);
-    if (first !== undefined && declared.length === 0) declared.push(toRead(first));
-    const anchor = shared ?? (keys.length === 0 ? declared.at(0) : undefined);
-    const located = anchor === undefined ? declared : [anchor];
-    // A script that was unsuited while its keys had several leaders gets a new chance once they have a claim.
-    this.#name = shared === undefined ? nameOf(script) : `${nameOf(script)} anchored`;
-    const isLocal = located.length === 0 || clusterSession.locksImmediately(located[0].address);
-    const leader = isLocal ? undefined : clusterSession.soleLeader(located);
-    const { command } = slot;
-    this.forwarded =
-      isLocal || command === undefined || (leader !== undefined && leader.peer === undefined)
-        ? undefined
-        : ForwardedJob.of(call, located, [{ command, args: call.args }], [], this.#name, anchor);
-    this.#isLeader = leader !== undefined && leader.peer === undefined && !this.#forwarding.backsOff(this.#name);
-    const isAtLeader = isLocal || this.#isLeader || this.#goesToLeader;
-    const wanted = isAtLeader ? located : declared;
-    if (wanted !== declared && keys.length > 0) clusterSession.noteWrite(declared[0].address);
+    const { name: routeName, wanted, here, forwarded } = routeOf(call, invocation);
+    this.#name = routeName;
+    this.forwarded = forwarded;
+    this.#isLeader = here === 'leader';
+    const isAtLeader = here !== undefined || this.#goesToLeader;
     // Undeclared keys are predicted from the declared ones. Skip that unless a missing key would force a rerun.
     const named = isAtLeader ? [] : wanted.slice(0, LEARNED_KEYS_MAX).map(({ address }) => address.key);
     this.#expected = server.scripting.keyPredictor.predict(

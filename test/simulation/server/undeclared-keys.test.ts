@@ -80,6 +80,22 @@ class Chain {
     return { restarts, remoteLocks, frames, us };
   }
 
+  /** The frames for `CALLS` calls of each client, if all of them keep calling at the same time. */
+  async contendedFrames(form: Form, count: FrameCount): Promise<number> {
+    const [before, replies] = [count.frames, [] as number[]];
+    const keepCalling = async (client: Client): Promise<void> => {
+      for (let left = SAMPLES * CALLS; left > 0; left--)
+        replies.push(Number((await client.call(...form(this.prefix))).value));
+    };
+    await Promise.all(this.clients.map(keepCalling));
+    const calls = SAMPLES * CALLS * this.clients.length;
+    this.t.deepEqual(
+      replies.sort((a, b) => a - b),
+      Array.from({ length: calls }, () => ++this.#calls),
+    );
+    return (count.frames - before) / SAMPLES;
+  }
+
   /** The fewest frames of several samples, because some include a round of heartbeats. */
   async #lowestCost(form: Form, count: FrameCount) {
     const samples = [];
@@ -119,6 +135,34 @@ for (const [name, form] of Object.entries(FORMS).slice(0, 3)) {
         await stage.sleep(20 * SECOND_US);
       }
       t.like(await chain.cost(form, count), { restarts: 0, remoteLocks: 0 });
+    });
+  });
+}
+
+test.serial('pipelined scripts with different leaders look for their keys in the same round trips', (t) =>
+  onHealthyCluster(9, SEED, async (stage) => {
+    const client = await stage.connect();
+    const elapsedUs = async (count: number): Promise<number> => {
+      const prefixes = Array.from({ length: count }, () => `{${stage.unique('queue')}}:`);
+      await client.call('MSET', ...prefixes.flatMap((prefix) => links(prefix).flatMap((key, at) => [key, at + 1])));
+      const startUs = stage.nowUs;
+      const replies = await client.pipeline(prefixes.map(FORMS['prefix in ARGV']));
+      t.deepEqual(new Set(replies.map(({ value }) => Number(value))), new Set([1]));
+      return stage.nowUs - startUs;
+    };
+    const [few, many] = [await elapsedUs(6), await elapsedUs(60)];
+    t.true(many < 3 * few, `${many} µs for 60 scripts, ${few} µs for 6`);
+  }),
+);
+
+for (const name of ['stem in KEYS', 'prefix in ARGV']) {
+  test.serial(`contended scripts with several leaders share their locks at a host (${name})`, (t) => {
+    const count = countFrames(t);
+    return onHealthyCluster(9, SEED, async (stage) => {
+      const chain = await Chain.open(t, stage, 'queue:mail:');
+      const alone = await chain.cost(FORMS[name], count);
+      const together = await chain.contendedFrames(FORMS[name], count);
+      t.true(together < alone.frames / 2, `${together} frames, and ${alone.frames} for one call at a time`);
     });
   });
 }
