@@ -81,6 +81,7 @@ export class QuorumServices {
           keyspaces.ns.some((n) => routes.own(n).some((partition) => routes.placement(partition, n).n <= 1)),
         hintCountFor: (id) => this.hints.hintCountFor(id),
         hasShareScopes: () => upgrade.has('shareScopes'),
+        hasWordClaims: () => upgrade.has('wordClaims'),
         hasOrdering: () => upgrade.has('ordering'),
         hasClientTraffic: () => this.throttle.load().isBusy,
         hasHeavyKeys: (prefix) => hasHeavyKeys(replica, prefix),

@@ -47,7 +47,12 @@ function hasAt(key: Buffer, at: number, part: Buffer): boolean {
 
 /** Returns the longest common prefix that ends with a colon, or ''. */
 export function commonPrefix(keys: readonly string[]): string {
+  const common = commonStart(keys);
+  return common.slice(0, common.lastIndexOf(':') + 1);
+}
+
+export function commonStart(keys: readonly string[]): string {
   let [common] = keys;
   for (const key of keys) while (!key.startsWith(common)) common = common.slice(0, -1);
-  return common.slice(0, common.lastIndexOf(':') + 1);
+  return common;
 }

@@ -4,9 +4,8 @@ import type { Counters } from '../../counters.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../../placement/placement.js';
 import type { Address } from '../../ring/address.js';
-import { commonPrefix } from '../../ring/key-pattern.js';
 import type { NodeId } from '../../ring/ring.js';
-import { type LiveClaim, SEPARATOR } from './claims.js';
+import { claimablePrefix, type LiveClaim, SEPARATOR } from './claims.js';
 import type { LeaderView, ProgramKey } from './leader-view.js';
 import { CLAIM } from './limits.js';
 import { PrefixTraffic } from './prefix-traffic.js';
@@ -19,6 +18,8 @@ export interface ClaimDependencies {
   readonly placementOf: (address: Address) => Placement;
   /** Whether this replica has a collection of at least `CLAIM.heavyRows` rows under the prefix. */
   readonly hasHeavyKeys: (prefix: string) => boolean;
+  /** Whether all nodes apply a claim whose prefix does not end with a colon. */
+  readonly hasWordClaims: () => boolean;
   readonly strict: () => { covers(address: Address): boolean; overlaps(prefix: string): boolean };
 }
 
@@ -83,7 +84,7 @@ export class ClaimPolicy {
     const count = (this.#counts.get(name) ?? 0) + 1;
     this.#counts.set(name, count % CLAIM.programs);
     if (count === CLAIM.programs && this.#candidates.size < CLAIM.perNodeMax && this.#wouldHelp(declared))
-      this.#candidates.set(commonPrefix(declared.map(({ key }) => key)), declared);
+      this.#candidates.set(claimablePrefix(declared.map(({ key }) => key)), declared);
   }
 
   /** Scripts find ever new keys under their prefix, so a claim helps only if it covers all partitions. */
@@ -162,7 +163,8 @@ export class ClaimPolicy {
 
   /** Only the claimant checks the quorums, so nodes agree on the leader even while their configurations differ. */
   #isAllowed(prefix: string): boolean {
-    const { keyspaces, strict } = this.deps;
+    const { hasWordClaims, keyspaces, strict } = this.deps;
+    if (!prefix.endsWith(SEPARATOR) && !hasWordClaims()) return false;
     const rows = [keyspaces.of(prefix), ...keyspaces.rows().filter((row) => row.prefix.startsWith(prefix))];
     return prefix !== '' && rows.every(({ n, r, w }) => r + w > n) && !strict().overlaps(prefix);
   }

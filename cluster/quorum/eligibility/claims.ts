@@ -1,11 +1,26 @@
 /** HOT PATH. Index of all nodes' active claims to lead key prefixes. Finds the claim that covers a key. Pure. */
 import type { Placement } from '../../placement/placement.js';
 import type { Target } from '../../placement/target.js';
+import { commonPrefix, commonStart } from '../../ring/key-pattern.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { ShareScope } from './shares.js';
 
-/** Every claimed prefix ends with this character. */
+/** Before protocol 17, every claimed prefix ends with this character. */
 export const SEPARATOR = ':';
+const WORD_CHARACTER = /[a-z\d\x80-\xff]/i;
+
+/**
+ * Returns the common prefix of the keys up to its last colon, or else up to its last whole word: `b_api_` for
+ * `b_api_settings` and `b_api_jobs`. Returns '' if there is neither.
+ */
+export function claimablePrefix(keys: readonly string[]): string {
+  const prefix = commonPrefix(keys);
+  if (prefix !== '') return prefix;
+  let start = commonStart(keys);
+  if (keys.some((key) => WORD_CHARACTER.test(key.charAt(start.length))))
+    while (WORD_CHARACTER.test(start.slice(-1))) start = start.slice(0, -1);
+  return WORD_CHARACTER.test(start) ? start : '';
+}
 
 export interface Claim {
   /** Binary string. It applies to all databases. */
@@ -31,13 +46,16 @@ export interface LiveClaim extends Claim {
 export class ClaimIndex {
   readonly isEmpty: boolean;
   readonly #byPrefix = new Map<string, LiveClaim[]>();
-  readonly #lengths: readonly number[];
+  /** Each length of a prefix, with the characters that such prefixes end with. The longest comes first. */
+  readonly #ends: readonly { readonly length: number; readonly last: string }[];
   /** The prefix that was looked up last. Comparing with it saves hashing a new string. */
   #recent = '';
 
   constructor(claims: readonly LiveClaim[]) {
     this.isEmpty = claims.length === 0;
-    this.#lengths = [...new Set(claims.map(({ prefix }) => prefix.length))].sort((a, b) => b - a);
+    const ends = new Map<number, string>();
+    for (const { prefix } of claims) ends.set(prefix.length, (ends.get(prefix.length) ?? '') + prefix.slice(-1));
+    this.#ends = Array.from(ends, ([length, last]) => ({ length, last })).sort((a, b) => b.length - a.length);
     for (const claim of claims.toSorted((a, b) => a.number - b.number || (a.node < b.node ? -1 : 1)))
       this.#byPrefix.set(claim.prefix, [...(this.#byPrefix.get(claim.prefix) ?? []), claim]);
   }
@@ -47,8 +65,8 @@ export class ClaimIndex {
    * claim, then lowest node id.
    */
   covering(key: string, placement: Placement): LiveClaim | undefined {
-    for (const length of this.#lengths) {
-      if (length > key.length || key[length - 1] !== SEPARATOR) continue;
+    for (const { length, last } of this.#ends) {
+      if (length > key.length || !last.includes(key[length - 1])) continue;
       if (this.#recent.length !== length || !key.startsWith(this.#recent)) this.#recent = key.slice(0, length);
       const claims = this.#byPrefix.get(this.#recent);
       if (claims === undefined) continue;

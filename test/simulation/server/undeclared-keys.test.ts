@@ -122,11 +122,16 @@ for (const prefix of ['queue:{mail}:', 'group:mail:']) {
   });
 }
 
-for (const [name, form] of Object.entries(FORMS).slice(0, 3)) {
+for (const [name, form, prefix] of [
+  ...Object.entries(FORMS)
+    .slice(0, 3)
+    .map(([name, form]) => [name, form, 'queue:mail:'] as const),
+  ['no colon', FORMS['prefix in ARGV'], 'queue_mail_'] as const,
+]) {
   test.serial(`on three nodes, undeclared keys get one leader (${name})`, (t) => {
     const count = countFrames(t);
     return onHealthyCluster(3, SEED, async (stage) => {
-      const chain = await Chain.open(t, stage, 'queue:mail:');
+      const chain = await Chain.open(t, stage, prefix);
       t.true((await chain.cost(form, count, 20)).remoteLocks > 0);
       await stage.sleep(SECOND_US);
       // Longer than an unused claim lasts.

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { claimablePrefix } from '../../../../../cluster/quorum/eligibility/claims.js';
 import { readEligibilityMessage } from '../../../../../cluster/quorum/eligibility/eligibility-message.js';
 import { CLAIM } from '../../../../../cluster/quorum/eligibility/limits.js';
 import type { FakePeer } from '../../../fake-peer.js';
@@ -118,6 +119,29 @@ test('frequent programs claim their common prefix, until it is idle', async (t) 
   t.deepEqual(await claimedAfter(node, 0.75 * CLAIM.idleMs), ['q:mail:']);
   t.deepEqual(await claimedAfter(node, 0.5 * CLAIM.idleMs), []);
   t.like(node.counters, { prefix_claims: 1, prefix_releases: 1 });
+});
+
+test('a prefix without a colon is claimed only once all nodes apply such claims', async (t) => {
+  const node = await caughtUp();
+  node.hasWordClaims = false;
+  runPrograms(node, 'b_api_x');
+  t.deepEqual(await claimedAfter(node), []);
+  node.hasWordClaims = true;
+  runPrograms(node, 'b_api_x');
+  t.deepEqual(await claimedAfter(node), ['b_api_']);
+  t.is(leaderOf(node, 'b_api_y', SLOT_OF_PEER), node.self);
+  t.not(leaderOf(node, 'b_apx_y', SLOT_OF_PEER), node.self);
+});
+
+test('a claim ends with the last common colon, or else with a whole word', (t) => {
+  for (const [prefix, ...keys] of [
+    ['app:', 'app:job_1', 'app:job_2'],
+    ['b_api_', 'b_api_settings', 'b_api_seen'],
+    ['unacked', 'unacked', 'unacked_index'],
+    ['', 'settings', 'sessions'],
+    ['', '{a}x', '{b}x'],
+  ])
+    t.is(claimablePrefix(keys), prefix);
 });
 
 test('no claim for changing keys, one leader, no prefix, weak quorums, or keys that are claimed', async (t) => {

@@ -53,6 +53,7 @@ export class EligibilityNode {
   /** Whether all keys are strict. */
   isStrict = false;
   hasShareScopes = true;
+  hasWordClaims = true;
   readonly #routes: Routes;
 
   constructor(nodes = 3, members?: KnownMembers) {
@@ -84,6 +85,7 @@ export class EligibilityNode {
         lacksSpace: () => false,
         isSolePrimary: () => false,
         hasShareScopes: () => this.hasShareScopes,
+        hasWordClaims: () => this.hasWordClaims,
         hasOrdering: () => false,
         hasClientTraffic: () => false,
         hintCountFor: () => 0,
