@@ -17,11 +17,13 @@ import { hasFullOrder } from './full-order.js';
 import { knownScriptOf } from './scripting/eval-script.js';
 
 /**
- * Commands without keys that wait for no others. Most use neither data nor state that a delayed command needs. `EXEC`
- * and messages find their own place.
+ * Commands without keys that wait for no others. Most use neither data nor state that a delayed command needs. `EXEC`,
+ * messages and fences find their own place.
  */
 const UNORDERED: ReadonlySet<string> = new Set([
   ...['multi', 'exec', 'discard', 'publish', 'spublish'],
+  ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe', 'client|tracking'],
+  ...['keys', 'scan', 'clusterscan', 'randomkey', 'dbsize'],
   ...['ping', 'echo', 'time', 'select', 'client|id', 'client|getname', 'client|setname', 'client|setinfo'],
 ]);
 

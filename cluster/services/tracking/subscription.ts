@@ -3,7 +3,7 @@
 import { encode, prefixed } from '../../bytes/codecs.js';
 import type { PeerSet } from '../../membership/peers.js';
 import { isReachable } from '../../placement/target.js';
-import type { Timer } from '../../ports/timers.js';
+import { endOfTick, type Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
@@ -50,6 +50,7 @@ export class Subscription {
   /** Keys whose expiry was reported, with the monotonic time of their last invalidation. The first replaces the second. */
   #expired = [new Map<string, number>(), new Map<string, number>()];
   #listener: WriteListener | undefined;
+  #nextPoll: Promise<unknown> | undefined;
 
   constructor(
     private readonly deps: SubscriptionDependencies,
@@ -122,6 +123,15 @@ export class Subscription {
 
   pollAll(isInitial = false): Promise<unknown> {
     return Promise.all(this.#reachablePeers().map((peer) => this.poll(peer, isInitial)));
+  }
+
+  /** The calls of one tick share a poll, which carries all their prefixes. */
+  pollAllSoon(): Promise<unknown> {
+    this.#nextPoll ??= endOfTick(this.deps.world.timers).then(() => {
+      this.#nextPoll = undefined;
+      return this.#listener && this.pollAll();
+    });
+    return this.#nextPoll;
   }
 
   /** A lost response invalidates all keys. The initial poll returns only earlier writes, which do not matter. */

@@ -105,7 +105,7 @@ export class Tracking {
   /** Resolves when the listener was notified of every write that a reachable node had applied before this call. */
   async catchUp(): Promise<void> {
     const subscription = this.#subscription;
-    await subscription?.pollAll();
+    await subscription?.pollAllSoon();
     await subscription?.whenAnnounced();
   }
 

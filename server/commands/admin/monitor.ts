@@ -1,6 +1,6 @@
 import type { Call, CommandRow } from '../command.js';
 import { fail } from '../command-error.js';
-import { withBarrier } from '../pipeline-barrier.js';
+import { changingSettings } from '../pipeline-barrier.js';
 import { OK, respond } from '../reply.js';
 
 /** A second `MONITOR` on the same connection gets no reply, as in Redis. */
@@ -19,6 +19,6 @@ export const monitorCommands: readonly CommandRow[] = [
     name: 'monitor',
     complexity: 'O(1), and a line for each command of any client',
     summary: "Shows the commands of this node's clients as they begin, without passwords",
-    run: withBarrier(monitor),
+    run: changingSettings(monitor),
   },
 ];

@@ -15,7 +15,7 @@ function time({ job, slot }: Call) {
  * incomplete count.
  */
 function databaseSize({ server, connection, job, slot }: Call) {
-  connection.requests.runExclusive(slot, () => {
+  connection.requests.runAsFence(slot, 'listing', () => {
     if (isNodeScopedFor('dbsize', server, connection)) {
       respond(slot, server.node.countLedKeys(job.db));
       return;

@@ -1,10 +1,14 @@
 /** `CLIENT TRACKING` and related subcommands: invalidation messages for client-side caching. */
+import { isDeepStrictEqual } from 'node:util';
 import type { Peer } from '../../../cluster/wire/peer.js';
+import { AFTER_ALL } from '../../net/connection/command-order.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { TrackerOptions } from '../../net/connection/tracker.js';
+import { ACQUIRE } from '../../protocol/catalog/order-class.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, catching } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { areSettingsUnused } from '../pipeline-barrier.js';
 import { binary, OK, respond, setOf } from '../reply.js';
 
 const ONE_REDIRECT = 'ERR A client can only redirect to a single other client';
@@ -100,12 +104,8 @@ function tracking(call: Call) {
   });
 }
 
-function setTracking(
-  { server, connection, slot }: Call,
-  word: string,
-  options: TrackingOptions,
-  targetNode: Peer | undefined,
-) {
+function setTracking(call: Call, word: string, options: TrackingOptions, targetNode: Peer | undefined) {
+  const { server, connection, slot } = call;
   const { redirect } = options.choice;
   if (redirect !== 0 && (targetNode ?? server.clients.byId(redirect)) === undefined) fail(NO_REDIRECT_TARGET);
   if (options.error !== undefined) fail(options.error);
@@ -113,15 +113,22 @@ function setTracking(
   const error = word === 'ON' ? trackingError(connection, options) : undefined;
   if (error !== undefined) fail(error, 'latin1');
   const done = (): void => respond(slot, OK);
-  if (word === 'OFF') {
+  const end = (): void => {
     server.tracking.end(connection);
-    return done();
-  }
-  // Hold later requests until tracking is active, so that no read misses its invalidation.
-  connection.requests.runExclusive(slot, () => {
-    if (connection.isDisconnected) return slot.complete();
-    void server.tracking.begin(connection, options.choice, options.prefixes, targetNode).then(done);
-  });
+    done();
+  };
+  if (word === 'OFF') return connection.requests.runExclusive(slot, end, areSettingsUnused(call));
+  const begin = (): void => {
+    if (connection.isDisconnected) slot.complete();
+    else void server.tracking.begin(connection, options.choice, options.prefixes, targetNode).then(done);
+  };
+  // Later commands wait until tracking is active, so that no read misses its invalidation.
+  connection.requests.runAsFence(slot, 'tracking', begin, changesNothing(connection, options) ? AFTER_ALL : ACQUIRE);
+}
+
+/** A repeated `BCAST` is excluded, because it waits for the invalidations of earlier writes. */
+function changesNothing({ tracker }: ClientConnection, { choice }: TrackingOptions): boolean {
+  return !choice.isBroadcast && isDeepStrictEqual(choice, tracker?.options);
 }
 
 function caching({ connection, args, slot }: Call) {

@@ -11,7 +11,7 @@ import { integerOf, keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
 import { MODULES } from '../modules.js';
-import { withBarrier } from '../pipeline-barrier.js';
+import { changingSettings } from '../pipeline-barrier.js';
 import { OK, respond, simple } from '../reply.js';
 import type { Server } from '../server.js';
 
@@ -148,7 +148,7 @@ export const connectionCommands: readonly CommandRow[] = [
     name: 'auth',
     summary: 'Log in with a password, and optionally a user name',
     secretArguments: allFrom(1),
-    run: withBarrier(auth),
+    run: changingSettings(auth),
   },
   { name: 'ping', summary: 'Returns PONG, or the message', run: ping },
   { name: 'echo', summary: 'Returns the message', run: echo },
@@ -156,9 +156,9 @@ export const connectionCommands: readonly CommandRow[] = [
     name: 'hello',
     summary: 'Selects the protocol version and returns server information',
     secretArguments: afterAuth,
-    run: withBarrier(hello),
+    run: changingSettings(hello),
   },
   { name: 'quit', summary: 'Closes the connection after all replies are sent', run: quit },
-  { name: 'reset', summary: 'Resets the connection to the state of a new one', run: withBarrier(reset) },
+  { name: 'reset', summary: 'Resets the connection to the state of a new one', run: changingSettings(reset) },
   { name: 'select', summary: 'Selects the database of this connection, even in cluster mode', run: select },
 ];

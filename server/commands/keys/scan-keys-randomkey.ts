@@ -1,6 +1,6 @@
 /**
  * `SCAN`, `KEYS` and `RANDOMKEY`. They cover the entire cluster from any node, except for clients that query every
- * master (`scan-scope.ts`). Each runs exclusively on its connection, so it sees the client's earlier writes and none of
+ * master (`scan-scope.ts`). Each is a fence on its connection, so it sees the client's earlier writes and none of
  * its later ones.
  */
 
@@ -34,6 +34,8 @@ export const COUNT_FIRST = 100;
 const KEYS_PER_STEP = 1_000;
 /** Keys written to the `KEYS` reply per event loop tick. */
 const KEYS_PER_TICK = 5_000;
+/** Pipelined `KEYS` commands run together until a reply exceeds this size. It then waits for the earlier ones. */
+const CONCURRENT_REPLY_BYTES_MAX = 16 * 1024;
 /** Upper bound on the RESP framing per key. */
 const BULK_OVERHEAD_BYTES = 16;
 
@@ -63,7 +65,7 @@ function runScan(call: Call, args: readonly Buffer[], scope?: HashSlot | 'cluste
     writeScan(slot, undefined, []);
     return;
   }
-  connection.requests.runExclusive(slot, () => {
+  connection.requests.runAsFence(slot, 'listing', () => {
     const { walk, leadership } = server.node;
     const { filter, count, isClusterWide, findsSiblings } = options;
     const isNodeScoped = !isClusterWide && scope === undefined && isNodeScopedFor('scan', server, connection);
@@ -86,9 +88,10 @@ function writeScan(slot: ReplySlot, next: ScanPosition | undefined, keys: readon
 }
 
 const keys: Handler = ({ server, slot, connection, job, args }) => {
-  connection.requests.runExclusive(slot, () => {
+  connection.requests.runAsFence(slot, 'listing', () => {
     const led = isNodeScoped(server, connection) ? new Set(server.node.leadership.led()) : undefined;
-    void matchingKeys(server, job.db, args[1].toString('latin1'), led).then((found) => {
+    const earlier = connection.requests.order.afterEarlierFences(slot);
+    void matchingKeys(server, job.db, args[1].toString('latin1'), led, earlier).then((found) => {
       if (typeof found === 'string') refuse(server, slot, found);
       else if (!refusesWalk(server, slot, found)) void writeManyKeys(server, slot, found.keys);
     });
@@ -107,13 +110,14 @@ async function writeManyKeys({ timers }: Server, slot: ReplySlot, keys: readonly
 
 /**
  * Returns all matching keys, a cluster failure, or an error message if the reply would be too large. `partitions`
- * defaults to all.
+ * defaults to all. A large result is continued only after `earlier`.
  */
 export async function matchingKeys(
   server: Server,
   db: number,
   pattern: string,
   partitions?: ReadonlySet<Partition>,
+  earlier?: Promise<void>,
 ): Promise<{ readonly keys: readonly string[] } | Failure | string> {
   const search = { db, filter: keyFilterOf(pattern) };
   const { walk } = server.node;
@@ -131,12 +135,13 @@ export async function matchingKeys(
     const max = server.config.clientOutputBufferLimit.normal;
     if (bytes > max) return `ERR the reply would be over ${max} bytes long (client-output-buffer-limit); use SCAN`;
     position = step.next;
+    if (position !== undefined && bytes > CONCURRENT_REPLY_BYTES_MAX) await earlier;
   }
   return { keys: found };
 }
 
 const randomKey: Handler = ({ server, slot, connection, job }) => {
-  connection.requests.runExclusive(slot, () => {
+  connection.requests.runAsFence(slot, 'listing', () => {
     void server.node.walk.sampleKeys(job.db).then((found) => {
       if (refusesWalk(server, slot, found)) return;
       const key = found.length === 0 ? undefined : found[server.random.below(found.length)];

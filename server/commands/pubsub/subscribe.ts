@@ -1,7 +1,10 @@
 import type { TopicCount, TopicKind } from '../../../cluster/services/pubsub/topics.js';
+import { AFTER_ALL } from '../../net/connection/command-order.js';
 import type { ReplySlot } from '../../net/connection/reply-queue.js';
 import type { Subscriptions } from '../../net/connection/subscriptions.js';
-import { type CommandRow, type Handler, refuse } from '../command.js';
+import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
+import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
+import { hasFullOrder } from '../full-order.js';
 
 /** The subscribe or unsubscribe confirmation for one channel or pattern. */
 interface Confirmation {
@@ -31,13 +34,32 @@ function confirm(slot: ReplySlot, word: string, confirmations: readonly Confirma
   slot.complete();
 }
 
+/** The lowest class of commands that may cause a message for the client, which the change must not overtake. */
+function lowestAwaitedBy(call: Call): number {
+  const { server, connection } = call;
+  if (server.events.isOn || connection.tracker !== undefined || hasFullOrder(call)) return ACQUIRE;
+  // The messages, transactions and scripts of a subscriber are exclusive, so none is in flight.
+  return connection.subscriptions === undefined ? RELEASE : AFTER_ALL;
+}
+
+/** Later commands wait for the confirmation, so that the client receives the messages that they cause. */
+function changeInOrder(call: Call, change: () => void): void {
+  const { connection, job, slot } = call;
+  const begin = (): void => {
+    if (!job.isNested) connection.replies.holdPushes(slot);
+    change();
+  };
+  connection.requests.runAsFence(slot, 'subscription', begin, lowestAwaitedBy(call));
+}
+
 /** Replies once the subscription is active on all reachable nodes. */
 function subscribeHandler(kind: TopicKind, word: string): Handler {
-  return ({ server, connection, job, args, slot }) => {
+  return (call) => {
+    const { server, connection, job, args, slot } = call;
     if (kind === 'shard' && job.isNested) {
       return refuse(server, slot, `ERR ${word.toUpperCase()} isn't allowed for a DENY BLOCKING client`);
     }
-    connection.requests.runExclusive(slot, () => {
+    changeInOrder(call, () => {
       if (connection.isDisconnected) return slot.complete();
       const changed = new Map<string, number>();
       const confirmations = args.slice(1).map((name) => {
@@ -53,8 +75,9 @@ function subscribeHandler(kind: TopicKind, word: string): Handler {
 
 /** Without arguments, removes all subscriptions of this kind. Replies once no reachable node counts them. */
 function unsubscribeHandler(kind: TopicKind, word: string): Handler {
-  return ({ server, connection, args, slot }) => {
-    connection.requests.runExclusive(slot, () => {
+  return (call) => {
+    const { server, connection, args, slot } = call;
+    changeInOrder(call, () => {
       const { subscriptions } = connection;
       const all = [...(subscriptions?.names(kind) ?? [])].map((name) => Buffer.from(name, 'latin1'));
       const topics: TopicCount[] = [];

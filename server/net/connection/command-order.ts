@@ -2,7 +2,8 @@
  * HOT PATH. The scheduler of one connection: decides when each of its commands starts.
  *
  * - A command is *delayed* until the earlier ones of lower classes have replied (`order-class.ts`), and so have earlier
- *   scripts that may use any key. Later commands pass it unless they share a key with it.
+ *   fences. Later commands pass it unless they share a key with it.
+ * - All later commands wait for a *fence*, except fences of the same kind, which run together.
  * - A *barrier* waits for all earlier commands, and holds back the connection's later requests.
  *
  * Once started, commands on one key are ordered by the cluster session.
@@ -14,6 +15,9 @@ import { Sequence } from './sequence.js';
 
 /** A command waits for the classes below its rank. */
 export const AFTER_ALL = RELEASE + 1;
+
+/** A `script` is one that may use any key. A `listing` lists or counts the keys of a database. */
+export type FenceKind = 'script' | 'listing' | 'subscription' | 'tracking';
 
 /** The requests that a barrier holds back. */
 export interface HeldRequests {
@@ -30,6 +34,8 @@ interface Barrier {
   readonly begin: () => void;
   /** Whether later requests may run once it has begun, without waiting for its reply. */
   readonly isLiftedEarly: boolean;
+  /** Whether it begins without waiting for earlier commands. */
+  readonly overtakes?: boolean;
   hasBegun: boolean;
 }
 
@@ -38,9 +44,10 @@ export class CommandOrder {
   mode: 'locks' | 'full' | undefined;
   readonly #classes = [new Sequence(), new Sequence(), new Sequence()];
   readonly #delayed = new DelayedCommands(this.#classes);
-  /** The running scripts that may use any key, and the number of each. They keep their order among themselves. */
-  readonly #scripts = new Sequence();
-  #scriptNumbers: Map<OrderedReply, number> | undefined;
+  /** The running fences, the number of each, and their common kind. */
+  readonly #fences = new Sequence();
+  #fenceNumbers: Map<OrderedReply, number> | undefined;
+  #fenceKind: FenceKind | undefined;
   #barrier: Barrier | undefined;
   #isBeginning = false;
   #isHolding = false;
@@ -56,7 +63,7 @@ export class CommandOrder {
   }
 
   get scriptCount(): number {
-    return this.#scriptNumbers?.size ?? 0;
+    return this.#fenceKind === 'script' ? (this.#fenceNumbers?.size ?? 0) : 0;
   }
 
   get holdsRequests(): boolean {
@@ -70,7 +77,12 @@ export class CommandOrder {
   /** Whether a new command must go through `delay` or `hold`. */
   mayWait(rank: number, isScript = false): boolean {
     for (let at = 0; at < rank; at++) if (!this.#classes[at].isEmpty) return true;
-    return !this.#delayed.isEmpty || !(isScript || this.#scripts.isEmpty);
+    return !this.#delayed.isEmpty || !(this.#fences.isEmpty || (isScript && this.#fenceKind === 'script'));
+  }
+
+  /** Whether all commands of class `lowest` and above have replied. */
+  hasReplied(lowest: number): boolean {
+    return this.#classes.every((sequence, at) => at < lowest || sequence.isEmpty);
   }
 
   /** Makes later commands of higher classes wait for the reply. Call it after `delay`. */
@@ -89,9 +101,8 @@ export class CommandOrder {
     group?: Joinable,
     obstacle?: Obstacle,
   ): void {
-    const scripts = this.#scripts;
-    const obstacles = obstacle === undefined ? [] : [obstacle];
-    if (!scripts.isEmpty) obstacles.push((passed) => scripts.before(scripts.next, passed));
+    const obstacles = this.#fenceObstacles();
+    if (obstacle !== undefined) obstacles.push(obstacle);
     this.#delayed.add(rank, keys, start, group, obstacles);
   }
 
@@ -107,28 +118,37 @@ export class CommandOrder {
 
   /** Starts a message once all earlier commands on keys and earlier messages have replied. It delays only messages. */
   afterAll(reply: OrderedReply, start: () => void): void {
-    this.#delayed.addPassable(AFTER_ALL, start);
+    this.#delayed.addPassable(AFTER_ALL, start, this.#fenceObstacles());
     this.enter(reply, RELEASE);
     this.startReady();
   }
 
-  /** Calls `begin` once all earlier commands have replied, and holds later requests until `reply` is complete. */
-  runAlone(reply: OrderedReply, begin: () => void): void {
-    this.#raise({ reply, begin, isLiftedEarly: false, hasBegun: false });
+  /**
+   * Calls `begin` once all earlier commands have replied, or now if it `overtakes` them. Holds later requests until
+   * `reply` is complete.
+   */
+  runAlone(reply: OrderedReply, begin: () => void, overtakes = false): void {
+    this.#raise({ reply, begin, isLiftedEarly: false, overtakes, hasBegun: false });
   }
 
   /**
-   * Starts a script that may use any key, and makes all later commands but scripts wait for it. `followsOnlyScripts`
-   * says that no other earlier command awaits its reply.
+   * Starts a fence. `isClear` says that it need not wait for any earlier command that is not a fence. Otherwise it waits
+   * for all.
    */
-  runScript(reply: OrderedReply, followsOnlyScripts: boolean, start: () => void): void {
+  runFence(reply: OrderedReply, kind: FenceKind, isClear: boolean, start: () => void): void {
     const begin = (): void => {
-      this.#scriptNumbers ??= new Map();
-      this.#scriptNumbers.set(reply, this.#scripts.begin());
+      this.#fenceKind = kind;
+      this.#fenceNumbers ??= new Map();
+      this.#fenceNumbers.set(reply, this.#fences.begin());
       start();
     };
-    if (followsOnlyScripts) begin();
+    if (isClear && (this.#fences.isEmpty || kind === this.#fenceKind)) begin();
     else this.#raise({ reply, begin, isLiftedEarly: true, hasBegun: false });
+  }
+
+  /** Resolves once the fences that run together with `reply`, and precede it, have replied. */
+  afterEarlierFences(reply: OrderedReply): Promise<void> {
+    return new Promise((resolve) => this.#fences.before(this.#fenceNumbers?.get(reply) ?? 0, resolve));
   }
 
   /** Starts what has waited for this reply. */
@@ -152,14 +172,19 @@ export class CommandOrder {
     this.#delayed.startReady();
   }
 
+  #fenceObstacles(): Obstacle[] {
+    const fences = this.#fences;
+    return fences.isEmpty ? [] : [(passed) => fences.before(fences.next, passed)];
+  }
+
   #leave(reply: OrderedReply): void {
     const { sequence, number } = reply;
     reply.sequence = undefined;
     sequence?.end(number);
-    const script = this.#scripts.isEmpty ? undefined : this.#scriptNumbers?.get(reply);
-    if (script === undefined) return;
-    this.#scriptNumbers?.delete(reply);
-    this.#scripts.end(script);
+    const fence = this.#fences.isEmpty ? undefined : this.#fenceNumbers?.get(reply);
+    if (fence === undefined) return;
+    this.#fenceNumbers?.delete(reply);
+    this.#fences.end(fence);
   }
 
   #raise(barrier: Barrier): void {
@@ -170,7 +195,8 @@ export class CommandOrder {
 
   #beginBarrier(): void {
     const barrier = this.#barrier;
-    if (barrier === undefined || barrier.hasBegun || !this.requests.isFirst(barrier.reply)) return;
+    if (barrier === undefined || barrier.hasBegun || !(barrier.overtakes || this.requests.isFirst(barrier.reply)))
+      return;
     barrier.hasBegun = true;
     // `begin` may complete at once, and later requests must not run before it returns.
     this.#isBeginning = true;

@@ -66,12 +66,11 @@ export class DelayedCommands {
   ): void {
     const number = this.#waiting.begin();
     const command = new Delayed(keys, number, start, group);
-    const passed = this.#awaitClasses(command, rank);
+    const passed = this.#await(command, rank, obstacles);
     const obstacle = (): typeof passed => {
       command.awaited++;
       return passed;
     };
-    for (const each of obstacles) each(obstacle());
     const lastOnAll = this.#lastOnAllKeys;
     lastOnAll?.followers.push(obstacle());
     if (keys === undefined) {
@@ -90,9 +89,9 @@ export class DelayedCommands {
     passed();
   }
 
-  /** Adds a command that waits only for the classes below `rank`, and that all later commands may pass. */
-  addPassable(rank: number, start: () => void): void {
-    this.#awaitClasses(new Delayed([], undefined, start, undefined), rank)();
+  /** Adds a command that waits only for the classes below `rank` and `obstacles`. All later commands may pass it. */
+  addPassable(rank: number, start: () => void, obstacles: readonly Obstacle[]): void {
+    this.#await(new Delayed([], undefined, start, undefined), rank, obstacles)();
   }
 
   startReady(): void {
@@ -112,7 +111,7 @@ export class DelayedCommands {
   }
 
   /** Returns the function that counts one obstacle as passed. The caller must call it once more than it adds any. */
-  #awaitClasses(command: Delayed, rank: number): () => void {
+  #await(command: Delayed, rank: number, obstacles: readonly Obstacle[]): () => void {
     const passed = (): void => {
       if (--command.awaited === 0) this.#ready.push(command);
     };
@@ -122,6 +121,8 @@ export class DelayedCommands {
       command.awaited++;
       sequence.before(sequence.next, passed);
     }
+    command.awaited += obstacles.length;
+    for (const each of obstacles) each(passed);
     return passed;
   }
 

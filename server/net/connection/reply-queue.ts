@@ -292,12 +292,21 @@ export class ReplyQueue {
     if (this.#isAbandoned) return;
     this.#pushed ??= new PushedMessages();
     const isMidReply = this.#head !== undefined && this.out.length !== this.#replyEnd;
-    // The exclusive command may be the subscription itself, whose confirmation must precede its messages.
-    if (isMidReply || this.#client.requests.isExclusive) this.#pushed.add(message);
+    // An exclusive command may have published the message, and its reply comes first.
+    if (isMidReply || this.#pushed.isHolding || this.#client.requests.isExclusive) this.#pushed.add(message);
     else this.#append(message);
     if (this.out.length >= WRITE_BYTES_MAX) this.#send();
     this.flushSoon();
     this.checkPushed();
+  }
+
+  /**
+   * Makes the push messages from now on follow the reply in `slot`, whose command changes which ones the client expects.
+   * It must not be part of a transaction.
+   */
+  holdPushes(slot: ReplySlot): void {
+    this.#pushed ??= new PushedMessages();
+    this.#pushed.holdBehind(slot);
   }
 
   /** Disconnects the client if it exceeds the hard or soft pub/sub output limit. */
@@ -462,7 +471,6 @@ export class ReplyQueue {
         this.#free = slot;
         this.#freeCount++;
       }
-      slot = next;
       if (tracker !== undefined) {
         this.#head = next;
         if (next === undefined) this.#tail = undefined;
@@ -470,13 +478,12 @@ export class ReplyQueue {
         // The tracker's invalidations may have exceeded the output limit and closed the client.
         if (this.#isAbandoned) return;
       }
+      if (this.#pushed !== undefined) for (const message of this.#pushed.takeAfter(slot)) this.#append(message);
+      slot = next;
     } while (slot?.isComplete);
     this.#head = slot;
     if (slot === undefined) this.#tail = undefined;
     else this.out.resp = slot.resp;
-    if (this.#pushed !== undefined && this.#pushed.bytes > 0) {
-      for (const message of this.#pushed.takeAll()) this.#append(message);
-    }
   }
 
   /** Appends a push message at a reply boundary. */

@@ -2,12 +2,13 @@
 
 import type { Duplex } from 'node:stream';
 import type { Prefetcher, Receiver } from '../../../cluster/wire/shared-reads.js';
+import { ACQUIRE } from '../../protocol/catalog/order-class.js';
 import { FirstKey } from '../../protocol/resp/first-key.js';
 import { ownCopy } from '../../protocol/resp/request-bytes.js';
 import { RequestReader, type RequestSink } from '../../protocol/resp/request-reader.js';
 import type { Schedulable } from './client-scheduler.js';
 import type { ClientState } from './client-state.js';
-import { CommandOrder, type HeldRequests } from './command-order.js';
+import { CommandOrder, type FenceKind, type HeldRequests } from './command-order.js';
 import type { OrderedReply } from './delayed-commands.js';
 import { BLOCKED_INPUT_BYTES_MAX, FULL_READ_BYTES, TICK_READ_BYTES_MAX } from './limits.js';
 import type { QueueContext } from './queue-context.js';
@@ -183,16 +184,25 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink, HeldReq
    * Calls `begin` once all earlier commands have replied, and holds later requests until `slot` is completed. For
    * commands on the whole keyspace. Commands on a single key stay ordered without this.
    */
-  runExclusive(slot: ReplySlot, begin: () => void): void {
+  runExclusive(slot: ReplySlot, begin: () => void, overtakes = false): void {
     if (this.isExclusive) begin();
-    else this.order.runAlone(slot, begin);
+    else this.order.runAlone(slot, begin, overtakes);
+  }
+
+  /**
+   * Like `runExclusive`, but consecutive commands of one kind run together. It need not wait for the classes below
+   * `lowestAwaited`.
+   */
+  runAsFence(slot: ReplySlot, kind: FenceKind, begin: () => void, lowestAwaited: number = ACQUIRE): void {
+    if (this.isExclusive) begin();
+    else this.order.runFence(slot, kind, this.order.hasReplied(lowestAwaited), begin);
   }
 
   /** Like `runExclusive`, for a script that may access any key. Consecutive scripts can be pipelined. */
   runAsScript(slot: ReplySlot, begin: () => void): void {
     const { order } = this;
     if (this.isExclusive) begin();
-    else order.runScript(slot, this.#connection.outstanding <= order.scriptCount + 1, begin);
+    else order.runFence(slot, 'script', this.#connection.outstanding <= order.scriptCount + 1, begin);
   }
 
   /** Whether a script that may access any key is in flight. */

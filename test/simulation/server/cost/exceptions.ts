@@ -26,6 +26,18 @@ const EXCEPTIONS: readonly Exception[] = [
     reason: 'Its purpose is to wait for the replicas, which takes a round trip in Redis too.',
   },
   {
+    dimension: 'a pipeline with writes to other keys',
+    labels: 'keys scan clusterscan randomkey dbsize',
+    only: 'roundTrips',
+    reason: 'It must see all earlier writes of its connection, and no later one.',
+  },
+  {
+    dimension: 'a pipeline with writes to other keys',
+    labels: 'client|tracking',
+    reason:
+      'A new prefix must report no earlier write and every later one. Its cost grows with the others, as in Redis.',
+  },
+  {
     dimension: 'other elements',
     labels: 'rename',
     reason: 'The name of a key decides which nodes store it, so its elements move.',

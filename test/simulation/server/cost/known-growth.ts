@@ -8,18 +8,16 @@ export const KNOWN_GROWTH: Readonly<Partial<Record<DimensionName, string>>> = {
     brpoplpush blpop xgroup|create`,
   arguments: `hset sadd zadd geoadd lpush rpush lpushx rpushx xreadgroup xack xclaim
     xautoclaim xackdel xnack`,
-  'a pipeline': `keys bzmpop bzpopmin bzpopmax blmove brpoplpush blmpop blpop brpop
-    set+wait set+waitaof scan clusterscan randomkey dbsize watch+multi+set+exec subscribe psubscribe ssubscribe
-    subscribe+unsubscribe psubscribe+punsubscribe ssubscribe+sunsubscribe client|tracking+get client|tracking
+  'a pipeline': `bzmpop bzpopmin bzpopmax blmove brpoplpush blmpop blpop brpop
+    set+wait set+waitaof watch+multi+set+exec
     sort_ro`,
   'a pipeline on one key': `set setnx getset getdel getex delex delifeq increx append setrange
     incrbyfloat setbit bitfield bzmpop bzpopmin bzpopmax blmove brpoplpush blmpop blpop brpop del unlink restore
-    restore-asking expire pexpire expireat pexpireat expire+persist watch+multi+set+exec client|tracking+get
+    restore-asking expire pexpire expireat pexpireat expire+persist watch+multi+set+exec
     sort_ro`,
-  'a pipeline with writes to other keys': `keys bzmpop bzpopmin bzpopmax blmove brpoplpush blmpop blpop brpop
-    set+wait set+waitaof scan clusterscan randomkey dbsize watch+unwatch watch+multi+set+exec eval subscribe
-    psubscribe ssubscribe subscribe+unsubscribe psubscribe+punsubscribe ssubscribe+sunsubscribe auth hello reset
-    client|tracking+get client|tracking info monitor+reset dynamo|order sort_ro`,
+  'a pipeline with writes to other keys': `bzmpop bzpopmin bzpopmax blmove brpoplpush blmpop blpop brpop
+    set+wait set+waitaof watch+unwatch watch+multi+set+exec eval
+    info sort_ro`,
   'a pipeline with writes to its key': `get set mget mset msetnx msetex setnx setex psetex setrange lcs bitop
     pfcount pfmerge smove sinter sintercard sinterstore sunion sunionstore sdiff sdiffstore zrangestore bzmpop
     bzpopmin bzpopmax bzpopmin+zadd zunion zinter zdiff zintercard zunionstore zinterstore zdiffstore georadius
