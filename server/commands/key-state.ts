@@ -14,10 +14,10 @@ import { mergedKey } from './merged-key.js';
 import type { Steps } from './program.js';
 import type { Server } from './server.js';
 import { visibleString } from './visible-sibling.js';
+import { VISIBLE } from './watched-state.js';
 
 /** The state of a key that no replica holds. */
 export const ABSENT_STATE = '';
-const VISIBLE = '+';
 
 /**
  * Returns a fingerprint that changes whenever the key's siblings or visibility change. It omits the version vector,

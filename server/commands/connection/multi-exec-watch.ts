@@ -47,6 +47,7 @@ import { type Program, runProgram, type Steps } from '../program.js';
 import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
+import { watchedState } from '../watched-state.js';
 import { keysOf, type TransactionKeys } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';
@@ -178,8 +179,7 @@ function runTransaction(
     const command = server.commands.resolve(args);
     return command === undefined ? [] : { command, args };
   });
-  const isLocal = watched.some((key) => hasLapsed(server, key));
-  const forwarded = isLocal ? undefined : ForwardedJob.of(call, wanted, resolved, watched);
+  const forwarded = ForwardedJob.of(call, wanted, resolved, watched);
   const ended = (failure: Failure | undefined): void => {
     const result = failure === undefined ? forwarded?.result : undefined;
     if (result !== undefined) {
@@ -323,22 +323,17 @@ const unwatch: Handler = ({ connection, slot }) => {
   respond(slot, OK);
 };
 
-/** Whether the key may have been written, deleted and reaped without a trace since the watch began. */
-function hasLapsed({ node }: Server, { holdLapses = node.holdLapses }: WatchedKey): boolean {
-  return holdLapses !== node.holdLapses;
-}
-
 /** Returns 'changed' if any watched key has changed, otherwise 'done'. */
 export function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]): Steps<Outcome> {
   for (const key of watched) {
-    const { number, address, state } = key;
+    const { number, address } = key;
     const dbNow = keys.storedDatabase(number);
     const object = yield* readRow(keys, address.in(dbNow));
     const now = stateOf(server, address, object, keys.nowMs());
+    const state = watchedState(key, server.node.holdLapses);
     // A key that was and still is missing is unchanged, even if `SWAPDB` or a reaped tombstone altered its state.
     const isStillMissing = (dbNow !== address.db || now === ABSENT_STATE) && !isVisible(now) && !isVisible(state);
     if (now !== state && !isStillMissing) return 'changed';
-    if (now === ABSENT_STATE && hasLapsed(server, key)) return 'changed';
     if (hasNewElements(server, keys, address.in(dbNow), object, key)) return 'changed';
     if (yield* hasRemoteChanges(keys, address.in(dbNow), key)) return 'changed';
   }

@@ -16,6 +16,7 @@ import { functionOf } from '../functions.js';
 import { isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { outboxSender } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
+import { watchedState } from '../watched-state.js';
 import { isPortable, isScript, JobForwarding } from './job-forwarding.js';
 import { type Anchor, JOB, type JobResult, RESULT } from './job-message.js';
 import { ScriptRecord } from './script-record.js';
@@ -95,10 +96,11 @@ export class ForwardedJob implements ForwardableProgram {
       isSeparable: this.isSeparable,
       sources: this.#sources.filter((source) => forwarding.takeUnsent(source, leader)),
       libraries: this.#libraries,
-      watched: this.watched.map(({ number, address: { db, key }, state, timestamp, checksum }) => ({
-        ...{ number, db, key },
-        ...{ state, timestamp, checksum },
-      })),
+      watched: this.watched.map((watch) => {
+        const { number, address, timestamp, checksum } = watch;
+        const state = watchedState(watch, server.node.holdLapses);
+        return { number, db: address.db, key: address.key, state, timestamp, checksum };
+      }),
       requests: this.requests.map(({ args }) => args),
       anchor: this.anchor,
     });
