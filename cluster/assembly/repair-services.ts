@@ -42,7 +42,7 @@ export class RepairServices {
     const reapTimes = new ReapTimes(store, hybridClock, tombstoneGraceMs);
     const allowsEarlyReaping = (): boolean =>
       replica.space.isEvicting || (replica.storeMemory !== undefined && upgrade.has('reapingConsent'));
-    const outage = new Outage(peers, replica, routes.partitionCount);
+    const outage = new Outage(peers, replica, hybridClock, routes.partitionCount);
     this.outage = outage;
     this.localReaping = new LocalReaping(
       world.clock.confirmed,

@@ -147,6 +147,15 @@ export function highestCounter(object: ObjectBytes): number {
   return highest;
 }
 
+/** The lowest counter in the clock. */
+export function lowestCounter(object: ObjectBytes): number {
+  let lowest = Number.POSITIVE_INFINITY;
+  const end = siblingsOffset(object);
+  for (let at = OBJECT_HEADER_BYTES + ACTOR_BYTES; at < end; at += CLOCK_ENTRY_BYTES)
+    lowest = Math.min(lowest, readU64(object, at));
+  return lowest;
+}
+
 export function clockEntryCount(object: ObjectBytes): number {
   return object[1];
 }

@@ -141,7 +141,7 @@ export class LocalReaping {
     const isOutage = OUTAGE_ROUNDS.includes(round);
     const isFallback = round === ROUND_ABSENT || round === ROUND_NO_OLDER;
     const isUnsafe =
-      (isOutage && this.early?.outage?.isNew(address) !== true) ||
+      (isOutage && this.early?.outage?.isNew(address, held ?? undefined) !== true) ||
       (isFallback && this.early?.isHandingOff(address) !== false);
     if (isUnsafe || (round === ROUND_ABSENT && held !== null)) {
       respond(false);

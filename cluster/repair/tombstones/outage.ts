@@ -17,6 +17,9 @@ import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Replica } from '../../storage/replica/replica.js';
+import type { ObjectBytes } from '../../versioning/codec.js';
+import { lowestCounter } from '../../versioning/encoded.js';
+import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import type { QueryResponder } from '../../wire/queries.js';
 import { PARTITION } from '../../wire/row-fields.js';
 import { Inventory } from './inventory.js';
@@ -39,6 +42,8 @@ export function encodeInventoryRequest(request: InventoryRequest): Buffer {
 
 interface Attempt {
   readonly attempt: number;
+  /** By the hybrid clock. */
+  readonly begunUs: number;
   isTaken: Promise<boolean>;
   inventory: Inventory | undefined;
 }
@@ -53,13 +58,15 @@ export class Outage {
   constructor(
     private readonly peers: PeerSet,
     private readonly replica: Pick<Replica, 'scans' | 'serves' | 'space'>,
+    private readonly hybridClock: Pick<HybridClock, 'nowUs'>,
     private readonly partitionCount: number,
   ) {
     peers.onAdded((peer) => {
       peer.onProbation(() => this.noteContact(peer.id));
       peer.onReachableChange((isReachable) => isReachable && this.noteContact(peer.id));
     });
-    peers.onRemoved((peer) => this.noteContact(peer.id));
+    // A node that leaves takes its inventories with it.
+    peers.onRemoved(() => this.#begin([]));
   }
 
   /** Call when a link to or from the node is established. */
@@ -81,9 +88,14 @@ export class Outage {
     return this.#attempts.get(partition)?.inventory !== undefined;
   }
 
-  /** Whether, as far as this node knows, no absent node has a version of the row. */
-  isNew(address: Address): boolean {
-    return this.#attempts.get(address.partition)?.inventory?.mayHave(address) === false;
+  /**
+   * Whether, as far as this node knows, no absent node has a version of the row. A write from before the inventory can
+   * arrive after it, as when a witness completes a large commit record, so the row's `object` must have none.
+   */
+  isNew(address: Address, object?: ObjectBytes): boolean {
+    const taken = this.#attempts.get(address.partition);
+    if (taken?.inventory?.mayHave(address) !== false) return false;
+    return object === undefined || lowestCounter(object) > taken.begunUs;
   }
 
   /** Resolves to whether this node has an inventory for the request. */
@@ -95,7 +107,8 @@ export class Outage {
     const known = this.#attempts.get(partition);
     if (known?.attempt === attempt) return known.isTaken;
     this.replica.space.inventoryBytes -= known?.inventory?.bytes ?? 0;
-    const begun: Attempt = { attempt, isTaken: Promise.resolve(false), inventory: undefined };
+    const begunUs = this.hybridClock.nowUs();
+    const begun: Attempt = { attempt, begunUs, isTaken: Promise.resolve(false), inventory: undefined };
     this.#attempts.set(partition, begun);
     begun.isTaken = this.#scan(partition, begun);
     return begun.isTaken;

@@ -30,6 +30,11 @@ import {
   ROUND_UNWATCHED,
 } from './reap-request.js';
 
+/** The rounds that ask the primaries, ask the other nodes, and drop the keys. */
+const AFTER_GRACE = { hold: ROUND_HELD, check: ROUND_UNWATCHED, drop: ROUND_DROP };
+const EARLY = { hold: ROUND_HELD_YOUNG, check: ROUND_ABSENT, drop: ROUND_DROP_YOUNG };
+const OUTAGE = { hold: ROUND_HELD_NEW, check: ROUND_NO_OLDER, drop: ROUND_DROP_NEW };
+
 /** What reaping needs while nodes are absent. */
 export interface OutageReaping {
   readonly outage: Outage;
@@ -95,63 +100,50 @@ export class ReapingRounds {
    * the next scan retries after a partial failure.
    *
    * With `isEarly`, age is ignored, but no other node in the cluster may hold the key. No older value can then be
-   * resurrected.
+   * resurrected. While nodes are absent, only keys that those cannot hold are reaped.
    */
   async reap(partition: Partition, n: number, candidates: readonly Candidate[], isEarly = false): Promise<void> {
     const { targets, n: primaryCount } = this.routes.placement(partition, n);
-    if (isEarly && !targets.every(isReachable)) return this.#reapInOutage(partition, n, candidates);
-    if (!this.isFirstPrimary(partition)) return;
-    if (!targets.slice(0, primaryCount).every(isReachable)) return;
-    const primaries = peersOf(targets.slice(0, primaryCount));
-    const [hold, drop] = isEarly ? [ROUND_HELD_YOUNG, ROUND_DROP_YOUNG] : [ROUND_HELD, ROUND_DROP];
+    const isOutage = isEarly && !targets.every(isReachable);
+    const mayReap = isOutage
+      ? this.#mayReapInOutage(partition, n)
+      : this.isFirstPrimary(partition) && targets.slice(0, primaryCount).every(isReachable);
+    if (!mayReap) return;
+    const { hold, check, drop } = isOutage ? OUTAGE : isEarly ? EARLY : AFTER_GRACE;
+    const primaries = reachablePeers(targets.slice(0, primaryCount));
+    const others = reachablePeers(targets.slice(primaryCount));
+    const lost = (): void => this.outages?.inventories.discard(partition);
     const own = await this.local.runRound(hold, partition, candidates);
-    const ownHeld = candidates.filter((_, at) => own[at]);
-    let held = await agreed(hold, partition, primaries, ownHeld);
+    let held: readonly Candidate[] = candidates.filter((_, at) => own[at]);
+    held = await agreed(hold, partition, primaries, held, lost);
     const { otherSites } = this;
     if (otherSites !== undefined) held = await otherSites.agreed(ROUND_DROP, await otherSites.agreed(ROUND_HELD, held));
     // Check the other nodes after the primaries: once those hold the tombstone, they can no longer spread an older
     // value.
-    const others = peersOf(targets.slice(primaryCount));
-    if (isEarly) held = await agreed(ROUND_ABSENT, partition, others, held);
-    else if (this.features.has('reapingHolds'))
-      held = await agreed(
-        ROUND_UNWATCHED,
-        partition,
-        others.filter((peer) => peer.reachable()),
-        held,
-      );
-    const dropped = await agreed(drop, partition, primaries, held);
-    if (dropped.length > 0) await this.local.runRound(drop, partition, dropped);
+    if (isEarly || this.features.has('reapingHolds')) held = await agreed(check, partition, others, held, lost);
+    // Fallbacks hold the tombstones for the absent nodes.
+    held = await agreed(drop, partition, isOutage ? [...primaries, ...others] : primaries, held, lost);
+    if (held.length > 0) await this.local.runRound(drop, partition, held);
   }
 
-  /** Reaps the candidates that no absent node can hold. Fallbacks hold them for those nodes, and drop them too. */
-  async #reapInOutage(partition: Partition, n: number, candidates: readonly Candidate[]): Promise<void> {
+  /** Whether this node may reap without the absent nodes. Requests the inventories if only those are missing. */
+  #mayReapInOutage(partition: Partition, n: number): boolean {
     const { outages } = this;
-    if (outages === undefined || !this.features.has('outageReaping')) return;
-    if (!this.reapsEarly(partition) || !this.#isFirstReachable(partition, n)) return;
+    if (outages === undefined || !this.features.has('outageReaping')) return false;
+    if (!this.reapsEarly(partition) || !this.#isFirstReachable(partition, n)) return false;
     const { targets, n: primaryCount } = this.routes.placement(partition, n);
     const absent = targets.filter((target) => !isReachable(target));
     // If the absent nodes can acknowledge a write alone, it is in no inventory, and a tombstone might have hidden it.
     const w = Math.min(primaryCount, ...this.keyspaces.rows().flatMap((row) => (row.n === n ? row.w : [])));
-    if (canAcknowledge(absent, { w }) && !outages.isUrgent()) return;
-    if (!outages.inventories.has(partition) || !outages.outage.isUnchanged) {
-      if (outages.outage.absentNow() !== undefined) outages.inventories.request(partition, targets);
-      return;
-    }
-    const lost = (): void => outages.inventories.discard(partition);
-    const primaries = peersOf(targets.slice(0, primaryCount).filter(isReachable));
-    const others = peersOf(targets.slice(primaryCount).filter(isReachable));
-    const own = await this.local.runRound(ROUND_HELD_NEW, partition, candidates);
-    let held: readonly Candidate[] = candidates.filter((_, at) => own[at]);
-    held = await agreed(ROUND_HELD_NEW, partition, primaries, held, lost);
-    held = await agreed(ROUND_NO_OLDER, partition, others, held, lost);
-    held = await agreed(ROUND_DROP_NEW, partition, [...primaries, ...others], held, lost);
-    if (held.length > 0) await this.local.runRound(ROUND_DROP_NEW, partition, held);
+    if (canAcknowledge(absent, { w }) && !outages.isUrgent()) return false;
+    if (outages.inventories.has(partition) && outages.outage.isUnchanged) return true;
+    if (outages.outage.absentNow() !== undefined) outages.inventories.request(partition, targets);
+    return false;
   }
 }
 
-function peersOf(targets: readonly { readonly peer: Peer | undefined }[]): Peer[] {
-  return targets.flatMap(({ peer }) => (peer === undefined ? [] : [peer]));
+function reachablePeers(targets: readonly { readonly peer: Peer | undefined }[]): Peer[] {
+  return targets.flatMap(({ peer }) => (peer?.reachable() ? [peer] : []));
 }
 
 /** Runs one round, and returns the candidates that all peers confirm. */
@@ -160,12 +152,12 @@ async function agreed(
   partition: Partition,
   peers: readonly Peer[],
   candidates: readonly Candidate[],
-  onEmptyResponse?: () => void,
+  onEmptyResponse: () => void,
 ): Promise<readonly Candidate[]> {
   if (candidates.length === 0 || peers.length === 0) return candidates;
   const body = encodeReapRequest({ round, partition, candidates });
   const responses = await Promise.all(peers.map((peer) => queryPeer(peer, QUERY_KIND.reap, body)));
-  if (responses.some((response) => response.length === 0)) onEmptyResponse?.();
+  if (responses.some((response) => response.length === 0)) onEmptyResponse();
   return candidates.filter((_, at) =>
     responses.every((response) => typeof response !== 'string' && response[at] === 1),
   );
