@@ -6,6 +6,7 @@ import type { Login } from '../acl/login.js';
 import { READ_ONLY } from '../migration/from-redis/following.js';
 import type { KeySampler } from '../monitoring/cluster/key-sampler.js';
 import type { CommandTimings } from '../monitoring/node/command-timings.js';
+import type { WriteBackpressure } from '../net/admission/write-backpressure.js';
 import type { ClientConnection, RequestHandler } from '../net/connection/connection.js';
 import type { Caller } from '../net/connection/job-context.js';
 import { TRANSACTION_BYTES_MAX, TRANSACTION_REQUESTS_MAX } from '../net/connection/limits.js';
@@ -187,36 +188,24 @@ export class Dispatcher implements RequestHandler {
       call.slot.complete();
       return;
     }
-    const { evictor, replica } = this.#server.node;
-    if (evictor.isOutOfMemory && takesMemory(call, command)) {
+    const { node, waitingForMemory, waitingWrites } = this.#server;
+    if (node.evictor.isOutOfMemory && takesMemory(call, command)) {
       this.#reject(call, OUT_OF_MEMORY, command);
-    } else if (!hasWaited && replica.space.isAwaited && mayTakeMemory(call, command)) {
-      this.#server.waitingWrites.hold(
-        call.connection,
-        () => this.#begin(call, command, true),
-        () => this.#reject(call, TOO_MANY_IN_FLIGHT, command),
-      );
-    } else if (
-      !hasWaited &&
-      this.#server.waitingWrites.isOn &&
-      command.row.flags.includes('write') &&
+    } else if (!hasWaited && waitingForMemory.isOn && waitsForMemory(call, command)) {
+      this.#wait(waitingForMemory, call, command, () => this.#begin(call, command, true));
+    } else if (waitingWrites.isOn && isWrite(command) && !call.job.holdsLocks) {
       // Writes inside a transaction don't wait here, because they are buffered until the commit.
-      !call.job.holdsLocks
-    ) {
-      this.#awaitCapacity(call, command);
+      this.#wait(waitingWrites, call, command, () => this.#run(call, command));
     } else {
       this.#run(call, command);
     }
   }
 
-  #awaitCapacity(call: Call, command: RunnableCommand): void {
+  #wait(queue: WriteBackpressure, call: Call, command: RunnableCommand, proceed: () => void): void {
     const { connection, job, slot } = call;
-    this.#server.waitingWrites.hold(
+    queue.hold(
       connection,
-      () => {
-        if (connection.isClosed && !job.isNested) slot.complete();
-        else this.#run(call, command);
-      },
+      () => (connection.isClosed && !job.isNested ? slot.complete() : proceed()),
       () => this.#reject(call, TOO_MANY_IN_FLIGHT, command),
     );
   }
@@ -372,9 +361,10 @@ function takesMemory({ connection, job }: Call, { fullName, row }: Command): boo
 }
 
 /** A script is rejected only at its first write, but it cannot wait there, because it holds its keys. */
-function mayTakeMemory(call: Call, command: Command): boolean {
+function waitsForMemory(call: Call, command: Command): boolean {
   const runsOthers = command.fullName === 'exec' || WRITING_SCRIPTS.includes(command.fullName);
-  return runsOthers ? !call.job.isNested && mayWrite(call, command) : takesMemory(call, command);
+  if (runsOthers) return !call.job.isNested && mayWrite(call, command);
+  return command.row.flags.includes('denyoom') && !call.job.holdsLocks;
 }
 
 function bypassesQueue({ fullName }: Command): boolean {

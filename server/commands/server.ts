@@ -26,7 +26,7 @@ import { SlowLog } from '../monitoring/node/slow-log.js';
 import type { Statistics } from '../monitoring/node/statistics.js';
 import { ClientPause } from '../net/admission/client-pause.js';
 import { configureEviction } from '../net/admission/eviction.js';
-import { WriteBackpressure } from '../net/admission/write-backpressure.js';
+import { memoryBackpressure, WriteBackpressure } from '../net/admission/write-backpressure.js';
 import { ClientIds } from '../net/cluster-clients/client-ids.js';
 import { PeerClients } from '../net/cluster-clients/peer-clients.js';
 import type { ClientRegistry } from '../net/connection/client-registry.js';
@@ -105,6 +105,7 @@ export class Server {
   readonly following: Following;
   readonly backupTimes: BackupTimes;
   readonly waitingWrites: WriteBackpressure;
+  readonly waitingForMemory: WriteBackpressure;
   readonly saves: Saves;
   readonly scripting: Scripting;
   readonly clientIds: ClientIds;
@@ -146,9 +147,8 @@ export class Server {
     this.startedMs = deps.clock.nowMs();
     if (this.config.clusterUsers) deps.access.enableReplication(deps.node);
     this.pause = new ClientPause(deps.clock, deps.timers);
-    this.waitingWrites = new WriteBackpressure(deps, deps.node.writes, () =>
-      deps.node.evictor.pressure.boundsWait ? Number.POSITIVE_INFINITY : this.config.requestTimeoutMs,
-    );
+    this.waitingWrites = new WriteBackpressure(deps, deps.node.writes, () => this.config.requestTimeoutMs);
+    this.waitingForMemory = memoryBackpressure(deps, deps.node.replica, () => this.config.requestTimeoutMs);
     this.clientSurvey = new ClientSurvey(deps.node, deps.clients);
     this.memory = new MemoryMeter(deps.node, this.clientSurvey);
     this.disk = new DiskMeter(deps.host, deps.timers);
@@ -192,6 +192,7 @@ export class Server {
     this.disk.close();
     this.lostPeers.close();
     this.pause.end();
+    this.waitingForMemory.end();
     this.waitingWrites.end();
     this.statistics.close();
   }

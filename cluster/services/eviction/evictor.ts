@@ -284,7 +284,8 @@ export class Evictor extends BackgroundLoop {
       let may = known.get(partition);
       if (may === undefined) {
         const placement = routes.placement(partition, leastN);
-        may = all ? placement.isPrimary : firstReachable(placement.targets, placement.n)?.peer === undefined;
+        // Without a reachable primary, only the fallbacks can evict the keys that they hold.
+        may = (all && placement.isPrimary) || firstReachable(placement.targets, placement.n)?.peer === undefined;
         known.set(partition, may);
       }
       return may;

@@ -40,10 +40,12 @@ export const SWEEP_WAIT_MS_MAX = 5_000;
 export const FULL_WAIT_MS_MAX = 2_000;
 /**
  * How long a full memory store waits for tombstones to be reaped before it lets them exceed the limit. That covers the
- * pause when a node fails or returns. After the second time without any space being freed, writes fail.
+ * pause when a node fails or returns.
  */
 export const REAPING_WAIT_MS_MAX = 10_000;
-export const CEILING_WAIT_MS_MAX = 30_000;
+/** Writes stop waiting for a full memory store, and fail, once it has not freed this fraction of its limit in this time. */
+export const PROGRESS_SHARE = 0.01;
+export const STALLED_MS_MAX = 30_000;
 /** Poll interval without a limit, and retry delay after a failed eviction. */
 export const IDLE_MS = 1_000;
 /** Interval at which the replica's cached time is updated. */

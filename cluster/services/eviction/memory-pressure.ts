@@ -9,12 +9,13 @@ import type { Databases } from '../../replicated-config/databases/databases.js';
 import { isVolatile } from '../../storage/cache/eviction-policy.js';
 import { TOMBSTONE_BYTES } from '../../storage/cache/limits.js';
 import {
-  CEILING_WAIT_MS_MAX,
   DEAD_SHARE_MAX,
   FULL_WAIT_MS_MAX,
   INVENTORY_SHARE,
+  PROGRESS_SHARE,
   REAPED_AFTER_TICKS,
   REAPING_WAIT_MS_MAX,
+  STALLED_MS_MAX,
   SWEEP_WAIT_MS_MAX,
   TIGHT_SHARE,
 } from './limits.js';
@@ -39,8 +40,8 @@ export class MemoryPressure {
   #hadRoomUs = 0;
   #noFlushUs = 0;
   #noneExpiredUs = 0;
-  /** The data size and the policy at the last poll, and when the node last had room, freed some or got a new policy. */
-  #bytes = 0;
+  /** The data size, the policy and the time when writes last had no need to wait, or new hope of room. */
+  #progressBytes = 0;
   #policy = '';
   #progressUs = 0;
   /** The number of overwritten large collections at the last poll, and when it last changed. */
@@ -90,8 +91,11 @@ export class MemoryPressure {
     space.tightBytes = limitBytes * TIGHT_SHARE;
     space.fullBytes = Math.min(limitBytes + Math.min(allowanceBytes, this.#excessBytesMax), this.#ceilingBytes);
     if (!space.isFull) this.#hadRoomUs = this.#nowUs;
-    if (!space.isFull || space.bytes < this.#bytes || space.policy !== this.#policy) this.#progressUs = this.#nowUs;
-    this.#bytes = space.bytes;
+    const hasFreed = space.bytes <= this.#progressBytes - limitBytes * PROGRESS_SHARE;
+    if (!space.isFull || this.#isFullOfLiveData || hasFreed || space.policy !== this.#policy) {
+      this.#progressUs = this.#nowUs;
+      this.#progressBytes = space.bytes;
+    }
     this.#policy = space.policy;
     space.bytesMax = this.#hasOnlyGarbage && storeMemory === undefined ? Number.POSITIVE_INFINITY : space.fullBytes;
   }
@@ -105,25 +109,12 @@ export class MemoryPressure {
     this.#recentTombstoneBytes[0] += TOMBSTONE_BYTES + keyBytes;
   }
 
-  /** Whether waiting writes are sure to be admitted or rejected with `OOM`, so that they need no timeout. */
-  get boundsWait(): boolean {
-    const { space, storeMemory } = this.node.replica;
-    return storeMemory !== undefined && space.isAwaited;
-  }
-
   /**
    * HOT PATH. Whether to reject writes that need more memory. It does not wait for a poll, because a write may directly
    * follow the deletion that makes room for it.
    */
   get isOutOfMemory(): boolean {
-    const { space, storeMemory } = this.node.replica;
-    if (!space.isFull) return false;
-    const mayGiveUp = storeMemory !== undefined && (this.#evicts || space.bytes >= this.#ceilingBytes);
-    if (mayGiveUp && this.#hasLasted(this.#progressUs, CEILING_WAIT_MS_MAX))
-      return !this.#isFlushing || this.#hasLasted(this.#noFlushUs, CEILING_WAIT_MS_MAX);
-    if (this.#evicts || this.#hasOnlyGarbage || this.#hasUncountedGarbage) return false;
-    const garbageBytes = this.#garbageBytes;
-    return space.bytes - garbageBytes >= this.limitBytes && (garbageBytes === 0 || this.isStuck);
+    return this.node.replica.space.isFull && (this.#isFullOfLiveData || this.#hasGivenUp);
   }
 
   /**
@@ -145,6 +136,18 @@ export class MemoryPressure {
     const exemptBytesMax = this.isStuck ? this.#ceilingBytes - memoryBytesMax : Number.POSITIVE_INFINITY;
     const goneBytes = Math.max(Math.min(this.#exemptBytes, exemptBytesMax), this.#reclaimableBytes);
     return (space.bytes - goneBytes - this.evictingBytes) / memoryBytesMax;
+  }
+
+  get #isFullOfLiveData(): boolean {
+    if (this.#evicts || this.#hasOnlyGarbage || this.#hasUncountedGarbage) return false;
+    const garbageBytes = this.#garbageBytes;
+    return this.node.replica.space.bytes - garbageBytes >= this.limitBytes && (garbageBytes === 0 || this.isStuck);
+  }
+
+  /** Writes that wait for a memory store have no timeout of their own. */
+  get #hasGivenUp(): boolean {
+    if (this.node.replica.storeMemory === undefined || !this.#hasLasted(this.#progressUs, STALLED_MS_MAX)) return false;
+    return !this.#isFlushing || this.#hasLasted(this.#noFlushUs, STALLED_MS_MAX);
   }
 
   get #isFlushing(): boolean {

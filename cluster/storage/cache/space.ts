@@ -48,7 +48,7 @@ export class Space {
     return this.#size.bytes >= this.fullBytes;
   }
 
-  /** HOT PATH. Whether writes wait for space. While those that need it fail, the others must not wait. */
+  /** HOT PATH. Whether writes that need space wait for it. */
   get isAwaited(): boolean {
     return this.#size.bytes >= this.bytesMax && !this.rejectsGrowth();
   }

@@ -17,7 +17,6 @@ import { COLLECTION } from '../../versioning/kinds.js';
 import { ENTRIES_MAX } from '../cache/limits.js';
 import type { ObjectCache } from '../cache/object-cache.js';
 import { isLiveRecord } from '../cache/record.js';
-import type { Space } from '../cache/space.js';
 import { BUFFER, REFUSED, type WriteWaiter } from '../cache/waiters.js';
 import type { Journal } from '../journal/journal.js';
 import { JOURNALED_RECORD_MAX } from '../journal/limits.js';
@@ -42,7 +41,6 @@ interface Dependencies {
   readonly endOfTick: EndOfTick;
   readonly journal: Journal;
   readonly queue: WriteQueue;
-  readonly space: Space;
   readonly store: BulkWriteStore;
   readonly writer: RecordWriter;
 }
@@ -59,7 +57,6 @@ export class WriteHealth {
   readonly #endOfTick: EndOfTick;
   readonly #journal: Journal;
   readonly #queue: WriteQueue;
-  readonly #space: Space;
   readonly #store: BulkWriteStore;
   readonly #writer: RecordWriter;
   readonly #diskSpace: DiskSpace;
@@ -69,18 +66,16 @@ export class WriteHealth {
     this.#endOfTick = deps.endOfTick;
     this.#journal = deps.journal;
     this.#queue = deps.queue;
-    this.#space = deps.space;
     this.#store = deps.store;
     this.#writer = deps.writer;
     this.#diskSpace = deps.store.diskSpace;
   }
 
   /**
-   * Backpressure: whether writes should wait for the store or for eviction to catch up, rather than risk
+   * Backpressure: whether writes should wait for the store to catch up, rather than risk
    * rejection. A failing store does not count, because other replicas can take the writes.
    */
   get isBacklogged(): boolean {
-    if (this.#space.isAwaited) return true;
     if (this.#queue.isFailing) return false;
     if (this.#journal.memoryBytes >= this.#cache.bytesMax + JOURNAL_EXCESS_BYTES_MAX) return true;
     return this.#queue.dirtyBytes >= this.#cache.bytesMax * PINNED_SHARE_MAX;

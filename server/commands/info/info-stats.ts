@@ -91,7 +91,7 @@ export function keyspaceFieldName(prefix: string): string {
 }
 
 function dynamoFields(server: Server): InfoField[] {
-  const { node, waitingWrites } = server;
+  const { node, waitingForMemory, waitingWrites } = server;
   const { membership, counters, keyspaces } = node;
   const members = membership.members();
   const replica = node.replica.stats();
@@ -124,8 +124,8 @@ function dynamoFields(server: Server): InfoField[] {
     ['writes_under_way_bytes', node.writes.bytes],
     ['writes_under_way_room', Math.round(node.writes.limitBytes)],
     ['admission_limit', server.clients.window.limit ?? 0],
-    ['waiting_writes', waitingWrites.count],
-    ['waiting_writes_refused', waitingWrites.refused],
+    ['waiting_writes', waitingWrites.count + waitingForMemory.count],
+    ['waiting_writes_refused', waitingWrites.refused + waitingForMemory.refused],
     ['warm', replica.warm ? 1 : 0],
   );
   return fields;

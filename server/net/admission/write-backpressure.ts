@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
+import type { Replica } from '../../../cluster/storage/replica/replica.js';
 import type { ClientConnection } from '../connection/connection.js';
 import { BACKPRESSURE_POLL_MS, BACKPRESSURE_TIMEOUTS_MAX, WRITES_ADMITTED_PER_TICK } from './limits.js';
 
@@ -20,6 +21,23 @@ interface WaitingWrite {
   readonly sinceUs: number;
   readonly run: () => void;
   readonly refuse: () => void;
+}
+
+/** The queue of writes that need memory. It is separate, so that deletions do not wait behind them. */
+export function memoryBackpressure(
+  world: { readonly clock: Clock; readonly timers: Timers },
+  replica: Pick<Replica, 'space' | 'storeMemory'>,
+  timeoutMs: () => number,
+): WriteBackpressure {
+  const capacity: WriteCapacity = {
+    get isFull() {
+      return replica.space.isAwaited;
+    },
+    onCapacity: () => undefined,
+    awaitCapacity: () => undefined,
+  };
+  // A memory store ends the wait itself, with `OOM`.
+  return new WriteBackpressure(world, capacity, () => (replica.storeMemory ? Number.POSITIVE_INFINITY : timeoutMs()));
 }
 
 export class WriteBackpressure {

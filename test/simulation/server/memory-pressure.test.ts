@@ -1,13 +1,31 @@
 /** Tests what a node with a memory limit does when it is full, and while another node is away. */
 import test from 'ava';
+import { BUFFER } from '../../../cluster/storage/replica/replica.js';
+import { encodeReplacing } from '../../../cluster/versioning/encoded.js';
 import { byMode, SEED } from '../../run-mode.js';
+import type { Machine } from '../machine.js';
+import { ROW } from '../small-cluster.js';
+import type { Client } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { simulateOrder } from './order/run.js';
+import type { Stage } from './stage.js';
 import { isPurged } from './workloads/evicted-keys.js';
 import { limitMemory, refill, SHAPES, WRITERS } from './workloads/full-memory.js';
 
 const SECOND_US = 1_000_000;
 const VALUE = '.'.repeat(1_500);
+
+async function enableEviction(stage: Stage): Promise<void> {
+  for (const machine of stage.cluster.small.machines)
+    await stage.callAt(machine, ['CONFIG', 'SET', 'maxmemory', '1gb', 'maxmemory-policy', 'allkeys-lru']);
+}
+
+/** Creates and deletes the key, and leaves time to purge it. */
+async function touch(stage: Stage, client: Client, key: string): Promise<void> {
+  await client.call('SET', key, 'v');
+  await client.call('DEL', key);
+  await stage.sleep(10 * SECOND_US);
+}
 
 for (const [at, shape] of SHAPES.entries()) {
   test.serial(`a memory node accepts as much data as was just removed, in shape ${at}`, async (t) => {
@@ -50,33 +68,37 @@ for (let seed = 1; seed <= byMode(3, 20); seed++) {
   );
 }
 
-test.serial('EXEC aborts if a watched key was created, deleted and purged while its node was paused', async (t) => {
-  await onHealthyCluster(3, SEED, async (stage) => {
-    const { machines } = stage.cluster.small;
-    for (const machine of machines)
-      await stage.callAt(machine, ['CONFIG', 'SET', 'maxmemory', '1gb', 'maxmemory-policy', 'allkeys-lru']);
-    const [watcher, writer] = await Promise.all(machines.map((machine) => stage.connect([machine])));
-    const touch = async (key: string): Promise<void> => {
-      await writer.call('SET', key, 'v');
-      await writer.call('DEL', key);
-      await stage.sleep(10 * SECOND_US);
-    };
-    await watcher.call('WATCH', '{tag}k');
-    watcher.machine.freeze(30 * SECOND_US);
-    await stage.sleep(5 * SECOND_US);
-    await touch('{tag}first');
-    await touch('{tag}k');
-    t.true(isPurged(stage, '{tag}k'));
-    await stage.sleep(10 * SECOND_US);
-    t.is((await watcher.multi([['PING']])).value, null);
+for (const watcherAt of [0, 1, 2]) {
+  test.serial(`EXEC aborts if a watched key came and went while its node ${watcherAt} was paused`, async (t) => {
+    await onHealthyCluster(3, SEED, async (stage) => {
+      await enableEviction(stage);
+      const { machines } = stage.cluster.small;
+      const paused = machines[watcherAt];
+      const watchers = await Promise.all(Array.from({ length: 5 }, () => stage.connect([paused])));
+      const writer = await stage.connect(machines.filter((machine) => machine !== paused));
+      for (const watcher of watchers) await watcher.call('WATCH', '{tag}k');
+      paused.freeze(30 * SECOND_US);
+      const resumedUs = stage.nowUs + 30 * SECOND_US;
+      await stage.sleep(5 * SECOND_US);
+      await touch(stage, writer, '{tag}first');
+      await touch(stage, writer, '{tag}k');
+      t.true(isPurged(stage, '{tag}k'));
+      stage.excuses = () => true;
+      // The first transactions begin before the node has noticed that its links are lost.
+      const delaysUs = [-1_000, 100, 2_000, 50_000, 5 * SECOND_US];
+      const execs = watchers.map(async (watcher, at) => {
+        await stage.sleep(resumedUs + delaysUs[at] - stage.nowUs);
+        return (await watcher.multi([['SET', '{tag}done', at]])).value ?? null;
+      });
+      t.deepEqual(await Promise.all(execs), [null, null, null, null, null]);
+    });
   });
-});
+}
 
 test.serial('purges add no writers to a large collection', async (t) => {
   await onHealthyCluster(3, SEED, async (stage) => {
-    const { machines, cluster } = stage.cluster.small;
-    for (const machine of machines)
-      await stage.callAt(machine, ['CONFIG', 'SET', 'maxmemory', '1gb', 'maxmemory-policy', 'allkeys-lru']);
+    await enableEviction(stage);
+    const { cluster } = stage.cluster.small;
     const client = await stage.connect();
     await client.call('HSET', 'cart', 'body', 'x'.repeat(17_000));
     const writers: unknown[] = [];
@@ -88,4 +110,85 @@ test.serial('purges add no writers to a large collection', async (t) => {
     }
     t.is(writers.at(-1), writers[4]);
   });
+});
+
+test.serial('a full memory node lets consumers pop while producers wait for the space', async (t) => {
+  await onHealthyCluster(1, SEED, async (stage) => {
+    await limitMemory(stage);
+    stage.excuses = ({ error }) => error?.startsWith('OOM') === true;
+    const [producer, consumer] = [await stage.connect(), await stage.connect()];
+    while ((await producer.call('RPUSH', 'jobs', VALUE)).error === undefined);
+    let isDone = false;
+    const produced = (async () => {
+      for (; !isDone; await stage.sleep(1_000)) await producer.call('RPUSH', 'jobs', VALUE);
+    })();
+    const beganUs = stage.nowUs;
+    for (let left = 50; left > 0; left--) {
+      await consumer.call('LPOP', 'jobs');
+      await stage.sleep(5_000);
+    }
+    isDone = true;
+    t.true(stage.nowUs - beganUs < SECOND_US / 2, `${stage.nowUs - beganUs} µs`);
+    await produced;
+  });
+});
+
+test.serial('a write fails after 30 seconds if the store stays full, although some keys expire', async (t) => {
+  await onHealthyCluster(1, SEED, async (stage) => {
+    await limitMemory(stage);
+    stage.excuses = ({ error }) => error?.startsWith('OOM') === true;
+    const client = await stage.connect();
+    for (let at = 1; at <= 20; at++) await client.call('SET', `brief${at}`, 'v', 'EX', 10 * at);
+    Object.assign(client.machine.node?.replica.storeMemory ?? {}, { roomBytes: -50_000 });
+    await stage.sleep(SECOND_US);
+    const { error, sentUs, endedUs } = await client.call('SET', 'k', 'v');
+    t.regex(error ?? '', /^OOM/);
+    t.true(endedUs - sentUs < 31 * SECOND_US, `${endedUs - sentUs} µs`);
+  });
+});
+
+test.serial('a row of an absent node that arrives after the inventory keeps its tombstone', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    await enableEviction(stage);
+    const { machines, cluster } = stage.cluster.small;
+    const [absent, ...others] = machines;
+    const client = await stage.connect(others);
+    const address = cluster.addressOf('{tag}k');
+    // A witness can take long to complete a large record, of which the sender has stored some rows.
+    const written = { tombstone: false, expiryMs: 0, value: Buffer.from('v') };
+    const row = encodeReplacing(undefined, Buffer.alloc(8, 1), absent.node?.hybridClock.next() ?? 0, written);
+    const store = ({ node }: Machine): unknown =>
+      node?.replica.merge(address, row, BUFFER, { stored: () => undefined });
+    store(absent);
+    absent.freeze(40 * SECOND_US);
+    await stage.sleep(5 * SECOND_US);
+    await touch(stage, client, '{tag}first');
+    others.forEach(store);
+    t.is((await client.call('DEL', '{tag}k')).value, 1);
+    await stage.sleep(30 * SECOND_US);
+    await stage.cluster.repair();
+    t.deepEqual(await stage.readEverywhere('GET', '{tag}k'), []);
+  });
+});
+
+test.serial('a fallback evicts the keys of a partition that has no reachable primary', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    await enableEviction(stage);
+    const absent = stage.leaderOf('{tag}');
+    absent.crash('process');
+    stage.excuses = ({ error = '' }) => !error.startsWith('TRYAGAIN');
+    await stage.sleep(5 * SECOND_US);
+    const others = stage.cluster.small.machines.filter((machine) => machine !== absent);
+    for (const { node } of others) node?.replica.setMemoryLimit(200_000);
+    const client = await stage.connect(others);
+    const replies = new Set<unknown>();
+    for (let at = 0; at < 30; at++) {
+      replies.add((await client.call('SET', `{tag}${at}`, VALUE.repeat(37))).value);
+      await stage.sleep(200_000);
+    }
+    t.deepEqual([...replies], ['OK']);
+    const { bytes } = client.machine.node?.replica.space ?? {};
+    t.true(bytes !== undefined && bytes < 300_000, `${bytes}`);
+  };
+  await onHealthyCluster(2, SEED, play, { ...ROW, n: 1, r: 1, w: 1 });
 });

@@ -119,7 +119,7 @@ test('volatile-ttl evicts the keys that expire soonest, and rejects writes once 
   await scripted.advance(1_000);
   t.is(left('soon') + left('late'), 0);
   t.true(evictor.isOutOfMemory);
-  t.false(replica.health.isBacklogged, 'writes do not wait for memory that cannot be freed');
+  t.false(replica.space.isAwaited, 'writes do not wait for memory that cannot be freed');
   evictor.policy = 'noeviction';
   t.false(evictor.isOutOfMemory);
   evictor.policy = 'allkeys-random';

@@ -25,7 +25,7 @@ test('a cache of small values stays well filled, although tombstones are as larg
   let liveMin = Number.POSITIVE_INFINITY;
   for (let from = 0; from < KEYS; from += BATCH_SIZE) {
     await Promise.all(Array.from({ length: BATCH_SIZE }, (_, i) => put(`key:${from + i}`)));
-    while (node.writes.isFull) await new Promise((resolve) => setTimeout(resolve, 1));
+    while (node.writes.isFull || node.replica.space.isAwaited) await new Promise((resolve) => setTimeout(resolve, 1));
     if (node.evictor.evicted > 0) liveMin = Math.min(liveMin, node.replica.counts.live(0, node.routes.own(1)));
   }
   t.true(node.evictor.evicted > 1_000);
