@@ -16,10 +16,11 @@ import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import type { PlacementDependencies } from '../quorum/dependencies.js';
 import { GetOperation } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
+import { isLinearizable } from '../quorum/linearizable.js';
 import { replicate } from '../quorum/replicate.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { isPlainSet, type Update } from '../updates/update.js';
+import { isPlainSet, needsPrevious, type Update } from '../updates/update.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import { commandsOf, encodeReplies } from './command-list.js';
@@ -105,7 +106,7 @@ function submitJob(
   // Commands that may have run already are answered like any operation whose outcome is unknown.
   const commands = isRetry ? undefined : commandsOf(change);
   const job =
-    commands === undefined ? updateJob(node, request, respond) : commandsJob(node, address, commands, respond);
+    commands === undefined ? updateJob(node, request, respond, origin) : commandsJob(node, address, commands, respond);
   job.notAfterUs = notAfterUs;
   if (ticket !== undefined && origin !== undefined)
     job.request = new TrackedJob(node, job, origin, ticket.id, ticket.confirmed);
@@ -131,7 +132,7 @@ class TrackedJob implements TrackedRequest {
           to,
           failure,
           applied,
-          isPlainSet(job.change) ? undefined : previous,
+          needsPrevious(job.change) ? previous : undefined,
           objectToReturn(node, job.change, object),
         ),
       );
@@ -170,20 +171,32 @@ function updateJob(
   node: RoutingDependencies,
   { address, isRetry, acceptedAt, change }: Modification,
   respond: Respond,
+  origin: NodeId | undefined,
 ): UpdateJob<Respond> {
   const isPlain = isPlainSet(change);
   if (isPlain) node.quorum.paths['plain put, as a job']++;
-  const job = new UpdateJob(address, change, respond, (reply, failure, applied, previous, object) =>
+  const job = new UpdateJob(address, change, respond, (reply, failure, applied, previous, object) => {
+    const short = objectToReturn(node, change, object);
+    // A client with `NOLOOP` recognises its own value by the object.
+    const isOwnValue = applied && change.kind === 'set';
+    const isWhole = short !== object && !isPlain && (isOwnValue || coordinatesPuts(node.quorum, origin, address));
     reply({
       failure,
       applied,
-      previous: isPlain ? undefined : previous,
-      object: isPlain ? objectToReturn(node, change, object) : object,
+      previous: needsPrevious(change) ? previous : undefined,
+      object: isWhole ? object : short,
       isWritten: true,
-    }),
-  );
+    });
+  });
   if (isRetry) job.ranSince = acceptedAt;
   return job;
+}
+
+/** Whether the origin's next plain put supersedes only what its own replica holds. Undefined stands for this node. */
+function coordinatesPuts(node: PlacementDependencies, origin: NodeId | undefined, address: Address): boolean {
+  const placement = placementOf(node, address);
+  if (isLinearizable(node.keyspaces.ofRow(address), placement)) return false;
+  return origin === undefined || placement.targets.slice(0, placement.n).some(({ id }) => id === origin);
 }
 
 function commandsJob(

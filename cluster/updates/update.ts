@@ -8,7 +8,7 @@ import { type ObjectBytes, siblingsIn } from '../versioning/codec.js';
 import { foldSiblings } from '../versioning/folded.js';
 import { isLive } from '../versioning/object.js';
 import { DELETE, type DeleteUpdate } from './delete.js';
-import { EXPIRE, EXPIRE_AFTER_TTL, type ExpireUpdate } from './expire.js';
+import { EXPIRE, EXPIRE_AFTER_TTL, EXPIRE_IF_STRING, type ExpireUpdate } from './expire.js';
 import { INCREMENT, type Increment } from './increment.js';
 import type { OperationUpdate } from './operation.js';
 import { OPERATE } from './operations.js';
@@ -34,6 +34,12 @@ export function kindOf(update: Update): UpdateKind<Update> {
 
 export function isPlainSet(update: Update): update is SetUpdate & { readonly condition: 'always' } {
   return update.kind === 'set' && isBlind(update);
+}
+
+/** Whether the client's reply needs the outcome's `previous`, which may be a long value. */
+export function needsPrevious(update: Update): boolean {
+  if (update.kind === 'set') return update.returnsPrevious;
+  return update.kind === 'expire' ? (update.condition & EXPIRE_IF_STRING) !== 0 : update.kind !== 'delete';
 }
 
 /** The update's relative TTL, if it has one. */

@@ -306,7 +306,7 @@ test('a forwarded request is coordinated locally and answered on completion', as
   );
   await scripted.advance(0);
   await scripted.answerRecords();
-  t.like(replyOf(replies, 2), { id: 3, failure: undefined, applied: true, previous: Buffer.from('forwarded') });
+  t.like(replyOf(replies, 2), { id: 3, failure: undefined, applied: true, previous: undefined });
   t.is(scripted.node.counters.forwarded_here, 3);
 });
 
