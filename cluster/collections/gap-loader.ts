@@ -154,8 +154,10 @@ export class GapLoader {
     // A job that keeps missing in new places would otherwise run out of reruns.
     const level = hole.levels[Number(isReverse)]++ + Math.floor(this.#served / SCATTERED_LOADS_PER_LEVEL);
     const factor = GAP_LOAD_FACTOR ** level;
-    const count = Math.max(1, this.reader.target.source.elementsPerEnd) * factor;
-    const limit = count >= this.#holes.count ? ALL : Math.max(1, Math.ceil(count * this.#rowShare));
+    const { source } = this.reader.target;
+    const count = Math.max(1, source.elementsPerEnd) * factor;
+    const atHand = level === 0 ? source.rowsAtHand?.(isReverse) : undefined;
+    const limit = count >= this.#holes.count ? ALL : (atHand ?? Math.max(1, Math.ceil(count * this.#rowShare)));
     return this.#read(hole, { ...rangeOf(hole, isReverse), limit, bytesMax: END_BYTES * factor });
   }
 

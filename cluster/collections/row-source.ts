@@ -29,6 +29,8 @@ export interface RowSource extends RowsToWrite {
   readonly fullLoadBelow: number;
   /** How many elements are loaded first at each end of a longer list or stream. */
   readonly elementsPerEnd: number;
+  /** How many rows at one end of a list can be read without a message. */
+  rowsAtHand?(isReverse: boolean): number | undefined;
   read(range: ElementRange): Promise<StoredRow[] | Failure>;
   /** Reads the score index of the sorted set with this header. Resolves to undefined if there can be none. */
   blocks(header: Buffer, query: BlockQuery): Promise<BlockPage | Failure | undefined>;

@@ -128,6 +128,10 @@ export class LeaderRows implements RowSource {
     return undefined;
   }
 
+  rowsAtHand(isReverse: boolean): number | undefined {
+    return this.#rows?.ends?.[isReverse ? 'back' : 'front'].length;
+  }
+
   extent(): Extent | undefined {
     return this.#rows?.extent;
   }

@@ -9,9 +9,11 @@ import { isSameSummary } from '../collections/replica-sync.js';
 import { ELEMENT_ROW } from '../collections/summary-message.js';
 import type { LockDependencies } from '../executor/lock-set.js';
 import type { ListEnds, LockedKey } from '../executor/locked-key.js';
+import { extraElementsIn } from '../storage/counts/runs.js';
 import type { Element, ElementRange } from '../storage/replica/elements.js';
 import { LARGE } from '../versioning/kinds.js';
 import { decodeHeader } from '../versioning/large-collection.js';
+import type { Features } from '../wire/versions.js';
 import { ENDS_BYTES_MAX, FETCH_PER_END } from './limits.js';
 
 const ROWS = listOf(ELEMENT_ROW);
@@ -26,6 +28,7 @@ export const LIST_ENDS: Codec<ListEnds> = fieldsOf<ListEnds>({
 /** Adds the ends to a granted key, if it is a list whose rows the origin would fetch. Never rejects. */
 export async function withListEnds(
   { large, quorum }: Pick<LockDependencies, 'large' | 'quorum'>,
+  features: Features,
   key: LockedKey,
 ): Promise<LockedKey> {
   const { address, atLeader, object, summary } = key;
@@ -43,10 +46,19 @@ export async function withListEnds(
     read({ to: front[0].name, withAbsent: true }),
     read({ from: `${back[0].name}\0`, withAbsent: true }),
   ]);
-  const ends = { front, back, before, after };
+  const cut = (rows: Element[]): Element[] => (features.has('shortEnds') ? outermost(rows) : rows);
+  const ends = { front: cut(front), back: cut(back), before, after };
   const bytes = rowsIn(ends).reduce((sum, row) => sum + row.name.length + row.object.length, 0);
   const isUsable = bytes <= ENDS_BYTES_MAX && isSameSummary(summary, quorum.replica.elements.knownSummary(address));
   return isUsable ? { ...key, atLeader: { ...atLeader, ends } } : key;
+}
+
+/** The rows with the first `FETCH_PER_END` elements, and one more, because those of the innermost run have no ranks. */
+function outermost(rows: readonly Element[]): Element[] {
+  let count = 0;
+  for (let elements = 0; count < rows.length && elements < FETCH_PER_END; count++)
+    elements += 1 + extraElementsIn(rows[count].object);
+  return rows.slice(0, count + 1);
 }
 
 export function rowsIn({ front, back, before = [], after = [] }: ListEnds): Element[] {
@@ -56,7 +68,8 @@ export function rowsIn({ front, back, before = [], after = [] }: ListEnds): Elem
 /** The rows of the range, if the ends cover it. */
 export function readEnds({ front, back }: ListEnds, range: ElementRange): Element[] | undefined {
   const { from = '', to, isReverse, visibleOnly, withAbsent, limit } = range;
-  if (visibleOnly !== true || withAbsent === true || to !== undefined || limit > FETCH_PER_END) return undefined;
+  if (visibleOnly !== true || withAbsent === true || to !== undefined) return undefined;
+  if (limit > (isReverse === true ? back : front).length) return undefined;
   if (isReverse === true) return back.filter(({ name }) => name >= from).slice(0, limit);
   return from === '' ? front.slice(0, limit) : undefined;
 }

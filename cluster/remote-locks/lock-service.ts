@@ -53,7 +53,7 @@ export function lockQueryHandler({
   const addEnds = (granted: Granted | Failure | undefined): Promise<Granted> | typeof granted => {
     if (granted === undefined || 'code' in granted) return granted;
     if (granted.keys.length > ENDS_KEYS_MAX || !granted.keys.some(({ atLeader }) => atLeader)) return granted;
-    return Promise.all(granted.keys.map((key) => withListEnds({ large, quorum }, key))).then((keys) => ({
+    return Promise.all(granted.keys.map((key) => withListEnds({ large, quorum }, features, key))).then((keys) => ({
       ...granted,
       keys,
     }));

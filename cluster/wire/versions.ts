@@ -52,6 +52,8 @@ export const FEATURE_VERSIONS = {
   outageReaping: 17,
   /** Replicas report the versions of many keys, and a client that blocks on many streams registers key sets. */
   keyVersions: 17,
+  /** A lock grant has only as many rows at each end of a list as hold a few elements. */
+  shortEnds: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;
