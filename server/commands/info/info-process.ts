@@ -111,7 +111,7 @@ function replicationFields(server: Server): InfoField[] {
 
 /** Describes the Redis servers that replicate from this node. */
 function connectedReplicaFields({ clients }: Server): InfoField[] {
-  const lines = [...clients].flatMap(({ address, replica }) => {
+  const lines = [...clients.replicas].flatMap(({ address, replica }) => {
     const status = replica?.status();
     return status === undefined ? [] : `ip=${address.replace(/^\[|\]?:\d+$/g, '')},${status}`;
   });

@@ -114,6 +114,7 @@ function sync({ server, connection, args, slot }: Call) {
       receive: (chunk) => link.input.receive(chunk),
       status: () => (wantsFileOnly ? undefined : `port=${port},${link.status}`),
     };
+    if (server.clients.byId(connection.id) === connection) server.clients.replicas.add(connection);
     connection.requests.markBlocked();
     const sendFile = async (): Promise<SentFile> => {
       const client = new InProcessClient(server, connection);

@@ -13,6 +13,8 @@ const US_PER_S = 1_000_000;
 export class ClientRegistry implements Iterable<ClientConnection> {
   readonly totals = new TrafficTotals();
   readonly window: AdmissionWindow;
+  /** The clients that have sent `SYNC` or `PSYNC`. */
+  readonly replicas = new Set<ClientConnection>();
   readonly #byIds = new Map<number, ClientConnection>();
   /** Connections that this node has half-closed, with the deadline for the client to close its side. */
   readonly #lingering = new Map<ClientConnection, number>();
@@ -57,6 +59,7 @@ export class ClientRegistry implements Iterable<ClientConnection> {
   /** Called when a connection stops accepting requests. Its socket may still be open. */
   onDisconnected(connection: ClientConnection, reason: string): void {
     this.#byIds.delete(connection.id);
+    this.replicas.delete(connection);
     this.#lingering.set(connection, this.world.clock.monotonicUs() + LINGER_US);
     this.world.log.debug({ client: connection.id, address: connection.address, reason }, 'A client disconnected');
   }
