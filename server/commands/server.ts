@@ -39,6 +39,7 @@ import { RedirectSender } from '../notifications/tracking/redirect-sender.js';
 import { TrackedClients } from '../notifications/tracking/tracked-clients.js';
 import type { CommandTable } from '../protocol/catalog/command-table.js';
 import { Scripting } from '../scripting/scripting.js';
+import { LongValues } from './long-values.js';
 import { Saves } from './saves.js';
 
 /** The components that a `Server` is built from. */
@@ -98,6 +99,7 @@ export class Server {
   readonly tracking: TrackedClients;
   readonly events: KeyspaceEvents;
   readonly clientSurvey: ClientSurvey;
+  readonly longValues: LongValues;
   readonly memory: MemoryMeter;
   readonly disk: DiskMeter;
   readonly lostPeers: LostPeers;
@@ -150,6 +152,7 @@ export class Server {
     this.waitingWrites = new WriteBackpressure(deps, deps.node.writes, () => this.config.requestTimeoutMs);
     this.waitingForMemory = memoryBackpressure(deps, deps.node.replica, () => this.config.requestTimeoutMs);
     this.clientSurvey = new ClientSurvey(deps.node, deps.clients);
+    this.longValues = new LongValues(deps.node);
     this.memory = new MemoryMeter(deps.node, this.clientSurvey);
     this.disk = new DiskMeter(deps.host, deps.timers);
     this.lostPeers = new LostPeers(deps.node, deps.host, deps.log);

@@ -5,7 +5,7 @@ import { checkKey, checkLength } from '../arguments/key-argument.js';
 import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow, Handler } from '../command.js';
 import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
-import { integerResponse, readString, updateKey } from '../single-key.js';
+import { integerResponse, readPartOfString, updateKey } from '../single-key.js';
 import { type IndexRange, indexRange, isReversed } from '../strings/index-range.js';
 import { parseBitOffset } from './bit-offset.js';
 import { bitAt, countBits, findBit } from './bit-search.js';
@@ -16,7 +16,7 @@ type RangeIn = (value: Buffer) => IndexRange | undefined;
 const getBit: Handler = (call) => {
   const { server, args } = call;
   const offset = parseBitOffset(server, args[2]);
-  readString(call, (value) => (value === undefined ? 0 : bitAt(value, offset)));
+  readPartOfString(call, (value) => (value === undefined ? 0 : bitAt(value, offset)));
 };
 
 const setBit: Handler = (call) => {
@@ -32,7 +32,7 @@ const setBit: Handler = (call) => {
 const bitCount: Handler = (call) => {
   const { args } = call;
   const rangeIn = args.length === 2 ? fullRange : countedRange(args);
-  readString(call, (value) => {
+  readPartOfString(call, (value) => {
     if (value === undefined) return 0;
     const range = rangeIn(value);
     return range === undefined ? 0 : countBits(value, range);
@@ -55,7 +55,7 @@ const bitPos: Handler = (call) => {
   if (wanted !== 0n && wanted !== 1n) fail('ERR The bit argument must be 1 or 0.');
   const bit = wanted === 1n ? 1 : 0;
   const rangeIn = args.length === 3 ? fullRange : searchedRange(args);
-  readString(call, (value) => {
+  readPartOfString(call, (value) => {
     // A missing key is treated as an infinite run of zeros.
     if (value === undefined) return bit === 1 ? -1 : 0;
     const range = rangeIn(value);

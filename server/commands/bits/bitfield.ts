@@ -10,7 +10,7 @@ import {
 import { checkKey, checkLength } from '../arguments/key-argument.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { fail } from '../command-error.js';
-import { readString, updateKey } from '../single-key.js';
+import { readPartOfString, updateKey } from '../single-key.js';
 import { onlyReads, parseBitfieldArguments } from './bitfield-arguments.js';
 
 const EMPTY = Buffer.alloc(0);
@@ -32,7 +32,7 @@ const bitFieldRo: Handler = (call) => {
 };
 
 function readFields(call: Call, steps: readonly BitfieldStep[]): void {
-  readString(call, (value) => decodeBitfieldResults(applyBitfield(value, steps).response));
+  readPartOfString(call, (value) => decodeBitfieldResults(applyBitfield(value, steps).response));
 }
 
 export const bitfieldCommands: readonly CommandRow[] = [

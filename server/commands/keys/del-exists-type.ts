@@ -3,14 +3,14 @@
 import type { Keys, ModifyDone } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
+import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
 import { checkKeys, keyAt } from '../arguments/key-argument.js';
-import type { CommandRow, Handler } from '../command.js';
-import { respondWith } from '../errors.js';
+import type { Call, CommandRow, Handler } from '../command.js';
 import { Gather } from '../gather.js';
 import { DELETE } from '../key-access.js';
-import { simple } from '../reply.js';
+import { type Reply, respond, simple } from '../reply.js';
 import type { Server } from '../server.js';
-import { oneIfApplied, updateKey } from '../single-key.js';
+import { oneIfApplied, readPartOfKey, updateKey } from '../single-key.js';
 import { visibleType } from '../visible-sibling.js';
 
 const del: Handler = (call) => {
@@ -30,54 +30,45 @@ const del: Handler = (call) => {
   });
 };
 
-/**
- * Looks up a key's type, which is undefined if the key is missing. Avoids re-encoding a collection that a transaction
- * has loaded.
- */
-function readType(
-  server: Server,
-  keys: Keys,
-  address: Address,
-  done: (failure?: Failure, type?: string) => void,
-): void {
-  const found: typeof done = (failure, type) => {
-    if (failure === undefined) server.statistics.countLookup(type !== undefined);
-    done(failure, type);
+/** The type of a missing key is undefined. Avoids re-encoding a collection that a transaction has loaded. */
+function respondWithType(call: Call, reply: (type: string | undefined) => Reply): void {
+  const { server, job } = call;
+  const counted: typeof reply = (type) => {
+    server.statistics.countLookup(type !== undefined);
+    return reply(type);
   };
-  const live = keys.liveType?.(address);
-  if (live !== undefined) found(undefined, live);
-  else
-    keys.get(address, undefined, (_state, failure, object) =>
-      found(failure, visibleType(server, address, object, keys.nowMs())),
-    );
+  const live = job.keys.liveType?.(keyAt(call, 1));
+  if (live !== undefined) respond(call.slot, counted(live));
+  else readPartOfKey(call, (object, address) => counted(visibleType(server, address, object, job.keys.nowMs())));
 }
 
-/** Like `readType`. Outside a transaction, the keys share their requests to other nodes. */
+/** Like `respondWithType`. Outside a transaction, the keys share their requests to other nodes. */
 function readTypes(
   server: Server,
   keys: Keys,
   addresses: readonly Address[],
   done: (index: number, failure?: Failure, type?: string) => void,
 ): void {
-  if (keys.missing !== undefined) {
-    for (const [index, address] of addresses.entries())
-      readType(server, keys, address, (failure, type) => done(index, failure, type));
-    return;
-  }
-  keys.getMany(addresses, (index, failure, object) => {
-    const type = visibleType(server, addresses[index], object, keys.nowMs());
+  const found: typeof done = (index, failure, type) => {
     if (failure === undefined) server.statistics.countLookup(type !== undefined);
     done(index, failure, type);
-  });
+  };
+  const read = (index: number, failure: Failure | undefined, object: ObjectBytes | undefined): void =>
+    found(index, failure, visibleType(server, addresses[index], object, keys.nowMs()));
+  if (keys.missing === undefined) {
+    keys.getMany(addresses, read);
+    return;
+  }
+  for (const [index, address] of addresses.entries()) {
+    const live = keys.liveType?.(address);
+    if (live !== undefined) found(index, undefined, live);
+    else keys.get(address, index, read);
+  }
 }
 
 const exists: Handler = (call) => {
   const { server, job, args } = call;
-  if (args.length === 2) {
-    return readType(server, job.keys, keyAt(call, 1), (failure, found) =>
-      respondWith(call, failure, () => (found ? 1 : 0)),
-    );
-  }
+  if (args.length === 2) return respondWithType(call, (found) => (found ? 1 : 0));
   checkKeys(call, 1);
   const { db, keys } = job;
   const gather = new Gather<string>(
@@ -91,11 +82,7 @@ const exists: Handler = (call) => {
   });
 };
 
-const type: Handler = (call) => {
-  readType(call.server, call.job.keys, keyAt(call, 1), (failure, found) =>
-    respondWith(call, failure, () => simple(found ?? 'none')),
-  );
-};
+const type: Handler = (call) => respondWithType(call, (found) => simple(found ?? 'none'));
 
 const PER_KEY = 'O(K) for K keys, not counting the removal of the rows of large collections';
 

@@ -6,7 +6,7 @@ import { type ExpiryUnit, expiryOf } from '../arguments/expiry.js';
 import { integerOf } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { fail } from '../command-error.js';
-import { oneIfApplied, readKey, updateKey } from '../single-key.js';
+import { oneIfApplied, readPartOfKey, updateKey } from '../single-key.js';
 import { expiryOfKey } from '../visible-sibling.js';
 
 const NEVER = 0;
@@ -60,7 +60,7 @@ function changeExpiry(call: Call, condition: number, { expiryMs, ttlMs }: Expiri
 function expiryHandler(toReply: (expiryMs: number, nowMs: number) => number): Handler {
   return (call) => {
     const { server, job } = call;
-    readKey(call, (object, address) => {
+    readPartOfKey(call, (object, address) => {
       const nowMs = job.nowMs();
       const expiryMs = expiryOfKey(server, address, object, job.nowMs());
       server.statistics.countLookup(expiryMs !== undefined);

@@ -6,12 +6,12 @@ import { checkLength } from '../arguments/key-argument.js';
 import { integerOf } from '../arguments/words.js';
 import type { CommandRow, Handler } from '../command.js';
 import { CommandError, caught, fail } from '../command-error.js';
-import { integerResponse, readString, updateKey } from '../single-key.js';
+import { integerResponse, readPartOfString, readString, updateKey } from '../single-key.js';
 import { indexRange, isReversed } from './index-range.js';
 
 const getRange: Handler = (call) => {
   const [start, end] = [integerOf(call.args[2]), integerOf(call.args[3])];
-  readString(call, (value) => {
+  readPartOfString(call, (value) => {
     const range = value && !isReversed(start, end) ? indexRange(start, end, value.length) : undefined;
     return range === undefined ? '' : value?.subarray(range.first, range.last + 1);
   });

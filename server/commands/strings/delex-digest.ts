@@ -7,7 +7,7 @@ import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow, Handler } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
-import { oneIfApplied, readKey, readString, updateKey } from '../single-key.js';
+import { oneIfApplied, readKey, readPartOfString, updateKey } from '../single-key.js';
 import { visibleType } from '../visible-sibling.js';
 import { contextOfToken } from './put-string.js';
 
@@ -37,7 +37,7 @@ const delex: Handler = (call) => {
 
 const delIfEq: Handler = (call) => updateKey(call, deleteIfUpdate({ word: 'IFEQ', to: call.args[2] }), oneIfApplied);
 
-const digest: Handler = (call) => readString(call, (value) => value && xxh3(value));
+const digest: Handler = (call) => readPartOfString(call, (value) => value && xxh3(value));
 
 export const comparingCommands: readonly CommandRow[] = [
   {

@@ -19,7 +19,7 @@ import { fail, wrongArity } from '../command-error.js';
 import { replyIfFailed } from '../errors.js';
 import { Gather } from '../gather.js';
 import { OK } from '../reply.js';
-import { readKey, readString } from '../single-key.js';
+import { readKey, readPartOfString } from '../single-key.js';
 import { isCollection, keepsSiblings, readable, visibleString } from '../visible-sibling.js';
 import { contextReply } from './context-reply.js';
 import { trySetAtomically } from './msetnx-msetex.js';
@@ -133,7 +133,7 @@ const mset: Handler = (call) => {
   gather.send(put, bytes / parts, rowsPerBatch);
 };
 
-const strlen: Handler = (call) => readString(call, (value) => value?.length ?? 0);
+const strlen: Handler = (call) => readPartOfString(call, (value) => value?.length ?? 0);
 
 /** `SET` needs read access to the key only with `GET` or a comparison option such as `IFEQ`. */
 function setKeyFlags(args: readonly Buffer[]): readonly KeyFlag[] {
