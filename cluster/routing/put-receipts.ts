@@ -9,7 +9,7 @@
  */
 
 import { FieldWriter } from '../bytes/byte-fields.js';
-import { copyBytes } from '../bytes/short-bytes.js';
+import { copyBytes, hasSameBytes } from '../bytes/short-bytes.js';
 import { readU64 } from '../bytes/words.js';
 import type { Placement } from '../placement/placement.js';
 import { countReachable } from '../placement/target.js';
@@ -27,6 +27,7 @@ const NOTICE_BYTES = ENTRY_AT + PUT_ENTRY_BYTES;
 export class PutReceipts {
   /** The latest notice, or at least its origin. Consecutive receipts usually have the same. */
   readonly #notice = Buffer.alloc(NOTICE_BYTES);
+  readonly #originBytes = this.#notice.subarray(0, CONFIRMED_AT);
   readonly #writer = new FieldWriter(this.#notice);
   #origin: NodeId;
 
@@ -57,9 +58,7 @@ export class PutReceipts {
 
   #receive(leader: NodeId, bytes: Buffer, start: number, end: number): string | undefined {
     if (end - start !== NOTICE_BYTES) return 'NOTICE has the wrong length';
-    let isSameOrigin = true;
-    for (let at = 0; at < CONFIRMED_AT && isSameOrigin; at++) isSameOrigin = bytes[start + at] === this.#notice[at];
-    if (!isSameOrigin) {
+    if (!hasSameBytes(this.#originBytes, bytes, start, start + CONFIRMED_AT)) {
       copyBytes(bytes, start, start + CONFIRMED_AT, this.#notice, 0);
       this.#origin = bytes.toString('hex', start, start + CONFIRMED_AT) as NodeId;
     }

@@ -18,22 +18,34 @@ import type { Words } from './raw-client.js';
 const STREAM = '(XADD $key #-1 f v;) XGROUP CREATE $key g 0';
 const DOCUMENT = `JSON.SET $key $ '{"n":1,"s":"a","b":true,"a":[1],"o":{"f":1},"rest":[]}'`;
 
-/** For each type, what creates a key of `$n` elements, and a write that leaves it fit for any case. */
-export const FILLS: Readonly<Record<string, { readonly create: string; readonly write: string }>> = {
+interface Fill {
+  /** Creates a key of `$n` elements. */
+  readonly create: string;
+  /** Replaces `create` when elements are scaled. It fills the shared rows at both sizes, and reads a range, which sorts new rows. */
+  readonly createScaled?: string;
+  /** Leaves the key fit for any case. */
+  readonly write: string;
+}
+
+export const FILLS: Readonly<Record<string, Fill>> = {
   new: { create: '', write: 'DEL $key' },
   string: { create: 'SET $key 1', write: 'SET $key 1' },
-  text: { create: 'SETRANGE $key $n00 v', write: 'SETRANGE $key # v' },
+  text: { create: 'SETRANGE $key $n00 v; STRLEN $key', write: 'SETRANGE $key # v' },
   hll: { create: 'PFADD $key a b', write: 'PFADD $key n#' },
   hash: { create: 'HSET $key (e# 1)', write: 'HSET $key e# 2' },
   set: { create: 'SADD $key (e#)', write: 'SADD $key n#' },
   zset: { create: 'ZADD $key (# e#); ZRANGE $key 0 0', write: 'ZADD $key #.5 e#' },
   lex: { create: 'ZADD $key (0 e#); ZRANGE $key 0 0', write: 'ZADD $key 0 n#' },
   geo: { create: 'GEOADD $key (#e-2 0 e#); ZRANGE $key 0 0', write: 'GEOADD $key #e-2 1 e#' },
-  list: { create: 'RPUSH $key (e#)', write: 'RPUSH $key n#' },
+  list: {
+    create: 'RPUSH $key (e#)',
+    createScaled: 'RPUSH $key (e# $padding); BLMOVE $key $key RIGHT RIGHT 0',
+    write: 'RPUSH $key n#',
+  },
   stream: { create: STREAM, write: 'XADD $key * f v' },
   pending: { create: `${STREAM}; XREADGROUP GROUP g c STREAMS $key >`, write: 'XADD $key * f v' },
   array: { create: 'ARMSET $key (# v); ARLEN $key', write: 'ARSET $key # w' },
-  json: { create: `${DOCUMENT}; JSON.ARRAPPEND $key $.rest (#)`, write: 'JSON.SET $key $.n 1' },
+  json: { create: `${DOCUMENT}; JSON.ARRAPPEND $key $.rest (#); JSON.TYPE $key`, write: 'JSON.SET $key $.n 1' },
 };
 
 const SCRIPT = "return redis.call('get', KEYS[1])";
@@ -41,6 +53,7 @@ const LIBRARY = `#!lua name=library
 redis.register_function{function_name='read', flags={'no-writes'}, callback=function(KEYS) ${SCRIPT} end}`;
 
 const CONSTANTS: Readonly<Record<string, string | Buffer>> = {
+  $padding: 'p'.repeat(350),
   $script: SCRIPT,
   $sha: createHash('sha1').update(SCRIPT).digest('hex'),
   $library: LIBRARY,

@@ -106,6 +106,7 @@ const KEYS = cases(`DEL ($string) | UNLINK ($string) | EXISTS ($string) | EXISTS
   OBJECT REFCOUNT $hash | OBJECT FREQ $hash | MEMORY USAGE $hash | EXPIRE $hash 900 | PEXPIRE $string 900000
   EXPIREAT $string ${FAR_S} | PEXPIREAT $string ${FAR_S}000 | TTL $hash | PTTL $string | EXPIRETIME $string
   PEXPIRETIME $string | EXPIRE $hash 900 => PERSIST $hash | SET $new v; WAIT 1 0 | SET $new v; WAITAOF 0 0 0
+  EXISTS $text | TYPE $text | TTL $text | EXPIRE $text 900 | SETNX $text v | SET $text v | DEL $text
   SCAN 0 | CLUSTERSCAN 0 | RANDOMKEY | DBSIZE | SWAPDB 2 3`);
 
 const TRANSACTIONS =

@@ -39,6 +39,7 @@ const PLANTED: Readonly<Record<DimensionName, Readonly<Record<string, string>>>>
     [`EVAL ${READS_ALL_FOR_EACH} 1 $hash (e#)`]: 'steps',
     [`(${WAITS};)`]: 'roundTrips',
   },
+  'arguments on a large collection': { [`EVAL ${READS_ALL_FOR_EACH} 1 $hash (e#)`]: 'steps' },
   'a pipeline': { [WAITS]: 'roundTrips' },
   'a pipeline on one key': { [WAITS]: 'roundTrips' },
   'a pipeline with writes to other keys': { 'WAIT 2 0': 'roundTrips' },

@@ -3,7 +3,7 @@ import { isReadOnly } from './case-rows.js';
 import { hasRepeats, keysOf } from './case-syntax.js';
 import type { Case, StateKind } from './cases.js';
 import { type Bounds, CONSTANT, excessOf, LINEAR, leastOf, PIPELINED, SCALE, SEARCHED } from './growth.js';
-import { type Cost, type Meter, type Shape, withMeter } from './meter.js';
+import { type Cost, type Meter, type Settings, type Shape, withMeter } from './meter.js';
 import { UNTOUCHED_STATE } from './untouched-state.js';
 
 const STATE_ITEMS = 3;
@@ -11,7 +11,10 @@ const REPEATS = 3;
 const ELEMENTS = 12;
 /** Both sizes are stored as large collections, because a small one is read and written whole. */
 const SMALL_ELEMENTS_MAX = 8;
-/** A cost that seems too high is measured again, after the checkpoint of its preparation. */
+/** Limits at which a collection has one form at both numbers of arguments. A conversion has a cost of its own. */
+const STAYS_SMALL: Settings = { smallElementsMax: 1_024, thresholds: { smallBytesMax: 64 * 1024 } };
+const ALWAYS_LARGE: Settings = { smallElementsMax: REPEATS };
+/** A cost that seems too high is measured again after different pauses, to miss periodic work. */
 const RETRIES = 2;
 const RETRY_QUIET_US = 230_000;
 /** A packed collection compares names byte by byte, in a search of logarithmic depth. */
@@ -37,11 +40,8 @@ class Comparison {
   /** Returns the cost in the given shape, and records a finding if it exceeds the bounds. */
   async check(each: Case, small: Cost, shape: Shape, bounds: Bounds): Promise<Cost> {
     let large = await measure(this.meter, each, shape);
-    for (let left = RETRIES; left > 0 && excessOf(small, large, bounds).length > 0; left--) {
-      const before = excessOf(small, large, bounds).join();
-      large = leastOf(large, await measure(this.meter, each, shape, RETRY_QUIET_US));
-      if (excessOf(small, large, bounds).join() === before) break;
-    }
+    for (let left = RETRIES; left > 0 && excessOf(small, large, bounds).length > 0; left--)
+      large = leastOf(large, await measure(this.meter, each, shape, left * RETRY_QUIET_US));
     const excess = excessOf(small, large, bounds);
     if (excess.length > 0) this.findings.set(each.text, [...(this.findings.get(each.text) ?? []), ...excess]);
     return large;
@@ -57,15 +57,20 @@ function byShape(
   applies: (text: string) => boolean,
   [small, large]: readonly [Shape, Shape],
   bounds: (each: Case) => Bounds,
-  smallElementsMax?: number,
+  settings: Settings = {},
 ): Dimension {
   return (cases) =>
-    withMeter({ smallElementsMax }, async (meter) => {
+    withMeter(settings, async (meter) => {
       const comparison = new Comparison(meter);
       for (const each of cases.filter(({ text }) => applies(text)))
         await comparison.check(each, await measure(meter, each, small), large, bounds(each));
       return comparison.findings;
     });
+}
+
+function repeats(applies: (text: string) => boolean, settings: Settings): Dimension {
+  const shapes = [{ repeats: REPEATS }, { repeats: REPEATS * SCALE }] as const;
+  return byShape(applies, shapes, () => withMoreSteps(LINEAR, 2), settings);
 }
 
 function pipeline(applies: (text: string) => boolean, shape: Shape): Dimension {
@@ -112,16 +117,19 @@ const untouchedState: Dimension = (cases) =>
   });
 
 const hasKeys = (text: string): boolean => keysOf(text.split(' => ').at(-1) ?? '').size > 0;
+const hasElements = (text: string): boolean =>
+  [...keysOf(text).values()].some((type) => !WITHOUT_ELEMENTS.includes(type));
 
 export const DIMENSIONS = {
   'other state': untouchedState,
   'other elements': byShape(
-    (text) => [...keysOf(text).values()].some((type) => !WITHOUT_ELEMENTS.includes(type)),
+    hasElements,
     [{ elements: ELEMENTS }, { elements: ELEMENTS * SCALE }],
     (each) => withMoreSteps(boundsIn(each, 'elements'), SEARCH_STEPS),
-    SMALL_ELEMENTS_MAX,
+    { smallElementsMax: SMALL_ELEMENTS_MAX },
   ),
-  arguments: byShape(hasRepeats, [{ repeats: REPEATS }, { repeats: REPEATS * SCALE }], () => withMoreSteps(LINEAR, 2)),
+  arguments: repeats(hasRepeats, STAYS_SMALL),
+  'arguments on a large collection': repeats((text) => hasRepeats(text) && hasElements(text), ALWAYS_LARGE),
   'a pipeline': pipeline(() => true, {}),
   'a pipeline on one key': pipeline(hasKeys, { hasOneKey: true }),
   'a pipeline with writes to other keys': pipeline(() => true, { writes: 'other keys' }),

@@ -27,7 +27,7 @@ const EXCEPTIONS: readonly Exception[] = [
   },
   {
     dimension: 'a pipeline with writes to other keys',
-    labels: 'keys scan clusterscan randomkey dbsize',
+    labels: 'keys scan clusterscan randomkey dbsize info',
     only: 'roundTrips',
     reason: 'It must see all earlier writes of its connection, and no later one.',
   },

@@ -3,21 +3,21 @@ import type { DimensionName } from './dimensions.js';
 
 export const KNOWN_GROWTH: Readonly<Partial<Record<DimensionName, string>>> = {
   'other state': `flushdb flushall pubsub|shardchannels scan clusterscan swapdb
-    pubsub|numpat info`,
-  'other elements': `append setrange setbit bitfield lrem ltrim lpop lmove rpoplpush blmove
-    brpoplpush blpop xgroup|create`,
-  arguments: `hset sadd zadd geoadd lpush rpush lpushx rpushx xreadgroup xack xclaim
+    pubsub|numpat`,
+  'other elements': 'xgroup|create',
+  arguments: `xreadgroup xack xclaim
     xautoclaim xackdel xnack`,
+  'arguments on a large collection': 'xreadgroup',
   'a pipeline': `bzmpop bzpopmin bzpopmax blmove brpoplpush blmpop blpop brpop
-    set+wait set+waitaof watch+multi+set+exec
+    watch+multi+set+exec
     sort_ro`,
   'a pipeline on one key': `set setnx getset getdel getex delex delifeq increx append setrange
     incrbyfloat setbit bitfield bzmpop bzpopmin bzpopmax blmove brpoplpush blmpop blpop brpop del unlink restore
     restore-asking expire pexpire expireat pexpireat expire+persist watch+multi+set+exec
     sort_ro`,
   'a pipeline with writes to other keys': `bzmpop bzpopmin bzpopmax blmove brpoplpush blmpop blpop brpop
-    set+wait set+waitaof watch+unwatch watch+multi+set+exec eval
-    info sort_ro`,
+    watch+unwatch watch+multi+set+exec eval
+    sort_ro`,
   'a pipeline with writes to its key': `get set mget mset msetnx msetex setnx setex psetex setrange lcs bitop
     pfcount pfmerge smove sinter sintercard sinterstore sunion sunionstore sdiff sdiffstore zrangestore bzmpop
     bzpopmin bzpopmax bzpopmin+zadd zunion zinter zdiff zintercard zunionstore zinterstore zdiffstore georadius

@@ -23,6 +23,8 @@ const SETTLE_US = 4_000;
 const PINGS: readonly Words[] = Array.from({ length: 20 }, () => ['PING']);
 const ERROR = /(?:^|\r\n)-(?!NOTBUSY|ERR An LFU|ERR No samples)([A-Z]+ .*)/;
 
+export type Settings = Partial<Configuration>;
+
 export interface Cost {
   readonly roundTrips: number;
   readonly frames: number;
@@ -127,10 +129,10 @@ export class Meter {
         const name = `{${tag}}${placeholder.slice(1)}:${size}:${isShared ? 'shared' : unique}:`;
         if (filled.has(name)) return name;
         filled.add(name);
-        script.fills.push(...commandsOn(name, FILLS[type].create, size, 1));
+        const { create, createScaled = create } = FILLS[type];
+        script.fills.push(...commandsOn(name, shape.elements === undefined ? create : createScaled, size, 1));
         // The first write after a key has grown may load it.
-        if (size > 2 && shape.elements !== undefined)
-          script.warmUp.push(...commandsOn(name, FILLS[type].write, 1, 9));
+        if (size > 2 && shape.elements !== undefined) script.warmUp.push(...commandsOn(name, FILLS[type].write, 1, 9));
         return name;
       };
       const element = hasOneKey || firstKey === undefined ? at + 1 : 1;
@@ -155,7 +157,7 @@ function assertNoError(replies: string, text: string): void {
   assert(error === undefined, `${text}: ${error}`);
 }
 
-export async function withMeter<T>(settings: Partial<Configuration>, use: (meter: Meter) => Promise<T>): Promise<T> {
+export async function withMeter<T>(settings: Settings, use: (meter: Meter) => Promise<T>): Promise<T> {
   const traffic = new Traffic();
   const counts = { rowsRead: 0, scriptRuns: 0 };
   const restores = [traffic.observe(), observe(counts)];
