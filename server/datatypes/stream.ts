@@ -21,6 +21,8 @@ import { ITEMS_PER_STEP } from './work.js';
 /** The approximate memory of a metadata element, with its indexes. */
 const PART_BYTES = 400;
 const SEARCHED_IDS_MAX = 1_024;
+/** A longer stream finds marks through its spans even if it is fully loaded. */
+const MARKED_ENTRIES_MAX = 128;
 
 export class Stream implements LoadedCollection {
   readonly #entries: PartialElements;
@@ -187,7 +189,7 @@ export class Stream implements LoadedCollection {
 
   /** Returns the marks that make all entries up to `id` read. */
   *marksUpTo(id: string): Work<Marks> {
-    const search = new MarkSearch(this.#spans(), id);
+    const search = new MarkSearch(this.#spans(MARKED_ENTRIES_MAX), id);
     if (yield* this.#searchLoaded(search, id)) return search.marks;
     const known = this.#searched?.get(id);
     if (known === undefined)
@@ -358,9 +360,10 @@ export class Stream implements LoadedCollection {
     this.#entries.setGap(gap);
   }
 
-  /** A fully loaded stream needs no spans, whose arrival may lag behind that of the entries. */
-  #spans(): Spans | undefined {
-    return this.#entries.isComplete ? undefined : spansFrom(this.#counts.spans, this.#entries.at(0));
+  /** Spans may arrive later than the entries, so a fully loaded stream of up to `readMax` entries is read instead. */
+  #spans(readMax = Number.POSITIVE_INFINITY): Spans | undefined {
+    const isRead = this.#entries.isComplete && this.length <= readMax;
+    return isRead ? undefined : spansFrom(this.#counts.spans, this.#entries.at(0));
   }
 
   /** Returns whether the loaded entries were enough. */

@@ -4,10 +4,6 @@ import type { DimensionName } from './dimensions.js';
 export const KNOWN_GROWTH: Readonly<Partial<Record<DimensionName, string>>> = {
   'other state': `flushdb flushall pubsub|shardchannels scan clusterscan swapdb
     pubsub|numpat`,
-  'other elements': 'xgroup|create',
-  arguments: `xreadgroup xack xclaim
-    xautoclaim xackdel xnack`,
-  'arguments on a large collection': 'xreadgroup',
   'a pipeline': `bzmpop bzpopmin bzpopmax blmove brpoplpush blmpop blpop brpop
     watch+multi+set+exec
     sort_ro`,

@@ -86,6 +86,19 @@ test("a group's read states from several nodes are merged, and compacted by the 
   t.is(groupRecords(both).length, 1);
 });
 
+test('a group that starts anywhere in a long stream of several writers gets only the later entries', (t) => {
+  let stream = loadStream([], '1');
+  for (const [at, writer] of ['1', '2', '1', '3'].entries()) {
+    stream = loadStream(stream.elements(), writer);
+    add(stream, 100 * at + 1, 100 * at + 100);
+  }
+  for (const start of [0, 1, 100, 150, 201, 399, 400, 500]) {
+    stream.createGroup('g', id(start), undefined);
+    const later = Array.from({ length: Math.max(0, 400 - start) }, (_, at) => id(start + 1 + at));
+    t.deepEqual(read(loadStream(stream.elements(), '4')), later);
+  }
+});
+
 /** Returns all state that is visible to commands. */
 function visibleState(stream: Stream): unknown {
   const groups = stream.groups().map((group) => ({
