@@ -3,6 +3,7 @@ const CONFLICT_REASONS = {
   NotLeader: 'another node leads the key',
   LeaderGone: 'the nodes that lead its keys keep going away',
   KeyBusy: 'a large collection is being read',
+  IndexBuilding: 'the score index of a sorted set is being built',
   LocksRevoked: 'the transaction took too long, and its keys were given to others',
   LocksTaken: 'its keys are locked by other transactions',
   RowsChanged: 'a collection keeps changing while it is read',

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import type { Failure } from '../failure.js';
-import type { Store } from '../ports/store.js';
 import { endOfTick } from '../ports/timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
@@ -34,7 +33,7 @@ import { isCounted } from './row-loader.js';
 import type { LoaderOptions } from './row-reader.js';
 import { KEEPS_CHANGING, LocalRows, loadRows, storeFailure } from './row-source.js';
 import { ScansByName } from './scans-by-name.js';
-import { ScoreIndexes } from './score-indexes.js';
+import { type IndexOptions, ScoreIndexes } from './score-indexes.js';
 
 export interface ClockAtPeers {
   /** The clock of the element rows on other nodes, if this node could not fetch the rows themselves. */
@@ -64,11 +63,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
    */
   readonly #grown = new Map<string, readonly string[]>();
 
-  constructor(
-    quorum: QuorumDependencies,
-    options: CollectionOptions & { readonly store: Store },
-    makePreloader: (large: LargeCollections) => P,
-  ) {
+  constructor(quorum: QuorumDependencies, options: IndexOptions, makePreloader: (large: LargeCollections) => P) {
     const { replica, world } = quorum;
     this.#quorum = quorum;
     this.options = options;
@@ -200,11 +195,13 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return isReady ? this.#use(key, this.#trackChanges(rows)) : undefined;
   }
 
-  /** HOT PATH. Like `ManyRows.covers`, but a sorted set may first turn to its score index. */
-  covers(key: LargeKey, rows: ManyRows, need: Need): Coverage {
+  /** HOT PATH. Like `ManyRows.covers`, but a sorted set may first turn to its score index, or find it unfinished. */
+  covers(key: LargeKey, rows: ManyRows, need: Need): Coverage | 'building' {
     const { blocks, isByName } = rows.loader;
-    if (need.kind === 'order' && isByName && blocks === undefined && this.#policy.staysPartial(key, rows, [need]))
+    if (need.kind === 'order' && isByName && blocks === undefined && this.#policy.staysPartial(key, rows, [need])) {
+      if (rows.source.isLocal && this.scores.isBuilding(rows.address, rows.headerValue)) return 'building';
       this.#loader.beginIndexed(rows);
+    }
     return rows.covers(need);
   }
 

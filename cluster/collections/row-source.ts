@@ -20,6 +20,8 @@ import type { BlockPage, BlockQuery } from './scores/score-keys.js';
  * batch can be retried.
  */
 export const KEEPS_CHANGING: Failure = conflict('RowsChanged');
+/** The command needs a score index that is not ready. It must release its locks, and retry until it is. */
+export const INDEX_BUILDING: Failure = conflict('IndexBuilding');
 
 /** Methods return failures and never reject. */
 export interface RowSource extends RowsToWrite {

@@ -1,6 +1,7 @@
 /** Builds a node's score indexes, keeps them in step with the replica, and bounds their memory (`scores/README.md`). */
 
 import assert from 'node:assert/strict';
+import { withTimeout } from '../background/deadline.js';
 import type { Failure } from '../failure.js';
 import { type Store, StoreError } from '../ports/store.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
@@ -9,14 +10,23 @@ import { EMPTY, type Summary } from '../storage/counts/tally.js';
 import { type ElementRange, isCutShort } from '../storage/replica/elements.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { decodeHeader } from '../versioning/large-collection.js';
+import type { Features } from '../wire/versions.js';
 import { elementsIn } from './element-rows.js';
 import { dataTypeOf } from './key-command.js';
 import { LOAD_BATCH_BYTES, LOAD_BATCH_SIZE, LOADED_IDLE_MS } from './limits.js';
 import type { CollectionOptions } from './many-rows.js';
 import type { ManyRowsCache } from './many-rows-cache.js';
-import { KEEPS_CHANGING, rangeAfter } from './row-source.js';
+import { INDEX_BUILDING, KEEPS_CHANGING, rangeAfter } from './row-source.js';
 import { BlockStore } from './scores/block-store.js';
-import { BLOCK_SHARE, BUILD_PAUSE_MS, CHANGE_BYTES, DIRECTORIES, LEFTOVERS_MS } from './scores/limits.js';
+import {
+  BLOCK_SHARE,
+  BUILD_LOCKED_MS,
+  BUILD_PAUSE_MS,
+  CHANGE_BYTES,
+  DIRECTORIES,
+  INTERRUPTED_MAX,
+  LEFTOVERS_MS,
+} from './scores/limits.js';
 import { ScoreIndex } from './scores/score-index.js';
 import { type BlockPage, type BlockQuery, keyOfElement } from './scores/score-keys.js';
 
@@ -29,6 +39,8 @@ export interface IndexedSet {
   /** The live rows, including hidden ones. If the replica counts others, the store has lost some. */
   rows: number;
   usedMs: number;
+  /** Monotonic time until which commands wait for the build with their locks. */
+  awaitedUntilUs: number;
   isWriting: boolean;
   hasFailed: boolean;
 }
@@ -36,6 +48,11 @@ export interface IndexedSet {
 interface SavedIndex extends Pick<IndexedSet, 'address' | 'header'> {
   readonly summary: Summary;
   readonly directory: Buffer | undefined;
+}
+
+export interface IndexOptions extends CollectionOptions {
+  readonly store: Store;
+  readonly features: Features;
 }
 
 type KeysIn = (name: string, row: ObjectBytes) => string[];
@@ -46,13 +63,15 @@ export class ScoreIndexes {
   readonly #blocks: BlockStore;
   readonly #total = { changeBytes: 0 };
   readonly #running = new Set<Promise<void>>();
+  /** Address names of the sets whose last build was cut short. Writes could do that again, unless they are locked out. */
+  readonly #interrupted = new Set<string>();
   readonly #startedMs: number;
   #pausedUntilMs = 0;
   #isStopping = false;
 
   constructor(
     private readonly node: Pick<QuorumDependencies, 'paths' | 'replica' | 'thresholds' | 'world'>,
-    private readonly options: CollectionOptions & { readonly store: Store },
+    private readonly options: IndexOptions,
     private readonly cache: ManyRowsCache,
   ) {
     this.#blocks = new BlockStore(options.store, Math.max(2, Math.floor(options.oneRowElementsMax * BLOCK_SHARE)));
@@ -68,9 +87,16 @@ export class ScoreIndexes {
   async read(address: Address, header: Buffer, query: BlockQuery): Promise<BlockPage | Failure | undefined> {
     const set = this.#open(address, header);
     if (set === undefined) return undefined;
-    const page = await set.index.read(query, this.node.thresholds.fetchBytes).catch((error) => this.#fail(set, error));
-    if (set.hasFailed) return undefined;
-    return page !== undefined && this.#isValid(set) ? page : KEEPS_CHANGING;
+    const leftMs = this.#awaitedMs(set);
+    if (set.index.isBuilt || leftMs === Number.POSITIVE_INFINITY) return this.#read(set, query);
+    const page = leftMs > 0 ? await withTimeout(this.node.world.timers, leftMs, this.#read(set, query)) : 'timeout';
+    return page === 'timeout' ? INDEX_BUILDING : page;
+  }
+
+  /** Whether `read` would fail at once with `INDEX_BUILDING`. */
+  isBuilding({ name }: Address, header: Buffer): boolean {
+    const set = this.#sets.get(name);
+    return set?.index.isBuilt === false && this.#awaitedMs(set) <= 0 && set.header.equals(header) && this.#isValid(set);
   }
 
   /** HOT PATH. See `RowSource.peekBlocks`. */
@@ -86,7 +112,8 @@ export class ScoreIndexes {
 
   /** Builds an index that no command waits for. Resolves to whether it is ready. */
   async prepare(address: Address, header: Buffer): Promise<boolean> {
-    const page = this.#nowMs < this.#pausedUntilMs ? undefined : await this.read(address, header, { by: 'size' });
+    const set = this.#nowMs < this.#pausedUntilMs ? undefined : this.#open(address, header);
+    const page = set && (await this.#read(set, { by: 'size' }));
     return page !== undefined && !('code' in page);
   }
 
@@ -131,6 +158,16 @@ export class ScoreIndexes {
     return true;
   }
 
+  async #read(set: IndexedSet, query: BlockQuery): Promise<BlockPage | Failure | undefined> {
+    const page = await set.index.read(query, this.node.thresholds.fetchBytes).catch((error) => this.#fail(set, error));
+    if (set.hasFailed) return undefined;
+    return page !== undefined && this.#isValid(set) ? page : KEEPS_CHANGING;
+  }
+
+  #awaitedMs({ awaitedUntilUs }: IndexedSet): number {
+    return Math.ceil((awaitedUntilUs - this.node.world.clock.monotonicUs()) / 1000);
+  }
+
   async #save(set: IndexedSet): Promise<SavedIndex> {
     const { address, header, index } = set;
     const { elements } = this.node.replica;
@@ -163,11 +200,13 @@ export class ScoreIndexes {
   }
 
   #build(address: Address, header: Buffer): IndexedSet | undefined {
-    const { paths, replica } = this.node;
+    const { paths, replica, world } = this.node;
     const rows = replica.elements.knownRows(address);
     if (rows === undefined || replica.health.isDiskShort || this.#isStopping) return undefined;
     paths['score index built']++;
     const set = this.#add(address, header, this.#newIndex(), rows);
+    if (!this.#interrupted.delete(address.name) && this.options.features.has('indexRetries'))
+      set.awaitedUntilUs = world.clock.monotonicUs() + BUILD_LOCKED_MS * 1000;
     this.#run(this.#blocks.deleteLeftovers());
     this.#run(set.index.build(this.#pages(set, this.#decoder(set))), set);
     return set;
@@ -176,7 +215,17 @@ export class ScoreIndexes {
   #add(address: Address, header: Buffer, index: ScoreIndex, rows: number): IndexedSet {
     const { replica } = this.node;
     const flushedUpTo = replica.flushedUpTo(address.db);
-    const set = { address, header, flushedUpTo, index, rows, usedMs: 0, isWriting: false, hasFailed: false };
+    const set = {
+      address,
+      header,
+      flushedUpTo,
+      index,
+      rows,
+      usedMs: 0,
+      awaitedUntilUs: Number.POSITIVE_INFINITY,
+      isWriting: false,
+      hasFailed: false,
+    };
     const keysIn = this.#decoder(set);
     replica.elements.watch(address, (name, row, change) => {
       set.rows += change;
@@ -246,6 +295,10 @@ export class ScoreIndexes {
 
   #drop({ address, index }: IndexedSet): void {
     this.#sets.delete(address.name);
+    if (!index.isBuilt) {
+      if (this.#interrupted.size >= INTERRUPTED_MAX) this.#interrupted.clear();
+      this.#interrupted.add(address.name);
+    }
     this.node.replica.elements.watch(address, undefined);
     this.#run(index.delete());
   }

@@ -265,9 +265,11 @@ export class Executor {
   /** Runs the jobs that no leader has run, in the order of each client. */
   async #runReturned(jobs: readonly Job[], group: ProgramGroup): Promise<void> {
     if (!jobs.some(isSeparable)) return this.#runLocally(jobs, group);
-    await runEach(jobs, (job) =>
-      isSeparable(job) ? job.runUnlocked().then(() => job.end(undefined)) : this.#runLocally([job], group),
-    );
+    await runEach(jobs, (job) => {
+      if (!isSeparable(job)) return this.#runLocally([job], group);
+      job.letOthersPass();
+      return job.runUnlocked().then(() => job.end(undefined));
+    });
   }
 
   #runGroup(jobs: readonly Job[], group: ProgramGroup): Promise<unknown> {

@@ -3,13 +3,15 @@
 import { isPending, type Job } from './job.js';
 import { SHARED_KEYS_MAX } from './limits.js';
 
-type Ordered = Pick<Job, 'client' | 'mayNeedMore' | 'keys'>;
+type Ordered = Pick<Job, 'client' | 'mayNeedMore' | 'keys'> & Partial<Pick<Job, 'isPassable'>>;
 
 interface ClientKeys {
   readonly names: Set<string>;
   mayNeedMore: boolean;
   /** Set in place of the names of a large job. */
   hasAll: boolean;
+  /** Whether one of the programs is passable. Other clients wait neither for it nor for the later ones. */
+  hasPassable: boolean;
 }
 
 /** A set of programs, which tells whether another one conflicts with any of them. */
@@ -22,15 +24,21 @@ export class Conflicts {
     for (const job of jobs) this.add(job);
   }
 
-  add({ client, mayNeedMore, keys }: Ordered): void {
-    const own = this.#clients.get(client) ?? { names: new Set(), mayNeedMore: false, hasAll: false };
+  add({ client, isPassable = false, mayNeedMore, keys }: Ordered): void {
+    const own = this.#clients.get(client) ?? {
+      names: new Set(),
+      mayNeedMore: false,
+      hasAll: false,
+      hasPassable: false,
+    };
     this.#clients.set(client, own);
     own.mayNeedMore ||= mayNeedMore;
+    own.hasPassable ||= isPassable;
     own.hasAll ||= keys.length > SHARED_KEYS_MAX;
     if (keys.length > SHARED_KEYS_MAX) return;
     for (const { address, isGuess } of keys) {
       own.names.add(address.name);
-      if (isGuess !== true) this.#needed.add(address.name);
+      if (isGuess !== true && !own.hasPassable) this.#needed.add(address.name);
     }
   }
 
@@ -76,7 +84,7 @@ export async function runRemaining(
     for (const job of ready) begun.add(job);
     if (ready.length > 0) runs.push(run(ready));
     if (left.every((job) => begun.has(job))) break;
-    await Promise.race(left.map((job) => job.whenEnded()));
+    await Promise.race(left.map((job) => job.whenDelayingFewer()));
   }
   await Promise.all(runs);
 }

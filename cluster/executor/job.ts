@@ -42,6 +42,10 @@ export abstract class Job {
   isLong = false;
   /** Awaited before the next run. See `Keys.rerunAfter`. */
   fetch: (() => Promise<unknown>) | undefined;
+  /** See `letOthersPass`. */
+  isPassable = false;
+  /** How often the program has found a score index unfinished. */
+  indexRetries = 0;
   /** Set if a run has found that the program should move to this node (`job-hosts.ts`). */
   host: Peer | undefined;
   /** 'run' means that the job has run and has not been rolled back. */
@@ -55,6 +59,8 @@ export abstract class Job {
   refusedUs: number | undefined;
   #whenEnded: Promise<void> | undefined;
   #onEnd: (() => void) | undefined;
+  #whenPassable: Promise<void> | undefined;
+  #onPassable: (() => void) | undefined;
 
   /** The number of commands in a single-key job. */
   get commandCount(): number {
@@ -89,6 +95,22 @@ export abstract class Job {
     this.request?.end();
     this.ended(failure);
     this.#onEnd?.();
+    this.#onPassable?.();
+  }
+
+  /** Call if the program may wait for long without locks. It then keeps its order only with its own client's. */
+  letOthersPass(): void {
+    this.isPassable = true;
+    this.#onPassable?.();
+  }
+
+  /** Resolves when a pending job next delays fewer others: when it becomes passable, or ends. */
+  whenDelayingFewer(): Promise<void> {
+    if (this.isPassable) return this.whenEnded();
+    this.#whenPassable ??= new Promise((resolve) => {
+      this.#onPassable = resolve;
+    });
+    return this.#whenPassable;
   }
 
   whenEnded(): Promise<void> {

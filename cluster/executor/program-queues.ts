@@ -210,7 +210,7 @@ export class ProgramQueues {
       this.#move(free, behind);
     }
     stalled.movedAhead = movedAhead;
-    for (const job of unfinished) this.#register(job, stalled);
+    for (const job of unfinished) if (!job.isPassable) this.#register(job, stalled);
     for (const group of behind) for (const job of group.jobs) if (isPending(job)) this.#register(job, group);
   }
 

@@ -2,6 +2,7 @@
 
 import { withTimeout } from '../background/deadline.js';
 import { SYNC_RETRY_MS } from '../collections/limits.js';
+import { indexRetryMs } from '../collections/scores/limits.js';
 import { type Failure, isTransient } from '../failure.js';
 import { endOfTick, sleep } from '../ports/timers.js';
 import { isLeader, isTransientRefusal, leaderOf } from '../quorum/key-placement.js';
@@ -226,6 +227,13 @@ export class BatchRunner {
 
   /** Retries or fails the jobs of a batch that wrote nothing. */
   async #fail(jobs: readonly Job[], failure: Failure, batch?: Batch): Promise<readonly Job[]> {
+    // A single-key job or a forwarded program is retried by its origin.
+    if (failure.code === 'IndexBuilding' && jobs.length === 1 && jobs[0].address === undefined && !jobs[0].request) {
+      jobs[0].misses = 0;
+      jobs[0].letOthersPass();
+      await sleep(this.deps.quorum.world.timers, indexRetryMs(jobs[0].indexRetries++));
+      return jobs;
+    }
     if (batch?.remote !== undefined && batch.strict === undefined && this.#mayWaitOut(jobs, failure)) {
       await sleep(this.deps.quorum.world.timers, RETRY_MS);
       return jobs;

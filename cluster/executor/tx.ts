@@ -17,7 +17,7 @@ import type { LiveValue } from '../collections/live-value.js';
 import { ManyRows } from '../collections/many-rows.js';
 import { OneRow } from '../collections/one-row.js';
 import { removalByClock } from '../collections/row-removal.js';
-import { KEEPS_CHANGING } from '../collections/row-source.js';
+import { INDEX_BUILDING, KEEPS_CHANGING } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
@@ -520,8 +520,10 @@ export class Tx implements Keys {
     const need = 'kind' in wanted ? wanted : wanted.need();
     if (need.kind === 'clock') return undefined;
     const coverage = rows === undefined ? 'no' : this.#batch.deps.large.covers(slot, rows, need);
-    if (coverage !== 'yes') this.#recordNeed(slot, need, coverage === 'no');
-    return coverage === 'no' ? undefined : rows;
+    // Only this job fails, whereas a failed load would break up its batch.
+    if (coverage === 'building' && this.#isSingleKey) return this.#fail(INDEX_BUILDING);
+    if (coverage !== 'yes') this.#recordNeed(slot, need, coverage !== 'guess');
+    return coverage === 'yes' || coverage === 'guess' ? rows : undefined;
   }
 
   /**

@@ -236,7 +236,11 @@ async function named(
   return encode(NAMED_ROWS, first);
 }
 
-function blocks(own: LocalRows, query: Extract<RowsQuery, { kind: 'blocks' }>, timers: Timers): Promise<Buffer> {
+function blocks(
+  own: LocalRows,
+  query: Extract<RowsQuery, { kind: 'blocks' }>,
+  timers: Timers,
+): Promise<Buffer | Failure> {
   return new Promise((resolve) => {
     // Only the request for the size normally meets a build. Any other would start again each time on a slow disk.
     const timer =
@@ -245,7 +249,8 @@ function blocks(own: LocalRows, query: Extract<RowsQuery, { kind: 'blocks' }>, t
         : undefined;
     void own.blocks(query.header, query.blocks).then((page) => {
       timer?.stop();
-      resolve(page !== undefined && 'code' in page ? CHANGED : encode(BLOCKS, { isBuilding: false, page }));
+      if (page === undefined || !('code' in page)) resolve(encode(BLOCKS, { isBuilding: false, page }));
+      else resolve(page.code === 'IndexBuilding' ? page : CHANGED);
     });
   });
 }

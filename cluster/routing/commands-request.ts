@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { tryDecode } from '../bytes/byte-fields.js';
 import type { CommandRequest } from '../collections/key-command.js';
+import { indexRetryMs } from '../collections/scores/limits.js';
 import type { CommandDone } from '../executor/keys.js';
 import type { Failure } from '../failure.js';
 import { isTransientRefusal, noQuorum } from '../quorum/key-placement.js';
@@ -36,6 +37,7 @@ export class CommandsRequest extends LeaderRequest {
   #change: OperationUpdate | undefined;
   /** The replies, if the commands ran on this node. */
   #replies = NO_REPLIES;
+  #indexRetries = 0;
 
   constructor(carrier: Transport, address: Address, commands: readonly ClientCommand[], onEnd?: () => void) {
     super(carrier, address);
@@ -83,7 +85,8 @@ export class CommandsRequest extends LeaderRequest {
 
   protected ended({ failure, previous: encoded }: Pick<ForwardedReply, 'failure' | 'previous'>): void {
     if (failure?.code === 'KeyBusy' && this.#tryResend(this.#commands)) return;
-    if (encoded === undefined) this.#reply(failure, this.#replies);
+    if (failure?.code === 'IndexBuilding') this.#retryForIndex();
+    else if (encoded === undefined) this.#reply(failure, this.#replies);
     else if (this.repliedBy !== undefined && isReplyHandle(encoded)) void this.#fetch(encoded, this.repliedBy);
     else {
       const { counter, answers: replies } = decodeReplies(encoded);
@@ -124,9 +127,20 @@ export class CommandsRequest extends LeaderRequest {
     this.#onEnd?.();
   }
 
+  /** Has no time limit, because a build takes time in proportion to its set, and always ends. */
+  #retryForIndex(): void {
+    const next = this.#successor(this.#commands);
+    this.node.quorum.world.timers.after(indexRetryMs(next.#indexRetries++), () => next.start());
+  }
+
   #tryResend(commands: readonly ClientCommand[]): boolean {
+    return this.tryResend(this.#successor(commands));
+  }
+
+  #successor(commands: readonly ClientCommand[]): CommandsRequest {
     const next = new CommandsRequest(this.transport, this.address, commands, this.#onEnd);
     next.#sharers = this.#sharers;
-    return this.tryResend(next);
+    next.#indexRetries = this.#indexRetries;
+    return next;
   }
 }

@@ -107,7 +107,12 @@ const WIRE_FAILURE = oneOf('code', {
 });
 
 /** Conflicts travel as `Overloaded`. The receiver acts on these, and recognizes them by their reasons. */
-const REMOTE_CONFLICTS = [conflict('LeaderGone'), conflict('KeyBusy'), conflict('LocksRevoked')];
+const REMOTE_CONFLICTS = [
+  conflict('LeaderGone'),
+  conflict('KeyBusy'),
+  conflict('IndexBuilding'),
+  conflict('LocksRevoked'),
+];
 
 export const FAILURE: Codec<Failure> = {
   write: (to, given) => {

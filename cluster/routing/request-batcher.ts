@@ -21,6 +21,8 @@ import { FRAME_BYTES_FULL, FRAME_REQUESTS_MAX, REQUESTS_IN_FLIGHT_MAX } from './
 
 /** Prefix for the names of read queues. It cannot occur in an address name. */
 const READ = '\u0100';
+/** Likewise for writes that need the order of a sorted set. They may wait for its index, and must delay no others. */
+const ORDERED = '\u0101';
 const FRAME_BYTES_EXPECTED = 1024;
 
 /** Queues either the commands on one key, or identical reads that share a reply. */
@@ -42,6 +44,10 @@ interface Frame {
 /** The reply to a read may be large, and the leader may hold back the pop of a blocked client. */
 function mayDelayOthers({ onlyReads, request }: ClientCommand): boolean {
   return onlyReads || (!Buffer.isBuffer(request) && request.turn?.isWaiting === true);
+}
+
+function readsOrder({ request }: ClientCommand): boolean {
+  return !Buffer.isBuffer(request) && request.readsOrder === true;
 }
 
 export class RequestBatcher implements Transport {
@@ -68,7 +74,7 @@ export class RequestBatcher implements Transport {
       // The local executor does its own batching.
       new CommandsRequest(this, address, commands).start();
     } else {
-      const queue = this.#queueOf(name);
+      const queue = this.#queueOf(commands.some(readsOrder) ? ORDERED + name : name);
       if (queue.waiting.at(-1)?.tryAdd(commands) !== true) this.#enqueue(queue, address, commands);
     }
   }

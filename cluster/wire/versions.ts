@@ -54,6 +54,8 @@ export const FEATURE_VERSIONS = {
   keyVersions: 17,
   /** A lock grant has only as many rows at each end of a list as hold a few elements. */
   shortEnds: 17,
+  /** A job that needs an unfinished score index is refused, so that it holds no lock. Its origin retries it. */
+  indexRetries: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -35,6 +35,17 @@ export const DIRECTORIES = { share: 1 / 8, bytesMin: 4 * 2 ** 20, exemptFrom: 32
 export const CHANGE_BYTES = { written: 4 * 2 ** 20, max: 32 * 2 ** 20 } as const;
 assert(CHANGE_BYTES.written < CHANGE_BYTES.max);
 
+/** A command waits with its locks for this first part of a build. It then unlocks, and retries. */
+export const BUILD_LOCKED_MS = 50;
+const RETRY = { firstMs: 50, growth: 9 / 8, msMax: 2_000 } as const;
+
+/** The pause grows by an eighth of the time waited, so that the retries of many clients do not slow the build. */
+export function indexRetryMs(earlierRetries: number): number {
+  return Math.min(RETRY.msMax, Math.round(RETRY.firstMs * RETRY.growth ** earlierRetries));
+}
+
+/** Maximum sets that a node remembers for an interrupted build. */
+export const INTERRUPTED_MAX = 1_000;
 /** After a store failure, or after writes have outrun an index, nothing is built in the background for this long. */
 export const BUILD_PAUSE_MS = 60_000;
 /** The blocks of an earlier process are deleted this long after the start, or during the first build. */

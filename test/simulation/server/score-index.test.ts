@@ -1,12 +1,14 @@
 /** Tests sorted sets that are read through their score index, against a model. */
 import assert from 'node:assert/strict';
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
+import { ScoreIndex } from '../../../cluster/collections/scores/score-index.js';
 import { STORAGE_KIND } from '../../../cluster/storage/disk/layout.js';
 import { VERSION_MIN } from '../../../cluster/wire/versions.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { recordReads } from '../element-reads.js';
 import type { Machine } from '../machine.js';
 import { ROW } from '../small-cluster.js';
+import { stubMethod } from '../stub-method.js';
 import { TEST_TIMEOUT_MS } from '../test-timeout.js';
 import type { Configuration } from './configuration.js';
 import { onHealthyCluster } from './healthy-cluster.js';
@@ -171,6 +173,105 @@ for (const isUpgraded of [true, false]) {
     await withoutMemory(5, SEED, play, isUpgraded ? {} : { protocolVersionMax: VERSION_MIN });
   });
 }
+
+/** Makes the builds wait until the returned function is called. */
+function stallBuilds(t: ExecutionContext): () => void {
+  let resume = (): void => undefined;
+  const stall = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  const { build } = ScoreIndex.prototype;
+  stubMethod(t, ScoreIndex.prototype, 'build', function (this: ScoreIndex, pages) {
+    async function* stalled(): AsyncGenerator<readonly string[]> {
+      await stall;
+      yield* pages;
+    }
+    return build.call(this, stalled());
+  });
+  return resume;
+}
+
+/** Creates sets that no node has loaded or indexed. */
+async function unindexedSets(stage: Stage, ...keys: string[]): Promise<void> {
+  const client = await stage.connect();
+  for (const key of keys) {
+    await client.call('ZADD', key, ...Array.from({ length: 400 }, (_, at) => [at, `m${at}`]).flat());
+    // The first command after a set has become large always loads it.
+    await client.call('ZCARD', key);
+  }
+  await stage.sleep(SECOND_US);
+}
+
+for (const nodes of [1, 5]) {
+  test.serial(`other clients keep using a sorted set while queries wait for its index (${nodes} nodes)`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    await withoutMemory(nodes, SEED, async (stage) => {
+      const { machines } = stage.cluster.small;
+      await unindexedSets(stage, 'z');
+      const resume = stallBuilds(t);
+      const queries: Promise<void>[] = [];
+      let answered = 0;
+      const ask = (through: Machine, form: string, ...steps: Step[]): void =>
+        void queries.push(check(stage, steps, form, [through]).finally(() => answered++));
+      for (const [at, machine] of machines.entries()) {
+        const own = `own${at}`;
+        ask(machine, 'pipeline', [['ZRANGE', 'z', 0, 0], 'm0']);
+        ask(machine, 'pipeline', [['ZREMRANGEBYSCORE', 'z', 100 + at, 100 + at], '1']);
+        ask(machine, 'script', [['ZCOUNT', 'z', 10, 19], '10']);
+        ask(machine, 'multi', [['INCR', own], '1'], [['ZRANK', 'z', 'm7'], '7']);
+        // The failed attempts must leave no increment, and the last command must not overtake the query.
+        const [member, score] = [`m${200 + at}`, 1_200 + at];
+        ask(
+          machine,
+          'pipeline',
+          [['ZINCRBY', 'z', 1_000, member], `${score}`],
+          [['ZRANGEBYSCORE', 'z', score, score], member],
+          [['ZREM', 'z', member], '1'],
+        );
+        const client = await stage.connect([machine]);
+        const scripts = ["return redis.call('zrank', KEYS[1], 'm7')", "return redis.call('zscore', KEYS[1], 'm7')"];
+        const replies = client.pipeline(scripts.map((script) => ['EVAL', script, 1, 'z']));
+        queries.push(replies.then((all) => assert.equal(`${all.map(({ raw }) => raw)}`, '7,7')));
+      }
+      await stage.sleep(SECOND_US);
+      for (const [at, machine] of machines.entries()) {
+        const client = await stage.connect([machine]);
+        const startUs = stage.nowUs;
+        await client.call('EVAL', "redis.call('zadd', KEYS[1], 5000, ARGV[1])", 1, 'z', `eval${at}`);
+        for (const form of ['pipeline', 'multi', 'script'])
+          await check(stage, [[['ZADD', 'z', 5_000, form + at], '1']], form, [machine]);
+        t.true(stage.nowUs - startUs < SECOND_US);
+      }
+      // Longer than any other conflict is retried.
+      await stage.sleep(70 * SECOND_US);
+      t.is(answered, 0);
+      resume();
+      await Promise.all(queries);
+      await check(stage, [
+        [['ZCOUNT', 'z', 5_000, 5_000], `${4 * nodes}`],
+        [['ZCOUNT', 'z', '-inf', '+inf'], `${400 + 2 * nodes}`],
+      ]);
+    });
+  });
+}
+
+test.serial('a query locks out the writers of a sorted set once they have cut a build short', async (t) => {
+  await withoutMemory(3, SEED, async (stage) => {
+    await unindexedSets(stage, 'z', 'next');
+    const resume = stallBuilds(t);
+    const [reader, writer] = [await stage.connect(), await stage.connect()];
+    const query = reader.call('ZRANGE', 'z', 0, 0);
+    await stage.sleep(SECOND_US);
+    await writer.call('RENAME', 'next', 'z');
+    await writer.call('ZCARD', 'z');
+    await stage.sleep(SECOND_US);
+    const deletion = writer.call('DEL', 'z');
+    await stage.sleep(SECOND_US);
+    t.is(await Promise.race([deletion, stage.sleep(1).then(() => 'waiting')]), 'waiting');
+    resume();
+    t.deepEqual([(await query).error, (await deletion).raw], [undefined, 1]);
+  });
+});
 
 test.serial('the next leader has the index of a large set before it takes over', async (t) => {
   await withoutMemory(3, SEED, async (stage) => {

@@ -9,6 +9,7 @@ test('a conflict keeps its code between nodes, in the bytes that earlier release
   for (const [code, reason] of [
     ['LeaderGone', 'the nodes that lead its keys keep going away'],
     ['KeyBusy', 'a large collection is being read'],
+    ['IndexBuilding', 'the score index of a sorted set is being built'],
     ['LocksRevoked', 'the transaction took too long, and its keys were given to others'],
   ] as const) {
     const bytes = encode(FAILURE, conflict(code));

@@ -25,6 +25,7 @@ const FAILURES: { readonly [Code in Failure['code']]: readonly Failure[] } = {
   NotLeader: [conflict('NotLeader')],
   LeaderGone: [conflict('LeaderGone')],
   KeyBusy: [conflict('KeyBusy')],
+  IndexBuilding: [conflict('IndexBuilding')],
   LocksRevoked: [conflict('LocksRevoked')],
   LocksTaken: [conflict('LocksTaken')],
   RowsChanged: [conflict('RowsChanged')],
