@@ -252,7 +252,11 @@ export class Executor {
       leaders.set(job.client, !leaders.has(job.client) || leaders.get(job.client) === peer ? peer : undefined);
     }
     const parts = new Map<Peer | undefined, Job[]>();
-    for (const job of jobs) addTo(parts, leaders.get(job.client), job);
+    for (const [at, job] of jobs.entries()) {
+      const leader = leaders.get(job.client);
+      if (leader !== destinations[at] && isForwardable(job)) job.forwardable?.keepWhole?.();
+      addTo(parts, leader, job);
+    }
     return Promise.all([...parts].map(([leader, part]) => this.#runAt(leader, part, group)));
   }
 

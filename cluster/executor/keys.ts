@@ -84,6 +84,8 @@ export interface ForwardableProgram {
   /** Receives the reply and side effects of the committed run. Returns false if they are malformed. */
   acceptReply(reply: Buffer): boolean;
   markUnsuitable(): void;
+  /** It will share a batch at its origin, which costs less than separate commands. It stays separable only if it must. */
+  keepWhole?(): void;
 }
 
 /** A key that a transaction has written. `before` is its committed object. */

@@ -115,11 +115,6 @@ export class Session implements Keys, JobClient {
     return this.#order.waitersOn(orderingKey(address)) >= BACKLOG_MIN;
   }
 
-  /** Calls `next` once this session's earlier operations on the key have ended. */
-  afterEarlier(address: Address, next: () => void): void {
-    if (!this.#order.waits(orderingKey(address), () => this.afterEarlier(address, next))) next();
-  }
-
   nowMs(): number {
     return this.#reads.evaluatedAtMs || this.#node.world.clock.nowMs();
   }

@@ -5,8 +5,9 @@
 
 import { binaryText, hasSameBytes } from '../../cluster/bytes/short-bytes.js';
 import { toRead, type WantedKey } from '../../cluster/executor/locked-key.js';
+import type { Address } from '../../cluster/ring/address.js';
 import { AFTER_ALL } from '../net/connection/command-order.js';
-import type { Joinable, Obstacle, OrderedReply } from '../net/connection/delayed-commands.js';
+import type { Joinable, OrderedReply } from '../net/connection/delayed-commands.js';
 import { JOINED_COMMANDS_MAX } from '../net/connection/limits.js';
 import type { Command } from '../protocol/catalog/command-table.js';
 import { ACQUIRE, RELEASE } from '../protocol/catalog/order-class.js';
@@ -15,7 +16,7 @@ import { ForwardedJob, type Request } from './forwarding/forwarded-job.js';
 import { isPortable, isScript, mayTakeLong } from './forwarding/job-forwarding.js';
 import { hasFullOrder, locksInFullOrder } from './full-order.js';
 import { type Admitted, runJoined } from './joined-commands.js';
-import { delay, delayableKeys, type Start } from './ordering.js';
+import { delay, delayableKeys, type Start, usesOtherDatabase } from './ordering.js';
 
 /** The command groups whose writes are updates of a string or a key, which the session sends one by one. */
 const UPDATE_GROUPS: readonly string[] = ['string', 'bitmap', 'generic'];
@@ -40,7 +41,7 @@ export function joinsOthers(call: Call, command: Command, runAlone: Start): bool
   if (hasFullOrder(call)) return waitsInFullOrder(call, command, runAlone);
   // A long run of one command rarely ends with another on the same key, and is not worth delaying.
   const mayBeJoined = !isRepeated && requests.hasMore;
-  if (!mayBeJoined && !requests.order.hasDelayed && !connection.clusterSession.hasBacklog) return false;
+  if (!mayBeJoined && !requests.order.hasDelayed) return false;
   if (connection.tracker !== undefined || !hasSingleKey(command, call.args)) return false;
   if (server.events.isOn && server.node.pubSub.isFull) return false;
   const group = new CommandGroup({ call, command, args: call.args }, runAlone, undefined);
@@ -67,6 +68,7 @@ function waitsInFullOrder(call: Call, command: Command, runAlone: Start): boolea
 }
 
 class CommandGroup implements Joinable {
+  readonly context: unknown;
   #admitted: Admitted[];
 
   /** `wanted` is given in full order. Otherwise all commands have the same single key. */
@@ -75,6 +77,7 @@ class CommandGroup implements Joinable {
     private readonly runAlone: Start,
     private readonly wanted: WantedKey[] | undefined,
   ) {
+    this.context = first.call.job;
     this.#admitted = [first];
   }
 
@@ -103,11 +106,11 @@ class CommandGroup implements Joinable {
     return this.#admitted.map(({ call }) => call.slot);
   }
 
-  absorb(next: this): boolean {
+  absorb(next: Joinable): boolean {
+    if (!(next instanceof CommandGroup)) return false;
     const [admitted, more] = [this.#admitted, next.#admitted];
     if (this.#hasScript || next.#hasScript || admitted.length + more.length > JOINED_COMMANDS_MAX) return false;
-    if (more[0].call.job !== admitted[0].call.job || (this.wanted === undefined) !== (next.wanted === undefined))
-      return false;
+    if ((this.wanted === undefined) !== (next.wanted === undefined)) return false;
     // A job publishes its events together, so they would overtake those of the commands on other keys in between.
     if (this.wanted === undefined && admitted[0].call.server.events.isOn) return false;
     admitted.push(...more);
@@ -123,9 +126,8 @@ class CommandGroup implements Joinable {
     const { order } = call.connection.requests;
     const classes = admitted.map((each) => each.command.orderClassFor(each.args) ?? ACQUIRE);
     const rank = Math.max(...classes);
-    const backlog = call.connection.clusterSession.hasBacklog ? backlogOf(call) : undefined;
-    const waits = backlog !== undefined || order.mayWait(rank);
-    if (waits) delay(call, rank, [binaryText(args[1])], () => this.start(), this, backlog);
+    const waits = order.mayWait(rank);
+    if (waits) delay(call, rank, [binaryText(args[1])], () => this.start(), this);
     for (let at = 0; at < admitted.length; at++) order.enter(admitted[at].call.slot, classes[at]);
     if (waits) order.startReady();
     else this.start();
@@ -137,8 +139,9 @@ class CommandGroup implements Joinable {
     if (admitted.length === 0) return;
     if (wanted !== undefined && (admitted.length > 1 || admitted[0].command.row.flags.includes('readonly')))
       runJoined(admitted, wanted, ForwardedJob.of(admitted[0].call, wanted, admitted));
-    else if (!this.#savesRoundTrips || !this.#runOnKey())
-      for (const { call, command } of admitted) this.runAlone(call, command);
+    else if (!this.#runOnKey())
+      for (const { call, command } of admitted)
+        if (!call.connection.clusterSession.hasBacklog || !joinsBacklog(call, command)) this.runAlone(call, command);
   }
 
   /** The session combines reads, and the repetitions of a collection command with those of other clients too. */
@@ -150,34 +153,45 @@ class CommandGroup implements Joinable {
   }
 
   #runOnKey(): boolean {
-    const admitted = this.#admitted;
-    const [{ call, args }] = admitted;
-    const { server, connection, job } = call;
-    const session = connection.clusterSession;
-    const wanted = [toRead(job.addressOf(args[1]))];
-    // Single commands can do without a leader or a read quorum in more cases.
-    const leader = session.hasAllPrimaries(wanted[0].address) ? session.soleLeader(wanted) : undefined;
-    if (leader === undefined || (admitted.some(mayTakeLong) && session.isOpen(wanted[0].address))) return false;
-    const forwarded = leader.peer && ForwardedJob.of(call, wanted, admitted);
-    if (forwarded !== undefined) forwarded.isSeparable = true;
-    else if (leader.peer !== undefined) return false;
-    server.node.paths['commands on one key run as one job']++;
-    runJoined(admitted, wanted, forwarded);
-    return true;
+    const [{ call, args }] = this.#admitted;
+    const session = call.connection.clusterSession;
+    const saves = this.#savesRoundTrips;
+    if (!saves && !session.hasBacklog) return false;
+    const address = call.job.addressOf(args[1]);
+    return (saves || session.hasBacklogOn(address)) && tryAsJob(this.#admitted, [address]);
   }
 }
 
-/** Behind a backlog of requests that the session could not combine, a command waits where later ones can join it. */
-function backlogOf({ server, connection, job, args }: Call): Obstacle | undefined {
-  const { clusterSession, requests } = connection;
-  const address = job.addressOf(args[1]);
-  if (server.events.isOn || requests.order.isDelayed(address.key) || !clusterSession.hasBacklogOn(address))
-    return undefined;
-  return (passed) =>
-    clusterSession.afterEarlier(address, () => {
-      passed();
-      requests.order.startReady();
-    });
+/**
+ * Behind requests that the session could not combine, a command runs as a job, because consecutive jobs share their
+ * round trips. Returns false if it must run in the ordinary way.
+ */
+export function joinsBacklog(call: Call, command: Command): boolean {
+  const { connection, job, args } = call;
+  if (job.isNested || isScript(command) || usesOtherDatabase(command) || hasFullOrder(call)) return false;
+  const addresses = delayableKeys(call, command)?.map((key) => job.addressOf(key));
+  if (addresses?.some((address) => connection.clusterSession.hasBacklogOn(address)) !== true) return false;
+  // Most other commands with several keys are jobs already.
+  if (addresses.length > 1 && (!command.row.flags.includes('readonly') || mayTakeLong({ command }))) return false;
+  return tryAsJob([{ call, command, args }], addresses);
+}
+
+function tryAsJob(admitted: readonly Admitted[], addresses: readonly Address[]): boolean {
+  const [{ call }] = admitted;
+  const { server, connection } = call;
+  const session = connection.clusterSession;
+  const wanted = addresses.map(toRead);
+  // Single commands can do without a leader or a read quorum in more cases.
+  if (wanted.some((key) => !session.hasAllPrimaries(key.address) || session.soleLeader([key]) === undefined))
+    return false;
+  if (admitted.some(mayTakeLong) && session.isOpen(addresses[0])) return false;
+  const peer = session.soleLeader(wanted)?.peer;
+  const forwarded = peer && ForwardedJob.of(call, wanted, admitted);
+  if (forwarded !== undefined) forwarded.isSeparable = true;
+  else if (peer !== undefined) return false;
+  server.node.paths['commands on one key run as one job']++;
+  runJoined(admitted, wanted, forwarded);
+  return true;
 }
 
 function hasSingleKey(command: Command, args: readonly Buffer[]): boolean {
@@ -191,9 +205,8 @@ function hasSingleKey(command: Command, args: readonly Buffer[]): boolean {
 
 function singleKeyArgumentsMax(command: Command): number {
   const { flags, keys } = command.row;
-  if (keys?.first !== 1 || keys.find !== undefined || keys.parts !== undefined || !isPortable(command)) return 0;
-  // `MOVE` also writes the key in another database.
-  if (command.fullName === 'move' || !(flags.includes('write') || flags.includes('readonly'))) return 0;
+  if (keys?.first !== 1 || keys.find !== undefined || keys.parts !== undefined || !isPortable(command, [])) return 0;
+  if (usesOtherDatabase(command) || !(flags.includes('write') || flags.includes('readonly'))) return 0;
   if (keys.last === 1) return Number.POSITIVE_INFINITY;
   return keys.last === -1 ? 1 + keys.step : 0;
 }

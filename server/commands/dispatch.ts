@@ -17,7 +17,7 @@ import type { Command, CommandTable } from '../protocol/catalog/command-table.js
 import { accessError } from './access-check.js';
 import type { Call, Handler } from './command.js';
 import { wrongArity } from './command-error.js';
-import { joinsOthers } from './command-group.js';
+import { joinsBacklog, joinsOthers } from './command-group.js';
 import { failureText } from './errors.js';
 import { hasFullOrder } from './full-order.js';
 import { homeRefusal } from './home-check.js';
@@ -225,7 +225,8 @@ export class Dispatcher implements RequestHandler {
   }
 
   readonly #start: Start = (call, command) => {
-    const { tracker } = call.connection;
+    const { tracker, clusterSession } = call.connection;
+    if (clusterSession.hasBacklog && joinsBacklog(call, command)) return;
     if (this.#server.events.isOn) this.#runWithEvents(call, command);
     else if (tracker === undefined) handle(command, call);
     else this.#runTracking(call, tracker, command);

@@ -127,7 +127,7 @@ function requestsOf(server: Server, sent: PortableJob): Request[] | undefined {
   let functions = 0;
   for (const args of sent.requests) {
     const command = server.commands.resolve(args);
-    if (command === undefined || !command.matchesArity(args.length) || !isPortable(command)) return undefined;
+    if (command === undefined || !command.matchesArity(args.length) || !isPortable(command, args)) return undefined;
     const { fullName } = command;
     if (fullName.startsWith('evalsha') && !server.node.scripts.get(binaryText(args[1]).toLowerCase())) return undefined;
     if (fullName.startsWith('fcall') && (functionOf(server, args[1])?.script.sha ?? '') !== sent.libraries[functions++])

@@ -6,8 +6,8 @@
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
+import type { Address } from '../../../cluster/ring/address.js';
 import type { LateReply } from '../../net/connection/client-state.js';
-import { AFTER_ALL } from '../../net/connection/command-order.js';
 import { Caller } from '../../net/connection/job-context.js';
 import {
   REQUESTS_PER_TICK,
@@ -18,7 +18,7 @@ import {
 import { ReplySlot } from '../../net/connection/reply-queue.js';
 import { type Outgoing, QueuedRequests, type WatchedKey } from '../../net/connection/transaction.js';
 import { repliesSynchronously } from '../../protocol/catalog/described-command.js';
-import { RELEASE } from '../../protocol/catalog/order-class.js';
+import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
@@ -27,7 +27,6 @@ import { errorOf } from '../errors.js';
 import { ForwardedJob, type Request } from '../forwarding/forwarded-job.js';
 import type { JobResult } from '../forwarding/job-message.js';
 import { ScriptRecord } from '../forwarding/script-record.js';
-import { hasFullOrder } from '../full-order.js';
 import { Gather } from '../gather.js';
 import { homeErrorOfRequest } from '../home-check.js';
 import { readRow } from '../key-access.js';
@@ -42,7 +41,7 @@ import {
 } from '../key-state.js';
 import { isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { insertLateReplies } from '../late-replies.js';
-import { delay } from '../ordering.js';
+import { beginInOrder, isShortWatch } from '../ordering.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
@@ -93,9 +92,8 @@ const exec: Handler = (call) => {
   const { keys } = watched;
   const execReplies = connection.replies.newBuffer();
   execReplies.resp = slot.resp;
-  // An earlier `WATCH` may still be in flight. A subscriber gets the reply before the messages that it publishes.
-  const isShort =
-    watched.isComplete && connection.subscriptions === undefined && areShort(server, requests, keys.length);
+  // A subscriber gets the reply before the messages that it publishes.
+  const isShort = connection.subscriptions === undefined && areShort(server, requests, watched.addresses.length);
   const begin = (finding = keysOf(server, call.job, requests, keys)): void => {
     const found = finding.next();
     if (found.done !== true) {
@@ -116,22 +114,14 @@ const exec: Handler = (call) => {
     });
   };
   slot.heldBackBytes = '+OK\r\n'.length + requests.length * '+QUEUED\r\n'.length;
-  if (isShort) beginInOrder(call, { requests, watched: keys }, () => begin());
+  const addresses = (): Address[] => {
+    const { wanted } = runToCompletion(keysOf(server, call.job, requests, keys));
+    // An earlier `WATCH` may still be in flight, so `keys` may lack some.
+    return [...wanted.map(({ address }) => address), ...watched.addresses];
+  };
+  if (isShort) beginInOrder(call, RELEASE, addresses, () => begin());
   else connection.requests.runExclusive(slot, () => begin());
 };
-
-function beginInOrder(call: Call, { requests, watched }: Queued, begin: () => void): void {
-  const { server, connection, job, slot } = call;
-  const { order } = connection.requests;
-  const rank = hasFullOrder(call) ? AFTER_ALL : RELEASE;
-  const keys = order.mayWait(rank)
-    ? runToCompletion(keysOf(server, job, requests, watched)).wanted.map(({ address }) => address.key)
-    : undefined;
-  if (keys !== undefined) delay(call, rank, keys, begin);
-  order.enter(slot, RELEASE);
-  if (keys === undefined) begin();
-  else order.startReady();
-}
 
 /** These commands change connection state or read keys that they do not name. */
 const EXCLUSIVE_COMMANDS: readonly string[] = ['select', 'sort', 'sort_ro'];
@@ -297,10 +287,10 @@ const watch: Handler = (call) => {
   checkKeys(call, 1);
   const { watched } = connection;
   const { db, selected: number } = job;
-  if (!watched.reserve(args.slice(1))) {
+  const addresses = args.slice(1).map((key) => job.keys.addressOf(db, key));
+  if (!watched.reserve(addresses)) {
     fail(`ERR a client may watch at most ${WATCHED_KEYS_MAX} keys, totalling at most ${WATCHED_BYTES_MAX} bytes`);
   }
-  const addresses = args.slice(1).map((key) => job.keys.addressOf(db, key));
   if (!connection.isDisconnected)
     for (const address of addresses) watched.holds.push(server.node.holdTombstone(address));
   const { holdLapses } = server.node;
@@ -308,14 +298,22 @@ const watch: Handler = (call) => {
     for (const key of keys) if (key !== undefined) watched.keys.push(key);
     return OK;
   });
-  gather.send((index) => {
+  const read = (index: number): void => {
     const address = addresses[index];
     const program: Program<KeySnapshot> = (keys) => snapshotKey(server, keys, address);
     runProgram(job.keys, program, (mark) => {
       if (mark instanceof CommandError) gather.arrived(index, mark.failure, undefined);
       else gather.arrived(index, undefined, { number, address, holdLapses, ...mark });
     });
-  });
+  };
+  if (isShortWatch(call))
+    beginInOrder(
+      call,
+      ACQUIRE,
+      () => addresses,
+      () => gather.send(read),
+    );
+  else gather.send(read);
 };
 
 const unwatch: Handler = ({ connection, slot }) => {

@@ -17,7 +17,7 @@ import { isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { outboxSender } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
 import { watchedState } from '../watched-state.js';
-import { isPortable, isScript, JobForwarding } from './job-forwarding.js';
+import { isPortable, isScript, JobForwarding, mayTakeLong } from './job-forwarding.js';
 import { type Anchor, JOB, type JobResult, RESULT } from './job-message.js';
 import { ScriptRecord } from './script-record.js';
 
@@ -116,6 +116,10 @@ export class ForwardedJob implements ForwardableProgram {
     return true;
   }
 
+  keepWhole(): void {
+    this.isSeparable &&= this.requests.some(mayTakeLong);
+  }
+
   markUnsuitable(): void {
     const forwarding = JobForwarding.of(this.call.server);
     this.isUnsuited = true;
@@ -129,7 +133,7 @@ export class ForwardedJob implements ForwardableProgram {
     const { server } = this.call;
     let sourceBytes = 0;
     for (const { command, args } of this.requests) {
-      if (!isPortable(command)) return false;
+      if (!isPortable(command, args)) return false;
       for (const { length } of args) this.#bytes += LENGTH_BYTES + length;
       if (!isScript(command) || command.fullName === 'eval' || command.fullName === 'eval_ro') continue;
       if (command.fullName.startsWith('fcall')) {

@@ -13,8 +13,10 @@ const BACKOFF_CALLS_MAX = 4_096;
 const BACKOFF_JOBS_MAX = 1_000;
 
 const KEYLESS: readonly string[] = ['ping', 'echo', 'time', 'publish'];
-/** These read keys that they do not name. */
+/** These can read keys that they do not name. */
 const SORTING: readonly string[] = ['sort', 'sort_ro'];
+/** The command groups whose values are never stored as large collections. */
+const ONE_ROW_GROUPS: readonly string[] = ['string', 'hyperloglog', 'json'];
 
 const BY_SERVER = new WeakMap<Server, JobForwarding>();
 
@@ -80,14 +82,15 @@ export function isScript({ row }: Command): boolean {
 }
 
 /** Whether a command does the same on any node, and needs nothing of the client's connection. */
-export function isPortable(command: Command): boolean {
+export function isPortable(command: Command, args: readonly Buffer[]): boolean {
   const { row } = command;
   if (row.keys === undefined) return KEYLESS.includes(row.name);
-  return isScript(command) || (repliesSynchronously(row) && row.group !== 'cluster' && !SORTING.includes(row.name));
+  if (SORTING.includes(row.name)) return row.isSimple?.(args) === true;
+  return isScript(command) || (repliesSynchronously(row) && row.group !== 'cluster');
 }
 
 /** Whether the command may visit all of a large collection. It runs in time slices only if it is a job of its own. */
 export function mayTakeLong({ command }: { readonly command: Command }): boolean {
   const { flags, group } = command.row;
-  return !flags.includes('fast') && group !== 'string' && !isScript(command);
+  return !flags.includes('fast') && !ONE_ROW_GROUPS.includes(group) && !isScript(command);
 }

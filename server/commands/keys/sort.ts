@@ -10,6 +10,7 @@ import { mayReadAllKeys } from '../../acl/permission.js';
 import { eachOf, mapped } from '../../datatypes/work.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { checkKey, keyAt } from '../arguments/key-argument.js';
+import { keyword } from '../arguments/words.js';
 import type { CommandRow, Handler } from '../command.js';
 import { fail } from '../command-error.js';
 import { largeReply, type Program, runAtomically, runDirectly, type Steps } from '../program.js';
@@ -46,8 +47,9 @@ function sortHandler(mayStore: boolean): Handler {
     const begin = (): void => (target ? runAtomically(call, [source, target], program) : runDirectly(call, program));
     const hasPatterns = options.gets.length > 0 || (options.by !== undefined && !options.isUnsorted);
     // The keys to read are not known yet, so hold the client's later requests: their writes must not be visible.
-    if (hasPatterns && !job.holdsLocks) connection.requests.runExclusive(call.slot, begin);
-    else begin();
+    if (!hasPatterns || job.holdsLocks) begin();
+    else if (target === undefined) connection.requests.runOnAnyKeys(slot, 'listing', begin);
+    else connection.requests.runExclusive(slot, begin);
   };
 }
 
@@ -84,6 +86,10 @@ function* sorted(
   return gets.length === 0 ? chosen : yield* lookUp(server, keys, source.db, chosen, gets);
 }
 
+function hasNoPatterns(args: readonly Buffer[]): boolean {
+  return !args.slice(2).some((argument) => ['BY', 'GET'].includes(keyword(argument)));
+}
+
 const SOURCE = { first: 1, last: 1, step: 1, flags: ['RO', 'access'] } as const;
 const PATTERNS = {
   ...SOURCE,
@@ -106,6 +112,7 @@ export const sortCommands: readonly CommandRow[] = [
     keys: { ...SOURCE, parts: [SOURCE, PATTERNS, TARGET] },
     complexity: COST,
     summary: 'Sort the elements of a list, a set or a sorted set. Atomic with STORE',
+    isSimple: hasNoPatterns,
     run: sortHandler(true),
   },
   {
@@ -113,6 +120,7 @@ export const sortCommands: readonly CommandRow[] = [
     keys: { ...SOURCE, parts: [SOURCE, PATTERNS] },
     complexity: COST,
     summary: 'Sort the elements of a list, a set or a sorted set. Read-only variant of SORT',
+    isSimple: hasNoPatterns,
     run: sortHandler(false),
   },
 ];

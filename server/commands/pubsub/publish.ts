@@ -92,8 +92,7 @@ export function outboxSender({
   connection,
   slot,
 }: Call): (outgoing: readonly Outgoing[]) => void {
-  // Commands of lower classes have replied already.
-  const { sequence, number } = slot;
+  const { sequence, number, limits } = slot;
   const inOrder = events.isOn
     ? events.orderOf(connection.clusterSession).reserve()
     : (publish: () => void) => publish();
@@ -101,8 +100,8 @@ export function outboxSender({
     const publish = (): void => {
       for (const { kind, channel, message } of outgoing) node.pubSub.publish(kind, channel, message);
     };
-    if (sequence === undefined || outgoing.length === 0) inOrder(publish);
-    else sequence.before(number, () => inOrder(publish));
+    if (outgoing.length === 0) inOrder(publish);
+    else connection.requests.order.afterEarlier({ sequence, number, limits }, () => inOrder(publish));
   };
 }
 

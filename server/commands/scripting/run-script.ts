@@ -93,7 +93,7 @@ export function runScript(call: Call, count: number, { script, flags, isReadonly
   if (job.isNested) start();
   // A subscriber gets the reply before the messages that it publishes.
   else if (isLarge || tracksLater || connection.subscriptions !== undefined) requests.runExclusive(slot, start);
-  else if (mayNeedMore) requests.runAsScript(slot, start);
+  else if (mayNeedMore) requests.runOnAnyKeys(slot, 'script', start);
   else start();
 }
 

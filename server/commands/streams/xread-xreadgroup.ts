@@ -9,6 +9,7 @@ import { namedFunction } from '../../datatypes/key-function.js';
 import type { KeyFunction } from '../../datatypes/key-type.js';
 import { STREAM, type Stream } from '../../datatypes/stream.js';
 import { checkKeys } from '../arguments/key-argument.js';
+import { keyword } from '../arguments/words.js';
 import {
   type Attempt,
   type AttemptResult,
@@ -234,6 +235,12 @@ function reading(name: 'xread' | 'xreadgroup'): CommandRow['run'] {
   };
 }
 
+function isPromptRead(args: readonly Buffer[]): boolean {
+  const [position, ...more] = streamPositions(args);
+  if (position === undefined || more.length > 0 || args[position + 1].toString('latin1') === LAST) return false;
+  return !args.slice(1, position).some((argument) => keyword(argument) === 'BLOCK');
+}
+
 const KEYS = { first: 0, last: -1, step: 1, limit: 2, find: streamPositions } as const;
 
 export const readingCommands: readonly CommandRow[] = [
@@ -243,6 +250,7 @@ export const readingCommands: readonly CommandRow[] = [
     complexity: 'O(log(N)+M) per stream, to return M of N entries',
     summary: 'Get the entries after given ids from several streams, optionally blocking',
     onKey: readAfter,
+    isSimple: isPromptRead,
     run: reading('xread'),
   },
   {
@@ -251,6 +259,7 @@ export const readingCommands: readonly CommandRow[] = [
     complexity: 'That of XREAD, plus a write per entry that becomes pending',
     summary: 'Read entries as a consumer of a group, optionally blocking',
     onKey: readOfGroup,
+    isSimple: isPromptRead,
     run: reading('xreadgroup'),
   },
 ];

@@ -10,13 +10,13 @@
  */
 
 import { type OrderClass, RELEASE } from '../../protocol/catalog/order-class.js';
-import { DelayedCommands, type Joinable, type Obstacle, type OrderedReply } from './delayed-commands.js';
+import { DelayedCommands, type Joinable, type OrderedReply } from './delayed-commands.js';
 import { Sequence } from './sequence.js';
 
 /** A command waits for the classes below its rank. */
 export const AFTER_ALL = RELEASE + 1;
 
-/** A `script` is one that may use any key. A `listing` lists or counts the keys of a database. */
+/** A `script` is one that may use any key. A `listing` may read any key, or lists or counts them. */
 export type FenceKind = 'script' | 'listing' | 'subscription' | 'tracking';
 
 /** The requests that a barrier holds back. */
@@ -43,11 +43,11 @@ export class CommandOrder {
   /** Set by `DYNAMO ORDER`. Otherwise the node's `command-order` applies. */
   mode: 'locks' | 'full' | undefined;
   readonly #classes = [new Sequence(), new Sequence(), new Sequence()];
-  readonly #delayed = new DelayedCommands(this.#classes);
   /** The running fences, the number of each, and their common kind. */
   readonly #fences = new Sequence();
   #fenceNumbers: Map<OrderedReply, number> | undefined;
   #fenceKind: FenceKind | undefined;
+  readonly #delayed = new DelayedCommands(this.#classes, this.#fences);
   #barrier: Barrier | undefined;
   #isBeginning = false;
   #isHolding = false;
@@ -62,22 +62,18 @@ export class CommandOrder {
     return !this.#delayed.isEmpty;
   }
 
-  get scriptCount(): number {
-    return this.#fenceKind === 'script' ? (this.#fenceNumbers?.size ?? 0) : 0;
+  fenceCount(kind: FenceKind): number {
+    return this.#fenceKind === kind ? (this.#fenceNumbers?.size ?? 0) : 0;
   }
 
   get holdsRequests(): boolean {
     return this.#barrier !== undefined || this.#isBeginning || this.#isHolding;
   }
 
-  isDelayed(key: string): boolean {
-    return this.#delayed.hasKey(key);
-  }
-
-  /** Whether a new command must go through `delay` or `hold`. */
-  mayWait(rank: number, isScript = false): boolean {
+  /** Whether a new command must go through `delay` or `hold`. `kind` is given if it may become a fence. */
+  mayWait(rank: number, kind?: FenceKind): boolean {
     for (let at = 0; at < rank; at++) if (!this.#classes[at].isEmpty) return true;
-    return !this.#delayed.isEmpty || !(this.#fences.isEmpty || (isScript && this.#fenceKind === 'script'));
+    return !this.#delayed.isEmpty || !(this.#fences.isEmpty || this.#fenceKind === kind);
   }
 
   /** Whether all commands of class `lowest` and above have replied. */
@@ -91,19 +87,23 @@ export class CommandOrder {
     reply.number = reply.sequence.begin();
   }
 
+  /** `startReady` calls `start` once the command may run. Undefined `keys` stand for all keys. */
+  delay(rank: number, keys: readonly string[] | undefined, start: () => void, group?: Joinable): void {
+    this.#delayed.add(rank, keys, start, group);
+  }
+
   /**
-   * `startReady` calls `start` once the command may run, and `obstacle` has passed. Undefined `keys` stand for all keys.
+   * For a command that has started: calls `next` once the earlier commands of its class have replied, and those of lower
+   * classes that took it along.
    */
-  delay(
-    rank: number,
-    keys: readonly string[] | undefined,
-    start: () => void,
-    group?: Joinable,
-    obstacle?: Obstacle,
-  ): void {
-    const obstacles = this.#fenceObstacles();
-    if (obstacle !== undefined) obstacles.push(obstacle);
-    this.#delayed.add(rank, keys, start, group, obstacles);
+  afterEarlier({ sequence, number, limits = [] }: OrderedReply, next: () => void): void {
+    let awaited = limits.length + 1;
+    const passed = (): void => {
+      if (--awaited === 0) next();
+    };
+    for (const [at, limit] of limits.entries()) this.#classes[at].before(limit, passed);
+    if (sequence === undefined) passed();
+    else sequence.before(number, passed);
   }
 
   /** Like `delay`, for a command that uses the connection's state. Later requests wait until it has started. */
@@ -118,7 +118,7 @@ export class CommandOrder {
 
   /** Starts a message once all earlier commands on keys and earlier messages have replied. It delays only messages. */
   afterAll(reply: OrderedReply, start: () => void): void {
-    this.#delayed.addPassable(AFTER_ALL, start, this.#fenceObstacles());
+    this.#delayed.addPassable(AFTER_ALL, start);
     this.enter(reply, RELEASE);
     this.startReady();
   }
@@ -172,14 +172,9 @@ export class CommandOrder {
     this.#delayed.startReady();
   }
 
-  #fenceObstacles(): Obstacle[] {
-    const fences = this.#fences;
-    return fences.isEmpty ? [] : [(passed) => fences.before(fences.next, passed)];
-  }
-
   #leave(reply: OrderedReply): void {
     const { sequence, number } = reply;
-    reply.sequence = undefined;
+    reply.sequence = reply.limits = undefined;
     sequence?.end(number);
     const fence = this.#fences.isEmpty ? undefined : this.#fenceNumbers?.get(reply);
     if (fence === undefined) return;

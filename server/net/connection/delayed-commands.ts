@@ -1,6 +1,6 @@
 /**
- * HOT PATH. The commands of a connection that wait to start. A command that starts takes along those that wait directly
- * behind it for the same key, and for nothing else. They would otherwise take a round trip each.
+ * HOT PATH. The commands of a connection that wait to start. A command on a single key takes along those that wait
+ * directly behind it for that key, and for nothing else. They would otherwise take a round trip each.
  */
 
 import { Sequence } from './sequence.js';
@@ -9,23 +9,26 @@ import { Sequence } from './sequence.js';
 export interface OrderedReply {
   sequence: Sequence | undefined;
   number: number;
+  /** Set if it was taken along: for each lower class, the number of the first command that came after it. */
+  limits: readonly number[] | undefined;
 }
 
-/** Commands that can run as one job with those that wait behind them. */
+/** Commands that can start together with those that wait behind them. They have a single key, or wait for all keys. */
 export interface Joinable {
+  /** The same for commands that have the same database and user. */
+  readonly context: unknown;
   replies(): readonly OrderedReply[];
-  /** Takes over the commands of `next`, if it can. Starting `next` then does nothing. */
-  absorb(next: this): boolean;
+  /** Takes over the commands of `next` to run them in one job, if it can. Starting `next` then does nothing. */
+  absorb?(next: Joinable): boolean;
 }
-
-/** Calls `passed` once, possibly at once. `startReady` must follow. */
-export type Obstacle = (passed: () => void) => void;
 
 class Delayed {
   /** The obstacles that have yet to pass. */
   awaited = 1;
   /** For each class that it waits for, the number of the first command that came after it. */
   readonly limits: number[] = [];
+  /** The same for the fences. */
+  fenceLimit = 0;
   readonly followers: (() => void)[] = [];
   /** The following command on its key, if that has no other. */
   next: Delayed | undefined;
@@ -46,27 +49,20 @@ export class DelayedCommands {
   readonly #ready: Delayed[] = [];
   #isStarting = false;
 
-  constructor(private readonly classes: readonly Sequence[]) {}
+  constructor(
+    private readonly classes: readonly Sequence[],
+    private readonly fences: Sequence,
+  ) {}
 
   get isEmpty(): boolean {
     return this.#waiting.isEmpty;
   }
 
-  hasKey(key: string): boolean {
-    return this.#lastOnKey?.has(key) === true;
-  }
-
-  /** The command waits for the classes below `rank`, for `obstacles`, and for earlier commands on its keys to start. */
-  add(
-    rank: number,
-    keys: readonly string[] | undefined,
-    start: () => void,
-    group: Joinable | undefined,
-    obstacles: readonly Obstacle[],
-  ): void {
+  /** The command waits for the classes below `rank`, for the fences, and for earlier commands on its keys to start. */
+  add(rank: number, keys: readonly string[] | undefined, start: () => void, group: Joinable | undefined): void {
     const number = this.#waiting.begin();
     const command = new Delayed(keys, number, start, group);
-    const passed = this.#await(command, rank, obstacles);
+    const passed = this.#await(command, rank);
     const obstacle = (): typeof passed => {
       command.awaited++;
       return passed;
@@ -89,9 +85,9 @@ export class DelayedCommands {
     passed();
   }
 
-  /** Adds a command that waits only for the classes below `rank` and `obstacles`. All later commands may pass it. */
-  addPassable(rank: number, start: () => void, obstacles: readonly Obstacle[]): void {
-    this.#await(new Delayed([], undefined, start, undefined), rank, obstacles)();
+  /** Adds a command that waits only for the classes below `rank` and the fences. All later commands may pass it. */
+  addPassable(rank: number, start: () => void): void {
+    this.#await(new Delayed([], undefined, start, undefined), rank)();
   }
 
   startReady(): void {
@@ -99,7 +95,7 @@ export class DelayedCommands {
     this.#isStarting = true;
     // The list grows meanwhile.
     for (const command of this.#ready) {
-      if (command.group !== undefined && command.next !== undefined) this.#absorbFollowers(command, command.group);
+      if (command.group !== undefined && command.next !== undefined) this.#takeAlong(command, command.group);
       if (command.number !== undefined) this.#waiting.end(command.number);
       if (this.#lastOnAllKeys === command) this.#lastOnAllKeys = undefined;
       for (const key of command.keys ?? []) if (this.#lastOnKey?.get(key) === command) this.#lastOnKey.delete(key);
@@ -111,7 +107,7 @@ export class DelayedCommands {
   }
 
   /** Returns the function that counts one obstacle as passed. The caller must call it once more than it adds any. */
-  #await(command: Delayed, rank: number, obstacles: readonly Obstacle[]): () => void {
+  #await(command: Delayed, rank: number): () => void {
     const passed = (): void => {
       if (--command.awaited === 0) this.#ready.push(command);
     };
@@ -121,13 +117,17 @@ export class DelayedCommands {
       command.awaited++;
       sequence.before(sequence.next, passed);
     }
-    command.awaited += obstacles.length;
-    for (const each of obstacles) each(passed);
+    command.fenceLimit = this.fences.next;
+    command.awaited++;
+    this.fences.before(command.fenceLimit, passed);
     return passed;
   }
 
-  /** A follower that waits for a reply of the group itself may join it, because the job keeps their order. */
-  #absorbFollowers(first: Delayed, group: Joinable): void {
+  /**
+   * A follower need not wait for the replies of those that start with it. The session keeps their order on a single key,
+   * and a job on any keys.
+   */
+  #takeAlong(first: Delayed, group: Joinable): void {
     const { classes } = this;
     const members = classes.map(() => new Set<number>());
     const firstOpen = classes.map(() => 0);
@@ -135,11 +135,17 @@ export class DelayedCommands {
       firstOpen[at] = classes[at].firstOpen(firstOpen[at], limit, members[at]);
       return firstOpen[at] >= limit;
     };
-    let replies = group.replies();
+    let [host, replies] = [group, group.replies()];
     for (let next = first.next; next?.group !== undefined; next = next.next) {
       for (const { sequence, number } of replies) if (sequence) members[classes.indexOf(sequence)].add(number);
       replies = next.group.replies();
-      if (!next.limits.every(isPassed) || !group.absorb(next.group)) return;
+      if (next.group.context !== group.context || next.fenceLimit !== first.fenceLimit) return;
+      if (!next.limits.every(isPassed)) return;
+      if (host.absorb?.(next.group) !== true) {
+        if (first.keys === undefined) return;
+        host = next.group;
+      }
+      for (const reply of replies) reply.limits = next.limits;
       next.group = undefined;
       // Its obstacles still pass later, and must not make it ready again.
       next.awaited = -1;

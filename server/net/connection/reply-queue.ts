@@ -59,6 +59,7 @@ type SlotQueue = Pick<ReplyQueue, 'out' | 'isNext' | 'newBuffer' | 'complete'>;
 export class ReplySlot implements OrderedReply {
   sequence: Sequence | undefined = undefined;
   number = 0;
+  limits: readonly number[] | undefined = undefined;
   /** When the request arrived, on the monotonic clock. */
   startedUs = 0;
   /** The command being executed. Set by the dispatcher, but not for commands called by a script. */

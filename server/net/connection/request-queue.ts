@@ -198,16 +198,16 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink, HeldReq
     else this.order.runFence(slot, kind, this.order.hasReplied(lowestAwaited), begin);
   }
 
-  /** Like `runExclusive`, for a script that may access any key. Consecutive scripts can be pipelined. */
-  runAsScript(slot: ReplySlot, begin: () => void): void {
+  /** Like `runAsFence`, for a command that has an order class, but may also use keys that it does not name. */
+  runOnAnyKeys(slot: ReplySlot, kind: FenceKind, begin: () => void): void {
     const { order } = this;
     if (this.isExclusive) begin();
-    else order.runFence(slot, 'script', this.#connection.outstanding <= order.scriptCount + 1, begin);
+    else order.runFence(slot, kind, this.#connection.outstanding <= order.fenceCount(kind) + 1, begin);
   }
 
   /** Whether a script that may access any key is in flight. */
   get hasScripts(): boolean {
-    return this.order.scriptCount > 0;
+    return this.order.fenceCount('script') > 0;
   }
 
   isFirst(reply: OrderedReply): boolean {

@@ -36,19 +36,15 @@ export class WatchedKeys {
   readonly keys: WatchedKey[] = [];
   /** For each key, ends the hold on its tombstone. */
   readonly holds: (() => void)[] = [];
-  #count = 0;
+  /** Also of the keys that are still being read, and so are not in `keys` yet. */
+  readonly addresses: Address[] = [];
   #bytes = 0;
 
-  /** Whether all reserved keys have been added. */
-  get isComplete(): boolean {
-    return this.keys.length === this.#count;
-  }
-
   /** Reserves capacity for keys that will be added. Returns false if they would exceed the limits. */
-  reserve(names: readonly Buffer[]): boolean {
-    const bytes = this.#bytes + bytesOf(names);
-    if (this.#count + names.length > WATCHED_KEYS_MAX || bytes > WATCHED_BYTES_MAX) return false;
-    this.#count += names.length;
+  reserve(addresses: readonly Address[]): boolean {
+    const bytes = addresses.reduce((sum, { key }) => sum + key.length, this.#bytes);
+    if (this.addresses.length + addresses.length > WATCHED_KEYS_MAX || bytes > WATCHED_BYTES_MAX) return false;
+    for (const address of addresses) this.addresses.push(address);
     this.#bytes = bytes;
     return true;
   }

@@ -85,6 +85,11 @@ export interface DescribedCommand<Run = unknown> {
    * For a command whose arity is variable only because of our own options: whether the arguments are one of its forms.
    */
   readonly hasValidForm?: (args: readonly Buffer[]) => boolean;
+  /**
+   * For a command that can block, or read keys that it does not name: whether these arguments rule that out, so that it
+   * never holds back the connection's later requests.
+   */
+  readonly isSimple?: (args: readonly Buffer[]) => boolean;
   /** Absent if the command takes no keys. */
   readonly keys?: KeySpec;
   /** Allows more than 1,023 arguments. Implied for commands whose keys extend to the last argument. */

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { byMode, SEED } from '../../run-mode.js';
 import { ROW } from '../small-cluster.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
@@ -186,6 +187,21 @@ const PATTERNS: Readonly<Record<string, (at: number) => [Command, unknown][]>> =
     [['EXISTS', 'a'], 1],
     [['DEL', 'a'], 1],
   ],
+  'writes, transactions and scripts on one key': (at) => [
+    [['SET', 'a', at], 'OK'],
+    [['MULTI'], 'OK'],
+    [['INCR', 'a'], 'QUEUED'],
+    [['EXEC'], [at + 1]],
+    [['EVAL', "return redis.call('incr', KEYS[1])", 1, 'a'], at + 2],
+  ],
+  'a write, and commands that also use other keys': (at) => [
+    [['SET', 'a', at], 'OK'],
+    [
+      ['MGET', 'a', `other${at}`],
+      [`${at}`, null],
+    ],
+    [['RENAME', 'a', `k${at}`], 'OK'],
+  ],
   'a capped list and other keys': (at) => [
     [['LPUSH', 'log', at], Math.min(at + 1, 11)],
     [['LTRIM', 'log', 0, 9], 'OK'],
@@ -208,7 +224,7 @@ for (const [name, pattern] of Object.entries(PATTERNS)) {
         steps.map(([, reply]) => reply),
       );
       const roundTrips = (replies[replies.length - 1].endedUs - replies[0].sentUs) / (2 * DELAY_US);
-      t.true(roundTrips < 20, `${roundTrips} round trips`);
+      t.true(roundTrips < Math.max(20, steps.length / 20), `${roundTrips} round trips`);
     });
   });
 }
@@ -239,21 +255,25 @@ test.serial('messages and keyspace events keep the order of a pipeline, and foll
 
 const ON_STRINGS = ['SET $ 1', 'SET $ 2 NX', 'GET $', 'INCR $', 'SETRANGE $ 0 7', 'DEL $', 'GETDEL $', 'STRLEN $'];
 const ON_LISTS = ['RPUSH # 1 2', 'LPOP #', 'LTRIM # 0 5', 'LRANGE # 0 -1', 'DEL #', 'EXPIRE # 999', 'PERSIST #'];
+const AS_JOBS = [
+  ...['MULTI; INCR $; EXEC', 'MULTI; RPUSH # 3; LPOP #; EXEC', 'EVAL return(redis.call("incr",KEYS[1])) 1 $'],
+  ...['MGET $ $', 'MSET $ 5', 'COPY $ copy REPLACE', 'LMOVE # # LEFT RIGHT', 'SORT #', 'OBJECT REFCOUNT #', 'MOVE $ 1'],
+  ...['WATCH $; INCR $; MULTI; SET $ 6; EXEC', 'WATCH #; UNWATCH', 'SELECT 1; DEL $; SELECT 0'],
+];
 const ON_SEVERAL = ['MSET $ 3 $ 4', 'EXISTS $ $', 'PUBLISH channel $', 'EVAL return(redis.call("del",ARGV[1])) 0 $'];
 
 test.serial('a long random pipeline gets the replies of its commands sent one by one', async (t) => {
-  for (const [seed, keyspace] of [ROW, ROW, { ...ROW, n: 1, r: 1, w: 1 }].entries()) {
+  for (let seed = SEED; seed < SEED + byMode(3, 150); seed++) {
+    const keyspace = seed % 3 === 0 ? { ...ROW, n: 1, r: 1, w: 1 } : ROW;
     const play = async (stage: Stage) => {
       const { random } = stage;
       const client = await stage.connect();
       for (const order of ['LOCKS', 'LOCKS', 'FULL']) {
-        const lines = [...stage.someOf([...ON_STRINGS, ...ON_LISTS]), 'GET $', 'INCR $'];
-        const commands = Array.from({ length: 150 }, () =>
-          random
-            .pick(random.chance(0.03) ? ON_SEVERAL : lines)
-            .split(' ')
-            .map((word) => ('$#'.includes(word) ? word + random.below(2) : word)),
-        );
+        const lines = [...stage.someOf([...ON_STRINGS, ...ON_LISTS, ...AS_JOBS]), 'GET $', 'INCR $'];
+        const keyCount = 1 + random.below(2);
+        const commands = Array.from({ length: 150 }, () => random.pick(random.chance(0.03) ? ON_SEVERAL : lines))
+          .flatMap((line) => line.split('; '))
+          .map((line) => line.split(' ').map((word) => ('$#'.includes(word) ? word + random.below(keyCount) : word)));
         await client.pipeline([['FLUSHALL'], ['DYNAMO', 'ORDER', order]]);
         const expected = [];
         for (const command of commands) expected.push(await client.call(...command));
@@ -264,6 +284,6 @@ test.serial('a long random pipeline gets the replies of its commands sent one by
         t.deepEqual(found, wanted);
       }
     };
-    await onHealthyCluster(5, seed + 1, play, keyspace);
+    await onHealthyCluster(3 + 2 * (seed % 2), seed, play, keyspace);
   }
 });

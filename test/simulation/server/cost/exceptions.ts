@@ -4,7 +4,7 @@ import type { Cost } from './meter.js';
 
 interface Exception {
   /** Applies to all dimensions whose name begins with this. */
-  readonly dimension: DimensionName;
+  readonly dimension: DimensionName | 'a pipeline with writes';
   /** A label that ends with `.` stands for all that begin with it. */
   readonly labels: string;
   /** The count that may grow. Without it, the cases are not run. */
@@ -26,10 +26,35 @@ const EXCEPTIONS: readonly Exception[] = [
     reason: 'Its purpose is to wait for the replicas, which takes a round trip in Redis too.',
   },
   {
-    dimension: 'a pipeline with writes to other keys',
-    labels: 'keys scan clusterscan randomkey dbsize info',
+    dimension: 'a pipeline',
+    labels: 'blpop brpop blmpop blmove brpoplpush bzpopmin bzpopmax bzmpop',
     only: 'roundTrips',
-    reason: 'It must see all earlier writes of its connection, and no later one.',
+    reason: 'No later command may start until it is known that it does not block.',
+  },
+  {
+    dimension: 'a pipeline with writes',
+    labels: 'keys scan clusterscan randomkey dbsize info eval sort_ro',
+    only: 'roundTrips',
+    reason: 'It concerns keys that it does not name, and must see all earlier writes of its connection but no later one.',
+  },
+  {
+    dimension: 'a pipeline with writes to its key',
+    labels: `lmove rpoplpush bitop pfmerge sinterstore sunionstore sdiffstore zrangestore zunionstore zinterstore
+      zdiffstore geosearchstore`,
+    only: 'roundTrips',
+    reason: 'The write is a push or a deletion, which must follow the effect of the command on its other keys.',
+  },
+  {
+    dimension: 'a pipeline with writes to its key',
+    labels: 'watch+unwatch watch+multi+set+exec client|tracking+get client|tracking+client|caching+get',
+    only: 'roundTrips',
+    reason: 'It watches or tracks a committed version, so the writes before and after it cannot share a commit.',
+  },
+  {
+    dimension: 'a pipeline on one key',
+    labels: 'watch+multi+set+exec',
+    only: 'roundTrips',
+    reason: 'Each transaction waits for its WATCH, which waits for the transaction before it.',
   },
   {
     dimension: 'a pipeline with writes to other keys',

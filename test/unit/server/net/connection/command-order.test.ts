@@ -12,11 +12,17 @@ interface Command extends OrderedReply {
 }
 
 class Group implements Joinable {
-  constructor(public commands: Command[]) {}
+  readonly context = undefined;
+
+  constructor(
+    public commands: Command[],
+    private readonly formsJob: boolean,
+  ) {}
 
   replies = () => [...this.commands];
 
-  absorb(next: Group): boolean {
+  absorb(next: Joinable): boolean {
+    if (!(next instanceof Group && this.formsJob && next.formsJob)) return false;
     this.commands.push(...next.commands.splice(0));
     return true;
   }
@@ -25,7 +31,7 @@ class Group implements Joinable {
 const arrival = fc.record({
   orderClass: fc.constantFrom<OrderClass>(0, 1, 2),
   keys: fc.option(fc.array(fc.constantFrom(...'abc'), { maxLength: 2 }), { nil: undefined, freq: 10 }),
-  kind: fc.constantFrom('alone', 'joinable', 'joinable', 'message'),
+  kind: fc.constantFrom('alone', 'single', 'single', 'joinable', 'joinable', 'message'),
   repliesAtOnce: fc.boolean(),
 });
 
@@ -36,8 +42,10 @@ function holdsBack(earlier: Command, { orderClass, keys, isMessage }: Command): 
   return (sharesKey && earlier.state === 'waiting') || (earlier.orderClass < orderClass && earlier.state !== 'replied');
 }
 
-test('a command starts exactly when nothing holds it back but the commands of its own job', (t) => {
-  let joinedCount = 0;
+const hasSameSingleKey = (one: Command, other: Command) => one.keys?.length === 1 && `${one.keys}` === `${other.keys}`;
+
+test('a command starts exactly when nothing holds it back but its own job, or those on its single key', (t) => {
+  let [joinedCount, takenAlongCount] = [0, 0];
   fc.assert(
     fc.property(fc.array(fc.oneof(arrival, arrival, fc.nat()), { size: 'medium' }), (steps) => {
       const order = new CommandOrder({
@@ -58,20 +66,27 @@ test('a command starts exactly when nothing holds it back but the commands of it
         if (typeof step !== 'number') {
           const isMessage = step.kind === 'message';
           const orderClass = isMessage ? RELEASE : step.orderClass;
-          const command: Command = { ...step, orderClass, isMessage, state: 'waiting', sequence: undefined, number: 0 };
-          const group = new Group([command]);
+          const place = { sequence: undefined, number: 0, limits: undefined };
+          const command: Command = { ...step, ...place, orderClass, isMessage, state: 'waiting' };
+          const group = new Group([command], step.kind === 'joinable');
           const start = () => {
             const job = group.commands;
             joinedCount += Math.max(0, job.length - 1);
-            for (const each of job) t.false(each.state !== 'waiting' || mustWait(each, job));
+            for (const each of job) {
+              const ahead = all.filter((other) => other.state === 'running' && hasSameSingleKey(other, each));
+              t.false(each.state !== 'waiting' || mustWait(each, [...job, ...ahead]));
+              takenAlongCount += Number(mustWait(each, job));
+            }
             for (const each of job) each.state = 'running';
+            for (const each of isMessage ? [] : job)
+              order.afterEarlier(each, () => t.false(mustWait(each), 'its messages would overtake a write'));
             if (step.repliesAtOnce) job.forEach(reply);
           };
           all.push(command);
           if (isMessage) order.afterAll(command, start);
           else {
             t.true(order.mayWait(orderClass) || !mustWait(command));
-            const isJoinable = step.kind === 'joinable' && command.keys?.length === 1;
+            const isJoinable = step.kind !== 'alone' && command.keys?.length === 1;
             order.delay(orderClass, command.keys, start, isJoinable ? group : undefined);
             order.enter(command, orderClass);
             order.startReady();
@@ -82,5 +97,5 @@ test('a command starts exactly when nothing holds it back but the commands of it
     }),
     { numRuns: 300 },
   );
-  t.true(joinedCount > 0);
+  t.true(joinedCount > 0 && takenAlongCount > 0);
 });

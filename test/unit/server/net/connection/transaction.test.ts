@@ -1,4 +1,5 @@
 import test from 'ava';
+import type { Address } from '../../../../../cluster/ring/address.js';
 import { WATCHED_BYTES_MAX, WATCHED_KEYS_MAX } from '../../../../../server/net/connection/limits.js';
 import { QueuedRequests, WatchedKeys } from '../../../../../server/net/connection/transaction.js';
 
@@ -23,16 +24,16 @@ test('queued requests are copied compactly out of their read buffers', (t) => {
 });
 
 test('watched keys are limited by count and bytes, and rejected keys use no quota', (t) => {
-  const long = Buffer.alloc(WATCHED_BYTES_MAX / 4);
+  const [long, short] = [WATCHED_BYTES_MAX / 4, 1].map((length) => ({ key: 'k'.repeat(length) }) as Address);
   const ofLong = new WatchedKeys();
   t.deepEqual(
-    [[long, long, long], [long, long], [long], [Buffer.of(1)]].map((names) => ofLong.reserve(names)),
+    [[long, long, long], [long, long], [long], [short]].map((names) => ofLong.reserve(names)),
     [true, false, true, false],
   );
   const ofShort = new WatchedKeys();
-  const names = new Array<Buffer>(WATCHED_KEYS_MAX / 2).fill(Buffer.of(1));
+  const names = new Array<Address>(WATCHED_KEYS_MAX / 2).fill(short);
   t.deepEqual(
-    [names, names, [Buffer.of(1)]].map((some) => ofShort.reserve(some)),
+    [names, names, [short]].map((some) => ofShort.reserve(some)),
     [true, true, false],
   );
 });
