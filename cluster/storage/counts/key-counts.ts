@@ -148,7 +148,8 @@ export class KeyCounts {
   /** Adjusts the counts after a recount: when they read `before`, the true values were `found`. */
   correct(partition: Partition, db: number, before: KeyTally, found: KeyTally): void {
     if (this.#states[partition] === UNCOUNTED) return;
-    this.#extendDbEnd(db);
+    // `FLUSHALL` recounts all databases, which must not make every later sum visit the unused ones.
+    if (found.live + found.dead > 0) this.#extendDbEnd(db);
     const at = this.#at(partition, db);
     const now = this.#counted.tally(at);
     this.#counted.set(at, {
