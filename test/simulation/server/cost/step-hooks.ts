@@ -11,6 +11,8 @@ const BYTE_LOOPS = /\/(?:words|short-bytes|sip-hash|key-hash|reply-buffer)\.js$/
 const SHORT_LIST = 'element-list.js';
 const LOOP = /^\s*(?:\w+: )?(?:(?:for|while) .*\)|do) \{$/;
 const LOOP_WITHOUT_BLOCK = /^\s*(?:for|while) .*\)$/;
+/** If its body begins by reading a character, it goes through the bytes of one name. */
+const LOOP_BY_INDEX = /^\s*for \(let /;
 const ARROW = /\) => (\{)?/g;
 const COPY = /(\[\.\.\.|Array\.from\(|new (?:Set|Map)\()([\w.#]+(?:\(\))?)(?=[,)\]])/g;
 const SEARCH = /(?<![\w.#$/])[a-z][\w.#]*(?=\.(?:(?:indexOf|lastIndexOf|includes)\(|(?:map|flatMap|filter)\(\w+\)))/g;
@@ -24,13 +26,15 @@ export const load: LoadHook = async (url, context, nextLoad) => {
 
 function withCounters(path: string, source: string): string {
   const countedLines: number[] = [];
-  const lines = source.split('\n').map((line, at) => {
+  const lines = source.split('\n').map((line, at, all) => {
     const site = countedLines.length;
     const step = `++$steps[${site}]`;
     let counted = line
       .replaceAll(ARROW, (_, block) => (block ? `) => { ${step};` : `) => ${step} < 0 ? 0 : `))
       .replaceAll(COPY, (_, start, items) => `${start}$copied($steps, ${site}, ${items})`)
       .replaceAll(SEARCH, (items) => (path.endsWith(SHORT_LIST) ? items : `$searched($steps, ${site}, ${items})`));
+    const isOverName = LOOP_BY_INDEX.test(line) && all[at + 1].includes('.charCodeAt(');
+    if (isOverName) return line;
     if (LOOP.test(line)) counted += ` ${step};`;
     else if (LOOP_WITHOUT_BLOCK.test(line)) counted += ` if (${step} < 0); else`;
     if (counted !== line) countedLines.push(at + 1);
