@@ -6,6 +6,7 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cpuTimeUs } from '../../harness/processes/cpu-time.js';
+import { type Usage, usageBetween, usageOf } from '../../harness/processes/process-usage.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
 import { sendCommand } from '../../harness/processes/send-command.js';
 import type { Application } from './applications.js';
@@ -33,6 +34,7 @@ export interface RunPlan {
 export interface Phase extends PhaseEnd {
   /** Of all servers together. Undefined without /proc. */
   readonly cpuUs: number | undefined;
+  readonly usage?: Usage | undefined;
 }
 
 export interface Outcome {
@@ -85,6 +87,7 @@ function observe(child: ChildProcess, pids: readonly number[], silenceMsMax: num
     const phases: Phase[] = [];
     let position = 'at the start';
     let startUs: number | undefined;
+    let startUsage: Usage | undefined;
     let errorOutput = '';
     const finish = (failure?: Outcome['failure']): void => {
       clearTimeout(watchdog);
@@ -103,13 +106,14 @@ function observe(child: ChildProcess, pids: readonly number[], silenceMsMax: num
       watchdog.refresh();
       if (report.kind === 'begin') {
         position = `in ${report.name}`;
-        startUs = cpuTimeUs(pids);
+        [startUs, startUsage] = [cpuTimeUs(pids), usageOf(pids)];
       } else if (report.kind === 'end') {
         position = `after ${report.phase.name}`;
         const endUs = cpuTimeUs(pids);
         phases.push({
           ...report.phase,
           cpuUs: startUs === undefined || endUs === undefined ? undefined : endUs - startUs,
+          usage: usageBetween(startUsage, usageOf(pids)),
         });
       } else if (report.kind === 'error') fail('failed', report.message);
       else if (report.kind === 'done') finish();

@@ -1,10 +1,12 @@
 /** The tables and the verdict of the application benchmark. */
+import type { Usage } from '../../harness/processes/process-usage.js';
 import { textTable } from '../../harness/text-table.js';
 import { median } from '../throughput/median.js';
-import { type Outcome, problemsOf } from './application-run.js';
+import { type Outcome, type Phase, problemsOf } from './application-run.js';
 
 export const LEGEND = `Cells: operations per second (CPU µs per operation, of all servers together); idle: percent of one core.
 Ratios: the working tree's rate (and CPU) divided by the other's. CPU time has a resolution of 10 ms per process.
+Work: per operation, the servers' write calls on sockets and files / the bytes in them / CPU µs in the kernel.
 Total CPU: the ratio of the sums over the phases that both completed, as the median of the rounds.
 Client CPU: µs per operation in the application's Node.js process, over all phases with operations.`;
 
@@ -41,6 +43,7 @@ export function resultTable(results: readonly Result[]): string {
   const clients = results.map(({ application, series: all }) => [application, ...all.map(clientCpuText)]);
   const tables = [
     textTable(header, results.flatMap(rowsOf)),
+    textTable(['work', ...targets], results.flatMap(workRowsOf)),
     textTable(['client CPU', ...targets], clients),
     totalsTable,
   ];
@@ -73,6 +76,22 @@ function rowsOf({ application, series }: Result): string[][] {
       ...ratios,
     ];
   });
+}
+
+function workRowsOf({ application, series }: Result): string[][] {
+  const phases = series.map(({ outcomes }) => outcomes.flatMap((outcome) => outcome.phases));
+  const names = new Set(phases.flat().flatMap(({ name, operations }) => (operations > 0 ? name : [])));
+  return Array.from(names, (name) => [
+    `${application}: ${name}`,
+    ...phases.map((all) => workText(all.filter((phase) => phase.name === name))),
+  ]);
+}
+
+function workText(rounds: readonly Phase[]): string {
+  const perOperation = (field: keyof Usage): number[] =>
+    rounds.flatMap(({ usage, operations }) => (usage === undefined ? [] : usage[field] / operations));
+  const counts = (['writeCalls', 'writtenBytes', 'kernelUs'] as const).map(perOperation);
+  return counts[0].length === 0 ? '-' : counts.map((values) => format(median(values))).join(' / ');
 }
 
 /** The medians of the rounds in which the phase at `index` ended, marked if it had a problem in any round. */

@@ -24,6 +24,17 @@ export function cpuTimeUs(pids: readonly number[]): number | undefined {
   }
 }
 
+/** The part of `cpuTimeUs` that was spent in the kernel. Throws if /proc is unavailable or a process has exited. */
+export function kernelTimeUs(pids: readonly number[]): number {
+  const ticksOf = (pid: number): number => Number(fieldsOf(readFileSync(`/proc/${pid}/stat`, 'utf8'))[SYSTEM_FIELD]);
+  return pids.reduce((sum, pid) => sum + ticksOf(pid) * US_PER_TICK, 0);
+}
+
+/** The program name is in parentheses and may itself contain spaces and parentheses. */
+function fieldsOf(stat: string): string[] {
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+}
+
 /** Returns the CPU time of this process's exited children in µs, or undefined if /proc is unavailable. */
 export function exitedChildrenUs(): number | undefined {
   const path = '/proc/self/stat';
@@ -32,8 +43,7 @@ export function exitedChildrenUs(): number | undefined {
 
 /** Parses /proc/PID/stat and returns user plus system time in µs, or undefined if the fields are missing. */
 export function parseStat(text: string, offset = 0): number | undefined {
-  // The program name is in parentheses and may itself contain spaces and parentheses.
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
+  const fields = fieldsOf(text);
   const us = (Number(fields[USER_FIELD + offset]) + Number(fields[SYSTEM_FIELD + offset])) * US_PER_TICK;
   return Number.isFinite(us) ? us : undefined;
 }

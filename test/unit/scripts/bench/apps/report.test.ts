@@ -54,3 +54,11 @@ test('the total CPU ratio is the median of the rounds, over the phases that both
   t.is(totals([life(1), life(2), life(4)], [life(9), life(3), life(4)]), '1.50');
   t.is(totals([STALLED], [life(1)]), '-');
 });
+
+test('the table of work shows the median counts per operation', (t) => {
+  const used = (writeCalls: number): Outcome => ({
+    phases: [{ ...took(1).phases[0], usage: { writeCalls, writtenBytes: 50_000, kernelUs: 4_000 } }],
+  });
+  const table = resultTable(results([used(500)], [took(1)], [used(9_000), used(3_000), used(2_000)]));
+  t.regex(table, /^queue: backlog +0\.5 \/ 50 \/ 4 +- +3 \/ 50 \/ 4$/m);
+});
