@@ -15,7 +15,8 @@ import { dumpLibraries } from '../../../../server/datatypes/rdb/library-payload.
 import { appendFooter } from '../../../../server/datatypes/rdb/payload.js';
 import type { Words } from './raw-client.js';
 
-const STREAM = '(XADD $key #-1 f v;) XGROUP CREATE $key g 0';
+/** The group may make the stream large. Its first load is then cheap only if few others have just become large. */
+const STREAM = '(XADD $key #-1 f v;) XGROUP CREATE $key g 0; XLEN $key';
 const DOCUMENT = `JSON.SET $key $ '{"n":1,"s":"a","b":true,"a":[1],"o":{"f":1},"rest":[]}'`;
 
 interface Fill {
