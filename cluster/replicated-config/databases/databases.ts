@@ -55,6 +55,7 @@ export class Databases {
   readonly #deps: DatabasesDependencies;
   readonly #state: ReplicatedState<DatabaseState>;
   #swept: readonly number[];
+  #unswept: { readonly watermarks: readonly number[]; readonly databases: readonly Unswept[] } | undefined;
   #onFlushed: () => void = () => undefined;
   #changed: () => void = () => undefined;
 
@@ -124,14 +125,20 @@ export class Databases {
     this.#changed = callback;
   }
 
-  /** The databases that still have to be swept here, and whose flush is on disk. */
-  unswept(): Unswept[] {
-    return this.#state.stored.watermarks.flatMap((upTo, db) => (upTo > (this.#swept[db] ?? 0) ? [{ db, upTo }] : []));
+  /** The databases that still have to be swept here, and whose flush is on disk. It is polled, and so cached. */
+  unswept(): readonly Unswept[] {
+    const { watermarks } = this.#state.stored;
+    if (this.#unswept?.watermarks !== watermarks) {
+      const databases = watermarks.flatMap((upTo, db) => (upTo > (this.#swept[db] ?? 0) ? [{ db, upTo }] : []));
+      this.#unswept = { watermarks, databases };
+    }
+    return this.#unswept.databases;
   }
 
   /** Records that all rows up to these watermarks have been removed from the store. */
   async markSwept(databases: readonly Unswept[]): Promise<void> {
     this.#swept = this.#swept.map((before, db) => databases.find((each) => each.db === db)?.upTo ?? before);
+    this.#unswept = undefined;
     await this.#state.save({ evenIfUnchanged: true });
   }
 

@@ -11,8 +11,9 @@ import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
 import type { Features } from '../../wire/versions.js';
+import { DistinctPatterns } from './distinct-patterns.js';
 import { RETRY_MS } from './limits.js';
-import { GREETING, readMessage } from './message.js';
+import { GREETING, readMessage, type SubscriptionUpdate } from './message.js';
 import { Neighbour } from './neighbour.js';
 import { NO_AUDIENCE } from './shards/audiences.js';
 import { Homes } from './shards/homes.js';
@@ -72,6 +73,8 @@ export class ClusterPubSub {
   readonly #process: number;
   readonly #announcer: SubscriptionAnnouncer;
   readonly #neighbours = new Map<NodeId, Neighbour>();
+  /** Those of this node and of its reachable peers. */
+  readonly #patterns = new DistinctPatterns();
   /** Publishers blocked by backpressure from a slow peer. */
   #waiting: (() => void)[] = [];
   /** Active during startup, while peers may not have connected to this node yet. */
@@ -85,6 +88,7 @@ export class ClusterPubSub {
     this.#timers = world.timers;
     this.#features = features;
     this.#process = process;
+    this.#patterns.add(this, []);
     this.#announcer = new SubscriptionAnnouncer(
       world.timers,
       process,
@@ -95,11 +99,13 @@ export class ClusterPubSub {
       process,
       counts: () => this.#topicsWhere(hasHome),
       countOf: (channel) => this.#subscribers.receivers('shard', channel),
+      compile: (pattern) => this.#subscribers.compile(pattern),
       announce: (done) => this.#announcer.announceEpoch(done),
     });
     peers.onAdded((peer) => this.#add(peer));
     peers.onRemoved((peer) => {
       this.#announcer.removePeer(peer);
+      this.#patterns.remove(peer);
       if (this.#neighbours.get(peer.id)?.peer === peer) this.#neighbours.delete(peer.id);
       if (peers.get(peer.id) === undefined) this.shards.registry.remove(peer.id);
       this.shards.linkChanged();
@@ -137,6 +143,7 @@ export class ClusterPubSub {
   }
 
   #propagate(topics: readonly TopicCount[], done: () => void): void {
+    this.#patterns.update(this, topics);
     const registered = this.#neighbours.size > 0 && this.#features.has('shardHomes') ? topics.filter(hasHome) : [];
     if (registered.length === 0) {
       this.#announcer.change(topics, done);
@@ -221,6 +228,11 @@ export class ClusterPubSub {
     return sum;
   }
 
+  /** How many patterns have subscribers on any reachable node, including this one. */
+  get patternCount(): number {
+    return this.#patterns.count;
+  }
+
   /** Yields the topics that have subscribers on other nodes. May yield duplicates. */
   *remoteNames(kind: TopicKind): Generator<string, void> {
     for (const topics of this.#remoteTopics()) yield* topics.names(kind);
@@ -245,7 +257,7 @@ export class ClusterPubSub {
       }
       if (message !== 'messages') {
         if (message.part === 'first' || (message.epoch ?? 0) !== neighbour?.epoch) this.shards.audiences.reset();
-        neighbour?.applyUpdate(message);
+        if (neighbour !== undefined) this.#applyUpdate(neighbour, message);
         this.#onUpdate();
       }
       // Reject an update from a peer that is not known yet. The peer will retry.
@@ -262,6 +274,12 @@ export class ClusterPubSub {
     this.#endStart();
   }
 
+  #applyUpdate(neighbour: Neighbour, update: SubscriptionUpdate): void {
+    const before = neighbour.topics;
+    neighbour.applyUpdate(update);
+    this.#patterns.update(neighbour.peer, update.topics, neighbour.topics !== before);
+  }
+
   #endStartIfGreeted(): void {
     if ([...this.#neighbours.values()].every(({ hasGreeted }) => hasGreeted)) this.#endStart();
   }
@@ -276,7 +294,10 @@ export class ClusterPubSub {
     const compile: Compile = (pattern) => this.#subscribers.compile(pattern);
     const neighbour = new Neighbour(peer, this.#timers, compile, () => this.#resumePublishers());
     this.#neighbours.set(peer.id, neighbour);
+    if (peer.reachable()) this.#patterns.add(peer, []);
     peer.onReachableChange((reachable) => {
+      if (reachable) this.#patterns.add(peer, neighbour.topics.names('pattern'));
+      else this.#patterns.remove(peer);
       neighbour.setIncarnation(undefined);
       this.shards.linkChanged();
       if (!reachable) this.#announcer.removePeer(peer);

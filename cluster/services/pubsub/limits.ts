@@ -23,6 +23,8 @@ export const ENTRY_BYTES = 256;
 export const CHANNELS_PER_REQUEST_MAX = 512;
 /** Maximum size of a page of a node's shard channels, counting `ENTRY_BYTES` for each. */
 export const PAGE_BYTES_MAX = 12 * 1024 * 1024;
+/** A longer pattern is applied by the client's node, so that a costly match holds up no other. */
+export const LIST_PATTERN_BYTES_MAX = 1_024;
 
 assert(2 * CACHE_MS <= WATCH_MS);
 assert(BATCH_BYTES_KEPT <= BATCH_BYTES_MAX && BATCH_BYTES_MAX < UNACKED_BYTES_MAX);

@@ -4,33 +4,26 @@
  */
 
 import { compileExactGlob } from '../../../cluster/bytes/glob.js';
-import { type ChannelKind, isInternalTopic, type TopicKind } from '../../../cluster/services/pubsub/topics.js';
-import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
+import { type ChannelKind, isInternalTopic } from '../../../cluster/services/pubsub/topics.js';
+import { type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
 import { binary, type Reply, respond } from '../reply.js';
 import { isNodeScoped } from '../scan-scope.js';
 import { HELP_ROW, subcommandError } from '../subcommand-help.js';
 import { respondWithAllCounts, respondWithCounts } from './shard-counts.js';
 
-/** Responds with `reply`, given the channels or patterns of this kind that have subscribers. */
-function respondWithNames(call: Call, kind: TopicKind, reply: (names: readonly string[]) => Reply): void {
-  const { server, connection, slot } = call;
-  const { node, subscribers } = server;
-  const local = [...subscribers.names(kind)];
-  const replyWith = (remote: Iterable<string>): Reply =>
-    reply([...new Set([...local, ...remote])].filter((name) => !isInternalTopic(name)));
-  if (isNodeScoped(server, connection)) respond(slot, replyWith([]));
-  else if (kind === 'shard') respondWithAllCounts(call, (counts) => replyWith(counts.keys()));
-  else respond(slot, replyWith(node.pubSub.remoteNames(kind)));
-}
-
 function channels(kind: ChannelKind): Handler {
   return (call) => {
-    const { args } = call;
-    const [, , pattern] = args;
+    const { server, connection, args, slot } = call;
     if (args.length > 3) fail(subcommandError(args), 'latin1');
-    const matches = pattern === undefined ? () => true : compileExactGlob(pattern.toString('latin1'));
-    respondWithNames(call, kind, (names) => names.filter(matches).map(binary));
+    const pattern = args.at(2)?.toString('latin1');
+    const matches = pattern === undefined ? () => true : compileExactGlob(pattern);
+    const local = [...server.subscribers.names(kind)];
+    const replyWith = (remote: Iterable<string>): Reply =>
+      [...new Set([...local, ...remote])].filter((name) => matches(name) && !isInternalTopic(name)).map(binary);
+    if (isNodeScoped(server, connection)) respond(slot, replyWith([]));
+    else if (kind === 'shard') respondWithAllCounts(call, pattern, (counts) => replyWith(counts.keys()));
+    else respond(slot, replyWith(server.node.pubSub.remoteNames(kind)));
   };
 }
 
@@ -48,7 +41,11 @@ function counts(kind: ChannelKind): Handler {
   };
 }
 
-const countPatterns: Handler = (call) => respondWithNames(call, 'pattern', ({ length }) => length);
+const countPatterns: Handler = ({ server, connection, slot }) =>
+  respond(
+    slot,
+    isNodeScoped(server, connection) ? server.subscribers.count('pattern') : server.node.pubSub.patternCount,
+  );
 
 const PER_CHANNEL = 'O(N) where N is the number of active channels of the cluster';
 const PER_NAME = 'O(N) where N is the number of names';
@@ -58,7 +55,7 @@ const subcommands: readonly CommandRow[] = [
   { name: 'numsub', complexity: PER_NAME, summary: 'Counts the subscribers of channels', run: counts('channel') },
   {
     name: 'numpat',
-    complexity: 'O(N) where N is the number of patterns',
+    complexity: 'O(1)',
     summary: 'Counts the patterns with subscribers',
     run: countPatterns,
   },

@@ -56,13 +56,13 @@ export function respondWithCounts(
   else respond(slot, reply(channels.map((name, at) => known[at] ?? countInJob(pubSub, job.keys, name))));
 }
 
-/** Like `respondWithCounts`, for all shard channels that have subscribers on other nodes. */
-export function respondWithAllCounts(call: Call, reply: (counts: Counts) => Reply): void {
+/** Like `respondWithCounts`, for the shard channels with subscribers on other nodes: at least those that match. */
+export function respondWithAllCounts(call: Call, pattern: string | undefined, reply: (counts: Counts) => Reply): void {
   const { server, job, slot } = call;
   const { pubSub } = server.node;
   const known = pubSub.shards.knownSurvey();
   if (known !== undefined) respond(slot, reply(known));
-  else if (mayRespondLater(call)) respondLater(call, pubSub.shards.survey().then(reply));
+  else if (mayRespondLater(call)) respondLater(call, pubSub.shards.survey(pattern).then(reply));
   else respond(slot, reply(allInJob(pubSub, job.keys)));
 }
 

@@ -6,7 +6,8 @@ import { decode, encode } from '../../../bytes/codecs.js';
 import type { World } from '../../../ports/world.js';
 import type { NodeId } from '../../../ring/ring.js';
 import type { QueryResponder } from '../../../wire/queries.js';
-import { ENTRY_BYTES, PAGE_BYTES_MAX } from '../limits.js';
+import { ENTRY_BYTES, LIST_PATTERN_BYTES_MAX, PAGE_BYTES_MAX } from '../limits.js';
+import type { Compile } from '../topics.js';
 import { Audiences } from './audiences.js';
 import type { Homes } from './homes.js';
 import { Registrar, type RegistrarDependencies } from './registrar.js';
@@ -29,6 +30,7 @@ const DONE = Buffer.of(1);
 
 export interface LocalChannels extends Pick<RegistrarDependencies, 'process' | 'counts' | 'announce'> {
   countOf(channel: string): number;
+  readonly compile: Compile;
 }
 
 export class ShardChannels {
@@ -54,12 +56,16 @@ export class ShardChannels {
     this.audiences.reset();
   }
 
-  /** Resolves to the subscriber counts of all shard channels on the other reachable nodes. Never rejects. */
-  async survey(): Promise<ReadonlyMap<string, number>> {
+  /**
+   * Resolves to the subscriber counts of the shard channels on the other reachable nodes. Channels that do not match
+   * `wanted` may be omitted. Never rejects.
+   */
+  async survey(wanted?: string): Promise<ReadonlyMap<string, number>> {
+    const pattern = (wanted?.length ?? 0) <= LIST_PATTERN_BYTES_MAX ? wanted : undefined;
     const totals = new Map<string, number>();
     await this.homes.askRegistrants(async ({ peer }) => {
       for (let after: string | undefined, hasMore = true; hasMore; ) {
-        const page: Page | undefined = await ask(peer, { kind: 'list', after }, PAGE);
+        const page: Page | undefined = await ask(peer, { kind: 'list', after, pattern }, PAGE);
         for (const { name, count } of page?.counts ?? []) addCount(totals, name, count);
         after = page?.counts.at(-1)?.name;
         hasMore = page?.hasMore === true && after !== undefined;
@@ -110,8 +116,11 @@ export class ShardChannels {
       case 'invalidate':
         for (const channel of request.channels) this.audiences.invalidate(channel);
         return DONE;
-      case 'list':
-        return encode(PAGE, pageOf([...this.local.counts()], request.after));
+      case 'list': {
+        const matches = request.pattern === undefined ? () => true : this.local.compile(request.pattern);
+        const counts = [...this.local.counts()].filter(({ name }) => matches(name));
+        return encode(PAGE, pageOf(counts, request.after));
+      }
     }
   }
 

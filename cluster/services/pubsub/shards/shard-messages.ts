@@ -6,7 +6,7 @@
  *   change       u8 2 | epoch u64 | counts                                       response: for each channel, [node 20]
  *   look up      u8 3 | is direct u8 | [channel]                                 response: for each, digest u64 | [node 20 | count u32]
  *   invalidate   u8 4 | [channel]                                                response: one byte
- *   list         u8 5 | optional channel after which to continue                 response: has more u8 | counts
+ *   list         u8 5 | optional channel to continue after | optional pattern    response: has more u8 | counts
  *
  *   counts       [channel | count u32]
  *   partitions   [u16], in the first part of a registration only
@@ -65,7 +65,7 @@ export const SHARD_REQUEST = oneOf('kind', {
   change: [2, { epoch: U64, counts: COUNTS }],
   lookUp: [3, { isDirect: FLAG, channels: listOf(TEXT) }],
   invalidate: [4, { channels: listOf(TEXT) }],
-  list: [5, { after: maybe(TEXT) }],
+  list: [5, { after: maybe(TEXT), pattern: maybe(TEXT) }],
 });
 export type ShardRequest = ValueOf<typeof SHARD_REQUEST>;
 

@@ -107,7 +107,7 @@ const KEYS = cases(`DEL ($string) | UNLINK ($string) | EXISTS ($string) | EXISTS
   EXPIREAT $string ${FAR_S} | PEXPIREAT $string ${FAR_S}000 | TTL $hash | PTTL $string | EXPIRETIME $string
   PEXPIRETIME $string | EXPIRE $hash 900 => PERSIST $hash | SET $new v; WAIT 1 0 | SET $new v; WAITAOF 0 0 0
   EXISTS $text | TYPE $text | TTL $text | EXPIRE $text 900 | SETNX $text v | SET $text v | DEL $text
-  SCAN 0 | CLUSTERSCAN 0 | RANDOMKEY | DBSIZE | SWAPDB 2 3`);
+  SCAN 0 COUNT $n | CLUSTERSCAN 0 COUNT $n | RANDOMKEY | DBSIZE`);
 
 const TRANSACTIONS =
   cases(`MULTI; (INCR $string;) EXEC | MULTI; (HSET $hash2 n# v;) EXEC | MULTI; (GET $string;) DISCARD
@@ -146,7 +146,10 @@ const SERVER =
 
 export const CASES: readonly Case[] = [
   // First, while there are few keys.
-  ...cases('KEYS none:* | FLUSHDB | FLUSHALL', ['keys']),
+  ...cases('KEYS none:*', ['keys']),
+  // Each tracking client gets an invalidation.
+  ...cases('FLUSHDB | FLUSHALL', ['connections', 'keys']),
+  ...cases('SWAPDB 2 3', ['connections']),
   ...[STRINGS, HASHES, SETS, SORTED_SETS, LISTS, STREAMS, ARRAYS, DOCUMENTS].flat(),
   ...[KEYS, TRANSACTIONS, MESSAGES, CONNECTIONS, SERVER].flat(),
   ...cases(

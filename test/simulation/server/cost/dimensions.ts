@@ -84,7 +84,7 @@ function withMoreSteps(bounds: Bounds, factor: number): Bounds {
 
 /**
  * Most cases are measured before and after all state has grown. Those that may grow with one kind are measured after
- * each, which also spares a flush from running once its kind has grown.
+ * each, which also spares a flush from running once the state that it removes has grown.
  */
 const untouchedState: Dimension = (cases) =>
   withMeter({}, async (meter) => {
@@ -107,7 +107,7 @@ const untouchedState: Dimension = (cases) =>
       }
     };
     for (const [kind, grow] of kinds) {
-      for (const each of staged) if (each.text.includes('FLUSH') && each.linearIn.includes(kind)) costs.delete(each);
+      for (const each of staged) if (each.text.includes('FLUSH') && each.linearIn.at(-1) === kind) costs.delete(each);
       await grow(meter, numbers.slice(STATE_ITEMS));
       await meter.stage.sleep(RETRY_QUIET_US);
       await checkAll(staged, kind);

@@ -7,8 +7,8 @@ interface Exception {
   readonly dimension: DimensionName | 'a pipeline with writes';
   /** A label that ends with `.` stands for all that begin with it. */
   readonly labels: string;
-  /** The count that may grow. Without it, the cases are not run. */
-  readonly only?: keyof Cost;
+  /** The counts that may grow. Without them, the cases are not run. */
+  readonly only?: keyof Cost | readonly (keyof Cost)[];
   readonly reason: string;
 }
 
@@ -80,6 +80,12 @@ const EXCEPTIONS: readonly Exception[] = [
   },
   {
     dimension: 'other state',
+    labels: 'randomkey',
+    only: ['rowsRead', 'steps'],
+    reason: 'The store does not order keys by hash, so a node lists a partition when a scan first enters it.',
+  },
+  {
+    dimension: 'other state',
     labels: 'cluster|countkeysinslot cluster|getkeysinslot cluster|slot-stats',
     reason: 'Rows are ordered by partition. An index by slot would cost every write, and only resharding tools use it.',
   },
@@ -95,7 +101,7 @@ export function isExcepted(dimension: DimensionName, label: string, excess = '')
   return EXCEPTIONS.some(
     (each) =>
       dimension.startsWith(each.dimension) &&
-      excess.startsWith(each.only ?? '') &&
+      [each.only ?? ''].flat().some((unit) => excess.startsWith(unit)) &&
       each.labels.split(/\s+/).some((word) => (word.endsWith('.') ? label.startsWith(word) : label === word)),
   );
 }

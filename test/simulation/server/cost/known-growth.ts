@@ -2,6 +2,4 @@
 import type { DimensionName } from './dimensions.js';
 
 export const KNOWN_GROWTH: Readonly<Partial<Record<DimensionName, string>>> = {
-  'other state': `flushdb flushall pubsub|shardchannels scan clusterscan swapdb
-    pubsub|numpat`,
 };

@@ -107,9 +107,16 @@ export class Meter {
       await stage.sleep(SETTLE_US);
     });
     const cost = { ...counts, roundTrips, frames, bytes, steps: stepsSinceReset() };
-    if (/FLUSH(DB|ALL)/.test(text)) this.#sharedKeys.clear();
+    if (/FLUSH(DB|ALL)/.test(text)) await this.#endFlush();
     for (const each of [client, ...others]) each.close();
     return cost;
+  }
+
+  /** The sweep that follows a flush must not count towards later cases. */
+  #endFlush(): Promise<void> {
+    const { machines } = this.stage.cluster.small;
+    this.#sharedKeys.clear();
+    return this.stage.until(() => machines.every(({ node }) => node?.databases.unswept().length === 0));
   }
 
   #scriptOf(text: string, shape: Shape, isReadOnly: boolean): Script {

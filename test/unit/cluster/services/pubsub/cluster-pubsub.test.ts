@@ -260,6 +260,32 @@ test('subscribers on a down node are not counted until it recovers', async (t) =
   t.deepEqual(counts(), [1, 1, 1, 1]);
 });
 
+test('a pattern counts once, while a reachable node has a subscriber', async (t) => {
+  const { publisher, subscriber, there, back, settle } = await pair();
+  const counts: number[] = [];
+  const link = (isUp: boolean) => () => {
+    for (const each of [there, back]) each.setReachable(isUp);
+  };
+  for (const step of [
+    link(true),
+    () => subscriber.subscribe('pattern', 'a', 2),
+    () => publisher.subscribe('pattern', 'a'),
+    () => subscriber.subscribe('pattern', 'b'),
+    () => publisher.subscribe('pattern', 'a', 0),
+    link(false),
+    link(true),
+    () => subscriber.subscribe('pattern', 'a', 0),
+    link(false),
+    () => subscriber.restart(),
+    link(true),
+  ]) {
+    await step();
+    await settle();
+    counts.push(publisher.messages.patternCount);
+  }
+  t.deepEqual(counts, [0, 1, 1, 2, 2, 0, 2, 1, 0, 0, 0]);
+});
+
 test('publishers block on a slow node, and resume when it catches up or goes down', async (t) => {
   const { publisher, subscriber, there, back, settle } = await pair();
   there.setReachable(true);
