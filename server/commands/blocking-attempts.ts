@@ -25,8 +25,11 @@ const UNLOCKED_ROUNDS_MAX = 3;
 /** After this many, it waits to be woken. */
 const ROUNDS_MAX = 8;
 
-/** The connections whose last pop found elements in its first key without blocking. The next probably will too. */
-const servedFromFirst = new WeakSet<Call['connection']>();
+/**
+ * What each connection's last command found at once: the index of its first key with elements, or no elements. The next
+ * will probably find the same.
+ */
+const lastFound = new WeakMap<Call['connection'], number | 'nothing'>();
 
 /** Narrows a command with many streams down to those that it has to read. */
 export interface Survey {
@@ -60,6 +63,10 @@ export function sourcesOf({ addresses, sources = addresses }: Attempt): readonly
   return sources;
 }
 
+function areEmpty(addresses: readonly Address[], contested: Contested): boolean {
+  return addresses.every(({ key }) => contested.get(key) === 'empty');
+}
+
 export class BlockingAttempts {
   /** Whether the client has joined the wait queues. */
   isWaiting = false;
@@ -78,6 +85,12 @@ export class BlockingAttempts {
 
   /** `written` are the keys for which the client was woken. */
   async run(written?: ReadonlySet<string>): Promise<Tried> {
+    const tried = await this.#runRounds(written);
+    if (tried.result === undefined && !this.isWaiting) lastFound.set(this.call.connection, 'nothing');
+    return tried;
+  }
+
+  async #runRounds(written: ReadonlySet<string> | undefined): Promise<Tried> {
     const promising = new Set(written);
     for (let round = 1; ; round++) {
       const all = this.spec.attempt();
@@ -120,41 +133,57 @@ export class BlockingAttempts {
     // At the leader, a pop is batched with others. A transaction would lock the keys for several round trips.
     const skipsTransaction = this.#areGated(addresses);
     const hasMany = addresses.length > FEW_KEYS_MAX;
+    const { connection } = this.call;
+    const expected = round === 1 && !this.isWaiting ? lastFound.get(connection) : undefined;
+    if (!this.isWaiting) lastFound.delete(connection);
+    // A leader answers this query alone, whereas a replica has to confirm an empty pop.
+    const mayAsk = expected === 'nothing' && skipsTransaction && !hasMany && this.#mayBlockUntried(all);
+    if (mayAsk && areEmpty(addresses, await this.#contested(addresses, false)))
+      return { attempt: all, result: undefined };
     if (addresses.length === 1) return this.#try({ ...all, skipsTransaction });
     if (round > UNLOCKED_ROUNDS_MAX || (!skipsTransaction && !hasMany)) return this.#try(all);
     // An element that is older than this was there when the earlier keys were found empty.
     const began = this.call.server.node.hybridClock.next();
-    const { connection } = this.call;
     const popFrom = async (address: Address): Promise<Tried> => {
       const attempt = { ...this.spec.attempt(new Set([address.key])), skipsTransaction };
       const counterMax = hasMany && !promising.has(address.key) ? began - COMMITTED_MS * COUNTERS_PER_MS : began;
       const tried = await this.#try(attempt, address === addresses[0] ? undefined : counterMax);
-      if (address === addresses[0] && Buffer.isBuffer(tried.result) && !this.isWaiting) servedFromFirst.add(connection);
-      else servedFromFirst.delete(connection);
+      if (Buffer.isBuffer(tried.result) && !this.isWaiting) lastFound.set(connection, addresses.indexOf(address));
       return tried;
     };
-    let candidates = addresses;
+    const popFirst = async (candidates: readonly Address[]): Promise<Tried> => {
+      let tried: Tried = { attempt: all, result: undefined };
+      for (const address of candidates) {
+        tried = await popFrom(address);
+        if (tried.result !== undefined) break;
+      }
+      return tried;
+    };
     if (hasMany) {
       // A leader responds only after the transactions on its key have committed, so the plain read sees all of them.
       await this.#nonEmpty(
         addresses.filter(({ key }) => promising.has(key)),
         size,
       );
-      candidates = await this.#existing(addresses);
-    } else if (addresses.length > POP_WITHOUT_READ_MAX) {
-      if (round === 1 && !this.isWaiting && servedFromFirst.has(connection)) {
-        const first = await popFrom(addresses[0]);
-        if (first.result !== undefined) return first;
-        candidates = addresses.slice(1);
-      }
-      candidates = await this.#nonEmpty(candidates, size);
+      return popFirst(await this.#existing(addresses));
     }
-    let tried: Tried = { attempt: all, result: undefined };
-    for (const address of candidates) {
-      tried = await popFrom(address);
-      if (tried.result !== undefined) break;
-    }
-    return tried;
+    if (addresses.length <= POP_WITHOUT_READ_MAX) return popFirst(addresses);
+    // The keys from the likely one on need no read, unless it turns out to be empty.
+    const likely = typeof expected === 'number' ? expected : addresses.findIndex(({ key }) => promising.has(key));
+    if (likely < 0 || likely >= addresses.length) return popFirst(await this.#nonEmpty(addresses, size));
+    const tried = await popFirst([...(await this.#nonEmpty(addresses.slice(0, likely), size)), addresses[likely]]);
+    if (tried.result !== undefined) return tried;
+    return popFirst(await this.#nonEmpty(addresses.slice(likely + 1), size));
+  }
+
+  /**
+   * Whether the command may block as soon as the leaders report empty keys. That query can overtake the connection's
+   * earlier writes, and only a transaction rejects a mixture with strict keys.
+   */
+  #mayBlockUntried({ addresses }: Attempt): boolean {
+    const { connection, server, slot } = this.call;
+    const isStrict = addresses.some((address) => server.node.strict.covers(address));
+    return !this.isWaiting && !isStrict && connection.replies.isFirst(slot);
   }
 
   /** Whether the leaders check the turn of a single command, and its reply survives their failure. */
@@ -173,14 +202,10 @@ export class BlockingAttempts {
     else if (attempt.skipsTransaction !== true || !this.#areGated(attempt.addresses)) {
       // No leader sees the pops of a transaction. On a contested key, a pop only shows whether there are elements.
       const sources = sourcesOf(attempt);
-      // The query can overtake the connection's earlier writes.
-      const isCurrent = call.connection.replies.isFirst(call.slot);
+      // Idle workers must not lock the keys that producers write.
+      const maySkip = this.#mayBlockUntried(attempt);
       const contested = await this.#contested(sources);
-      // Idle workers must not lock the keys that producers write. Only a transaction rejects a mixture with strict
-      // keys.
-      const maySkip =
-        isCurrent && !isWaiting && !attempt.addresses.some((address) => call.server.node.strict.covers(address));
-      if (maySkip && sources.every(({ key }) => contested.get(key) === 'empty')) return { attempt, result: undefined };
+      if (maySkip && areEmpty(sources, contested)) return { attempt, result: undefined };
       turnAt = ({ key }) =>
         contested.has(key) ? { ...turn, counterMax: 0 } : counterMax === undefined ? undefined : turn;
       if (contested.size > 0) planned = { ...attempt, skipsTransaction: false };
@@ -193,9 +218,9 @@ export class BlockingAttempts {
     });
   }
 
-  #contested(addresses: readonly Address[]): Promise<Contested> {
+  #contested(addresses: readonly Address[], waits = true): Promise<Contested> {
     const { type, group } = this.spec;
-    const givesUp = (): boolean => this.isOverdue() || this.#isQueuedEarly;
+    const givesUp = (): boolean => !waits || this.isOverdue() || this.#isQueuedEarly;
     return this.call.server.node.blockedClients.contested({ id: this.id, type, group }, addresses, givesUp);
   }
 
@@ -214,6 +239,7 @@ export class BlockingAttempts {
 
   /** Asks the leaders. A key whose read fails is kept, so that its pop reports the error. */
   #nonEmpty(addresses: readonly Address[], size: FunctionCall): Promise<readonly Address[]> {
+    if (addresses.length === 0) return Promise.resolve(addresses);
     const calls = addresses.map((address) => [address, size] as const);
     const isZero = (reply: Buffer | CommandError): boolean => Buffer.isBuffer(reply) && integerIn(reply) === 0;
     return new Promise((resolve) => {

@@ -2,32 +2,56 @@
 import test from 'ava';
 import { SEED } from '../../run-mode.js';
 import { onHealthyCluster } from './healthy-cluster.js';
+import type { Stage } from './stage.js';
 
 const KEYS = ['urgent', 'high', 'normal', 'low'];
 
+function jobCount({ cluster }: Stage): number {
+  return cluster.small.machines.reduce((sum, { node }) => sum + (node?.counters.coordinated_modifies ?? 0), 0);
+}
+
 test.serial(
-  'a worker pops from its first non-empty list, and reads no other while the first has a backlog',
+  'a worker pops from its first non-empty list, and reads no later one while that has a backlog',
   async (t) => {
     await onHealthyCluster(5, SEED, async (stage) => {
-      const { cluster, random } = stage;
+      const { random } = stage;
       const [producer, worker] = [await stage.connect(), await stage.connect()];
-      const jobCount = (): number =>
-        cluster.small.machines.reduce((sum, { node }) => sum + (node?.counters.coordinated_modifies ?? 0), 0);
       const lists = KEYS.map((): string[] => []);
-      let wasFirst = false;
+      let last = -1;
       for (let round = 0; round < 200; round++) {
         while (lists.flat().length === 0 || random.below(3) === 0) {
           const [at, element] = [random.pick([0, 0, 1, 2, 3]), stage.unique('job')];
           lists[at].push(element);
           await producer.call('LPUSH', KEYS[at], element);
         }
-        const [at, before] = [lists.findIndex(({ length }) => length > 0), jobCount()];
+        const [at, before] = [lists.findIndex(({ length }) => length > 0), jobCount(stage)];
         t.deepEqual((await worker.call('BRPOP', ...KEYS, 1)).value, [KEYS[at], lists[at].shift()]);
-        if (at === 0) t.is(jobCount() - before, wasFirst ? 1 : KEYS.length + 1);
-        wasFirst = at === 0;
+        if (at === last) t.is(jobCount(stage) - before, at + 1);
+        else t.true(jobCount(stage) - before <= KEYS.length + 1);
+        last = at;
       }
     });
   },
+);
+
+test.serial('an idle worker blocks again without a job, and reads only the keys before the one that wakes it', (t) =>
+  onHealthyCluster(3, SEED, async (stage) => {
+    const [producer, worker] = [await stage.connect(), await stage.connect()];
+    for (const key of KEYS) await producer.call('LLEN', key);
+    await worker.call('BRPOP', ...KEYS, 0.01);
+    for (let round = 0; round < 20; round++) {
+      const [at, before] = [stage.random.below(KEYS.length), jobCount(stage)];
+      const popped = worker.call('BRPOP', ...KEYS, 0);
+      await stage.sleep(50_000);
+      t.is(jobCount(stage), before);
+      await producer.call('LPUSH', KEYS[at], 'job');
+      t.deepEqual((await popped).value, [KEYS[at], 'job']);
+      t.is(jobCount(stage) - before, 1 + at + 1);
+    }
+    await producer.call('SET', KEYS[1], 'text');
+    t.regex((await worker.call('BRPOP', ...KEYS, 0)).error ?? '', /^WRONGTYPE/);
+    stage.cluster.small.violations.length = 0;
+  }),
 );
 
 test.serial('a blocked reader of two streams gets the earlier entry, however late one of its reads is', async (t) => {
