@@ -4,7 +4,6 @@
  */
 
 import { freemem, totalmem } from 'node:os';
-import { isInternalTopic } from '../../../cluster/services/pubsub/topics.js';
 import { functionsOf } from '../functions.js';
 import type { Server } from '../server.js';
 import { humanBytes, type InfoField, type InfoSection, millisecondsText } from './info-section.js';
@@ -175,7 +174,7 @@ function statsFields({ statistics, commands, clients, node, access, subscribers,
     ['keyspace_misses', statistics.keyspaceMisses],
     ['pubsub_channels', subscribers.count('channel')],
     ['pubsub_patterns', subscribers.count('pattern')],
-    ['pubsubshard_channels', [...subscribers.names('shard')].filter((name) => !isInternalTopic(name)).length],
+    ['pubsubshard_channels', subscribers.count('shard')],
     ...zeros('latest_fork_usec', 'total_forks'),
     ...zeros('migrate_cached_sockets', 'slave_expires_tracked_keys', 'active_defrag_hits', 'active_defrag_misses'),
     ...zeros('active_defrag_key_hits', 'active_defrag_key_misses', 'total_active_defrag_time'),

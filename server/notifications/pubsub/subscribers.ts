@@ -4,6 +4,7 @@ import { compileExactGlob } from '../../../cluster/bytes/glob.js';
 import type { LocalSubscribers } from '../../../cluster/services/pubsub/cluster-pubsub.js';
 import {
   type ChannelKind,
+  isInternalTopic,
   TOPIC_KINDS,
   type Topic,
   type TopicCount,
@@ -22,6 +23,7 @@ export class Subscribers implements LocalSubscribers {
     shard: new Map(),
   };
   readonly #matches = new Map<string, (channel: string) => boolean>();
+  readonly #internalShardTopics = new Set<string>();
   /** Receives the new subscriber counts when a client disconnects. */
   readonly #onChange: (topics: readonly TopicCount[]) => void;
 
@@ -29,9 +31,9 @@ export class Subscribers implements LocalSubscribers {
     this.#onChange = onChange;
   }
 
-  /** Number of channels or patterns of this kind that have subscribers. */
+  /** Number of channels or patterns of this kind that have subscribers, without the internal ones. */
   count(kind: TopicKind): number {
-    return this.#byName[kind].size;
+    return this.#byName[kind].size - (kind === 'shard' ? this.#internalShardTopics.size : 0);
   }
 
   names(kind: TopicKind): Iterable<string> {
@@ -51,6 +53,7 @@ export class Subscribers implements LocalSubscribers {
       clients = new Set();
       this.#byName[kind].set(name, clients);
       if (kind === 'pattern') this.#matches.set(name, this.compile(name));
+      if (kind === 'shard' && isInternalTopic(name)) this.#internalShardTopics.add(name);
     }
     clients.add(client);
     return { kind, name, count: clients.size };
@@ -66,6 +69,7 @@ export class Subscribers implements LocalSubscribers {
     const count = clients?.size ?? 0;
     if (count === 0) this.#byName[kind].delete(name);
     if (count === 0 && kind === 'pattern') this.#matches.delete(name);
+    if (count === 0 && kind === 'shard') this.#internalShardTopics.delete(name);
     return { kind, name, count };
   }
 
