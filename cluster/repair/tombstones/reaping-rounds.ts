@@ -105,16 +105,15 @@ export class ReapingRounds {
   async reap(partition: Partition, n: number, candidates: readonly Candidate[], isEarly = false): Promise<void> {
     const { targets, n: primaryCount } = this.routes.placement(partition, n);
     const isOutage = isEarly && !targets.every(isReachable);
-    const mayReap = isOutage
-      ? this.#mayReapInOutage(partition, n)
-      : this.isFirstPrimary(partition) && targets.slice(0, primaryCount).every(isReachable);
-    if (!mayReap) return;
+    const mayReap = isOutage || (this.isFirstPrimary(partition) && targets.slice(0, primaryCount).every(isReachable));
+    const allowed = isOutage ? this.#allowedInOutage(partition, n, candidates) : candidates;
+    if (!mayReap || allowed.length === 0) return;
     const { hold, check, drop } = isOutage ? OUTAGE : isEarly ? EARLY : AFTER_GRACE;
     const primaries = reachablePeers(targets.slice(0, primaryCount));
     const others = reachablePeers(targets.slice(primaryCount));
     const lost = (): void => this.outages?.inventories.discard(partition);
-    const own = await this.local.runRound(hold, partition, candidates);
-    let held: readonly Candidate[] = candidates.filter((_, at) => own[at]);
+    const own = await this.local.runRound(hold, partition, allowed);
+    let held: readonly Candidate[] = allowed.filter((_, at) => own[at]);
     held = await agreed(hold, partition, primaries, held, lost);
     const { otherSites } = this;
     if (otherSites !== undefined) held = await otherSites.agreed(ROUND_DROP, await otherSites.agreed(ROUND_HELD, held));
@@ -126,19 +125,20 @@ export class ReapingRounds {
     if (held.length > 0) await this.local.runRound(drop, partition, held);
   }
 
-  /** Whether this node may reap without the absent nodes. Requests the inventories if only those are missing. */
-  #mayReapInOutage(partition: Partition, n: number): boolean {
+  /** The candidates for rounds without the absent nodes. Requests the inventories if only those are missing. */
+  #allowedInOutage(partition: Partition, n: number, candidates: readonly Candidate[]): readonly Candidate[] {
     const { outages } = this;
-    if (outages === undefined || !this.features.has('outageReaping')) return false;
-    if (!this.reapsEarly(partition) || !this.#isFirstReachable(partition, n)) return false;
+    if (outages === undefined || !this.features.has('outageReaping')) return [];
+    if (!this.reapsEarly(partition) || !this.#isFirstReachable(partition, n)) return [];
     const { targets, n: primaryCount } = this.routes.placement(partition, n);
     const absent = targets.filter((target) => !isReachable(target));
     // If the absent nodes can acknowledge a write alone, it is in no inventory, and a tombstone might have hidden it.
-    const w = Math.min(primaryCount, ...this.keyspaces.rows().flatMap((row) => (row.n === n ? row.w : [])));
-    if (canAcknowledge(absent, { w }) && !outages.isUrgent()) return false;
-    if (outages.inventories.has(partition) && outages.outage.isUnchanged) return true;
+    const isSafe = ({ address }: Candidate): boolean =>
+      !canAcknowledge(absent, { w: Math.min(primaryCount, this.keyspaces.ofRow(address).w) });
+    const allowed = outages.isUrgent() ? candidates : candidates.filter(isSafe);
+    if (allowed.length === 0 || (outages.inventories.has(partition) && outages.outage.isUnchanged)) return allowed;
     if (outages.outage.absentNow() !== undefined) outages.inventories.request(partition, targets);
-    return false;
+    return [];
   }
 }
 

@@ -68,6 +68,11 @@ for (let seed = 1; seed <= byMode(3, 20); seed++) {
   );
 }
 
+test.serial('a keyspace with W = 1 does not keep the tombstones of other keys during an outage', async (t) => {
+  const { violations } = await simulateOrder({ seed: 2_000_029, orderWorkload: 'cacheOutage' });
+  t.deepEqual(violations, []);
+});
+
 for (const watcherAt of [0, 1, 2]) {
   test.serial(`EXEC aborts if a watched key came and went while its node ${watcherAt} was paused`, async (t) => {
     await onHealthyCluster(3, SEED, async (stage) => {
