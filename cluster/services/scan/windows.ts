@@ -89,14 +89,14 @@ export class KeyWindows {
    * Resolves to the new window, to undefined if the store read failed (which is logged), or to 'late' if the caller
    * must retry. Never rejects.
    */
-  build(db: number, position: ScanPosition, wanted = ''): Promise<KeyWindow | 'late' | undefined> {
-    const isVaried = this.#prefixWindows(bucketOf(position.partition, db)).length >= PREFIX_WINDOWS_MAX;
-    const prefix = isVaried && this.#liveKeys(db, position.partition) <= WHOLE_WINDOW_KEYS_MAX ? '' : wanted;
+  build(db: number, position: ScanPosition, prefix = ''): Promise<KeyWindow | 'late' | undefined> {
     const name = `${db} ${position.partition} ${position.after} ${prefix}`;
     const pending = this.#pending.get(name);
     if (pending !== undefined) return pending;
     if (this.#stopped || this.#pending.size >= WINDOWS_WAITING_MAX) return Promise.resolve('late');
-    const built = this.#last.then(() => this.find(db, position, prefix) ?? this.#build(db, position, prefix));
+    const built = this.#last.then(
+      () => this.find(db, position, prefix) ?? this.#build(db, position, this.#prefixToBuild(db, position, prefix)),
+    );
     this.#last = built;
     this.#pending.set(name, built);
     return built.finally(() => this.#pending.delete(name));
@@ -126,6 +126,12 @@ export class KeyWindows {
 
   #liveKeys(db: number, partition: Partition): number {
     return this.#replica.counts.live(db, [partition]);
+  }
+
+  /** Call when the build starts, so that the windows of concurrent queries count too. */
+  #prefixToBuild(db: number, { partition }: ScanPosition, wanted: string): string {
+    const isVaried = this.#prefixWindows(bucketOf(partition, db)).length >= PREFIX_WINDOWS_MAX;
+    return isVaried && this.#liveKeys(db, partition) <= WHOLE_WINDOW_KEYS_MAX ? '' : wanted;
   }
 
   /** The least recently used comes first. */
