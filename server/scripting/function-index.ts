@@ -23,20 +23,24 @@ export interface FunctionIndex {
   readonly libraries: ReadonlyMap<string, KnownLibrary>;
   /** Keyed by lowercase name. */
   readonly functions: ReadonlyMap<string, KnownFunction>;
+  /** Includes those that a name in another case hides. */
+  readonly registeredCount: number;
 }
 
 /** Builds the index. If several libraries define the same function name, the last one wins. */
 export function indexOf(libraries: Iterable<KnownLibrary>): FunctionIndex {
   const byName = new Map<string, KnownLibrary>();
   const functions = new Map<string, KnownFunction>();
+  let registeredCount = 0;
   for (const library of libraries) {
+    registeredCount += library.functions.length - (byName.get(library.name)?.functions.length ?? 0);
     byName.set(library.name, library);
     // As in Redis, if two names in a library differ only in case, the first wins.
     for (const { name, flags } of library.functions.toReversed()) {
       functions.set(name.toLowerCase(), { library, script: { ...library.script, functionName: name }, flags });
     }
   }
-  return { libraries: byName, functions };
+  return { libraries: byName, functions, registeredCount };
 }
 
 /** Caches the index of the cluster's replicated libraries. Each library is loaded once, on first use. */

@@ -223,7 +223,7 @@ const stats: Handler = ({ server, slot }) => {
     out.bulkText('duration_ms');
     out.integer(Math.round(performance.now() - running.startedMs));
   }
-  const { libraries, functions } = functionsOf(server);
+  const { libraries, registeredCount } = functionsOf(server);
   out.bulkText('engines');
   out.map(1);
   out.bulkText('LUA');
@@ -231,7 +231,7 @@ const stats: Handler = ({ server, slot }) => {
   out.bulkText('libraries_count');
   out.integer(libraries.size);
   out.bulkText('functions_count');
-  out.integer(functions.size);
+  out.integer(registeredCount);
   slot.complete();
 };
 

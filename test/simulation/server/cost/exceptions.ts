@@ -35,7 +35,8 @@ const EXCEPTIONS: readonly Exception[] = [
     dimension: 'a pipeline with writes',
     labels: 'keys scan clusterscan randomkey dbsize info eval sort_ro',
     only: 'roundTrips',
-    reason: 'It concerns keys that it does not name, and must see all earlier writes of its connection but no later one.',
+    reason:
+      'It concerns keys that it does not name, and must see all earlier writes of its connection but no later one.',
   },
   {
     dimension: 'a pipeline with writes to its key',
