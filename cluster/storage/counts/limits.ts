@@ -9,7 +9,7 @@ export const EXPIRIES_WRITTEN_AFTER_MS = 100;
 export const LATE_EXPIRY_MS = 10_000;
 
 /** Keys examined per sample of the average TTL. */
-export const EXPIRY_SAMPLE_STEPS = 500;
+export const EXPIRY_SAMPLE_STEPS = 100;
 
 /** How often the number of keys is saved, for the next start. */
 export const COUNTS_SAVED_MS = 60_000;
