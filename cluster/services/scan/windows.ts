@@ -90,6 +90,17 @@ export class KeyWindows {
    * must retry. Never rejects.
    */
   build(db: number, position: ScanPosition, prefix = ''): Promise<KeyWindow | 'late' | undefined> {
+    const start = { partition: position.partition, after: 0 };
+    const isSmall = this.#liveKeys(db, start.partition) <= WHOLE_WINDOW_KEYS_MAX;
+    if (position.after === 0 || prefix !== '' || !isSmall || this.find(db, start) !== undefined)
+      return this.#queueBuild(db, position, prefix);
+    // `RANDOMKEY` enters anywhere, and would otherwise read the partition again for each lower position.
+    return this.#queueBuild(db, start, '').then((whole) =>
+      typeof whole === 'object' && !whole.covers(position.after) ? this.#queueBuild(db, position, '') : whole,
+    );
+  }
+
+  #queueBuild(db: number, position: ScanPosition, prefix: string): Promise<KeyWindow | 'late' | undefined> {
     const name = `${db} ${position.partition} ${position.after} ${prefix}`;
     const pending = this.#pending.get(name);
     if (pending !== undefined) return pending;
