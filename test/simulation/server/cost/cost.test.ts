@@ -7,7 +7,6 @@ import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
 import { CASES, NOT_MEASURED } from './cases.js';
 import type { DimensionName } from './dimensions.js';
 import { isExcepted } from './exceptions.js';
-import { KNOWN_GROWTH } from './known-growth.js';
 import { countSteps } from './step-counter.js';
 
 countSteps();
@@ -78,17 +77,9 @@ for (const dimension of Object.keys(DIMENSIONS) as DimensionName[]) {
     }
     for (const [text, excess] of findings)
       if (excess.every((line) => isExcepted(dimension, labelOf(text), line))) findings.delete(text);
-    const known = wordsOf(KNOWN_GROWTH[dimension]);
-    const failing = new Set([...findings.keys()].map(labelOf));
-    const unexpected = [...findings].filter(([text]) => !known.includes(labelOf(text)));
-    const isSkipped = (label: string): boolean =>
-      CASES.some(({ text }) => labelOf(text) === label && !SELECTED.test(text));
     t.deepEqual(
-      {
-        'grow too fast': unexpected.map(([text, excess]) => `${labelOf(text)} (${text}): ${excess.join('; ')}`),
-        'pass, so remove them from known-growth.ts': known.filter((label) => !failing.has(label) && !isSkipped(label)),
-      },
-      { 'grow too fast': [], 'pass, so remove them from known-growth.ts': [] },
+      [...findings].map(([text, excess]) => `${labelOf(text)} (${text}): ${excess.join('; ')}`),
+      [],
     );
   });
 }
