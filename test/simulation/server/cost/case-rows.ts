@@ -22,7 +22,7 @@ export function namesIn(text: string): string[] {
   );
 }
 
-/** How `exceptions.ts` and `known-growth.ts` name a case: by its commands, as in `multi+incr+exec`. A subcommand follows a `|`. */
+/** How `exceptions.ts` names a case: by its commands, as in `multi+incr+exec`. A subcommand follows a `|`. */
 export function labelOf(text: string): string {
   return [...new Set(namesIn(text))].join('+');
 }
