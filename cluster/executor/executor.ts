@@ -81,6 +81,7 @@ export class Executor {
     if (first !== undefined && slot === undefined) return 'no';
     const tx = new Tx(batch, job, jobs.length === 0 && job.address === undefined);
     tx.lastSlot = slot;
+    job.used = tx.used;
     job.run(tx);
     if (tx.hasEnded) return this.#keepOrRollBack(tick, job, tx, savepoint) ? 'run' : 'no';
     this.#tick = undefined;

@@ -29,7 +29,7 @@ export abstract class Job {
   abstract readonly address: Address | undefined;
   /** The keys to lock before running, including undeclared keys found by earlier runs. */
   keys = NO_KEYS;
-  /** The keys that the latest run of a queued program has accessed. */
+  /** The keys that the latest run of a program has accessed. */
   used = NO_SLOTS;
   client: JobClient | undefined;
   /** Set if another node forwarded the job and may query its outcome. */

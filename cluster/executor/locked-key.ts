@@ -15,6 +15,8 @@ export interface WantedKey {
   readonly reads: boolean;
   /** The key is predicted rather than declared, so the job may not need it. It is locked only if it is free. */
   readonly isGuess?: boolean;
+  /** The job does not write the key, so `WAIT` ignores it. */
+  readonly isReadOnly?: boolean;
 }
 
 /** Removes duplicate keys. A key is read if any of its entries reads it. */

@@ -68,6 +68,8 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   removesExpired = false;
   /** Whether jobs ran on this slot speculatively, before the key was locked. */
   isAssumed = false;
+  /** Whether a run has written the key, even one that was rolled back. */
+  isWritten = false;
   /** The wall-clock time of the job that is using the slot. */
   nowMs = 0;
   /** The last run that has listed this slot among those that it uses. */

@@ -606,9 +606,10 @@ export class Tx implements Keys {
   }
 
   /** Fails the whole job if the key's home is another site. */
-  #mayWrite({ address }: Slot): boolean {
-    const refusal = this.#batch.deps.quorum.site.writeRefusal(address);
+  #mayWrite(slot: Slot): boolean {
+    const refusal = this.#batch.deps.quorum.site.writeRefusal(slot.address);
     if (refusal !== undefined) this.#fail(refusal);
+    else slot.isWritten = true;
     return refusal === undefined;
   }
 

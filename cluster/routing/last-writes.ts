@@ -1,4 +1,6 @@
-/** HOT PATH (`note`). The last keys that a client wrote, up to a limit, and which of them need no further `WAIT`. */
+/** HOT PATH. The last keys that a client wrote, up to a limit, and which of them need no further `WAIT`. */
+import type { WantedKey } from '../executor/locked-key.js';
+import type { Slot } from '../executor/slot.js';
 import type { Address } from '../ring/address.js';
 import { LAST_WRITES_MAX } from './limits.js';
 
@@ -8,6 +10,17 @@ export interface UnconfirmedWrites {
   readonly addresses: readonly Address[];
   /** Lets later calls skip the writes before the first whose key is not fully replicated. */
   confirm(isFullyReplicated: (address: Address) => boolean): void;
+}
+
+/** The last keys that a program may have written beyond the `wanted` ones, unless those are too many to keep already. */
+export function undeclaredWrites(used: readonly Slot[], wanted: readonly WantedKey[]): Address[] {
+  const found: Address[] = [];
+  if (wanted.length > LAST_WRITES_MAX) return found;
+  for (let at = used.length - 1; at >= 0 && found.length < LAST_WRITES_MAX; at--) {
+    const { address, isWritten } = used[at];
+    if (isWritten && !wanted.some((key) => key.address.name === address.name)) found.push(address);
+  }
+  return found.reverse();
 }
 
 export class LastWrites {

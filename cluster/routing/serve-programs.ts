@@ -16,12 +16,14 @@ import type { Failure } from '../failure.js';
 import type { TrackedRequest } from '../quorum/batches/receipts.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow } from '../quorum/write-all.js';
+import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { hasKind } from '../versioning/encoded.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import { decodeStamp, isPast, STAMP_BYTES } from '../wire/forward-stamp.js';
 import type { QueryResponder } from '../wire/queries.js';
 import type { RoutingDependencies } from './dependencies.js';
+import { undeclaredWrites } from './last-writes.js';
 import { FRAME_REQUESTS_MAX, PROGRAM_REPLY_BYTES_MAX } from './limits.js';
 import { NO_REPLY, PROGRAMS, type ProgramResult, programResults } from './program-message.js';
 
@@ -30,8 +32,11 @@ export interface ReceivedProgram {
   /** Whether its origin has chosen this node to lock its undeclared keys, whichever leaders they have. */
   readonly isHosted?: boolean;
   readonly run: TransactionBody;
-  /** Returns the encoded reply and effects of the last run, or undefined if they are too large. */
-  takeReply(): Buffer | undefined;
+  /**
+   * Returns the encoded reply and effects of the last run, or undefined if they are too large. `undeclared` are the keys
+   * that the origin must add to its client's writes.
+   */
+  takeReply(undeclared: readonly Address[]): Buffer | undefined;
 }
 
 /** Returns undefined if this node cannot run the program. */
@@ -99,11 +104,15 @@ class ReceivedJob extends Job implements ProgramResult {
       this.status = 'wrong host';
       return true;
     }
-    const reply = this.program?.takeReply();
+    const reply = this.program?.takeReply(this.#undeclaredWrites(this.program));
     const lacksKeys = missing.length > 0 && !this.#mayLock([...this.keys, ...missing.map(toRead)], batch);
     if (needsOwnBatch || lacksKeys || !reply || reply.length > PROGRAM_REPLY_BYTES_MAX) this.status = 'unsuited';
     else this.reply = reply;
     return this.status === 'unsuited';
+  }
+
+  #undeclaredWrites({ wanted }: ReceivedProgram): readonly Address[] {
+    return this.node.features.has('undeclaredWrites') ? undeclaredWrites(this.used, wanted) : [];
   }
 
   /**

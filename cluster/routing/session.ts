@@ -40,7 +40,7 @@ import { ClientReads } from './client-reads.js';
 import { ClientUpdates } from './client-updates.js';
 import type { RoutingDependencies } from './dependencies.js';
 import type { ExpiryReads } from './expiry-reads.js';
-import { LastWrites, type UnconfirmedWrites } from './last-writes.js';
+import { LastWrites, type UnconfirmedWrites, undeclaredWrites } from './last-writes.js';
 import { BACKLOG_MIN } from './limits.js';
 import { putRouteOf } from './put-route.js';
 import type { RequestBatcher } from './request-batcher.js';
@@ -251,7 +251,7 @@ export class Session implements Keys, JobClient {
   }
 
   command(address: Address, request: CommandRequest, done: CommandDone, read?: LargeRead): void {
-    this.#lastWrites.note(address);
+    if (read === undefined) this.#lastWrites.note(address);
     if (this.#isStrict(address)) this.#strict.command(address, request, done);
     else if (
       read?.isContinuation === true ||
@@ -285,7 +285,7 @@ export class Session implements Keys, JobClient {
     mayNeedMore = false,
     portable?: ForwardableProgram,
   ): void {
-    for (const { address } of wanted) this.#lastWrites.note(address);
+    for (const { address, isReadOnly } of wanted) if (isReadOnly !== true) this.#lastWrites.note(address);
     const isStrict = wanted.some(({ address, isGuess }) => isGuess !== true && this.#isStrict(address));
     if (isStrict) this.#strict.transact(wanted, run, done);
     else this.#transact(wanted, run, done, mayNeedMore, false, portable);
@@ -310,6 +310,7 @@ export class Session implements Keys, JobClient {
     const order = this.#order;
     let release: (() => void) | undefined;
     const job = new ProgramJob(wanted, run, this.#unlocked, (failure) => {
+      for (const address of undeclaredWrites(job.used, wanted)) this.#lastWrites.note(address);
       done(failure);
       release?.();
     });
@@ -359,7 +360,7 @@ export class Session implements Keys, JobClient {
 
   readonly #unlocked = (): Keys => new Session(this.routing, true);
 
-  /** For a key that a job may write although it does not want it locked. */
+  /** For an undeclared key that a job has written at another node. */
   noteWrite(address: Address): void {
     this.#lastWrites.note(address);
   }

@@ -46,6 +46,8 @@ export const FEATURE_VERSIONS = {
   scanFilters: 17,
   /** A forwarded script may name an anchor, which takes the place of its declared keys. */
   anchors: 17,
+  /** The reply to a forwarded script lists the undeclared keys that it has written, for `WAIT`. */
+  undeclaredWrites: 17,
   /** A claimed prefix may end with any character. */
   wordClaims: 17,
   /** While nodes are absent, the others reap the tombstones of keys that those cannot hold. */

@@ -60,7 +60,9 @@ export function runAtomically(
     };
     runProgram(keys, program, ended, pacer);
   };
-  const wanted = [...writeOnly.map((address) => ({ address, reads: false })), ...addresses.map(toRead)];
+  const isReadOnly = call.slot.command?.row.flags.includes('readonly') === true;
+  const read = addresses.map(isReadOnly ? (address) => ({ address, reads: true, isReadOnly }) : toRead);
+  const wanted = [...writeOnly.map((address) => ({ address, reads: false })), ...read];
   transactCommand(call, wanted, run, (failure) => finish(call, failure ? errorOf(failure) : result));
 }
 

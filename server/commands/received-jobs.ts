@@ -97,8 +97,10 @@ class ReceivedJob implements ReceivedProgram, RequestsRun {
     out.clear();
   }
 
-  takeReply(): Buffer | undefined {
-    return this.caller.isUnsuited ? undefined : encode(RESULT, { replies: this.#replies, outbox: this.#outbox });
+  takeReply(written: JobResult['written']): Buffer | undefined {
+    return this.caller.isUnsuited
+      ? undefined
+      : encode(RESULT, { replies: this.#replies, outbox: this.#outbox, written });
   }
 }
 

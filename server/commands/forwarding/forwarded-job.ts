@@ -2,7 +2,7 @@
 
 import { FieldWriter, tryDecode } from '../../../cluster/bytes/byte-fields.js';
 import { decode } from '../../../cluster/bytes/codecs.js';
-import { binaryText, copyOf } from '../../../cluster/bytes/short-bytes.js';
+import { binaryText, bytesOfText, copyOf } from '../../../cluster/bytes/short-bytes.js';
 import type { ForwardableProgram, TransactionBody } from '../../../cluster/executor/keys.js';
 import type { WantedKey } from '../../../cluster/executor/locked-key.js';
 import type { Failure } from '../../../cluster/failure.js';
@@ -112,6 +112,8 @@ export class ForwardedJob implements ForwardableProgram {
     const count = result?.replies.length;
     if (count !== this.requests.length && (count !== 0 || this.watched.length === 0)) return false;
     this.result = result;
+    const session = this.call.connection.clusterSession;
+    for (const { db, key } of result?.written ?? []) session.noteWrite(session.internedAddressOf(db, bytesOfText(key)));
     JobForwarding.of(this.call.server).noteSuited(this.name);
     return true;
   }

@@ -88,6 +88,8 @@ export interface JobResult {
   /** Empty if a watched key has changed. A script has a record of its commands. */
   readonly replies: readonly { readonly reply: Buffer; readonly record: PortableRecord | undefined }[];
   readonly outbox: readonly Outgoing[];
+  /** The last undeclared keys that the job has written. */
+  readonly written: ValueOf<typeof WRITTEN>;
 }
 
 const SCRIPT_RECORD = maybe(RECORD);
@@ -99,11 +101,17 @@ const REPLIES = listOf<JobResult['replies'][number]>(
   U16,
 );
 const OUTBOX = listOf(fieldsOf<Outgoing>({ kind: enumOf(['channel', 'shard']), channel: TEXT, message: BYTES }));
+const WRITTEN = listOf(fieldsOf({ db: U8, key: TEXT }));
 
 export const RESULT: Codec<JobResult> = {
-  write(to, { replies, outbox }) {
+  write(to, { replies, outbox, written }) {
     REPLIES.write(to, replies);
     OUTBOX.write(to, outbox);
+    if (written.length > 0) WRITTEN.write(to, written);
   },
-  read: (from) => ({ replies: REPLIES.read(from), outbox: OUTBOX.read(from) }),
+  read: (from) => ({
+    replies: REPLIES.read(from),
+    outbox: OUTBOX.read(from),
+    written: from.isAtEnd() ? [] : WRITTEN.read(from),
+  }),
 };

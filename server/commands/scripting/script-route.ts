@@ -29,10 +29,7 @@ export function routeOf(call: Call, request: ScriptRequest): ScriptRoute {
   const role = anchor.isGuess === true ? 'prefix' : 'key';
   // Each role has its own backoff, so a script gets a new chance as soon as its prefix is claimed.
   const route = routeToLeader(call, `${name} ${role}`, [anchor], { key: anchor.address.key, role });
-  if (route.here !== undefined || route.forwarded !== undefined) {
-    for (const { address } of declared) clusterSession.noteWrite(address);
-    return route;
-  }
+  if (route.here !== undefined || route.forwarded !== undefined) return route;
   const wanted = declared.length > 0 ? declared : [toRead(first)];
   const hosted: Anchor = { key: wanted[0].address.key, role: 'host' };
   const forwarded = anchors.mayHost(wanted) ? forwardedJob(call, name, wanted, hosted) : undefined;
