@@ -3,6 +3,7 @@
 import type { Address } from '../../../cluster/ring/address.js';
 import type { Call } from '../command.js';
 import { fail } from '../command-error.js';
+import type { Server } from '../server.js';
 
 const TOO_LONG_FOR_REDIS = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
 
@@ -16,6 +17,11 @@ export function keyAt(call: Call, at: number): Address {
 export function keysAt(call: Call, first: number, end?: number): Address[] {
   checkKeys(call, first);
   return call.args.slice(first, end).map((key) => call.job.addressOf(key));
+}
+
+/** A longer key must not be locked, because it may not fit in a frame. Its command fails anyway. */
+export function isKeyAllowed({ config }: Server, { length }: Buffer | string): boolean {
+  return length <= config.keyMaxLen;
 }
 
 export function checkKey({ server }: Call, { length }: Buffer): void {

@@ -4,6 +4,7 @@ import type { JobContext } from '../../net/connection/job-context.js';
 import { UNBATCHED_KEYS_MAX } from '../../net/connection/limits.js';
 import type { WatchedKey } from '../../net/connection/transaction.js';
 import { type DescribedCommand, keyPositions } from '../../protocol/catalog/described-command.js';
+import { isKeyAllowed } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import type { Server } from '../server.js';
 
@@ -40,6 +41,7 @@ export function* keysOf(
     hasUnnamed ||= row.keys === undefined && row.flags.some((flag) => flag === 'write' || flag === 'readonly');
     if (row.name === 'select') db = databaseIn(server, job, args[DATABASE_WORD.select]) ?? db;
     for (const at of keyPositions(row, args) ?? []) {
+      if (!isKeyAllowed(server, args[at])) continue;
       const address = job.keys.addressOf(db, args[at]);
       wanted.push({ address, reads: !OVERWRITING.includes(row.name) || (row.name === 'set' && args.length > 3) });
       const elsewhere = otherDatabase(server, job, row, args);

@@ -6,6 +6,7 @@ import { keyPositions } from '../../protocol/catalog/described-command.js';
 import { firstCommandOf } from '../../scripting/command-probe.js';
 import { usesOnlyDeclaredKeys } from '../../scripting/declared-keys.js';
 import { nameOf, type ScriptRequest } from '../../scripting/script-host.js';
+import { isKeyAllowed } from '../arguments/key-argument.js';
 import type { Call } from '../command.js';
 import { JobForwarding } from '../forwarding/job-forwarding.js';
 
@@ -39,6 +40,7 @@ function probe({ server, connection, job }: Call, request: ScriptRequest): Addre
   // A user must not be able to lock a key that it may not access.
   if (!job.user.isUnrestricted && denialOf(job.user, command, args) !== undefined) return undefined;
   const at = keyPositions(command.row, args)?.at(0);
-  const first = at === undefined ? undefined : connection.clusterSession.internedAddressOf(job.db, args[at]);
-  return first === undefined || server.node.strict.covers(first) ? undefined : first;
+  if (at === undefined || !isKeyAllowed(server, args[at])) return undefined;
+  const first = connection.clusterSession.internedAddressOf(job.db, args[at]);
+  return server.node.strict.covers(first) ? undefined : first;
 }

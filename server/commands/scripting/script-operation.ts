@@ -13,6 +13,7 @@ import type { Command } from '../../protocol/catalog/command-table.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { KeyPrediction } from '../../scripting/key-predictor.js';
 import { nameOf, type ScriptRequest } from '../../scripting/script-host.js';
+import { isKeyAllowed } from '../arguments/key-argument.js';
 import type { Call } from '../command.js';
 import { failureText } from '../errors.js';
 import type { ForwardedJob } from '../forwarding/forwarded-job.js';
@@ -111,7 +112,8 @@ export class ScriptOperation extends ScriptExecution {
     const { names } = this.#expected;
     if (names.length > 0) this.#unused = new Set(names);
     for (const name of names)
-      wanted.push({ address: clusterSession.internedAddressOf(db, bytesOfText(name)), reads: true, isGuess: true });
+      if (isKeyAllowed(server, name))
+        wanted.push({ address: clusterSession.internedAddressOf(db, bytesOfText(name)), reads: true, isGuess: true });
     const { strict } = server.node;
     // Some clients, such as Redisson, declare a channel as a key. So a non-strict key declared alongside strict keys is
     // rejected only if the script uses it.

@@ -2,6 +2,7 @@
 
 import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
 import { nameOf, type ScriptRequest } from '../../scripting/script-host.js';
+import { isKeyAllowed } from '../arguments/key-argument.js';
 import type { Call } from '../command.js';
 import { ForwardedJob } from '../forwarding/forwarded-job.js';
 import { JobForwarding } from '../forwarding/job-forwarding.js';
@@ -22,7 +23,9 @@ export function routeOf(call: Call, request: ScriptRequest): ScriptRoute {
   const { clusterSession } = connection;
   const { anchors } = server.node;
   const name = nameOf(request.script);
-  const declared = request.keys.map((key) => toRead(clusterSession.internedAddressOf(job.db, key)));
+  const declared = request.keys
+    .filter((key) => isKeyAllowed(server, key))
+    .map((key) => toRead(clusterSession.internedAddressOf(job.db, key)));
   const first = firstKeyOf(call, request, declared.at(0)?.address);
   if (first === undefined) return routeToLeader(call, name, declared, undefined);
   const anchor = anchors.of(first);

@@ -201,3 +201,19 @@ test.serial('looking for the first key of a script has no effect that a client c
     stage.cluster.small.violations.length = 0;
   }),
 );
+
+test.serial('a key that is too long is refused in a script or transaction, and is sent to no replica', (t) =>
+  onHealthyCluster(4, SEED, async (stage) => {
+    const key = 'k'.repeat(200_000);
+    for (const machine of stage.origins) {
+      const client = await stage.connect([machine]);
+      const replies = [
+        await client.call('EVAL', "return redis.call('GET', ARGV[1])", 0, key),
+        await client.call('EVAL', "return redis.call('GET', KEYS[1])", 1, key),
+        await client.multi([['GET', key]]),
+      ];
+      for (const { error } of replies) t.regex(error ?? '', /key-max-len/);
+    }
+    stage.cluster.small.violations.length = 0;
+  }),
+);
