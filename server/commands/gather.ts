@@ -63,14 +63,15 @@ export class Gather<T> implements Schedulable {
     }
     const { replies, requests } = this.#call.connection;
     // A command that was delayed has few keys, and can no longer hold back the requests after it.
-    if (!this.#call.job.isNested && replies.last !== this.#call.slot) {
+    if (!job.isNested && replies.last !== this.#call.slot) {
       parts(0, this.#count);
       return;
     }
     this.#parts = parts;
     this.#batchSize = Math.max(1, Math.min(Math.floor(KEYS_PER_BATCH / keysEach), fitting));
     this.#next = 0;
-    if (requests.isExclusive || job.holdsLocks) this.resumeScheduled();
+    // A nested command has no reply in the connection's queue, and its job already keeps later requests off its keys.
+    if (job.isNested || job.holdsLocks) this.resumeScheduled();
     else requests.runExclusive(this.#call.slot, () => this.resumeScheduled());
   }
 
