@@ -49,6 +49,8 @@ export class MemoryPressure {
   #overwrittenUs = Number.NEGATIVE_INFINITY;
   /** Garbage that does not count against the limit, because it was not reclaimed in time and nothing can be evicted. */
   #overdraftBytes = 0;
+  /** Tombstones that were not reaped in time, or may have to stay for an absent node. Eviction does not wait for them. */
+  #stayingBytes = 0;
   /**
    * How far garbage may take a memory store beyond the limit. Little at first: if a node failed, all of it would stay
    * until that node returns.
@@ -81,6 +83,8 @@ export class MemoryPressure {
     this.#ceilingBytes = space.bytes + (storeMemory?.roomBytes ?? Number.POSITIVE_INFINITY);
     const garbageBytes = this.#evicts ? 0 : this.#garbageBytes;
     this.#overdraftBytes = this.isStuck ? garbageBytes : Math.min(this.#overdraftBytes, garbageBytes);
+    const stayingBytes = this.isStuck ? space.deadBytes : Math.max(this.#stayingBytes, space.inventoryBytes);
+    this.#stayingBytes = Math.min(stayingBytes, space.deadBytes);
     const allowanceBytes = this.#evicts ? this.#exemptBytes : this.#overdraftBytes;
     if (storeMemory === undefined || this.#hasLasted(this.#hadRoomUs, REAPING_WAIT_MS_MAX))
       this.#excessBytesMax = Number.POSITIVE_INFINITY;
@@ -190,7 +194,7 @@ export class MemoryPressure {
   }
 
   get #reclaimableBytes(): number {
-    if (this.isSweeping && !this.isStuck) return this.#garbageBytes;
+    if (this.isSweeping && !this.isStuck) return this.#garbageBytes - this.#stayingBytes;
     const recentBytes = this.#recentTombstoneBytes.reduce((sum, bytes) => sum + bytes, 0);
     return Math.min(recentBytes, this.node.replica.space.deadBytes);
   }

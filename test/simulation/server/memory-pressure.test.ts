@@ -197,3 +197,28 @@ test.serial('a fallback evicts the keys of a partition that has no reachable pri
   };
   await onHealthyCluster(2, SEED, play, { ...ROW, n: 1, r: 1, w: 1 });
 });
+
+test.serial('a cache keeps evicting during an outage, although large collections are being deleted', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    await enableEviction(stage);
+    const [absent, ...others] = stage.cluster.small.machines;
+    const client = await stage.connect(others);
+    for (const { node } of others) node?.replica.setMemoryLimit(1_000_000);
+    // These tombstones stay for the absent node, and take almost half of the limit.
+    const keys = Array.from({ length: 200 }, (_, at) => `{tag}${at}${VALUE}`);
+    for (const key of keys) await client.call('SET', key, 'v');
+    absent.crash('process');
+    stage.excuses = ({ error = '' }) => !/^(?:OOM|TRYAGAIN) /.test(error);
+    await stage.sleep(5 * SECOND_US);
+    await client.call('DEL', ...keys);
+    let stalls = 0;
+    for (let at = 0; at < 1_200; at++) {
+      if (at % 30 === 0) await client.call('HSET', 'cart', 'body', 'x'.repeat(17_000));
+      if (at % 30 === 15) await client.call('DEL', 'cart');
+      const { sentUs, endedUs } = await client.call('SET', `{tag}new${at}`, VALUE);
+      if (endedUs - sentUs > SECOND_US) stalls++;
+      await stage.sleep(20_000);
+    }
+    t.is(stalls, 0);
+  });
+});
