@@ -12,8 +12,8 @@ import { actorNamed, counterAt, objectWith, partitionOfSlot, ScriptedNode, SLOT_
 
 const ALONE = { n: 1, r: 1, w: 1 } as const;
 
-function setIf(condition: 'always' | 'absent' | 'present', value: string): Update {
-  const plain = { keepExpiry: false, expiryMs: 0, context: undefined, returnsPrevious: false } as const;
+function setIf(condition: 'always' | 'absent' | 'present', value: string, returnsPrevious = false): Update {
+  const plain = { keepExpiry: false, expiryMs: 0, context: undefined, returnsPrevious } as const;
   return { kind: 'set', condition, value: Buffer.from(value), ...plain };
 }
 
@@ -22,13 +22,13 @@ const DELETE: Update = { kind: 'delete', context: undefined };
 test('an update is evaluated on a quorum read and supersedes it', async (t) => {
   const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient();
-  client.modify('k', setIf('absent', 'mine'));
+  client.modify('k', setIf('absent', 'mine', true));
   await scripted.advance(0);
   scripted.peer(0).gets[0]?.reply(objectWith({ actor: actorNamed('a'), counter: 5, value: 'theirs' }));
   await scripted.advance(0);
   t.like(client.last(), { failure: undefined, applied: false, previous: 'theirs', values: ['theirs'] });
 
-  client.modify('other', setIf('present', 'mine'));
+  client.modify('other', setIf('present', 'mine', true));
   await scripted.advance(0);
   const theirs = { actor: actorNamed('b'), counter: counterAt(scripted.world, 1_000), value: 'theirs' };
   scripted.peer(0).gets[1]?.reply(objectWith(theirs));
@@ -44,8 +44,8 @@ test('an update is evaluated on a quorum read and supersedes it', async (t) => {
 test('of two NX sets of one key one takes effect', async (t) => {
   const scripted = await ScriptedNode.open({ readsQuorum: true });
   const [first, second] = [scripted.openClient(), scripted.openClient()];
-  first.modify('k', setIf('absent', 'first'));
-  second.modify('k', setIf('absent', 'second'));
+  first.modify('k', setIf('absent', 'first', true));
+  second.modify('k', setIf('absent', 'second', true));
   await scripted.advance(0);
   t.deepEqual(
     scripted.peers.map(({ gets }) => gets.length),
@@ -136,7 +136,7 @@ test('updates of the same key in two databases do not block each other', async (
 test('an update sees a sibling that arrived during its quorum read', async (t) => {
   const scripted = await ScriptedNode.open({ readsQuorum: true });
   const client = scripted.openClient();
-  client.modify('k', setIf('absent', 'mine'));
+  client.modify('k', setIf('absent', 'mine', true));
   await scripted.advance(0);
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'arrived' }));
   scripted.peer(0).gets[0]?.replySame();
@@ -155,7 +155,7 @@ test('an update reloads a record that was evicted during its quorum read', async
     keyspace: { durability: 'log' },
   });
   const client = scripted.openClient();
-  client.modify('k', setIf('absent', 'mine'));
+  client.modify('k', setIf('absent', 'mine', true));
   await scripted.advance(5);
   // During the quorum read, another coordinator's write arrives and is evicted from memory.
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'arrived' }));

@@ -12,6 +12,12 @@ import { PARTITIONS } from '../storage/replica/opened-replica.js';
 const SIBLINGS = { reconcile: 'siblings' } as const;
 const EMPTY_CONTEXT = new Map();
 
+/** A put that bypasses the leader holds back the client's next one on its key until it has a quorum. */
+async function acknowledgeLast(scripted: ScriptedNode): Promise<void> {
+  scripted.peer(0).puts.at(-1)?.reply();
+  await scripted.advance(0);
+}
+
 test('a put is answered when W replicas have it, and not before', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { w: 3 } });
   const client = scripted.openClient();
@@ -255,6 +261,7 @@ test('a plain put supersedes all local versions and keeps using the same actor',
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 7, value: 'foreign' }));
   client.put('k', 'v1');
   client.put('k', 'v2');
+  await acknowledgeLast(scripted);
   const { clock, siblings } = decodeObject(scripted.held('k') ?? Buffer.alloc(0));
   const own = scripted.opened.identity.actor;
   t.deepEqual([...clock.keys()].sort(), [actorNamed('a'), own].sort());
@@ -272,8 +279,10 @@ test('a put with a context leaves siblings that the context has not seen', async
   client.put('k', 'one', EMPTY_CONTEXT);
   const seenOne = decodeObject(scripted.held('k') ?? Buffer.alloc(0)).clock;
   client.put('k', 'two', EMPTY_CONTEXT);
+  await acknowledgeLast(scripted);
   t.deepEqual(scripted.heldValues('k'), ['two', 'one']);
   client.put('k', 'three', seenOne);
+  await acknowledgeLast(scripted);
   t.deepEqual(scripted.heldValues('k'), ['three', 'two']);
   t.deepEqual(
     scripted.peer(1).puts.map((put) => put.values()),
@@ -292,6 +301,7 @@ test('a key that must be loaded is read before it is written, and puts keep thei
   client.put('k', 'two', EMPTY_CONTEXT);
   t.deepEqual(scripted.peer(0).puts, []);
   await scripted.advance(100);
+  await acknowledgeLast(scripted);
   t.deepEqual(
     scripted.peer(0).puts.map((put) => put.values()),
     [
@@ -322,6 +332,7 @@ test('puts of a locally unreadable key are forwarded in order', async (t) => {
   const reply = { applied: true, previous: undefined, object: undefined };
   first?.reply(encodeReply({ ...reply, failure: undefined }));
   t.like(client.last(), { name: 'put k one', failure: undefined });
+  await scripted.advance(20);
   for (const peer of scripted.peers) {
     peer.forwards.at(-1)?.reply(encodeReply({ ...reply, failure: { code: 'StoreFailed', reason: 'theirs' } }));
   }
