@@ -305,6 +305,7 @@ export class ClusterNode {
     return waitForReplicas(this.#quorum, session, {
       ...wait,
       makeDurable: needsFsync ? this.#parts.clients.replicaFsync.makeDurable : undefined,
+      holdTombstone: (address) => this.holdTombstone(address),
     });
   }
 

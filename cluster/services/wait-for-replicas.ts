@@ -13,7 +13,7 @@ import type { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import type { Session } from '../routing/session.js';
 import { decodeObject, type ObjectBytes } from '../versioning/codec.js';
-import { versionFingerprint } from '../versioning/encoded.js';
+import { newestLiveSibling, versionFingerprint } from '../versioning/encoded.js';
 import { covers, type VersionVector } from '../versioning/object.js';
 import { getFrom } from '../wire/peer-calls.js';
 import { WAIT_POLL_MS } from './limits.js';
@@ -32,6 +32,8 @@ export interface WaitOptions {
   readonly isInTransaction?: boolean;
   /** Syncs a replica to disk and resolves to whether that succeeded. If unset, replicas count without a sync. */
   readonly makeDurable?: ((target: Target) => Promise<boolean>) | undefined;
+  /** Keeps the key's tombstone from being reaped, or an absent replica might never get it. Returns the release. */
+  readonly holdTombstone?: (address: Address) => () => void;
 }
 
 /** A version of a key, and the nodes known to hold it with the requested durability. */
@@ -41,6 +43,8 @@ interface Watched {
   readonly fingerprint: number;
   /** Whether it is a collection whose elements have rows of their own. */
   readonly isLarge: boolean;
+  /** Whether it is a deletion that replicas may reap at any moment. One that lacks the key then counts as a holder. */
+  readonly mayBeReaped: boolean;
   readonly holders: Set<Target>;
 }
 
@@ -53,9 +57,23 @@ export async function waitForReplicas(
   session: Session,
   wait: WaitOptions,
 ): Promise<number | Failure> {
+  const writes = session.unconfirmedWrites(wait.makeDurable !== undefined);
+  const releases = writes.addresses.map((address) => wait.holdTombstone?.(address));
+  try {
+    return await countHolders(node, session, wait, writes);
+  } finally {
+    for (const release of releases) release?.();
+  }
+}
+
+async function countHolders(
+  node: QuorumDependencies,
+  session: Session,
+  wait: WaitOptions,
+  { addresses: written, confirm }: ReturnType<Session['unconfirmedWrites']>,
+): Promise<number | Failure> {
   const { clock, timers } = node.world;
   const startedUs = clock.monotonicUs();
-  const { addresses: written, confirm } = session.unconfirmedWrites(wait.makeDurable !== undefined);
   const versions = await Promise.all(written.map((one) => versionOf(node, session, one, wait.isInTransaction)));
   const watched: Watched[] = [];
   for (const [index, version] of versions.entries()) {
@@ -87,14 +105,16 @@ function versionOf(
   session: Session,
   address: Address,
   isInTransaction = false,
-): Promise<Failure | Pick<Watched, 'clock' | 'fingerprint' | 'isLarge'> | undefined> {
+): Promise<Failure | Omit<Watched, 'address' | 'holders'> | undefined> {
   return new Promise((resolve) => {
     const read = (_state: undefined, failure: Failure | undefined, object: ObjectBytes | undefined): void => {
       if (failure !== undefined) resolve(failure);
       else if (object === undefined) resolve(undefined);
       else {
         const isLarge = mayHaveRows(object);
-        resolve({ clock: decodeObject(object).clock, fingerprint: versionFingerprint(object), isLarge });
+        const reapsEarly = node.replica.space.isEvicting || node.replica.storeMemory !== undefined;
+        const mayBeReaped = reapsEarly && newestLiveSibling(object, node.world.clock.nowMs()) < 0;
+        resolve({ clock: decodeObject(object).clock, fingerprint: versionFingerprint(object), isLarge, mayBeReaped });
       }
     };
     if (isInTransaction) new GetOperation(node, address, undefined, read).start();
@@ -140,16 +160,20 @@ async function withElements(
 async function holds(
   node: QuorumDependencies,
   target: Target,
-  { address, clock, fingerprint }: Watched,
+  { address, clock, fingerprint, mayBeReaped }: Watched,
 ): Promise<boolean> {
   if (!isReachable(target)) return false;
   if (target.peer !== undefined) {
     const response = await getFrom(target.peer, address, fingerprint);
+    if (response === 'nothing') return mayBeReaped;
     return response === 'same' || (typeof response !== 'string' && covers(decodeObject(response).clock, clock));
   }
   return new Promise((resolve) => {
     node.replica.readWithoutCaching(address, {
-      loaded: (_failure, object) => resolve(object !== undefined && covers(decodeObject(object).clock, clock)),
+      loaded: (failure, object) =>
+        resolve(
+          object === undefined ? mayBeReaped && failure === undefined : covers(decodeObject(object).clock, clock),
+        ),
     });
   });
 }

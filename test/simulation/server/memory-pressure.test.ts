@@ -1,7 +1,7 @@
 /** Tests what a node with a memory limit does when it is full, and while another node is away. */
 import test from 'ava';
 import { BUFFER } from '../../../cluster/storage/replica/replica.js';
-import { encodeReplacing } from '../../../cluster/versioning/encoded.js';
+import { encodeReplacing, versionFingerprint } from '../../../cluster/versioning/encoded.js';
 import { byMode, SEED } from '../../run-mode.js';
 import type { Machine } from '../machine.js';
 import { ROW } from '../small-cluster.js';
@@ -220,5 +220,39 @@ test.serial('a cache keeps evicting during an outage, although large collections
       await stage.sleep(20_000);
     }
     t.is(stalls, 0);
+  });
+});
+
+test.serial('WAIT ends when an absent node returns, although its key has expired meanwhile', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    await enableEviction(stage);
+    const [absent, ...others] = stage.cluster.small.machines;
+    const client = await stage.connect(others);
+    absent.freeze(30 * SECOND_US);
+    await stage.sleep(5 * SECOND_US);
+    await touch(stage, client, '{tag}first');
+    await client.call('SET', '{tag}k', 'v', 'PX', 500);
+    t.is((await client.call('WAIT', 2, 25_000)).value, 2);
+  });
+});
+
+test.serial('WAIT counts the replicas that purge a deleted key while it polls them', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    await enableEviction(stage);
+    const { cluster, machines } = stage.cluster.small;
+    const client = await stage.connect();
+    const address = cluster.addressOf('k');
+    for (let delayUs = 0; delayUs < 2_000; delayUs += 50) {
+      await client.call('SET', 'k', 'v');
+      await client.call('DEL', 'k');
+      await stage.sleep(100_000);
+      const waited = client.call('WAIT', 2, 1_000);
+      await stage.sleep(delayUs);
+      for (const { node } of machines) {
+        const record = node?.replica.peek(address);
+        if (record) node?.replica.drop(address, versionFingerprint(record), { stored: () => undefined }, true);
+      }
+      t.is((await waited).value, 2, `after ${delayUs} µs`);
+    }
   });
 });
