@@ -83,6 +83,13 @@ export class StreamCounts {
     Object.assign(this.#countsOf(writer), { added: wanted, idmpAdded, idmpDuplicates });
   }
 
+  /** No entry may be above `id`. If this writer's first one was, its span starts again, because IDs must rise in it. */
+  setLastId(id: string): void {
+    const own = this.#countsOf(this.parts.writer);
+    this.lastId = id;
+    if (own.first !== undefined && own.first.id > id) own.first = { number: own.next, id: HIGHEST_ID };
+  }
+
   /** Sets the `IDMP` counters. Valid only if the stream has had a single writer. */
   setIdmpCounts(idmpAdded: number, idmpDuplicates: number): void {
     Object.assign(this.#countsOf(this.parts.writer), { idmpAdded, idmpDuplicates });

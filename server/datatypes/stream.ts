@@ -269,7 +269,7 @@ export class Stream implements LoadedCollection {
   /** Overrides the last ID, the added count and the highest deleted ID, as `XSETID` does. */
   setLast(lastId: string, added: number | undefined, deletedId: string | undefined): void {
     this.#counts.added = added ?? this.added;
-    this.#counts.lastId = lastId;
+    this.#counts.setLastId(lastId);
     this.#counts.deletedId = deletedId ?? this.deletedId;
     this.#counts.save();
   }

@@ -99,6 +99,19 @@ test('a group that starts anywhere in a long stream of several writers gets only
   }
 });
 
+test('a group gets only later entries after XSETID has gone below the first entry of a writer', (t) => {
+  let stream = loadStream([], '1');
+  add(stream, 1_000, 1_000);
+  stream.trim(1);
+  stream.setLast(id(0), undefined, undefined);
+  stream = loadStream(stream.elements(), '2');
+  add(stream, 1, 200);
+  stream = loadStream(stream.elements(), '1');
+  add(stream, 201, 206);
+  stream.createGroup('g', id(205), undefined);
+  t.deepEqual(read(loadStream(stream.elements(), '1')), [id(206)]);
+});
+
 /** Returns all state that is visible to commands. */
 function visibleState(stream: Stream): unknown {
   const groups = stream.groups().map((group) => ({
