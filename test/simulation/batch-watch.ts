@@ -4,6 +4,7 @@
 
 import { BatchReplica } from '../../cluster/quorum/batches/batch-replica.js';
 import { BatchSender } from '../../cluster/quorum/batches/batch-sender.js';
+import { Patcher } from '../../cluster/quorum/batches/patched-rows.js';
 import type { RowPut } from '../../cluster/quorum/row-put.js';
 import type { FinalRow } from '../../cluster/quorum/write-all.js';
 import { WrittenObjects } from '../../cluster/quorum/written-objects.js';
@@ -18,6 +19,8 @@ interface BatchWatcher {
 
 const WATCHERS = new WeakMap<object, BatchWatcher>();
 const SENT = new WeakSet<object>();
+/** The rows for which patches are sent. A witness must rebuild exactly these. */
+const WHOLE_ROWS = new WeakMap<FinalRow, FinalRow>();
 
 export function watchBatches(replica: object, watcher: BatchWatcher): void {
   WATCHERS.set(replica, watcher);
@@ -27,9 +30,16 @@ function watcherOf(part: BatchSender | BatchReplica | WrittenObjects): BatchWatc
   return WATCHERS.get(Reflect.get(part, 'node').replica);
 }
 
+const { patch } = Patcher.prototype;
+Patcher.prototype.patch = function (rows) {
+  const patched = patch.call(this, rows);
+  for (const [at, row] of (patched ?? []).entries()) WHOLE_ROWS.set(row, rows[at]);
+  return patched;
+};
+
 const { send } = BatchSender.prototype;
 BatchSender.prototype.send = function (peers, content, ...rest) {
-  if (!SENT.has(content)) for (const row of content.rows) watcherOf(this)?.sent(row);
+  if (!SENT.has(content)) for (const row of content.rows) watcherOf(this)?.sent(WHOLE_ROWS.get(row) ?? row);
   SENT.add(content);
   send.call(this, peers, content, ...rest);
 };

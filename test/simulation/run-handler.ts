@@ -10,6 +10,7 @@ import { type Call, catching } from '../../server/commands/command.js';
 import { commandRows, keyFunctions } from '../../server/commands/table.js';
 import { completeConfig } from '../../server/config/config.js';
 import { encodeRequest } from '../../server/datatypes/key-function.js';
+import { LongValues } from '../../server/commands/long-values.js';
 import { JobContext } from '../../server/net/connection/job-context.js';
 import { ReplySlot } from '../../server/net/connection/reply-queue.js';
 import { ReplyBuffer } from '../../server/protocol/resp/reply-buffer.js';
@@ -54,7 +55,8 @@ function runHandler(keys: Keys, name: string, args: readonly Buffer[], done: Don
     failure ??= seen;
   });
   const job: JobContext = Reflect.construct(JobContext, [observed, DB]);
-  const server = { ...NO_PAUSES, node: nodeBehind(keys), config: CONFIG, statistics: { countLookup: () => undefined } };
+  const [node, statistics] = [nodeBehind(keys), { countLookup: () => undefined }];
+  const server = { ...NO_PAUSES, node, config: CONFIG, statistics, longValues: new LongValues(node) };
   // The handlers of key commands use no user and no other parts of the server, and the connection tracks no keys.
   handler({ server, connection: {}, job, slot, args } as unknown as Call);
 }
