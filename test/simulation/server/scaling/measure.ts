@@ -27,7 +27,11 @@ export const LOADS: Readonly<Record<string, (key: string) => Command>> = {
 };
 
 /** The frames of the updates during an outage, whose number depends on its length. */
-export const UPDATE_SUBJECTS = ['batch', 'FORWARD_TOGETHER', 'FORWARD_REPLY', 'PUT', 'PUT_REPLY', 'PUT_HINTED'];
+export const UPDATE_SUBJECTS = [
+  ...['batch', 'FORWARD_TOGETHER', 'FORWARD_REPLY', 'PUT', 'PUT_REPLY', 'PUT_HINTED'],
+  // A leader reads a quorum while a replica catches up.
+  ...['GET', 'GET_REPLY'],
+];
 
 export const OUTAGES: Readonly<Record<string, (bench: Bench, machine: Machine) => Promise<void> | void>> = {
   'a restart': ({ stage }, machine) => stage.cluster.stop(machine),
