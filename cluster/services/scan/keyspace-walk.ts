@@ -96,6 +96,7 @@ export class KeyspaceWalk {
     let examined = 0;
     let partitions = 0;
     let stalls = 0;
+    let waveMax = QUERY_PARTITIONS_MAX;
     let isFirstWave = true;
     while (
       position !== undefined &&
@@ -109,11 +110,11 @@ export class KeyspaceWalk {
       const partitionsLeft = Math.floor(
         (examinedMax - examined) / Math.max(expected, examined / Math.max(1, partitions)),
       );
-      const positions = positionsFrom(position, Math.min(wave, partitionsLeft, QUERY_PARTITIONS_MAX), nextPosition);
+      const positions = positionsFrom(position, Math.min(wave, partitionsLeft, waveMax), nextPosition);
       const query = { ...search, positions, rows: Math.min(PAGE_ROWS_MAX, rows) };
       const result = await this.#wave(query, wanted, nextPosition);
       if ('code' in result) return result;
-      stalls = result.isStalled ? stalls + 1 : 0;
+      stalls = result.isLate && result.partitions === 0 ? stalls + 1 : 0;
       if (stalls > STALLS_MAX) return NO_PROGRESS;
       for (const key of result.keys) keys.push(key);
       examined += result.examined;
@@ -124,6 +125,8 @@ export class KeyspaceWalk {
       const isOnTrack = isFirstWave && result.keys.length === result.examined;
       wave = isOnTrack ? Math.ceil((count - keys.length) / live) : Math.max(1, wave) * 2;
       if (search.filter !== undefined) wave = filteredWave(partitions, keys.length, count);
+      // A late replica would otherwise be asked again and again for partitions that it has had no time to list.
+      waveMax = Math.min(QUERY_PARTITIONS_MAX, 2 * (result.isLate ? Math.max(1, result.partitions) : waveMax));
       rows = isOnTrack ? count - keys.length : rows * 2;
       isFirstWave = false;
     }
@@ -221,7 +224,8 @@ class WaveResult {
   next: ScanPosition | undefined;
   examined = 0;
   partitions = 0;
-  isStalled = false;
+  /** Whether a replica needed more time for one of the partitions. */
+  isLate = false;
 
   constructor(
     private readonly nextPosition: NextPosition,
@@ -235,7 +239,7 @@ class WaveResult {
     const position = this.positions[this.partitions];
     if (position === undefined) return false;
     if (page.upTo === position.after) {
-      this.isStalled = this.partitions === 0;
+      this.isLate = true;
       return false;
     }
     this.examined += page.examined;

@@ -3,8 +3,9 @@
 import test from 'ava';
 import { compileKeyGlob } from '../../../cluster/bytes/glob.js';
 import { KeyWindow } from '../../../cluster/services/scan/key-window.js';
-import { FILTER_BYTES_MAX } from '../../../cluster/services/scan/limits.js';
+import { FILTER_BYTES_MAX, RESPONSE_WAIT_MS } from '../../../cluster/services/scan/limits.js';
 import { ScanResponder } from '../../../cluster/services/scan/scan-responder.js';
+import { ReplicaScans } from '../../../cluster/storage/replica/replica-scans.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
 import { ROW } from '../small-cluster.js';
 import { stubMethod } from '../stub-method.js';
@@ -121,5 +122,25 @@ test.serial('replicas send only the keys that match, and list only those with th
       t.true(count.sent <= 3 * tags.length);
       if (at < 2) t.true(count.listed <= 3 * tags.length);
     }
+  });
+});
+
+test.serial('a listing asks slow replicas for few partitions at a time', async (t) => {
+  const sizes: number[] = [];
+  const { pages } = ScanResponder.prototype;
+  const { scanDatabase } = ReplicaScans.prototype;
+  stubMethod(t, ScanResponder.prototype, 'pages', function (this: ScanResponder, query) {
+    sizes.push(query.positions.length);
+    return pages.call(this, query);
+  });
+  await onHealthyCluster(1, 1, async (stage) => {
+    stubMethod(t, ReplicaScans.prototype, 'scanDatabase', async function (this: ReplicaScans, ...args) {
+      await stage.sleep(0.7 * RESPONSE_WAIT_MS * 1000);
+      return scanDatabase.apply(this, args);
+    });
+    const client = await stage.connect();
+    await client.pipeline(range(200).map((at) => WRITES.string(`entry:${at}`)));
+    t.is(((await client.call('KEYS', 'entry:*')).value as string[]).length, 200);
+    t.true(sizes.filter((size) => size > 32).length <= 3, `${sizes}`);
   });
 });
