@@ -1,4 +1,4 @@
-/** Tests what a node with a memory limit does when it is full, and while another node is away. */
+/** Tests what a node with a memory limit does when it is full, and while another node is absent. */
 import test from 'ava';
 import { BUFFER } from '../../../cluster/storage/replica/replica.js';
 import { encodeReplacing, versionFingerprint } from '../../../cluster/versioning/encoded.js';
@@ -60,7 +60,7 @@ test.serial('a memory node that is full of live data rejects growth, also while 
 
 for (let seed = 1; seed <= byMode(3, 20); seed++) {
   test.serial(
-    `a cache purges tombstones while a node is away, and no old value returns, with seed ${seed}`,
+    `a cache purges tombstones while a node is absent, and no old value returns, with seed ${seed}`,
     async (t) => {
       const { violations } = await simulateOrder({ seed, orderWorkload: 'cacheOutage', orderEvent: 'nothing' });
       t.deepEqual(violations, []);

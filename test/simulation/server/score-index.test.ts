@@ -124,7 +124,7 @@ for (let seed = SEED; seed < SEED + byMode(2, 20); seed++) {
       await work();
       t.true(cluster.paths['score index built'] >= sets.length);
     };
-    // Every other seed has room for some blocks, but for no set.
+    // Every other seed has memory for some blocks, but for no set.
     await withoutMemory(5, seed, play, {}, seed % 2 === 0 ? 4_000 : 1);
   });
 }

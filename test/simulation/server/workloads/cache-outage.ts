@@ -1,5 +1,5 @@
 /**
- * A cache purges tombstones while a node is away. When the node returns, no deleted, evicted or overwritten value
+ * A cache purges tombstones while a node is absent. When the node returns, no deleted, evicted or overwritten value
  * does.
  */
 import type { Machine } from '../../machine.js';
