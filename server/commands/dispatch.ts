@@ -14,6 +14,7 @@ import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { Tracker } from '../net/connection/tracker.js';
 import type { QueuedRequests } from '../net/connection/transaction.js';
 import type { Command, CommandTable } from '../protocol/catalog/command-table.js';
+import { ACQUIRE } from '../protocol/catalog/order-class.js';
 import { accessError } from './access-check.js';
 import type { Call, Handler } from './command.js';
 import { wrongArity } from './command-error.js';
@@ -212,6 +213,7 @@ export class Dispatcher implements RequestHandler {
 
   #run(call: Call, command: RunnableCommand): void {
     const { server, connection, args, slot } = call;
+    if (server.monitors.isOn && this.#waitsForScripts(call, command)) return;
     server.statistics.commandsProcessed++;
     command.calls++;
     if (this.#sampler.isOn) this.#sampler.record(command.row, args, call.job);
@@ -222,6 +224,15 @@ export class Dispatcher implements RequestHandler {
     if (call.job.isNested) this.#start(call, command);
     else if (!joinsOthers(call, command, runAlone)) startInOrder(call, command, this.#start);
     if (server.monitors.isOn && isShown === undefined) server.monitors.feed(connection, command, args);
+  }
+
+  /** Monitors see a script's commands when it ends, and must see the connection's next command after them. */
+  #waitsForScripts(call: Call, command: RunnableCommand): boolean {
+    const { requests } = call.connection;
+    if (call.job.isNested || !requests.hasScripts || command.row.isShown === 'first') return false;
+    requests.runPipeline();
+    requests.order.hold(ACQUIRE, () => this.#run(call, command));
+    return true;
   }
 
   readonly #start: Start = (call, command) => {
