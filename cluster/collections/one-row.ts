@@ -8,7 +8,7 @@ import { copyOf, hasSameBytes } from '../bytes/short-bytes.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { Element } from '../versioning/collection.js';
-import { siblingCount } from '../versioning/encoded.js';
+import { siblingCount, withoutTrailer } from '../versioning/encoded.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import type { Dot, Sibling } from '../versioning/object.js';
 import type { DataType, KeyState } from './data-type.js';
@@ -81,7 +81,7 @@ function detached({ seen, flushedUpTo, nowMs }: KeyState, { history: _, ...sibli
 interface CachedRow {
   /** Undefined while a batch has the value checked out. The batch may never check it back in. */
   live: OneRow | undefined;
-  /** What `live` is the decoded form of: the key's object or, only for reads, the merged value of its siblings. */
+  /** What `live` is the decoded form of: the key's object without a trailer or, only for reads, the merged value of its siblings. */
   source: Buffer;
   bytes: number;
 }
@@ -140,7 +140,7 @@ export class OneRowCache {
     const mayCache = type.wasCostlyToRead !== undefined && newest?.kind === COLLECTION;
     if (object === undefined || !mayCache || newest.value.length < CACHED_READ_BYTES_MIN)
       return read(OneRow.open(type, held, NO_DOTS));
-    const source = siblingCount(object) === 1 ? object : newest.value;
+    const source = siblingCount(object) === 1 ? withoutTrailer(object) : newest.value;
     const entry = this.#entries.get(name);
     const cached = entry?.live?.type === type && entry.live.held.flushedUpTo === held.flushedUpTo ? entry : undefined;
     const isHit = cached !== undefined && hasSameBytes(cached.source, source);
