@@ -101,13 +101,11 @@ const CASES: readonly (readonly [CollectionType, name: string, words: readonly s
   ['stream', 'xrange', ['-', '+'], SIZE + 2],
   ['stream', 'xtrim', ['maxlen', '1'], 3],
   ['stream', 'xadd', ['maxlen', '1', '*', 'f', 'v'], 3],
-  ['stream', 'xgroup', ['create', 'other', '$'], SIZE + 3],
-  ['stream', 'xgroup', ['setid', 'g', '$'], SIZE + 2],
   ['stream', 'xreadgroup', ['g', 'c', '>', '1', '', ''], SIZE + 2],
 ];
 
 for (const [type, name, words, left] of CASES) {
-  test(`a long ${name}${name === 'xgroup' ? ` ${words[0]}` : ''} pauses, and other commands in between do not change its answer`, (t) => {
+  test(`a long ${name} pauses, and other commands in between do not change its answer`, (t) => {
     const request = [name, 'key', ...words];
     const [inSteps, uninterrupted] = [opened(type), opened(type)];
     const { answer, pauses } = run(inSteps, request, () => run(emptyValue('list'), ['lrange', 'other', '0', '-1']));
@@ -130,6 +128,8 @@ test('a command that reads few elements never pauses, even as the first on a col
     ['zset', 'zscan', '0'],
     ['zset', 'zrange', '0', '1'],
     ['zset', 'zrevrank', nameOf(1)],
+    ['stream', 'xgroup', 'create', 'other', '$'],
+    ['stream', 'xgroup', 'setid', 'g', '$'],
   ];
   for (const [type, name, ...words] of cases) {
     t.is(run(opened(type), [name, 'key', ...words]).pauses, 0, name);
