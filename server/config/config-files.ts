@@ -13,8 +13,19 @@ export interface ConfigFiles {
   list(dir: string): readonly string[];
 }
 
+/** The path that stands for standard input. */
+export const STANDARD_INPUT = '-';
+/** Standard input can be read only once. */
+let input: string | undefined;
+
+function read(path: string): string {
+  if (path !== STANDARD_INPUT) return readFileSync(path, 'latin1');
+  input ??= readFileSync(0, 'latin1');
+  return input;
+}
+
 export const filesOnDisk: ConfigFiles = {
-  read: (path) => readFileSync(path, 'latin1'),
+  read,
   exists: existsSync,
   list: (dir) => {
     try {

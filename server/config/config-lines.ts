@@ -38,28 +38,6 @@ export function splitWords(line: string, source: string): string[] {
   return words.map((word) => word.toString('latin1'));
 }
 
-/** Returns the config file name, if the command line starts with one. */
-export function fileIn([first]: readonly string[]): string | undefined {
-  return first?.startsWith('--') === false ? first : undefined;
-}
-
-/** Parses command-line options: `--name=value`, or `--name word …` up to the next `--`. Throws ConfigError. */
-export function readArguments(argv: readonly string[]): GivenOption[] {
-  const given: { name: string; words: string[]; source: string }[] = [];
-  for (const argument of argv) {
-    const last = given[given.length - 1];
-    if (argument.startsWith('--')) {
-      const [, name = '', value] = /^--([^=]*)(?:=([\s\S]*))?$/.exec(argument) ?? [];
-      given.push({ name: name.toLowerCase(), words: value === undefined ? [] : [bytesOf(value)], source: `--${name}` });
-    } else if (last === undefined) {
-      throw new ConfigError(`unexpected argument '${argument}': options are written --name value`);
-    } else {
-      last.words.push(bytesOf(argument));
-    }
-  }
-  return given;
-}
-
 const ENVIRONMENT_PREFIX = 'CARTWHEEL_';
 
 /** Reads `CARTWHEEL_REQUEST_TIMEOUT_MS=500` as `request-timeout-ms 500`. */

@@ -18,9 +18,15 @@ export class IncludedLines {
 
   /** Parses a file's content and expands its includes. Throws ConfigError. */
   of(content: string, fileName: string, depth = 0): GivenOption[] {
-    return readConfigLines(content, fileName).flatMap((option) => {
+    return this.expand(readConfigLines(content, fileName), depth);
+  }
+
+  /** Replaces each `include` with the options of its files. Throws ConfigError. */
+  expand(options: readonly GivenOption[], depth = 0): GivenOption[] {
+    return options.flatMap((option) => {
       if (option.name === 'dir') this.#dir = decodeUtf8(option.words[0] ?? '');
       if (option.name !== 'include') return [option];
+      if (option.words.length === 0) throw new ConfigError(`option 'include' (${option.source}) has no value`);
       if (depth === DEPTH_MAX) throw new ConfigError(`files include each other too deeply (${option.source})`);
       return this.#filesOf(option).flatMap((path) => {
         const text = readNamedFile(this.#files, path, `the file that ${option.source} includes,`);

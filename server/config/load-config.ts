@@ -1,9 +1,10 @@
 import { resolve } from 'node:path';
+import { readCommandLine } from './command-line.js';
 import type { Config } from './config.js';
 import { ALL_OPTIONS, checkSecret, completeConfig, optionRow } from './config.js';
-import { type ConfigFiles, isOutside, readNamedFile } from './config-files.js';
+import { type ConfigFiles, isOutside, readNamedFile, STANDARD_INPUT } from './config-files.js';
 import type { GivenOption } from './config-lines.js';
-import { ConfigError, fileIn, readArguments, readEnvironment } from './config-lines.js';
+import { ConfigError, readEnvironment } from './config-lines.js';
 import { IncludedLines } from './included-lines.js';
 import { nearestWord } from './nearest-word.js';
 import { canonicalName } from './option-aliases.js';
@@ -51,19 +52,22 @@ export function subcommandOf([first = '']: readonly string[]):
 }
 
 /**
- * Merges the file, environment and command line, in increasing precedence, into a frozen configuration. Throws a
- * ConfigError that names the option, the bad value and the allowed values.
+ * Merges the file, standard input, environment and command line, in increasing precedence, into a frozen
+ * configuration. Throws a ConfigError that names the option, the bad value and the allowed values.
  */
 export function loadConfig(sources: ConfigSources): Config {
   const { argv, environment, files } = sources;
-  const file = fileIn(argv);
-  // Read the file first, so that a mistyped subcommand is reported instead of errors in its arguments.
-  const content = file === undefined ? '' : readConfigFile(files, file);
-  const given = readArguments(file === undefined ? argv : argv.slice(1));
-  const fromFile = file === undefined ? [] : new IncludedLines(files).of(content, file);
+  // A mistyped subcommand is reported instead of errors in its arguments.
+  const { file } = readCommandLine(argv.slice(0, 1));
+  const lines = new IncludedLines(files);
+  const fromFile = file === undefined ? [] : lines.of(readConfigFile(files, file), file);
+  const { readsInput, options } = readCommandLine(argv);
+  const fromInput = readsInput
+    ? lines.of(readNamedFile(files, STANDARD_INPUT, 'standard input'), 'standard input')
+    : [];
   const values: Record<string, unknown> = {};
   const foreign: Record<string, string> = {};
-  for (const option of [...fromFile, ...readEnvironment(environment), ...given]) {
+  for (const option of [...fromFile, ...fromInput, ...lines.expand([...readEnvironment(environment), ...options])]) {
     const redisOnly = redisOption(canonicalName(option.name));
     if (redisOnly === undefined) applyOption(option, values);
     else applyRedisOption(option, redisOnly, foreign);

@@ -53,7 +53,7 @@ export function helpText(): string {
     (row) => `  --${row.name}\n      ${row.doc}\n      ${row.type.bounds}; default: ${formatDefault(row)}`,
   );
   return [
-    'Usage: cartwheel [file] [--option value …]     run a node',
+    'Usage: cartwheel [file] [--option value …] [-] run a node',
     '       cartwheel status [--port P] [--watch]   show cluster status (see status --help)',
     '       cartwheel import FILE [--port P]        load a Redis RDB file into a running cluster',
     '       cartwheel export FILE [--port P]        write all keys of a running cluster to an RDB file',
@@ -64,7 +64,7 @@ export function helpText(): string {
     '       cartwheel link add|status|home|remove   replicate between clusters (see link --help)',
     '       cartwheel pod start, pod pre-stop       run a node in a pod of the Helm chart',
     '',
-    'Options can be set in the file (`option value`, as in redis.conf), in the environment',
+    'Options can be set in the file (`option value`, as in redis.conf), on standard input (-), in the environment',
     '(CARTWHEEL_REQUEST_TIMEOUT_MS=500) or on the command line, in increasing precedence. A redis.conf works unchanged;',
     'options that have no effect in Cartwheel are logged.',
     '',

@@ -8,6 +8,10 @@ const anyString = bytes(4096);
 const savePoints = matching(/^(?:[1-9]\d* \d+(?: [1-9]\d* \d+)*)?$/, 'Invalid save parameters');
 const threeNumbers = matching(/^-?\d+ -?\d+ -?\d+$/, 'wrong number of arguments');
 const memoryOrPercent = matching(/^(?:\d+(?:b|[kmg]b?)?|\d+%)$/i, 'argument must be a memory or percent value');
+const shutdownFlags = matching(
+  /^(?:(?:default|save|nosave|now|force|safe|failover)(?: |$))+$/i,
+  'argument(s) must be one of the following: default, save, nosave, now, force',
+);
 
 /** Options grouped by type, as `name=default`. A default that contains spaces needs its own `[name, value]` entry. */
 const VALUES: readonly (readonly [OptionType<unknown>, string | readonly [name: string, value: string]])[] = [
@@ -105,7 +109,7 @@ const VALUES: readonly (readonly [OptionType<unknown>, string | readonly [name: 
   [oneOf('strict', 'relaxed'), 'rdb-version-check=strict'],
   [oneOf('disabled', 'on-empty-db', 'swapdb', 'flushdb'), 'repl-diskless-load=disabled'],
   [oneOf('no', 'yes', 'clients'), 'sanitize-dump-payload=no'],
-  [oneOf('default', 'save', 'nosave', 'now', 'force'), 'shutdown-on-sigint=default shutdown-on-sigterm=default'],
+  [shutdownFlags, 'shutdown-on-sigint=default shutdown-on-sigterm=default'],
   [oneOf('no', 'auto', 'systemd', 'upstart'), 'supervised=no'],
 ];
 

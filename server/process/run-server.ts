@@ -134,6 +134,8 @@ export async function runServer(
   const secure = config.tlsPort === 0 ? {} : { tlsPort: config.tlsPort };
   const shown = webConsole === undefined ? {} : { consolePort: config.consolePort };
   log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
+  // Test harnesses wait for Redis's exact words, and those written for Cartwheel for the line above.
+  for (const kind of listenerKindsOf(config)) log.info({}, `Ready to accept connections ${kind}`);
   const follower = new FollowerProcess(server, (socket) => server.access.trust(listener.adopt(socket).login));
   const reclaimer = startMemoryReclaimer(timers, () => node.takeHeldBytes());
   const limiter = startBufferLimiter(timers, () => node.replica.memoryBytesMax);
@@ -210,6 +212,11 @@ function localSocketOf({ foreign, dir, tcpBacklog: backlog }: Config): LocalSock
   // As in Redis, 0 keeps the system's default permissions.
   const mode = Number.parseInt(unixsocketperm, 8) || undefined;
   return { path: resolve(dir, decodeUtf8(unixsocket)), mode, backlog };
+}
+
+function listenerKindsOf(config: Config): string[] {
+  const others = [...(localSocketOf(config) ? ['unix'] : []), ...(config.tlsPort === 0 ? [] : ['tls'])];
+  return config.port === 0 && others.length > 0 ? others : ['tcp', ...others];
 }
 
 /** Returns the plaintext port if there is one, otherwise the TLS port. */

@@ -2,7 +2,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { StoreError } from '../../cluster/ports/store.js';
 import { lowerBackgroundPriority } from '../../cluster/storage/disk/rocks-host.js';
-import { filesOnDisk } from '../config/config-files.js';
+import { readCommandLine } from '../config/command-line.js';
+import { filesOnDisk, isSpecialFile } from '../config/config-files.js';
 import { ConfigError } from '../config/config-lines.js';
 import { loadConfig } from '../config/load-config.js';
 import { ListenError } from '../net/listen-error.js';
@@ -41,7 +42,7 @@ export async function serve(
   // Restart, because every further write would fail. Acknowledged writes are safe in the journal.
   const storeLost = (): void => {
     const stopped = server?.stop(0) ?? Promise.resolve();
-    void Promise.race([stopped.catch(() => undefined), pause(RESTART_GRACE_MS)]).then(restartProcess);
+    void Promise.race([stopped.catch(() => undefined), pause(RESTART_GRACE_MS)]).then(() => restartProcess(argv));
   };
   process.on('SIGINT', shutDown);
   process.on('SIGTERM', shutDown);
@@ -62,10 +63,12 @@ export async function serve(
 }
 
 /**
- * Re-executes the program in this process if Node.js supports `execve`. Otherwise exits with an error, so that a
- * supervisor can restart it.
+ * Re-executes the program in this process if Node.js supports `execve`, and the configuration can be read again.
+ * Otherwise exits with an error, so that a supervisor can restart it.
  */
-function restartProcess(): never {
+function restartProcess(argv: readonly string[]): never {
+  const { file, readsInput } = readCommandLine(argv);
+  if (readsInput || (file !== undefined && isSpecialFile(file))) process.exit(EXIT_FAILED);
   const execve: unknown = Reflect.get(process, 'execve');
   const args = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   if (typeof execve === 'function') Reflect.apply(execve, process, [process.execPath, args, process.env]);

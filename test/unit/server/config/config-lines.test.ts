@@ -1,12 +1,5 @@
 import test from 'ava';
-import {
-  ConfigError,
-  fileIn,
-  readArguments,
-  readConfigLines,
-  readEnvironment,
-  splitWords,
-} from '../../../../server/config/config-lines.js';
+import { ConfigError, readConfigLines, readEnvironment, splitWords } from '../../../../server/config/config-lines.js';
 
 test('redis.conf syntax is parsed line by line, skipping comments and blank lines', (t) => {
   const given = readConfigLines('# a comment\n\nPort 7001\r\n  dir "./my data"  \nkeyspace cart: n=3 r=2\n', 'c.conf');
@@ -29,18 +22,6 @@ test('unbalanced quotes are reported with file and line', (t) => {
     const error = t.throws(() => splitWords(line, 'c.conf line 7'), { instanceOf: ConfigError }, line);
     t.is(error?.message, 'unbalanced quotes (c.conf line 7)');
   }
-});
-
-test('a command line is an optional config file followed by options and their values', (t) => {
-  t.is(fileIn(['my.conf', '--port', '7001']), 'my.conf');
-  t.is(fileIn(['--port', '7001']), undefined);
-  t.is(fileIn([]), undefined);
-  t.deepEqual(readArguments(['--port', '7001', '--peers', 'a:1', 'b:2', '--dir=./x=y']), [
-    { name: 'port', words: ['7001'], source: '--port' },
-    { name: 'peers', words: ['a:1', 'b:2'], source: '--peers' },
-    { name: 'dir', words: ['./x=y'], source: '--dir' },
-  ]);
-  t.deepEqual(readArguments([]), []);
 });
 
 test('only CARTWHEEL_ environment variables are read as options', (t) => {
