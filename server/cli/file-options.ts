@@ -50,7 +50,7 @@ export type ExportCommand = 'export' | 'backup';
 export function importUsage(command: ImportCommand): string {
   return `Usage: cartwheel ${command} FILE [--check] [--replace] [--damaged] [--skip-modules] [--port P] [--host H] [--user U] [--pass W] [--tls …]
 Writes a backup, or an RDB file of Redis (up to 8.8) or Valkey (up to 9.1), into a running cluster.
-If FILE is -, copies standard input to a temporary file in TMPDIR, and loads that.
+If FILE is a pipe, or - for standard input, copies it to a temporary file in TMPDIR, and loads that.
 Exits with 0 only if the cluster then has every key as the file has it. Run it again to resume an interrupted ${command}.
   --check    only reads the file, counts its keys and names what would be left behind; exit code 1 only if it is damaged
   --replace  overwrites existing keys and function libraries; without it they stay, and those that differ are named

@@ -68,8 +68,8 @@ export function runRestore(argv: readonly string[]): Promise<number> {
 
 /** An import reads its input more than once, because it writes nothing until the checksum has been verified. */
 async function openInput({ file, checksOnly }: FileOptions): Promise<RdbInput> {
-  if (file !== STANDARD_STREAM) return fileInput(file);
-  return checksOnly ? standardInput() : rereadable(standardInput());
+  const input = file === STANDARD_STREAM ? standardInput() : await fileInput(file);
+  return checksOnly ? input : rereadable(input);
 }
 
 /** Reads the whole file, and rejects if it is damaged. With `--check` it prints what the file holds. */
@@ -133,7 +133,7 @@ async function importFile(input: RdbInput, options: FileOptions, client: NodeCli
     return 1;
   }
   warnAbout(input.name, parser, warn);
-  const later = parser.isAofBase && file !== STANDARD_STREAM ? await laterWrites(file) : [];
+  const later = parser.isAofBase && !input.isPipe ? await laterWrites(file) : [];
   if (later.length > 0)
     warn(`not loaded: ${later.join(', ')}. Load the directory in redis-server, run SAVE, and ${command} that dump`);
   const change = await watch.change();
@@ -153,8 +153,8 @@ async function importFile(input: RdbInput, options: FileOptions, client: NodeCli
   }
   const failsForModules = !skipsModules && counts.ofModules + parser.moduleData.size > 0;
   if (failsForModules) warn(SKIP_ADVICE);
-  // On standard input, a base file comes without its directory, so later writes cannot be ruled out.
-  const lacksWrites = later.length > 0 || (parser.isAofBase && file === STANDARD_STREAM);
+  // Through a pipe, a base file comes without its directory, so later writes cannot be ruled out.
+  const lacksWrites = later.length > 0 || (parser.isAofBase && input.isPipe === true);
   const isComplete = report.count === counts.ofModules && change === undefined && !lacksWrites;
   return isComplete && !failsForModules ? 0 : 1;
 }

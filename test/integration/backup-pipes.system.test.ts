@@ -28,6 +28,18 @@ test.serial('a backup passes through pipes, and its messages go to standard erro
   t.is(await sendCommand(port, 'GET', 'k7'), VALUE);
 });
 
+test.serial('restore reads a pipe by its path', async (t) => {
+  t.like(await run(`cartwheel backup named -p ${port}`), { code: 0 });
+  for (const command of [
+    'cartwheel restore <(cat named)',
+    'cat named | cartwheel restore /dev/stdin',
+    'mkfifo fifo; cat named > fifo & cartwheel restore fifo',
+  ]) {
+    await sendCommand(port, 'FLUSHALL');
+    t.like(await run(`${command} -p ${port}`), { code: 0, output: `keys written: ${KEYS}\n` }, command);
+  }
+});
+
 test.serial('a backup fails if its output is closed or full', async (t) => {
   for (const [rest, reason] of [
     ['| head -c 9', 'EPIPE'],
