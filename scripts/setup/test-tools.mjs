@@ -26,6 +26,7 @@ const TEST_PACKAGES = {
   chromium: onPath('chromium'),
   prometheus: onPath('prometheus', 'promtool'),
   'prometheus-redis-exporter': onPath('prometheus-redis-exporter'),
+  rclone: onPath('rclone'),
   strace: onPath('strace'),
   'python3-redis': pythonImports('redis.cluster'),
   'python3-celery': pythonImports('celery'),

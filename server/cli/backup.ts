@@ -5,7 +5,8 @@ import { withRetries } from '../client/retry.js';
 import { type BackupStore, directoryStore } from '../migration/backups/backup-store.js';
 import type { BackupEvent } from '../migration/backups/backup-times.js';
 import { isRemote, RcloneStore } from '../migration/backups/rclone-store.js';
-import { applyRetention, backupName, isIntact } from '../migration/backups/retention.js';
+import { backupName, isIntact, removeSurplus, surplusFiles } from '../migration/backups/retention.js';
+import { UNFINISHED } from '../migration/import-export/new-file.js';
 import { exportKeys, exportToFile, runTool, type Warn } from './export.js';
 import type { FileOptions } from './file-options.js';
 
@@ -14,7 +15,7 @@ export function runBackup(argv: readonly string[]): Promise<number> {
   return runTool(argv, 'backup', (options, warn) => (options.addsToStore ? addBackup : exportToFile)(options, warn));
 }
 
-/** A backup counts as complete once it has been read back from the store. */
+/** A backup is complete once it has been read back from the store. Only a run that exits with 0 deletes any. */
 async function addBackup(options: FileOptions, warn: Warn): Promise<number> {
   const { file: place, keep } = options;
   const store = isRemote(place) ? new RcloneStore(place) : directoryStore(place);
@@ -28,19 +29,36 @@ async function addBackup(options: FileOptions, warn: Warn): Promise<number> {
   await checkStored(store, name);
   process.stdout.write(`stored and read back: ${name}\n`);
   const hasCompleted = await report('completed', options, warn);
-  if (keep !== undefined)
-    await applyRetention(store, name, keep, (old) => warn(`${old} is damaged, and does not count for --keep`));
-  return hasStarted && hasCompleted ? 0 : 1;
+  if (!hasStarted || !hasCompleted) {
+    if (keep !== undefined) warn('--keep was not applied, because this run has failed');
+    return 1;
+  }
+  if (keep !== undefined) await deleteOld(store, name, keep, warn);
+  return 0;
 }
 
+/** The fault may lie in the reading, so the file is not deleted. It stays until a later run has succeeded. */
 async function checkStored(store: BackupStore, name: string): Promise<void> {
   if (await isIntact(store.read(name))) return;
-  await store.remove(name);
-  throw new Error(`${name} was damaged when it was read back, and has been deleted`);
+  const outcome = await store.rename(name, name + UNFINISHED).then(
+    () => `now ends in ${UNFINISHED}`,
+    (error: unknown) => `cannot be renamed: ${messageOf(error)}`,
+  );
+  throw new Error(`${name} was damaged when it was read back, and ${outcome}`);
+}
+
+/** Once a backup has been deleted, neither a signal nor a closed pipe may fail the run. */
+async function deleteOld(store: BackupStore, newest: string, keep: number, warn: Warn): Promise<void> {
+  const surplus = await surplusFiles(store, newest, keep, (old) =>
+    warn(`${old} is damaged, and does not count for --keep`),
+  );
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);
+  await removeSurplus(store, surplus, (old, error) => warn(`cannot delete ${old}: ${messageOf(error)}`));
 }
 
 /**
- * Returns whether the cluster has recorded the event. A backup is worth more than its metric, so a refusal only warns.
+ * Returns whether the cluster has recorded the event. A backup is worth more than its metric, so it is made despite a refusal.
  */
 async function report(event: BackupEvent, { address, timeoutMs }: FileOptions, warn: Warn): Promise<boolean> {
   const client = await NodeClient.open(address, undefined, timeoutMs);

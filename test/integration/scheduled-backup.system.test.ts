@@ -1,5 +1,5 @@
-/** `cartwheel backup --into`, with a directory and with a script that stands in for rclone. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+/** `cartwheel backup --into`, with a directory, with rclone, and with a script that stands in for it and can fail. */
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
@@ -8,16 +8,23 @@ import { TestCluster } from './processes.js';
 import { valuesOf } from './service-unit.js';
 
 const RULES = /ACL SETUSER backup on '>secret' (.*)/.exec(readFileSync('server/docs/backup.md', 'utf8'))?.[1] ?? '';
-/** `UPLOAD` replaces the upload of standard input to the file `$3`. */
+/**
+ * `UPLOAD` replaces the upload of standard input to the file `$3`. Call number `STEP` runs `BEFORE` and `AFTER` around
+ * its work.
+ */
 const RCLONE = `#!/bin/bash -e
 set -- "\${@#remote:}"
+echo "$1" >> calls
+at_step() { [ "$(wc -l < calls)" != "$STEP" ] || eval "$1"; }
+at_step "$BEFORE"
 case $1 in
   rcat) eval "\${UPLOAD:-cat > \\$3}" ;;
   moveto) mv "$3" "$4" ;;
   cat) cat "$3" ;;
   lsf) ls "$3" ;;
   deletefile) rm "$3" ;;
-esac`;
+esac
+at_step "$AFTER"`;
 
 const cluster = await TestCluster.start({ nodeCount: 2 });
 const [port = 0, otherPort = 0] = cluster.ports;
@@ -25,6 +32,7 @@ mkdirSync(join(cluster.dir, 'bin'));
 writeFileSync(join(cluster.dir, 'bin/rclone'), RCLONE, { mode: 0o755 });
 await sendCommand(port, 'ACL', 'SETUSER', 'backup', 'on', '>secret', ...RULES.replaceAll("'", '').split(' '));
 await sendCommand(port, 'SET', 'key', 'value');
+await shell(cluster.dir, `cartwheel backup old.rdb -p ${port}`);
 test.after.always(() => cluster.close());
 test.beforeEach(() => sendCommand(port, 'DYNAMO', 'BACKUP', 'RESET'));
 
@@ -38,6 +46,7 @@ function backUp(place: string, keep: number, variables = '') {
   return shell(
     cluster.dir,
     `export PATH=$PWD/bin:$PATH REDISCLI_AUTH=secret BACKUP_OPTIONS='--user backup -p ${port}' ${variables}
+    : > calls
     BACKUP_INTO=${place} BACKUP_KEEP=${keep}
     ${command.replace('/usr/bin/env ', '')}`,
   );
@@ -85,6 +94,56 @@ for (const [what, upload, message] of [
   });
 }
 
+const OLD = [1, 2, 3, 4].map((day) => `cartwheel-2020010${day}T000000.000Z.rdb`);
+
+function dirWithOldBackups(): string {
+  const dir = newDir();
+  for (const name of OLD) copyFileSync(join(cluster.dir, 'old.rdb'), join(dir, name));
+  return dir;
+}
+
+for (const [what, fault] of [
+  ['fails', "BEFORE='exit 5'"],
+  ['fails after its work', "AFTER='exit 5'"],
+  ['does nothing', "BEFORE='exit 0'"],
+  ['prints more', "AFTER='echo more'"],
+  ['meets SIGTERM', "AFTER='kill $PPID'"],
+]) {
+  test.serial(`whichever step ${what}, only a run that exits with 0 deletes backups, and leaves enough`, async (t) => {
+    const steps = ['rcat', 'moveto', 'cat', 'lsf', 'cat', 'deletefile', 'deletefile', 'deletefile'];
+    for (const [at, step] of steps.entries()) {
+      const dir = dirWithOldBackups();
+      const { code } = await backUp(`remote:${dir}`, 2, `STEP=${at + 1} ${fault}`);
+      t.is(readFileSync(join(cluster.dir, 'calls'), 'utf8').split('\n')[at], step);
+      const files = filesIn(dir);
+      const added = files.filter((name) => !OLD.includes(name));
+      if (code === 0) t.true(files.includes(OLD[3]) && added[0].endsWith('.rdb'), `${step}: ${files}`);
+      else t.deepEqual(files.slice(0, OLD.length), OLD, step);
+      if (at >= steps.indexOf('cat')) t.is(added.length, 1, step);
+    }
+  });
+}
+
+test.serial('the settings of rclone do not change the result', async (t) => {
+  const settings = [
+    'PROGRESS=true PROGRESS_TERMINAL_TITLE=true LOG_FILE=/dev/stdout VERBOSE=2 HEAD=5 SEPARATOR=x FORMAT=sp ABSOLUTE=true',
+    'DRY_RUN=true INTERACTIVE=true DISCARD=true DIRS_ONLY=true SIZE=1 MAX_DELETE=0',
+    'EXCLUDE=*.rdb MIN_AGE=1d MAX_SIZE=1B',
+  ];
+  for (const line of settings) {
+    const dir = dirWithOldBackups();
+    const { code, errorOutput } = await shell(
+      cluster.dir,
+      `set -f; export RCLONE_CONFIG=/dev/null RCLONE_CONFIG_STORE_TYPE=local ${line.replace(/\w+=/g, 'RCLONE_$&')}
+      cartwheel backup --into store:${dir} --keep 2 -p ${port}`,
+    );
+    t.is(code, 0, errorOutput);
+    const [older, newest, ...others] = filesIn(dir);
+    t.deepEqual([older, others], [OLD[3], []]);
+    t.like(await shell(dir, `cartwheel restore ${newest} --check`), { code: 0 });
+  }
+});
+
 test.serial('a backup that lacks a key is not kept', async (t) => {
   await sendCommand(port, 'ARSET', 'array', '0', 'a');
   t.teardown(() => sendCommand(port, 'DEL', 'array'));
@@ -100,13 +159,13 @@ test.serial('a backup that lacks a key is not kept', async (t) => {
   }
 });
 
-test.serial('a user that may not report still gets a backup, with exit code 1', async (t) => {
+test.serial('a user that may not report still gets a backup, with exit code 1, and deletes none', async (t) => {
   await sendCommand(port, 'ACL', 'SETUSER', 'backup', '-dynamo|backup');
   t.teardown(() => sendCommand(port, 'ACL', 'SETUSER', 'backup', '+dynamo|backup'));
-  const dir = newDir();
+  const dir = dirWithOldBackups();
   const { code, errorOutput } = await backUp(dir, 1);
   t.regex(errorOutput, /has not recorded that the backup completed: NOPERM/);
-  t.deepEqual([code, filesIn(dir).length], [1, 1]);
+  t.deepEqual([code, filesIn(dir).length], [1, OLD.length + 1]);
 });
 
 for (const command of ['info', 'dynamo|databases']) {

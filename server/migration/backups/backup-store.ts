@@ -1,6 +1,6 @@
 /** The places that hold scheduled backups. */
 import { createReadStream } from 'node:fs';
-import { readdir, rm } from 'node:fs/promises';
+import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Fill, writeNewFile } from '../import-export/new-file.js';
 
@@ -10,6 +10,7 @@ export interface BackupStore {
   /** Throws unless it has yielded all that the file contains. */
   read(name: string): AsyncIterable<Buffer>;
   list(): Promise<string[]>;
+  rename(from: string, to: string): Promise<void>;
   remove(name: string): Promise<void>;
 }
 
@@ -18,6 +19,7 @@ export function directoryStore(dir: string): BackupStore {
     write: (name, fill) => writeNewFile(join(dir, name), fill),
     read: (name) => createReadStream(join(dir, name)),
     list: () => readdir(dir),
+    rename: (from, to) => rename(join(dir, from), join(dir, to)),
     remove: (name) => rm(join(dir, name), { force: true }),
   };
 }

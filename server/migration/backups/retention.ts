@@ -27,20 +27,46 @@ export async function isIntact(chunks: AsyncIterable<Buffer>): Promise<boolean> 
 }
 
 /**
- * Keeps `keep` intact backups, starting with `newest`, which the caller has checked. Deletes the older ones, and the
- * leftovers of earlier runs. Backups that are dated after `newest` neither count nor are deleted.
+ * Returns the files to delete, so that `keep` intact backups remain, starting with `newest`, which the caller has
+ * checked. They are the older backups and the leftovers of earlier runs. Backups that are dated after `newest` neither
+ * count nor are deleted. Rejects if a backup cannot be read.
  */
-export async function applyRetention(
-  store: Pick<BackupStore, 'list' | 'read' | 'remove'>,
+export async function surplusFiles(
+  store: Pick<BackupStore, 'list' | 'read'>,
   newest: string,
   keep: number,
   onDamaged: (name: string) => void,
-): Promise<void> {
+): Promise<string[]> {
   const earlier = (await store.list()).filter((name) => NAME.test(name) && name < newest).sort();
+  const surplus: string[] = [];
   let kept = 1;
   for (const name of earlier.reverse()) {
-    if (kept >= keep || name.endsWith(UNFINISHED)) await store.remove(name);
+    if (kept >= keep || name.endsWith(UNFINISHED)) surplus.push(name);
     else if (await isIntact(store.read(name))) kept++;
     else onDamaged(name);
   }
+  return surplus.reverse();
+}
+
+/**
+ * Deletes as many of the files as it can. A scheduler repeats a run that fails, so this rejects only if it is certain
+ * that every backup is still there. The next run deletes the rest.
+ */
+export async function removeSurplus(
+  store: Pick<BackupStore, 'list' | 'remove'>,
+  surplus: readonly string[],
+  onKept: (name: string, error: unknown) => void,
+): Promise<void> {
+  let hasFailed = false;
+  for (const name of surplus) {
+    await store.remove(name).catch((error: unknown) => {
+      hasFailed = true;
+      onKept(name, error);
+    });
+  }
+  if (!hasFailed) return;
+  // A deletion that has failed may still have taken effect.
+  const remaining = await store.list().catch((): string[] => []);
+  if (surplus.every((name) => name.endsWith(UNFINISHED) || remaining.includes(name)))
+    throw new Error('the new backup is complete, but --keep could not be applied');
 }

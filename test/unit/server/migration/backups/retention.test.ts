@@ -2,7 +2,12 @@ import { Readable } from 'node:stream';
 import test from 'ava';
 import { readFileOptions } from '../../../../../server/cli/file-options.js';
 import { crc64 } from '../../../../../server/datatypes/rdb/crc64.js';
-import { applyRetention, backupName, isIntact } from '../../../../../server/migration/backups/retention.js';
+import {
+  backupName,
+  isIntact,
+  removeSurplus,
+  surplusFiles,
+} from '../../../../../server/migration/backups/retention.js';
 
 const BODY = Buffer.from('REDIS0010\xff', 'latin1');
 const INTACT = Buffer.concat([BODY, crc64(BODY)]);
@@ -16,25 +21,38 @@ test('a backup is not intact if it is cut anywhere, or zeroed', async (t) => {
   t.false(await isIntact(byteByByte(Buffer.alloc(INTACT.length))));
 });
 
-test('retention deletes leftovers, and ignores other names and later dates', async (t) => {
-  const staying = ['cartwheel-2020-01-01.rdb', ofDay(3), ofDay(5), `${ofDay(6)}.unfinished`, ofDay(7)];
-  const names = new Set([...staying, ofDay(2), `${ofDay(4)}.unfinished`]);
-  const store = {
-    list: async () => [...names],
-    read: () => byteByByte(INTACT),
-    remove: async (name: string) => void names.delete(name),
-  };
-  await applyRetention(store, ofDay(5), 2, t.fail);
-  t.deepEqual([...names], staying);
+test('retention selects leftovers, and ignores other names and later dates', async (t) => {
+  const surplus = [ofDay(2), `${ofDay(4)}.unfinished`];
+  const names = ['cartwheel-2020-01-01.rdb', ofDay(3), ofDay(5), `${ofDay(6)}.unfinished`, ofDay(7), ...surplus];
+  const store = { list: async () => names, read: () => byteByByte(INTACT) };
+  t.deepEqual(await surplusFiles(store, ofDay(5), 2, t.fail), surplus);
 });
 
-test('retention deletes nothing beyond a backup that it cannot read', async (t) => {
+test('retention fails if it cannot read a backup', async (t) => {
   const store = {
     list: async () => [1, 2, 3].map(ofDay),
     read: () => byteByByte(INTACT).destroy(new Error('unreadable')),
-    remove: async (name: string) => t.fail(name),
   };
-  await t.throwsAsync(applyRetention(store, ofDay(3), 2, t.fail), { message: 'unreadable' });
+  await t.throwsAsync(surplusFiles(store, ofDay(3), 2, t.fail), { message: 'unreadable' });
+});
+
+test('retention fails only if it has deleted no backup', async (t) => {
+  for (const deletable of [[], [`${ofDay(1)}.unfinished`], [ofDay(2)], [ofDay(3)]]) {
+    const surplus = [`${ofDay(1)}.unfinished`, ofDay(2), ofDay(3)];
+    const names = new Set(surplus);
+    const store = {
+      list: async () => [...names],
+      remove: async (name: string) => {
+        if (!deletable.includes(name)) throw new Error('refused');
+        names.delete(name);
+      },
+    };
+    const reported: string[] = [];
+    const removing = removeSurplus(store, surplus, (name) => reported.push(name));
+    if (deletable[0]?.endsWith('.rdb')) await removing;
+    else await t.throwsAsync(removing, { message: /--keep could not be applied/ });
+    t.deepEqual(reported, [...names]);
+  }
 });
 
 test('--keep needs --into and at least one backup', (t) => {
