@@ -37,6 +37,8 @@ export class StoreError extends Error {
 export interface DiskSpace {
   /** HOT PATH. Whether free disk space is down to the reserve kept for deletions. */
   readonly isLow: boolean;
+  /** Measures the free space beyond that reserve. Present only if the store has a disk. */
+  spareBytes?(): Promise<number>;
   /** Present only if the store has no disk. It then loses everything when the process ends, synced or not. */
   readonly memory?: StoreMemory;
 }

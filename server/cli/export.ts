@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { messageOf } from '../client/connection-options.js';
 import { NodeClient } from '../client/node-client.js';
 import { type Loss, RDB_VERSION } from '../datatypes/rdb/versioned-payload.js';
-import { DatabaseWatch } from '../migration/import-export/database-watch.js';
 import { KeyExport, type OnLoss } from '../migration/import-export/export-keys.js';
+import { ExportWatch } from '../migration/import-export/export-watch.js';
 import { KeyReport } from '../migration/import-export/key-report.js';
 import { type Fill, writeNewFile } from '../migration/import-export/new-file.js';
 import { refuseOtherServer } from '../migration/import-export/other-server.js';
@@ -96,34 +96,25 @@ async function exportThrough(client: NodeClient, options: FileOptions, output: O
     // Siblings are not lost in the newest format, which backups use: a restore brings them all back.
     if (loss !== 'siblings' || version < RDB_VERSION.redis88) report.add(db, name, LOSS_TEXTS[loss][0]);
   };
-  const watch = await DatabaseWatch.begin(client);
+  const watch = await ExportWatch.begin(client);
   const cannotCheck = (text: string): void => {
     if (!output.acceptsIncomplete) throw new Error(text);
     warn(text);
   };
-  if (watch.refusal !== undefined) {
+  if (watch.databases.refusal !== undefined) {
     await refuseOtherServer(client, options.address);
-    cannotCheck(`a flush or swap during this run would go unnoticed: ${watch.refusal}`);
+    cannotCheck(`a flush or swap during this run would go unnoticed: ${watch.databases.refusal}`);
   }
-  const sites = await client.call('INFO', 'sites');
-  if (sites instanceof Error)
-    cannotCheck(`keys that a linked site has yet to send would go unnoticed: ${sites.message}`);
-  const unseeded = unseededIn(String(sites));
-  const readEpoch = await readEpochOf(client);
+  if (watch.sites instanceof Error)
+    cannotCheck(`keys that a linked site has yet to send would go unnoticed: ${watch.sites.message}`);
   let ofOtherHomes = 0;
   let isComplete = false;
   const judge = async (): Promise<void> => {
-    const change = await watch.change();
-    const mayLackKeys = readEpoch === 'incomplete' || readEpoch !== (await readEpochOf(client));
+    const doubts = await watch.doubts(output.name);
     progress.end();
     report.end();
-    if (mayLackKeys)
-      warn(`a node was down or catching up, so ${output.name} may lack keys of keyspaces with W = 1 or R + W <= N`);
-    if (change !== undefined)
-      warn(`${change} during this run, so ${output.name} may lack keys or have them in another database`);
-    for (const site of unseeded)
-      warn(`this site may not have received all keys of site ${site} yet, so ${output.name} may lack some`);
-    isComplete = report.count === 0 && change === undefined && unseeded.length === 0 && !mayLackKeys;
+    for (const doubt of doubts) warn(doubt);
+    isComplete = report.count === 0 && doubts.length === 0;
     if (!isComplete && !output.acceptsIncomplete)
       throw new Error(
         `${output.name} is incomplete, and was not finished. Only an export to a named file is kept in that case`,
@@ -164,16 +155,6 @@ function summaryOf(
     lines.push(`the file loads in Redis ${oldestRedis(keys.neededVersion)} or later`);
   add('keys written', keys.written);
   return `${lines.join('\n')}\n`;
-}
-
-/** Undefined for a node of release 1.1.0, or without the permission. */
-async function readEpochOf(client: NodeClient): Promise<string | undefined> {
-  return /^read_epoch:(\w+)/m.exec(String(await client.call('INFO', 'health')))?.[1];
-}
-
-/** The linked sites whose first copy to this site is not known to be complete. */
-function unseededIn(info: string): string[] {
-  return Array.from(info.matchAll(/^site_link\d+:name=([^,]+),.*lag_in_ms=unknown/gm), ([, name]) => name);
 }
 
 function oldestRedis(version: number): string {

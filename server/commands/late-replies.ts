@@ -13,13 +13,21 @@ export function mayRespondLater(call: Call): boolean {
   return !call.job.holdsLocks || call.connection.execution?.caller === call.caller;
 }
 
-/** `reply` must not reject. */
-export function respondLater({ connection: { execution }, job, slot }: Call, reply: Promise<Reply>): void {
+/** `reply` must not reject. `committed` is called before the reply is sent, and not for a run that is discarded. */
+export function respondLater(
+  { connection: { execution }, job, slot }: Call,
+  reply: Promise<Reply>,
+  committed?: () => void,
+): void {
   if (execution === undefined || !job.holdsLocks) {
+    committed?.();
     void reply.then((value) => respond(slot, value));
     return;
   }
-  const write = reply.then((value) => (out: ReplyBuffer) => writeReply(out, value));
+  const write = reply.then((value) => (out: ReplyBuffer) => {
+    committed?.();
+    writeReply(out, value);
+  });
   execution.late.push({ offset: execution.replies.length, write });
   slot.complete();
 }

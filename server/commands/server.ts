@@ -40,7 +40,8 @@ import { TrackedClients } from '../notifications/tracking/tracked-clients.js';
 import type { CommandTable } from '../protocol/catalog/command-table.js';
 import { Scripting } from '../scripting/scripting.js';
 import { LongValues } from './long-values.js';
-import { Saves } from './saves.js';
+import { Saves } from './saves/saves.js';
+import { UnsavedChanges } from './saves/unsaved-changes.js';
 
 /** The components that a `Server` is built from. */
 export interface ServerDeps {
@@ -109,6 +110,9 @@ export class Server {
   readonly waitingWrites: WriteBackpressure;
   readonly waitingForMemory: WriteBackpressure;
   readonly saves: Saves;
+  readonly unsaved: UnsavedChanges;
+  /** The runs of `BGREWRITEAOF`. */
+  readonly flushes: Saves;
   readonly scripting: Scripting;
   readonly clientIds: ClientIds;
   readonly peerClients: PeerClients;
@@ -154,9 +158,14 @@ export class Server {
     this.clientSurvey = new ClientSurvey(deps.node, deps.clients);
     this.longValues = new LongValues(deps.node);
     this.memory = new MemoryMeter(deps.node, this.clientSurvey);
+    deps.statistics.onSample = () => this.memory.samplePeak();
     this.disk = new DiskMeter(deps.host, deps.timers);
     this.lostPeers = new LostPeers(deps.node, deps.host, deps.log);
-    this.saves = new Saves(deps.node, deps.clock);
+    this.saves = new Saves(deps.clock);
+    this.unsaved = new UnsavedChanges(deps.node, this.config.databases, () =>
+      deps.statistics.writeCommands(deps.commands),
+    );
+    this.flushes = new Saves(deps.clock);
     this.scripting = deps.scripting ?? new Scripting(deps.timers, deps.host.cpuUs);
     deps.node.scripts.onFlush = () => this.scripting.engine.reset();
     this.allNodes = new ScatterGather(deps.node, deps.timers, deps.log);
@@ -205,6 +214,7 @@ export class Server {
     this.times.slotStats?.reset();
     this.statistics.reset(this.commands);
     this.latency.reset();
+    this.memory.resetPeak();
     this.insight.history.local.onCountersReset();
     this.access.resetCounts();
     this.security.resetCounts();

@@ -17,12 +17,17 @@ export interface OptionGroup {
 export const OPTION_GROUPS: readonly OptionGroup[] = [
   {
     explanation:
-      'writes are persisted continuously in a native format, as set by `durability`. `cartwheel import` and `cartwheel export` read and write RDB files',
+      'writes are persisted continuously in a native format, as set by `durability`. An RDB file is written only on request, by `SAVE`, `BGSAVE` or `cartwheel backup`',
     options: `save= appendonly=no appendfilename appenddirname no-appendfsync-on-rewrite auto-aof-rewrite-percentage
       auto-aof-rewrite-min-size aof-load-truncated aof-load-corrupt-tail-max-size aof-use-rdb-preamble aof-timestamp-enabled
-      aof-rewrite-incremental-fsync aof-disable-auto-gc dbfilename rdbcompression rdbchecksum rdb-del-sync-files
+      aof-rewrite-incremental-fsync aof-disable-auto-gc rdbcompression rdbchecksum rdb-del-sync-files
       rdb-save-incremental-fsync rdb-version-check rdb-key-save-delay key-load-delay stop-writes-on-bgsave-error=no|yes
       sanitize-dump-payload`,
+  },
+  {
+    explanation: 'the file in `dir` that `SAVE` and `BGSAVE` write',
+    options: 'dbfilename',
+    effect: 'applied at startup',
   },
   {
     explanation: 'the process stays in the foreground and writes no pidfile. For systemd use `Type=exec`',

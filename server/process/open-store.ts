@@ -8,9 +8,9 @@ import { LOCK_FILE } from '../../cluster/storage/disk/rocks-host.js';
 import { PageStore } from '../../cluster/storage/memory/page-store.js';
 import type { Config } from '../config/config.js';
 import { ConfigError } from '../config/config-lines.js';
+import { assertWritable, makeDirectory } from '../config/make-directory.js';
 import { ignoredOptionsMessage } from '../config/redis-options.js';
 import { type FileBudget, fileBudget } from './file-budget.js';
-import { assertWritable, makeDirectory } from './make-directory.js';
 import { missingLibraryText } from './missing-library.js';
 import { openProcessLog, type ProcessLog } from './process-log.js';
 

@@ -3,7 +3,7 @@ import { dirname, resolve } from 'node:path';
 import pino from 'pino';
 import type { Log } from '../../cluster/ports/log.js';
 import type { Config } from '../config/config.js';
-import { makeDirectory } from './make-directory.js';
+import { makeDirectory } from '../config/make-directory.js';
 
 /** Maps Redis log levels to pino levels. */
 const LEVELS: Readonly<Record<Config['loglevel'], pino.LevelWithSilent>> = {

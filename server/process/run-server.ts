@@ -7,6 +7,7 @@ import { nodeClock } from '../../cluster/ports/node-clock.js';
 import { nodeRandom } from '../../cluster/ports/node-random.js';
 import type { Unready } from '../../cluster/services/readiness.js';
 import { FollowerProcess } from '../commands/replication/follower-process.js';
+import { inspectDumpAtStart } from '../commands/saves/save-dump.js';
 import type { Server } from '../commands/server.js';
 import { keyFunctions } from '../commands/table.js';
 import { cacheBytes } from '../config/cache-bytes.js';
@@ -123,6 +124,7 @@ export async function runServer(
   await node.whenClusterKnown();
   // Sync the ACL users first, so that a user deleted while this node was down cannot log in.
   await node.whenUsersSynced();
+  await inspectDumpAtStart(server);
   // Open the client port last, so that a PONG implies that the console and metrics are up too.
   webConsole?.serve(server, (socket) => listener.adopt(socket));
   const sentinel = await openSentinel(server, () => checkReadiness());
@@ -154,7 +156,7 @@ export async function runServer(
     collector.stop();
     secretCheck.stop();
     webConsole?.stopServing();
-    await listener.close(CLIENT_GRACE_MS);
+    await Promise.all([server.saves.close(), listener.close(CLIENT_GRACE_MS)]);
     await sentinel?.close();
     await node.drain();
     server.close();

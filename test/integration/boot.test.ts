@@ -31,6 +31,34 @@ test.serial('a single node serves with default quorums and exits with code 0 on 
   t.is(await sendCommand(node.port, 'GET', 'k'), 'v');
 });
 
+test.serial("a node starts from standard input in Redis's directory, and keeps only Redis's dump", async (t) => {
+  const dir = tempDirFor(t);
+  const port = await basePort();
+  writeFileSync(join(dir, 'dump.rdb'), 'of Redis');
+  for (const isFirst of [true, false]) {
+    writeFileSync(join(dir, `temp-${'0'.repeat(16)}.unfinished`), '');
+    const node = launchLine(
+      t,
+      `"${process.execPath}" ${nodeFlags().join(' ')} "${NODE_PROGRAM}" - --dir "${dir}" --save`,
+    );
+    node.child.stdin?.end(`port ${port}`);
+    const readyLines = /"ready to accept connections".*"Ready to accept connections tcp"/s;
+    await waitUntil('the node is ready', READY_MS, () => readyLines.test(node.printed()) || node.printed());
+    t.is(node.printed().includes('this dump is not loaded'), isFirst);
+    t.false(readdirSync(dir).some((name) => name.startsWith('temp-')));
+    t.is(await sendCommand(port, 'SAVE'), 'OK');
+    node.child.kill();
+    t.is(await node.ended, 0);
+  }
+  t.deepEqual(
+    readdirSync(dir)
+      .filter((name) => name.startsWith('dump'))
+      .sort(),
+    ['dump.rdb', 'dump.rdb.kept-1'],
+  );
+  t.is(readFileSync(join(dir, 'dump.rdb.kept-1'), 'utf8'), 'of Redis');
+});
+
 longTest('a node without TLS ignores SIGHUP and logs that it did', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());

@@ -29,8 +29,8 @@ test('thousands of keys with a one-second TTL drop out of DBSIZE within a minute
   });
   t.is(await sendCommand(port, 'RANDOMKEY'), 'stays');
   t.deepEqual(await sendCommand(port, 'KEYS', '*'), ['stays']);
-  // Force a save instead of waiting minutes for the next one.
-  t.is(await sendCommand(port, 'SAVE'), 'OK');
+  // Force a flush instead of waiting minutes for the next one.
+  await sendCommand(port, 'BGREWRITEAOF');
   await waitUntil('the files are small', SMALL_MS, () => {
     const bytes = bytesIn(cluster.dir);
     return bytes < SMALL_BYTES || `${bytes} bytes`;

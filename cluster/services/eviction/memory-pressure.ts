@@ -81,7 +81,7 @@ export class MemoryPressure {
     if (!this.#isFlushing) this.#noFlushUs = this.#nowUs;
     if (!expired.mayBeDue) this.#noneExpiredUs = this.#nowUs;
     this.#ceilingBytes = space.bytes + (storeMemory?.roomBytes ?? Number.POSITIVE_INFINITY);
-    const garbageBytes = this.#evicts ? 0 : this.#garbageBytes;
+    const garbageBytes = this.#evicts ? 0 : this.garbageBytes;
     this.#overdraftBytes = this.isStuck ? garbageBytes : Math.min(this.#overdraftBytes, garbageBytes);
     const stayingBytes = this.isStuck ? space.deadBytes : Math.max(this.#stayingBytes, space.inventoryBytes);
     this.#stayingBytes = Math.min(stayingBytes, space.deadBytes);
@@ -144,7 +144,7 @@ export class MemoryPressure {
 
   get #isFullOfLiveData(): boolean {
     if (this.#evicts || this.#hasOnlyGarbage || this.#hasUncountedGarbage) return false;
-    const garbageBytes = this.#garbageBytes;
+    const garbageBytes = this.garbageBytes;
     return this.node.replica.space.bytes - garbageBytes >= this.limitBytes && (garbageBytes === 0 || this.isStuck);
   }
 
@@ -177,7 +177,7 @@ export class MemoryPressure {
     return this.isExhausted && space.isEvicting && !isVolatile(space.policy);
   }
 
-  get #garbageBytes(): number {
+  get garbageBytes(): number {
     const { elements, space } = this.node.replica;
     return space.deadBytes + elements.hiddenRows().bytes;
   }
@@ -194,7 +194,7 @@ export class MemoryPressure {
   }
 
   get #reclaimableBytes(): number {
-    if (this.isSweeping && !this.isStuck) return this.#garbageBytes - this.#stayingBytes;
+    if (this.isSweeping && !this.isStuck) return this.garbageBytes - this.#stayingBytes;
     const recentBytes = this.#recentTombstoneBytes.reduce((sum, bytes) => sum + bytes, 0);
     return Math.min(recentBytes, this.node.replica.space.deadBytes);
   }

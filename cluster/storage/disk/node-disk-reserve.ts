@@ -50,7 +50,7 @@ export class DiskReserve {
     if (this.#isPolling) return;
     this.#isPolling = true;
     this.#isDue = false;
-    const spareBytes = await this.#spareBytes();
+    const spareBytes = await this.spareBytes();
     this.#isPolling = false;
     const isShort = spareBytes < 0;
     if (isShort !== this.#isShort) this.#changed(isShort);
@@ -62,14 +62,19 @@ export class DiskReserve {
     }, pollMs).unref();
   }
 
-  async #spareBytes(): Promise<number> {
-    try {
-      const { freeBytes, allBytes } = await this.#space();
-      const reservedBytes = Math.min(RESERVED_BYTES, allBytes * RESERVED_SHARE);
-      return freeBytes - reservedBytes - Math.min(COMPACTION_BYTES_MAX, this.#tableBytes());
-    } catch {
-      // If free space cannot be determined, do not reject writes.
-      return Number.POSITIVE_INFINITY;
-    }
+  spareBytes(): Promise<number> {
+    return spareBytesOf(this.#space, this.#tableBytes);
+  }
+}
+
+/** Measures the free space beyond the reserve. */
+export async function spareBytesOf(space: ReturnType<typeof spaceOf>, tableBytes = (): number => 0): Promise<number> {
+  try {
+    const { freeBytes, allBytes } = await space();
+    const reservedBytes = Math.min(RESERVED_BYTES, allBytes * RESERVED_SHARE);
+    return freeBytes - reservedBytes - Math.min(COMPACTION_BYTES_MAX, tableBytes());
+  } catch {
+    // If free space cannot be determined, do not reject writes.
+    return Number.POSITIVE_INFINITY;
   }
 }

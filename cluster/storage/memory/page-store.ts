@@ -38,7 +38,7 @@ class PageSpace implements DiskSpace, StoreMemory {
 export class PageStore implements Store {
   readonly #timers: Timers;
   readonly #pages = new SortedPages();
-  readonly diskSpace: Required<DiskSpace> = new PageSpace(this.#pages);
+  readonly diskSpace: DiskSpace & { readonly memory: StoreMemory } = new PageSpace(this.#pages);
   #closed: StoreError | undefined;
 
   constructor(timers: Timers) {

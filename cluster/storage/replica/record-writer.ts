@@ -109,8 +109,11 @@ export class RecordWriter {
   readonly #expiry: ExpiryStats;
   readonly #journal: Journal;
   readonly #queue: WriteQueue;
-  /** Totals of the written records that will need cleanup, and of those that have replaced a large collection. */
-  readonly written = { tombstones: 0, expiring: 0, overCollections: 0 };
+  /**
+   * Totals of the written records that will need cleanup, that have replaced a large collection, and that are a new
+   * version of a key or a live element.
+   */
+  readonly written = { tombstones: 0, expiring: 0, overCollections: 0, changes: 0 };
   /** Called synchronously when a key that was absent or deleted is written. */
   keyAdded: KeyAdded = () => undefined;
   /** Whether there is a listener for client-side caching, the only one that needs `isCleanup`. */
@@ -245,7 +248,9 @@ export class RecordWriter {
       if (liveness === DEAD) this.#size.deadChanged(partition, record.length - replaced.length - bytes);
       this.#countElement(address, replaced, -1, 0);
     }
-    this.#countWritten(address, livenessOf(record), bytes);
+    const written = livenessOf(record);
+    this.#countWritten(address, written, bytes);
+    if (written !== DEAD) this.written.changes++;
     this.#countElement(address, record, 1, bytes);
     this.#size.changed(partition, replaced === undefined ? bytes : record.length - replaced.length);
     this.#keyWritten?.(row, fingerprint === row.fingerprint, record, isFromLink, isCleanup);
@@ -446,6 +451,7 @@ export class RecordWriter {
     this.#cache.wrote(entry, record, bytesBefore);
     this.#queue.changed(entry, bytesBefore);
     this.#countWritten(entry, entry.liveness, entry.bytes);
+    if (fingerprint !== entry.fingerprint && (entry.liveness !== DEAD || !isElement(entry))) this.written.changes++;
     if (isElement(entry)) this.#countElement(entry.address, record, 1, entry.bytes, entry.fingerprint);
     else if (entry.liveness === DEAD) this.#hideElements(entry, record);
     else if (siblingCount(record) === 1 && hasKind(record, LARGE))

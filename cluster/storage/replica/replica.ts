@@ -443,6 +443,11 @@ export class Replica {
     this.#writer.setListener(purpose, written);
   }
 
+  /** When this node's data was created. */
+  get bornMs(): number {
+    return this.#identity.bornMs;
+  }
+
   /** See `RecordWriter.written`. */
   get written(): Readonly<RecordWriter['written']> {
     return this.#writer.written;

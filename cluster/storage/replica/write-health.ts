@@ -86,6 +86,11 @@ export class WriteHealth {
     return this.#diskSpace.isLow;
   }
 
+  /** See `DiskSpace.spareBytes`. */
+  spareBytes(): Promise<number> | undefined {
+    return this.#diskSpace.spareBytes?.();
+  }
+
   /** Whether the replica may lack even writes that its node has led, after a full disk or a commit in doubt. */
   get mayLackOwnWrites(): boolean {
     return this.#lacksOwnWrites || this.isDiskShort;

@@ -96,7 +96,7 @@ async function sampleMemory(node: NodeProcess, keys: number): Promise<KeyMemory>
   const counted = await infoField(node.port, 'dynamo', 'cached_bytes');
   return {
     keys,
-    usedBytes: Number(fields.get('used_memory')),
+    usedBytes: Number(fields.get('allocator_allocated')),
     residentBytes: (node.pid === undefined ? undefined : processMemory(node.pid)?.now) ?? Number.NaN,
     countedBytes: Number(counted),
   };

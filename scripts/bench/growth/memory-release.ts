@@ -5,12 +5,12 @@ import { pause } from '../../harness/processes/wait.js';
 const POLL_MS = 500;
 const WAIT_MS_MAX = 60_000;
 const MIB = 1024 * 1024;
-/** Memory counts as released when the dataset is below `EMPTY_BYTES` and `used_memory` is below `IDLE_BYTES`. */
+/** Memory counts as released when the dataset is below `EMPTY_BYTES` and `used_memory_process` is below `IDLE_BYTES`. */
 const EMPTY_BYTES = MIB;
 const IDLE_BYTES = 80 * MIB;
 const MS_PER_SECOND = 1000;
 
-/** `used_memory_dataset`, `used_memory` and the resident size, in bytes. */
+/** `cached_bytes`, `used_memory_process` and the resident size, in bytes. */
 interface Memory {
   readonly keys: number;
   readonly used: number;
@@ -40,14 +40,14 @@ export async function watchMemory(port: number): Promise<() => Promise<MemoryRel
 
 export function memoryReleaseText({ before, after, afterMs }: MemoryRelease): string {
   const fall = (of: keyof Memory): string => `${(before[of] / MIB).toFixed(1)} to ${(after[of] / MIB).toFixed(1)} MiB`;
-  return `in ${Math.round(afterMs / MS_PER_SECOND)} s used_memory of its leader went from ${fall('used')}, its resident size from ${fall('resident')}`;
+  return `in ${Math.round(afterMs / MS_PER_SECOND)} s used_memory_process of its leader went from ${fall('used')}, its resident size from ${fall('resident')}`;
 }
 
 async function memoryOf(port: number): Promise<Memory> {
   const field = async (name: string): Promise<number> => Number(await infoField(port, 'memory', name));
   return {
-    keys: await field('used_memory_dataset'),
-    used: await field('used_memory'),
+    keys: Number(await infoField(port, 'dynamo', 'cached_bytes')),
+    used: await field('used_memory_process'),
     resident: await field('used_memory_rss'),
   };
 }

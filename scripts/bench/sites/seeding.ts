@@ -3,10 +3,10 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { encodeCommand } from '../../../server/protocol/resp/encode-command.js';
 import { startRedis } from '../../harness/processes/launcher.js';
 import { NODE_PROGRAM, nodeFlags } from '../../harness/processes/node-start.js';
-import { expectReply, openClient, sendCommand } from '../../harness/processes/send-command.js';
+import { infoField, sendCommand } from '../../harness/processes/send-command.js';
+import { pause } from '../../harness/processes/wait.js';
 import { waitForIdle } from '../../harness/processes/wait-for-idle.js';
 import { progress } from '../../harness/script.js';
 import { fillKeys } from '../background/fill.js';
@@ -43,14 +43,9 @@ async function writeDump(dir: string, keys: number): Promise<string> {
   return join(dir, 'dump.rdb');
 }
 
-/** This can take longer than `sendCommand` waits. */
 async function checkpoint(port: number): Promise<void> {
-  const client = await openClient(port);
-  try {
-    expectReply(await client.callRaw(encodeCommand(['SAVE'])), 'OK');
-  } finally {
-    client.close();
-  }
+  await sendCommand(port, 'BGREWRITEAOF');
+  while ((await infoField(port, 'persistence', 'aof_rewrite_in_progress')) === '1') await pause(100);
 }
 
 async function secondsOf(work: () => Promise<unknown>): Promise<number> {

@@ -47,12 +47,12 @@ function checkSamples(args: readonly Buffer[]): void {
 
 /** `MEMORY STATS`, with the same fields and order as Redis. */
 function stats({ server, slot }: Call) {
-  const { used, peak, startup, allocated, resident, dataset, overhead, clients } = server.memory.measure();
-  const keys = server.node.replica.stats().entries;
+  const { used, peak, process: inUse, allocated, resident, clients } = server.memory.measure();
+  const { entries: keys, bytes: cachedBytes } = server.node.replica.stats();
   const fields: Readonly<Record<string, number>> = {
     'peak.allocated': peak,
     'total.allocated': used,
-    'startup.allocated': startup,
+    'startup.allocated': 0,
     'replication.backlog': 0,
     'clients.slaves': 0,
     'clients.normal': clients,
@@ -60,23 +60,23 @@ function stats({ server, slot }: Call) {
     'aof.buffer': 0,
     'lua.caches': 0,
     'functions.caches': 0,
-    'overhead.total': overhead,
+    'overhead.total': 0,
     'keys.count': keys,
-    'keys.bytes-per-key': keys === 0 ? 0 : Math.trunc(dataset / keys),
-    'dataset.bytes': dataset,
-    'dataset.percentage': Math.min(PERCENT, (PERCENT * dataset) / Math.max(1, used - startup)),
+    'keys.bytes-per-key': keys === 0 ? 0 : Math.trunc(cachedBytes / keys),
+    'dataset.bytes': used,
+    'dataset.percentage': PERCENT,
     'peak.percentage': (PERCENT * used) / peak,
-    'allocator.allocated': used,
+    'allocator.allocated': inUse,
     'allocator.active': allocated,
     'allocator.resident': resident,
-    'allocator-fragmentation.ratio': allocated / used,
-    'allocator-fragmentation.bytes': allocated - used,
+    'allocator-fragmentation.ratio': allocated / inUse,
+    'allocator-fragmentation.bytes': allocated - inUse,
     'allocator-rss.ratio': resident / allocated,
     'allocator-rss.bytes': resident - allocated,
     'rss-overhead.ratio': 1,
     'rss-overhead.bytes': 0,
-    fragmentation: resident / used,
-    'fragmentation.bytes': resident - used,
+    fragmentation: resident / inUse,
+    'fragmentation.bytes': resident - inUse,
   };
   const rows = Object.entries(fields);
   respond(slot, new Map(rows.map(([name, value]) => [name, DOUBLE_FIELDS.test(name) ? double(value) : value])));
@@ -88,8 +88,8 @@ function doctor({ server, slot }: Call) {
 
 /** Returns the `MEMORY DOCTOR` report. */
 function findings(server: Server): string {
-  const { used, resident, dataset } = server.memory.measure();
-  if (dataset < DOCTOR_BYTES_MIN) return NEARLY_EMPTY;
+  const { used, resident, process: inUse } = server.memory.measure();
+  if (used < DOCTOR_BYTES_MIN) return NEARLY_EMPTY;
   const { replica } = server.node;
   const found: string[] = [];
   if (replica.stats().dirtyBytes > replica.memoryBytesMax * HIGH_SHARE) {
@@ -97,7 +97,7 @@ function findings(server: Server): string {
       'Writes arrive faster than the disk can store them and will soon be rejected. Use a faster disk or reduce the write rate.',
     );
   }
-  if (resident > used * HIGH_RSS_RATIO) {
+  if (resident > inUse * HIGH_RSS_RATIO) {
     found.push('The process holds far more memory than it uses: the store and the allocator keep it for later.');
   }
   if (server.clients.totals.queuedBytes > replica.memoryBytesMax) {

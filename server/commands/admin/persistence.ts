@@ -1,63 +1,72 @@
-/**
- * `SAVE` and related commands. Writes are persisted continuously, so these commands only flush pending writes to disk.
- */
+/** `SAVE` and related commands. */
 
 import { reasonOf } from '../../migration/to-redis/errors.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { respondLater } from '../late-replies.js';
+import { withBarrier } from '../pipeline-barrier.js';
 import { OK, respond, simple } from '../reply.js';
-import type { Server } from '../server.js';
+import { saveDump } from '../saves/save-dump.js';
 
 const ALREADY_RUNNING = 'ERR Background save already in progress';
 
-function save({ server, slot }: Call) {
-  if (server.saves.isRunning) fail(ALREADY_RUNNING);
-  server.saves.save().then(
+/** Waits for the `SAVE` of another client, which would have blocked Redis. */
+export function runSave({ server, connection: { context } }: Call, isBackground: boolean): Promise<void> {
+  return server.saves.run((signal) => saveDump(server, context, signal), isBackground);
+}
+
+function save(call: Call) {
+  const { server, slot } = call;
+  if (server.saves.isInBackground) fail(ALREADY_RUNNING);
+  runSave(call, false).then(
     () => respond(slot, OK),
     (error: unknown) => refuse(server, slot, `ERR ${reasonOf(error)}`),
   );
 }
 
-function saveInBackground({ server, args, slot }: Call) {
+function saveInBackground(call: Call) {
+  const { server, args, job, slot } = call;
+  const { saves } = server;
   if (args.length === 2 && keyword(args[1]) === 'CANCEL') {
-    const why = server.saves.isRunning
-      ? "can't be cancelled: it only flushes pending writes to disk"
-      : 'is currently not in progress or scheduled';
-    fail(`ERR Background saving ${why}`);
+    if (!saves.isInBackground) fail('ERR Background saving is currently not in progress or scheduled');
+    void saves.cancel();
+    return respond(slot, simple('Background saving cancelled'));
   }
   if (args.length > 2 || (args.length === 2 && keyword(args[1]) !== 'SCHEDULE')) fail(SYNTAX_ERROR);
-  if (server.saves.isRunning) fail(ALREADY_RUNNING);
-  startSave(server);
-  respond(slot, simple('Background saving started'));
+  if (saves.isInBackground) fail(ALREADY_RUNNING);
+  const reply = simple(`Background saving ${job.isNested ? 'scheduled' : 'started'}`);
+  // The dump must have the writes of the transaction. A failure is logged, and shown in `INFO`.
+  respondLater(call, Promise.resolve(reply), () => void runSave(call, true).catch(() => undefined));
 }
 
 /** There is no append-only file, so `BGREWRITEAOF` just flushes to disk, which is what clients use it for. */
-function rewriteLog({ server, slot }: Call) {
-  const isBusy = server.saves.isRunning;
-  if (!isBusy) startSave(server);
+function rewriteLog({ server: { flushes, node, log }, slot }: Call) {
+  const isBusy = flushes.isRunning;
+  const failed = (error: unknown): void => log.error({ reason: reasonOf(error) }, 'a flush to disk has failed');
+  if (!isBusy) flushes.run(() => node.persist(), true).catch(failed);
   respond(slot, simple(`Background append only file rewriting ${isBusy ? 'scheduled' : 'started'}`));
-}
-
-function startSave(server: Server): void {
-  server.saves.save().catch((error: unknown) => server.log.error({ reason: reasonOf(error) }, 'a save has failed'));
 }
 
 function lastSave({ server, slot }: Call) {
   respond(slot, server.saves.lastS);
 }
 
-const PER_WRITE = 'O(N) where N is the number of writes that are not yet stored';
+const PER_KEY = 'O(N) with N being the number of keys in the cluster';
 
 export const persistenceCommands: readonly CommandRow[] = [
   {
     name: 'save',
-    complexity: PER_WRITE,
-    summary: 'Waits until all writes acknowledged by this node are on its disk. Does not block other commands',
-    run: save,
+    complexity: PER_KEY,
+    summary: 'Writes an RDB file of the whole cluster to `dir` on this node. Does not block other clients',
+    run: withBarrier(save),
   },
-  { name: 'bgsave', summary: 'Runs SAVE in the background', run: saveInBackground },
-  { name: 'bgrewriteaof', summary: 'Runs SAVE in the background: there is no append-only file', run: rewriteLog },
+  { name: 'bgsave', summary: 'Runs SAVE in the background', run: withBarrier(saveInBackground) },
+  {
+    name: 'bgrewriteaof',
+    summary: 'Flushes the pending writes of this node to disk in the background: there is no append-only file',
+    run: rewriteLog,
+  },
   {
     name: 'lastsave',
     summary: 'Returns the time of the last successful SAVE or BGSAVE, or else of the node start',

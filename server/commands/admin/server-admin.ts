@@ -4,6 +4,7 @@ import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { respond } from '../reply.js';
 import { isNodeScopedFor } from '../scan-scope.js';
 import type { Server } from '../server.js';
+import { runSave } from './persistence.js';
 
 function time({ job, slot }: Call) {
   const nowMs = job.nowMs();
@@ -38,7 +39,8 @@ export function countAllKeys({ node }: Server, db: number): Promise<number | str
 /** `FAILOVER` has no effect, because other nodes always take over. */
 const SHUTDOWN_OPTIONS = ['SAVE', 'NOSAVE', 'NOW', 'FORCE', 'ABORT', 'SAFE', 'FAILOVER'];
 
-function shutDown({ server, connection, args, slot }: Call) {
+function shutDown(call: Call) {
+  const { server, connection, args, slot } = call;
   const options = new Set(args.slice(1).map(keyword));
   const isKnown = [...options].every((option) => SHUTDOWN_OPTIONS.includes(option));
   const isContradiction = options.has('SAVE') && options.has('NOSAVE');
@@ -48,10 +50,18 @@ function shutDown({ server, connection, args, slot }: Call) {
   if (options.has('SAFE') && !options.has('FORCE')) {
     fail('ERR SHUTDOWN SAFE is refused by a node that has slots. Leave out SAFE, or add FORCE.');
   }
-  // On success there is no reply: the connection just closes.
-  connection.replies.setMode('off', slot);
-  slot.complete();
-  server.shutDown();
+  const stop = (): void => {
+    // On success there is no reply: the connection just closes.
+    connection.replies.setMode('off', slot);
+    slot.complete();
+    server.shutDown();
+  };
+  if (!options.has('SAVE')) return stop();
+  const failed = options.has('FORCE') ? stop : () => refuse(server, slot, 'ERR Errors trying to SHUTDOWN. Check logs.');
+  connection.requests.runExclusive(slot, () => {
+    if (server.saves.isInBackground) void server.saves.cancel();
+    runSave(call, false).then(stop, failed);
+  });
 }
 
 export const serverCommands: readonly CommandRow[] = [

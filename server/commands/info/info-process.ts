@@ -2,7 +2,7 @@
 
 import { release, type } from 'node:os';
 import type { Partition } from '../../../cluster/ring/slots.js';
-import { replicaFields } from '../../migration/from-redis/link-state.js';
+import { offsetOf, replicaFields } from '../../migration/from-redis/link-state.js';
 import { versionText } from '../../protocol/product-version.js';
 import { announcedMode } from '../announced-mode.js';
 import { MODULES } from '../modules.js';
@@ -93,13 +93,16 @@ function clientFields(server: Server): InfoField[] {
 
 function replicationFields(server: Server): InfoField[] {
   const { source, note } = server.following;
+  const sent = Array.from(server.clients.replicas, ({ replica }) => replica?.sentBytes() ?? 0);
+  // A replica that compares this offset with its own must be able to reach it.
+  const offset = sent.length > 0 ? Math.min(...sent) : ((source && offsetOf(note)) ?? 0);
   return [
     ...(source === undefined ? ([['role', 'master']] as const) : replicaFields(source, note, server.clock.nowMs())),
-    ...connectedReplicaFields(server),
+    ...connectedReplicaFields(server, offset),
     ['master_failover_state', 'no-failover'],
     ['master_replid', server.runId],
     ['master_replid2', '0'.repeat(40)],
-    ['master_repl_offset', 0],
+    ['master_repl_offset', offset],
     ['second_repl_offset', -1],
     ['repl_backlog_active', 0],
     ['repl_backlog_size', 0],
@@ -110,9 +113,9 @@ function replicationFields(server: Server): InfoField[] {
 }
 
 /** Describes the Redis servers that replicate from this node. */
-function connectedReplicaFields({ clients }: Server): InfoField[] {
+function connectedReplicaFields({ clients }: Server, masterOffset: number): InfoField[] {
   const lines = [...clients.replicas].flatMap(({ address, replica }) => {
-    const status = replica?.status();
+    const status = replica?.status(masterOffset);
     return status === undefined ? [] : `ip=${address.replace(/^\[|\]?:\d+$/g, '')},${status}`;
   });
   return [['connected_slaves', lines.length], ...lines.map((line, at): InfoField => [`slave${at}`, line])];

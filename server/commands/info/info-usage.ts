@@ -29,18 +29,17 @@ const zeros = (...names: readonly string[]): InfoField[] => names.map((name) => 
 function memoryFields(server: Server): InfoField[] {
   const { libraries, functions } = functionsOf(server);
   const { scripts } = server.node;
-  const { used, peak, peakAtMs, startup, allocated, resident, dataset, overhead, clients } = server.memory.measure();
+  const { used, peak, peakAtMs, process: inUse, allocated, resident, clients } = server.memory.measure();
   return [
     ...bytesField('used_memory', used),
     ...bytesField('used_memory_rss', resident),
     ...bytesField('used_memory_peak', peak),
     ['used_memory_peak_time', Math.trunc(peakAtMs / MS_PER_S)],
     ['used_memory_peak_perc', percent(used, peak)],
-    ['used_memory_overhead', overhead],
-    ['used_memory_startup', startup],
-    ['used_memory_dataset', dataset],
-    ['used_memory_dataset_perc', percent(Math.min(dataset, used - startup), Math.max(1, used - startup))],
-    ['allocator_allocated', used],
+    ...zeros('used_memory_overhead', 'used_memory_startup'),
+    ['used_memory_dataset', used],
+    ['used_memory_dataset_perc', percent(used, used)],
+    ['allocator_allocated', inUse],
     ['allocator_active', allocated],
     ['allocator_resident', resident],
     ...bytesField('total_system_memory', totalmem()),
@@ -57,14 +56,14 @@ function memoryFields(server: Server): InfoField[] {
     ...bytesField('maxmemory', server.config.maxmemory),
     ['maxmemory_policy', server.config.maxmemoryPolicy],
     ['data_bytes', server.node.replica.space.bytes],
-    ['allocator_frag_ratio', (allocated / used).toFixed(2)],
-    ['allocator_frag_bytes', allocated - used],
+    ['allocator_frag_ratio', (allocated / inUse).toFixed(2)],
+    ['allocator_frag_bytes', allocated - inUse],
     ['allocator_rss_ratio', (resident / allocated).toFixed(2)],
     ['allocator_rss_bytes', resident - allocated],
     ['rss_overhead_ratio', '1.00'],
     ['rss_overhead_bytes', 0],
-    ['mem_fragmentation_ratio', (resident / used).toFixed(2)],
-    ['mem_fragmentation_bytes', resident - used],
+    ['mem_fragmentation_ratio', (resident / inUse).toFixed(2)],
+    ['mem_fragmentation_bytes', resident - inUse],
     ...zeros(
       'mem_not_counted_for_evict',
       'mem_replication_backlog',
@@ -75,6 +74,7 @@ function memoryFields(server: Server): InfoField[] {
     ...zeros('mem_cluster_links', 'mem_aof_buffer'),
     ['mem_allocator', 'v8'],
     ...zeros('active_defrag_running', 'lazyfree_pending_objects', 'lazyfreed_objects'),
+    ...bytesField('used_memory_process', inUse),
     // The kernel counts in KiB.
     ['used_memory_rss_peak', process.resourceUsage().maxRSS * BYTES_PER_KIB],
     ['used_memory_heap_total', allocated],
@@ -90,7 +90,7 @@ function diskFields({ space }: Server['disk']): InfoField[] {
   ];
 }
 
-function persistenceFields({ config, node, saves, disk, backupTimes }: Server): InfoField[] {
+function persistenceFields({ config, node, saves, unsaved, flushes, disk, backupTimes }: Server): InfoField[] {
   const replica = node.replica.stats();
   return [
     // Client libraries wait for `loading:0` before sending commands.
@@ -98,7 +98,7 @@ function persistenceFields({ config, node, saves, disk, backupTimes }: Server): 
     ...zeros('async_loading', 'current_cow_peak', 'current_cow_size', 'current_cow_size_age'),
     ['current_fork_perc', '0.00'],
     ...zeros('current_save_keys_processed', 'current_save_keys_total'),
-    ['rdb_changes_since_last_save', replica.dirtyEntries],
+    ['rdb_changes_since_last_save', unsaved.count()],
     ['rdb_bgsave_in_progress', saves.isRunning ? 1 : 0],
     ['rdb_last_save_time', saves.lastS],
     ['rdb_last_bgsave_status', saves.consecutiveFailures > 0 ? 'err' : 'ok'],
@@ -107,11 +107,14 @@ function persistenceFields({ config, node, saves, disk, backupTimes }: Server): 
     ['rdb_saves', saves.count],
     ['rdb_saves_consecutive_failures', saves.consecutiveFailures],
     ...zeros('rdb_last_cow_size', 'rdb_last_load_keys_expired', 'rdb_last_load_keys_loaded'),
-    ...zeros('aof_enabled', 'aof_rewrite_in_progress', 'aof_rewrite_scheduled'),
-    ['aof_last_rewrite_time_sec', -1],
-    ['aof_current_rewrite_time_sec', -1],
-    ['aof_last_bgrewrite_status', 'ok'],
-    ...zeros('aof_rewrites', 'aof_rewrites_consecutive_failures'),
+    ['aof_enabled', 0],
+    ['aof_rewrite_in_progress', flushes.isRunning ? 1 : 0],
+    ['aof_rewrite_scheduled', 0],
+    ['aof_last_rewrite_time_sec', flushes.lastDurationS],
+    ['aof_current_rewrite_time_sec', flushes.currentDurationS()],
+    ['aof_last_bgrewrite_status', flushes.consecutiveFailures > 0 ? 'err' : 'ok'],
+    ['aof_rewrites', flushes.count],
+    ['aof_rewrites_consecutive_failures', flushes.consecutiveFailures],
     ['aof_last_write_status', replica.storeFailures === 0 ? 'ok' : 'err'],
     ...zeros('aof_last_cow_size', 'module_fork_in_progress', 'module_fork_last_cow_size'),
     ['store_engine', config.storage],

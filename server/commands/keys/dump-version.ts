@@ -25,16 +25,16 @@ const INTERRUPTED = 'ERR the dump was interrupted: start again with cursor 0';
  * data that this RDB version cannot represent. Expiries are Unix times in ms, or 0 for none.
  */
 export function* dumpVersion(call: Call, keys: Keys, address: Address, version: number): Steps<Reply[] | undefined> {
-  return replyOf(
-    call,
-    address,
-    yield* readVersioned(call.server, keys, address, version, yield* readMerged(call.server, keys, address)),
-  );
+  const { server } = call;
+  const dumped = yield* readVersioned(server, keys, address, version, yield* readMerged(server, keys, address));
+  server.statistics.countLookup(dumped !== undefined);
+  return replyOf(call, address, dumped);
 }
 
 /**
  * `DUMP key VERSION n CURSOR cursor`. The reply ends with the next cursor, or with 0. The payloads of all replies join
- * to one without a checksum. The first has the expiry, and the first with a payload has the losses.
+ * to one without a checksum. The first has the expiry, and the first with a payload has the losses. Exports
+ * use this form, so it does not count as a keyspace hit.
  */
 export function* dumpPiece(
   call: Call,
@@ -63,7 +63,6 @@ export function* dumpPiece(
 }
 
 function replyOf({ server, slot }: Call, address: Address, dumped: VersionedKey | undefined): Reply[] | undefined {
-  server.statistics.countLookup(dumped !== undefined);
   if (dumped === undefined) return undefined;
   const { key, payload, losses } = dumped;
   const siblings = key.type === 'string' ? key.held.siblings.filter(({ kind }) => kind === undefined) : [];

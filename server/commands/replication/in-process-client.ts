@@ -56,7 +56,7 @@ export class InProcessClient {
     const out = connection.replies.newBuffer();
     const complete = (): void => onReply(out.takeAll());
     const slot = new ReplySlot({ out, isNext: () => true, newBuffer: () => out, complete });
-    const found = this.#server.commands.resolve(args);
+    const found = this.#server.commands.resolveOriginal(args);
     if (!found) throw new Error(`there is no command ${args[0]}`);
     const caller = this.#caller;
     (found.row.run as Handler)({ server: this.#server, connection, caller, job: caller.job, args, slot });

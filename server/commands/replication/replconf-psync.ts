@@ -112,7 +112,8 @@ function sync({ server, connection, args, slot }: Call) {
     const link = new ReplicaLink(reply, { fieldTtls: fieldTtlsOf(known), supportsEof, acknowledges: args.length > 1 });
     connection.replica = {
       receive: (chunk) => link.input.receive(chunk),
-      status: () => (wantsFileOnly ? undefined : `port=${port},${link.status}`),
+      sentBytes: () => link.sentBytes,
+      status: (masterOffset) => (wantsFileOnly ? undefined : `port=${port},${link.status(masterOffset)}`),
     };
     if (server.clients.byId(connection.id) === connection) server.clients.replicas.add(connection);
     connection.requests.markBlocked();

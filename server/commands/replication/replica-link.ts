@@ -45,6 +45,8 @@ export class ReplicaLink implements CopyTarget {
   /** Replicas do not send their RDB version, so assume Redis 7.0. */
   readonly rdbVersion = RDB_VERSION.redis70;
   readonly input = new ReplicaInput();
+  /** The length of the stream after the dump file. */
+  sentBytes = 0;
   readonly #registry = new CopyState();
   readonly #reply: StreamedReply;
   readonly #kind: ReplicaKind;
@@ -61,12 +63,16 @@ export class ReplicaLink implements CopyTarget {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** The replica's fields in `INFO replication`, after its address. */
-  get status(): string {
+  /**
+   * The replica's fields in `INFO replication`, after its address. Each replica has a stream of its own, so its offset
+   * is shown as `masterOffset` minus the bytes that it has yet to acknowledge.
+   */
+  status(masterOffset: number): string {
     const state = this.#session === undefined ? 'send_bulk' : 'online';
     const lag = Math.floor((performance.now() - this.input.receivedMs) / MS_PER_SECOND);
     const keys = `keys_behind=${this.#session?.lag.keys ?? 0},inexact_keys=${this.#registry.differenceCount}`;
-    return `state=${state},offset=${this.input.offset},lag=${lag},${keys}`;
+    const offset = Math.max(0, masterOffset - this.sentBytes + this.input.offset);
+    return `state=${state},offset=${offset},lag=${lag},${keys}`;
   }
 
   /**
@@ -117,7 +123,7 @@ export class ReplicaLink implements CopyTarget {
       throw new Error(`${describeKey(key)} could not be read: ${reason}`);
     if (performance.now() - this.#pingedMs < PING_MS) return;
     this.#pingedMs = performance.now();
-    await this.#reply.write(encodeCommand(['PING']));
+    await this.#stream(encodeCommand(['PING']));
   }
 
   keys(): never {
@@ -176,6 +182,11 @@ export class ReplicaLink implements CopyTarget {
   #send(db: number, commands: readonly Words[]): Promise<void> {
     const all = db === this.#selected ? commands : [['SELECT', `${db}`], ...commands];
     this.#selected = db;
-    return this.#reply.write(Buffer.concat(all.map(encodeCommand)));
+    return this.#stream(Buffer.concat(all.map(encodeCommand)));
+  }
+
+  #stream(bytes: Buffer): Promise<void> {
+    this.sentBytes += bytes.length;
+    return this.#reply.write(bytes);
   }
 }

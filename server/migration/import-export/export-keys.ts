@@ -65,6 +65,8 @@ export class KeyExport {
    * For an output that cannot be truncated: opens a temporary file, in which a large key waits until it is complete.
    */
   openSpool: (() => Promise<FileHandle>) | undefined;
+  /** Further auxiliary fields for the start of the file. */
+  aux: readonly (readonly [name: string, value: string])[] = [];
   /** Runs before the checksum is written. If it rejects, every reader sees the output as truncated. */
   beforeChecksum: (() => Promise<void>) | undefined;
   readonly #client: CommandClient;
@@ -100,7 +102,8 @@ export class KeyExport {
   /** `onProgress` gets an estimate from 0 to 1. Rejects if a command is refused or the connection breaks. */
   async run(onProgress: (done: number) => void, { libraries, keys } = ALL): Promise<void> {
     const header = headerOf(this.#version);
-    await this.#append([header, ...auxField('redis-ver', Buffer.from('7.0.15'))]);
+    const aux = [['redis-ver', '7.0.15'], ...this.aux].flatMap(([name, value]) => auxField(name, Buffer.from(value)));
+    await this.#append([header, ...aux]);
     if (libraries) await this.#append([await this.#libraries()]);
     for (let db = 0; keys; db++) {
       const selected = await this.#call('SELECT', String(db));

@@ -24,24 +24,8 @@ export async function writeNewFile<T>(path: string, fill: Fill<T>): Promise<T> {
   // finishes.
   await rm(unfinished, { force: true });
   const output = await open(unfinished, 'wx');
-  const writeAt = async (bytes: Buffer, position: number): Promise<void> => {
-    for (let at = 0; at < bytes.length; )
-      at += (await output.write(bytes, at, bytes.length - at, position + at)).bytesWritten;
-  };
-  let end = 0;
   try {
-    const result = await fill(
-      (bytes) => {
-        end += bytes.length;
-        return writeAt(bytes, end - bytes.length);
-      },
-      (bytes) => writeAt(bytes, 0),
-      (length) => {
-        end = length;
-        return output.truncate(length);
-      },
-    );
-    await output.sync();
+    const result = await fillFile(output, fill);
     if (!(await isNamed(output, unfinished))) throw new Error(`${unfinished} was removed or replaced by another run`);
     await refuseExisting(path);
     await rename(unfinished, path);
@@ -53,6 +37,28 @@ export async function writeNewFile<T>(path: string, fill: Fill<T>): Promise<T> {
   } finally {
     await output.close();
   }
+}
+
+/** Passes what `fill` writes to the empty file `output`, and syncs it. */
+export async function fillFile<T>(output: FileHandle, fill: Fill<T>): Promise<T> {
+  const writeAt = async (bytes: Buffer, position: number): Promise<void> => {
+    for (let at = 0; at < bytes.length; )
+      at += (await output.write(bytes, at, bytes.length - at, position + at)).bytesWritten;
+  };
+  let end = 0;
+  const result = await fill(
+    (bytes) => {
+      end += bytes.length;
+      return writeAt(bytes, end - bytes.length);
+    },
+    (bytes) => writeAt(bytes, 0),
+    (length) => {
+      end = length;
+      return output.truncate(length);
+    },
+  );
+  await output.sync();
+  return result;
 }
 
 async function refuseExisting(path: string): Promise<void> {

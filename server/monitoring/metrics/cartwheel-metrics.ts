@@ -171,6 +171,7 @@ const STORE: readonly MetricRow[] = [
   metric('store_dirty_bytes', 'store_dirty_bytes', 'Bytes not yet written to the store.'),
   metric('store_journal_bytes', 'store_journal_bytes', 'The size of the journal.'),
   metric('store_batches_total', 'store_batches', 'Batches that were written to the store.'),
+  metric('process_memory_bytes', 'used_memory_process', 'Memory in use by the whole process.'),
   metric('cached_objects', 'cached_objects', 'Objects that are in memory.'),
   metric('cached_bytes', 'cached_bytes', 'Memory used by cached objects.'),
   metric('cached_max_bytes', 'cached_bytes_max', 'Memory limit for cached objects.'),

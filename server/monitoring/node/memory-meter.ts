@@ -2,58 +2,62 @@ import type { ClusterNode } from '../../../cluster/node.js';
 import { codeOf } from '../../net/listen-error.js';
 import type { ClientSurvey } from './client-survey.js';
 
-/** Memory usage of this process, in bytes. */
-export interface ProcessMemory {
-  /** Used heap plus external memory. */
+/** Memory usage of this node, in bytes. */
+export interface NodeMemory {
+  /** What counts against `maxmemory`. At least 1, because tools divide by it. */
   readonly used: number;
   /** The highest value of `used` so far. */
   readonly peak: number;
   /** When `peak` was measured, as Unix time in ms. */
   readonly peakAtMs: number;
-  /** The value of `used` at startup. */
-  readonly startup: number;
+  /** The process's used heap plus external memory. */
+  readonly process: number;
   /** Memory that the allocator has requested from the operating system. */
   readonly allocated: number;
   /** Resident set size. */
   readonly resident: number;
-  /** Cached and dirty objects. */
-  readonly dataset: number;
-  /** All used memory that is not in `dataset`. */
-  readonly overhead: number;
   /** Client input and output buffers. */
   readonly clients: number;
 }
 
-/** Measures the memory of this process for `INFO` and `MEMORY STATS`. */
+/** Measures the memory of this node for `INFO` and `MEMORY STATS`. */
 export class MemoryMeter {
-  readonly #startup = usedNow();
-  #peak = this.#startup;
-  #peakAtMs: number;
+  #peak = 0;
+  #peakAtMs = 0;
 
   constructor(
     private readonly node: ClusterNode,
     private readonly clients: ClientSurvey,
-  ) {
-    this.#peakAtMs = node.clock.nowMs();
-  }
+  ) {}
 
-  measure(): ProcessMemory {
-    const { rss: resident, heapTotal, external } = usageNow();
-    const used = usedNow();
-    if (used > this.#peak) this.#peakAtMs = this.node.clock.nowMs();
-    this.#peak = Math.max(this.#peak, used);
-    const dataset = Math.min(used, this.node.replica.stats().bytes);
+  measure(): NodeMemory {
+    const { rss: resident, heapUsed, heapTotal, external } = usageNow();
+    const used = this.samplePeak();
     return {
       used,
       peak: this.#peak,
       peakAtMs: this.#peakAtMs,
-      startup: this.#startup,
-      allocated: Math.max(used, heapTotal + external),
+      process: heapUsed + external,
+      allocated: Math.max(heapUsed, heapTotal) + external,
       resident,
-      dataset,
-      overhead: used - dataset,
       clients: this.clients.totals().bufferedBytes,
     };
+  }
+
+  /** Returns the current value of `used`. */
+  samplePeak(): number {
+    const { replica, evictor, clock } = this.node;
+    // Deleted data never makes a node full.
+    const liveBytes = replica.space.bytes - evictor.pressure.garbageBytes;
+    // If the data may spill to the disk, `maxmemory` limits only its cached part.
+    const maySpill = !replica.space.isEvicting && replica.storeMemory === undefined;
+    const used = Math.max(1, Math.round(maySpill ? Math.min(liveBytes, replica.stats().bytes) : liveBytes));
+    if (used > this.#peak) [this.#peak, this.#peakAtMs] = [used, clock.nowMs()];
+    return used;
+  }
+
+  resetPeak(): void {
+    this.#peak = 0;
   }
 }
 
@@ -67,9 +71,4 @@ export function usageNow(): NodeJS.MemoryUsage {
     if (!/^E[MN]FILE$/.test(codeOf(error))) throw error;
   }
   return lastUsage;
-}
-
-function usedNow(): number {
-  const { heapUsed, external } = usageNow();
-  return heapUsed + external;
 }

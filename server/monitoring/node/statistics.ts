@@ -33,7 +33,10 @@ export class Statistics {
   bytesOutPerSecond = 0;
   readonly errorCounts = new Map<string, number>();
   readonly eventLoop = new EventLoopUsage();
+  /** Called once per second. */
+  onSample: () => void = () => undefined;
   readonly #sampling: Timer;
+  #writesBeforeReset = 0;
   #availabilityErrors = 0;
   #clientErrors = 0;
   #sampledCommands = 0;
@@ -50,6 +53,7 @@ export class Statistics {
       this.#sampledBytesIn = totals.bytesIn;
       this.#sampledBytesOut = totals.bytesOut;
       this.eventLoop.sample();
+      this.onSample();
     });
   }
 
@@ -81,8 +85,18 @@ export class Statistics {
     return counts;
   }
 
+  /** Counts the write commands that have not failed, regardless of `reset`. Blocking ones mostly just time out. */
+  writeCommands(commands: CommandTable): number {
+    let count = this.#writesBeforeReset;
+    for (const { row, calls, failedCalls } of commands.withSubcommands())
+      if (calls !== failedCalls && row.flags.includes('write') && !row.flags.includes('blocking'))
+        count += calls - failedCalls;
+    return count;
+  }
+
   /** Resets these counts and those of the commands (`CONFIG RESETSTAT`). */
   reset(commands: CommandTable): void {
+    this.#writesBeforeReset = this.writeCommands(commands);
     this.commandsProcessed = 0;
     this.#sampledCommands = 0;
     this.errorReplies = 0;

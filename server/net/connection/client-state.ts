@@ -82,7 +82,9 @@ export class ClientState extends Caller {
    * Set by `SYNC`. Input then goes to `receive` instead of being parsed as commands. `status` returns the replica's
    * line in `INFO replication`, if any.
    */
-  replica: { receive(chunk: Buffer): void; status(): string | undefined } | undefined = undefined;
+  replica:
+    | { receive(chunk: Buffer): void; sentBytes(): number; status(masterOffset: number): string | undefined }
+    | undefined = undefined;
   /** One-shot callback, run when output has been sent or the client disconnects. Used to stream replies. */
   onSent: (() => void) | undefined = undefined;
 

@@ -27,6 +27,12 @@ const MS_PER_S = 1000;
 const KEEP_ALIVE_PROBES = 3;
 const US_PER_MS = 1000;
 
+/** Creates a socketless connection that is not counted as a client. */
+export function detachedConnection(context: ConnectionContext): ClientConnection {
+  const noAddress = { remoteAddress: undefined, remotePort: undefined, localAddress: undefined, localPort: undefined };
+  return new ClientConnection(0, Object.assign(new PassThrough(), noAddress), context);
+}
+
 /** Accepts client sockets and creates a `ClientConnection` for each. */
 export class ClientListener {
   readonly #ports: OpenPorts;
@@ -102,17 +108,9 @@ export class ClientListener {
     return connection;
   }
 
-  /**
-   * Creates a socketless connection that is not counted as a client. It runs commands for the clients of other nodes.
-   */
+  /** Creates a connection that runs commands for the clients of other nodes. */
   detachedConnection(): ClientConnection {
-    const noAddress = {
-      remoteAddress: undefined,
-      remotePort: undefined,
-      localAddress: undefined,
-      localPort: undefined,
-    };
-    return new ClientConnection(0, Object.assign(new PassThrough(), noAddress), this.#context);
+    return detachedConnection(this.#context);
   }
 
   /** As in Redis, a client beyond the limit does not even get a TLS handshake. */

@@ -147,12 +147,17 @@ function sameName(name: Buffer, known: Buffer): boolean {
   return true;
 }
 
+function subcommandOf<Run>(command: Command<Run> | undefined, args: readonly Buffer[]): Command<Run> | undefined {
+  return command?.subcommands === undefined || args.length < 2 ? command : command.subcommands.find(args[1]);
+}
+
 /** All commands of a server. */
 export class CommandTable<Run = unknown> {
   /** The top-level commands that are not disabled. */
   readonly enabled: readonly Command<Run>[];
   readonly #named = new Map<string, Command<Run>>();
   readonly #index: NameIndex<Command<Run>>;
+  #originals: NameIndex<Command<Run>> | undefined;
 
   /** `renames` maps original command names to new ones. An empty name disables the command. */
   constructor(rows: readonly DescribedCommand<Run>[], renames?: ReadonlyMap<string, string>) {
@@ -170,8 +175,13 @@ export class CommandTable<Run = unknown> {
 
   /** The command of a request, or its subcommand if it names one. */
   resolve(args: readonly Buffer[]): Command<Run> | undefined {
-    const command = args.length === 0 ? undefined : this.find(args[0]);
-    return command?.subcommands === undefined || args.length < 2 ? command : command.subcommands.find(args[1]);
+    return subcommandOf(args.length === 0 ? undefined : this.find(args[0]), args);
+  }
+
+  /** Like `resolve`, but ignores `rename-command`. For the server's own requests. */
+  resolveOriginal(args: readonly Buffer[]): Command<Run> | undefined {
+    this.#originals ??= new NameIndex(this.all);
+    return subcommandOf(this.#originals.find(args[0]), args);
   }
 
   /** HOT PATH. Like `findFull`, for a name that another node's table has given. */

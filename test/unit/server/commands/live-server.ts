@@ -1,7 +1,10 @@
 /** A complete server on 127.0.0.1 with an in-memory store, and a client that returns raw reply bytes. */
 
+import { randomUUID } from 'node:crypto';
+import { rmSync } from 'node:fs';
 import net from 'node:net';
-import { devNull } from 'node:os';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { Membership } from '../../../../cluster/membership/membership.js';
 import { StaticMembership } from '../../../../cluster/membership/static-membership.js';
 import { ClusterNode } from '../../../../cluster/node.js';
@@ -73,8 +76,7 @@ export class LiveServer {
       const membership = new StaticMembership(self, members, PARTITIONS);
       const { port, peerPort } = self;
       const timeouts = { requestTimeoutMs: REQUEST_TIMEOUT_MS, peerTimeoutMs: PEER_TIMEOUT_MS_MAX };
-      // These nodes keep their data in memory, and must not write into the developer's `./data`.
-      const own = { port, peerPort, dir: devNull, partitions: PARTITIONS, ...timeouts, ...given };
+      const own = { port, peerPort, partitions: PARTITIONS, ...timeouts, ...given };
       return LiveServer.start(own, membership, undefined, overrides);
     });
     const cluster = await Promise.all(starting);
@@ -98,7 +100,9 @@ export class LiveServer {
     const timers = new NodeTimers();
     const latencies = new LatencyRegistry(timers);
     const world = { clock: nodeClock, timers, random: nodeRandom, transport: nodeTransport, latencies, log };
-    const config = { ...completeConfig({ port: 0, ...given }), foreign: { ...(given.foreign as object) } };
+    // Only a save creates this directory.
+    const dir = join(tmpdir(), `cartwheel-${randomUUID()}`);
+    const config = { ...completeConfig({ port: 0, dir, ...given }), foreign: { ...(given.foreign as object) } };
     const alone = { host: '127.0.0.1', port: 1, peerPort: 2 };
     const membership = members ?? new StaticMembership(alone, [], config.partitions);
     const isDebugged = config.enableDebugCommand !== 'no';
@@ -132,11 +136,13 @@ export class LiveServer {
     const port = await listener.listen({ bind: ['127.0.0.1'], port: config.port, backlog: 16 });
     const live = new LiveServer(port, server);
     live.#closers.push(
+      () => server.saves.close(),
       () => listener.close(GRACE_MS),
       () => security.close(),
       () => server.close(),
       () => node.close(),
       () => latencies.close(),
+      () => rmSync(dir, { recursive: true, force: true }),
     );
     return live;
   }

@@ -117,17 +117,33 @@ test('evicted scripts are counted, and flushed ones are not', async (t) => {
   t.deepEqual(await numbers(client, 'evicted_scripts'), [0]);
 });
 
-test('a new memory peak is dated', async (t) => {
-  const { live, client } = await start(t);
-  const { memory, clock } = live.server;
-  const [peak] = await numbers(client, 'used_memory_peak');
-  const beforeMs = clock.nowMs();
-  const ballast = Buffer.alloc(peak);
-  const after = memory.measure();
-  t.true(after.peak > ballast.length && after.peakAtMs >= beforeMs);
-  const [atS] = await numbers(client, 'used_memory_peak_time');
-  t.true(atS >= Math.trunc(beforeMs / 1000) && atS <= clock.nowMs() / 1000);
-});
+for (const given of [{}, { maxmemoryPolicy: 'allkeys-lru' }, { storage: 'memory' }]) {
+  test(`used_memory is the share of maxmemory that live data takes, with ${JSON.stringify(given)}`, async (t) => {
+    const live = await LiveServer.start({ maxmemory: 16 * MIB, ...given });
+    t.teardown(() => live.stop());
+    const client = await live.connect();
+    const share = async (): Promise<number> => (await numbers(client, 'used_memory'))[0] / (16 * MIB);
+    const keys = Array.from({ length: 160 }, (_, at) => `k${at}`);
+    await live.server.node.replica.whenWarm();
+    t.true((await share()) < 0.01);
+    for (const key of keys.slice(0, 32)) await client.ask(`SETRANGE ${key} ${MIB / 8} v`);
+    t.is(Math.round(20 * (await share())), 5);
+    const beforeS = Math.trunc(live.server.clock.nowMs() / 1000);
+    for (const key of keys.slice(32)) await client.ask(`SETRANGE ${key} ${MIB / 8} v`);
+    await untilField(client, 'used_memory', (bytes) => bytes > 8 * MIB && bytes < 16.5 * MIB);
+    await client.ask(`DEL ${keys.join(' ')}`);
+    await untilField(client, 'used_memory', (bytes) => bytes < MIB / 8);
+    const [peak, peakS, inUse] = await numbers(
+      client,
+      'used_memory_peak',
+      'used_memory_peak_time',
+      'used_memory_process',
+    );
+    t.true(peak > 8 * MIB && peakS >= beforeS && inUse > MIB);
+    await client.ask('CONFIG RESETSTAT');
+    await untilField(client, 'used_memory_peak', (bytes) => bytes < MIB / 8);
+  });
+}
 
 test('the work of the event loop is counted since the last reset', async (t) => {
   const { live, client } = await start(t);

@@ -119,6 +119,7 @@ test.serial('a replica gets changes only after it has acknowledged the file', as
   t.true(received.endsWith(mark));
   replica.socket.write('REPLCONF ACK 0\r\nnonsense\r\n');
   await waitForData(/RESTORE\r\n\$5\r\nearly/);
+  t.regex(await other.ask('INFO replication'), /slave0:.*,offset=0,.*master_repl_offset:[1-9]/s);
   await other.ask('DEL early');
   t.regex(await other.ask('CLIENT LIST'), / flags=S .* cmd=sync /);
   await other.ask('SELECT 5');

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { assertWritable, makeDirectory } from '../../../../server/process/make-directory.js';
+import { assertWritable, makeDirectory } from '../../../../server/config/make-directory.js';
 
 test('a data directory owned by another user is reported with both users and a fix', (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-owner-'));

@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { syncDirBlocking } from '../../cluster/storage/disk/node-sync.js';
-import { ConfigError } from '../config/config-lines.js';
+import { ConfigError } from './config-lines.js';
 
 /**
  * Creates a directory and its missing parents, and syncs their entries to disk. On failure, throws a `ConfigError` that

@@ -1,0 +1,43 @@
+/** Detects the conditions under which an export can miss keys without getting an error. */
+
+import { DatabaseWatch } from './database-watch.js';
+import type { CommandClient } from './export-keys.js';
+
+export class ExportWatch {
+  private constructor(
+    private readonly node: CommandClient,
+    readonly databases: DatabaseWatch,
+    /** The reply to `INFO sites`, or the error that prevents this check. */
+    readonly sites: string | Error,
+    private readonly readEpoch: string | undefined,
+  ) {}
+
+  static async begin(node: CommandClient): Promise<ExportWatch> {
+    const databases = await DatabaseWatch.begin(node);
+    const sites = await node.call('INFO', 'sites');
+    return new ExportWatch(node, databases, sites instanceof Error ? sites : String(sites), await readEpochOf(node));
+  }
+
+  /** Returns the reasons why the output `name`, read since `begin`, may be incomplete. */
+  async doubts(name: string): Promise<string[]> {
+    const change = await this.databases.change();
+    const doubts: string[] = [];
+    if (this.readEpoch === 'incomplete' || this.readEpoch !== (await readEpochOf(this.node)))
+      doubts.push(`a node was down or catching up, so ${name} may lack keys of keyspaces with W = 1 or R + W <= N`);
+    if (change !== undefined)
+      doubts.push(`${change} during this run, so ${name} may lack keys or have them in another database`);
+    for (const site of unseededIn(String(this.sites)))
+      doubts.push(`this site may not have received all keys of site ${site} yet, so ${name} may lack some`);
+    return doubts;
+  }
+}
+
+/** Undefined for a node of release 1.1.0, or without the permission. */
+async function readEpochOf(node: CommandClient): Promise<string | undefined> {
+  return /^read_epoch:(\w+)/m.exec(String(await node.call('INFO', 'health')))?.[1];
+}
+
+/** The linked sites whose first copy to this site is not known to be complete. */
+function unseededIn(info: string): string[] {
+  return Array.from(info.matchAll(/^site_link\d+:name=([^,]+),.*lag_in_ms=unknown/gm), ([, name]) => name);
+}

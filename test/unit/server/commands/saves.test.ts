@@ -1,0 +1,168 @@
+/** Tests `SAVE`, `BGSAVE` and their dump file. */
+import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
+import { readInfo } from '../../../../server/client/info-text.js';
+import { FileParser } from '../../../../server/datatypes/rdb/file-parser.js';
+import { LiveServer, type RawClient } from './live-server.js';
+
+const DEADLINE_MS = 60_000;
+const MIB = 1024 * 1024;
+const OK = '+OK\r\n';
+
+async function start(t: ExecutionContext, given: Record<string, unknown> = {}) {
+  const live = await LiveServer.start(given);
+  t.teardown(() => live.stop());
+  const { dir } = live.server.config;
+  mkdirSync(dir, { recursive: true });
+  return { live, dir, client: await live.connect() };
+}
+
+/** Parses the whole file, which also verifies its checksum. */
+function keysIn(dir: string, name = 'dump.rdb'): string[] {
+  const parser = new FileParser();
+  const entries = [...parser.push(readFileSync(join(dir, name))), ...parser.flush()];
+  parser.end();
+  return entries.flatMap((entry) => (entry.kind === 'key' ? [`${entry.db}/${entry.name}`] : [])).sort();
+}
+
+async function field(client: RawClient, name: string): Promise<string | undefined> {
+  return readInfo(await client.ask('INFO')).get(name);
+}
+
+function untilSaved(client: RawClient): Promise<void> {
+  return waitUntil(
+    'the save has ended',
+    DEADLINE_MS,
+    async () => (await field(client, 'rdb_bgsave_in_progress')) === '0' || 'no',
+  );
+}
+
+/** Holds saves at their first check of the free space, until the returned function is called. */
+function holdSaves({ server }: LiveServer): { reached: Promise<void>; release: () => void } {
+  let release = (): void => undefined;
+  const released = new Promise<number>((resolve) => {
+    release = () => resolve(Number.POSITIVE_INFINITY);
+  });
+  const reached = new Promise<void>((resolve) => {
+    server.node.replica.health.spareBytes = () => {
+      resolve();
+      return released;
+    };
+  });
+  return { reached, release };
+}
+
+test('a dump has the keys of all nodes, whatever the permissions and the names of the commands', async (t) => {
+  const foreign = { 'rename-command': 'scan hidden dump ', dbfilename: 'all.rdb' };
+  const cluster = await LiveServer.startCluster(4, { foreign });
+  t.teardown(async () => {
+    for (const live of cluster) await live.stop();
+  });
+  const [client, other] = [await cluster[0].connect(), await cluster[1].connect()];
+  const names = Array.from({ length: 40 }, (_, at) => `k${at}`);
+  await other.ask(`MSET ${names.join(' v ')} v\r\nSELECT 3\r\nARSET array 0 v\r\nSETRANGE long 900000 v`);
+  t.not(await field(client, 'rdb_changes_since_last_save'), '0');
+  await client.ask('ACL SETUSER saver on >p +save +echo +info\r\nAUTH saver p');
+  await other.ask('ACL SETUSER default resetkeys');
+  t.is(await client.ask('SAVE'), OK);
+  t.deepEqual(keysIn(cluster[0].server.config.dir, 'all.rdb'), [
+    ...names.map((name) => `0/${name}`).sort(),
+    '3/array',
+    '3/long',
+  ]);
+  t.is(await field(client, 'keyspace_hits'), '0');
+});
+
+test('BGSAVE includes earlier writes of its pipeline and its transaction, and outlives its client', async (t) => {
+  const { live, client, dir } = await start(t);
+  await (await live.connect()).askLast('RPUSH a 1\r\nBGSAVE\r\nQUIT');
+  await untilSaved(client);
+  t.deepEqual(keysIn(dir), ['0/a']);
+  t.regex(await client.ask('MULTI\r\nBGSAVE\r\nSET b 1\r\nEXEC'), /\*2\r\n\+Background saving scheduled\r\n\+OK/);
+  await untilSaved(client);
+  t.deepEqual(keysIn(dir), ['0/a', '0/b']);
+  t.is(await field(client, 'rdb_saves'), '2');
+  t.deepEqual(readdirSync(dir), ['dump.rdb']);
+});
+
+test('a background save excludes others, counts later writes as unsaved, and can be cancelled', async (t) => {
+  const { live, client, dir } = await start(t);
+  await client.ask(`${'INCR n\r\n'.repeat(20)}LPUSH n wrong\r\nGET n\r\nCONFIG RESETSTAT`);
+  t.is(await field(client, 'rdb_changes_since_last_save'), '20');
+  const first = holdSaves(live);
+  t.is(await client.ask('BGSAVE SCHEDULE'), '+Background saving started\r\n');
+  for (const line of ['SAVE', 'BGSAVE', 'BGSAVE SCHEDULE']) t.regex(await client.ask(line), /already in progress/);
+  await client.ask('INCR n');
+  first.release();
+  await untilSaved(client);
+  t.is(await field(client, 'rdb_changes_since_last_save'), '1');
+
+  const second = holdSaves(live);
+  await client.ask('SET more v\r\nBGSAVE');
+  await second.reached;
+  t.is(await client.ask('BGSAVE CANCEL'), '+Background saving cancelled\r\n');
+  second.release();
+  await untilSaved(client);
+  t.deepEqual([readdirSync(dir), keysIn(dir)], [['dump.rdb'], ['0/n']]);
+  t.is(await field(client, 'rdb_last_bgsave_status'), 'ok');
+  t.is(await client.ask('SAVE'), OK);
+  t.is(await field(client, 'rdb_changes_since_last_save'), '0');
+});
+
+test('a save that fails leaves the previous dump, and the node serves on', async (t) => {
+  const { live, client, dir } = await start(t);
+  const { health } = live.server.node.replica;
+  await client.ask('SET old v\r\nSAVE');
+  for (let at = 0; at < 12; at++) await client.ask(`SETRANGE k${at} ${MIB / 2} v`);
+  health.spareBytes = () => Promise.resolve(6 * MIB);
+  t.regex(await client.ask('SAVE'), /^-ERR .* too little free space/);
+  t.is(await client.ask('SHUTDOWN SAVE'), '-ERR Errors trying to SHUTDOWN. Check logs.\r\n');
+
+  const held = holdSaves(live);
+  await client.ask('BGSAVE');
+  await held.reached;
+  await client.ask('SWAPDB 0 1');
+  held.release();
+  await untilSaved(client);
+  t.is(await field(client, 'rdb_last_bgsave_status'), 'err');
+  t.is(await field(client, 'rdb_saves_consecutive_failures'), '3');
+  t.deepEqual([readdirSync(dir), keysIn(dir), live.shutdownRequests], [['dump.rdb'], ['0/old'], 0]);
+
+  client.socket.write('SHUTDOWN SAVE\r\n');
+  await waitUntil('the node stops', DEADLINE_MS, () => live.shutdownRequests === 1 || 'no');
+  t.is(keysIn(dir).length, 13);
+});
+
+test('a dump of other data is kept, and never in place of an earlier one', async (t) => {
+  const { client, dir } = await start(t, { storage: 'memory' });
+  writeFileSync(join(dir, 'dump.rdb'), 'of Redis');
+  writeFileSync(join(dir, 'dump.rdb.kept-1'), 'earlier');
+  t.is(await client.ask('SET k v\r\nSAVE\r\nSAVE'), OK.repeat(3));
+  // A memory node that has restarted has the same id, but none of the data.
+  const restarted = await start(t, { storage: 'memory', dir });
+  t.is(await restarted.client.ask('SAVE'), OK);
+  const kept = [1, 2].map((number) => readFileSync(join(dir, `dump.rdb.kept-${number}`), 'latin1'));
+  t.deepEqual(kept, ['earlier', 'of Redis']);
+  t.deepEqual([keysIn(dir, 'dump.rdb.kept-3'), keysIn(dir), readdirSync(dir).length], [['0/k'], [], 4]);
+});
+
+test('a save removes abandoned temporary files, but not those of another memory node', async (t) => {
+  const { client, dir } = await start(t, { storage: 'memory' });
+  const [old, recent] = ['0', '1'].map((digit) => `temp-${digit.repeat(16)}.unfinished`);
+  for (const name of [old, recent]) writeFileSync(join(dir, name), '');
+  utimesSync(join(dir, old), 0, 0);
+  t.is(await client.ask('SAVE'), OK);
+  t.deepEqual(readdirSync(dir).sort(), ['dump.rdb', recent]);
+});
+
+test("a dump never leaves dir, or replaces the node's own files", async (t) => {
+  for (const dbfilename of ['../dump.rdb', '', 'store', 'node.log']) {
+    const { client, dir } = await start(t, { logfile: 'node.log', foreign: { dbfilename } });
+    mkdirSync(join(dir, 'store'));
+    t.regex(await client.ask('SAVE'), /^-ERR .*(?:dbfilename|not a regular file)/, dbfilename);
+    for (const name of ['dir', 'dbfilename']) t.regex(await client.ask(`CONFIG SET ${name} x`), /immutable/);
+    t.deepEqual(readdirSync(dir), ['store']);
+  }
+});
