@@ -24,6 +24,7 @@ export const SHORT_FORMS = {
   ],
   'integration/cart': [],
   'integration/chaos': [],
+  'integration/console/changes': ['JSON paths select exactly one value, *'],
   'integration/console/port': ['bad requests get an error message and leave the *'],
   'integration/deploy/pre-stop': ['the denial of an expired token is reported as *'],
   'integration/dns/tls': [],

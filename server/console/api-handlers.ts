@@ -1,13 +1,29 @@
 /** Handlers for the console API. Each runs a fixed set of commands as the logged-in user. */
 import type { Api } from './api-types.js';
-import { elementPage } from './elements.js';
+import {
+  addElement,
+  createKey,
+  deleteKey,
+  editElement,
+  removeElement,
+  renameKey,
+  type SeenElement,
+  type SeenKey,
+  setTtl,
+} from './changes.js';
+import { elementDetails, elementPage } from './elements.js';
+import { patternBytes, patternOfPrefix } from './escaping.js';
 import { groupsOf } from './groups.js';
 import { HttpError } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
 import { keyPage } from './key-page.js';
+import type { OpenKey } from './key-types/key-type.js';
+import { KEY_TYPES } from './key-types/table.js';
+import { versionOf } from './key-versions.js';
 import { keyView } from './key-view.js';
-import { DOCUMENT_BYTES_MAX, STREAMS_MAX } from './limits.js';
-import { excerptOf } from './replies.js';
+import { DELETE_BATCH_MAX, DOCUMENT_BYTES_MAX, STREAMS_MAX, VALUES_MAX } from './limits.js';
+import { deleteUnchanged, matchingKeys } from './pattern-delete.js';
+import { excerptOf, textOf } from './replies.js';
 import type { RequestBody } from './request-body.js';
 import type { ConsoleSession } from './sessions.js';
 
@@ -31,13 +47,30 @@ const REPORTS: Readonly<Record<ReportName, (params: RequestBody) => string[]>> =
 const KEY_HANDLERS: {
   readonly [Name in KeysName]: (params: RequestBody, session: ConsoleSession) => Promise<Api[Name][1]>;
 } = {
-  keys: inDatabase((client, args) => keyPage(client, args.bytes('prefix'), args.text('type'), args.text('cursor'))),
+  types: async () => [...KEY_TYPES.values()].map(({ form }) => form),
+  keys: inDatabase((client, args) => keyPage(client, patternIn(args), args.text('type'), args.text('cursor'))),
   key: inDatabase((client, args) => keyView(client, args.bytes('key'))),
-  elements: inDatabase((client, args) =>
-    elementPage(client, args.bytes('key'), args.text('type'), args.text('cursor')),
+  elements: onKey((at, args) => elementPage(at, args.text('type'), args.text('cursor'))),
+  element: onKey((at, args) => elementDetails(at, args.text('type'), args.bytes('id'))),
+  document: onKey(async (at) => {
+    const version = await versionOf(at);
+    return { ...excerptOf(await at.client.call('JSON.GET', at.key), DOCUMENT_BYTES_MAX), version };
+  }),
+  create: changing((at, args) => createKey(at, args.text('type'), valuesIn(args), args.count('ttlSeconds'))),
+  add: changing((at, args) => addElement(at, args.text('type'), seenElement(args), valuesIn(args))),
+  edit: changing((at, args) => editElement(at, args.text('type'), seenElement(args), valuesIn(args))),
+  remove: changing((at, args) => removeElement(at, args.text('type'), seenElement(args))),
+  expire: changing((at, args) => setTtl(at, seenKey(args), args.count('ttlSeconds'))),
+  rename: changing((at, args) => renameKey(at, seenKey(args), args.bytes('name'))),
+  delete: changing((at, args) => deleteKey(at, seenKey(args))),
+  matches: inDatabase((client, args) =>
+    matchingKeys(client, args.bytes('pattern'), args.text('type'), args.text('cursor')),
   ),
-  document: inDatabase(async (client, args) =>
-    excerptOf(await client.call('JSON.GET', args.bytes('key')), DOCUMENT_BYTES_MAX),
+  deleteMatches: inDatabase((client, args) =>
+    deleteUnchanged(
+      client,
+      args.list('keys', DELETE_BATCH_MAX).map((each) => ({ key: each.bytes('key'), version: each.text('version') })),
+    ),
   ),
   merge: inDatabase(async (client, args) => {
     await client.call('SET', args.bytes('key'), args.bytes('value'), 'CONTEXT', args.text('token'), 'KEEPTTL');
@@ -60,6 +93,31 @@ export async function handleApiCall(name: string, params: RequestBody, session: 
 function inDatabase<Result>(work: (client: InProcessClient, params: RequestBody) => Promise<Result>) {
   return (params: RequestBody, session: ConsoleSession): Promise<Result> =>
     session.inDatabase(params.count('db'), (client) => work(client, params));
+}
+
+function onKey<Result>(work: (at: OpenKey, params: RequestBody) => Promise<Result>) {
+  return inDatabase((client, params) => work({ client, key: params.bytes('key') }, params));
+}
+
+function changing(work: (at: OpenKey, params: RequestBody) => Promise<void>) {
+  return onKey((at, params) => work(at, params).then(() => ({})));
+}
+
+function patternIn(params: RequestBody): Buffer {
+  if (params.has('pattern')) return params.bytes('pattern');
+  return Buffer.from(patternBytes(patternOfPrefix(textOf(params.bytes('prefix')))), 'latin1');
+}
+
+function valuesIn(params: RequestBody): Buffer[] {
+  return params.bytesList('values', VALUES_MAX);
+}
+
+function seenKey(params: RequestBody): SeenKey {
+  return { type: params.text('type'), version: params.textOrNull('version') };
+}
+
+function seenElement(params: RequestBody): SeenElement {
+  return { id: params.bytes('id'), version: params.textOrNull('version'), digest: params.textOrNull('digest') };
 }
 
 function isIn<Table extends object>(table: Table, name: PropertyKey): name is keyof Table {

@@ -21,12 +21,89 @@ export interface Api {
   bigKeys: [Nothing, BigKeysReport];
   queues: [Nothing, QueuesReport];
   groups: [{ readonly streams: readonly NamedKey[] }, readonly Group[]];
-  keys: [{ readonly db: number; readonly prefix: string; readonly type: string; readonly cursor: string }, KeyPage];
+  types: [Nothing, readonly TypeForm[]];
+  keys: [Search | (Omit<Search, 'pattern'> & { readonly prefix: string }), KeyPage];
   key: [NamedKey, KeyDetails];
   elements: [NamedKey & { readonly type: string; readonly cursor: string }, ElementPage];
   /** The compact text of a JSON document. Empty if the key does not exist. */
-  document: [NamedKey, Excerpt];
+  document: [NamedKey, Excerpt & Versioned];
+  element: [TypedKey & { readonly id: string }, ElementDetails];
   merge: [NamedKey & { readonly token: string; readonly value: string }, Nothing];
+  /** A `ttlSeconds` of 0 means no TTL. */
+  create: [TypedKey & Filled & { readonly ttlSeconds: number }, Nothing];
+  add: [TypedKey & Seen & Filled, Nothing];
+  edit: [TypedKey & Seen & Filled, Nothing];
+  remove: [TypedKey & Seen, Nothing];
+  /** Without a version, these three apply even if the key has changed. */
+  expire: [TypedKey & Versioned & { readonly ttlSeconds: number }, Nothing];
+  rename: [TypedKey & Versioned & { readonly name: string }, Nothing];
+  delete: [TypedKey & Versioned, Nothing];
+  matches: [Search, Matches];
+  deleteMatches: [{ readonly db: number; readonly keys: Matches['keys'] }, Deleted];
+}
+
+interface Search {
+  readonly db: number;
+  /** A glob pattern. */
+  readonly pattern: string;
+  readonly type: string;
+  readonly cursor: string;
+}
+
+type TypedKey = NamedKey & { readonly type: string };
+type Filled = { readonly values: readonly string[] };
+
+interface Versioned {
+  /** The key's version from before the data was read. Null if the key is missing or the user may not watch it. */
+  readonly version: string | null;
+}
+
+/** An element as it was shown. Without a digest of its values, any change of the key is a conflict. */
+export interface Seen extends Versioned {
+  readonly id: string;
+  readonly digest: string | null;
+}
+
+/** The forms for a type. An empty list of inputs means that the type lacks this change. */
+export interface TypeForm {
+  /** The reply of `TYPE`. */
+  readonly name: string;
+  readonly title: string;
+  /** What the type calls an element. */
+  readonly element: string;
+  /** What an element's id is called, if it is none of its values. */
+  readonly position?: string;
+  readonly creates: readonly Input[];
+  readonly adds: readonly Input[];
+  readonly edits: readonly Input[];
+}
+
+export interface Input {
+  readonly name: string;
+  readonly kind: 'line' | 'text' | 'json' | 'choice';
+  readonly choices?: readonly string[];
+  readonly initial?: string;
+  /** The last inputs of a form can repeat as a group. */
+  readonly repeats?: boolean;
+}
+
+export interface ElementDetails extends Versioned {
+  /** The key's current type. */
+  readonly type: string;
+  /** Null if the element does not exist. */
+  readonly values: readonly Excerpt[] | null;
+  readonly digest?: string;
+}
+
+export interface Matches {
+  readonly keys: readonly { readonly key: string; readonly version: string }[];
+  /** Number of further keys that match, but that the user may not delete. */
+  readonly denied: number;
+  readonly cursor: string;
+}
+
+export interface Deleted {
+  readonly deleted: number;
 }
 
 export interface LoginInfo {
@@ -50,7 +127,9 @@ export interface KeyPage {
   readonly cursor: string;
 }
 
-export interface KeyDetails {
+export interface KeyDetails extends Versioned {
+  /** Why the user cannot change the key, or null. */
+  readonly readOnly: string | null;
   /** `none` if the key does not exist. */
   readonly type: string;
   readonly ttlMs: number | null;
@@ -100,9 +179,11 @@ export interface Version {
   readonly sha256: string;
 }
 
-export interface ElementPage {
+export interface ElementPage extends Versioned {
   readonly columns: readonly string[];
   readonly rows: readonly (readonly Excerpt[])[];
+  /** For each row, the element that begins in it, if it can be changed. */
+  readonly elements: readonly ({ readonly id: string; readonly digest: string } | null)[];
   /** Cursor for the next page, or empty on the last page. */
   readonly cursor: string;
 }

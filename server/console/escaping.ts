@@ -11,6 +11,7 @@ const HIDDEN = /(?![\u200c\u200d])[\p{C}\p{Zl}\p{Zp}]/u;
 /** Matches one multi-byte UTF-8 sequence, or a single byte that needs escaping. */
 const PIECE = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -[\]-~]/g;
 const NAMED: Readonly<Record<string, string>> = { '\\': '\\\\', '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+const ESCAPE = /\\(?:x([\da-f]{2})|[\\nrt])/gi;
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Escapes bytes as a single line of text. `unescaped` is the inverse. */
@@ -24,9 +25,27 @@ export function escaped(bytes: string): string {
 
 /** Converts escaped text to bytes. A backslash that starts no valid escape is kept literally. */
 export function unescaped(text: string): string {
-  return bytesOfText(text).replaceAll(/\\(?:x([\da-f]{2})|[\\nrt])/gi, (match, hex: string | undefined) => {
+  return bytesOfText(text).replaceAll(ESCAPE, (match, hex: string | undefined) => {
     if (hex !== undefined) return String.fromCharCode(Number.parseInt(hex, 16));
     return Object.keys(NAMED).find((byte) => NAMED[byte] === match) ?? match;
+  });
+}
+
+/** Like `escaped`, but keeps line feeds, for a multi-line text box. */
+export function escapedLines(bytes: string): string {
+  return bytes.split('\n').map(escaped).join('\n');
+}
+
+/** Returns the glob pattern, as escaped text, that matches the keys with this prefix. */
+export function patternOfPrefix(bytes: string): string {
+  return `${escaped(bytes).replaceAll(/[*?[\]]/g, '\\$&')}*`;
+}
+
+/** Like `unescaped`, for a glob pattern: an escaped byte matches only itself. */
+export function patternBytes(text: string): string {
+  return bytesOfText(text).replaceAll(ESCAPE, (match) => {
+    const byte = unescaped(match);
+    return byte === match ? match : byte.replace(/[\\*?[\]^-]/, '\\$&');
   });
 }
 
@@ -44,6 +63,20 @@ export function visibleJson(bytes: string): string {
   const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(arrayOf(bytes), { stream: true });
   const escapeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return text.replaceAll(new RegExp(HIDDEN, 'gu'), (char) => char.split('').map(escapeUnit).join(''));
+}
+
+/** Indents compact JSON text. It does not convert values, so numbers stay as they are. */
+export function indentedJson(text: string): string {
+  let depth = 0;
+  const newLine = (change: number): string => {
+    depth += change;
+    return `\n${'  '.repeat(depth)}`;
+  };
+  return text.replaceAll(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]/g, (token) => {
+    if (token.length > 1) return token;
+    if (token === ':') return ': ';
+    return '}]'.includes(token) ? newLine(-1) + token : token + newLine(token === ',' ? 0 : 1);
+  });
 }
 
 export function bytesOfText(text: string): string {

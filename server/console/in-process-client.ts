@@ -9,12 +9,15 @@ import type { Credentials } from '../client/connection-options.js';
 import { NodeClient, type NodeReply } from '../client/node-client.js';
 import type { Server } from '../commands/server.js';
 import type { ClientConnection, ClientSocket } from '../net/connection/connection.js';
+import type { WatchedKey } from '../net/connection/transaction.js';
 import { HttpError } from './http-error.js';
+import { listOf } from './replies.js';
 
 /** Registers an in-process socket with the node as a client connection. */
 export type Adopt = (socket: ClientSocket) => ClientConnection;
 
-export type Word = string | Buffer;
+type Word = string | Buffer;
+export type Command = readonly Word[];
 
 const STATUS_OF_ERROR: Readonly<Record<string, number>> = { NOAUTH: 401, WRONGPASS: 401, NOPERM: 403 };
 
@@ -59,7 +62,31 @@ export class InProcessClient {
       throw new HttpError(401, 'The node has closed this session.');
     });
     if (!(reply instanceof Error)) return reply;
-    throw new HttpError(STATUS_OF_ERROR[reply.message.split(' ', 1)[0] ?? ''] ?? 502, reply.message);
+    throw httpErrorOf(reply);
+  }
+
+  /** Runs commands atomically. Returns undefined if a watched key has changed, and rejects with the first error. */
+  async transact(commands: readonly Command[]): Promise<readonly NodeReply[] | undefined> {
+    // If `MULTI` were refused in a pipeline, the commands would run unconditionally.
+    await this.call('MULTI');
+    const calls = [...commands, ['EXEC']].map((words) => this.call(...words));
+    await Promise.allSettled(calls);
+    const results = (await Promise.all(calls)).at(-1);
+    for (const result of listOf(results)) if (result instanceof Error) throw httpErrorOf(result);
+    return results === null ? undefined : listOf(results);
+  }
+
+  /** What the next `EXEC` will check, in the order of `WATCH`. */
+  get watched(): WatchedKey[] {
+    return this.#connection.watched.keys;
+  }
+
+  unwatch(): void {
+    this.#connection.unwatch();
+  }
+
+  get valueBytesMax(): number {
+    return Math.min(this.server.config.valueMaxLen, this.server.config.protoMaxBulkLen);
   }
 
   /**
@@ -75,6 +102,10 @@ export class InProcessClient {
   close(): void {
     this.#client.close();
   }
+}
+
+function httpErrorOf({ message }: Error): HttpError {
+  return new HttpError(STATUS_OF_ERROR[message.split(' ', 1)[0] ?? ''] ?? 502, message);
 }
 
 /** Creates an in-memory socket pair. Data written to one end arrives at the other in a later tick. */

@@ -13,7 +13,7 @@ export const REQUESTS_MAX = 32;
 
 /** Maximum body size of a login request. */
 export const LOGIN_BYTES_MAX = 16 * 1024;
-/** Largest string value that is shown in full and can be merged. */
+/** Largest string value that is shown in full and can be edited. */
 export const VALUE_BYTES_MAX = 2 ** 20;
 /** Maximum body size of an authenticated request. JSON escaping can expand each value byte to six. */
 export const BODY_BYTES_MAX = 7 * VALUE_BYTES_MAX;
@@ -37,3 +37,23 @@ export const SCANS_MAX = 24;
 export const SIBLING_SCANS_MAX = 7;
 /** Maximum streams in one request for consumer groups. */
 export const STREAMS_MAX = 25;
+
+/** An element with a longer name cannot be changed, because each page carries its elements' names in full. */
+export const ID_BYTES_MAX = 64 * 1024;
+/** Maximum inputs of one form, such as the fields and values of a stream entry. */
+export const VALUES_MAX = 1001;
+/** Longest version of a key. A version grows with the number of siblings. */
+export const VERSION_CHARS_MAX = 32 * 1024;
+/** Attempts at a change while other clients change other parts of the key. */
+export const CHANGE_ATTEMPTS_MAX = 50;
+/** A thousand years. */
+export const TTL_SECONDS_MAX = 1000 * 365 * 86_400;
+/** A value in an error message is truncated to this size. */
+export const QUOTED_BYTES_MAX = 200;
+/** Longer JSON text is edited without indentation. */
+export const INDENTED_BYTES_MAX = 64 * 1024;
+/** Keys of one deletion by pattern, which the page holds in memory. */
+export const MATCHES_MAX = 200_000;
+/** Keys per request of a deletion by pattern, and the size of their names beyond which a request takes no more. */
+export const DELETE_BATCH_MAX = 250;
+export const DELETE_BATCH_BYTES = VALUE_BYTES_MAX / 2;

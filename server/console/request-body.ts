@@ -32,10 +32,17 @@ export class RequestBody {
     return value;
   }
 
+  /** The field must be present, so that a check is never skipped by omission. */
+  textOrNull(name: string): string | null {
+    return this.#field(name) === null ? null : this.text(name);
+  }
+
   bytes(name: string): Buffer {
-    const text = this.text(name);
-    if (/[\u0100-\uffff]/.test(text)) throw invalidField(name, 'a latin1 string');
-    return Buffer.from(text, 'latin1');
+    return latin1(name, this.text(name));
+  }
+
+  bytesList(name: string, lengthMax: number): Buffer[] {
+    return this.list(name, lengthMax).map(({ fields }) => latin1(name, fields));
   }
 
   count(name: string): number {
@@ -55,6 +62,11 @@ export class RequestBody {
     const { fields } = this;
     return typeof fields === 'object' && fields !== null ? Reflect.get(fields, name) : undefined;
   }
+}
+
+function latin1(name: string, text: unknown): Buffer {
+  if (typeof text !== 'string' || /[\u0100-\uffff]/.test(text)) throw invalidField(name, 'a latin1 string');
+  return Buffer.from(text, 'latin1');
 }
 
 function invalidField(name: string, expected: string): HttpError {

@@ -1,5 +1,5 @@
 /** The browser's API client. The login is kept in `sessionStorage`, so it lasts until the tab closes. */
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Api, LoginInfo } from '../api-types.js';
 
 const STORAGE_KEY = 'cartwheel login';
@@ -95,4 +95,19 @@ export function useQuery<Data>(
     };
   }, [subject]);
   return state.subject === subject ? state : {};
+}
+
+/** Like `useQuery`, but also runs when `reloads` changes, and keeps the old data meanwhile, so that focus is not lost. */
+export function useReloadedQuery<Data>(
+  request: (previous: Data | undefined) => Promise<Data>,
+  inputs: readonly unknown[],
+  reloads: number,
+  intervalMs?: (data: Data | undefined) => number | undefined,
+): QueryState<Data> & { readonly isLoading: boolean } {
+  const subject = JSON.stringify(inputs);
+  const state = useQuery(request, [subject, reloads], intervalMs);
+  const isLoading = (state.data ?? state.failure) === undefined;
+  const last = useRef({ subject, state });
+  if (last.current.subject !== subject || !isLoading) last.current = { subject, state };
+  return { ...last.current.state, isLoading };
 }

@@ -49,7 +49,7 @@ export function MissingNodes({ report: { silent }, nodes }: { report: Report; no
 export interface Column<Row> {
   readonly title: string;
   /** `number` columns are right-aligned. `bytes` columns show user data and take the remaining width. */
-  readonly kind?: 'number' | 'bytes';
+  readonly kind?: 'number' | 'bytes' | 'buttons';
   readonly cell: (row: Row) => ComponentChildren;
 }
 

@@ -5,25 +5,39 @@ import { bytesText } from '../../monitoring/status/format.js';
 import type { Excerpt } from '../api-types.js';
 import { visibleJson } from '../escaping.js';
 import { childrenOf, type Label, rootOf, type Span, type TreeNode } from '../json-tree.js';
-import { callApi, useQuery } from './api-client.js';
+import { callApi, useReloadedQuery } from './api-client.js';
 import { countOf, QueryResult, Quiet } from './components.js';
+import type { ElementTask, StartTask } from './element-dialog.js';
+import { IconButton } from './icon-button.js';
 
-export function DocumentTree({ named }: { named: NamedKey }) {
-  const query = useQuery(() => callApi('document', named), []);
+/** The shown document. Without `start`, it is read-only. */
+interface Shown extends Excerpt {
+  readonly version: string | null;
+  readonly start: StartTask | undefined;
+}
+
+/** The labels from the root to a node. */
+type Path = readonly NonNullable<Label>[];
+
+export function DocumentTree(props: { named: NamedKey; reloads: number; start: StartTask | undefined }) {
+  const { named, reloads, start } = props;
+  const query = useReloadedQuery(() => callApi('document', named), [], reloads);
   return (
-    <QueryResult query={query}>
-      {(json) => (json.length === 0 ? <Quiet>There is no such key.</Quiet> : <Tree json={json} />)}
-    </QueryResult>
+    <div aria-busy={query.isLoading}>
+      <QueryResult query={query}>
+        {(json) => (json.length === 0 ? <Quiet>There is no such key.</Quiet> : <Tree json={{ ...json, start }} />)}
+      </QueryResult>
+    </div>
   );
 }
 
-function Tree({ json }: { json: Excerpt }) {
-  const root = useMemo(() => rootOf(json), [json]);
+function Tree({ json }: { json: Shown }) {
   const { bytes, length } = json;
+  const root = useMemo(() => rootOf({ bytes, length }), [bytes, length]);
   return (
     <>
       <div class="tree">
-        <Row text={bytes} node={root} startsOpen={true} />
+        <Row json={json} node={root} parent={[]} startsOpen={true} />
       </div>
       {bytes.length < length && (
         <Quiet>
@@ -34,12 +48,15 @@ function Tree({ json }: { json: Excerpt }) {
   );
 }
 
-function Row({ text, node, startsOpen = false }: { text: string; node: TreeNode; startsOpen?: boolean }) {
+function Row(props: { json: Shown; node: TreeNode; parent: Path; startsOpen?: boolean }) {
+  const { json, node, parent, startsOpen = false } = props;
+  const path = node.kind === 'range' || node.label === undefined ? parent : [...parent, node.label];
   const [isOpen, setOpen] = useState(startsOpen);
   if (node.kind === 'scalar' || node.span.count === 0) {
     return (
       <div class="leaf">
         <Caption node={node} />
+        <Actions json={json} node={node} path={path} />
       </div>
     );
   }
@@ -47,22 +64,46 @@ function Row({ text, node, startsOpen = false }: { text: string; node: TreeNode;
     <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
         <Caption node={node} />
+        <Actions json={json} node={node} path={path} />
       </summary>
-      {isOpen && <Children text={text} span={node.span} />}
+      {isOpen && <Children json={json} span={node.span} path={path} />}
     </details>
   );
 }
 
-function Children({ text, span }: { text: string; span: Span }) {
-  const nodes = useMemo(() => childrenOf(text, span), [text, span]);
+function Children({ json, span, path }: { json: Shown; span: Span; path: Path }) {
+  const nodes = useMemo(() => childrenOf(json.bytes, span), [json.bytes, span]);
   return (
     <ul>
       {nodes.map((node) => (
         <li>
-          <Row text={text} node={node} />
+          <Row json={json} node={node} parent={path} />
         </li>
       ))}
     </ul>
+  );
+}
+
+function Actions({ json: { version, start }, node, path }: { json: Shown; node: TreeNode; path: Path }) {
+  const hasTruncatedName = path.some((label) => typeof label !== 'number' && label.bytes.length < label.length);
+  if (start === undefined || node.kind === 'range' || node.isTruncated || hasTruncatedName) return null;
+  const steps = path.map((label) => (typeof label === 'number' ? String(label) : label.bytes));
+  const place = visibleJson(`$${steps.map((step) => `[${step}]`).join('')}`);
+  const seen = { id: `[${steps.join()}]`, version, digest: null };
+  const button = (action: ElementTask['action'], label: string, hasName: boolean) => (
+    <IconButton
+      icon={action}
+      label={`${label} ${place}`}
+      press={() => start({ action, seen, place, skippedInputs: hasName ? 0 : 1 })}
+    />
+  );
+  const isMember = typeof path.at(-1) === 'object';
+  return (
+    <span class="actions">
+      {node.kind === 'container' && button('add', 'Add to', node.span.isObject)}
+      {button('edit', 'Edit', isMember)}
+      {path.length > 0 && button('remove', 'Delete', isMember)}
+    </span>
   );
 }
 

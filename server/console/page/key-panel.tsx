@@ -1,24 +1,14 @@
-/** Shows a key's value and its versions on each replica. */
+/** Shows a key's value with the buttons that change it, and its versions on each replica. */
 import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
 import { bytesText } from '../../monitoring/status/format.js';
-import type { Copies, Excerpt, KeyDetails, Replica, Version } from '../api-types.js';
-import { AUTOLOAD_ELEMENTS_MAX } from '../limits.js';
-import { callApi, useQuery } from './api-client.js';
-import {
-  Bytes,
-  Card,
-  type Column,
-  countOf,
-  Name,
-  QueryResult,
-  Quiet,
-  spanText,
-  Table,
-  timeText,
-} from './components.js';
+import type { Copies, KeyDetails, Replica, TypeForm, Version } from '../api-types.js';
+import { callApi, useReloadedQuery } from './api-client.js';
+import { Card, type Column, countOf, Name, QueryResult, Quiet, Table, timeText } from './components.js';
 import { DocumentTree } from './document-tree.js';
-import { Pager, usePages } from './pagination.js';
+import { ElementDialog, type ElementTask } from './element-dialog.js';
+import { ElementTable } from './element-table.js';
+import { KeyDialog, KeySummary, type KeyTask } from './key-dialog.js';
 import { Groups } from './queues-view.js';
 import { letterOf, Siblings } from './siblings.js';
 
@@ -29,78 +19,96 @@ const ROLES: Readonly<Record<string, string>> = {
   fallback: 'fallback',
 };
 
-export function KeyPanel({ named }: { named: NamedKey }) {
-  const [reloads, setReloads] = useState(0);
-  const [isMerged, setMerged] = useState(false);
-  const view = useQuery(() => callApi('key', named), [reloads]);
-  const reload = (merged: boolean): void => {
-    setMerged(merged);
-    setReloads(reloads + 1);
+const KEY_TASKS: readonly (readonly [KeyTask, string])[] = [
+  ['rename', 'Rename'],
+  ['expire', 'Set TTL'],
+  ['delete', 'Delete key'],
+];
+
+interface Props {
+  readonly named: NamedKey;
+  readonly types: readonly TypeForm[];
+  /** Increases whenever the page has changed any key. */
+  readonly changes: number;
+  /** `key` is the key to show next. */
+  changed(key: string): void;
+}
+
+export function KeyPanel({ named, types, changes, changed }: Props) {
+  const [ownReloads, setReloads] = useState(0);
+  const [notice, setNotice] = useState('');
+  const [keyTask, setKeyTask] = useState<KeyTask>();
+  const [elementTask, setElementTask] = useState<ElementTask>();
+  const reloads = ownReloads + changes;
+  const view = useReloadedQuery(() => callApi('key', named), [], reloads);
+  const reload = (): void => {
+    setNotice('');
+    setReloads((count) => count + 1);
   };
-  const reloadButton = (
-    <button type="button" onClick={() => reload(false)}>
-      Reload
-    </button>
-  );
-  return (
-    <>
-      <Card title={<Name of={named.key} />} note={reloadButton}>
-        {isMerged && <p class="done">Your value was saved.</p>}
-        <QueryResult query={view}>
-          {(key) => (
-            <>
-              <KeySummary of={key} />
-              {key.type === 'string' && <Siblings named={named} view={key} written={() => reload(true)} />}
-              {key.type === 'ReJSON-RL' && <DocumentTree named={named} />}
-              {key.type !== 'string' && key.length !== null && <Elements named={named} view={key} />}
-            </>
-          )}
-        </QueryResult>
-      </Card>
-      {view.data?.type === 'stream' && <Groups of={[{ ...named, length: view.data.length ?? 0 }]} />}
-      {view.data && <Replicas view={view.data} />}
-    </>
-  );
-}
-
-function KeySummary({ of: { type, length, ttlMs } }: { of: KeyDetails }) {
-  if (type === 'none') return <Quiet>There is no such key.</Quiet>;
-  const size = length === null ? [] : [type === 'string' ? bytesText(length) : countOf(length, 'element')];
-  return (
-    <p class="quiet">
-      <span class="tag">{type}</span>{' '}
-      {[...size, ...(ttlMs === null ? [] : [`expires in ${spanText(ttlMs / 1000)}`])].join(' · ')}
-    </p>
-  );
-}
-
-function Elements({ named, view: { type, length } }: { named: NamedKey; view: KeyDetails }) {
-  const [isWanted, setWanted] = useState((length ?? 0) <= AUTOLOAD_ELEMENTS_MAX);
-  if (isWanted) return <ElementPages named={named} type={type} />;
-  return (
-    <>
-      <Quiet>This key is large. Showing a page may require reading all of it, which can delay clients.</Quiet>
-      <button type="button" onClick={() => setWanted(true)}>
-        Show its elements
+  const close = (): void => {
+    setKeyTask(undefined);
+    setElementTask(undefined);
+  };
+  const done = (text: string, key = named.key): void => {
+    close();
+    setNotice(text);
+    changed(key);
+  };
+  const shown = view.data;
+  const form = types.find(({ name }) => name === shown?.type);
+  const isWritable = form !== undefined && shown?.readOnly === null;
+  const buttons = (
+    <div class="choices">
+      {isWritable &&
+        KEY_TASKS.map(([task, label]) => (
+          <button type="button" class={task === 'delete' ? 'danger' : undefined} onClick={() => setKeyTask(task)}>
+            {label}
+          </button>
+        ))}
+      <button key="reload" type="button" onClick={reload}>
+        Reload
       </button>
-    </>
+    </div>
   );
-}
-
-function ElementPages({ named, type }: { named: NamedKey; type: string }) {
-  const pages = usePages();
-  const page = useQuery(() => callApi('elements', { ...named, type, cursor: pages.cursor }), [pages.cursor]);
-  const columnOf = (title: string, at: number): Column<readonly Excerpt[]> => ({
-    title,
-    kind: ['index', 'rank', 'score', 'id'].includes(title) ? 'number' : 'bytes',
-    cell: (cells) => <Bytes of={cells[at]} />,
-  });
+  const start = isWritable ? (task: Omit<ElementTask, 'form'>) => setElementTask({ ...task, form }) : undefined;
+  const dialog = { named, outdated: reload, done, close };
   return (
     <>
-      <QueryResult query={page}>
-        {({ rows, columns }) => <Table rows={rows} columns={columns.map(columnOf)} empty="Nothing on this page." />}
-      </QueryResult>
-      <Pager pages={pages} next={page.data?.cursor} />
+      <Card title={<Name of={named.key} />} note={buttons}>
+        <div role="status">{notice && <p class="done">{notice}</p>}</div>
+        <div aria-busy={view.isLoading}>
+          <QueryResult query={view}>
+            {(key) => (
+              <>
+                <KeySummary of={key} />
+                {form && key.readOnly !== null && (
+                  <Quiet>
+                    <span class="tag poor">read-only</span> {key.readOnly}
+                  </Quiet>
+                )}
+                {key.type === 'string' && (
+                  <Siblings named={named} view={key} start={start} written={() => done('Your value was saved.')} />
+                )}
+                {key.type === 'ReJSON-RL' && <DocumentTree named={named} reloads={reloads} start={start} />}
+                {form && key.type !== 'string' && key.length !== null && (
+                  <ElementTable
+                    key={key.type}
+                    named={named}
+                    form={form}
+                    length={key.length}
+                    reloads={reloads}
+                    start={start}
+                  />
+                )}
+              </>
+            )}
+          </QueryResult>
+        </div>
+      </Card>
+      {shown?.type === 'stream' && <Groups of={[{ ...named, length: shown.length ?? 0 }]} />}
+      {shown && <Replicas view={shown} />}
+      {keyTask && shown && <KeyDialog {...dialog} task={keyTask} shown={shown} />}
+      {elementTask && <ElementDialog {...dialog} task={elementTask} />}
     </>
   );
 }

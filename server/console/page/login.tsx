@@ -29,8 +29,11 @@ export function LoggedIn({ children }: { children: (welcome: LoginInfo, logOut: 
     });
   }, []);
   if (welcome !== undefined) {
-    const logOut = (): void => setLogin(undefined);
-    return children(welcome, () => void callApi('logout', {}).then(logOut, logOut));
+    return children(welcome, () => {
+      callApi('logout', {}).catch(() => undefined);
+      // Forget the token at once. Otherwise a refused request in flight would log in again as the default user.
+      setLogin(undefined);
+    });
   }
   if (message === undefined) return null;
   return (

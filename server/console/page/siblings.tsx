@@ -3,19 +3,27 @@ import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
 import { bytesText } from '../../monitoring/status/format.js';
 import type { KeyDetails, ShownSibling } from '../api-types.js';
-import { bytesOfText, escaped, plainText, unescaped } from '../escaping.js';
+import { bytesOfText, escapedLines, plainText, unescaped } from '../escaping.js';
 import { callApi } from './api-client.js';
 import { Quiet, timeText } from './components.js';
+import type { StartTask } from './element-dialog.js';
 
 export function letterOf(sibling: number): string {
   return sibling < 26 ? String.fromCharCode(65 + sibling) : String(sibling + 1);
 }
 
-export function Siblings({ named, view, written }: { named: NamedKey; view: KeyDetails; written: () => void }) {
-  const { siblings, token, copies } = view;
+interface Props {
+  readonly named: NamedKey;
+  readonly view: KeyDetails;
+  readonly start: StartTask | undefined;
+  written(): void;
+}
+
+export function Siblings({ named, view, start, written }: Props) {
+  const { siblings, token, copies, version } = view;
   // Escape either all siblings or none, so that the user can combine text from any of them.
   const hasEscapes = siblings.some(({ bytes }) => plainText(bytes) === undefined);
-  const textOf = ({ bytes }: ShownSibling): string => (hasEscapes ? escaped(bytes) : (plainText(bytes) ?? ''));
+  const textOf = ({ bytes }: ShownSibling): string => (hasEscapes ? escapedLines(bytes) : (plainText(bytes) ?? ''));
   const [merged, setMerged] = useState('');
   const [allowsBlank, setAllowsBlank] = useState(false);
   const isBlank = merged.trim() === '';
@@ -28,12 +36,27 @@ export function Siblings({ named, view, written }: { named: NamedKey; view: KeyD
       )}
     </>
   );
-  if (siblings.length < 2) return <>{siblings.map(value)}</>;
+  if (siblings.length < 2) {
+    return (
+      <>
+        {siblings.map(value)}
+        {start && token !== null && (
+          <button type="button" onClick={() => start({ action: 'edit', seen: { id: '', version, digest: null } })}>
+            Edit value
+          </button>
+        )}
+      </>
+    );
+  }
   const versions = typeof copies === 'string' ? [] : copies.replicas.flatMap((replica) => replica.versions);
   const write = (context: string): void => {
     setState({ isWriting: true });
     callApi('merge', { ...named, token: context, value: hasEscapes ? unescaped(merged) : bytesOfText(merged) }).then(
-      written,
+      () => {
+        setState({});
+        setMerged('');
+        written();
+      },
       (error: Error) => setState({ error: error.message }),
     );
   };

@@ -1,8 +1,10 @@
 /** Fixtures for the console tests: real nodes with the console enabled, and browser tabs. */
+import { request } from 'node:http';
 import type { ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import type { LoginInfo } from '../../../server/console/api-types.js';
 import { READY_MS, TestCluster } from '../processes.js';
 
 export interface ConsoleCluster {
@@ -27,6 +29,31 @@ export async function startConsoleCluster(
     await cluster.close();
   });
   return { cluster, consolePorts, address: `http://127.0.0.1:${consolePorts[0]}/`, client };
+}
+
+export type Headers = Readonly<Record<string, string>>;
+
+/** Sends a GET, or a JSON POST if `body` is given. */
+export function httpRequest(
+  url: string,
+  body?: unknown,
+  headers: Headers = {},
+): Promise<{ status: number; text: string }> {
+  const post = body === undefined ? {} : { method: 'POST' };
+  return new Promise((resolve, reject) => {
+    const options = { ...post, agent: false, headers: { 'content-type': 'application/json', ...headers } };
+    request(url, options, async (response) => {
+      resolve({ status: response.statusCode ?? 0, text: Buffer.concat(await response.toArray()).toString() });
+    })
+      .on('error', reject)
+      .end(typeof body === 'string' ? body : JSON.stringify(body));
+  });
+}
+
+export async function logIn(address: string, credentials = {}) {
+  const { token } = JSON.parse((await httpRequest(`${address}api/login`, credentials)).text) as LoginInfo;
+  return (name: string, body: unknown = {}, headers: Headers = {}) =>
+    httpRequest(`${address}api/${name}`, body, { authorization: `Bearer ${token}`, ...headers });
 }
 
 /**

@@ -91,7 +91,7 @@ test.serial('merging two siblings in the console preserves a concurrently writte
   const page = await openTab(t, browser);
   await page.goto(address);
   await open(page, 'Keys');
-  await page.getByLabel('prefix').fill('cart:');
+  await page.getByLabel('pattern').fill('cart:*');
   await page.keyboard.press('Enter');
   await page.locator('.key-list', { hasText: /^cart:42string$/ }).click();
   await waitForCard(page, 'cart:42', '2 siblings');
@@ -215,7 +215,8 @@ longTest('a JSON document is a tree that shows its values as stored, and expands
   await waitForCard(page, 'doc', '"9": 18446744073709551615"1": 1.0"user": { 2 members }"items": [ 250 items ]');
   await page.locator('summary', { hasText: '"user"' }).press('Enter');
   await waitForCard(page, 'doc', String.raw`"say": "a \"b\"\n""html": "${HTML}"`);
-  await page.keyboard.press('Tab');
+  // Past the three buttons of the branch, and the two of each member.
+  for (let stops = 0; stops < 8; stops++) await page.keyboard.press('Tab');
   await page.keyboard.press('Space');
   await page.locator('summary', { hasText: '200 … 249' }).click();
   await waitForCard(page, 'doc', '249: "item 249"');

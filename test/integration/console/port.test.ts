@@ -1,6 +1,5 @@
 /** Tests the console's HTTP port without a browser. */
 import { once } from 'node:events';
-import { request } from 'node:http';
 import { get as getSecurely } from 'node:https';
 import { connect } from 'node:net';
 import test from 'ava';
@@ -8,34 +7,13 @@ import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
-import type { ElementPage, KeyDetails, LoginInfo } from '../../../server/console/api-types.js';
+import type { ElementPage, KeyDetails } from '../../../server/console/api-types.js';
 import { SESSIONS_MAX, SOCKETS_MAX } from '../../../server/console/limits.js';
 import { longTest } from '../../long-test.js';
 import { clientTlsOptions, TestAuthority, tlsArgs } from '../certificates.js';
 import { launchLine } from '../launch.js';
 import { READY_MS, STOP_MS, temporaryDir } from '../processes.js';
-import { startConsoleCluster, writeSiblings } from './console-fixtures.js';
-
-type Headers = Readonly<Record<string, string>>;
-
-/** Sends a GET, or a JSON POST if `body` is given. */
-function httpRequest(url: string, body?: unknown, headers: Headers = {}): Promise<{ status: number; text: string }> {
-  const post = body === undefined ? {} : { method: 'POST' };
-  return new Promise((resolve, reject) => {
-    const options = { ...post, agent: false, headers: { 'content-type': 'application/json', ...headers } };
-    request(url, options, async (response) => {
-      resolve({ status: response.statusCode ?? 0, text: Buffer.concat(await response.toArray()).toString() });
-    })
-      .on('error', reject)
-      .end(typeof body === 'string' ? body : JSON.stringify(body));
-  });
-}
-
-async function logIn(address: string, credentials = {}) {
-  const { token } = JSON.parse((await httpRequest(`${address}api/login`, credentials)).text) as LoginInfo;
-  return (name: string, body: unknown = {}, headers: Headers = {}) =>
-    httpRequest(`${address}api/${name}`, body, { authorization: `Bearer ${token}`, ...headers });
-}
+import { type Headers, httpRequest, logIn, startConsoleCluster, writeSiblings } from './console-fixtures.js';
 
 function basic(user: string, password: string): Headers {
   return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` };
@@ -105,6 +83,14 @@ test.serial('bad requests get an error message and leave the session valid', asy
     ['elements', { db: 0, key: 'k', type: 'constructor', cursor: '' }, 400, /no elements/],
     ['elements', { db: 0, key: 'k', type: 'hash', cursor: '' }, 502, /WRONGTYPE/],
     ['merge', { db: 0, key: 'k', token: 'x', value: 'w' }, 502, /BADCONTEXT/],
+    ['delete', { db: 0, key: 'k', type: 'string' }, 400, /'version'/],
+    ['delete', { db: 0, key: 'k', type: 'string', version: 'x' }, 400, /version is not valid/],
+    ['create', { db: 0, key: 'n', type: 'hash', values: ['f'], ttlSeconds: 0 }, 400, /must be: field, value/],
+    ['create', { db: 0, key: 'n', type: 'string', values: [1], ttlSeconds: 0 }, 400, /'values'/],
+    ['create', { db: 0, key: 'n', type: 'string', values: ['v'], ttlSeconds: 2 ** 52 }, 400, /TTL is too long/],
+    ['create', { db: 0, key: 'n', type: 'stream', values: ['MAXLEN', '0', '*'], ttlSeconds: 0 }, 400, /ID must/],
+    ['create', { db: 0, key: 'n', type: 'ReJSON-RL', values: ['{'], ttlSeconds: 0 }, 502, /EOF/],
+    ['remove', { db: 0, key: 'k', type: 'ReJSON-RL', id: '$..*', version: null, digest: '' }, 400, /expected/],
     ['groups', { streams: [{ db: 0, key: 'k' }, 1] }, 400, /'db'/],
     ['constructor', {}, 404, /Unknown API endpoint/],
     ['login', { user: 'x'.repeat(20_000) }, 413, /at most/],

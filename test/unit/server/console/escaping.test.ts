@@ -1,6 +1,15 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { bytesOfText, escaped, plainText, unescaped } from '../../../../server/console/escaping.js';
+import { compileBytesGlob } from '../../../../cluster/bytes/glob.js';
+import { bytesOfDraft, draftOf } from '../../../../server/console/drafts.js';
+import {
+  bytesOfText,
+  escaped,
+  patternBytes,
+  patternOfPrefix,
+  plainText,
+  unescaped,
+} from '../../../../server/console/escaping.js';
 
 const anyBytes = fc.oneof(
   fc.uint8Array().map((bytes) => Buffer.from(bytes).toString('latin1')),
@@ -31,4 +40,29 @@ test('a value is edited as plain text only if a textarea preserves its bytes', (
   t.is(plainText(bytesOfText('{"a":\t"ü\\n"}\n')), '{"a":\t"ü\\n"}\n');
   // Browsers convert CRLF to LF, and decoders strip a BOM.
   for (const bytes of ['a\r\nb', '\xef\xbb\xbfa', '\xff', '\0']) t.is(plainText(bytes), undefined);
+});
+
+test('any bytes survive an input, which turns carriage returns into line feeds or drops both', (t) => {
+  const survives = (bytes: string, kind: 'line' | 'text'): boolean => {
+    const draft = draftOf({ name: 'value', kind }, bytes);
+    return bytesOfDraft(draft) === bytes && !(kind === 'line' ? /[\r\n\0]/ : /[\r\0]/).test(draft.text);
+  };
+  t.notThrows(() => fc.assert(fc.property(anyBytes, fc.constantFrom('line', 'text'), survives), { numRuns: 1000 }));
+});
+
+test('JSON is indented for editing without a change to its numbers or strings', (t) => {
+  const { text } = draftOf({ name: 'value', kind: 'json' }, '{"a,\\":{":[18446744073709551615,1.0],"b":{}}');
+  t.is(text, '{\n  "a,\\":{": [\n    18446744073709551615,\n    1.0\n  ],\n  "b": {}\n}');
+});
+
+test('the pattern of a prefix matches exactly the keys that begin with it', (t) => {
+  const name = fc.string({ unit: fc.constantFrom(...'\\*?[]^-xn2a\n\xff'), maxLength: 4 });
+  const isExact = (prefix: string, other: string): boolean => {
+    const matches = compileBytesGlob(patternBytes(patternOfPrefix(prefix)));
+    return [`${prefix}${other}!`, `${other}!`].every(
+      (key) => matches(Buffer.from(key, 'latin1')) === key.startsWith(prefix),
+    );
+  };
+  t.notThrows(() => fc.assert(fc.property(name, name, isExact), { numRuns: 1000 }));
+  t.is(patternBytes('a\\x2a\\*[0-9]*'), 'a\\*\\*[0-9]*');
 });

@@ -1,0 +1,52 @@
+/**
+ * Deletion by pattern. The page collects the matching keys with their versions, shows their number, and sends them
+ * back in batches. Keys that were created or changed since then are therefore kept.
+ */
+import type { Deleted, Matches } from './api-types.js';
+import { HttpError } from './http-error.js';
+import type { InProcessClient } from './in-process-client.js';
+import { scan } from './key-page.js';
+import { transactionDenial, type VersionedKey, versionsOf, whileWatching } from './key-versions.js';
+import { SCAN_COUNT_MAX } from './limits.js';
+import { textOf } from './replies.js';
+
+const MIXED_KEYS = 'strict keys and others';
+
+/** Returns the keys of one `SCAN` call. */
+export async function matchingKeys(
+  client: InProcessClient,
+  pattern: Buffer,
+  type: string,
+  from: string,
+): Promise<Matches> {
+  const { keys: readable, cursor } = await scan(client, pattern, type, from, SCAN_COUNT_MAX);
+  const allowed = readable.filter((key) => client.canRun('DEL', key));
+  const denied = readable.length - allowed.length;
+  if (allowed.length === 0) return { keys: [], denied, cursor };
+  const denial = transactionDenial({ client, key: allowed[0] });
+  if (denial !== undefined) throw new HttpError(403, `NOPERM ${denial}`);
+  const versions = await versionsOf(client, allowed);
+  // A key may have been replaced between the scan and the reading of its version.
+  const types =
+    type === '' ? [] : await Promise.all(allowed.map(async (key) => textOf(await client.call('TYPE', key))));
+  const keys = allowed.flatMap((key, at) => {
+    const version = versions[at];
+    return version !== null && (types[at] ?? '') === type ? { key: textOf(key), version } : [];
+  });
+  return { keys, denied, cursor };
+}
+
+/** Deletes the keys that still have their versions. A batch that cannot be one transaction is halved. */
+export async function deleteUnchanged(client: InProcessClient, keys: readonly VersionedKey[]): Promise<Deleted> {
+  if (keys.length === 0) return { deleted: 0 };
+  const del = () => client.transact([['DEL', ...keys.map(({ key }) => key)]]);
+  const replies = await whileWatching(client, keys, del).catch((error: unknown) => {
+    if (error instanceof HttpError && error.message.includes(MIXED_KEYS)) return undefined;
+    throw error;
+  });
+  if (replies !== undefined || keys.length === 1) return { deleted: Number(replies?.[0] ?? 0) };
+  const half = keys.length >> 1;
+  const first = await deleteUnchanged(client, keys.slice(0, half));
+  const second = await deleteUnchanged(client, keys.slice(half));
+  return { deleted: first.deleted + second.deleted };
+}
