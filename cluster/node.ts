@@ -12,6 +12,7 @@ import { Anchors } from './executor/anchors.js';
 import type { SpanningPrefix } from './executor/spanning-prefixes.js';
 import type { Failure } from './failure.js';
 import type { PortRegistry } from './membership/client-ports.js';
+import type { ClientTimers } from './membership/clocks/client-timers.js';
 import type { WallClock } from './membership/clocks/wall-clock.js';
 import type { Membership } from './membership/membership.js';
 import type { Peers } from './membership/peers.js';
@@ -54,6 +55,7 @@ import type { Readiness } from './services/readiness.js';
 import { countKeys } from './services/scan/key-count.js';
 import type { KeyspaceWalk } from './services/scan/keyspace-walk.js';
 import type { Leadership } from './services/scan/leadership.js';
+import type { TimeAdvance } from './services/time-advance.js';
 import type { Tracking } from './services/tracking/tracking.js';
 import { type WaitOptions, waitForReplicas } from './services/wait-for-replicas.js';
 import type { Sites } from './sites/sites.js';
@@ -87,6 +89,8 @@ export class ClusterNode {
   readonly clock: WallClock;
   /** The clock used to order versions and to measure their age. */
   readonly hybridClock: HybridClock;
+  readonly clientTimers: ClientTimers;
+  readonly timeAdvance: TimeAdvance;
   readonly replica: Replica;
   /** Tracks writes in flight, to apply backpressure to clients. */
   readonly writes: WritesInFlight;
@@ -172,6 +176,8 @@ export class ClusterNode {
     this.peers = base.peers;
     this.queries = base.queries;
     this.clock = base.world.clock;
+    this.clientTimers = parts.time.clientTimers;
+    this.timeAdvance = parts.time.advance;
     this.keyspaceAgreement = shared.keyspaceAgreement;
     this.databases = shared.databases;
     this.portRegistry = shared.portRegistry;
@@ -253,7 +259,7 @@ export class ClusterNode {
 
   /** Estimates the wall-clock time, in ms, at which a hybrid clock counter was issued. */
   timeOf(counter: number): number {
-    return Math.round(this.clock.nowMs() - this.hybridClock.ageMs(counter));
+    return Math.round(this.clock.nowMs() - this.hybridClock.wallAgeMs(counter));
   }
 
   isReachable(id: NodeId): boolean {

@@ -41,6 +41,8 @@ export interface NodeOptions {
   /** The highest version of the peer protocol to speak. */
   readonly protocolVersionMax: number;
   readonly clockDriftMaxMs: number;
+  /** How far tests have advanced the time before this start. */
+  readonly advancedMs?: number | undefined;
   readonly clockEntriesMax: number;
   /** Memory limit shared by the object cache and the write buffer. */
   readonly memoryBytesMax: number;

@@ -38,7 +38,7 @@ import { loadStrictRows, type StrictRows } from './strict/disk.js';
 import { removeSavedTrees } from './upgrade/legacy-cleanup.js';
 import { Upgrade } from './upgrade/upgrade.js';
 import { INCARNATION_BYTES, makeActor } from './versioning/actor.js';
-import { HybridClock } from './versioning/hybrid-clock.js';
+import { COUNTERS_PER_MS, HybridClock } from './versioning/hybrid-clock.js';
 import { QUERY_KIND } from './wire/queries.js';
 import type { SeedPeer } from './wire/seed-peer.js';
 import type { WireOptions } from './wire/wire-options.js';
@@ -101,7 +101,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
   // A node that has just reached its seed need not wait for nodes that are down.
   const peers = membership.nodes().filter(({ id }) => id !== self.id && (contacted.size === 0 || contacted.has(id)));
   await upgrade.makeCurrent((isNew) => refuseEarlyUpgrade(machine, wireAs(self.id), peers, isNew));
-  const clock = new WallClock(machine.clock);
+  const clock = new WallClock(machine.clock, options.advancedMs);
   const world = { ...machine, clock };
   const { hybridClock, reachedPeerCount, isClusterBusy } = await hybridClockOf(
     machine,
@@ -117,7 +117,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
   const identity = await Identity.open(store, counted, partitionCount, downtimeMaxMs, (from, to) =>
     hybridClock.spanMs(from, to),
   );
-  identity.saveWithCounter(() => ({ wallMs: clock.nowMs(), leaps: hybridClock.leaps }));
+  identity.saveWithCounter(() => ({ wallMs: clock.nowMs() - clock.advancedMs, leaps: hybridClock.leaps }));
   hybridClock.onLeap(() => identity.saveCounter(hybridClock.highWatermark));
   const mayQuarantine = identity.quarantine?.moving === true;
   // Quarantine works on individual rows, so journaled records must be written out instead of staying in memory.
@@ -191,9 +191,11 @@ async function hybridClockOf(
     fetchPeerTimes(world, wire, others, wall, queryBusy),
   ]);
   const [first] = peerTimes;
-  const start = startAfter(watermark, wall.nowMs());
+  // An advance that this node has missed must not count as downtime.
+  const start = { ...startAfter(watermark, wall.nowMs() - wall.advancedMs), isAdvanced: wall.advancedMs > 0 };
   const clock = new HybridClock(world.clock, first === undefined ? start : { ...start, atUs: first.us });
   for (const { us, leaps } of peerTimes) clock.follow(us, leaps);
+  if (start.isAdvanced) clock.advanceTo(wall.nowMs() * COUNTERS_PER_MS);
   return {
     hybridClock: clock,
     reachedPeerCount: peerTimes.length,

@@ -16,6 +16,7 @@ export const SHORT_FORMS = {
   'commands/siblings/type-conflicts': [],
   'commands/table': ['*: replies match Redis (RESP3)'],
 
+  'integration/advance-time': ['timeouts, idle times, *'],
   'integration/always-writable': ['* while one of three gets SIGKILL'],
   'integration/backup': [],
   'integration/boot': [
@@ -31,6 +32,7 @@ export const SHORT_FORMS = {
   'integration/durability': ['* acknowledged writes survive SIGKILL of all three nodes'],
   'integration/elastic': [],
   'integration/embedded': ['instances are independent, *', 'invalid arguments reject the promise'],
+  'integration/embedded-options': [],
   'integration/example-users': [],
   'integration/health': [],
   'integration/ioredis': [],

@@ -1,5 +1,6 @@
 /** Wires up what clients use besides reads and writes of keys. */
 
+import { ClientTimers } from '../membership/clocks/client-timers.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { leaderOf, placementOf } from '../quorum/key-placement.js';
 import type { CatchUp } from '../repair/anti-entropy/catch-up.js';
@@ -18,6 +19,7 @@ import { Leadership } from '../services/scan/leadership.js';
 import { hashOfCluster } from '../services/scan/scan-position.js';
 import { ScanResponder } from '../services/scan/scan-responder.js';
 import { KeyWindows } from '../services/scan/windows.js';
+import { TimeAdvance } from '../services/time-advance.js';
 import { FieldDeadlines } from '../services/tracking/field-deadlines.js';
 import { Tracking } from '../services/tracking/tracking.js';
 import type { Strict } from '../strict/strict.js';
@@ -27,6 +29,7 @@ import type { NodeBase } from './node-base.js';
 import type { QuorumServices } from './quorum-services.js';
 import type { RepairServices } from './repair-services.js';
 import type { SharedState } from './shared-state.js';
+import type { assembleSweeps } from './sweeps.js';
 
 /** `quorum` is not called during the assembly. */
 export function assembleTracking(
@@ -47,9 +50,15 @@ export function assembleTracking(
   return tracking;
 }
 
-export function trackReads({ world: { clock, timers } }: NodeBase, { routing }: Core, tracking: Tracking): void {
-  routing.expiryReads.onRead = new FieldDeadlines(timers, () => clock.nowMs() - clock.skewMs, tracking).noteRead;
+export function trackReads(
+  { world: { clock, timers } }: NodeBase,
+  { routing }: Core,
+  tracking: Tracking,
+): FieldDeadlines {
+  const deadlines = new FieldDeadlines(timers, () => clock.nowMs() - clock.skewMs, tracking);
+  routing.expiryReads.onRead = deadlines.noteRead;
   routing.executor.hosts.mustStay = ({ key }) => tracking.isRegistering(key);
+  return deadlines;
 }
 
 export function assemblePubSub(base: NodeBase, { routing }: Core): ClusterPubSub {
@@ -81,6 +90,27 @@ export function assembleExpiryEvents(base: NodeBase, { quorum }: QuorumServices,
   const referrals = new ExpiryReferrals(quorum, routing.table, verdicts, keys);
   queries.on(QUERY_KIND.expiryReferral, referrals.answer);
   return { keys, referrals, fields: new FieldNotifier(quorum, verdicts) };
+}
+
+export function assembleTime(
+  { hybridClock, world: { clock, timers } }: NodeBase,
+  { expirySweep, elementSweep }: ReturnType<typeof assembleSweeps>,
+  { keys, referrals, fields }: ReturnType<typeof assembleExpiryEvents>,
+  { fieldDeadlines, pubSub, tracking }: { fieldDeadlines: FieldDeadlines; pubSub: ClusterPubSub; tracking: Tracking },
+) {
+  const clientTimers = new ClientTimers(clock, timers);
+  const expirySteps = [
+    () => expirySweep.expireNow(),
+    () => elementSweep?.expireNow(),
+    () => fields.announce(),
+    () => referrals.inFlight.whenFinished(),
+    () => keys.reports.whenFinished(),
+  ];
+  const deliver = async (): Promise<void> => {
+    fieldDeadlines.invalidate(clock.nowMs());
+    await Promise.all([pubSub.whenDelivered(), tracking.catchUp()]);
+  };
+  return { clientTimers, advance: new TimeAdvance({ clock, hybridClock, timers, clientTimers, expirySteps, deliver }) };
 }
 
 export function assembleBlocking(base: NodeBase, { quorum }: QuorumServices, { routing }: Core) {

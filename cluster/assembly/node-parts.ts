@@ -10,6 +10,7 @@ import {
   assembleHealth,
   assemblePubSub,
   assembleScans,
+  assembleTime,
   assembleTracking,
   trackReads,
 } from './client-services.js';
@@ -42,10 +43,11 @@ export function assembleNode(startup: StartupState, sampled: SampledStore, optio
   });
   const { antiEntropy, catchUp } = assembleComparison(base, services, shared.keyspaceAgreement);
   const core = assembleRequestPath(base, shared, services, antiEntropy);
-  trackReads(base, core, tracking);
+  const fieldDeadlines = trackReads(base, core, tracking);
   const backfill = new Backfill(core.routing, services.throttle, base.world.latencies.recorder('coordinator copy'));
   const repair = new RepairServices(base, services, core);
-  const { evictor, flushSweep } = assembleSweeps(base, shared, services, core, repair);
+  const sweeps = assembleSweeps(base, shared, services, core, repair);
+  const { evictor, flushSweep } = sweeps;
   assembleMembership(base, services, core.strict);
   const pubSub = assemblePubSub(base, core);
   const sites = assembleSites(base, { shared, services, core, repair, evictor, pubSub });
@@ -54,8 +56,9 @@ export function assembleNode(startup: StartupState, sampled: SampledStore, optio
   const expiryEvents = assembleExpiryEvents(base, services, core);
   greetPeers(base, shared, core.routing.forwarding);
   const blocking = assembleBlocking(base, services, core);
+  const time = assembleTime(base, sweeps, expiryEvents, { fieldDeadlines, pubSub, tracking });
   const replicaFsync = assembleFsync(base);
   const tokens = new ContextTokens(() => base.clusterKeys.current.token);
   const clients = { backfill, ...blocking, expiryEvents, pubSub, replicaFsync, scans, tokens, tracking };
-  return { base, shared, services, core, repair, antiEntropy, evictor, flushSweep, sites, health, clients };
+  return { base, shared, services, core, repair, antiEntropy, evictor, flushSweep, sites, health, clients, time };
 }

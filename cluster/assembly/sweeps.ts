@@ -18,7 +18,7 @@ export function assembleSweeps(
   { quorum, throttle }: QuorumServices,
   core: Core<Strict>,
   { rounds }: RepairServices,
-): { evictor: Evictor; flushSweep: FlushSweep } {
+) {
   const evictor = new Evictor(
     { ...quorum, databases, strict: core.strict, table: core.routing.table, openSession: () => core.openSession() },
     options.evictionPolicy,
@@ -29,13 +29,13 @@ export function assembleSweeps(
   const reapsEarly = (): boolean => Number.isFinite(evictor.pressure.limitBytes);
   tasks.add('evictor', evictor);
   tasks.add('flushSweep', flushSweep);
-  tasks.add('expirySweep', new ExpirySweep({ ...world, clock: world.clock.confirmed }, replica, throttle));
+  const expirySweep = new ExpirySweep({ ...world, clock: world.clock.confirmed }, replica, throttle);
+  tasks.add('expirySweep', expirySweep);
   tasks.add('earlyReaper', new EarlyReaper(world, replica, keyspaces, rounds, throttle, reapsEarly));
   // Without a command set there are no collections, so element rows need no special sweep.
-  if (options.commands !== undefined)
-    tasks.add(
-      'elementSweep',
-      new ElementSweep(quorum, core.large, { ...core.routing, reader: core.reader, verdicts: core.verdicts }, throttle),
-    );
-  return { evictor, flushSweep };
+  const elementSweep =
+    options.commands &&
+    new ElementSweep(quorum, core.large, { ...core.routing, reader: core.reader, verdicts: core.verdicts }, throttle);
+  if (elementSweep !== undefined) tasks.add('elementSweep', elementSweep);
+  return { evictor, flushSweep, expirySweep, elementSweep };
 }

@@ -29,7 +29,7 @@ class Dump {
   /** The latest piece, which a client may request again. */
   number = -1;
   piece: Buffer = NO_PIECE;
-  usedMs = 0;
+  usedUs = 0;
   isReading = false;
   /** Elements of runs that may sort after some of a later row. */
   #held: Element[] = [];
@@ -92,7 +92,7 @@ export class CollectionDumps {
     const dump = need.number === 0 ? await this.#open(key, need, id) : this.#dumps.get(name);
     if (dump === undefined || dump.isReading) return NO_PIECE;
     this.#dumps.set(name, dump);
-    dump.usedMs = world.clock.nowMs();
+    dump.usedUs = world.clock.monotonicUs();
     dump.isReading = true;
     let isNeeded = false;
     try {
@@ -111,8 +111,8 @@ export class CollectionDumps {
 
   /** Drops the dumps that their clients have finished or abandoned. Called periodically. */
   prune(): void {
-    const nowMs = this.node.world.clock.nowMs();
-    for (const [name, { usedMs }] of this.#dumps) if (nowMs - usedMs > DUMP_IDLE_MS) void this.#drop(name);
+    const nowUs = this.node.world.clock.monotonicUs();
+    for (const [name, { usedUs }] of this.#dumps) if (nowUs - usedUs > DUMP_IDLE_MS * 1000) void this.#drop(name);
   }
 
   async stop(): Promise<void> {

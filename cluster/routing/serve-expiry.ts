@@ -52,7 +52,7 @@ function peekIfHeldLater(
   nowMs: number,
 ): ObjectBytes | undefined {
   const sinceUs = table.busySinceUs(address.name);
-  if (sinceUs === undefined) return undefined;
+  if (sinceUs === undefined || sinceUs <= (quorum.world.clock.advancedAtUs ?? -1)) return undefined;
   const sinceMs = nowMs - Math.ceil((quorum.world.clock.monotonicUs() - sinceUs) / 1000);
   const held = peekAsLeader(quorum, address);
   return held !== undefined && lastDeadlineMs(held, nowMs) < sinceMs ? held : undefined;

@@ -73,7 +73,8 @@ async function countHolders(
   { addresses: written, confirm }: ReturnType<Session['unconfirmedWrites']>,
 ): Promise<number | Failure> {
   const { clock, timers } = node.world;
-  const startedUs = clock.monotonicUs();
+  const elapsedMs = (): number => clock.monotonicUs() / 1000 + (clock.advancedMs ?? 0);
+  const startedMs = elapsedMs();
   const versions = await Promise.all(written.map((one) => versionOf(node, session, one, wait.isInTransaction)));
   const watched: Watched[] = [];
   for (const [index, version] of versions.entries()) {
@@ -85,7 +86,7 @@ async function countHolders(
     await Promise.all(watched.map((one) => pollPrimaries(node, one, wait.makeDurable)));
     const held =
       watched.length === 0 ? countReachablePrimaries(node) : Math.min(...watched.map(({ holders }) => holders.size));
-    const leftMs = wait.timeoutMs - (clock.monotonicUs() - startedUs) / 1000;
+    const leftMs = wait.timeoutMs - (elapsedMs() - startedMs);
     const isLate = wait.timeoutMs > 0 && leftMs <= 0;
     if (held >= wait.replicas || isLate || wait.isCancelled()) {
       // Such a key cannot lower the count of a later wait, whichever keyspace that is about.

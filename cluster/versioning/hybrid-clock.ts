@@ -38,6 +38,8 @@ export interface ClockStart {
   readonly floor: number;
   readonly atUs?: number | undefined;
   readonly leaps?: readonly Leap[];
+  /** Whether tests have advanced the time. */
+  readonly isAdvanced?: boolean;
 }
 
 export class HybridClock implements Clock {
@@ -46,12 +48,17 @@ export class HybridClock implements Clock {
   #offsetUs: number;
   #last: number;
   #leaps: readonly Leap[];
-  #leapCallback: () => void = () => undefined;
+  #isAdvanced: boolean;
+  readonly #leapCallbacks: (() => void)[] = [];
 
-  constructor(clock: Clock, { floor, atUs = clock.nowMs() * COUNTERS_PER_MS, leaps = [] }: ClockStart) {
+  constructor(
+    clock: Clock,
+    { floor, atUs = clock.nowMs() * COUNTERS_PER_MS, leaps = [], isAdvanced = false }: ClockStart,
+  ) {
     this.#clock = clock;
     this.#last = 0;
     this.#leaps = leaps;
+    this.#isAdvanced = isAdvanced;
     this.#offsetUs = Math.max(0, Math.min(Math.floor(atUs), Math.max(START_MAX, floor))) - clock.monotonicUs();
     this.observe(floor);
   }
@@ -96,7 +103,7 @@ export class HybridClock implements Clock {
 
   /** Registers a callback for changes to the list of leaps. */
   onLeap(callback: () => void): void {
-    this.#leapCallback = callback;
+    this.#leapCallbacks.push(callback);
   }
 
   /** Observes a remote counter, so that later counters exceed it. Ignores values above `COUNTER_MAX`. */
@@ -119,12 +126,25 @@ export class HybridClock implements Clock {
     const isLeap = Math.abs(us - now) > LEAP_MIN_US;
     if (!isLeap && leaps.length === 0) return;
     const known = this.#leaps;
-    this.#leaps = mergeLeaps([
+    const merged = mergeLeaps([
       ...known,
       ...leaps,
       ...(isLeap ? [{ from: Math.min(us, now), to: Math.max(us, now) }] : []),
     ]);
-    if (!isSame(this.#leaps, known)) this.#leapCallback();
+    this.#leaps = this.#isAdvanced ? joinClosest(merged) : merged.slice(-LEAPS_MAX);
+    if (!isSame(this.#leaps, known)) for (const callback of this.#leapCallbacks) callback();
+  }
+
+  /** Keeps up with a wall clock that a test has advanced. The jump is a leap, however small it is. */
+  advanceTo(us: number): void {
+    this.#isAdvanced = true;
+    const now = this.nowUs();
+    if (us > now) this.follow(us, [{ from: now, to: us }]);
+  }
+
+  /** Like `ageMs`, but comparable with the wall clock: it includes the advances of tests. */
+  wallAgeMs(counter: number): number {
+    return this.#isAdvanced ? (this.nowUs() - counter) / COUNTERS_PER_MS : this.ageMs(counter);
   }
 
   /** How long ago the counter was minted, in ms, as far as this node knows. */
@@ -144,15 +164,28 @@ export class HybridClock implements Clock {
   }
 }
 
-/** Sorts the leaps, merges overlapping ones, and keeps the latest `LEAPS_MAX`. */
-function mergeLeaps(leaps: readonly Leap[]): readonly Leap[] {
+/** Sorts the leaps, and merges overlapping ones. */
+function mergeLeaps(leaps: readonly Leap[]): Leap[] {
   const merged: Leap[] = [];
   for (const leap of [...leaps].sort((a, b) => a.from - b.from)) {
     const before = merged.at(-1);
     if (before === undefined || leap.from > before.to) merged.push(leap);
     else if (leap.to > before.to) merged[merged.length - 1] = { from: before.from, to: leap.to };
   }
-  return merged.slice(-LEAPS_MAX);
+  return merged;
+}
+
+/**
+ * Reduces the leaps to `LEAPS_MAX`. Tests make many within seconds, and forgetting one would make recent hints and
+ * tombstones look old. Joining two only leaves out the time between them.
+ */
+function joinClosest(leaps: Leap[]): Leap[] {
+  while (leaps.length > LEAPS_MAX) {
+    const gaps = leaps.slice(1).map(({ from }, at) => from - leaps[at].to);
+    const at = gaps.indexOf(Math.min(...gaps));
+    leaps.splice(at, 2, { from: leaps[at].from, to: leaps[at + 1].to });
+  }
+  return leaps;
 }
 
 function isSame(a: readonly Leap[], b: readonly Leap[]): boolean {

@@ -67,6 +67,11 @@ export function ensureRedis8() {
   );
 }
 
+/** Returns the path of Bun. */
+export function ensureBun() {
+  return ensureCondaProgram('BUN', 'bun', 'bun=1', 'bun-1');
+}
+
 /** Returns the path of Valkey's server. */
 export function ensureValkey() {
   return ensureCondaProgram('VALKEY_SERVER', 'valkey-server', 'valkey-server=9', 'valkey-9');

@@ -11,7 +11,7 @@ import { build } from './setup.mjs';
 import { runAva } from './test-ava.mjs';
 import { chooseSeed, LongRun, readLongOptions } from './test-long.mjs';
 import { runSuite } from './test-suites.mjs';
-import { ensureDeployTools, ensureReferenceSystems, ensureTestTools } from './test-tools.mjs';
+import { ensureBun, ensureDeployTools, ensureReferenceSystems, ensureTestTools } from './test-tools.mjs';
 
 /** ava prints the duration of a test that took a second or more as `(1h 2m 3.4s)`. */
 const TIME_TAKEN = /\((?:(\d+)h ?)?(?:(\d+)m ?)?(?:([\d.]+)s)?\)$/;
@@ -66,7 +66,7 @@ process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
 
 function prepareSystemRun() {
   ensureTestTools();
-  return {};
+  return { BUN: ensureBun() };
 }
 
 function prepareLongRun() {

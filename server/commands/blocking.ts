@@ -22,8 +22,6 @@ import { homeErrorOfRequest } from './home-check.js';
 import { NULL_ARRAY, type Reply } from './reply.js';
 import type { Server } from './server.js';
 
-/** Maximum delay of a Node timer. Longer timeouts chain several timers. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 const PROMPT_MS_MAX = 100;
 
 /**
@@ -147,7 +145,8 @@ class BlockingCommand {
   async run(): Promise<void> {
     const { type, group, timeoutMs, survey } = this.#spec;
     const connection = this.#connection;
-    const { blockedClients } = this.#server.node;
+    const { blockedClients, clientTimers, clock } = this.#server.node;
+    const { advancedMs } = clock;
     const client: BlockedClient = {
       id: this.#id,
       type,
@@ -162,8 +161,8 @@ class BlockingCommand {
     if ((await first) !== 'nothing') return;
     this.#attempts.isWaiting = true;
     if (timeoutMs > 0) {
-      if (!this.#wasOverdue) this.#endUs = this.#server.clock.monotonicUs() + timeoutMs * 1000;
-      this.#awaitTimeout();
+      if (!this.#wasOverdue) this.#endUs = clock.monotonicUs() + timeoutMs * 1000;
+      this.#timer = clientTimers.after((this.#endUs - clock.monotonicUs()) / 1000, () => this.#timeOut(), advancedMs);
     }
     // Keep reading from the socket while blocked, to detect a disconnect.
     connection.block = this.#block;
@@ -237,14 +236,6 @@ class BlockingCommand {
     return command && accessError(this.#call, command);
   }
 
-  #awaitTimeout(): void {
-    const leftMs = (this.#endUs - this.#server.clock.monotonicUs()) / 1000;
-    this.#timer = this.#server.timers.after(Math.min(Math.max(0, leftMs), TIMER_MS_MAX), () => {
-      if (leftMs > TIMER_MS_MAX) this.#awaitTimeout();
-      else void this.#timeOut();
-    });
-  }
-
   /**
    * A last attempt finds the elements whose wake-up has not arrived yet. Empty keys need none: it would wait for locks
    * and leaders, and could end in doubt.
@@ -257,8 +248,9 @@ class BlockingCommand {
   #retryAfter(ms: number): void {
     this.#retryTimer?.stop();
     this.#retryTimer = undefined;
-    if (ms > TIMER_MS_MAX) return;
-    this.#retryTimer = this.#server.timers.after(ms, () => void this.#server.node.blockedClients.retry(this.#id));
+    if (ms === Number.POSITIVE_INFINITY) return;
+    const { blockedClients, clientTimers } = this.#server.node;
+    this.#retryTimer = clientTimers.after(ms, () => blockedClients.retry(this.#id));
   }
 
   /** Ends the wait on a timeout, a disconnect or `CLIENT UNBLOCK`. */

@@ -152,7 +152,7 @@ export class Server {
     this.shutDown = deps.shutDown;
     this.startedMs = deps.clock.nowMs();
     if (this.config.clusterUsers) deps.access.enableReplication(deps.node);
-    this.pause = new ClientPause(deps.clock, deps.timers);
+    this.pause = new ClientPause(deps.clock, deps.node.clientTimers);
     this.waitingWrites = new WriteBackpressure(deps, deps.node.writes, () => this.config.requestTimeoutMs);
     this.waitingForMemory = memoryBackpressure(deps, deps.node.replica, () => this.config.requestTimeoutMs);
     this.clientSurvey = new ClientSurvey(deps.node, deps.clients);

@@ -3,12 +3,12 @@
  * `CLIENT LIST` work as for any client.
  */
 import type { Socket } from 'node:net';
-import { Duplex } from 'node:stream';
 import { denialOf } from '../acl/permission.js';
 import type { Credentials } from '../client/connection-options.js';
 import { NodeClient, type NodeReply } from '../client/node-client.js';
 import type { Server } from '../commands/server.js';
 import type { ClientConnection, ClientSocket } from '../net/connection/connection.js';
+import { streamPair } from '../net/connection/stream-pair.js';
 import type { WatchedKey } from '../net/connection/transaction.js';
 import { HttpError } from './http-error.js';
 import { listOf } from './replies.js';
@@ -106,30 +106,4 @@ export class InProcessClient {
 
 function httpErrorOf({ message }: Error): HttpError {
   return new HttpError(STATUS_OF_ERROR[message.split(' ', 1)[0] ?? ''] ?? 502, message);
-}
-
-/** Creates an in-memory socket pair. Data written to one end arrives at the other in a later tick. */
-function streamPair(): [Duplex, Duplex] {
-  const end = (other: () => Duplex): Duplex =>
-    new Duplex({
-      read: () => undefined,
-      write: (bytes: Buffer, _encoding, done) => {
-        // Copy, because the node reuses its reply buffers.
-        const copy = Buffer.from(bytes);
-        setImmediate(() => {
-          other().push(copy);
-          done();
-        });
-      },
-      final: (done) => {
-        other().destroy();
-        done();
-      },
-      destroy: (error, done) => {
-        other().destroy();
-        done(error);
-      },
-    });
-  const pair: [Duplex, Duplex] = [end(() => pair[1]), end(() => pair[0])];
-  return pair;
 }

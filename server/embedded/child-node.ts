@@ -3,12 +3,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { EMBEDDED, type NodeControl, type Request, type Response, STOP } from './messages.js';
+import { nodeEnvironment } from './node-program.js';
 
 /** In the CommonJS build, this is a path. */
 const HERE = import.meta.url;
 const PROGRAM = join(dirname(HERE.startsWith('file:') ? fileURLToPath(HERE) : HERE), '../../program/main.js');
-/** The application's loaders, debugger and coverage are not meant for the node. */
-const CLEARED_VARIABLES = { NODE_OPTIONS: '', NODE_V8_COVERAGE: '' };
 const ERROR_CHARS_MAX = 4096;
 
 export class ChildNode {
@@ -21,10 +20,13 @@ export class ChildNode {
   #lastId = 0;
   #errorOutput = '';
 
-  constructor(private readonly name: string) {
+  constructor(
+    private readonly name: string,
+    nodeProgram: string,
+  ) {
     // Detached, the node outlasts a Ctrl-C for as long as the application does.
-    const child = spawn(process.execPath, [PROGRAM, EMBEDDED], {
-      env: { ...process.env, ...CLEARED_VARIABLES },
+    const child = spawn(nodeProgram, [PROGRAM, EMBEDDED], {
+      env: nodeEnvironment(),
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       detached: true,
       windowsHide: true,

@@ -1,14 +1,17 @@
 /** The node's side of `start()`: a server that obeys its parent process, and ends with it. */
 import assert from 'node:assert/strict';
+import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
+import type { AdvancePhase } from '../../cluster/services/time-advance.js';
 import type { Config } from '../config/config.js';
 import { filesOnDisk } from '../config/config-files.js';
-import { ConfigError } from '../config/config-lines.js';
 import { loadConfig } from '../config/load-config.js';
+import { decodeUtf8 } from '../config/text-lines.js';
 import { endpointText } from '../net/endpoint.js';
 import type { FaultInjection } from '../net/fault-injection/fault-injection.js';
+import type { RunningServer } from '../process/run-server.js';
 import { serve } from '../process/serve.js';
 import { type NodeAddress, type NodeControl, type Request, type Response, STOP } from './messages.js';
 
@@ -38,24 +41,32 @@ export function obeyParent(): void {
 }
 
 class ControlledNode implements NodeControl {
-  #node: ClusterNode | undefined;
+  #server: RunningServer | undefined;
   #faults: FaultInjection | undefined;
   #separated: readonly NodeId[] = [];
 
   async check(argv: readonly string[]): Promise<NodeAddress> {
     const config = loadConfig({ argv, environment: {}, files: filesOnDisk });
     const { announceHost: host, clientPort: port, peerPort, zone } = config;
-    if (port === 0) throw new ConfigError("option 'port' is 0: omit it to get a free port");
     return { url: urlOf(config), host, port, peer: `${endpointText(host, port)}@${peerPort}${zone && `/${zone}`}` };
   }
 
-  async serve(argv: readonly string[], separated: readonly NodeId[]): Promise<NodeId> {
-    const { node } = await serve(argv, {}, (faults) => {
+  async serve(argv: readonly string[], separated: readonly NodeId[], advancedMs: number): Promise<NodeId> {
+    const takeFaults = (faults: FaultInjection): void => {
       this.#faults = faults;
       void this.cutOff(separated);
-    });
-    this.#node = node;
-    return node.membership.self.id;
+    };
+    this.#server = await serve(argv, {}, { takeFaults, advancedMs });
+    return this.#server.node.membership.self.id;
+  }
+
+  async load(path: string): Promise<void> {
+    const { loadRdb } = await import('./load-rdb.js');
+    await loadRdb(this.#running(), path);
+  }
+
+  async advance(phase: AdvancePhase, totalMs: number): Promise<void> {
+    await this.#running().node.timeAdvance.run(phase, totalMs);
   }
 
   async cutOff(separated: readonly NodeId[]): Promise<void> {
@@ -65,15 +76,20 @@ class ControlledNode implements NodeControl {
   }
 
   async settle(present: readonly NodeId[], absent: readonly NodeId[]): Promise<void> {
-    assert(this.#node !== undefined, 'the node has not started');
+    const { node } = this.#running();
     const seen = new Set<string>();
     for (let progressMs = 0; ; await pause(POLL_MS)) {
-      const obstacle = obstacleOf(this.#node, present, absent);
+      const obstacle = obstacleOf(node, present, absent);
       if (obstacle === undefined) return;
       if (!seen.has(obstacle)) progressMs = performance.now();
       seen.add(obstacle);
       if (performance.now() - progressMs > STUCK_MS_MAX) throw new Error(`the cluster does not settle: ${obstacle}`);
     }
+  }
+
+  #running(): RunningServer {
+    assert(this.#server !== undefined, 'the node has not started');
+    return this.#server;
   }
 }
 
@@ -89,7 +105,9 @@ function obstacleOf(node: ClusterNode, present: readonly NodeId[], absent: reado
   return short.length > 0 ? `${short.length} partitions lack a copy` : undefined;
 }
 
-function urlOf({ announceHost, clientPort, port, requirepass }: Config): string {
+function urlOf(config: Config): string {
+  const { announceHost, clientPort, dir, foreign, port, requirepass } = config;
+  if (clientPort === 0) return `unix://${resolve(dir, decodeUtf8(foreign.unixsocket ?? ''))}`;
   const password = requirepass && `default:${encodeURIComponent(Buffer.from(requirepass, 'latin1').toString())}@`;
   return `${port === 0 ? 'rediss' : 'redis'}://${password}${endpointText(announceHost, clientPort)}`;
 }

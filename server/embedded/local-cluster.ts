@@ -3,15 +3,21 @@
  * calls.
  */
 import { rmSync } from 'node:fs';
+import { PEER_PORT_OFFSET } from '../../cluster/membership/parse-peer.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
+import { ADVANCE_PHASES } from '../../cluster/services/time-advance.js';
+import { AdvancedTime } from './advanced-time.js';
 import { ChildNode } from './child-node.js';
 import type { NodeAddress } from './messages.js';
-import { PortReservations } from './port-reservations.js';
+import { findNodeProgram } from './node-program.js';
+import { PORT_END, PortReservations } from './port-reservations.js';
 import { planStart, type StartPlan } from './start-plan.js';
 
 export class LocalCluster {
   addresses: readonly NodeAddress[] = [];
   readonly #ports = new PortReservations();
+  readonly #nodeProgram = findNodeProgram();
+  readonly #time: AdvancedTime;
   /** These four are indexed by node. */
   readonly #children: ChildNode[] = [];
   #argvs: readonly (readonly string[])[] = [];
@@ -22,7 +28,9 @@ export class LocalCluster {
   #failure: Error | undefined;
   #stopping: Promise<void> | undefined;
 
-  private constructor(private readonly plan: StartPlan) {}
+  private constructor(private readonly plan: StartPlan) {
+    this.#time = new AdvancedTime(plan.keepsData ? plan.root : undefined, plan.hasData);
+  }
 
   static async start(options: unknown): Promise<LocalCluster> {
     const cluster = new LocalCluster(planStart(options));
@@ -31,6 +39,8 @@ export class LocalCluster {
       return cluster;
     } catch (error) {
       await cluster.#end((child) => child.kill());
+      // A part of the file must not be taken for the cluster's data later.
+      for (const dir of cluster.plan.rdb?.storeDirs ?? []) rmSync(dir, { recursive: true, force: true });
       throw error;
     }
   }
@@ -44,7 +54,7 @@ export class LocalCluster {
       await this.#children[index].stop();
       this.#checkNotStopped();
       this.#failure ??= this.#children[index].failure;
-      this.#ids[index] = await this.#spawn(index).call('serve', this.#argvs[index], this.#separatedFrom(index));
+      this.#ids[index] = await this.#serve(this.#spawn(index), index);
       await this.#settle();
     });
   }
@@ -58,9 +68,24 @@ export class LocalCluster {
     });
   }
 
+  /** A node that is down gets the new time when it restarts. */
+  advanceTime(ms: unknown): Promise<void> {
+    return this.#change(async () => {
+      this.#time.add(ms);
+      for (const phase of ADVANCE_PHASES) {
+        await this.#onRunning((child) =>
+          child.call('advance', phase, this.#time.totalMs).catch((error: unknown) => {
+            if (child.isRunning) throw error;
+          }),
+        );
+        this.#checkNotStopped();
+      }
+    });
+  }
+
   /** Does not wait for changes, which then reject. */
   stop(): Promise<void> {
-    const keepsData = this.plan.scratchDir === undefined;
+    const { keepsData } = this.plan;
     this.#stopping ??= this.#end((child) => (keepsData ? child.stop() : child.kill())).then(() => {
       const failure = this.#failure ?? this.#children.find((child) => child.failure)?.failure;
       if (failure !== undefined) throw failure;
@@ -69,20 +94,34 @@ export class LocalCluster {
   }
 
   async #launch(): Promise<void> {
-    const ports = await this.#ports.reserveFree(2 * this.plan.argvs.length);
+    const argvs: string[][] = [];
     // Later arguments override earlier ones.
-    const argvs = this.plan.argvs.map((argv) => [`--port=${ports.pop()}`, `--peer-port=${ports.pop()}`, ...argv]);
+    for (const { argv, port } of this.plan.nodes) argvs.push([...(await this.#defaultPorts(port)), ...argv]);
     this.addresses = await Promise.all(argvs.map(async (argv, index) => this.#spawn(index).call('check', argv)));
     if (new Set(this.addresses.map(({ host, port }) => `${host} ${port}`)).size < argvs.length)
       throw new Error('the nodes need different ports, as in options: (index) => ({ port: 7001 + index })');
     const peers = `--peers=${this.addresses.map(({ peer }) => peer)}`;
     this.#argvs = argvs.length === 1 ? argvs : argvs.map((argv) => [...argv, peers]);
-    this.#ids = await Promise.all(this.#children.map((child, index) => child.call('serve', this.#argvs[index], [])));
-    await Promise.all(this.#children.map((child) => child.call('settle', this.#ids, [])));
+    this.#ids = await Promise.all(this.#children.map((child, index) => this.#serve(child, index)));
+    const settle = () => Promise.all(this.#children.map((child) => child.call('settle', this.#ids, [])));
+    await settle();
+    if (this.plan.rdb !== undefined) await this.#children[0].call('load', this.plan.rdb.path).then(settle);
+  }
+
+  /** As on the command line, the peer port follows from a given `port`, unless that one is or may be taken. */
+  async #defaultPorts(given: number | undefined): Promise<string[]> {
+    const [port, peerPort] = await this.#ports.reserveFree(2);
+    const usual = given === undefined ? undefined : given + PEER_PORT_OFFSET;
+    const isFree = usual !== undefined && usual < PORT_END && (await this.#ports.reserveAll([usual]));
+    return [`--port=${port}`, `--peer-port=${isFree ? usual : peerPort}`];
+  }
+
+  #serve(child: ChildNode, index: number): Promise<NodeId> {
+    return child.call('serve', this.#argvs[index], this.#separatedFrom(index), this.#time.totalMs);
   }
 
   #spawn(index: number): ChildNode {
-    this.#children[index] = new ChildNode(`node ${index}`);
+    this.#children[index] = new ChildNode(`node ${index}`, this.#nodeProgram);
     return this.#children[index];
   }
 
@@ -116,6 +155,6 @@ export class LocalCluster {
   async #end(endNode: (child: ChildNode) => Promise<void>): Promise<void> {
     await Promise.all(this.#children.map(endNode));
     await this.#ports.release();
-    if (this.plan.scratchDir !== undefined) rmSync(this.plan.scratchDir, { recursive: true, force: true });
+    if (!this.plan.keepsData) rmSync(this.plan.root, { recursive: true, force: true });
   }
 }

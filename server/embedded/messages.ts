@@ -1,5 +1,6 @@
 /** The messages between `start()` and a node, on the IPC channel of the node's process. */
 import type { NodeId } from '../../cluster/ring/ring.js';
+import type { AdvancePhase } from '../../cluster/services/time-advance.js';
 
 /** The process's only argument. Options arrive as messages, to keep passwords out of process listings. */
 export const EMBEDDED = '--embedded';
@@ -16,7 +17,11 @@ export interface NodeControl {
   /** Validates the options. */
   check(argv: readonly string[]): Promise<NodeAddress>;
   /** Resolves once the node accepts clients. See `cutOff` for `separated`. */
-  serve(argv: readonly string[], separated: readonly NodeId[]): Promise<NodeId>;
+  serve(argv: readonly string[], separated: readonly NodeId[], advancedMs: number): Promise<NodeId>;
+  /** Writes the data of an RDB file into the cluster. */
+  load(path: string): Promise<void>;
+  /** See `TimeAdvance.run`. */
+  advance(phase: AdvancePhase, totalMs: number): Promise<void>;
   /** Drops the traffic with exactly these nodes. */
   cutOff(separated: readonly NodeId[]): Promise<void>;
   /** Resolves once the node has links to `present` and none to `absent`. If none is absent, it must be healthy too. */

@@ -1,6 +1,16 @@
 /** The package's entry point: a server or a cluster for an application's tests. See `server/docs/embedding.md`. */
 import { LocalCluster } from './local-cluster.js';
 
+declare global {
+  /** As in the types of Node.js, for projects whose `lib` lacks it. */
+  interface SymbolConstructor {
+    readonly asyncDispose: unique symbol;
+  }
+}
+
+/** Compilers use the second symbol where the first is missing, as in the sandboxes of test runners on Node.js 20. */
+const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
+
 /**
  * Server options by their names in the configuration file, such as `{ 'maxmemory-policy': 'allkeys-lru' }`. A boolean
  * means `yes` or `no`. An array repeats the option, as `keyspace` and `user` allow.
@@ -12,6 +22,8 @@ export interface StartOptions {
   readonly nodes?: number | undefined;
   /** Keeps the data in this directory, with RocksDB. Without it, the data is in memory. */
   readonly dir?: string | undefined;
+  /** The path of an RDB file, whose keys and functions become the data. `dir` must not hold any yet. */
+  readonly rdb?: string | undefined;
   /** The options of all nodes, or a function from a node's index to its options. */
   readonly options?: ServerOptions | ((index: number) => ServerOptions) | undefined;
 }
@@ -41,8 +53,15 @@ export interface Cluster extends Pick<Node, 'url' | 'host' | 'port'> {
   readonly partition: (...groups: readonly (readonly Node[])[]) => Promise<void>;
   /** Ends the partition. If all nodes are running, resolves once they have exchanged the writes that they missed. */
   readonly heal: () => Promise<void>;
+  /**
+   * Moves the cluster's time forward by a whole number of milliseconds. Resolves once keys have expired and blocked
+   * commands have timed out on all nodes. The application's own clock stays as it is.
+   */
+  readonly advanceTime: (ms: number) => Promise<void>;
   /** Ends all nodes. Rejects if one has failed by itself. May be called several times. */
   readonly stop: () => Promise<void>;
+  /** The same as `stop`, for `await using`. */
+  readonly [Symbol.asyncDispose]: () => Promise<void>;
 }
 
 /**
@@ -67,7 +86,9 @@ export async function start(options: StartOptions = {}): Promise<Cluster> {
     nodes: [...nodes],
     partition: async (...groups) => cluster.partition(groupNumbers(nodes, groups)),
     heal: () => cluster.partition(nodes.map(() => 0)),
+    advanceTime: (ms) => cluster.advanceTime(ms),
     stop: () => cluster.stop(),
+    [ASYNC_DISPOSE]: () => cluster.stop(),
   };
 }
 

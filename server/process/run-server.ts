@@ -22,6 +22,7 @@ import { nodeHost } from '../monitoring/node/host.js';
 import { LatencyRegistry } from '../monitoring/node/latency-registry.js';
 import { LatencySpikes } from '../monitoring/node/latency-spikes.js';
 import { TimedStore } from '../monitoring/node/timed-store.js';
+import type { ClientSocket } from '../net/connection/connection.js';
 import type { ClientListener } from '../net/connection/listener.js';
 import type { LocalSocket } from '../net/connection/open-ports.js';
 import { FaultInjection } from '../net/fault-injection/fault-injection.js';
@@ -45,12 +46,20 @@ const CLIENT_GRACE_MS = 2_000;
 const SECRET_CHECK_MS = 1_000;
 const STARTING: Unready = { state: 'starting', reason: 'this node is loading its data or waiting for its seeds' };
 
-export type TakeFaults = (faults: FaultInjection) => void;
+/** What only `start()` gives a node. */
+export interface Embedding {
+  /** Receives the fault injection before any peer is connected, even if `DEBUG` is disabled. */
+  takeFaults(faults: FaultInjection): void;
+  /** See `NodeOptions.advancedMs`. */
+  readonly advancedMs: number;
+}
 
 export interface RunningServer {
   readonly node: ClusterNode;
   /** Port for clients. */
   readonly port: number;
+  /** Serves a client of the process itself, which may run any command without logging in. */
+  adoptTrusted(socket: ClientSocket): void;
   /** Reloads the TLS files and the ACL file, if any, and logs the result. */
   reload(): void;
   /**
@@ -63,13 +72,12 @@ export interface RunningServer {
 /**
  * Waits for the store, joins the peers and serves clients. Rejects with `StoreError`, `ListenError`, `TlsError` or
  * `ConfigError`, whose messages are user-facing. `shutDown` is called when a client asks the process to stop.
- * `takeFaults` receives the fault injection before any peer is connected, even if `DEBUG` is disabled.
  */
 export async function runServer(
   config: Config,
   opening: OpeningStore,
   shutDown: () => void,
-  takeFaults?: TakeFaults,
+  embedding?: Embedding,
 ): Promise<RunningServer> {
   const { log, timers, files } = opening;
   const settings = capMaxClients(new Settings(config), files, log);
@@ -86,8 +94,8 @@ export async function runServer(
   const isDebugEnabled = config.enableDebugCommand !== 'no';
   let opened: ClusterNode | undefined;
   const faults =
-    isDebugEnabled || takeFaults ? new FaultInjection(timers, () => opened?.membership.nodes() ?? []) : undefined;
-  if (faults !== undefined) takeFaults?.(faults);
+    isDebugEnabled || embedding ? new FaultInjection(timers, () => opened?.membership.nodes() ?? []) : undefined;
+  if (faults !== undefined) embedding?.takeFaults(faults);
   const peerTransport = new PeerTransport({ clock: nodeClock, timers, log }, security);
   const transport = faults?.transport(peerTransport) ?? peerTransport;
   const clock = faults?.clock(nodeClock) ?? nodeClock;
@@ -109,7 +117,7 @@ export async function runServer(
     shutDown,
   });
   const store = new TimedStore(faults?.store(diskStore) ?? diskStore, spikes, nodeClock);
-  const node = await ClusterNode.open(world, store, options);
+  const node = await ClusterNode.open(world, store, { ...options, advancedMs: embedding?.advancedMs });
   // Shut down once the node has left the cluster and handed over all its data.
   node.rebalancer?.onGone(shutDown);
   if (isElastic(node.membership)) node.membership.onDuplicate(shutDown);
@@ -138,7 +146,8 @@ export async function runServer(
   log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
   // Test harnesses wait for Redis's exact words, and those written for Cartwheel for the line above.
   for (const kind of listenerKindsOf(config)) log.info({}, `Ready to accept connections ${kind}`);
-  const follower = new FollowerProcess(server, (socket) => server.access.trust(listener.adopt(socket).login));
+  const adoptTrusted = (socket: ClientSocket): void => server.access.trust(listener.adopt(socket).login);
+  const follower = new FollowerProcess(server, adoptTrusted);
   const reclaimer = startMemoryReclaimer(timers, () => node.takeHeldBytes());
   const limiter = startBufferLimiter(timers, () => node.replica.memoryBytesMax);
   const collector = startIdleCollector(timers, host.cpuUs);
@@ -170,6 +179,7 @@ export async function runServer(
   return {
     node,
     port,
+    adoptTrusted,
     reload: () => reloadFiles(server),
     stop: (drainMs = server.config.shutdownDrainMs) => {
       stopping ??= stop(drainMs);

@@ -11,7 +11,7 @@ import { TlsError } from '../net/tls/tls-files.js';
 import { enableBatchScheduling } from './batch-scheduling.js';
 import { openStore } from './open-store.js';
 import { printError } from './print-error.js';
-import type { RunningServer, TakeFaults } from './run-server.js';
+import type { Embedding, RunningServer } from './run-server.js';
 
 const EXIT_FAILED = 1;
 /** If a stop is requested during startup, startup gets this long to finish, so that the shutdown can be graceful. */
@@ -21,12 +21,12 @@ const RESTART_GRACE_MS = 10_000;
 
 /**
  * Serves until a shutdown is requested. The process exits with 0, or with 1 after a fatal error. See `runServer` for
- * `takeFaults`.
+ * `embedding`.
  */
 export async function serve(
   argv: readonly string[],
   environment = process.env,
-  takeFaults?: TakeFaults,
+  embedding?: Embedding,
 ): Promise<RunningServer> {
   let server: RunningServer | undefined;
   let isStopRequested = false;
@@ -53,7 +53,7 @@ export async function serve(
     enableBatchScheduling();
     const opening = openStore(config, storeLost);
     const { runServer } = await import('./run-server.js');
-    server = await runServer(config, opening, shutDown, takeFaults);
+    server = await runServer(config, opening, shutDown, embedding);
     lowerBackgroundPriority();
   } catch (error) {
     fail(error);

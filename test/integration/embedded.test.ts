@@ -1,4 +1,6 @@
 /** Tests the claims of `server/docs/embedding.md`. `installed.long.test.ts` runs its example. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
@@ -11,6 +13,8 @@ import { byMode } from '../run-mode.js';
 import { READY_MS, runProgram, TIMEOUTS, temporaryDir } from './processes.js';
 
 const COMMON_JS = fileURLToPath(new URL('../../helper/embedded/start.cjs', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('../../program/main.js', import.meta.url));
+const WITH_MODULE = fileURLToPath(new URL('../../../test/commands/saved/redis.rdb', import.meta.url));
 
 async function started(t: ExecutionContext, options?: StartOptions): Promise<Cluster> {
   const cluster = await start(options);
@@ -47,6 +51,7 @@ test.serial('invalid arguments reject the promise', async (t) => {
     [{ port: 1 }, /belong in 'options'/],
     [{ nodes: 0 }, /from 1 to 16/],
     [{ dir: '' }, /must be a path/],
+    [{ rdb: 1 }, /must be a path/],
     [{ options: { dir: 'x' } }, /beside 'options'/],
     [{ options: { storage: 'rocksdb' } }, /needs start\(\{ dir \}\)/],
     [{ options: { maxmemory: null } }, /must be a string/],
@@ -89,6 +94,61 @@ test.serial('a directory keeps its data through a crash of all nodes, and for th
   await t.throwsAsync(started(t, { dir }), { message: /holds the data of start\(\{ nodes: 2 \}\)/ });
   const second = await started(t, { nodes: 2, dir, options: TIMEOUTS });
   t.is(await sendCommand(second.port, 'GET', 'k'), 'v');
+});
+
+/** Exports keys of several kinds and a function library, and returns the file's path. */
+async function savedRdb(t: ExecutionContext): Promise<string> {
+  const dir = temporaryDir();
+  t.teardown(() => removeDir(dir));
+  const { port, stop } = await started(t);
+  await sendCommand(port, 'SET', 'session', 'v', 'EX', '86400');
+  await sendCommand(port, 'SADD', 'large', ...Array.from({ length: 2000 }, (_, at) => `${at}`));
+  await sendCommand(port, 'FUNCTION', 'LOAD', "#!lua name=l\nredis.register_function('f', function() return 7 end)");
+  const path = join(dir, 'saved.rdb');
+  t.like(await runProgram(process.execPath, [PROGRAM, 'export', path, '--port', `${port}`]), { code: 0 });
+  await stop();
+  return path;
+}
+
+test.serial('an RDB file becomes the data of all nodes, whatever their users may do', async (t) => {
+  const options = { ...TIMEOUTS, user: 'default on nopass ~* +@read +fcall' };
+  const { nodes, port, advanceTime } = await started(t, { nodes: 3, rdb: await savedRdb(t), options });
+  for (const node of nodes) {
+    t.is(await sendCommand(node.port, 'GET', 'session'), 'v');
+    t.is(await sendCommand(node.port, 'SCARD', 'large'), 2000);
+    t.is(await sendCommand(node.port, 'FCALL', 'f', '0'), 7);
+  }
+  await advanceTime(86_400_000);
+  t.is(await sendCommand(port, 'DBSIZE'), 1);
+});
+
+test.serial('an RDB file that cannot be loaded leaves neither a process nor data', async (t) => {
+  const dir = temporaryDir();
+  t.teardown(() => removeDir(dir));
+  const [port] = await freePorts(1);
+  const rdb = await savedRdb(t);
+  const damaged = join(dir, 'damaged.rdb');
+  writeFileSync(damaged, readFileSync(rdb).subarray(0, -4));
+  const cases: [StartOptions, RegExp][] = [
+    [{ rdb: join(dir, 'missing.rdb') }, /missing.rdb cannot be loaded: ENOENT/],
+    [{ rdb: damaged }, /damaged.rdb cannot be loaded/],
+    [{ rdb: WITH_MODULE }, /a module type/],
+    [{ rdb, options: { 'key-max-len': 1 } }, /saved.rdb cannot be loaded: .*key-max-len/],
+  ];
+  for (const [given, message] of cases) {
+    await t.throwsAsync(started(t, { ...given, dir, options: { port, ...given.options } }), { message });
+    t.is(await listenError(port), undefined);
+  }
+  await (await started(t, { dir, rdb })).stop();
+  await t.throwsAsync(started(t, { dir, rdb }), { message: /already holds data/ });
+});
+
+test.serial('await using stops the nodes', async (t) => {
+  const portOfEnded = async (): Promise<number> => {
+    await using cluster = await start();
+    return cluster.port;
+  };
+  t.is(await listenError(await portOfEnded()), undefined);
 });
 
 test.serial('stop() cancels waiting changes, and reports a node that has failed by itself', async (t) => {

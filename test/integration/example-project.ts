@@ -25,6 +25,10 @@ export type Setup = keyof typeof SETUPS;
 
 const TYPED_START = `import { type Cluster, start } from 'cartwheel';
 export const cluster = (): Promise<Cluster> => start({ nodes: 3, options: (index) => ({ port: 7001 + index }) });
+export async function tomorrow(): Promise<void> {
+  await using loaded = await start({ rdb: 'dump.rdb' });
+  await loaded.advanceTime(86_400_000);
+}
 // @ts-expect-error
 export const wrong = () => start({ nodes: '3' });
 `;

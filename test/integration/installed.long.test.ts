@@ -218,9 +218,9 @@ async function assertClusterVersion(t: ExecutionContext, application: ExamplePro
 }
 
 async function runTests(t: ExecutionContext, application: ExampleProject): Promise<void> {
-  t.regex(await application.runTests('node:test'), /pass 2$/m);
-  t.regex(await application.runTests('vitest'), /Tests +2 passed/);
-  t.like(JSON.parse(await application.runTests('jest')), { numPassedTests: 2, success: true });
+  t.regex(await application.runTests('node:test'), /pass 3$/m);
+  t.regex(await application.runTests('vitest'), /Tests +3 passed/);
+  t.like(JSON.parse(await application.runTests('jest')), { numPassedTests: 3, success: true });
 }
 
 test.serial("the manual's tests of start() pass under each runner, also without any native library", async (t) => {

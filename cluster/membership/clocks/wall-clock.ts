@@ -25,6 +25,7 @@ export type ClockVerdict = 'right' | 'wrong' | 'undecided';
 const RESOLUTION_US = 2_000;
 
 export class WallClock implements Clock {
+  advancedAtUs = Number.NEGATIVE_INFINITY;
   readonly #samples = new Map<NodeId, readonly Sample[]>();
   /** This clock's offset from the monotonic clock. */
   #offsetUs: number;
@@ -35,14 +36,18 @@ export class WallClock implements Clock {
   #isConfirmed = true;
   #skewMs = 0;
 
-  constructor(private readonly machine: Clock) {
+  /** The comparison with other clocks leaves out `advancedMs`. */
+  constructor(
+    private readonly machine: Clock,
+    public advancedMs = 0,
+  ) {
     this.#systemOffsetUs = this.#readMachine();
     this.#offsetUs = this.#systemOffsetUs;
   }
 
   /** HOT PATH. */
   nowMs(): number {
-    return Math.floor((this.machine.monotonicUs() + this.#offsetUs) / 1000);
+    return Math.floor((this.machine.monotonicUs() + this.#offsetUs) / 1000) + this.advancedMs;
   }
 
   /** HOT PATH. */

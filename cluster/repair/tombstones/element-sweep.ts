@@ -5,6 +5,7 @@
  */
 
 import { BackgroundLoop } from '../../background/loop.js';
+import { Passes } from '../../background/passes.js';
 import type { Throttle } from '../../background/throttle.js';
 import { addTo } from '../../bytes/add-to.js';
 import { forgottenBefore, supersededRows } from '../../collections/conversion.js';
@@ -101,6 +102,8 @@ export class ElementSweep extends BackgroundLoop {
   readonly #pace: SweepPace;
   readonly #settled: SettledKeys;
   readonly #deadlines = new HashDeadlines();
+  readonly #fieldPasses = new Passes(this.pause);
+  readonly #hashPasses = new Passes(this.pause);
   /** Empty collections whose headers stay until the earlier writes of other sites have arrived. */
   readonly #emptied = new Map<string, { readonly owner: Address; readonly at: number }>();
 
@@ -114,6 +117,12 @@ export class ElementSweep extends BackgroundLoop {
     this.#pace = new SweepPace(throttle, node.world.timers, node.replica.elements);
     this.#settled = new SettledKeys(node);
     node.replica.expired.onExpiringField = (owner, ms) => this.#deadlines.note(owner, ms, node.world.clock.nowMs());
+  }
+
+  /** Deletes the expired fields that the expiry sweep has found, and the hashes that have no others. */
+  async expireNow(): Promise<void> {
+    await this.#fieldPasses.request();
+    await this.#hashPasses.request();
   }
 
   protected async run(): Promise<void> {
@@ -153,13 +162,16 @@ export class ElementSweep extends BackgroundLoop {
    */
   async #sweepExpired(pool: SweepPool): Promise<void> {
     const { expired } = this.node.replica;
-    while (await this.pause.sleep(DELETED_POLL_MS)) {
+    while (await this.#fieldPasses.sleep(DELETED_POLL_MS)) {
+      // The pool would skip a hash that an earlier pass is still sweeping.
+      if (this.#fieldPasses.isAwaited) await pool.whenBelow(1);
       const byOwner = new Map<string, Address[]>();
       for (const element of expired.takeElements()) {
         const { owner } = element;
         addTo(byOwner, owner.name, element);
       }
       for (const [name, elements] of byOwner) await pool.add(name, () => this.#sweepFields(elements));
+      if (this.#fieldPasses.isAwaited) await pool.whenBelow(1);
     }
   }
 
@@ -180,7 +192,7 @@ export class ElementSweep extends BackgroundLoop {
    */
   async #sweepDueHashes(): Promise<void> {
     const { replica, world } = this.node;
-    while (await this.pause.sleep(DELETED_POLL_MS)) {
+    while (await this.#hashPasses.sleep(DELETED_POLL_MS)) {
       for (const { owner, fields } of this.#deadlines.takeDue(world.clock.nowMs())) {
         if (this.pause.isStopped) return;
         // A hash is loaded only if all its fields may have a TTL. The writes that set them then pay for the load.
@@ -515,8 +527,6 @@ export class ElementSweep extends BackgroundLoop {
   ): ((dot: Dot, name: string) => boolean) | undefined {
     const { horizon, hybridClock, replica, world } = this.node;
     const nowMs = world.clock.nowMs();
-    // Counters may differ widely from wall-clock time, so get their age from the hybrid clock.
-    const ageMs = (counter: number): number => hybridClock.ageMs(counter);
     const isLate = (dot: Dot): boolean => awaitsHeader(hidden, dot) && isHeaderOverdue(this.node, owner, dot);
     const newest = this.#valueOwningRows(owner, header, nowMs);
     const hidesByClock = newest?.tombstone ? newest.value.length > 0 : newest?.kind === LARGE && isLive(newest, nowMs);
@@ -525,7 +535,7 @@ export class ElementSweep extends BackgroundLoop {
       // Rows created by splitting a one-row collection keep their old dots, so only the newest row shows how long the
       // header has been missing.
       const newestRow = newestClientWrite(replica.elements.clock(owner));
-      return () => ageMs(newestRow) > SWEEP_PERIOD_MS;
+      return () => hybridClock.ageMs(newestRow) > SWEEP_PERIOD_MS;
     }
     const { kind, tombstone, value, dot, expiryMs } = newest;
     if (tombstone && value.length > 0) {
@@ -533,8 +543,10 @@ export class ElementSweep extends BackgroundLoop {
       return (written) => isDeleted(seen, written) || isLate(written);
     }
     if (!isLive(newest, nowMs)) {
+      // Counters may differ widely from wall-clock time, so get their age from the hybrid clock.
       const expiredForMs = expiryMs === 0 ? Number.POSITIVE_INFINITY : nowMs - expiryMs;
-      return (written) => written.counter < dot.counter || ageMs(written.counter) > expiredForMs || isLate(written);
+      return (written) =>
+        written.counter < dot.counter || hybridClock.wallAgeMs(written.counter) > expiredForMs || isLate(written);
     }
     if (kind === LARGE) {
       const { elements } = replica;

@@ -4,6 +4,7 @@
  * just returned is skipped, because it may lack the key or have a stale version.
  */
 
+import { InFlight } from '../../background/in-flight.js';
 import { addTo } from '../../bytes/add-to.js';
 import { readFields } from '../../bytes/byte-fields.js';
 import { chunksByBytes } from '../../bytes/chunks.js';
@@ -34,6 +35,7 @@ const NOT_TAKEN = Buffer.alloc(0);
 export class ExpiryNotifier {
   /** Called for each expiry that this node announces. */
   onAnnounced: (key: ExpiredKey) => void = () => undefined;
+  readonly reports = new InFlight();
   /** When each peer last became reachable, in Unix ms. For this node: when it had connected to its first peers. */
   readonly #sinceMs = new Map<NodeId, number>();
   /** Recently announced expiries, oldest first, for deduplication. */
@@ -71,7 +73,8 @@ export class ExpiryNotifier {
   /** Called when a key's expiry is known to stand. Several nodes may call it for one expiry. */
   readonly keyExpired = (address: Address, expiryMs: number): void => {
     if (isElement(address)) return;
-    if (this.#pending.length === 0) this.world.timers.endOfTick(() => void this.#report(this.#pending.splice(0), []));
+    if (this.#pending.length === 0)
+      this.world.timers.endOfTick(() => this.reports.add(this.#report(this.#pending.splice(0), [])));
     this.#pending.push({ address, expiryMs });
   };
 

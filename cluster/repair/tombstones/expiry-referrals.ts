@@ -9,6 +9,7 @@
  * ```
  */
 
+import { InFlight } from '../../background/in-flight.js';
 import { addTo } from '../../bytes/add-to.js';
 import { tryDecode } from '../../bytes/byte-fields.js';
 import { chunksByBytes } from '../../bytes/chunks.js';
@@ -43,6 +44,7 @@ interface Referral extends ExpiredKey {
 }
 
 export class ExpiryReferrals {
+  readonly inFlight = new InFlight();
   readonly #pending: ExpiredKey[] = [];
   /** By address name, the undecided expiries whose keys have not been written since. */
   readonly #referred = new Map<string, ExpiredKey>();
@@ -86,7 +88,7 @@ export class ExpiryReferrals {
     if (this.#pending.push(key) > 1) return;
     world.timers.endOfTick(() => {
       const keys = this.#pending.splice(0);
-      void this.#refer(keys).then(() => this.#close(keys));
+      this.inFlight.add(this.#refer(keys).then(() => this.#close(keys)));
     });
   }
 

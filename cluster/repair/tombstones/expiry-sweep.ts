@@ -2,6 +2,7 @@
 
 import { CLEANED_PER_UNIT, CLEANED_PER_WRITE } from '../../background/limits.js';
 import { BackgroundLoop } from '../../background/loop.js';
+import { Passes } from '../../background/passes.js';
 import type { Throttle } from '../../background/throttle.js';
 import { StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
@@ -10,12 +11,20 @@ import type { Replica } from '../../storage/replica/replica.js';
 import { EXPIRY_BATCHES_MAX, EXPIRY_SWEEP_FAST_MS, EXPIRY_SWEEP_MS, STORED_EXPIRY_BATCHES_MAX } from './limits.js';
 
 export class ExpirySweep extends BackgroundLoop {
+  readonly #passes = new Passes(this.pause);
+
   constructor(
     private readonly world: Pick<World, 'clock' | 'timers' | 'log'>,
     private readonly replica: Replica,
     private readonly throttle: Throttle,
   ) {
     super(world.timers);
+  }
+
+  /** Resolves once the values that have expired by now are removed, except the fields of large hashes. */
+  async expireNow(): Promise<void> {
+    await this.replica.whenWarm();
+    await this.#passes.request();
   }
 
   protected async run(): Promise<void> {
@@ -33,8 +42,8 @@ export class ExpirySweep extends BackgroundLoop {
   /** Sleeps in short steps, so that a new listener need not wait for the slow interval. Returns false once stopped. */
   async #waitForSweep(): Promise<boolean> {
     for (let leftMs = EXPIRY_SWEEP_MS; leftMs > 0; leftMs -= EXPIRY_SWEEP_FAST_MS) {
-      if (!(await this.pause.sleep(Math.min(leftMs, EXPIRY_SWEEP_FAST_MS)))) return false;
-      if (this.#hasListeners || this.replica.space.isFull) break;
+      if (!(await this.#passes.sleep(Math.min(leftMs, EXPIRY_SWEEP_FAST_MS)))) return false;
+      if (this.#hasListeners || this.replica.space.isFull || this.#passes.isAwaited) break;
     }
     return true;
   }
@@ -58,8 +67,11 @@ export class ExpirySweep extends BackgroundLoop {
 
   async #sweepStore(): Promise<void> {
     const { expired, written } = this.replica;
+    const { isAwaited } = this.#passes;
+    if (isAwaited) await expired.stored.flush();
     // Keys that expire later wait for the next sweep, or a steady stream of them would keep the cache from being swept.
-    const nowMs = this.world.clock.nowMs();
+    // The index has whole seconds, so only the next one includes all keys that are due.
+    const nowMs = this.world.clock.nowMs() + (isAwaited ? 1000 : 0);
     for (let batches = 1; ; ) {
       const before = written.expiring;
       const due = await expired.stored.readExpired(nowMs, batches);
@@ -69,7 +81,7 @@ export class ExpirySweep extends BackgroundLoop {
   }
 
   #admit(keys: number): Promise<boolean> {
-    if (keys === 0 || this.replica.space.isTight) return this.pause.sleep(0);
+    if (keys === 0 || this.replica.space.isTight || this.#passes.isAwaited) return this.pause.sleep(0);
     return this.throttle.admit('expiry', Math.ceil(keys / CLEANED_PER_UNIT));
   }
 }

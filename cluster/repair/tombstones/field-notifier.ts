@@ -87,7 +87,7 @@ export class FieldNotifier {
     replica.expiry.onFieldExpired = listener && this.#rowExpired;
     replica.expired.watchRecords(listener && this.#watch);
     this.#timer?.stop();
-    this.#timer = listener && world.timers.every(FIELD_POLL_MS, () => this.#announce());
+    this.#timer = listener && world.timers.every(FIELD_POLL_MS, () => this.announce());
     if (listener !== undefined) return;
     this.#hashes.clear();
     this.#removals.clear();
@@ -130,7 +130,8 @@ export class FieldNotifier {
     this.#checks.add([{ name: address.name, expiryMs: hash.deadlines[0].expiryMs }]);
   };
 
-  #announce(): void {
+  /** Announces the fields that have expired by now. */
+  announce(): void {
     const nowMs = this.node.world.clock.nowMs();
     if (this.#forgottenCount > this.#hashes.size) this.#rebuildChecks();
     for (const name of this.#checks.popDue(nowMs)) {
@@ -165,7 +166,7 @@ export class FieldNotifier {
     const removal = this.#removals.get(owner.name);
     if (removal !== undefined && (removal.hidden === undefined || isObsolete(removal.hidden, dot)))
       return removal.passedMs < expiryMs;
-    const writtenMs = nowMs - hybridClock.ageMs(newestDot(header).counter);
+    const writtenMs = nowMs - hybridClock.wallAgeMs(newestDot(header).counter);
     return !hasKind(header, LARGE) && writtenMs + WRITE_TIME_TOLERANCE_MS < expiryMs;
   }
 

@@ -215,6 +215,12 @@ export class ClusterPubSub {
     return false;
   }
 
+  /** Resolves once the reachable peers have delivered the messages of earlier ticks. Links keep their order. */
+  whenDelivered(): Promise<unknown> {
+    const peers = Array.from(this.#neighbours.values(), ({ peer }) => peer).filter((peer) => peer.reachable());
+    return Promise.all(peers.map((peer) => queryPeer(peer, QUERY_KIND.messages, GREETING)));
+  }
+
   /** Calls `publish` as soon as no outbox is full, possibly immediately. */
   whenWritable(publish: () => void): void {
     if (this.isFull) this.#waiting.push(publish);

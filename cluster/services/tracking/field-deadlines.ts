@@ -25,12 +25,13 @@ export class FieldDeadlines {
     const expiryMs = nextFieldDeadlineMs(object, slowestMs);
     if (expiryMs === Number.POSITIVE_INFINITY) return;
     this.#deadlines.add([{ name: key, expiryMs }]);
-    this.#timer ??= this.timers.every(FIELD_POLL_MS, () => this.#invalidate());
+    this.#timer ??= this.timers.every(FIELD_POLL_MS, () => this.invalidate(this.slowestMs()));
   };
 
-  #invalidate(): void {
+  /** Invalidates the keys with a field that has expired by `nowMs`. */
+  invalidate(nowMs: number): void {
     const deadlines = this.#deadlines;
-    for (const key of deadlines.popDue(this.slowestMs())) this.tracking.fieldExpired(key);
+    for (const key of deadlines.popDue(nowMs)) this.tracking.fieldExpired(key);
     // An early invalidation only costs a read.
     for (const key of deadlines.size > FIELD_DEADLINES_MAX ? deadlines.popDue(Number.MAX_SAFE_INTEGER) : []) {
       this.tracking.fieldExpired(key);

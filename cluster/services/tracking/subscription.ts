@@ -179,7 +179,10 @@ export class Subscription {
    * that value, so a late report needs no second invalidation.
    */
   #isNewExpiry(name: string, expiredMs: number): boolean {
-    const deadlineUs = this.deps.world.clock.monotonicUs() - (expiredMs - 1 - this.deps.clockSkewMs()) * 1000;
+    const { clock } = this.deps.world;
+    const passedUs = clock.monotonicUs() - (expiredMs - 1 - this.deps.clockSkewMs()) * 1000;
+    // A deadline that an advance of time has skipped passed only then.
+    const deadlineUs = Math.max(passedUs, clock.advancedAtUs ?? passedUs);
     if (!this.#hasPrefixOf(name)) return (this.registrations.sinceUs(name) ?? 0) <= deadlineUs;
     const [newer, older] = this.#expired;
     if ((newer.get(name) ?? older.get(name) ?? Number.NEGATIVE_INFINITY) > deadlineUs) return false;

@@ -16,7 +16,7 @@ export class ExpiryIndex {
   readonly #store: Store;
   readonly #timers: Timers;
   #queued: ExpiryKey[] = [];
-  readonly #writing = new Set<readonly ExpiryKey[]>();
+  readonly #writing = new Map<readonly ExpiryKey[], Promise<void>>();
   #timer: Timer | undefined;
   /** The first row of the last page. Reads start there, because the store skips deleted rows one by one. */
   #from: ExpiryKey = { seconds: 0, address: NO_ADDRESS };
@@ -30,7 +30,7 @@ export class ExpiryIndex {
 
   /** The rows that the store may not have yet. */
   get pending(): ExpiryKey[] {
-    return [this.#queued, ...this.#writing].flat();
+    return [this.#queued, ...this.#writing.keys()].flat();
   }
 
   /** HOT PATH when the cache is full. */
@@ -65,6 +65,12 @@ export class ExpiryIndex {
     );
   }
 
+  /** Resolves once the store has answered for all rows that were added. */
+  flush(): Promise<unknown> {
+    if (this.#queued.length > 0) this.#write();
+    return Promise.all(this.#writing.values());
+  }
+
   stop(): void {
     this.#timer?.stop();
   }
@@ -80,9 +86,16 @@ export class ExpiryIndex {
       seconds: Math.max(this.#from.seconds + 1, seconds),
     }));
     const rows = placed.map((expiry): StoreWrite => ({ key: expiryKey(expiry), value: VALUE }));
-    this.#writing.add(expiries);
+    let written = (): void => undefined;
+    this.#writing.set(
+      expiries,
+      new Promise((resolve) => {
+        written = resolve;
+      }),
+    );
     this.#store.write(rows, false, (error) => {
       this.#writing.delete(expiries);
+      written();
       for (const { seconds } of placed) this.#lowestWrittenS = Math.min(this.#lowestWrittenS, seconds);
       if (error === undefined) return;
       this.#queued = [...expiries, ...this.#queued];

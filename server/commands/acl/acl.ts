@@ -86,7 +86,8 @@ function log({ server, args, slot }: Call) {
     return respond(slot, OK);
   }
   const count = Math.max(0, Number(args[2] === undefined ? LOG_ENTRIES_SHOWN : integerOf(args[2])));
-  const nowMs = server.clock.nowMs();
+  // The log has the machine's time.
+  const nowMs = server.clock.nowMs() - server.node.clock.advancedMs;
   const entries = server.access.log.entries.slice(0, count).map((entry) => logEntryReply(entry, nowMs));
   respond(slot, entries);
 }

@@ -46,7 +46,7 @@ const refCount = describeHandler(() => 1);
 
 /** Reads are not recorded, so this is the time since the last write. */
 export function idleSeconds(server: Server, { writtenUs }: VisibleValue): number {
-  return Math.max(0, Math.floor(server.node.hybridClock.ageMs(writtenUs) / MS_PER_SECOND));
+  return Math.max(0, Math.floor(server.node.hybridClock.wallAgeMs(writtenUs) / MS_PER_SECOND));
 }
 
 const idleTime = describeHandler(({ server }, shown) => idleSeconds(server, shown));

@@ -2,7 +2,6 @@
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import type { ClientConnection } from '../connection/connection.js';
-import { PAUSE_STEP_MS_MAX } from './limits.js';
 
 /**
  * `CLIENT PAUSE`: commands of all clients, or only those that write, wait until the pause is over. Monitors are not
@@ -18,7 +17,7 @@ export class ClientPause {
 
   constructor(
     private readonly clock: Clock,
-    private readonly timers: Timers,
+    private readonly timers: Pick<Timers, 'after'>,
   ) {}
 
   /** If a pause is already active, the later deadline and the stricter mode win, as in Redis. */
@@ -27,7 +26,8 @@ export class ClientPause {
     this.#endMs = this.isOn ? Math.max(this.#endMs, endMs) : endMs;
     this.#onlyWrites = onlyWrites && (this.#onlyWrites || !this.isOn);
     this.isOn = true;
-    this.#wait();
+    this.#timer?.stop();
+    this.#timer = this.timers.after(this.#endMs - this.clock.nowMs(), () => this.end());
   }
 
   /** Whether a command of this client has to wait. */
@@ -59,16 +59,6 @@ export class ClientPause {
     const held = this.#held;
     this.#held = new Map();
     for (const [connection, run] of held) release(connection, run);
-  }
-
-  /** Waits in steps, because a pause may be longer than the longest timer. */
-  #wait(): void {
-    this.#timer?.stop();
-    const leftMs = this.#endMs - this.clock.nowMs();
-    this.#timer = this.timers.after(Math.max(0, Math.min(leftMs, PAUSE_STEP_MS_MAX)), () => {
-      if (this.clock.nowMs() >= this.#endMs) this.end();
-      else this.#wait();
-    });
   }
 }
 

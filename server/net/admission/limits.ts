@@ -1,7 +1,4 @@
-/** Limits for `CLIENT PAUSE` and write backpressure. */
-
-/** A long pause is checked again after this time, because no timer may be longer than 2^31 ms. */
-export const PAUSE_STEP_MS_MAX = 3_600_000;
+/** Limits for write backpressure. */
 
 /** How often queued writes are checked for free capacity or a timeout. */
 export const BACKPRESSURE_POLL_MS = 10;

@@ -14,6 +14,7 @@ const PROJECT = {
   'scripts/setup/packages.mjs': mocks('ensureInstalled'),
   'scripts/setup/setup.mjs': `export const SOURCES = ['server']; ${mocks('build')}`,
   'scripts/setup/test-tools.mjs': mocks(
+    'ensureBun',
     'ensureDeployTools',
     'ensureReferenceSystems',
     'ensureTestTools',

@@ -138,3 +138,18 @@ test('sub-second jumps, such as those of a flush, do not accumulate', (t) => {
   t.is(clock.next(), (START_MS + 600) * COUNTERS_PER_MS);
   t.deepEqual(clock.leaps, []);
 });
+
+test('any number of advances, of any size, adds to ages on the wall clock only', (t) => {
+  let us = 0;
+  const clock = new HybridClock({ nowMs: () => 1_000_000, monotonicUs: () => us }, { floor: 0 });
+  const counter = clock.next();
+  let advancedMs = 0;
+  for (let step = 1; step <= 100; step++) {
+    const ms = step % 2 === 0 ? 86_400_000 : 900;
+    us += 1000;
+    advancedMs += ms;
+    clock.advanceTo(clock.nowUs() + ms * 1000);
+    t.true(clock.ageMs(counter) > 0 && clock.ageMs(counter) <= step);
+    t.is(clock.wallAgeMs(counter), step + advancedMs);
+  }
+});
