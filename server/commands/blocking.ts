@@ -187,6 +187,7 @@ class BlockingCommand {
       return 'gone';
     }
     const beganUs = clock.monotonicUs();
+    const { advancedMs } = this.#server.node.clock;
     this.#isTrying = true;
     const { attempt, result } = await this.#attempts.run(written);
     this.#isTrying = false;
@@ -194,7 +195,7 @@ class BlockingCommand {
     if (result === undefined || canKeepWaiting(result, isWaiting, onlyReads)) {
       if (this.#hasLeft()) this.#isEnding = true;
       if (this.#isEnding) this.#finishUnserved();
-      else this.#retryAfter(attempt.retryAfterMs?.() ?? Number.POSITIVE_INFINITY);
+      else this.#retryAfter(attempt.retryAfterMs?.() ?? Number.POSITIVE_INFINITY, advancedMs);
       // After a failure, the command is retried when its node next announces the blocked client. Only contention lets
       // it stay at the head of the queue: its destination may be unavailable while other clients could be served.
       const hasFailed = result instanceof CommandError && (onlyReads || !isTransient(result.failure));
@@ -245,12 +246,12 @@ class BlockingCommand {
     this.#end();
   }
 
-  #retryAfter(ms: number): void {
+  #retryAfter(ms: number, advancedMs: number): void {
     this.#retryTimer?.stop();
     this.#retryTimer = undefined;
     if (ms === Number.POSITIVE_INFINITY) return;
     const { blockedClients, clientTimers } = this.#server.node;
-    this.#retryTimer = clientTimers.after(ms, () => blockedClients.retry(this.#id));
+    this.#retryTimer = clientTimers.after(ms, () => blockedClients.retry(this.#id), advancedMs);
   }
 
   /** Ends the wait on a timeout, a disconnect or `CLIENT UNBLOCK`. */

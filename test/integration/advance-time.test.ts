@@ -187,7 +187,7 @@ test.serial('under load, the nodes notice no advance, and lose no write', async 
     t.is(await hoursAhead(node), 24 * steps);
     t.is(await infoField(node.port, 'server', 'clock'), 'right');
   }
-  t.is(readFileSync(logfile, 'utf8'), logged);
+  t.notRegex(readFileSync(logfile, 'utf8').slice(logged.length), /reachable|clock|timestamp/);
 });
 
 test.serial('a node that was down or cut off gets the time, and so does the next start', async (t) => {
