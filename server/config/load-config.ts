@@ -110,7 +110,8 @@ function applyRedisOption(
   option: RedisOption,
   foreign: Record<string, string>,
 ): void {
-  const value = words.join(' ');
+  const joined = words.join(' ');
+  const value = option.type.hasWords === true ? joined.trim().replaceAll(/\s+/g, ' ') : joined;
   const parsed = withValue(option, value, foreign[option.name]);
   if (!parsed.ok) throw badValue({ name, words, source }, option.type, parsed, option.isSecret ? undefined : value);
   foreign[option.name] = parsed.value;

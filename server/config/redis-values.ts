@@ -5,10 +5,10 @@ const INT = 2 ** 31 - 1;
 const LONG = Number.MAX_SAFE_INTEGER;
 const PORT = 65_535;
 const anyString = bytes(4096);
-const savePoints = matching(/^(?:[1-9]\d* \d+(?: [1-9]\d* \d+)*)?$/, 'Invalid save parameters');
-const threeNumbers = matching(/^-?\d+ -?\d+ -?\d+$/, 'wrong number of arguments');
+const savePoints = wordsMatching(/^(?:[1-9]\d* \d+(?: [1-9]\d* \d+)*)?$/, 'Invalid save parameters');
+const threeNumbers = wordsMatching(/^-?\d+ -?\d+ -?\d+$/, 'wrong number of arguments');
 const memoryOrPercent = matching(/^(?:\d+(?:b|[kmg]b?)?|\d+%)$/i, 'argument must be a memory or percent value');
-const shutdownFlags = matching(
+const shutdownFlags = wordsMatching(
   /^(?:(?:default|save|nosave|now|force|safe|failover)(?: |$))+$/i,
   'argument(s) must be one of the following: default, save, nosave, now, force',
 );
@@ -134,4 +134,8 @@ function matching(form: RegExp, reason: string): OptionType<string> {
     parse: (value) => (form.test(value) ? { ok: true, value } : { ok: false, reason, repeatsBounds: false }),
     print: String,
   };
+}
+
+function wordsMatching(form: RegExp, reason: string): OptionType<string> {
+  return { ...matching(form, reason), hasWords: true };
 }

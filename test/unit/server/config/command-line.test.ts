@@ -95,7 +95,7 @@ test('standard input overrides the file, and options override both', (t) => {
 
 test('--save needs no value, and takes its points in one argument too', (t) => {
   for (const rest of [[], ['--port', '1']]) t.is(load(['more.conf', '--save', ...rest]).foreign.save, '');
-  t.is(load(['--save', '60 1 300 10']).foreign.save, '60 1 300 10');
+  t.is(load(['--save', ' 60 1  300 10']).foreign.save, '60 1 300 10');
   t.throws(() => load(['--save', '--prot', '1']), { message: /unknown option 'prot'/ });
 });
 
