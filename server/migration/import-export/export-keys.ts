@@ -78,7 +78,8 @@ export class KeyExport {
   #length = 0;
   /** The database that the output has selected. */
   #db: number | undefined;
-  #batchSize = BATCH_VALUES_MAX;
+  /** Starts small, because all values may be huge. */
+  #batchSize = 4;
 
   /**
    * `version` is the newest RDB version that the target server can load. If `overwriteStart` is given, the header is
