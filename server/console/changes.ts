@@ -8,8 +8,9 @@ import { HttpError } from './http-error.js';
 import type { Command } from './in-process-client.js';
 import type { KeyType, OpenKey, Values } from './key-types/key-type.js';
 import { KEY_TYPES } from './key-types/table.js';
-import { transactionDenial, whileWatching } from './key-versions.js';
+import { whileWatching } from './key-versions.js';
 import { CHANGE_ATTEMPTS_MAX, TTL_SECONDS_MAX } from './limits.js';
+import { requireTransactions } from './permissions.js';
 import { textOf } from './replies.js';
 
 /** An element as the page has shown it. */
@@ -94,11 +95,6 @@ async function change(at: OpenKey, { type, version }: SeenKey, plan: () => Promi
     if (version !== null) throw outdated();
   }
   throw new HttpError(503, 'Other clients change this key too often. Nothing was written: try again.');
-}
-
-function requireTransactions(at: OpenKey): void {
-  const denial = transactionDenial(at);
-  if (denial !== undefined) throw new HttpError(403, `NOPERM ${denial}`);
 }
 
 function requiredVersion(at: OpenKey, { version }: SeenElement): string {

@@ -14,13 +14,6 @@ export interface VersionedKey {
   readonly version: string | null;
 }
 
-/** Returns why the user cannot run a transaction on the key, or undefined. */
-export function transactionDenial({ client, key }: OpenKey): string | undefined {
-  if (!client.canRun('TYPE', key) || (client.canRun('WATCH', key) && client.canRun('MULTI') && client.canRun('EXEC')))
-    return undefined;
-  return 'To detect concurrent changes, the console needs WATCH, MULTI and EXEC (+@transaction).';
-}
-
 /** Null if the key does not exist or the user may not watch it. Call this before reading what the page will show. */
 export async function versionOf({ client, key }: OpenKey): Promise<string | null> {
   return client.canRun('WATCH', key) ? (await versionsOf(client, [key]))[0] : null;

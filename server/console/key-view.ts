@@ -5,8 +5,9 @@ import type { Copies, KeyDetails, Replica } from './api-types.js';
 import { HttpError } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
 import { KEY_TYPES } from './key-types/table.js';
-import { transactionDenial, versionOf } from './key-versions.js';
+import { versionOf } from './key-versions.js';
 import { ELEMENT_BYTES_MAX, SIBLINGS_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';
+import { readOnlyReason } from './permissions.js';
 import { bytesOf, excerptOf, fieldsOf, listOf, textOf } from './replies.js';
 
 /** Length of the SHA-256 prefix that `DYNAMO VERSIONS` reports. */
@@ -21,18 +22,12 @@ export async function keyView(client: InProcessClient, key: Buffer): Promise<Key
   const version = await versionOf({ client, key });
   const type = textOf(await client.call('TYPE', key));
   const ttlMs = client.canRun('PTTL', key) ? Number(await client.call('PTTL', key)) : -1;
-  const known = { type, ttlMs: ttlMs < 0 ? null : ttlMs, copies, version, readOnly: readOnlyReason(client, key, type) };
+  const known = { type, ttlMs: ttlMs < 0 ? null : ttlMs, copies, version, readOnly: readOnlyReason({ client, key }) };
   if (type !== 'string') return { ...known, length: await lengthOf(client, key, type), siblings: [], token: null };
   const length = client.canRun('STRLEN', key) ? Number(await client.call('STRLEN', key)) : null;
   if (length === null || length <= VALUE_BYTES_MAX) return { ...known, length, ...(await siblingsOf(client, key)) };
   const beginning = textOf(await client.call('GETRANGE', key, '0', String(ELEMENT_BYTES_MAX - 1)));
   return { ...known, length, siblings: [{ bytes: beginning, length, sha256: '' }], token: null };
-}
-
-function readOnlyReason(client: InProcessClient, key: Buffer, type: string): string | null {
-  const writers = ['DEL', 'EXPIRE', KEY_TYPES.get(type)?.writer ?? 'SET'];
-  if (!writers.some((command) => client.canRun(command, key))) return 'Your user may not change this key.';
-  return transactionDenial({ client, key }) ?? null;
 }
 
 async function lengthOf(client: InProcessClient, key: Buffer, type: string): Promise<number | null> {

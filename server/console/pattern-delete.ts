@@ -6,8 +6,9 @@ import type { Deleted, Matches } from './api-types.js';
 import { HttpError } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
 import { scan } from './key-page.js';
-import { transactionDenial, type VersionedKey, versionsOf, whileWatching } from './key-versions.js';
+import { type VersionedKey, versionsOf, whileWatching } from './key-versions.js';
 import { SCAN_COUNT_MAX } from './limits.js';
+import { requireTransactions } from './permissions.js';
 import { textOf } from './replies.js';
 
 const MIXED_KEYS = 'strict keys and others';
@@ -23,8 +24,7 @@ export async function matchingKeys(
   const allowed = readable.filter((key) => client.canRun('DEL', key));
   const denied = readable.length - allowed.length;
   if (allowed.length === 0) return { keys: [], denied, cursor };
-  const denial = transactionDenial({ client, key: allowed[0] });
-  if (denial !== undefined) throw new HttpError(403, `NOPERM ${denial}`);
+  requireTransactions({ client, key: allowed[0] });
   const versions = await versionsOf(client, allowed);
   // A key may have been replaced between the scan and the reading of its version.
   const types =

@@ -9,6 +9,7 @@ import { openBrowser } from '../../harness/processes/browser.js';
 import { joiningNode, localNodes, type NodePorts, startAll } from '../../harness/processes/local-nodes.js';
 import { listenError } from '../../harness/processes/ports.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
+import { sendCommand } from '../../harness/processes/send-command.js';
 import { pause } from '../../harness/processes/wait.js';
 import { Shop } from '../../harness/shop.js';
 
@@ -62,6 +63,7 @@ try {
   await page.goto(addressOf('keys&type=siblings&key=cart:42'));
   await page.locator('.key-list a').first().waitFor();
   await screenshot(page, 'Replace 2 siblings', 'siblings');
+  await screenshotConflict(page);
   if (options.all !== undefined) await screenshotAll(options.all);
 } finally {
   shop?.close();
@@ -85,6 +87,19 @@ async function openPage(of: Browser, view: string, width: number, colorScheme: '
 async function screenshot(page: Page, text: string, name: string): Promise<void> {
   await page.getByText(text).waitFor();
   await page.screenshot({ path: join(PICTURES, `${name}.png`), fullPage: true });
+}
+
+async function screenshotConflict(page: Page): Promise<void> {
+  const setEmail = (email: string) => sendCommand(ports[0].port, 'HSET', 'customer:7', 'name', 'Ada', 'email', email);
+  await setEmail('ada@example.con');
+  await page.goto(addressOf('keys&pattern=customer:*&key=customer:7'));
+  await page.getByRole('button', { name: 'Edit email' }).click();
+  await page.getByLabel('Value', { exact: true }).fill('ada@example.com');
+  await setEmail('lovelace@example.org');
+  await page.setViewportSize({ width: 1100, height: 600 });
+  await page.getByRole('button', { name: 'Save' }).click();
+  await page.getByText('Save anyway').waitFor();
+  await page.screenshot({ path: join(PICTURES, 'conflict.png') });
 }
 
 async function screenshotAll(outDir: string): Promise<void> {

@@ -47,12 +47,7 @@ export function Dialog({
   };
   return (
     <dialog ref={dialog} class="card" aria-labelledby="dialog-title" onClose={close}>
-      <form
-        onSubmit={send}
-        onKeyDown={(event) =>
-          event.key === 'Enter' && (event.ctrlKey || event.metaKey) && event.currentTarget.requestSubmit()
-        }
-      >
+      <form onSubmit={send} onKeyDown={submitOnEnter}>
         <h2 id="dialog-title">{title}</h2>
         {children}
         {state.error && (
@@ -80,10 +75,20 @@ export function Dialog({
   );
 }
 
+function submitOnEnter(event: KeyboardEvent & { currentTarget: HTMLFormElement }): void {
+  const hasModifier = event.ctrlKey || event.metaKey;
+  if (event.key !== 'Enter' || (event.target instanceof HTMLTextAreaElement && !hasModifier)) return;
+  // A key that is held down must not confirm a conflict that the user has not read.
+  if (event.repeat || hasModifier) event.preventDefault();
+  if (!event.repeat && hasModifier) event.currentTarget.requestSubmit();
+}
+
 /** Tells the user that nothing was written because the data has changed. */
 export function Conflict({ children }: { children: ComponentChildren }) {
+  const box = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => void box.current?.scrollIntoView({ block: 'nearest' }), []);
   return (
-    <div class="notice poor" role="alert">
+    <div class="notice poor" role="alert" ref={box}>
       {children}
     </div>
   );

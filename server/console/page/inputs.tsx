@@ -1,5 +1,5 @@
 /** The inputs of the forms that change data. */
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { bytesText } from '../../monitoring/status/format.js';
 import type { Excerpt, Input } from '../api-types.js';
 import { bytesOfDraft, type Draft, draftOf, inputAt } from '../drafts.js';
@@ -19,7 +19,7 @@ interface Props {
 
 export function Inputs({ inputs, drafts, skipped = 0, focused, change }: Props) {
   const box = useRef<HTMLDivElement>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (focused !== undefined) box.current?.querySelectorAll<HTMLElement>('.control')[focused - skipped]?.focus();
   }, [focused, skipped]);
   const repeated = inputs.filter(({ repeats }) => repeats);

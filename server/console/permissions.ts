@@ -1,0 +1,21 @@
+/** Explains in advance why a user cannot change a key. The node still checks each command. */
+import { HttpError } from './http-error.js';
+import type { OpenKey } from './key-types/key-type.js';
+import { KEY_TYPES } from './key-types/table.js';
+
+const WRITERS = ['DEL', 'EXPIRE', ...[...KEY_TYPES.values()].map(({ writer }) => writer)];
+
+export function readOnlyReason(at: OpenKey): string | null {
+  if (!WRITERS.some((command) => at.client.canRun(command, at.key))) return 'Your user may not change this key.';
+  return mayTransact(at)
+    ? null
+    : 'To detect concurrent changes, the console needs WATCH, MULTI and EXEC (+@transaction).';
+}
+
+export function requireTransactions(at: OpenKey): void {
+  if (!mayTransact(at)) throw new HttpError(403, `NOPERM ${readOnlyReason(at)}`);
+}
+
+function mayTransact({ client, key }: OpenKey): boolean {
+  return client.canRun('WATCH', key) && client.canRun('MULTI') && client.canRun('EXEC');
+}
