@@ -67,6 +67,11 @@ const RESTRICTED = {
     denied: ['SET private changed', 'ACL LIST'],
     dangerous: ['dynamo|history', 'dynamo|slowlog', 'dynamo|status', 'keys', 'sort_ro'],
   },
+  editor: {
+    allowed: ['SCAN 0', 'TYPE app:1', 'WATCH app:1', 'MULTI', 'HSET app:1 f v', 'EXEC', 'RENAMENX app:1 app:2'],
+    denied: ['GET private', 'DEL private', 'SELECT 1', 'FLUSHDB', 'FUNCTION FLUSH'],
+    dangerous: [],
+  },
   prometheus: {
     allowed: ['INFO', 'CLUSTER INFO', 'LATENCY HISTOGRAM', 'LATENCY LATEST', 'SLOWLOG LEN', 'SLOWLOG GET'],
     denied: ['GET private', 'SCAN 0', 'SLOWLOG RESET'],
