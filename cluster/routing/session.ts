@@ -309,7 +309,7 @@ export class Session implements Keys, JobClient {
     const { executor } = this.routing;
     const order = this.#order;
     let release: (() => void) | undefined;
-    const job = new ProgramJob(wanted, run, this.#unlocked, (failure) => {
+    const job = new ProgramJob(wanted, run, this.openWithinJob, (failure) => {
       for (const address of undeclaredWrites(job.used, wanted)) this.#lastWrites.note(address);
       done(failure);
       release?.();
@@ -358,7 +358,8 @@ export class Session implements Keys, JobClient {
     });
   }
 
-  readonly #unlocked = (): Keys => new Session(this.routing, true);
+  /** Opens a session for requests that a job of this one waits for. */
+  readonly openWithinJob = (): Keys => new Session(this.routing, true);
 
   /** For an undeclared key that a job has written at another node. */
   noteWrite(address: Address): void {

@@ -8,7 +8,7 @@
  */
 
 import type { CommandTable } from '../protocol/catalog/command-table.js';
-import { KEY_LISTINGS, keyPositions } from '../protocol/catalog/described-command.js';
+import { keyPositions } from '../protocol/catalog/described-command.js';
 import { argumentsAt, closingAt, isName, type Span, tokensOf } from './lua-tokens.js';
 import type { Script } from './script-host.js';
 
@@ -20,7 +20,7 @@ const TOKENS_MAX = 2_000;
 /** These give access to `redis` or `KEYS` without naming them. */
 const REFLECTION: readonly string[] = ['_G', 'getfenv', 'setfenv', 'load', 'loadstring'];
 /** These commands use another database, or keys that are not among their arguments. */
-const REACHES_FURTHER: readonly string[] = ['select', 'move', 'copy', ...KEY_LISTINGS];
+const REACHES_FURTHER: readonly string[] = ['select', 'move', 'copy'];
 /** Functions that only read the table passed to them. */
 const TABLE_READERS: readonly string[] = ['ipairs', 'pairs', 'unpack'];
 /** A final argument can expand to several. This many more reveal any further key positions. */
@@ -185,8 +185,9 @@ class KeyAnalysis {
     if (dot !== '.') return false;
     if (member !== 'call' && member !== 'pcall') return true;
     const name = open === '(' && (next === ',' || next === ')') ? /^['"](\w+)['"]$/.exec(literal)?.[1] : undefined;
-    const row = name === undefined ? undefined : this.commands.find(Buffer.from(name))?.row;
-    if (row === undefined || row.subcommands !== undefined) return false;
+    const command = name === undefined ? undefined : this.commands.find(Buffer.from(name));
+    if (command?.scriptTraits.kind !== 'direct' || command.subcommands !== undefined) return false;
+    const { row } = command;
     if (REACHES_FURTHER.includes(row.name) || row.flags.includes('movablekeys')) return false;
     const args = argumentsAt(tokens, at + 3);
     const last = args[args.length - 1];

@@ -14,19 +14,19 @@ import { slotAdminStubs } from './slot-admin-stubs.js';
 import { slotStatsRow } from './slot-stats.js';
 
 function runSlots({ server, connection, slot }: Call): void {
-  connection.knowsMasters = true;
+  connection.knowsMasters ||= !slot.isDetached;
   writeSlots(slot.out, mapOf(server, connection), connection.isSecure);
   slot.complete();
 }
 
 function runShards({ server, connection, slot }: Call): void {
-  connection.knowsMasters = true;
+  connection.knowsMasters ||= !slot.isDetached;
   writeShards(slot.out, mapOf(server, connection));
   slot.complete();
 }
 
 function runNodes({ server, connection, slot }: Call): void {
-  connection.knowsMasters = true;
+  connection.knowsMasters ||= !slot.isDetached;
   respond(slot, verbatim(nodesText(mapOf(server, connection), connection.isSecure)));
 }
 
@@ -65,12 +65,12 @@ function runCountFailureReports(call: Call): void {
 
 /** Any node can read and write any key, so `READONLY` and `READWRITE` only change a flag in `CLIENT LIST`. */
 function runReadonly({ connection, slot }: Call): void {
-  connection.isReadonly = true;
+  if (!slot.isDetached) connection.isReadonly = true;
   respond(slot, OK);
 }
 
 function runReadwrite({ connection, slot }: Call): void {
-  connection.isReadonly = false;
+  if (!slot.isDetached) connection.isReadonly = false;
   respond(slot, OK);
 }
 

@@ -45,6 +45,7 @@ import { beginInOrder, isShortWatch } from '../ordering.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
+import { NEEDS_NO_LOCKS } from '../scripting/script-barriers.js';
 import type { Server } from '../server.js';
 import { watchedState } from '../watched-state.js';
 import { keysOf, type TransactionKeys } from './transaction-keys.js';
@@ -184,7 +185,8 @@ function runTransaction(
   };
   const replied = afterLookups(call, () => forwarded?.result?.outbox ?? outbox, ended);
   const finish = (failure?: Failure): void => {
-    if (late.length === 0 || failure !== undefined) replied(failure);
+    if (failure === NEEDS_NO_LOCKS) runUnlocked();
+    else if (late.length === 0 || failure !== undefined) replied(failure);
     else void insertLateReplies(execReplies, late).then(() => replied());
   };
   const run = (keys: Keys, end: () => void): void => {
@@ -212,12 +214,14 @@ function runTransaction(
     if (watched.length === 0) begin('done');
     else runProgram<Outcome>(keys, () => firstChange(server, keys, watched), begin);
   };
+  const runUnlocked = (): void => {
+    if (wanted.some(({ address }) => server.node.strict.covers(address))) finish(NOT_ATOMIC);
+    else run(connection.clusterSession, finish);
+  };
   const mayRunUnlocked = requests.length <= UNLOCKED_MAX.commands;
-  if (!hasUnnamed && isLarge)
-    transactLarge(call, { wanted, run, done: finish, mayRunUnlocked }, connection.clusterSession);
-  else if (!hasUnnamed) connection.clusterSession.transact(wanted, run, finish, false, forwarded);
-  else if (wanted.some(({ address }) => server.node.strict.covers(address))) finish(NOT_ATOMIC);
-  else run(connection.clusterSession, finish);
+  if (hasUnnamed) runUnlocked();
+  else if (isLarge) transactLarge(call, { wanted, run, done: finish, mayRunUnlocked }, connection.clusterSession);
+  else connection.clusterSession.transact(wanted, run, finish, false, forwarded);
 }
 
 /**

@@ -38,23 +38,28 @@ function waitForReplicas(
   const timeoutMs = timeoutMsOf(timeout);
   const block: Block = { end: undefined, canUnblock: true, hasTimeout: timeoutMs > 0 };
   const { requests } = connection;
-  requests.suspend();
-  connection.block = block;
-  requests.watchDisconnect();
+  const { isDetached } = call.slot;
+  if (!isDetached) {
+    requests.suspend();
+    connection.block = block;
+    requests.watchDisconnect();
+  }
   const isInTransaction = job.isNested;
   const until = {
     isInTransaction,
-    // Inside a transaction, check once without blocking, as Redis does.
+    // Inside a transaction or script, check once without blocking, as Redis does.
     replicas: isInTransaction ? 0 : copies,
     timeoutMs: timeoutMs,
     isCancelled: () => connection.isClosed || block.end !== undefined,
   };
   void server.node.heldWrites(connection.clusterSession, until, mustBeSynced).then((held) => {
-    connection.block = undefined;
-    requests.resumeWith(() => {
+    const end = (): void => {
       if (block.end === 'error') finish(call, new CommandError(UNBLOCKED));
       else finish(call, typeof held === 'number' ? reply(held) : errorOf(held));
-    });
+    };
+    if (isDetached) return end();
+    connection.block = undefined;
+    requests.resumeWith(end);
   });
 }
 

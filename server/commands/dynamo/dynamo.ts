@@ -167,7 +167,7 @@ const COMMON: Pick<CommandRow, 'categories' | 'group' | 'since'> = {
 };
 /** As in Redis, operator commands are in `@admin` and `@dangerous`. */
 const ADMIN: Pick<CommandRow, 'flags' | 'categories'> = {
-  flags: ['admin', 'stale'],
+  flags: ['admin', 'noscript', 'stale'],
   categories: ['@admin', '@slow', '@dangerous'],
 };
 const KEY_POSITION = { first: 2, last: 2, step: 1 } as const;

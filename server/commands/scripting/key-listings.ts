@@ -1,7 +1,7 @@
 /**
- * `KEYS`, `SCAN` and `DBSIZE` in scripts. They need other nodes, but `redis.call` is synchronous. So the first call
- * stops the script, the listing is fetched, and the script reruns. Replies combine the listing with the uncommitted
- * writes of the script and its transaction.
+ * `KEYS`, `SCAN`, `DBSIZE`, `RANDOMKEY` and queries such as `WAIT` in scripts. They need other nodes, but `redis.call`
+ * is synchronous. So the first call stops the script, the reply is fetched, and the script reruns. Listings are
+ * combined with the uncommitted writes of the script and its transaction.
  */
 
 import type { Keys } from '../../../cluster/executor/keys.js';
@@ -21,12 +21,18 @@ import { COUNT_FIRST, COUNT_MAX, matchingKeys } from '../keys/scan-keys-randomke
 import { binary, type Reply } from '../reply.js';
 import type { Server } from '../server.js';
 import { hasVisibleValue, visibleType } from '../visible-sibling.js';
+import type { DetachedCall } from './detached-call.js';
 
 /** Bounds the reruns of a script that asks for another listing each time, such as one with a random pattern. */
 const FETCHES_MAX = 500;
 /** A scan that continues fetches this many times the pages that it has, so that a loop needs few reruns. */
 const READ_AHEAD_FACTOR = 8;
-const TOO_MANY = new CommandError(`ERR a script may fetch at most ${FETCHES_MAX} different listings of keys`);
+const SEEDS = 2 ** 30;
+/** The multiplier of Fibonacci hashing. */
+const GOLDEN_RATIO_32 = 0x9e3779b9;
+const TOO_MANY = new CommandError(
+  `ERR a script may fetch at most ${FETCHES_MAX} different listings of keys or reports`,
+);
 const TOO_LONG = new CommandError('ERR the keys that the script has scanned exceed client-output-buffer-limit');
 
 /** `keys` are binary strings, and `next` is a cursor. */
@@ -48,6 +54,10 @@ export class KeyListings {
   readonly #counts = new Map<number, number | CommandError>();
   readonly #matches = new Map<string, readonly string[] | CommandError>();
   readonly #scans = new Map<string, Pages>();
+  readonly #samples = new Map<number, readonly string[] | CommandError>();
+  readonly #replies = new Map<string, Buffer | Promise<Buffer>>();
+  /** Makes each run choose the same random keys, or it would never have locked them. */
+  #seed: number | undefined;
 
   private constructor(private readonly server: Server) {}
 
@@ -57,8 +67,27 @@ export class KeyListings {
     return listings;
   }
 
-  /** Returns the reply to a command, which is meaningless if the run is stuck afterwards. */
-  replyTo(name: string, args: readonly Buffer[], job: JobContext): Reply | CommandError {
+  /** Call it when the script has changed the databases. */
+  static forget(request: readonly Buffer[]): void {
+    BY_REQUEST.delete(request);
+  }
+
+  /** Returns the encoded reply of `run`. Only one that needs a rerun is remembered. */
+  query(
+    { args, job, resp }: DetachedCall,
+    keys: Keys,
+    run: () => Buffer | Promise<Buffer>,
+  ): Buffer | CommandError | undefined {
+    const id = JSON.stringify([job.db, resp, ...args.map((word) => word.toString('latin1'))]);
+    const reply = this.#replies.get(id) ?? run();
+    if (Buffer.isBuffer(reply)) return reply;
+    this.#replies.set(id, reply);
+    return this.#request(keys, async () => this.#replies.set(id, await reply));
+  }
+
+  /** Returns the reply to a listing, which is meaningless if the run is stuck afterwards. */
+  replyTo(name: string, args: readonly Buffer[], job: JobContext, callNumber: number): Reply | CommandError {
+    if (name === 'randomkey') return this.#randomKey(job, callNumber);
     if (name === 'dbsize') return this.#count(job);
     return name === 'keys' ? this.#keys(job, args[1].toString('latin1')) : this.#scan(job, args);
   }
@@ -81,6 +110,31 @@ export class KeyListings {
     return Math.max(0, count);
   }
 
+  #randomKey(job: JobContext, callNumber: number): Reply | CommandError {
+    const { db, keys } = job;
+    const sample = this.#samples.get(db);
+    if (sample === undefined) {
+      return this.#request(keys, async () => {
+        const found = await this.server.node.walk.sampleKeys(db);
+        this.#samples.set(db, 'code' in found ? errorOf(found) : found);
+      });
+    }
+    if (sample instanceof CommandError) return sample;
+    const written = writtenIn(job);
+    const exists = (key: string): boolean => !written.has(key) || this.#typeOf(keys, db, key) !== undefined;
+    let candidates = [...new Set([...sample, ...written])].filter(exists).map(binary);
+    // The script has deleted the whole sample.
+    for (let cursor = '0'; candidates.length === 0 && sample.length > 0; ) {
+      const page = this.#scan(job, [Buffer.from('scan'), Buffer.from(cursor)]);
+      if (page === undefined || page instanceof CommandError) return page;
+      [cursor, candidates] = page;
+      if (cursor === '0') break;
+    }
+    this.#seed ??= this.server.random.below(SEEDS);
+    const hash = Math.imul(this.#seed + callNumber, GOLDEN_RATIO_32) >>> 0;
+    return candidates.at(Math.floor((hash / 2 ** 32) * candidates.length));
+  }
+
   #keys(job: JobContext, pattern: string): Reply | CommandError {
     const { db } = job;
     const id = `${db} ${pattern}`;
@@ -99,7 +153,7 @@ export class KeyListings {
   }
 
   /** The cursors are those of a direct `SCAN`, so a later call can continue the scan. */
-  #scan(job: JobContext, args: readonly Buffer[]): Reply | CommandError {
+  #scan(job: JobContext, args: readonly Buffer[]): [cursor: string, keys: Buffer[]] | CommandError | undefined {
     const cursor = parseCursor(args[1]);
     if (cursor === undefined) return new CommandError(INVALID_CURSOR);
     const options = parseScanOptions(args, 2, 'keys', cursor === 0 ? COUNT_FIRST : COUNT_MAX);

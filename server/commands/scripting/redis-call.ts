@@ -1,5 +1,6 @@
 /** Implements `redis.call`: runs the normal command handlers inside the script's transaction. */
 
+import type { Keys } from '../../../cluster/executor/keys.js';
 import { denialOf, denialReason } from '../../acl/permission.js';
 import { READ_ONLY } from '../../migration/from-redis/following.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
@@ -9,12 +10,13 @@ import type { Command } from '../../protocol/catalog/command-table.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { InterruptPoint, ScriptHost, Stop } from '../../scripting/script-host.js';
 import type { TimeBudget } from '../../scripting/time-budget.js';
-import { type Call, finish, type Handler } from '../command.js';
+import { finish, type Handler } from '../command.js';
 import type { RemoteCaller } from '../forwarding/run-requests.js';
 import type { ScriptRecord } from '../forwarding/script-record.js';
 import { homeRefusal } from '../home-check.js';
 import { unconfirmedPatternError } from '../pattern-check.js';
 import type { Server } from '../server.js';
+import { type DetachedCall, runDetached } from './detached-call.js';
 import { KeyListings } from './key-listings.js';
 
 const WRONG_COUNT = 'ERR Wrong number of args calling Redis command from script';
@@ -33,6 +35,8 @@ export interface ScriptRights {
   readonly request: readonly Buffer[];
   /** Set if another node has forwarded the script. */
   readonly remote: RemoteCaller | undefined;
+  /** Ends a run that has reached a barrier (`script-barriers.ts`). */
+  readonly barriers: { stopAtBarrier(keys: Keys): void };
 }
 
 /** Captures the replies of a script's commands. */
@@ -58,10 +62,10 @@ export class ScriptCalls extends Caller implements ScriptHost {
   #hasWritten = false;
 
   constructor(
-    private readonly server: Server,
+    protected readonly server: Server,
     private readonly connection: ClientConnection,
     job: JobContext,
-    private readonly rights: ScriptRights,
+    protected readonly rights: ScriptRights,
     private readonly budget: TimeBudget,
   ) {
     super(job);
@@ -92,11 +96,11 @@ export class ScriptCalls extends Caller implements ScriptHost {
     // Track undeclared keys from their first use, even by a write: a later read still sees a value that expires meanwhile.
     if (connection.tracker !== undefined) server.tracking.trackKeys(connection, connection.tracker, args, command);
     if (args[1] !== undefined) this.rights.uses?.(args[1]);
-    const observed = server.events.isOn && !traits.listsKeys ? server.events.observe(job, command) : job;
+    if (traits.kind !== 'direct') return this.#callAtOrigin(command, args, slot);
+    const observed = server.events.isOn ? server.events.observe(job, command) : job;
     const call = { server, connection, caller: this, job: observed, args, slot };
     const undo = canPause && job.keys.mayWait === true && this.budget.mayPause() ? this.#savepoint() : undefined;
-    if (traits.listsKeys) this.#listKeys(command, call);
-    else (traits.run as Handler)(call);
+    (traits.run as Handler)(call);
     const { sent } = slot;
     slot.sent = undefined;
     this.isWaiting = undo !== undefined && job.keys.missing?.length !== 0;
@@ -146,11 +150,33 @@ export class ScriptCalls extends Caller implements ScriptHost {
     };
   }
 
-  #listKeys({ fullName }: Command, call: Call): void {
-    const { remote, request } = this.rights;
-    // Only the origin can wait for a listing: a forwarded job shares its batch with others.
-    if (remote !== undefined) remote.giveUp();
-    else finish(call, KeyListings.of(this.server, request).replyTo(fullName, call.args, call.job));
+  /** A forwarded job cannot wait, because it shares its batch with others. It also lacks the client's connection. */
+  #callAtOrigin(command: Command, given: readonly Buffer[], slot: ScriptSlot): Buffer | Stop {
+    const { server, connection, job, rights } = this;
+    const { kind } = command.scriptTraits;
+    rights.remote?.giveUp();
+    if (job.keys.isStuck) return 'again';
+    const args = given.map((word) => Buffer.from(word));
+    const detached = { command, args, job: job.withKeys(connection.clusterSession), resp: slot.resp };
+    if (kind === 'barrier') {
+      this.stopAt(detached);
+      return 'again';
+    }
+    const listings = KeyListings.of(server, rights.request);
+    const result =
+      kind === 'listing'
+        ? listings.replyTo(command.fullName, args, job, this.budget.calls)
+        : listings.query(detached, job.keys, () => runDetached(server, connection, detached));
+    if (job.keys.isStuck) return 'again';
+    const isEncoded = kind === 'query' && Buffer.isBuffer(result);
+    if (!isEncoded) finish({ server, connection, caller: this, job, args, slot }, result);
+    const reply = isEncoded ? result : slot.out.takeAll();
+    rights.record.ran(command, args, job.selected, reply);
+    return reply;
+  }
+
+  protected stopAt(_barrier: DetachedCall): void {
+    this.rights.barriers.stopAtBarrier(this.job.keys);
   }
 
   #newSlot(): ScriptSlot {

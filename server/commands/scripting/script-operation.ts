@@ -13,6 +13,7 @@ import type { Command } from '../../protocol/catalog/command-table.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { KeyPrediction } from '../../scripting/key-predictor.js';
 import { nameOf, type ScriptRequest } from '../../scripting/script-host.js';
+import type { ScriptJob } from '../../scripting/script-runner.js';
 import { isKeyAllowed } from '../arguments/key-argument.js';
 import type { Call } from '../command.js';
 import { failureText } from '../errors.js';
@@ -21,6 +22,7 @@ import { JobForwarding } from '../forwarding/job-forwarding.js';
 import { RemoteCaller } from '../forwarding/run-requests.js';
 import { ScriptRecord } from '../forwarding/script-record.js';
 import { ScriptCalls, type ScriptRights } from './redis-call.js';
+import { NEEDS_NO_LOCKS, ResumedCalls, ScriptBarriers, type Segment } from './script-barriers.js';
 import { routeOf } from './script-route.js';
 
 /** The predictor learns from this many of a script's declared keys, missing keys and arguments. */
@@ -34,6 +36,7 @@ export class ScriptExecution {
   readonly record: ScriptRecord;
   /** Set if another node has forwarded the script. */
   readonly #remote: RemoteCaller | undefined;
+  #barriers: ScriptBarriers | undefined;
 
   constructor(
     protected readonly call: Call,
@@ -46,26 +49,52 @@ export class ScriptExecution {
     this.record = new ScriptRecord(server, this.#remote?.origin.isMonitored);
   }
 
-  execute(within: Keys, end: () => void, uses: ScriptRights['uses']): void {
+  execute(
+    within: Keys,
+    end: () => void,
+    uses: ScriptRights['uses'],
+    control: ScriptJob['within'] = within,
+    segment?: Segment,
+  ): void {
     const { server, connection } = this.call;
     const { script, keys, args, command, isReadonly, allowsOom } = this.invocation;
     const { record } = this;
-    const rights = { isReadonly, writesAnyway: allowsOom, uses, record, request: command, remote: this.#remote };
+    const remote = this.#remote;
+    const rights = { isReadonly, writesAnyway: allowsOom, uses, record, request: command, remote, barriers: this };
+    const barriers = this.#barriers;
     const job = this.call.job.nested('script', within, this.outbox);
     server.scripting.runner.run({
       script,
       keys,
       args,
       command,
-      within,
+      within: control,
       isForwarded: this.#remote !== undefined,
       reply: this.reply,
       clock: server.clock,
       limitMs: server.config.luaTimeLimit,
       begin: () => this.begin(),
-      host: (budget) => new ScriptCalls(server, connection, job, rights, budget),
+      host: (budget) =>
+        barriers === undefined
+          ? new ScriptCalls(server, connection, job, rights, budget)
+          : new ResumedCalls(barriers, segment, server, connection, job, rights, budget),
       end,
     });
+  }
+
+  stopAtBarrier(keys: Keys): void {
+    if (this.call.job.holdsLocks) {
+      // A run on guessed values may not be the one that counts.
+      keys.abortRun(keys.missing?.length === 0 ? NEEDS_NO_LOCKS : undefined);
+      return;
+    }
+    const wanted = this.invocation.keys
+      .filter((key) => isKeyAllowed(this.call.server, key))
+      .map((key) => toRead(this.call.job.addressOf(key)));
+    this.#barriers ??= new ScriptBarriers(this.call, wanted, (within, control, segment, end) =>
+      this.execute(within, end, undefined, control, segment),
+    );
+    keys.rerunAfter?.(this.#barriers.passNext);
   }
 
   protected begin(): void {

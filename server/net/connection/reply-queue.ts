@@ -95,6 +95,11 @@ export class ReplySlot implements OrderedReply {
 
   constructor(private readonly queue: SlotQueue) {}
 
+  /** Whether the command belongs to a script, which already has its place in the connection's order. */
+  get isDetached(): boolean {
+    return false;
+  }
+
   /**
    * The buffer to write this reply to, stable until `complete`. It is the queue's output buffer if all earlier replies
    * are complete, otherwise a private buffer that is appended later. `HELLO` sets `resp` both here and on the

@@ -185,7 +185,7 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink, HeldReq
    * commands on the whole keyspace. Commands on a single key stay ordered without this.
    */
   runExclusive(slot: ReplySlot, begin: () => void, overtakes = false): void {
-    if (this.isExclusive) begin();
+    if (this.isExclusive || slot.isDetached) begin();
     else this.order.runAlone(slot, begin, overtakes);
   }
 
@@ -194,7 +194,7 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink, HeldReq
    * `lowestAwaited`.
    */
   runAsFence(slot: ReplySlot, kind: FenceKind, begin: () => void, lowestAwaited: number = ACQUIRE): void {
-    if (this.isExclusive) begin();
+    if (this.isExclusive || slot.isDetached) begin();
     else this.order.runFence(slot, kind, this.order.hasReplied(lowestAwaited), begin);
   }
 

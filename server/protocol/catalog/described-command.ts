@@ -128,9 +128,6 @@ const REMOTE_COMMANDS: readonly string[] = ['migrate'];
 /** Keyless commands that reply synchronously. The others may need other nodes, or suspend the client's requests. */
 const KEYLESS: readonly string[] = ['ping', 'echo', 'select', 'time', 'command', 'help', 'waitsites'];
 
-/** Keyless commands that scripts may call, although they need other nodes. */
-export const KEY_LISTINGS: readonly string[] = ['keys', 'scan', 'dbsize'];
-
 /** Whether a command replies synchronously inside a transaction, whose keys are already loaded. */
 export function repliesSynchronously({ name, flags, keys }: DescribedCommand): boolean {
   if (flags.includes('noscript') || REMOTE_COMMANDS.includes(name)) return false;

@@ -122,7 +122,7 @@ test('MIGRATE requires permission for @dangerous and for its keys', async (t) =>
   t.is(await migrate('a:1'), '+OK\r\n');
 });
 
-test('MIGRATE is refused in transactions and scripts, which can not wait for another server', async (t) => {
+test('MIGRATE is refused in transactions, and moves what a script has written', async (t) => {
   const [source, target] = await Promise.all([start(t), start(t)]);
   const client = await source.connect();
   const words = `127.0.0.1 ${target.port} k 0 1000`;
@@ -130,8 +130,7 @@ test('MIGRATE is refused in transactions and scripts, which can not wait for ano
     await client.ask(`SET k v\r\nMULTI\r\nMIGRATE ${words}\r\nEXEC`),
     /\*1\r\n-ERR MIGRATE waits for another server/,
   );
-  t.regex(
-    await client.ask(`EVAL "return redis.call('migrate', unpack(ARGV))" 1 k ${words}`),
-    /^-ERR .*not allowed from script/,
-  );
+  const script = "redis.call('append', 'k', '2') redis.call('migrate', unpack(ARGV)) return redis.call('exists', 'k')";
+  t.is(await client.ask(`EVAL "${script}" 1 k ${words}`), ':0\r\n');
+  t.is(await (await target.connect()).ask('GET k'), '$2\r\nv2\r\n');
 });
