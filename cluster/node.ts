@@ -315,6 +315,11 @@ export class ClusterNode {
     });
   }
 
+  /** HOT PATH. The longest value that clients may write, which can be below `value-max-len` during an upgrade. */
+  get valueBytesMax(): number {
+    return this.#quorum.sizes.valueBytesMax;
+  }
+
   /** Whether this node may still lack writes that it missed while it was down. */
   get isCatchingUp(): boolean {
     return !this.#leaders.isCaughtUp;

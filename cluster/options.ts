@@ -11,7 +11,7 @@ import type { SiteOptions } from './sites/site-node.js';
 import type { EvictionPolicy } from './storage/cache/eviction-policy.js';
 import type { Thresholds } from './thresholds.js';
 import type { ActorId } from './versioning/actor.js';
-import { frameBytesMax, SILENT_MAX_MS } from './wire/limits.js';
+import { FRAME_BYTES_MIN, frameBytesMax, SILENT_MAX_MS } from './wire/limits.js';
 import type { WireOptions } from './wire/wire-options.js';
 
 /** Options for opening a node. */
@@ -31,6 +31,8 @@ export interface NodeOptions {
   readonly keyspaces: readonly KeyspaceRow[];
   /** The longest value that clients may write, in bytes. */
   readonly valueBytesMax: number;
+  /** The same for releases before protocol 17 with this configuration, if it differs. */
+  readonly earlierValueBytesMax?: number;
   /** How much more memory a large transaction may take. The default is unlimited. */
   readonly freeHeapBytes?: () => number;
   /** The CPU time of the process. Without it, the node never attributes its delays to its own work. */
@@ -87,6 +89,7 @@ export function wireOf(
   nodeId: NodeId,
   actor: () => ActorId,
   versionMin: () => number,
+  sent: WireOptions['sent'] = { frameBytesMax: FRAME_BYTES_MIN },
 ): WireOptions {
   return {
     clusterName: options.clusterName,
@@ -98,6 +101,7 @@ export function wireOf(
     versionMin,
     versionMax: options.protocolVersionMax,
     frameBytesMax: frameBytesMax(options.valueBytesMax),
+    sent,
     requestTimeoutMs: options.requestTimeoutMs,
     peerTimeoutMs: options.peerTimeoutMs ?? SILENT_MAX_MS,
     tombstoneGraceMs: options.tombstoneGraceMs,

@@ -7,6 +7,7 @@ import { Peers } from '../membership/peers.js';
 import { type NodeOptions, wireOf } from '../options.js';
 import { ClusterKeys, deriveKeys } from '../replicated-config/cluster-keys.js';
 import type { Partition } from '../ring/slots.js';
+import { SizeLimits } from '../size-limits.js';
 import type { StartupState } from '../startup.js';
 import { sharedSync } from '../storage/disk/sync-store.js';
 import { Replica } from '../storage/replica/replica.js';
@@ -20,6 +21,7 @@ import { Tasks } from './tasks.js';
 export interface NodeBase extends StartupState {
   readonly options: NodeOptions;
   readonly wire: WireOptions & { readonly notices: LinkNotices };
+  readonly sizes: SizeLimits;
   readonly peers: Peers;
   /** Undefined if the membership is static. */
   readonly gossip: GossipMembership | undefined;
@@ -34,6 +36,7 @@ export interface NodeBase extends StartupState {
 export function assembleBase(startup: StartupState, options: NodeOptions): NodeBase {
   const { forest, heldBack, hybridClock, identity, membership, recovered, store, stored, upgrade, world } = startup;
   const { partitionCount } = membership.ring();
+  const sizes = new SizeLimits(options, () => upgrade.mayHave('longValues'));
   const wire = {
     ...wireOf(
       options,
@@ -41,6 +44,7 @@ export function assembleBase(startup: StartupState, options: NodeOptions): NodeB
       membership.self.id,
       () => identity.actor,
       () => upgrade.versionMin,
+      sizes,
     ),
     // Record a heartbeat on every handshake: a peer whose data directory is newer than our last heartbeat is assumed
     // to know nothing of earlier data.
@@ -70,6 +74,7 @@ export function assembleBase(startup: StartupState, options: NodeOptions): NodeB
   queries.on(QUERY_KIND.finalizedVersion, upgrade.answer);
   return {
     ...startup,
+    sizes,
     options,
     wire,
     peers,

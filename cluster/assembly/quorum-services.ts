@@ -36,8 +36,6 @@ import { SILENT_MAX_MS } from '../wire/limits.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import type { NodeBase } from './node-base.js';
 
-const OBJECTS_PER_FRAME = 4;
-
 interface QuorumServicesDependencies {
   readonly sampled: SampledStore;
   readonly keyspaceAgreement: KeyspaceAgreement;
@@ -180,9 +178,7 @@ export class QuorumServices {
       clockEntriesMax: options.clockEntriesMax,
       paths: newPathCounts(),
       thresholds,
-      // A merge may combine siblings accepted by several nodes, and the result must still fit in a frame.
-      objectBytesMax: base.wire.frameBytesMax / OBJECTS_PER_FRAME,
-      valueBytesMax: options.valueBytesMax,
+      sizes: base.sizes,
       getLatency: this.throttle.wrapRecorder(world.latencies.recorder('coordinator get')),
       putLatency: this.throttle.wrapRecorder(world.latencies.recorder('coordinator put')),
       isMember,

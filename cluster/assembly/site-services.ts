@@ -52,7 +52,7 @@ export function assembleSites(
       libraries: shared.libraries,
       pubSub,
       whenUnlocked: (done) => core.leading.whenUnlocked(() => true, done),
-      valueBytesMax: options.valueBytesMax,
+      sizes: base.sizes,
       obstacle: () => linkObstacle(shared, evictor),
       onLinked: () => stopEvicting(evictor, world.log),
     },

@@ -30,7 +30,7 @@ import { COLLECTION } from '../versioning/kinds.js';
 import { refreshHeader, vacantHeader } from '../versioning/merging/header-write.js';
 import { isVacant } from '../versioning/merging/history.js';
 import { isEditedInPlace } from '../versioning/patch.js';
-import { FRAME_OVERHEAD_BYTES_MAX, frameBytesMax } from '../wire/limits.js';
+import { FRAME_OVERHEAD_BYTES_MAX } from '../wire/limits.js';
 import type { Batch } from './batch.js';
 import { convert } from './convert.js';
 import type { Job } from './job.js';
@@ -187,7 +187,7 @@ export class CommitRows {
 
   /** Fails if one of the rows from index `from` on does not fit in a frame. */
   sizeRefusal(from = 0): Failure | undefined {
-    const bytesMax = frameBytesMax(this.batch.deps.valueBytesMax) - FRAME_OVERHEAD_BYTES_MAX;
+    const bytesMax = this.batch.deps.quorum.sizes.frameBytesMax - FRAME_OVERHEAD_BYTES_MAX;
     for (let at = from; at < this.rows.length; at++) {
       const { address, object } = this.rows[at];
       if (address.key.length + object.length <= bytesMax) continue;

@@ -18,7 +18,7 @@ export const TICK_WRITES_MAX = 4_096;
 export const TICK_ATOMIC_WRITES_MAX = (GROUP_ROWS_MAX * 3) / 4;
 
 /** Maximum keys of a transaction or script. */
-export const TRANSACTION_KEYS_MAX = 1_000_000;
+export const TRANSACTION_KEYS_MAX = 2 ** 20;
 /** A batch with more than `SHARED_KEYS_MAX` keys checks the free memory once in this many accesses. */
 export const ACCESSES_PER_MEMORY_CHECK = 1_024;
 /** Programs share a batch only if they declare at most this many keys together. */

@@ -143,7 +143,7 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   }
 
   get valueBytesMax(): number {
-    return this.quorum.valueBytesMax;
+    return this.quorum.sizes.valueBytesMax;
   }
 
   get random(): Random {
@@ -275,7 +275,9 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
     const quorum = this.quorum;
     if (context !== undefined) quorum.hybridClock.observe(highestSeen(context));
     const object = successorOf(quorum, before, context, written, this.key.actor, undefined, counter);
-    return object === undefined ? TOO_MANY_ACTORS : (siblingsRefusal(object, before, quorum.objectBytesMax) ?? object);
+    return object === undefined
+      ? TOO_MANY_ACTORS
+      : (siblingsRefusal(object, before, quorum.sizes.objectBytesMax) ?? object);
   }
 
   updateContext(): UpdateEnv {

@@ -10,6 +10,7 @@ import type { LatencyRecorder } from '../ports/latency.js';
 import type { World } from '../ports/world.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
+import type { Sizes } from '../size-limits.js';
 import type { Identity } from '../storage/disk/identity.js';
 import type { Durability, Replica, StoreResult, WriteWaiter } from '../storage/replica/replica.js';
 import type { Thresholds } from '../thresholds.js';
@@ -54,9 +55,7 @@ export interface VersioningDependencies {
   readonly counters: Counters;
   readonly site: SiteView;
   readonly clockEntriesMax: number;
-  /** A put is rejected if it would leave several siblings whose total size exceeds this. */
-  readonly objectBytesMax: number;
-  readonly valueBytesMax: number;
+  readonly sizes: Sizes;
   /** Whether an actor belongs to a current member of the cluster, as far as this node knows. */
   isMember(actor: ActorId): boolean;
 }

@@ -13,5 +13,5 @@ export const TOO_MANY_ACTORS: Failure = {
 };
 export const TOO_LARGE: Failure = {
   code: 'Refused',
-  reason: `the concurrent values of the key are too large together: ${MERGE_FIRST}`,
+  reason: `the concurrent values of the key are too large together (value-max-len): ${MERGE_FIRST}`,
 };

@@ -137,6 +137,6 @@ export class WrittenObjects {
     const object = successorOf(node, current, context, values, actor, this.#memory);
     if (object === undefined) return TOO_MANY_ACTORS;
     this.all[at] = object;
-    return siblingsRefusal(object, current, node.objectBytesMax);
+    return siblingsRefusal(object, current, node.sizes.objectBytesMax);
   }
 }

@@ -9,7 +9,7 @@ import { isLeader } from '../quorum/key-placement.js';
 import { type DeferredReplies, TOO_MANY_LARGE_REPLIES } from '../routing/deferred-replies.js';
 import { FAILURE } from '../routing/forward-message.js';
 import { FRAME_HEADER_BYTES } from '../wire/frames.js';
-import { frameBytesMax } from '../wire/limits.js';
+import { FRAME_BYTES_MIN } from '../wire/limits.js';
 import type { QueryResponder } from '../wire/queries.js';
 import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import type { Features } from '../wire/versions.js';
@@ -21,8 +21,7 @@ import { decodeLockQuery, encodeGranted, type TransactionQuery } from './lock-me
 const EMPTY = Buffer.alloc(0);
 const DONE = Buffer.of(0);
 
-export interface LockServiceDependencies
-  extends Pick<BatchDependencies, 'quorum' | 'strict' | 'large' | 'verdicts' | 'valueBytesMax'> {
+export interface LockServiceDependencies extends Pick<BatchDependencies, 'quorum' | 'strict' | 'large' | 'verdicts'> {
   readonly grants: Grants;
   readonly features: Features;
   readonly deferredReplies: DeferredReplies;
@@ -36,7 +35,6 @@ export function lockQueryHandler({
   grants,
   features,
   deferredReplies,
-  valueBytesMax,
 }: LockServiceDependencies): QueryResponder {
   const { partitionCount } = quorum.routes;
   const quietLog = new RateLimitedLog(quorum.world.clock, quorum.world.log);
@@ -45,7 +43,7 @@ export function lockQueryHandler({
     if ('code' in granted) return encode(FAILURE, granted);
     const timed = features.has('leaderExpiry') ? { ...granted, nowMs: quorum.world.clock.nowMs() } : granted;
     const reply = encodeGranted(timed, quorum.replica.health.isDiskShort);
-    if (reply.length + FRAME_HEADER_BYTES <= frameBytesMax(valueBytesMax)) return reply;
+    if (reply.length + FRAME_HEADER_BYTES <= FRAME_BYTES_MIN) return reply;
     return (
       deferredReplies.inlineOrHandle(reply) ?? encode(FAILURE, { code: 'Overloaded', reason: TOO_MANY_LARGE_REPLIES })
     );

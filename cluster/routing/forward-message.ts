@@ -180,7 +180,7 @@ export function boundsError(request: ForwardedRequest, valueBytesMax: number): s
   if (fault !== undefined) return fault;
   if (request.kind === 'get') return undefined;
   const bytes = request.kind === 'put' ? request.written.value.length : kindOf(request.change).bytesMax(request.change);
-  return bytes > valueBytesMax ? `a value of ${bytes} bytes is too long` : undefined;
+  return bytes > valueBytesMax ? `a value of ${bytes} bytes is too long (value-max-len)` : undefined;
 }
 
 /** Reads a request and copies its bytes. Throws `MalformedFields`. */

@@ -18,7 +18,7 @@ import { lostLibrary, withDigests } from './libraries.js';
 import { SITES_MAX } from './limits.js';
 import type { Mesh } from './mesh.js';
 import { asLinkError, invoke, LinkError } from './rpc.js';
-import { differInPatterns, strictPrefixes } from './settings.js';
+import { areSameSettings, differInPatterns, strictPrefixes } from './settings.js';
 import type { SiteNode } from './site-node.js';
 import { SitePatterns } from './site-patterns.js';
 import { type Home, NO_SITE, type SiteEntry, UNLINKED } from './site-state.js';
@@ -98,7 +98,7 @@ export class Admission {
     const { calls, membership, rpc } = this.node;
     const all = await Promise.all(membership.nodes().map(({ id }) => rpc.call(id, calls.survey, null)));
     const [first] = all;
-    if (all.some(({ name, settings }) => name !== first.name || settings !== first.settings))
+    if (all.some(({ name, settings }) => name !== first.name || !areSameSettings(settings, first.settings)))
       throw new LinkError(`the nodes of ${first.name} differ in their site name or settings`);
     return {
       ...first,
@@ -113,7 +113,7 @@ export class Admission {
 
   refusal({ survey: joiner, merges }: JoinRequest, site: Survey): string | undefined {
     if (joiner.name === site.name) return `a site is already named ${site.name}`;
-    if (joiner.settings !== site.settings) {
+    if (!areSameSettings(joiner.settings, site.settings)) {
       const remedy = differInPatterns(joiner.settings, site.settings) ? PATTERNS_IN_USE : '';
       return `${joiner.name} has ${joiner.settings}, but ${site.name} has ${site.settings}${remedy}`;
     }

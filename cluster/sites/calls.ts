@@ -249,6 +249,8 @@ export function siteCalls(partitioner: Partitioner) {
     publish: call(16, listOf(fieldsOf({ isSharded: FLAG, channel: TEXT, message: BYTES })), NO_FIELDS),
     /** Asks the site to compare a slot range with all its links now. Unknown to release 1.1.0. */
     compare: call(23, fieldsOf({ first: SLOT, last: SLOT }), NO_FIELDS),
+    /** Responds with the site's `value-max-len`, or 0 until its upgrade to protocol 17 has ended. */
+    valueBytesMax: call(25, NO_FIELDS, U32),
     // The remaining calls are used only within a site.
     mayAdopt: call(22, PATTERN_LIST, FLAG),
     addresses: call(17, NO_FIELDS, LINK_ADDRESSES),

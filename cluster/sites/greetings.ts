@@ -6,6 +6,7 @@ import type { Databases } from '../replicated-config/databases/databases.js';
 import type { SiteId } from '../versioning/actor.js';
 import type { Greeting } from './calls.js';
 import { LinkError } from './rpc.js';
+import { areSameSettings } from './settings.js';
 import type { SiteNode } from './site-node.js';
 import type { SiteState } from './site-state.js';
 
@@ -65,7 +66,9 @@ export class Greetings {
     const own = registry.tokenFor(from);
     if (token.current !== own.current && token.current !== own.previous && token.previous !== own.current)
       return 'the link tokens differ: one of the sites is a copy, or was restored from a backup';
-    return settings === this.settings ? undefined : `the settings differ: ${settings}, and ${this.settings}`;
+    return areSameSettings(settings, this.settings)
+      ? undefined
+      : `the settings differ: ${settings}, and ${this.settings}`;
   }
 
   /** Takes effect at once, and resolves when the changes are stored. Rejects with `LinkError`. */

@@ -4,6 +4,7 @@ import { audit } from '../ports/log.js';
 import type { Timer } from '../ports/timers.js';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../ports/transport.js';
 import type { NodeId } from '../ring/ring.js';
+import type { SizeLimits } from '../size-limits.js';
 import type { SiteId } from '../versioning/actor.js';
 import { UNAUTHENTICATED_LINKS_MAX } from '../wire/limits.js';
 import { LINK_REFUSED, RateLimitedLog } from '../wire/rate-limited-log.js';
@@ -14,6 +15,7 @@ import { PING_MS } from './limits.js';
 import { LostLinks } from './lost-links.js';
 import { asLinkError, type Call, CallHandlers, invoke, LinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';
+import { SiteSizes } from './site-sizes.js';
 import { checkUpgradeStage, serveUpgradeStage } from './upgrade-stage.js';
 
 const NO_SECRET = 'no other node is connected, and this node has no link-secret-file';
@@ -27,6 +29,7 @@ export class Mesh {
   readonly #connections = new Set<SiteConnection>();
   readonly #dialling = new Set<SiteId>();
   readonly #endpoint: LinkEndpoint;
+  readonly #sizes: SiteSizes;
   readonly #transport: Transport;
   readonly #quietLog: RateLimitedLog;
   #listener: Listener | undefined;
@@ -35,10 +38,12 @@ export class Mesh {
   constructor(
     private readonly node: SiteNode,
     private readonly greetings: Greetings,
-    frameBytesMax: number,
+    sizes: SizeLimits,
     private readonly relayFor: (site: SiteId) => NodeId | undefined,
   ) {
     const { calls, options, registry, rpc, world } = node;
+    const { frameBytesMax } = sizes.current;
+    this.#sizes = new SiteSizes(node, this, sizes);
     this.#endpoint = { world, options, frameBytesMax, handle: (bytes, from) => this.handlers.handle(bytes, from) };
     this.#transport = options.transport ?? world.transport;
     this.#quietLog = new RateLimitedLog(world.clock, world.log);
@@ -52,6 +57,7 @@ export class Mesh {
       if (connection.site === undefined && connection.greeted === undefined) void this.#use(connection, greeting.from);
       return greetings.greetingFor(greeting.from);
     });
+    this.handlers.on(calls.valueBytesMax, this.#sizes.answer);
     serveUpgradeStage(node, this.handlers);
   }
 
@@ -182,6 +188,7 @@ export class Mesh {
       if (!this.isConnected(site)) this.node.world.log.info({ site: name }, 'the link to a site is up');
       connection.site = site;
       this.failures.delete(site);
+      void this.#sizes.ask(site);
     };
     connection.greeted = check()
       .catch((error: unknown) => this.#refuse(connection, site, asLinkError(error).message))
@@ -217,6 +224,7 @@ export class Mesh {
       this.#connections.delete(connection);
       if (site !== undefined) this.#fail(site, 'down', connection.error.message);
     }
+    this.#sizes.recheck();
     this.connectAll();
   }
 

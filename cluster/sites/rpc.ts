@@ -32,7 +32,7 @@ interface Route<From> {
 }
 
 const [OK, FAILED] = [0, 1];
-const UNKNOWN_CALL = 'unknown call';
+export const UNKNOWN_CALL = 'unknown call';
 
 /** For `catch`: ignores the response of a release that does not know the call. */
 export function ignoreUnknownCall(error: unknown): void {

@@ -33,6 +33,17 @@ export function settingsText(
   return [`databases ${databaseCount}`, `value-max-len ${valueBytesMax}`, ...texts.sort(), ...placement].join(', ');
 }
 
+/**
+ * The text has the default `value-max-len` of earlier releases, which must find it equal to theirs. So the two defaults
+ * count as the same, and `site-sizes.ts` finds the limit that applies.
+ */
+export function areSameSettings(one: string, other: string): boolean {
+  const [first, second] = [one, other].map((text) =>
+    text.replace(/^(databases \d+, value-max-len) 16777216,/, '$1 1048576,'),
+  );
+  return first === second;
+}
+
 export function differInPatterns(one: string, other: string): boolean {
   const [first, second] = [one, other].map((text) => /, placement-patterns [^,]*$/.exec(text)?.[0]);
   return first !== second;

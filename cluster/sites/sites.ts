@@ -10,8 +10,8 @@ import type { PeerAddress } from '../ports/transport.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { LocalReaping } from '../repair/tombstones/local-reaping.js';
 import type { ClusterPubSub } from '../services/pubsub/cluster-pubsub.js';
+import type { SizeLimits } from '../size-limits.js';
 import type { SiteId } from '../versioning/actor.js';
-import { frameBytesMax } from '../wire/limits.js';
 import { QUERY_KIND, type Queries } from '../wire/queries.js';
 import { Admission, type AdmissionDependencies } from './admission.js';
 import { type SiteSummary, siteCalls } from './calls.js';
@@ -48,7 +48,7 @@ export interface SitesDependencies
   readonly throttle: Throttle;
   readonly merges: Pick<LinkMerges, 'merge'>;
   readonly reaping: LocalReaping;
-  readonly valueBytesMax: number;
+  readonly sizes: SizeLimits;
   readonly pubSub: ClusterPubSub;
   onLinked(): void;
 }
@@ -66,7 +66,7 @@ export class Sites implements BackgroundTask {
   #running: Promise<unknown> = Promise.resolve();
 
   constructor(deps: SitesDependencies, loaded: SiteState) {
-    const { databases, membership, options, peers, queries, quorum, store, valueBytesMax } = deps;
+    const { databases, membership, options, peers, queries, quorum, sizes, store } = deps;
     const { hybridClock, keyspaces, routes, world } = quorum;
     const stateChanged = (): void => {
       this.#replication.stateChanged();
@@ -78,9 +78,9 @@ export class Sites implements BackgroundTask {
     const calls = siteCalls(routes.partitioner);
     const node = { ...quorum, membership, options, peers, registry, rpc, calls, pause: new Pause(world.timers) };
     const greetings = new Greetings(node, databases, () =>
-      settingsText(keyspaces, valueBytesMax, options.databaseCount, deps.patterns.patterns),
+      settingsText(keyspaces, sizes.earlier.valueBytesMax, options.databaseCount, deps.patterns.patterns),
     );
-    const mesh = new Mesh(node, greetings, frameBytesMax(valueBytesMax), (site) => this.#reports.relayFor(site));
+    const mesh = new Mesh(node, greetings, sizes, (site) => this.#reports.relayFor(site));
     const trees = new SiteTrees(node, mesh, deps.forest);
     const channels = new SiteChannels(node, mesh, deps.pubSub);
     this.#node = node;

@@ -55,6 +55,11 @@ export class FrameDecoder {
     public frameBytesMax: number,
   ) {}
 
+  /** Whether an incomplete frame is longer than `PARTIAL_FRAME_BYTES_KEPT`. */
+  get isInLongFrame(): boolean {
+    return this.#borrowed !== undefined;
+  }
+
   /** Handles every frame that `chunk` completes. Returns an error message if the stream is invalid. */
   feed(chunk: Buffer): string | undefined {
     let at = 0;

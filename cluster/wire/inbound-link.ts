@@ -23,6 +23,7 @@ import {
   HANDSHAKE_FRAME_BYTES_MAX,
   HANDSHAKE_TIME_LIMIT_MS,
   queuedBytesMax,
+  RECEIVING_PERIOD_MS,
   REPLY_BYTES_PAUSE,
   RESUME_CHECK_MS,
   SILENT_MAX_MS,
@@ -55,10 +56,12 @@ import {
   PutFields,
   PutHintedFields,
   QUERY,
+  RECEIVING,
   readClosing,
   TOGETHER_COUNT_BYTES,
 } from './messages.js';
 import { expectRowKeys, RowGroupFields } from './row-group.js';
+import { FEATURE_VERSIONS } from './versions.js';
 import { partyOf, receiveExtension, type WireOptions } from './wire-options.js';
 
 /** Close reason for a link evicted by the handshake limit. A legitimate node will redial. */
@@ -138,6 +141,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   readonly #putHintedFields = new PutHintedFields();
   readonly #getFields = new GetFields();
   readonly #partitionCount: number;
+  #reportedUs = 0;
   #receivedUs: number;
   /** How long the peer tolerates silence from this node. */
   #peerTimeoutMs = SILENT_MAX_MS;
@@ -196,10 +200,20 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
       if (this.#closeIfStalled(this.#receivedUs)) return;
     }
     const error = this.#decoder.feed(chunk);
+    if (this.#decoder.isInLongFrame) this.#reportReceiving();
     if (error === undefined) return;
     this.shouldWarn = true;
     if (this.identity === undefined) this.#drop(error);
     else this.close('malformed', error);
+  }
+
+  /** The dialler's PING waits behind a long frame, so without this it would take the link for silent. */
+  #reportReceiving(): void {
+    const isKnown = (this.identity?.version ?? 0) >= FEATURE_VERSIONS.receivingReports;
+    if (!this.#open || !isKnown || this.#receivedUs - this.#reportedUs < RECEIVING_PERIOD_MS * 1000) return;
+    this.#reportedUs = this.#receivedUs;
+    appendFrame(this.#writer.out, RECEIVING, 0, undefined);
+    this.#writer.appended();
   }
 
   closed(reason: string): void {
@@ -399,7 +413,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   }
 
   #declineIfTooLong(requestId: number, bodyBytes: number): boolean {
-    if (bodyBytes + FRAME_HEADER_BYTES <= this.options.frameBytesMax) return false;
+    if (bodyBytes + FRAME_HEADER_BYTES <= this.options.sent.frameBytesMax) return false;
     this.world.log.warn({ peer: this.remoteAddress, bodyBytes }, 'a reply is too long for a frame');
     this.decline(requestId);
     return true;

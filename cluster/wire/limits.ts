@@ -28,7 +28,8 @@ export const AS_LEADER = 64;
 export const FRAME_OVERHEAD_BYTES_MAX = ELEMENT_KEY_BYTES_MAX + 1024;
 /** Hard limit regardless of configuration, because a frame must fit in one Buffer. */
 const FRAME_BYTES_LIMIT = 2 ** 30;
-const FRAME_BYTES_MIN = 16 * 2 ** 20;
+/** Every node accepts a frame of this size plus the overhead, whatever its release and options. */
+export const FRAME_BYTES_MIN = 16 * 2 ** 20;
 const VALUE_BYTES_LIMIT = 512 * 2 ** 20;
 
 /** Initial output buffer size. Small, because a node has two per peer and most are idle. */
@@ -69,6 +70,8 @@ export const PATIENCE = {
 
 /** A PING is sent after the peer has been silent for this long. */
 export const PING_AFTER_MS = 500;
+/** How often a listener reports that a long frame is arriving. */
+export const RECEIVING_PERIOD_MS = 200;
 /** Maximum interval between checks of an idle link. The interval grows with the number of links. */
 const IDLE_CHECK_PERIOD_MAX_MS = 16_000;
 /** Multiplied by the cube of the link count to get the idle check interval. */
@@ -127,7 +130,12 @@ export function keyError(db: number, keyBytes: number): string | undefined {
  */
 export function frameBytesMax(valueBytesMax: number): number {
   assert(valueBytesMax <= VALUE_BYTES_LIMIT, 'values are longer than a frame can be');
-  return Math.min(FRAME_BYTES_LIMIT, Math.max(FRAME_BYTES_MIN, valueBytesMax * 4) + FRAME_OVERHEAD_BYTES_MAX);
+  return Math.min(FRAME_BYTES_LIMIT, Math.max(FRAME_BYTES_MIN, valueBytesMax * 16) + FRAME_OVERHEAD_BYTES_MAX);
+}
+
+/** The same for nodes without the feature `longValues`. */
+export function earlierFrameBytesMax(valueBytesMax: number): number {
+  return frameBytesMax(valueBytesMax / 4);
 }
 
 /**
@@ -145,7 +153,7 @@ export function acceptedSilentMaxMs(peerTimeoutMs: number): number {
 
 /** Returns a link's send queue limit. Beyond it, the peer is assumed not to be reading and the link is closed. */
 export function queuedBytesMax(longestFrameBytes: number): number {
-  return Math.max(64 * 2 ** 20, 2 * longestFrameBytes);
+  return longestFrameBytes + 48 * 2 ** 20;
 }
 
 assert(CLOSING_TEXT_BYTES_MAX + 64 < HANDSHAKE_FRAME_BYTES_MAX);

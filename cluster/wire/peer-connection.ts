@@ -26,6 +26,7 @@ import {
   NOTICE,
   PING,
   PONG,
+  RECEIVING,
   readClosing,
 } from './messages.js';
 import { partyOf, type WireOptions } from './wire-options.js';
@@ -145,6 +146,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
       return undefined;
     }
     if (kind === NOTICE) return this.options.notices?.receive(this.#identity.nodeId, bytes, start, end);
+    if (kind === RECEIVING) return undefined;
     return kind === PONG ? this.#onPong(requestId) : this.owner.replied(kind, requestId, bytes, start, end);
   }
 

@@ -301,7 +301,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   /** As `forward`, for several operations in one frame. Each is a request of its own, with its handler. */
   forwardTogether(handlers: readonly QueryHandler[], body: Buffer): void {
     const connection = this.#ready;
-    const fits = body.length + TOGETHER_COUNT_BYTES + FRAME_HEADER_BYTES <= this.options.frameBytesMax;
+    const fits = body.length + TOGETHER_COUNT_BYTES + FRAME_HEADER_BYTES <= this.options.sent.frameBytesMax;
     if (connection?.ready !== true || !fits || !this.#table.hasCapacityFor(handlers.length)) {
       for (const handler of handlers) handler.failed(this, 'refused');
       return;
@@ -453,7 +453,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
       handler.failed(this, 'unreachable');
       return undefined;
     }
-    const isTooLong = bodyBytes + FRAME_HEADER_BYTES > this.options.frameBytesMax;
+    const isTooLong = bodyBytes + FRAME_HEADER_BYTES > this.options.sent.frameBytesMax;
     if (isTooLong || keyError(address.db, address.key.length) !== undefined) {
       this.world.log.warn({ peer: this.#addressText(), bodyBytes }, 'a request is too long for a frame');
       handler.failed(this, 'refused');

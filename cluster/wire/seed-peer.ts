@@ -83,7 +83,7 @@ export class SeedPeer implements ConnectionOwner {
         resolve('unreachable');
         return;
       }
-      if (request.length + FRAME_HEADER_BYTES > this.#options.frameBytesMax) {
+      if (request.length + FRAME_HEADER_BYTES > this.#options.sent.frameBytesMax) {
         resolve('refused');
         return;
       }

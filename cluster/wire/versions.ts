@@ -58,6 +58,10 @@ export const FEATURE_VERSIONS = {
   shortEnds: 17,
   /** A job that needs an unfinished score index is refused, so that it holds no lock. Its origin retries it. */
   indexRetries: 17,
+  /** A frame holds sixteen values instead of four, and a value has up to 16 MiB by default instead of 1 MiB. */
+  longValues: 17,
+  /** A listener reports that a long frame is arriving. Each link can use this as soon as both ends have it. */
+  receivingReports: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

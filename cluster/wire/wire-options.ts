@@ -30,8 +30,10 @@ export interface WireOptions {
   readonly peerTimeoutMs: number;
   /** How long tombstones are kept. Data delayed for longer is rejected, because it could resurrect deleted keys. */
   readonly tombstoneGraceMs: number;
-  /** See `frameBytesMax` in limits.ts. */
+  /** The longest frame that is accepted. See `frameBytesMax` in limits.ts. */
   readonly frameBytesMax: number;
+  /** The longest frame that may be sent, which is shorter during an upgrade. */
+  readonly sent: { readonly frameBytesMax: number };
   /** Extra data exchanged in each handshake, before any request. `receive` returns the bytes it did not consume. */
   readonly extension?: { encode(): Buffer; receive(bytes: Buffer): Buffer };
   readonly notices?: LinkNotices;

@@ -2,7 +2,6 @@ import type { Command } from '../protocol/catalog/command-table.js';
 import type { DescribedCommand, KeyFlag, KeySpec } from '../protocol/catalog/described-command.js';
 import { keyFlags, keyPositions } from '../protocol/catalog/described-command.js';
 import type { KnownCommand } from '../protocol/catalog/known-commands.js';
-import { ARGUMENTS_MAX } from '../protocol/resp/limits.js';
 import { deniedChannel } from './channel-arguments.js';
 import type { KeyPattern, Selector } from './selector.js';
 import type { User } from './user.js';
@@ -56,10 +55,12 @@ export function readablePatterns(user: User, command: Command, args: readonly Bu
     );
 }
 
+const AFTER_ALL_KEYS = 2 ** 30;
+
 /** Ranks a denial by the order of the checks: command, then keys, then channels. */
 function checkOrder({ kind, position }: Denial): number {
   if (kind === 'command') return 0;
-  return kind === 'key' ? 1 + position : ARGUMENTS_MAX + 1 + position;
+  return kind === 'key' ? 1 + position : AFTER_ALL_KEYS + position;
 }
 
 function denialBy(

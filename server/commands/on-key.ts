@@ -15,7 +15,6 @@ import type { NamedFunction } from '../datatypes/key-function.js';
 import { KeyRequest, namedFunction } from '../datatypes/key-function.js';
 import type { KeyFunction } from '../datatypes/key-type.js';
 import type { ReplySlot } from '../net/connection/reply-queue.js';
-import type { ArgumentRow } from '../protocol/catalog/described-command.js';
 import { redisCommand } from '../protocol/catalog/redis-commands.js';
 import { checkKey, checkValues } from './arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, refuse } from './command.js';
@@ -40,18 +39,11 @@ export function onKey<T>(type: DataType<T>, { run, check, scanIn, wrongType, ...
   const onKey = namedFunction(row.name, { type, run, scanIn, wrongType });
   const isRandom = known?.tips?.includes('nondeterministic_output') === true;
   const handler = flags.includes('write') ? writeHandler(onKey) : readHandler(onKey, !isRandom);
-  const takesMany = known?.arguments?.some(isOrHasMultiple) === true;
   return {
-    ...(takesMany && { takesMany }),
     ...row,
     onKey,
     run: check === undefined ? handler : checked(check, handler),
   };
-}
-
-/** Whether an argument is variadic or contains a variadic one, like `FIELDS numfields field [field …]`. */
-function isOrHasMultiple({ flags, arguments: inner = [] }: ArgumentRow): boolean {
-  return flags?.includes('multiple') === true || inner.some(isOrHasMultiple);
 }
 
 function checked(check: (args: Call['args']) => string | undefined, handler: Handler): Handler {
@@ -141,7 +133,7 @@ export function runOnObject(
     nowMs: held.nowMs,
     random,
     position: 0,
-    valueBytesMax: server.config.valueMaxLen,
+    valueBytesMax: server.node.valueBytesMax,
     isManyRows: false,
   };
   return server.node.oneRows.read(address, object, held, called.type, (live) => {

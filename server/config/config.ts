@@ -23,9 +23,12 @@ export interface Config extends OptionValues {
   readonly clientPort: number;
   /** Whether clients can reach this node at `announceHost`. If false, that address only identifies the node. */
   readonly isAddressKnown: boolean;
+  /** The `value-max-len` that releases up to 1.2.0 have with this configuration. */
+  readonly earlierValueMaxLen: number;
 }
 
 export const SECRET_LENGTH_MIN = 16;
+const EARLIER_VALUE_MAX_LEN = 1024 * 1024;
 const PORT_MAX = 65535;
 /** Maps each wildcard `bind` value to the address to listen on. */
 export const WILDCARDS: ReadonlyMap<string, string> = new Map([
@@ -73,6 +76,7 @@ export function completeConfig(given: GivenValues): Config {
     foreign: {},
     outsideDir: [],
     clientPort: clientPortOf(options),
+    earlierValueMaxLen: given.valueMaxLen === undefined ? EARLIER_VALUE_MAX_LEN : options.valueMaxLen,
     isAddressKnown:
       options.announceHost !== '' || !isStandalone(options) || (options.bind.length === 1 && !WILDCARDS.has(first)),
   });

@@ -287,7 +287,7 @@ export const OPTION_ROWS = [
     { mutable: true },
   ),
   row('key-max-len', size(1, 64 * 1024), 64 * 1024, 'Maximum key size in bytes.', { mutable: true }),
-  row('value-max-len', size(1, 64 * MB), MB, 'Maximum value size in bytes. Must be the same on all nodes.'),
+  row('value-max-len', size(1, 64 * MB), 16 * MB, 'Maximum value size in bytes. Must be the same on all nodes.'),
   row(
     'maxclients',
     integer(1, 1_000_000),
@@ -325,6 +325,13 @@ export const OPTION_ROWS = [
     'Maximum number of connections waiting to be accepted. 0 means 511.',
   ),
   row('proto-max-bulk-len', size(MB, 512 * MB), 512 * MB, 'Maximum size of one argument in bytes.', { mutable: true }),
+  row(
+    'proto-max-multibulk-len',
+    integer(1024, 16 * MB),
+    MB,
+    'Maximum number of arguments of a command, including its name.',
+    { mutable: true },
+  ),
   row('client-query-buffer-limit', size(MB, 2 * GB), 64 * MB, 'Maximum bytes buffered for an incomplete command.', {
     mutable: true,
   }),

@@ -13,6 +13,7 @@ export function clientLimitsOf(settings: Settings): ClientLimits {
 function limitsOf(config: Config): ClientLimits {
   return {
     bulkBytesMax: config.protoMaxBulkLen,
+    argumentsMax: config.protoMaxMultibulkLen,
     queryBufferBytesMax: config.clientQueryBufferLimit,
     clientsMax: config.maxclients,
     idleTimeoutS: config.timeout,

@@ -62,6 +62,7 @@ export function settingsOfNode(config: Config): Omit<NodeOptions, 'membership' |
     placementPatterns: config.placementPatterns,
     keyspaces: config.keyspaces,
     valueBytesMax: config.valueMaxLen,
+    earlierValueBytesMax: config.earlierValueMaxLen,
     freeHeapBytes,
     requestTimeoutMs: config.requestTimeoutMs,
     peerTimeoutMs: config.peerTimeoutMs,

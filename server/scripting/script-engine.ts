@@ -8,7 +8,7 @@ import { LuaMachine } from './lua-machine.js';
 import type { LibraryFunction, Run, Script, ScriptHost } from './script-host.js';
 import { type RunEnd, ScriptMachine } from './script-machine.js';
 
-const MEMORY_BYTES_MAX = 128 * 1024 * 1024;
+const MEMORY_BYTES_MAX = 256 * 1024 * 1024;
 
 /** An interpreter that has grown beyond this is discarded, because its memory never shrinks. */
 const REUSE_BYTES_MAX = 64 * 1024 * 1024;

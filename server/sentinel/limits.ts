@@ -13,7 +13,11 @@ export const ISOLATED_MS = 2_000;
 export const SWITCH_DELAY_MS = 10_000;
 /** Clients that subscribed just after a `+sdown` get it this long after the event. */
 export const REPEAT_DELAYS_MS = [1_000, 10_000];
-export const REQUEST_LIMITS: RequestLimits = { bulkBytesMax: 8 * 1024, queryBufferBytesMax: 64 * 1024 };
+export const REQUEST_LIMITS: RequestLimits = {
+  bulkBytesMax: 8 * 1024,
+  argumentsMax: 64 * 1024,
+  queryBufferBytesMax: 64 * 1024,
+};
 /** A client with more unread replies than this is disconnected. */
 export const OUTPUT_BYTES_MAX = 1024 * 1024;
 export const SUBSCRIPTIONS_MAX = 256;

@@ -1,13 +1,12 @@
 /** Attacks on a node's memory and CPU: large requests, large replies and expensive commands. */
 import { pause } from '../../scripts/harness/processes/wait.js';
-import { ARGUMENTS_MAX } from '../../server/protocol/resp/limits.js';
 import { requestOf } from '../commands/request.js';
 import type { Prng } from '../simulation/prng.js';
 import { type Attack, overConnection } from './attack.js';
 import { hostileGlob, hostileKey, hostileNumber } from './hostile-words.js';
 
 const MIB = 1024 * 1024;
-const MANY = ARGUMENTS_MAX;
+const MANY = 512 * 1024;
 const LARGE_KEY = 'large';
 const STEP_BYTES = 256 * 1024;
 

@@ -35,6 +35,7 @@ import { encodeObject, type ObjectBytes } from '../../cluster/versioning/codec.j
 import { HybridClock } from '../../cluster/versioning/hybrid-clock.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
 import { DeadlineTracker } from '../../cluster/wire/forward-stamp.js';
+import { frameBytesMax } from '../../cluster/wire/limits.js';
 import { LinkNotices } from '../../cluster/wire/link-notices.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
 import type { MemoryDisk } from '../simulation/memory-store.js';
@@ -202,8 +203,7 @@ export class ScriptedNode {
       leaders,
       writes: new WritesInFlight(replica, 1000),
       clockEntriesMax,
-      objectBytesMax: 1_000_000,
-      valueBytesMax: 2 ** 20,
+      sizes: { objectBytesMax: 1_000_000, valueBytesMax: 2 ** 20, frameBytesMax: frameBytesMax(VALUE_BYTES_MAX) },
       thresholds: THRESHOLDS,
       paths: newPathCounts(),
       getLatency: world.latencies.recorder('coordinator get'),

@@ -35,7 +35,7 @@ export function checkKeys(call: Call, first: number, step = 1): void {
 }
 
 export function checkValue({ server }: Call, { length }: Buffer): void {
-  const max = server.config.valueMaxLen;
+  const max = server.node.valueBytesMax;
   if (length > max) fail(`ERR value is ${length} bytes long; at most ${max} are allowed (value-max-len)`);
 }
 
@@ -52,7 +52,7 @@ function longestOf(args: readonly Buffer[], first: number, step: number): Buffer
 
 /** Checks the length that a string would have after an update. */
 export function checkLength({ server }: Call, length: number): void {
-  const { valueMaxLen: max, protoMaxBulkLen } = server.config;
-  if (length > protoMaxBulkLen) fail(TOO_LONG_FOR_REDIS);
+  const max = server.node.valueBytesMax;
+  if (length > server.config.protoMaxBulkLen) fail(TOO_LONG_FOR_REDIS);
   if (length > max) fail(`ERR value would be ${length} bytes long; at most ${max} are allowed (value-max-len)`);
 }

@@ -38,7 +38,6 @@ function readFields(call: Call, steps: readonly BitfieldStep[]): void {
 export const bitfieldCommands: readonly CommandRow[] = [
   {
     name: 'bitfield',
-    takesMany: true,
     keys: {
       first: 1,
       last: 1,
@@ -53,7 +52,6 @@ export const bitfieldCommands: readonly CommandRow[] = [
   },
   {
     name: 'bitfield_ro',
-    takesMany: true,
     complexity: 'O(F) for F fields, once the value is loaded',
     summary: 'Perform arbitrary bitfield integer operations on strings. Read-only variant of BITFIELD',
     run: bitFieldRo,

@@ -78,6 +78,9 @@ function trackingError({ tracker }: ClientConnection, { choice, prefixes }: Trac
 }
 
 function overlap(prefixes: readonly string[], existing: readonly string[]): string | undefined {
+  // In sorted order, a prefix is followed by one that starts with it. Only an error needs the comparison of all pairs.
+  const sorted = [...prefixes, ...existing].sort();
+  if (!sorted.some((prefix, at) => sorted[at + 1]?.startsWith(prefix))) return undefined;
   for (const [at, prefix] of prefixes.entries()) {
     const known = existing.find((other) => overlaps(prefix, other));
     const given = prefixes.slice(at + 1).find((other) => overlaps(prefix, other));

@@ -253,7 +253,6 @@ const subcommands: readonly CommandRow[] = [
     arity: -6,
     flags: ['write', 'denyoom', 'noscript', 'no_multi'],
     keys: { first: 3, last: -1, step: 3, flags: ['OW', 'insert'] },
-    takesMany: true,
     complexity: 'O(N) where N is the number of keys',
     summary: 'Writes strings into a database that was empty when the token was given, as `cartwheel import` does',
     arguments: [

@@ -32,8 +32,6 @@ function searchRow(name: string, summary: string, form: SearchForm): CommandRow 
     name,
     complexity: COST,
     summary,
-    // Keep the default argument limit: each candidate is tested against every polygon vertex.
-    takesMany: undefined,
     run(members, { args, out }) {
       const options = caught(() => readSearch(args, members, form));
       if (options instanceof CommandError) return options.text;

@@ -10,6 +10,9 @@ import { readPosition, readUnit } from './position-arguments.js';
 import type { Search } from './search.js';
 import type { Shape } from './search-cells.js';
 
+/** Each candidate is tested against every vertex of a polygon. */
+const ARGUMENTS_MAX = 1024;
+
 export interface SearchOptions extends Search {
   /** The unit of returned distances, in metres. */
   readonly unit: number;
@@ -137,6 +140,7 @@ function optionsOf({ center, stores }: SearchForm): Readonly<Record<string, Opti
  * are valid but the key is missing.
  */
 export function readSearch(args: readonly Buffer[], members: SortedSet, form: SearchForm): SearchOptions | undefined {
+  if (args.length > ARGUMENTS_MAX) fail(`ERR ${keyword(args[0])} takes at most ${ARGUMENTS_MAX - 1} arguments`);
   const draft: Draft = {
     center: undefined,
     centerBy: undefined,

@@ -78,7 +78,6 @@ export const hyperloglogCommands: readonly CommandRow[] = [
     name: 'pfadd',
     complexity: 'O(M) for M added elements',
     summary: 'Add elements to a HyperLogLog',
-    takesMany: true,
     run(text, { args, out }) {
       const sketch = text.value === undefined ? Sketch.empty() : Sketch.of(text.value);
       if (typeof sketch === 'string') return sketch;

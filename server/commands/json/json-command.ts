@@ -192,7 +192,6 @@ export function described({
     group: 'json',
     complexity: 'O(N) where N is the size of the document',
     arguments: argumentsOf(syntax),
-    ...(syntax.includes('*') && { takesMany: true }),
   };
 }
 

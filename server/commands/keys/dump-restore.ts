@@ -143,7 +143,7 @@ function restoreSiblings(call: Call, address: Address, options: RestoreOptions):
   if (server.node.strict.covers(address)) fail(STRICT_SIBLINGS);
   const given = runToCompletion(parseRestore(call, options));
   if (given.value.type !== 'string') fail(ONLY_STRINGS);
-  const max = server.config.valueMaxLen;
+  const max = server.node.valueBytesMax;
   if (options.siblings.some(({ value }) => value.length > max)) fail(tooLong(max));
   // An expired newest value is written too: with reconcile=newest it must go on hiding the older ones.
   const siblings = [{ value: given.value.text, ...(given.expiry ?? { expiryMs: EXPIRED }) }, ...options.siblings];
@@ -172,7 +172,7 @@ interface Restorable {
 function* parseRestore({ server, job, args }: Call, { isAbsolute }: RestoreOptions): Work<Restorable> {
   const ttl = integerOf(args[2]);
   if (ttl < 0n) fail('ERR Invalid TTL value, must be >= 0');
-  const max = server.config.valueMaxLen;
+  const max = server.node.valueBytesMax;
   const given = yield* decodeForRestore(args[3], max, job.nowMs());
   if (given === 'too long') fail(tooLong(max));
   if (typeof given === 'string') fail(PAYLOAD_ERRORS[given]);

@@ -216,7 +216,6 @@ export const migrateCommands: readonly CommandRow[] = [
     name: 'migrate',
     keys: { ...ONE, find: keysIn, parts: [ONE, SEVERAL] },
     secretArguments: secretsIn,
-    takesMany: true,
     complexity:
       'O(N) to read and send the keys, where N is the number of their elements, and as much for the server that takes them.',
     summary: 'Move keys to another server',

@@ -4,13 +4,16 @@
  */
 
 import { compileExactGlob } from '../../../cluster/bytes/glob.js';
+import { endOfTick } from '../../../cluster/ports/timers.js';
 import { type ChannelKind, isInternalTopic } from '../../../cluster/services/pubsub/topics.js';
-import { type CommandRow, type Handler, runSubcommand } from '../command.js';
+import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
 import { binary, type Reply, respond } from '../reply.js';
 import { isNodeScoped } from '../scan-scope.js';
 import { HELP_ROW, subcommandError } from '../subcommand-help.js';
 import { respondWithAllCounts, respondWithCounts } from './shard-counts.js';
+
+const NAMES_PER_STEP = 4_096;
 
 function channels(kind: ChannelKind): Handler {
   return (call) => {
@@ -31,6 +34,10 @@ function counts(kind: ChannelKind): Handler {
   return (call) => {
     const { server, connection, args, slot } = call;
     const { node, subscribers } = server;
+    if (args.length > NAMES_PER_STEP && !call.job.holdsLocks) {
+      connection.requests.runExclusive(slot, () => void countMany(call, kind));
+      return;
+    }
     const names = args.slice(2).map((name) => name.toString('latin1'));
     const local = names.map((name) => subscribers.countOf({ kind, name }));
     const pairs = (remote: readonly number[]): Reply =>
@@ -39,6 +46,29 @@ function counts(kind: ChannelKind): Handler {
     else if (kind === 'shard') respondWithCounts(call, names, pairs);
     else respond(slot, pairs(names.map((name) => node.pubSub.remoteCount({ kind, name }))));
   };
+}
+
+/** Lets other requests run between steps. */
+async function countMany({ server, connection, args, slot }: Call, kind: ChannelKind): Promise<void> {
+  const { pubSub } = server.node;
+  const isLocal = isNodeScoped(server, connection);
+  const out = connection.replies.newBuffer();
+  out.array(2 * (args.length - 2));
+  for (let from = 2; from < args.length && !connection.isClosed; from += NAMES_PER_STEP) {
+    const names = args.slice(from, from + NAMES_PER_STEP).map((name) => name.toString('latin1'));
+    const remote =
+      kind === 'shard' && !isLocal
+        ? await Promise.all(names.map((name) => pubSub.knownShardCount(name) ?? pubSub.findShardCount(name)))
+        : names.map((name) => (isLocal ? 0 : pubSub.remoteCount({ kind, name })));
+    for (const [at, name] of names.entries()) {
+      out.bulk(args[from + at]);
+      out.integer(server.subscribers.countOf({ kind, name }) + remote[at]);
+    }
+    await endOfTick(server.timers);
+  }
+  slot.out.append(out);
+  out.clear();
+  slot.complete();
 }
 
 const countPatterns: Handler = ({ server, connection, slot }) =>

@@ -94,7 +94,7 @@ function unsubscribeHandler(kind: TopicKind, word: string): Handler {
 
 function rowsOf(kind: TopicKind, prefix: string, what: string): CommandRow[] {
   const [subscribe, unsubscribe] = [`${prefix}subscribe`, `${prefix}unsubscribe`];
-  const common = { complexity: 'O(N) where N is the number of names', takesMany: true } as const;
+  const common = { complexity: 'O(N) where N is the number of names' } as const;
   return [
     { ...common, name: subscribe, summary: `Subscribes to ${what}`, run: subscribeHandler(kind, subscribe) },
     { ...common, name: unsubscribe, summary: `Unsubscribes from ${what}`, run: unsubscribeHandler(kind, unsubscribe) },

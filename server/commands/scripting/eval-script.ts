@@ -1,6 +1,7 @@
 /** `EVAL`, `EVALSHA`, their `_RO` variants, and `SCRIPT`. Scripts run atomically. */
 
 import { binaryText } from '../../../cluster/bytes/short-bytes.js';
+import { endOfTick } from '../../../cluster/ports/timers.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { sha1 } from '../../scripting/host-functions.js';
 import type { Script } from '../../scripting/script-host.js';
@@ -9,6 +10,7 @@ import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse, runSubcommand } from '../command.js';
 import { NOT_AN_INTEGER } from '../command-error.js';
 import { functionOf } from '../functions.js';
+import { respond } from '../reply.js';
 import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { keyCount, killLong, runScript } from './run-script.js';
@@ -16,6 +18,7 @@ import { KEY_USAGE_NOTE, READ_KEYS, SCRIPT_KEYS } from './script-keys.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const SHORT_BYTES_MAX = 1024;
+const LOOKUPS_PER_STEP = 1_024;
 const SHA_LENGTH = 40;
 const SHA = /^[0-9a-f]{40}$/;
 
@@ -101,14 +104,20 @@ const load: Handler = ({ server, slot, args }) => {
 };
 
 const exists: Handler = ({ server, slot, args }) => {
-  const shas = args.slice(2).map((argument) => argument.toString('latin1').toLowerCase());
-  const lookups = shas.map((sha) => (SHA.test(sha) ? server.node.scripts.find(sha) : undefined));
-  void Promise.all(lookups).then((texts) => {
-    slot.out.array(texts.length);
-    for (const text of texts) slot.out.integer(text === undefined ? 0 : 1);
-    slot.complete();
-  });
+  void findAll(server, args.slice(2)).then((found) => respond(slot, found));
 };
+
+/** Returns 1 for each script that some node has, and otherwise 0. */
+async function findAll({ node, timers }: Server, digests: readonly Buffer[]): Promise<number[]> {
+  const found: number[] = [];
+  for (let from = 0; from < digests.length; from += LOOKUPS_PER_STEP) {
+    if (from > 0) await endOfTick(timers);
+    const shas = digests.slice(from, from + LOOKUPS_PER_STEP).map((sha) => sha.toString('latin1').toLowerCase());
+    const texts = await Promise.all(shas.map((sha) => (SHA.test(sha) ? node.scripts.find(sha) : undefined)));
+    for (const text of texts) found.push(text === undefined ? 0 : 1);
+  }
+  return found;
+}
 
 const flush: Handler = ({ server, connection, slot, args }) => {
   if (args.length > 3 || (args.length === 3 && !['SYNC', 'ASYNC'].includes(keyword(args[2])))) {

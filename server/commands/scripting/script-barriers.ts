@@ -28,7 +28,7 @@ const TOO_MANY: Failure = {
 };
 const DIVERGED: Failure = {
   code: 'Refused',
-  reason: 'the script made other calls when it was resumed after FLUSHDB or a similar command, and ends there',
+  reason: 'it made other calls when it was restarted, for example because of math.random',
 };
 
 interface RecordedCall {

@@ -97,6 +97,12 @@ export class ScriptExecution {
     keys.rerunAfter?.(this.#barriers.passNext);
   }
 
+  protected errorText(failure: Failure): string {
+    if (this.#barriers === undefined || this.#barriers.calls.length === 0) return failureText(failure);
+    const reason = 'reason' in failure ? failure.reason : 'too few replicas have responded';
+    return `INDOUBT the script has failed after a command that cannot be rolled back, such as FLUSHDB: ${reason}`;
+  }
+
   protected begin(): void {
     if (this.outbox.length > 0) this.outbox.length = 0;
     this.record.begin();
@@ -180,7 +186,7 @@ export class ScriptOperation extends ScriptExecution {
    */
   ended(failure: Failure | undefined, by: Command | undefined): string | undefined {
     this.#expected.finish((key) => this.#unused?.has(key) !== true);
-    if (failure !== undefined) return failureText(failure);
+    if (failure !== undefined) return this.errorText(failure);
     if (this.#isLeader) this.#forwarding.noteSuited(this.#name);
     this.record.ended(by, this.reply.first());
     return undefined;

@@ -127,7 +127,6 @@ export const combiningCommands: readonly CommandRow[] = [
     keys: SOURCES,
     complexity: SUM_COST,
     summary: 'Atomically get the union of sorted sets',
-    takesMany: true,
     run: combineHandler(UNION, 'shown'),
   },
   {
@@ -135,7 +134,6 @@ export const combiningCommands: readonly CommandRow[] = [
     keys: SOURCES,
     complexity: INTERSECTION_COST,
     summary: 'Atomically get the intersection of sorted sets',
-    takesMany: true,
     run: combineHandler(INTERSECTION, 'shown'),
   },
   {
@@ -143,7 +141,6 @@ export const combiningCommands: readonly CommandRow[] = [
     keys: SOURCES,
     complexity: SUM_COST,
     summary: 'Atomically get the difference between the first sorted set and the others',
-    takesMany: true,
     run: combineHandler(DIFFERENCE, 'shown'),
   },
   {
@@ -151,7 +148,6 @@ export const combiningCommands: readonly CommandRow[] = [
     keys: SOURCES,
     complexity: INTERSECTION_COST,
     summary: 'Atomically count the members of the intersection of sorted sets',
-    takesMany: true,
     run: combineHandler(INTERSECTION, 'counted'),
   },
   {
@@ -159,7 +155,6 @@ export const combiningCommands: readonly CommandRow[] = [
     keys: STORING,
     complexity: SUM_COST,
     summary: 'Atomically store the union of sorted sets',
-    takesMany: true,
     run: combineHandler(UNION, 'stored'),
   },
   {
@@ -167,7 +162,6 @@ export const combiningCommands: readonly CommandRow[] = [
     keys: STORING,
     complexity: INTERSECTION_COST,
     summary: 'Atomically store the intersection of sorted sets',
-    takesMany: true,
     run: combineHandler(INTERSECTION, 'stored'),
   },
   {
@@ -175,7 +169,6 @@ export const combiningCommands: readonly CommandRow[] = [
     keys: STORING,
     complexity: SUM_COST,
     summary: 'Atomically store the difference between the first sorted set and the others',
-    takesMany: true,
     run: combineHandler(DIFFERENCE, 'stored'),
   },
 ];

@@ -57,9 +57,8 @@ function deleting(
   first: number,
   exists: (stream: Stream, args: readonly Buffer[]) => boolean,
   deleteOne: (stream: Stream, id: string, unacknowledged: Unacknowledged, args: readonly Buffer[]) => number,
-): Pick<Parameters<typeof onKey<Stream>>[1], 'run' | 'takesMany'> {
+): Pick<Parameters<typeof onKey<Stream>>[1], 'run'> {
   return {
-    takesMany: true,
     run(stream: Stream, { args, out }: KeyCall) {
       const deletion = readDeletion(args, first);
       if (typeof deletion === 'string') return deletion;

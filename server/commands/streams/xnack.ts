@@ -80,7 +80,6 @@ export const releasingCommands: readonly CommandRow[] = [
     name: 'xnack',
     complexity: 'O(M*log(P)) for M IDs among P pending entries',
     summary: 'Release pending entries, so that other consumers can claim them immediately',
-    takesMany: true,
     run: release,
   }),
 ];

@@ -19,7 +19,7 @@ const getRange: Handler = (call) => {
 
 const append: Handler = (call) => {
   // The key's leader checks the resulting length against `value-max-len`. Redis uses a different limit.
-  const change = appendUpdate(call.args[2], call.server.config.valueMaxLen);
+  const change = appendUpdate(call.args[2], call.server.node.valueBytesMax);
   updateKey(call, change, integerResponse, (error) => (error === WRONG_TYPE ? error : `${error} (value-max-len)`));
 };
 

@@ -40,7 +40,7 @@ export const WASTE_SHARE_MIN = 1 / 3;
 export const POSITION_BYTES_USUAL = 32;
 /** A stored document may be this many times as large as `value-max-len`. */
 export const ROW_FACTOR = 2;
-/** A merged document of this many times `value-max-len` can be restored. A frame between nodes holds four times. */
+/** A merged document of this many times `value-max-len` can be restored. A frame between nodes holds at least four times. */
 export const RESTORED_FACTOR = 3;
 /** The memory of a parsed value, and the further memory of a parsed container. */
 export const VALUE_MEMORY_BYTES = 48;

@@ -1,7 +1,7 @@
 /** HOT PATH: `find` allocates nothing. */
 
 import type { LatencyRecorder } from '../../../cluster/ports/latency.js';
-import { ARGUMENTS_MAX, FEW_ARGUMENTS } from '../resp/limits.js';
+import { UNPAUSED_ARGUMENTS_MAX } from '../resp/limits.js';
 import type { DescribedCommand } from './described-command.js';
 import { ACQUIRE, hasNxOption, type OrderClass, orderClassOf } from './order-class.js';
 import { type ScriptTraits, scriptTraitsOf } from './script-traits.js';
@@ -17,6 +17,15 @@ const UPPER_Z = 90;
 const TO_LOWER = 32;
 /** Maximum length of a command name. */
 export const NAME_BYTES_MAX = 64;
+/** A small integer, which V8 compares faster than `Infinity`. */
+const ANY_ARGUMENTS = 2 ** 30 - 1;
+
+/** Whether the arguments can be keys, elements, channels or scripts, of which an application may have any number. */
+function namesData({ flags, group, keys, name }: DescribedCommand): boolean {
+  // These wait for all their keys at once. The other blocking commands name the number of their keys.
+  if (flags.includes('blocking') && keys?.last === -2) return false;
+  return keys !== undefined || group === 'pubsub' || name === 'exists' || name.startsWith('getkeys');
+}
 
 /** A command or subcommand of a running server, with its call statistics. */
 export class Command<Run = unknown> {
@@ -24,7 +33,7 @@ export class Command<Run = unknown> {
   /** `get`, or `client|list`. */
   readonly fullName: string;
   readonly subcommands: NameIndex<Command<Run>> | undefined;
-  /** Maximum number of arguments, including the command name. */
+  /** A limit on the number of arguments, including the command name, besides `proto-max-multibulk-len`. */
   readonly argumentsMax: number;
   /** Undefined for a command without keys. */
   readonly orderClass: OrderClass | undefined;
@@ -50,7 +59,7 @@ export class Command<Run = unknown> {
     this.orderClass = orderClassOf(row);
     this.scriptTraits = scriptTraitsOf(row, container);
     this.fullName = container === undefined ? row.name : `${container.name}|${row.name}`;
-    this.argumentsMax = row.takesMany === true || row.keys?.last === -1 ? ARGUMENTS_MAX : FEW_ARGUMENTS;
+    this.argumentsMax = namesData(row) ? ANY_ARGUMENTS : UNPAUSED_ARGUMENTS_MAX;
     this.subcommands =
       row.subcommands && new NameIndex(row.subcommands.map((subcommand) => new Command(subcommand, row)));
   }

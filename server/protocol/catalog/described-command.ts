@@ -92,8 +92,6 @@ export interface DescribedCommand<Run = unknown> {
   readonly isSimple?: (args: readonly Buffer[]) => boolean;
   /** Absent if the command takes no keys. */
   readonly keys?: KeySpec;
-  /** Allows more than 1,023 arguments. Implied for commands whose keys extend to the last argument. */
-  readonly takesMany?: true;
   /** The positions of arguments that must never be shown, such as passwords. */
   readonly secretArguments?: (args: readonly Buffer[]) => readonly number[];
   /** ACL categories, including the `@`. */

@@ -2,15 +2,16 @@
 export interface RequestLimits {
   /** Longest single argument in bytes (`proto-max-bulk-len`). */
   readonly bulkBytesMax: number;
+  /** Maximum arguments of a request, including the command's name (`proto-max-multibulk-len`). */
+  readonly argumentsMax: number;
   /** Maximum bytes of an incomplete request (`client-query-buffer-limit`). */
   readonly queryBufferBytesMax: number;
 }
 
-/** Maximum arguments per request. Applications send up to 200,000 key-value pairs in one. */
-export const ARGUMENTS_MAX = 512 * 1024;
-/** Maximum arguments for commands that are not designed for long argument lists. */
+/** Maximum arguments of `BLPOP` and of commands on the server's state, which visit them without a pause. */
+export const UNPAUSED_ARGUMENTS_MAX = 16_384;
+/** Requests with more than `FEW_ARGUMENTS` are parsed incrementally, in pieces of at least `PARSED_AHEAD_BYTES`. */
 export const FEW_ARGUMENTS = 1024;
-/** Requests with more than `FEW_ARGUMENTS` are parsed incrementally, in pieces of at least this size. */
 export const PARSED_AHEAD_BYTES = 64 * 1024;
 /** Maximum length of an inline request or a header line, without the line ending. As in Redis. */
 export const LINE_BYTES_MAX = 64 * 1024;

@@ -1,11 +1,6 @@
 /** HOT PATH: reads each byte of a request's headers, and skips the bodies. */
 import type { RequestLimits } from './limits.js';
-import {
-  ARGUMENTS_MAX,
-  LINE_BYTES_MAX,
-  UNAUTHENTICATED_ARGUMENTS_MAX,
-  UNAUTHENTICATED_BULK_BYTES_MAX,
-} from './limits.js';
+import { LINE_BYTES_MAX, UNAUTHENTICATED_ARGUMENTS_MAX, UNAUTHENTICATED_BULK_BYTES_MAX } from './limits.js';
 
 const NEWLINE = 10;
 const CARRIAGE_RETURN = 13;
@@ -132,8 +127,10 @@ export class RequestFramer {
         case COUNT_END: {
           at++;
           if (!this.#isNumber()) return this.#fail('invalid multibulk length');
-          if (this.#number > ARGUMENTS_MAX && !this.#negative) {
-            return this.#fail(`invalid multibulk length: a request has at most ${ARGUMENTS_MAX} arguments`);
+          if (this.#number > limits.argumentsMax && !this.#negative) {
+            return this.#fail(
+              `invalid multibulk length: a request has at most ${limits.argumentsMax} arguments (proto-max-multibulk-len)`,
+            );
           }
           if (this.#number > UNAUTHENTICATED_ARGUMENTS_MAX && !this.#negative && client.needsAuth?.()) {
             return this.#fail('unauthenticated multibulk length');

@@ -22,6 +22,28 @@ async function upgrade(site: Scenario, machine: Machine, whileDown?: () => Promi
 }
 
 testHistories({
+  'the longest value is that of earlier releases until all nodes of all sites are upgraded': {
+    async run() {
+      const area = new WideArea(1);
+      const a = await area.add('a', OLD);
+      const b = await area.add('b', LOGGED);
+      const sizes = { valueBytesMax: 16 * 2 ** 20, earlierValueBytesMax: 2 ** 20 };
+      const limits = () => [...a.machines, ...b.machines].map(({ node }) => node?.valueBytesMax);
+      for (const machine of [...a.machines, ...b.machines]) machine.options = { ...machine.options, ...sizes };
+      for (const site of [a, b]) await restartAll(site);
+      await a.until('the keys to be counted', () =>
+        [...a.machines, ...b.machines].every(({ node }) => node?.replica.warm),
+      );
+      assert.equal(await tryLink(b, a), undefined);
+      for (const machine of a.machines) {
+        await a.advance(5_000);
+        assert.deepEqual(new Set(limits()), new Set([sizes.earlierValueBytesMax]));
+        await upgrade(a, machine);
+      }
+      await a.advance(10_000);
+      assert.deepEqual(new Set(limits()), new Set([sizes.valueBytesMax]));
+    },
+  },
   'a site of an earlier release gets no rows until every site can read them': {
     async run() {
       const [, a, b] = await linkedSites([SINGLE, SINGLE]);

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { Pair, ReplyLog } from './pair.js';
 
 /** Lets the listening node run only every 200 ms. */
@@ -42,4 +43,21 @@ test('a busy peer that falls silent is down after the usual time', async (t) => 
   pair.world.network.silent = true;
   pair.world.advance(1_100);
   t.deepEqual([replies.lines, pair.reachable], [['timeout'], [true, false]]);
+});
+
+test('a peer stays reachable while a long frame takes seconds to arrive', async (t) => {
+  const current = { versionMin: VERSION_MAX, versionMax: VERSION_MAX };
+  const [pair, replies] = [await new Pair(current, current).connect(), new ReplyLog()];
+  const { network } = pair.world;
+  const [dialling] = network.ends;
+  const from = dialling.sent.length;
+  network.mute = 'dialling';
+  pair.peer.query(replies, Buffer.alloc(3_000_000, 1));
+  pair.world.settle();
+  for (let at = from; at < dialling.sent.length; at += 100_000) {
+    pair.world.advance(100);
+    dialling.other?.events?.received(Buffer.from(dialling.sent.subarray(at, at + 100_000)));
+    pair.world.settle();
+  }
+  t.deepEqual([replies.lines, pair.reachable, pair.requests.received.length], [[], [true], 1]);
 });

@@ -38,5 +38,6 @@ export function optionsOf(party: Party): WireOptions {
     peerTimeoutMs: SILENT_MAX_MS,
     tombstoneGraceMs: 15_000,
     frameBytesMax: frameBytesMax(2 ** 20),
+    sent: { frameBytesMax: frameBytesMax(2 ** 20) },
   };
 }

@@ -125,7 +125,8 @@ test('a flush or swap in a script takes effect once, between the calls before an
     t.deepEqual(await client.mget('kept', 'earlier', 'before', 'later'), ['v', null, null, '1']);
     t.is(await client.eval("redis.call('SELECT', 2) return redis.call('GET', 'runs')", 0), '1');
   }
-  await client.eval("redis.call('SET', 'k', math.random(1000000)) redis.call('FLUSHDB')", 0);
+  const random = "redis.call('SET', 'k', math.random(1000000000)) redis.call('FLUSHDB')";
+  await t.throwsAsync(client.eval(random, 0), { message: /^INDOUBT .*math.random/ });
   t.is(await client.dbsize(), 0);
   await t.throwsAsync(client.eval_ro("redis.call('FLUSHALL')", 0), { message: /Write commands are not allowed/ });
 });

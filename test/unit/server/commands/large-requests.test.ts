@@ -1,5 +1,4 @@
 import test from 'ava';
-import { ARGUMENTS_MAX } from '../../../../server/protocol/resp/limits.js';
 import { requestOf } from '../../../commands/request.js';
 import { LiveServer, type RawClient } from './live-server.js';
 
@@ -28,6 +27,9 @@ const MULTI_KEY_COMMANDS: readonly (readonly [words: string, word: (at: number) 
   ['DEL', (at) => `k${at}`],
   ['UNLINK', (at) => `k${at}`],
   ['MSET', (at) => `k${at}`],
+  ['PUBSUB NUMSUB', (at) => `k${at}`],
+  ['PUBSUB SHARDNUMSUB', (at) => `k${at}`],
+  ['SCRIPT EXISTS', (at) => `${at}`.padStart(40, 'a')],
 ];
 
 for (const [words, word] of MULTI_KEY_COMMANDS) {
@@ -219,18 +221,15 @@ test.serial('a large request is abandoned when its client disconnects', async (t
   t.true(misses < MANY);
 });
 
-test.serial('only commands that are made for many arguments take more than 1,023', async (t) => {
+test.serial('commands whose steps cannot pause have a lower limit on arguments', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();
   const requests: [words: string, word: string, max: number][] = [
-    ['HELLO 3', 'AUTH', 1023],
     ['BITFIELD key', 'GET', 16_383],
-    ['SET k v', 'XX', 1023],
-    ['SCAN 0', 'MATCH', 1023],
-    ['ACL SETUSER u', '~k', 1023],
-    ['INFO', 'server', 1023],
-    ['CLIENT LIST ID', '1', 1023],
+    ['ACL SETUSER u', '~k', 16_383],
+    ['BLPOP', '1', 16_383],
+    ['CLIENT LIST ID', '1', 16_383],
     ['GEOSEARCH k BYPOLYGON 9', '1', 1023],
   ];
   for (const [words, word, max] of requests) {
@@ -252,8 +251,8 @@ test.serial('a request of too many arguments is refused before they arrive', asy
   t.teardown(() => live.stop());
   const client = await live.connect();
   t.is(
-    await client.askLast(`*${ARGUMENTS_MAX + 1}`),
-    `-ERR Protocol error: invalid multibulk length: a request has at most ${ARGUMENTS_MAX} arguments\r\n`,
+    await client.askLast('*1048577'),
+    '-ERR Protocol error: invalid multibulk length: a request has at most 1048576 arguments (proto-max-multibulk-len)\r\n',
   );
 });
 

@@ -32,7 +32,7 @@ test('with no input, all options have their defaults and the config is frozen', 
   t.is(config.peerBind, '127.0.0.1');
   t.is(config.announceHost, '127.0.0.1');
   t.deepEqual(config.bind, ['127.0.0.1']);
-  t.is(config.valueMaxLen, 1024 * 1024);
+  t.is(config.valueMaxLen, 16 * 1024 * 1024);
   t.is(config.keyMaxLen, 64 * 1024);
   t.is(config.protoMaxBulkLen, 512 * 1024 * 1024);
   t.deepEqual(config.keyspaces, [

@@ -24,6 +24,7 @@ const MB = 1024 * 1024;
 
 const LIMITS: ClientLimits = {
   bulkBytesMax: 512 * MB,
+  argumentsMax: MB,
   queryBufferBytesMax: 64 * MB,
   clientsMax: 100,
   idleTimeoutS: 0,

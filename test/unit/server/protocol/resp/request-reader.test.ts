@@ -1,16 +1,16 @@
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
-import {
-  ARGUMENTS_MAX,
-  LINE_BYTES_MAX,
-  type RequestLimits,
-  RUN_REQUESTS_MAX,
-} from '../../../../../server/protocol/resp/limits.js';
+import { LINE_BYTES_MAX, type RequestLimits, RUN_REQUESTS_MAX } from '../../../../../server/protocol/resp/limits.js';
 import { RequestMemory } from '../../../../../server/protocol/resp/request-bytes.js';
 import { RequestReader, type RequestSink } from '../../../../../server/protocol/resp/request-reader.js';
 import { RequestRun } from '../../../../../server/protocol/resp/request-run.js';
 
-const LIMITS: RequestLimits = { bulkBytesMax: 512 * 1024 * 1024, queryBufferBytesMax: 64 * 1024 * 1024 };
+const ARGUMENTS_MAX = 1024 * 1024;
+const LIMITS: RequestLimits = {
+  argumentsMax: ARGUMENTS_MAX,
+  bulkBytesMax: 512 * 1024 * 1024,
+  queryBufferBytesMax: 64 * 1024 * 1024,
+};
 
 /** A reader's output: the parsed requests as latin1 strings, and the error that stopped it, if any. */
 interface ReaderOutput {
@@ -132,11 +132,11 @@ test('incomplete input yields neither a request nor an error', (t) => {
 });
 
 test('the reader enforces its limits', (t) => {
-  const limits = { bulkBytesMax: 8, queryBufferBytesMax: 100 };
+  const limits = { ...LIMITS, bulkBytesMax: 8, queryBufferBytesMax: 100 };
   t.deepEqual(read(['*1\r\n$8\r\n12345678\r\n'], limits).requests, [['12345678']]);
   t.deepEqual(read(['*1\r\n$9\r\n'], limits).errors, ['Protocol error: invalid bulk length']);
   t.deepEqual(read([`*${ARGUMENTS_MAX + 1}\r\n`]).errors, [
-    `Protocol error: invalid multibulk length: a request has at most ${ARGUMENTS_MAX} arguments`,
+    `Protocol error: invalid multibulk length: a request has at most ${ARGUMENTS_MAX} arguments (proto-max-multibulk-len)`,
   ]);
   const many = '$8\r\n12345678\r\n';
   t.deepEqual(read(['*90\r\n', many.repeat(6)], limits).errors, []);
