@@ -59,7 +59,8 @@ testHistories({
         await send(a, 'incrby count 1');
         for (stage of [undefined, 'upgrading', 'finalized'] as const) {
           await a.advance(20_000);
-          assert(sitesOf(a).status()[0].delaysUpgrade);
+          // Both sites refuse here, and the reason is that of the one that was first.
+          await a.until('the link to be refused', () => sitesOf(a).status()[0].delaysUpgrade);
           await expectAt([b], 'exists count', ':0');
         }
         stage = 'switched';
