@@ -22,7 +22,6 @@ import {
   DECLINE_WINDOW_MS,
   HANDSHAKE_FRAME_BYTES_MAX,
   HANDSHAKE_TIME_LIMIT_MS,
-  queuedBytesMax,
   RECEIVING_PERIOD_MS,
   REPLY_BYTES_PAUSE,
   RESUME_CHECK_MS,
@@ -60,6 +59,7 @@ import {
   readClosing,
   TOGETHER_COUNT_BYTES,
 } from './messages.js';
+import { QueueLimit } from './queue-limit.js';
 import { expectRowKeys, RowGroupFields } from './row-group.js';
 import { FEATURE_VERSIONS } from './versions.js';
 import { partyOf, receiveExtension, type WireOptions } from './wire-options.js';
@@ -136,7 +136,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   readonly #writer: BatchedWriter;
   readonly #decoder: FrameDecoder;
   readonly #handshake: ListeningHandshake;
-  readonly #queuedMax: number;
+  readonly #queueLimit: QueueLimit;
   readonly #putFields = new PutFields();
   readonly #putHintedFields = new PutHintedFields();
   readonly #getFields = new GetFields();
@@ -161,7 +161,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   ) {
     this.#receivedUs = world.clock.monotonicUs();
     this.#partitionCount = options.partitionCount;
-    this.#queuedMax = queuedBytesMax(options.frameBytesMax);
+    this.#queueLimit = new QueueLimit(options.frameBytesMax);
     this.#decoder = new FrameDecoder(this, HANDSHAKE_FRAME_BYTES_MAX);
     this.#handshake = new ListeningHandshake(partyOf(options), world.random.bytes(NONCE_BYTES));
     this.#writer = new BatchedWriter(world.timers, link, (bytes) => this.#applyBackpressure(bytes));
@@ -413,6 +413,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   }
 
   #declineIfTooLong(requestId: number, bodyBytes: number): boolean {
+    this.#queueLimit.noteFrame(bodyBytes);
     if (bodyBytes + FRAME_HEADER_BYTES <= this.options.sent.frameBytesMax) return false;
     this.world.log.warn({ peer: this.remoteAddress, bodyBytes }, 'a reply is too long for a frame');
     this.decline(requestId);
@@ -421,7 +422,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
 
   /** If a peer does not read its replies, no more of its requests are read. Beyond a limit the link is closed. */
   #applyBackpressure(queuedBytes: number): void {
-    if (queuedBytes > this.#queuedMax) {
+    if (queuedBytes > this.#queueLimit.bytesMax) {
       this.close('overflow', `the peer is not reading: ${queuedBytes} bytes are queued`);
     } else if (queuedBytes > REPLY_BYTES_PAUSE && !this.#paused) {
       this.#paused = true;

@@ -109,6 +109,10 @@ export const TICK_MAX_MS = 100;
 /** Deadline for detecting that a peer has recovered, even if a dial attempt has just started and hangs. */
 export const RECOVERY_DETECTION_MS = 2_000;
 
+/** A send queue may hold this many bytes, or this many of its longest frames so far, but only a few of the maximum size. */
+export const QUEUED_BYTES_MIN = 64 * 2 ** 20;
+export const QUEUED_FRAMES_MAX = 64;
+export const QUEUED_LONGEST_FRAMES_MAX = 4;
 /** Reading from a peer is paused when its unsent replies exceed this size. */
 export const REPLY_BYTES_PAUSE = 4 * 2 ** 20;
 /** How often to check whether a paused link can resume. */
@@ -151,11 +155,6 @@ export function acceptedSilentMaxMs(peerTimeoutMs: number): number {
   return ACCEPTED_SILENT_MAX_MS + peerTimeoutMs - SILENT_MAX_MS;
 }
 
-/** Returns a link's send queue limit. Beyond it, the peer is assumed not to be reading and the link is closed. */
-export function queuedBytesMax(longestFrameBytes: number): number {
-  return longestFrameBytes + 48 * 2 ** 20;
-}
-
 assert(CLOSING_TEXT_BYTES_MAX + 64 < HANDSHAKE_FRAME_BYTES_MAX);
 assert(Number.isInteger(Math.log2(OUTSTANDING_MAX)) && Number.isInteger(Math.log2(OUTSTANDING_INITIAL)));
 assert(OUTSTANDING_INITIAL <= OUTSTANDING_MAX);
@@ -169,7 +168,7 @@ assert(SWEEP_PERIOD_MS < HANDSHAKE_TIME_LIMIT_MS);
 assert(
   OUT_BYTES_INITIAL <= OUT_BYTES_DEFAULT && OUT_BYTES_DEFAULT <= OUT_BYTES_FLUSH && OUT_BYTES_FLUSH < OUT_BYTES_KEPT,
 );
-assert(REPLY_BYTES_PAUSE < queuedBytesMax(frameBytesMax(0)));
+assert(REPLY_BYTES_PAUSE < QUEUED_BYTES_MIN && QUEUED_BYTES_MIN <= QUEUED_LONGEST_FRAMES_MAX * frameBytesMax(0));
 assert(
   frameBytesMax(VALUE_BYTES_LIMIT) <= FRAME_BYTES_LIMIT &&
     VALUE_BYTES_LIMIT + FRAME_OVERHEAD_BYTES_MAX < FRAME_BYTES_LIMIT,

@@ -13,7 +13,7 @@ import type { NodeId } from '../ring/ring.js';
 import { BatchedWriter } from './batched-writer.js';
 import { FrameDecoder, type FrameHandler } from './frames.js';
 import { DiallingHandshake, greetingNodeId, NONCE_BYTES, type PeerIdentity } from './handshake.js';
-import { HANDSHAKE_FRAME_BYTES_MAX, HANDSHAKE_TIME_LIMIT_MS, PING_AFTER_MS, queuedBytesMax } from './limits.js';
+import { HANDSHAKE_FRAME_BYTES_MAX, HANDSHAKE_TIME_LIMIT_MS, PING_AFTER_MS } from './limits.js';
 import { LinkLag, NO_PING } from './link-lag.js';
 import {
   appendClosing,
@@ -29,6 +29,7 @@ import {
   RECEIVING,
   readClosing,
 } from './messages.js';
+import { QueueLimit } from './queue-limit.js';
 import { partyOf, type WireOptions } from './wire-options.js';
 
 /** Receives a connection's events. */
@@ -68,7 +69,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   readonly #decoder: FrameDecoder;
   readonly #handshake: DiallingHandshake;
   readonly #startedUs: number;
-  readonly #queuedMax: number;
+  readonly queueLimit: QueueLimit;
   #state: State = 'dialling';
   #identity: PeerIdentity | undefined;
   #pingId = 0;
@@ -85,12 +86,13 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   ) {
     this.#startedUs = world.clock.monotonicUs();
     this.receivedUs = this.#startedUs;
-    this.#queuedMax = queuedBytesMax(options.frameBytesMax);
+    this.queueLimit = new QueueLimit(options.frameBytesMax);
     this.#decoder = new FrameDecoder(this, HANDSHAKE_FRAME_BYTES_MAX);
     this.#handshake = new DiallingHandshake(partyOf(options), world.random.bytes(NONCE_BYTES), id);
     this.#link = world.transport.dial(address, this);
     this.writer = new BatchedWriter(world.timers, this.#link, (bytes) => {
-      if (bytes > this.#queuedMax) this.close('overflow', `the peer is not reading: ${bytes} bytes are queued`);
+      if (bytes > this.queueLimit.bytesMax)
+        this.close('overflow', `the peer is not reading: ${bytes} bytes are queued`);
     });
   }
 

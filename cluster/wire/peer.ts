@@ -306,6 +306,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
       for (const handler of handlers) handler.failed(this, 'refused');
       return;
     }
+    connection.queueLimit.noteFrame(body.length);
     const firstId = this.#issue(handlers[0], FORWARD_REPLY, connection);
     for (let at = 1; at < handlers.length; at++) this.#table.issue(handlers[at], FORWARD_REPLY, this.#batchStartUs);
     this.#batchRequests += handlers.length - 1;
@@ -459,6 +460,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
       handler.failed(this, 'refused');
       return undefined;
     }
+    connection.queueLimit.noteFrame(bodyBytes);
     return connection;
   }
 

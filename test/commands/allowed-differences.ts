@@ -361,9 +361,9 @@ export const unansweredByRedis: readonly Unanswered[] = [
   { reason: 'the same with REPLY SKIP', input: 'CLIENT REPLY SKIP\r\nQUIT\r\n', ours: /^$/ },
   { reason: 'the same with a protocol error', input: 'CLIENT REPLY OFF\r\n*1\r\nfoo\r\n', ours: /^$/ },
   {
-    reason: 'a request has at most 524288 arguments; Redis waits for up to 2147483647',
-    input: '*524289\r\n',
-    ours: /^-ERR Protocol error: invalid multibulk length: a request has at most 524288 arguments\r\n$/,
+    reason: 'a request has at most 1048576 arguments by default; Redis waits for up to 2147483647',
+    input: '*1048577\r\n',
+    ours: /^-ERR Protocol error: invalid multibulk length: a request has at most 1048576 arguments \(proto-max-multibulk-len\)\r\n$/,
   },
   {
     reason: 'Redis waits for the end of an argument length, however long it is',

@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { Party } from '../../../../cluster/wire/handshake.js';
-import { AS_LEADER, OUTSTANDING_MAX, TICK_BATCH_MAX } from '../../../../cluster/wire/limits.js';
+import { AS_LEADER, frameBytesMax, OUTSTANDING_MAX, TICK_BATCH_MAX } from '../../../../cluster/wire/limits.js';
 import { addressAt } from '../../address-at.js';
 import { OBJECT } from './golden.js';
 import { ADDRESS, Pair, ReplyLog } from './pair.js';
@@ -319,4 +319,13 @@ test('a request retried from its timeout callback gets a fresh timeout, even aft
   peer.query(retrying, Buffer.from('\x01count'));
   peer.check(world.stall(60_000));
   t.deepEqual(replies.lines, ['timeout']);
+});
+
+test('a burst of long frames does not close the link', async (t) => {
+  const long = { frameBytesMax: frameBytesMax(16 * 2 ** 20) };
+  const { peer, reachable, world } = await new Pair({}, {}, { ...long, sent: long }).connect();
+  world.network.stuck = true;
+  for (let count = 0; count < 5; count++) peer.forward(new ReplyLog(), Buffer.alloc(16 * 2 ** 20));
+  world.settle();
+  t.deepEqual(reachable, [true]);
 });
