@@ -1,7 +1,9 @@
 # The guide is server/docs/containers.md.
 
-# At least 3. With 0, all nodes stop and keep their data.
-replicas: 3
+# At least 3. With 0, all nodes stop and keep their data. Without a value, a cluster keeps its size, and a new one has 3.
+replicas: null
+# To lower `replicas`, set this to the current number of nodes.
+scaleDownFrom: null
 
 image:
   # There is no public image. Build scripts/deploy/Containerfile and push it to your registry.

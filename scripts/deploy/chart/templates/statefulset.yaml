@@ -22,7 +22,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "cartwheel.metadata" . | nindent 2 }}
 spec:
-  replicas: {{ .Values.replicas }}
+  replicas: {{ include "cartwheel.replicas" . }}
   serviceName: {{ include "cartwheel.name" . }}-nodes
   # No pod is ready without a quorum, so pods must not wait for each other.
   # With this policy, a rollout ignores unready pods that it has yet to update. The preStop hook waits for them.
