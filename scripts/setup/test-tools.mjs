@@ -23,6 +23,8 @@ const REDIS_PACKAGES = {
 
 const TEST_PACKAGES = {
   ...REDIS_PACKAGES,
+  buildah: onPath('buildah'),
+  iproute2: onPath('ip'),
   chromium: onPath('chromium'),
   prometheus: onPath('prometheus', 'promtool'),
   'prometheus-redis-exporter': onPath('prometheus-redis-exporter'),
@@ -77,10 +79,17 @@ export function ensureValkey() {
   return ensureCondaProgram('VALKEY_SERVER', 'valkey-server', 'valkey-server=9', 'valkey-9');
 }
 
-/** Returns the variables that give tests the paths of Helm and Docker Compose. */
+/** Returns the variables that give tests the paths of Helm, Docker Compose and a Kubernetes control plane. */
 export function ensureDeployTools() {
+  const kubernetes = (variable, name, part) =>
+    ensureCondaProgram(variable, name, `kubernetes-${part}=1.34`, `kubernetes-${part}-1.34`);
   return {
-    HELM: ensureCondaProgram('HELM', 'helm', 'kubernetes-helm=4', 'helm-4'),
+    HELM_3: ensureCondaProgram('HELM_3', 'helm', 'kubernetes-helm=3', 'helm-3'),
+    HELM_4: ensureCondaProgram('HELM_4', 'helm', 'kubernetes-helm=4', 'helm-4'),
+    ETCD: ensureCondaProgram('ETCD', 'etcd', 'etcd=3', 'etcd-3'),
+    KUBE_APISERVER: kubernetes('KUBE_APISERVER', 'kube-apiserver', 'server'),
+    KUBE_CONTROLLER_MANAGER: kubernetes('KUBE_CONTROLLER_MANAGER', 'kube-controller-manager', 'server'),
+    KUBECTL: kubernetes('KUBECTL', 'kubectl', 'client'),
     DOCKER_COMPOSE: ensureCondaProgram('DOCKER_COMPOSE', 'docker-compose', 'docker-compose=5', 'docker-compose-5'),
   };
 }

@@ -66,13 +66,13 @@ process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
 
 function prepareSystemRun() {
   ensureTestTools();
-  return { BUN: ensureBun() };
+  // The build of the image may need the npm registry.
+  return { ...ensureDeployTools(), BUN: ensureBun(), REGISTRY_CA_FILE: process.env.NODE_EXTRA_CA_CERTS ?? '' };
 }
 
 function prepareLongRun() {
   return {
     ...prepareSystemRun(),
-    ...ensureDeployTools(),
     ...ensureReferenceSystems(),
     TEST_MODE: 'long',
   };

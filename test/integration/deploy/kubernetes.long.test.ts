@@ -1,15 +1,23 @@
-/** Runs real nodes from the rendered Helm chart. */
+/** Runs real nodes from the Helm chart. */
 import test from 'ava';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
-import { FOUNDERS, install, recreate, scaleUp } from './controller.js';
+import { ControlPlane } from './control-plane.js';
 import { Load, lostKeys } from './load.js';
-import { manifestOf } from './render.js';
-import type { StatefulSet } from './stateful-set.js';
+import { StatefulSet } from './stateful-set.js';
 
+const FOUNDERS = [0, 1, 2];
 const ADDED = [3, 4];
 const LEAVES = /"what":"leave"/;
 const ZONES = { enabled: true, writeZones: 2 };
+
+let plane: ControlPlane;
+
+test.before(async () => {
+  plane = await ControlPlane.start();
+});
+
+test.after.always(() => plane?.close());
 
 async function loseAndForget(set: StatefulSet, ordinal: number, survivor: number): Promise<void> {
   const id = await set.pod(ordinal).call('CLUSTER', 'MYID');
@@ -23,12 +31,16 @@ async function loseAndForget(set: StatefulSet, ordinal: number, survivor: number
 }
 
 test.serial('the chart forms a cluster although names resolve late, with zones, Sentinel and metrics', async (t) => {
-  const set = await install(t, { zones: ZONES, sentinel: { enabled: true }, serviceMonitor: { enabled: true } });
-  for (const pod of set.pods) {
-    await pod.logs(/ready to accept connections/);
-    t.is(await set.probe(pod, 'startupProbe'), 200);
-    t.is(await set.probe(pod, 'livenessProbe'), 200);
-    t.is(await set.probe(pod, 'readinessProbe'), 503);
+  const set = await StatefulSet.install(t, plane, {
+    zones: ZONES,
+    sentinel: { enabled: true },
+    serviceMonitor: { enabled: true },
+  });
+  for (const ordinal of FOUNDERS) {
+    await set.pod(ordinal).logs(/ready to accept connections/);
+    t.is(await set.probe(ordinal, 'startupProbe'), 200);
+    t.is(await set.probe(ordinal, 'livenessProbe'), 200);
+    t.is(await set.probe(ordinal, 'readinessProbe'), 503);
   }
   await set.ready();
   const pod = set.pod(0);
@@ -45,32 +57,33 @@ test.serial('the chart forms a cluster although names resolve late, with zones, 
   );
   sentinel.close();
 
-  const [{ port, path, basicAuth }] = manifestOf(set.manifests, 'ServiceMonitor').spec.endpoints;
-  const url = `http://${pod.ip}:${set.port(port)}${path}`;
-  const authorization = `Basic ${btoa(`${set.secret(basicAuth.username)}:${set.secret(basicAuth.password)}`)}`;
-  t.is((await fetch(url)).status, 401);
-  t.regex(await (await fetch(url, { headers: { authorization } })).text(), /^cartwheel_nodes_reachable 3$/m);
+  t.is((await fetch(`http://${pod.ip}:${set.port('console')}/metrics`)).status, 401);
+  t.regex(await set.scrape(0), /^cartwheel_nodes_reachable 3$/m);
 });
 
 test.serial('all pods restart at new addresses, and then at swapped ones, while DNS is stale', async (t) => {
-  const set = await install(t, {});
+  const set = await StatefulSet.install(t, plane, { replicas: 4 });
   const all = [...FOUNDERS, 3];
-  scaleUp(set, [3]);
   await set.ready();
   const keys = Array.from({ length: 500 }, (_, index) => `key:${index}`);
   await set.pod(0).call('MSET', ...keys.flatMap((key) => [key, key]));
   const { events } = await set.pod(0).status();
 
-  set.setReplicas(0);
-  t.deepEqual(await Promise.all(all.map((ordinal) => set.delete(ordinal))), [0, 0, 0, 0]);
-  scaleUp(set, all);
+  const exitCodes = set.pods.map(({ main }) => main.exitCode);
+  set.kubelet.isDnsFrozen = true;
+  await set.scale(0);
+  t.deepEqual(await Promise.all(exitCodes), [0, 0, 0, 0]);
+  await set.started();
+  await set.scale(4);
+  await set.started();
   for (const pod of set.pods) await pod.logs(/ECONNREFUSED/);
   await set.ready();
   t.deepEqual(await lostKeys(set.pod(3), keys), []);
 
   const addresses = all.map((ordinal) => set.pod(ordinal).ip);
+  set.kubelet.isDnsFrozen = true;
   await Promise.all(set.pods.map((pod) => pod.kill()));
-  for (const ordinal of all) set.start(ordinal, addresses.at(ordinal - 1));
+  for (const ordinal of all) await set.restart(ordinal, addresses.at(ordinal - 1));
   for (const pod of set.pods) await pod.logs(/dialled node \w+, but \w+ answered|both sides are node/);
   await set.ready();
   t.deepEqual(await lostKeys(set.pod(1), keys), []);
@@ -80,7 +93,7 @@ test.serial('all pods restart at new addresses, and then at swapped ones, while 
 test.serial(
   'scaling from three to five, back and up again under load loses nothing, even if a leave is cut short',
   async (t) => {
-    const set = await install(t, { zones: ZONES });
+    const set = await StatefulSet.install(t, plane, { zones: ZONES });
     await set.ready();
     const load = new Load(t, set);
     let checked = 0;
@@ -92,38 +105,37 @@ test.serial(
       t.log(`${step}: ${checked} keys`);
     };
 
-    scaleUp(set, ADDED);
+    await set.scale(5);
     await check('five nodes');
 
-    t.is(await set.delete(4), 0);
-    set.start(4);
+    t.is(await set.recreate(4), 0);
     await check('a restart');
     t.notRegex(set.pod(0).output, LEAVES);
 
-    set.setReplicas(3);
-    t.deepEqual(await Promise.all(ADDED.map((ordinal) => set.delete(ordinal))), [0, 0]);
+    const exitCodes = ADDED.map((ordinal) => set.pod(ordinal).main.exitCode);
+    await set.scale(3);
+    t.deepEqual(await Promise.all(exitCodes), [0, 0]);
     await check('three nodes');
 
-    scaleUp(set, ADDED);
+    await set.scale(5);
     await check('five nodes on the old volumes');
 
-    set.setReplicas(4);
-    const deleted = set.delete(4);
-    await set.pod(4).logs(LEAVES);
-    await set.pod(4).kill();
-    t.is(await deleted, null);
-    scaleUp(set, [4]);
-    set.publish();
+    const leaving = set.pod(4);
+    await Promise.all([set.scale(4), leaving.logs(LEAVES).then(() => leaving.kill())]);
+    t.is(await leaving.main.exitCode, null);
+    await set.started();
+    await set.scale(5);
+    await set.started();
     // The node finishes its leave and exits. The kubelet then restarts the container.
     t.is(await set.pod(4).main.exitCode, 0);
     t.notRegex(set.pod(4).output, /with an empty store/);
-    set.start(4, set.pod(4).ip);
+    await set.restart(4);
     await check('a leave that was cut short');
   },
 );
 
 test.serial('founders return after they were forgotten or have left, and never form a second cluster', async (t) => {
-  const set = await install(t, {});
+  const set = await StatefulSet.install(t, plane, {});
   await set.ready();
   const keys = Array.from({ length: 200 }, (_, index) => `${index % 4 === 0 ? 'strict' : 'key'}:${index}`);
   for (const key of keys) await set.pod(0).call('SET', key, key);
@@ -133,22 +145,23 @@ test.serial('founders return after they were forgotten or have left, and never f
   };
 
   await loseAndForget(set, 0, 1);
-  set.unpublish();
-  set.start(0);
+  set.kubelet.isDnsFrozen = true;
+  set.host.publish({});
+  await set.restart(0);
   await set.pod(0).logs(/ready to accept connections/);
   await check('pod 0 reached no other at its start');
   t.regex(set.pod(0).output, /joining again/);
-  await recreate(set, 0);
+  await set.recreate(0);
   await check('a restart');
   await set.loseVolume(0);
-  set.start(0);
+  await set.restart(0);
   await check('a second lost volume');
 
-  scaleUp(set, ADDED);
+  await set.scale(5);
   await set.ready();
   for (const ordinal of FOUNDERS) await set.pod(ordinal).call('DYNAMO', 'LEAVE');
   for (const ordinal of FOUNDERS) t.is(await set.pod(ordinal).main.exitCode, 0);
-  for (const ordinal of FOUNDERS) set.start(ordinal, set.pod(ordinal).ip);
+  for (const ordinal of FOUNDERS) await set.restart(ordinal);
   await check('all founders have left');
   for (const ordinal of FOUNDERS) t.regex(set.pod(ordinal).output, /received the membership log/);
 });

@@ -1,15 +1,13 @@
-/** Renders the deployment files with Helm and Docker Compose, which get no access to a cluster or an engine. */
+/** Renders the chart without a cluster. */
 import assert from 'node:assert';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseAllDocuments } from 'yaml';
-import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
-import { runProgram, temporaryDir } from '../processes.js';
 import type { Variables } from './containers.js';
+import { runTool } from './tools.js';
 
 export const DEPLOY_DIR = fileURLToPath(new URL('../../../../scripts/deploy/', import.meta.url));
 export const CHART = join(DEPLOY_DIR, 'chart');
-export const NAMESPACE = 'shop';
 
 export type ProbeName = 'startupProbe' | 'livenessProbe' | 'readinessProbe';
 
@@ -37,15 +35,10 @@ interface Kinds {
   StatefulSet: {
     spec: {
       serviceName: string;
-      minReadySeconds: number;
       podManagementPolicy: string;
       template: {
         metadata: { labels: Variables };
-        spec: {
-          containers: [ContainerSpec];
-          terminationGracePeriodSeconds: number;
-          volumes: { name: string; secret?: { secretName: string } }[];
-        };
+        spec: { containers: [ContainerSpec] };
       };
     };
   };
@@ -76,23 +69,14 @@ export interface Manifest {
   metadata: { name: string; labels: Variables };
 }
 
-/** Returns the tool's output, or rejects with its error message. */
-export async function runTool(tool: 'HELM' | 'DOCKER_COMPOSE', args: readonly string[], input = ''): Promise<string> {
-  const program = process.env[tool];
-  assert(program, `${tool} is not set: use npm run test:long`);
-  const home = temporaryDir();
-  const variables = [`HOME=${home}`, `DOCKER_HOST=unix://${home}/none`];
-  const { code, output, errorOutput } = await runProgram('env', ['-i', ...variables, program, ...args], input);
-  removeDir(home);
-  if (code !== 0) throw new Error(output + errorOutput);
-  return output;
+/** `values` is an object or YAML text. */
+export async function renderChart(values: object | string): Promise<Manifest[]> {
+  const args = ['template', 'cartwheel', CHART, '-n', 'shop', '--set', 'image.repository=cartwheel', '-f', '-'];
+  return parseManifests(await runTool('HELM_4', args, typeof values === 'string' ? values : JSON.stringify(values)));
 }
 
-/** `values` is an object or YAML text. */
-export async function renderChart(values: object | string, chart = CHART): Promise<Manifest[]> {
-  const args = ['template', 'cartwheel', chart, '-n', NAMESPACE, '--set', 'image.repository=cartwheel', '-f', '-'];
-  const output = await runTool('HELM', args, typeof values === 'string' ? values : JSON.stringify(values));
-  return parseAllDocuments(output).map((document) => {
+export function parseManifests(text: string): Manifest[] {
+  return parseAllDocuments(text).map((document) => {
     assert.deepEqual(document.errors, []);
     return document.toJS();
   });

@@ -1,65 +1,66 @@
-/** Deletes the pods of the rendered Helm chart while other pods are down. */
+/** Deletes the pods of the Helm chart while other pods are down. */
 import test from 'ava';
-import { FOUNDERS, install, recreate, rollOut, scaleUp } from './controller.js';
+import { ControlPlane } from './control-plane.js';
 import { Load, lostKeys } from './load.js';
-import type { StatefulSet } from './stateful-set.js';
+import { StatefulSet } from './stateful-set.js';
 
-/** Returns a growing list that has, for each stop, the other pods that were not available. */
-function watchStops(set: StatefulSet): number[][] {
-  const ordinals = [...set.pods.keys()];
-  const stops: number[][] = [];
-  set.onStop = (ordinal) => stops.push(ordinals.filter((other) => other !== ordinal && !set.isAvailable(other)));
-  return stops;
-}
+let plane: ControlPlane;
+
+test.before(async () => {
+  plane = await ControlPlane.start();
+});
+
+test.after.always(() => plane?.close());
 
 test.serial('a rollout waits for pod 0 to refill, and for minReadySeconds', async (t) => {
-  const set = await install(t, { minReadySeconds: 8 });
-  scaleUp(set, [3, 4]);
+  const set = await StatefulSet.install(t, plane, { replicas: 5, minReadySeconds: 8 });
   await set.ready();
   const load = new Load(t, set);
-  const stops = watchStops(set);
+  const stops = set.watchStops(8000);
   await set.loseVolume(0);
-  const first = set.pod(4);
-  const rollout = rollOut(set);
-  await first.logs(/waiting: UNSAFE/);
-  set.start(0);
-  set.publish();
-  await rollout;
+  const refill = set.pod(4).logs(/waiting: UNSAFE/);
+  await Promise.all([set.rollOut(), refill.then(() => set.restart(0))]);
   await load.stop();
-  t.deepEqual(stops, [[], [], [], [], []]);
+  t.deepEqual(
+    stops,
+    [4, 3, 2, 1, 0].map((ordinal) => ({ ordinal, unavailable: [] })),
+  );
   t.true(load.acknowledged.length > 0);
   t.deepEqual(await lostKeys(set.pod(0), load.acknowledged), []);
 });
 
 test.serial('pods that are deleted together stop in turn, also if a keyspace has no copy to spare', async (t) => {
-  const set = await install(t, { options: { partitions: 32, keyspace: ['cache: n=1 r=1 w=1'] } });
+  const set = await StatefulSet.install(t, plane, { options: { partitions: 32, keyspace: ['cache: n=1 r=1 w=1'] } });
   await set.ready();
-  const stops = watchStops(set);
-  await Promise.all([recreate(set, 0), recreate(set, 2)]);
-  t.deepEqual(stops, [[], []]);
+  const stops = set.watchStops();
+  await Promise.all([set.recreate(0), set.recreate(2)]);
+  t.deepEqual(
+    stops.map(({ unavailable }) => unavailable),
+    [[], []],
+  );
 });
 
-test.serial('a waiting pod stops on an uninstall, and on scaling to zero', async (t) => {
-  const set = await install(t, {});
-  await set.ready();
-  await set.pod(0).kill();
-  for (const stopAll of [() => set.revokeAccess(), () => set.setReplicas(0)]) {
-    set.setReplicas(FOUNDERS.length);
-    const deleted = set.delete(2);
-    await set.pod(2).logs(/waiting: UNSAFE/);
-    stopAll();
-    t.is(await deleted, 0);
-    set.start(2);
-    set.publish();
-    await set.pod(2).logs(/ready to accept connections/);
-  }
-});
+for (const [reason, stopAll] of [
+  ['an uninstall', (set: StatefulSet) => set.release.helm('uninstall')],
+  ['scaling to zero', (set: StatefulSet) => set.scale(0)],
+] as const) {
+  test.serial(`a waiting pod stops on ${reason}`, async (t) => {
+    const set = await StatefulSet.install(t, plane, {});
+    await set.ready();
+    await set.pod(0).kill();
+    const pod = set.pod(2);
+    await set.delete(2);
+    await pod.logs(/waiting: UNSAFE/);
+    await stopAll(set);
+    t.is(await pod.main.exitCode, 0);
+  });
+}
 
 test.serial('a waiting pod stops cleanly before its grace period ends, and says so', async (t) => {
-  const set = await install(t, { terminationGracePeriodSeconds: 95 });
+  const set = await StatefulSet.install(t, plane, { terminationGracePeriodSeconds: 95 });
   await set.ready();
   await set.pod(0).kill();
   const pod = set.pod(2);
-  t.is(await set.delete(2), 0);
+  t.is(await set.recreate(2), 0);
   t.regex(pod.output, /the node stops, although UNSAFE/);
 });

@@ -1,16 +1,24 @@
-/** Runs the rendered Helm chart with the operator's own Secrets. */
+/** Runs the Helm chart with the operator's own Secrets. */
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { TestAuthority } from '../certificates.js';
 import { CATCH_UP_MS } from '../processes.js';
-import { install, rollOut } from './controller.js';
-import { manifestOf } from './render.js';
+import { ControlPlane } from './control-plane.js';
+import { StatefulSet } from './stateful-set.js';
 
 const OLD = 'the-old-secret-of-this-test';
 const NEW = 'the-new-secret-of-this-test';
 const GUIDE = new URL('../../../../server/docs/containers.md', import.meta.url);
+
+let plane: ControlPlane;
+
+test.before(async () => {
+  plane = await ControlPlane.start();
+});
+
+test.after.always(() => plane?.close());
 
 test.serial("with the guide's ACL file, the ServiceMonitor scrapes and the hook logs in", async (t) => {
   const users = readFileSync(GUIDE, 'utf8').match(/^user .*/gm) ?? [];
@@ -29,14 +37,11 @@ test.serial("with the guide's ACL file, the ServiceMonitor scrapes and the hook 
     options: { partitions: 32, aclfile: '/var/run/secrets/cartwheel/users.acl' },
     extraEnv: [{ name: 'TEST_USER', value: 'ops' }],
   };
-  const set = await install(t, values, { mine });
+  const set = await StatefulSet.install(t, plane, values, { mine });
   await set.ready();
   const pod = set.pod(2);
-  const [{ port, path, basicAuth }] = manifestOf(set.manifests, 'ServiceMonitor').spec.endpoints;
-  const authorization = `Basic ${btoa(`${set.secret(basicAuth.username)}:${set.secret(basicAuth.password)}`)}`;
-  const metrics = await fetch(`http://${pod.ip}:${set.port(port)}${path}`, { headers: { authorization } });
-  t.regex(await metrics.text(), /^cartwheel_nodes_reachable 3$/m);
-  t.is(await set.delete(2), 0);
+  t.regex(await set.scrape(2), /^cartwheel_nodes_reachable 3$/m);
+  t.is(await set.recreate(2), 0);
   t.notRegex(pod.output, /cartwheel pod/);
 });
 
@@ -50,8 +55,13 @@ test.serial('a site links over TLS, and stays linked while both secrets are rota
   const installSite = (name: string) => {
     // The sites have separate DNS.
     const sites = { enabled: true, name, secret: 'link', tlsSecret: 'tls', port, address: `$(POD_IP):${port}` };
-    const secrets = { tls, link: { 'link-secret': OLD }, cartwheel: { 'cluster-secret': `${name}-${OLD}` } };
-    return install(t, { sites }, secrets);
+    const mine = { 'cluster-secret': `${name}-${OLD}`, password: 'sesame' };
+    return StatefulSet.install(
+      t,
+      plane,
+      { sites, existingSecret: 'mine' },
+      { tls, link: { 'link-secret': OLD }, mine },
+    );
   };
   const fra = await installSite('fra');
   const nyc = await installSite('nyc');
@@ -59,9 +69,9 @@ test.serial('a site links over TLS, and stays linked while both secrets are rota
   await nyc.ready();
   await nyc.pod(0).call('DYNAMO', 'LINK', 'ADD', `${fra.pod(0).ip}:${fra.port('link')}`);
   for (const secrets of [[OLD, NEW], [NEW]]) {
-    for (const site of [fra, nyc]) site.patchSecret('link', { 'link-secret': secrets.join('\n') });
-    fra.patchSecret('cartwheel', { 'cluster-secret': secrets.map((secret) => `fra-${secret}`).join('\n') });
-    await rollOut(fra);
+    for (const site of [fra, nyc]) await site.release.patchSecret('link', { 'link-secret': secrets.join('\n') });
+    await fra.release.patchSecret('mine', { 'cluster-secret': secrets.map((secret) => `fra-${secret}`).join('\n') });
+    await fra.rollOut();
     const value = await fra.pod(0).call('INCR', 'steps');
     await waitUntil(
       'the write arrives',

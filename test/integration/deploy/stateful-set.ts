@@ -1,218 +1,156 @@
-/** Starts, probes and deletes the pods of a rendered chart, as the kubelet would. */
+/** An installation of the chart whose pods run real nodes. */
 import assert from 'node:assert';
-import { renameSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import type { ExecutionContext } from 'ava';
+import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
-import { pause, waitUntil, within } from '../../../scripts/harness/processes/wait.js';
-import { READY_MS } from '../processes.js';
-import { type Container, type ContainerHost, settled, type Variables } from './containers.js';
-import type { MockApi } from './mock-api.js';
-import { type ContainerSpec, type Manifest, manifestOf, NAMESPACE, type ProbeName, type SecretKey } from './render.js';
-
-const SET_PATH = `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/cartwheel`;
-const PODS_PATH = `/api/v1/namespaces/${NAMESPACE}/pods?labelSelector=app.kubernetes.io%2Fname%3Dcartwheel`;
-const PROBE_PERIOD_MS = 500;
-
-/** The API's times are whole seconds. */
-function timestamp(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+/, '');
-}
+import { waitUntil } from '../../../scripts/harness/processes/wait.js';
+import { CATCH_UP_MS } from '../processes.js';
+import { type Container, ContainerHost, settled, type Variables } from './containers.js';
+import type { ControlPlane } from './control-plane.js';
+import { Kubelet } from './kubelet.js';
+import type { Pod } from './pod.js';
+import { Release } from './release.js';
+import { manifestOf, type ProbeName, type SecretKey } from './render.js';
 
 export class StatefulSet {
-  /** Called just before a deleted pod gets SIGTERM. */
-  onStop: (ordinal: number) => void = () => undefined;
-  readonly #pods = new Map<number, Container>();
-  readonly #spec: ContainerSpec;
-  readonly #secrets = new Map<string, Variables>();
-  readonly #readySinceMs = new Map<Container, number>();
-  readonly #deletedMs = new Map<Container, number>();
-  #isClosed = false;
+  readonly kubelet: Kubelet;
 
-  constructor(
-    private readonly host: ContainerHost,
-    private readonly api: MockApi,
-    readonly manifests: readonly Manifest[],
+  private constructor(
+    readonly host: ContainerHost,
+    readonly release: Release,
   ) {
-    [this.#spec] = manifestOf(manifests, 'StatefulSet').spec.template.spec.containers;
-    if (manifests.some(({ kind }) => kind === 'Secret')) {
-      const entries = Object.entries(manifestOf(manifests, 'Secret').data);
-      this.patchSecret('cartwheel', Object.fromEntries(entries.map(([key, value]) => [key, atob(value)])));
-    }
-    void this.#probeReadiness();
+    this.kubelet = new Kubelet(host, release);
   }
 
-  close(): void {
-    this.#isClosed = true;
+  /** Resolves once the pods have started. Their names do not resolve yet. `secrets` holds the operator's own, by name. */
+  static async install(
+    t: ExecutionContext,
+    plane: ControlPlane,
+    values: object,
+    secrets: Record<string, Variables> = {},
+  ): Promise<StatefulSet> {
+    const release = await Release.prepare(plane, 'HELM_4');
+    for (const [name, stringData] of Object.entries(secrets))
+      await plane.call('POST', `${release.path}/secrets`, { metadata: { name }, stringData });
+    const [redis, peer, web, sentinel] = await freePorts(4);
+    await release.install({
+      ports: { redis, peer, console: web, sentinel },
+      shutdownDrainMs: 200,
+      minReadySeconds: 0,
+      options: { partitions: 32, 'transfer-settle-ms': 2000, keyspace: ['strict: strict=yes'] },
+      ...values,
+    });
+    const set = new StatefulSet(new ContainerHost(t), release);
+    t.teardown(async () => {
+      await set.kubelet.close();
+      if (!t.passed) t.log('The last error of the kubelet:', set.kubelet.lastError);
+    });
+    await set.started();
+    return set;
   }
 
-  /** Running pods see the change in their files, but not in their variables. */
-  patchSecret(name: string, values: Variables): void {
-    this.#secrets.set(name, { ...this.#secrets.get(name), ...values });
-    for (const [key, value] of Object.entries(values)) {
-      const file = join(this.host.volume(`secret-${name}`), key);
-      writeFileSync(`${file}.new`, value);
-      renameSync(`${file}.new`, file);
-    }
+  /** The ordinals of the started pods. */
+  get ordinals(): number[] {
+    const digits = [...this.kubelet.pods.keys()].flatMap((name) => /^cartwheel-(\d+)$/.exec(name)?.[1] ?? []);
+    return digits.map(Number).sort((a, b) => a - b);
   }
 
-  /** Helm deletes the service account along with the StatefulSet. */
-  revokeAccess(): void {
-    this.api.objects.set(SET_PATH, 401);
+  get pods(): Container[] {
+    return this.ordinals.map((ordinal) => this.pod(ordinal));
+  }
+
+  pod(ordinal: number): Container {
+    return this.#podOf(ordinal).container;
+  }
+
+  port(name: string): number {
+    return this.#podOf(0).port(name);
+  }
+
+  probe(ordinal: number, name: ProbeName): Promise<number> {
+    return this.#podOf(ordinal).probe(name);
+  }
+
+  /** Requests a pod's metrics as the ServiceMonitor says. */
+  async scrape(ordinal: number): Promise<string> {
+    const [{ port, path, basicAuth }] = manifestOf(await this.release.manifests(), 'ServiceMonitor').spec.endpoints;
+    const read = async ({ name, key }: SecretKey): Promise<string> => (await this.release.secret(name))[key];
+    const authorization = `Basic ${btoa(`${await read(basicAuth.username)}:${await read(basicAuth.password)}`)}`;
+    const url = `http://${this.pod(ordinal).ip}:${this.port(port)}${path}`;
+    return (await fetch(url, { headers: { authorization } })).text();
+  }
+
+  /** Returns a growing list that has, for each stop, the other pods that had not been ready for `minReadyMs`. */
+  watchStops(minReadyMs = 0): { ordinal: number; unavailable: number[] }[] {
+    const { ordinals } = this;
+    const stops: { ordinal: number; unavailable: number[] }[] = [];
+    const isAvailable = (ordinal: number): boolean =>
+      Date.now() >= (this.kubelet.pods.get(`cartwheel-${ordinal}`)?.readySinceMs ?? Infinity) + minReadyMs;
+    this.kubelet.onStop = (name) => {
+      const ordinal = Number(name.split('-').at(-1));
+      stops.push({ ordinal, unavailable: ordinals.filter((other) => other !== ordinal && !isAvailable(other)) });
+    };
+    return stops;
+  }
+
+  /** Does not wait for the pods. */
+  async scale(replicas: number): Promise<void> {
+    const scaleDownFrom = (await this.release.statefulSet()).spec.replicas;
+    await this.release.upgrade({ replicas, scaleDownFrom }, '--reuse-values');
+  }
+
+  async rollOut(): Promise<void> {
+    await this.release.kubectl('rollout', 'restart', 'statefulset', 'cartwheel');
+    await this.ready();
+  }
+
+  /** Deletes a pod, and waits until its successor has started. Returns the exit code of the old node. */
+  async recreate(ordinal: number): Promise<number | null> {
+    const old = this.pod(ordinal);
+    await this.delete(ordinal);
+    await waitUntil('the pod is replaced', CATCH_UP_MS, () => this.pod(ordinal) !== old || old.output.slice(-500));
+    return old.main.exitCode;
+  }
+
+  /** Does not wait for the pod to stop. */
+  async delete(ordinal: number): Promise<void> {
+    await this.release.plane.call('DELETE', `${this.release.path}/pods/cartwheel-${ordinal}`);
+  }
+
+  /** Restarts a container that has ended. */
+  restart(ordinal: number, ip = this.pod(ordinal).ip): Promise<void> {
+    return this.#podOf(ordinal).start(ip);
   }
 
   async loseVolume(ordinal: number): Promise<void> {
     await this.pod(ordinal).kill();
-    removeDir(this.host.volume(`data-${ordinal}`));
+    removeDir(this.host.volume(`data-cartwheel-${ordinal}`));
   }
 
-  /** Whether the pod has been ready for `minReadySeconds`. */
-  isAvailable(ordinal: number): boolean {
-    const pod = this.#pods.get(ordinal);
-    const sinceMs = pod && this.#readySinceMs.get(pod);
-    const { minReadySeconds } = manifestOf(this.manifests, 'StatefulSet').spec;
-    return sinceMs !== undefined && Date.now() >= Date.parse(timestamp(sinceMs)) + minReadySeconds * 1000;
-  }
-
-  /** Whether the pod is ready and not terminating. */
-  isHealthy(ordinal: number): boolean {
-    const pod = this.#pods.get(ordinal);
-    return pod !== undefined && this.#readySinceMs.has(pod) && !this.#deletedMs.has(pod);
-  }
-
-  get pods(): Container[] {
-    return [...this.#pods.values()];
-  }
-
-  pod(ordinal: number): Container {
-    return this.#pods.get(ordinal) ?? assert.fail(`there is no pod ${ordinal}`);
-  }
-
-  /** Changes only what the API reports. */
-  setReplicas(replicas: number): void {
-    this.api.objects.set(SET_PATH, { spec: { ...manifestOf(this.manifests, 'StatefulSet').spec, replicas } });
-  }
-
-  /** Starts a pod in one of three zones. Its DNS record is unchanged until `publish`. */
-  start(ordinal: number, ip = this.host.newAddress()): void {
-    assert(!this.#isClosed, 'the test has ended');
-    const labels = { 'topology.kubernetes.io/zone': `zone-${ordinal % 3}` };
-    this.api.objects.set(`/api/v1/nodes/machine-${ordinal}`, { metadata: { labels } });
-    const fields: Variables = {
-      'metadata.name': `cartwheel-${ordinal}`,
-      'metadata.namespace': NAMESPACE,
-      'spec.nodeName': `machine-${ordinal}`,
-      'status.podIP': ip,
-    };
-    const variables: Record<string, string> = {};
-    const expand = (text: string): string =>
-      this.#withMounts(text).replace(/\$\((\w+)\)/g, (all, name: string) => variables[name] ?? all);
-    for (const { name, value = '', valueFrom: { fieldRef, secretKeyRef, resourceFieldRef } = {} } of this.#spec.env) {
-      if (fieldRef !== undefined) variables[name] = fields[fieldRef.fieldPath] ?? assert.fail(fieldRef.fieldPath);
-      else if (resourceFieldRef !== undefined) variables[name] = this.#bytesOf(resourceFieldRef.resource);
-      else variables[name] = secretKeyRef === undefined ? expand(value) : this.secret(secretKeyRef);
-    }
-    const args = this.#spec.args.map(expand);
-    this.#pods.set(ordinal, this.host.run(`data-${ordinal}`, ip, args, { ...variables, ...this.api.variables }));
-  }
-
-  publish(): void {
-    const domain = `${manifestOf(this.manifests, 'StatefulSet').spec.serviceName}.${NAMESPACE}.svc.cluster.local`;
-    const records = [...this.#pods].map(([ordinal, { ip }]) => [`cartwheel-${ordinal}.${domain}`, ip]);
-    this.host.publish(Object.fromEntries(records));
-  }
-
-  unpublish(): void {
-    this.host.publish({});
-  }
-
-  /** Runs the preStop hook for at most the grace period, and then sends SIGTERM. Returns the node's exit code. */
-  async delete(ordinal: number): Promise<number | null> {
-    const pod = this.pod(ordinal);
-    this.#deletedMs.set(pod, Date.now());
-    this.#reportPods();
-    const hook = pod.exec(this.#spec.lifecycle.preStop.exec.command);
-    await within(Promise.race([hook.exitCode, pod.main.exitCode]), this.#graceSeconds * 1000);
-    this.onStop(ordinal);
-    this.#readySinceMs.delete(pod);
-    const exitCode = await pod.stop();
-    await pod.kill();
-    this.#pods.delete(ordinal);
-    return exitCode;
-  }
-
-  secret({ name, key }: SecretKey): string {
-    return this.#secrets.get(name)?.[key] ?? assert.fail(`the Secret has no ${key}`);
-  }
-
-  port(name: string): number {
-    return this.#spec.ports.find((port) => port.name === name)?.containerPort ?? assert.fail(`no port ${name}`);
-  }
-
-  async probe({ ip }: Container, name: ProbeName): Promise<number> {
-    const { port, path } = this.#spec[name].httpGet;
-    const response = await fetch(`http://${ip}:${this.port(port)}${path}`);
-    await response.text();
-    return response.status;
-  }
-
-  /** Publishes the pods' addresses, and waits until they are ready and form a settled cluster. */
-  async ready(): Promise<void> {
-    this.publish();
-    await settled(this.pods);
-    for (const pod of this.pods) {
-      await waitUntil(
-        'the pod is ready',
-        READY_MS,
-        async () => (await this.probe(pod, 'readinessProbe')) === 200 || pod.ip,
-      );
-    }
-  }
-
-  get #graceSeconds(): number {
-    return manifestOf(this.manifests, 'StatefulSet').spec.template.spec.terminationGracePeriodSeconds;
-  }
-
-  /** Redirects paths in the mounts of Secrets to local directories. */
-  #withMounts(text: string): string {
-    const { volumes } = manifestOf(this.manifests, 'StatefulSet').spec.template.spec;
-    for (const { name, mountPath } of this.#spec.volumeMounts) {
-      const secret = volumes.find((volume) => volume.name === name)?.secret;
-      if (secret !== undefined && `${text}/`.includes(`${mountPath}/`))
-        return text.replace(mountPath, this.host.volume(`secret-${secret.secretName}`));
-    }
-    return text;
-  }
-
-  #bytesOf(resource: string): string {
-    const quantity = this.#spec.resources[resource.replace('.memory', '')]?.memory ?? '';
-    assert.match(quantity, /^\d+Gi$/);
-    return `${Number.parseInt(quantity, 10) * 1024 ** 3}`;
-  }
-
-  async #probeReadiness(): Promise<void> {
-    for (; !this.#isClosed; await pause(PROBE_PERIOD_MS)) {
-      for (const pod of this.pods) {
-        if ((await this.probe(pod, 'readinessProbe').catch(() => 0)) !== 200) this.#readySinceMs.delete(pod);
-        else if (!this.#readySinceMs.has(pod)) this.#readySinceMs.set(pod, Date.now());
-      }
-      this.#reportPods();
-    }
-  }
-
-  #reportPods(): void {
-    const items = [...this.#pods].map(([ordinal, pod]) => {
-      const [deletedMs, readyMs] = [this.#deletedMs.get(pod), this.#readySinceMs.get(pod)];
-      const deletion = deletedMs !== undefined && {
-        deletionTimestamp: timestamp(deletedMs + this.#graceSeconds * 1000),
-        deletionGracePeriodSeconds: this.#graceSeconds,
-      };
-      const ready =
-        readyMs === undefined ? { status: 'False' } : { status: 'True', lastTransitionTime: timestamp(readyMs) };
-      return {
-        metadata: { name: `cartwheel-${ordinal}`, ...deletion },
-        status: { conditions: [{ type: 'Ready', ...ready }] },
-      };
+  /** Waits until there are as many pods as the StatefulSet asks for. */
+  started(): Promise<void> {
+    return waitUntil('the pods have started', CATCH_UP_MS, async () => {
+      return this.ordinals.length === (await this.release.statefulSet()).spec.replicas || `pods ${this.ordinals}`;
     });
-    this.api.objects.set(PODS_PATH, { items });
+  }
+
+  /** Lets DNS follow the pods, and waits until all are up to date, are ready and form a settled cluster. */
+  async ready(): Promise<void> {
+    this.kubelet.isDnsFrozen = false;
+    await this.started();
+    await this.#rolledOut();
+    await settled(this.pods);
+  }
+
+  #rolledOut(): Promise<void> {
+    return waitUntil('the rollout is complete', CATCH_UP_MS, async () => {
+      const { metadata, spec, status } = await this.release.statefulSet();
+      const isCurrent = status.observedGeneration === metadata.generation && status.updatedReplicas === spec.replicas;
+      return (isCurrent && status.readyReplicas === spec.replicas) || JSON.stringify(status);
+    });
+  }
+
+  #podOf(ordinal: number): Pod {
+    return this.kubelet.pods.get(`cartwheel-${ordinal}`) ?? assert.fail(`there is no pod ${ordinal}`);
   }
 }

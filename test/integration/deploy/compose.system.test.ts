@@ -7,7 +7,8 @@ import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS, temporaryDir } from '../processes.js';
 import { ContainerHost, settled, type Variables } from './containers.js';
-import { DEPLOY_DIR, runTool } from './render.js';
+import { DEPLOY_DIR } from './render.js';
+import { runTool } from './tools.js';
 
 interface Service {
   build: { context: string; dockerfile: string };

@@ -1,11 +1,10 @@
 /** Checks the manifests that the Helm chart renders. */
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { readFileOptions } from '../../../server/cli/file-options.js';
-import { temporaryDir } from '../processes.js';
-import { CHART, DEPLOY_DIR, manifestOf, renderChart, runTool } from './render.js';
+import { CHART, DEPLOY_DIR, manifestOf, renderChart } from './render.js';
+import { HELMS, runTool } from './tools.js';
 
 test('the chart passes helm lint, with and without its optional parts', async (t) => {
   for (const more of [
@@ -14,10 +13,11 @@ test('the chart passes helm lint, with and without its optional parts', async (t
     ',zones.enabled=true,sentinel.enabled=true,serviceMonitor.enabled=true',
     ',options.aclfile=a,serviceMonitor.enabled=true,sites.enabled=true,sites.name=a,sites.secret=a,sites.tlsSecret=a',
   ]) {
-    t.regex(
-      await runTool('HELM', ['lint', '--strict', CHART, '--set', `image.repository=x${more}`]),
-      /0 chart\(s\) failed/,
-    );
+    for (const helm of HELMS)
+      t.regex(
+        await runTool(helm, ['lint', '--strict', CHART, '--set', `image.repository=x${more}`]),
+        /0 chart\(s\) failed/,
+      );
   }
 });
 
@@ -32,12 +32,6 @@ test('each pod learns its machine, also without zones', async (t) => {
     env.find(({ name }) => name === 'POD_NODE_NAME'),
     { valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
   );
-});
-
-test('scaling does not change the pod template', async (t) => {
-  const { template } = manifestOf(await renderChart({}), 'StatefulSet').spec;
-  for (const replicas of [0, 5])
-    t.like(manifestOf(await renderChart({ replicas }), 'StatefulSet').spec, { replicas, template });
 });
 
 test('pods find each other before they are ready, and all selectors match', async (t) => {
@@ -93,16 +87,9 @@ test('pods may read only their StatefulSet and pods, and with zones the Kubernet
   ]);
 });
 
-test('the chart generates secrets unless it finds installed ones', async (t) => {
-  const installed = manifestOf(await renderChart({}), 'Secret');
-  t.not(manifestOf(await renderChart({}), 'Secret').data.password, installed.data.password);
-  // Helm's `lookup` needs a cluster, so a copy of the chart takes its result from the values.
-  const copy = temporaryDir();
-  t.teardown(() => removeDir(copy));
-  cpSync(CHART, copy, { recursive: true });
-  const file = join(copy, 'templates/secret.yaml');
-  writeFileSync(file, readFileSync(file, 'utf8').replace(/lookup [^}]+/, '.Values.global.installed '));
-  t.deepEqual(manifestOf(await renderChart({ global: { installed } }, copy), 'Secret').data, installed.data);
+test('each new installation gets its own secrets', async (t) => {
+  const { data } = manifestOf(await renderChart({}), 'Secret');
+  t.not(manifestOf(await renderChart({}), 'Secret').data.password, data.password);
 });
 
 test('existingSecret replaces the generated Secret', async (t) => {
@@ -157,7 +144,7 @@ test('the values of chart 1.0.0 still work, and the fields that an upgrade canno
 });
 
 test('the chart rejects bad values by name', async (t) => {
-  await t.throwsAsync(runTool('HELM', ['template', CHART]), { message: /set image.repository/ });
+  await t.throwsAsync(runTool('HELM_4', ['template', CHART]), { message: /set image.repository/ });
   await t.throwsAsync(renderChart({ replicas: 2 }), { message: /replicas/ });
   await t.throwsAsync(renderChart({ replicaCount: 5 }), { message: /replicaCount/ });
   await t.throwsAsync(renderChart({ options: { peers: 'a:1' } }), { message: /options.peers is set by the chart/ });
