@@ -22,7 +22,7 @@ export class Kubelet {
   readonly #stopping = new Map<Pod, 'stopping' | 'stopped'>();
   readonly #reported = new Map<Pod, string>();
   readonly #running: Promise<void>;
-  #machineCount = 0;
+  readonly #machines = new Set<string>();
   #isClosed = false;
 
   constructor(
@@ -68,12 +68,13 @@ export class Kubelet {
     this.pods.set(object.metadata.name, pod);
   }
 
-  /** Each pod gets a new machine, in the zone that its ordinal determines. */
+  /** Each pod has a machine of its own, in the zone that its ordinal determines. */
   async #schedule(podName: string): Promise<string> {
     const { plane, path, namespace } = this.release;
-    const name = `${namespace}-machine-${this.#machineCount++}`;
+    const name = `${namespace}-${podName}`;
     const labels = { 'topology.kubernetes.io/zone': `zone-${Number(/\d*$/.exec(podName)) % ZONE_COUNT}` };
-    await plane.call('POST', '/api/v1/nodes', { metadata: { name, labels } });
+    if (!this.#machines.has(name)) await plane.call('POST', '/api/v1/nodes', { metadata: { name, labels } });
+    this.#machines.add(name);
     await plane.call('POST', `${path}/pods/${podName}/binding`, { metadata: { name: podName }, target: { name } });
     return name;
   }

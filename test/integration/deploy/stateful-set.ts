@@ -143,7 +143,7 @@ export class StatefulSet {
   }
 
   #rolledOut(): Promise<void> {
-    return waitUntil('the rollout is complete', CATCH_UP_MS, async () => {
+    return waitUntil('the rollout is complete', CATCH_UP_MS * this.ordinals.length, async () => {
       const { metadata, spec, status } = await this.release.statefulSet();
       const isCurrent = status.observedGeneration === metadata.generation && status.updatedReplicas === spec.replicas;
       return (isCurrent && status.readyReplicas === spec.replicas) || JSON.stringify(status);
