@@ -102,7 +102,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     reason: 'our error for too many arguments states the limit',
     when: /^\*2147483648/,
-    normalize: (reply) => reply.replace(/: a request has at most \d+ arguments/, ''),
+    normalize: (reply) => reply.replace(/: a request has at most \d+ arguments \(proto-max-multibulk-len\)/, ''),
   },
   {
     reason: 'client IDs differ',
