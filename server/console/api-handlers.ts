@@ -72,10 +72,6 @@ const KEY_HANDLERS: {
       args.list('keys', DELETE_BATCH_MAX).map((each) => ({ key: each.bytes('key'), version: each.text('version') })),
     ),
   ),
-  merge: inDatabase(async (client, args) => {
-    await client.call('SET', args.bytes('key'), args.bytes('value'), 'CONTEXT', args.text('token'), 'KEEPTTL');
-    return {};
-  }),
   groups: async (params, session) => {
     const ofStream = inDatabase((client, args) => groupsOf(client, args.count('db'), args.bytes('key')));
     const streams = params.list('streams', STREAMS_MAX);

@@ -28,7 +28,6 @@ export interface Api {
   /** The compact text of a JSON document. Empty if the key does not exist. */
   document: [NamedKey, Excerpt & Versioned];
   element: [TypedKey & { readonly id: string }, ElementDetails];
-  merge: [NamedKey & { readonly token: string; readonly value: string }, Nothing];
   /** A `ttlSeconds` of 0 means no TTL. */
   create: [TypedKey & Filled & { readonly ttlSeconds: number }, Nothing];
   add: [TypedKey & Seen & Filled, Nothing];
@@ -139,11 +138,6 @@ export interface KeyDetails extends Versioned {
   readonly copies: Copies | string;
   /** Empty unless the key is a string. */
   readonly siblings: readonly ShownSibling[];
-  /**
-   * Context token for a write that replaces these siblings. Null if any sibling is truncated or the user may not write
-   * the key.
-   */
-  readonly token: string | null;
 }
 
 export interface ShownSibling extends Excerpt {

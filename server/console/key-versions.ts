@@ -7,6 +7,7 @@ import { HttpError } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
 import type { OpenKey } from './key-types/key-type.js';
 import { VERSION_CHARS_MAX } from './limits.js';
+import { allowedGroups } from './permissions.js';
 
 export interface VersionedKey {
   readonly key: Buffer;
@@ -35,7 +36,8 @@ export async function whileWatching<Result>(
   work: () => Promise<Result>,
 ): Promise<Result> {
   try {
-    await client.call('WATCH', ...keys.map(({ key }) => key));
+    const names = keys.map(({ key }) => key);
+    for (const group of allowedGroups(client, 'WATCH', names)) await client.call('WATCH', ...group);
     const { watched } = client;
     if (watched.length !== keys.length) throw new HttpError(401, 'The node has closed this session.');
     for (const [at, { version }] of keys.entries())

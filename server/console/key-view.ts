@@ -1,7 +1,7 @@
 /** Loads the details of one key: its versions on each replica and, for a string, its siblings. */
 import { createHash } from 'node:crypto';
 import type { NodeReply } from '../client/node-client.js';
-import type { Copies, KeyDetails, Replica } from './api-types.js';
+import type { Copies, KeyDetails, Replica, ShownSibling } from './api-types.js';
 import { HttpError } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
 import { KEY_TYPES } from './key-types/table.js';
@@ -23,11 +23,12 @@ export async function keyView(client: InProcessClient, key: Buffer): Promise<Key
   const type = textOf(await client.call('TYPE', key));
   const ttlMs = client.canRun('PTTL', key) ? Number(await client.call('PTTL', key)) : -1;
   const known = { type, ttlMs: ttlMs < 0 ? null : ttlMs, copies, version, readOnly: readOnlyReason({ client, key }) };
-  if (type !== 'string') return { ...known, length: await lengthOf(client, key, type), siblings: [], token: null };
+  if (type !== 'string') return { ...known, length: await lengthOf(client, key, type), siblings: [] };
   const length = client.canRun('STRLEN', key) ? Number(await client.call('STRLEN', key)) : null;
-  if (length === null || length <= VALUE_BYTES_MAX) return { ...known, length, ...(await siblingsOf(client, key)) };
+  if (length === null || length <= VALUE_BYTES_MAX)
+    return { ...known, length, siblings: await siblingsOf(client, key) };
   const beginning = textOf(await client.call('GETRANGE', key, '0', String(ELEMENT_BYTES_MAX - 1)));
-  return { ...known, length, siblings: [{ bytes: beginning, length, sha256: '' }], token: null };
+  return { ...known, length, siblings: [{ bytes: beginning, length, sha256: '' }] };
 }
 
 async function lengthOf(client: InProcessClient, key: Buffer, type: string): Promise<number | null> {
@@ -35,19 +36,16 @@ async function lengthOf(client: InProcessClient, key: Buffer, type: string): Pro
   return command === undefined ? null : Number(await client.call(command, key));
 }
 
-async function siblingsOf(client: InProcessClient, key: Buffer): Promise<Pick<KeyDetails, 'siblings' | 'token'>> {
-  const [token, values] = listOf(await client.call('GET', key, 'CONTEXT'));
+async function siblingsOf(client: InProcessClient, key: Buffer): Promise<ShownSibling[]> {
+  const [, values] = listOf(await client.call('GET', key, 'CONTEXT'));
   let bytesLeft = SIBLINGS_BYTES_MAX;
-  const siblings = listOf(values)
+  return listOf(values)
     .map(bytesOf)
     .map((value) => {
       bytesLeft -= value.length;
       const sha256 = createHash('sha256').update(value).digest('hex').slice(0, HASH_DIGITS);
       return { ...excerptOf(value, bytesLeft < 0 ? ELEMENT_BYTES_MAX : VALUE_BYTES_MAX), sha256 };
     });
-  // Don't let the user overwrite siblings that were shown truncated.
-  const areComplete = siblings.every(({ bytes, length }) => bytes.length === length);
-  return { siblings, token: areComplete && client.canRun('SET', key, '') ? textOf(token) : null };
 }
 
 function copiesOf(reply: NodeReply): Copies {

@@ -8,7 +8,7 @@ import type { InProcessClient } from './in-process-client.js';
 import { scan } from './key-page.js';
 import { type VersionedKey, versionsOf, whileWatching } from './key-versions.js';
 import { SCAN_COUNT_MAX } from './limits.js';
-import { requireTransactions } from './permissions.js';
+import { allowedGroups, requireTransactions } from './permissions.js';
 import { textOf } from './replies.js';
 
 const MIXED_KEYS = 'strict keys and others';
@@ -21,10 +21,11 @@ export async function matchingKeys(
   from: string,
 ): Promise<Matches> {
   const { keys: readable, cursor } = await scan(client, pattern, type, from, SCAN_COUNT_MAX);
-  const allowed = readable.filter((key) => client.canRun('DEL', key));
+  // In order of name, the keys of one ACL selector are adjacent.
+  const allowed = readable.filter((key) => client.canRun('DEL', key)).sort(Buffer.compare);
+  for (const key of allowed) requireTransactions({ client, key });
   const denied = readable.length - allowed.length;
   if (allowed.length === 0) return { keys: [], denied, cursor };
-  requireTransactions({ client, key: allowed[0] });
   const versions = await versionsOf(client, allowed);
   // A key may have been replaced between the scan and the reading of its version.
   const types =
@@ -39,12 +40,14 @@ export async function matchingKeys(
 /** Deletes the keys that still have their versions. A batch that cannot be one transaction is halved. */
 export async function deleteUnchanged(client: InProcessClient, keys: readonly VersionedKey[]): Promise<Deleted> {
   if (keys.length === 0) return { deleted: 0 };
-  const del = () => client.transact([['DEL', ...keys.map(({ key }) => key)]]);
+  const names = keys.map(({ key }) => key);
+  const del = () => client.transact(allowedGroups(client, 'DEL', names).map((group) => ['DEL', ...group]));
   const replies = await whileWatching(client, keys, del).catch((error: unknown) => {
     if (error instanceof HttpError && error.message.includes(MIXED_KEYS)) return undefined;
     throw error;
   });
-  if (replies !== undefined || keys.length === 1) return { deleted: Number(replies?.[0] ?? 0) };
+  if (replies !== undefined) return { deleted: replies.reduce((sum: number, reply) => sum + Number(reply), 0) };
+  if (keys.length === 1) return { deleted: 0 };
   const half = keys.length >> 1;
   const first = await deleteUnchanged(client, keys.slice(0, half));
   const second = await deleteUnchanged(client, keys.slice(half));

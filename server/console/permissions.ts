@@ -1,5 +1,6 @@
 /** Explains in advance why a user cannot change a key. The node still checks each command. */
 import { HttpError } from './http-error.js';
+import type { InProcessClient } from './in-process-client.js';
 import type { OpenKey } from './key-types/key-type.js';
 import { KEY_TYPES } from './key-types/table.js';
 
@@ -14,6 +15,19 @@ export function readOnlyReason(at: OpenKey): string | null {
 
 export function requireTransactions(at: OpenKey): void {
   if (!mayTransact(at)) throw new HttpError(403, `NOPERM ${readOnlyReason(at)}`);
+}
+
+/**
+ * Divides keys, in order, into groups that one command can name. A user's selectors may each allow only some of them.
+ */
+export function allowedGroups(
+  client: InProcessClient,
+  command: string,
+  keys: readonly Buffer[],
+): (readonly Buffer[])[] {
+  if (keys.length < 2 || client.canRun(command, ...keys)) return [keys];
+  const half = keys.length >> 1;
+  return [keys.slice(0, half), keys.slice(half)].flatMap((part) => allowedGroups(client, command, part));
 }
 
 function mayTransact({ client, key }: OpenKey): boolean {

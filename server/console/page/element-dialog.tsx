@@ -19,6 +19,8 @@ export interface ElementTask {
   readonly place?: string;
   /** Number of leading inputs that do not apply. */
   readonly skippedInputs?: number;
+  /** What the user has typed outside the dialog, and could not save because of a conflict. */
+  readonly refused?: readonly Draft[];
 }
 
 export type StartTask = (task: Omit<ElementTask, 'form'>) => void;
@@ -30,7 +32,7 @@ const WORDS = {
 };
 
 export function ElementDialog({ named, task, outdated, done, close }: ChangeProps & { task: ElementTask }) {
-  const { action, form, place, skippedInputs: skipped = 0 } = task;
+  const { action, form, place, skippedInputs: skipped = 0, refused } = task;
   const inputs = action === 'edit' || (action === 'remove' && form.edits.length > 0) ? form.edits : form.adds;
   const key = { ...named, type: form.name };
   const [stored, setStored] = useState<ElementDetails>();
@@ -46,9 +48,10 @@ export function ElementDialog({ named, task, outdated, done, close }: ChangeProp
   // The view may show the element truncated.
   const open = (now: ElementDetails): void => {
     const { values, digest } = now;
-    if (action === 'edit' && values !== null && isComplete(now))
+    if (refused) setDrafts(refused);
+    else if (action === 'edit' && values !== null && isComplete(now))
       setDrafts(inputs.map((input, at) => draftOf(input, values[at].bytes)));
-    if (values === null || (task.seen.digest !== null && digest !== task.seen.digest)) showConflict(now);
+    if (refused || values === null || (task.seen.digest !== null && digest !== task.seen.digest)) showConflict(now);
     else setStored(now);
   };
   useEffect(() => {

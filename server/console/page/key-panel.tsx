@@ -40,7 +40,8 @@ export function KeyPanel({ named, types, changes, changed }: Props) {
   const [keyTask, setKeyTask] = useState<KeyTask>();
   const [elementTask, setElementTask] = useState<ElementTask>();
   const reloads = ownReloads + changes;
-  const view = useReloadedQuery(() => callApi('key', named), [], reloads);
+  // The elements reload after the key. Otherwise its version could cover a write that they do not show.
+  const view = useReloadedQuery(async () => ({ ...(await callApi('key', named)), reloads }), [], reloads);
   const reload = (): void => {
     setNotice('');
     setReloads((count) => count + 1);
@@ -89,14 +90,14 @@ export function KeyPanel({ named, types, changes, changed }: Props) {
                 {key.type === 'string' && (
                   <Siblings named={named} view={key} start={start} written={() => done('Your value was saved.')} />
                 )}
-                {key.type === 'ReJSON-RL' && <DocumentTree named={named} reloads={reloads} start={start} />}
+                {key.type === 'ReJSON-RL' && <DocumentTree named={named} reloads={key.reloads} start={start} />}
                 {form && key.type !== 'string' && key.length !== null && (
                   <ElementTable
                     key={key.type}
                     named={named}
                     form={form}
                     length={key.length}
-                    reloads={reloads}
+                    reloads={key.reloads}
                     start={start}
                   />
                 )}

@@ -3,9 +3,11 @@ import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
 import { bytesText } from '../../monitoring/status/format.js';
 import type { KeyDetails, ShownSibling } from '../api-types.js';
-import { bytesOfText, escapedLines, plainText, unescaped } from '../escaping.js';
+import { bytesOfDraft } from '../drafts.js';
+import { escapedLines, plainText } from '../escaping.js';
 import { callApi } from './api-client.js';
 import { Quiet, timeText } from './components.js';
+import { isOutdated } from './dialog.js';
 import type { StartTask } from './element-dialog.js';
 
 export function letterOf(sibling: number): string {
@@ -20,7 +22,10 @@ interface Props {
 }
 
 export function Siblings({ named, view, start, written }: Props) {
-  const { siblings, token, copies, version } = view;
+  const { siblings, copies, version } = view;
+  const seen = { id: '', version, digest: null };
+  // Siblings that were shown truncated must not be overwritten.
+  const edit = siblings.every(({ bytes, length }) => bytes.length === length) ? start : undefined;
   // Escape either all siblings or none, so that the user can combine text from any of them.
   const hasEscapes = siblings.some(({ bytes }) => plainText(bytes) === undefined);
   const textOf = ({ bytes }: ShownSibling): string => (hasEscapes ? escapedLines(bytes) : (plainText(bytes) ?? ''));
@@ -40,8 +45,8 @@ export function Siblings({ named, view, start, written }: Props) {
     return (
       <>
         {siblings.map(value)}
-        {start && token !== null && (
-          <button type="button" onClick={() => start({ action: 'edit', seen: { id: '', version, digest: null } })}>
+        {edit && siblings.length > 0 && (
+          <button type="button" onClick={() => edit({ action: 'edit', seen })}>
             Edit value
           </button>
         )}
@@ -49,15 +54,19 @@ export function Siblings({ named, view, start, written }: Props) {
     );
   }
   const versions = typeof copies === 'string' ? [] : copies.replicas.flatMap((replica) => replica.versions);
-  const write = (context: string): void => {
+  const write = (): void => {
+    const draft = { text: merged, hasEscapes };
     setState({ isWriting: true });
-    callApi('merge', { ...named, token: context, value: hasEscapes ? unescaped(merged) : bytesOfText(merged) }).then(
+    callApi('edit', { ...named, ...seen, type: 'string', values: [bytesOfDraft(draft)] }).then(
       () => {
         setState({});
         setMerged('');
         written();
       },
-      (error: Error) => setState({ error: error.message }),
+      (error: Error) => {
+        setState(isOutdated(error) ? {} : { error: error.message });
+        if (isOutdated(error)) edit?.({ action: 'edit', seen, refused: [draft] });
+      },
     );
   };
   return (
@@ -73,7 +82,7 @@ export function Siblings({ named, view, start, written }: Props) {
               <span class="quiet">
                 {versions.flatMap(({ sha256, written }) => (sha256 === sibling.sha256 ? timeText(written) : []))[0]}
               </span>
-              {token !== null && (
+              {edit && (
                 <button type="button" onClick={() => setMerged(textOf(sibling))}>
                   Start from {letterOf(at)}
                 </button>
@@ -83,7 +92,7 @@ export function Siblings({ named, view, start, written }: Props) {
           </div>
         ))}
       </div>
-      {token === null ? (
+      {edit === undefined ? (
         <Quiet>They can't be merged here: your user may not write this key, or they are too long to be shown.</Quiet>
       ) : (
         <div class="merge">
@@ -108,15 +117,9 @@ export function Siblings({ named, view, start, written }: Props) {
             </label>
           )}
           {state.error && <p class="fault">{state.error}</p>}
-          <button
-            type="button"
-            class="main"
-            disabled={state.isWriting || (isBlank && !allowsBlank)}
-            onClick={() => write(token)}
-          >
+          <button type="button" class="main" disabled={state.isWriting || (isBlank && !allowsBlank)} onClick={write}>
             Replace {siblings.length} siblings
           </button>
-          <span class="quiet">Values written since you loaded these siblings are kept.</span>
         </div>
       )}
     </>

@@ -177,21 +177,22 @@ test.serial('JSON paths select exactly one value, and a string loses only siblin
 
 test.serial('deletion by pattern keeps the keys that are new, changed or forbidden', async (t) => {
   const { address, other } = await start(t, 3, ...KEYSPACES, '--scan-scope', 'node');
-  const keys = ['app', 'strict', 'seen', 'hidden'].flatMap((prefix) =>
+  const keys = ['app', 'strict', 'extra', 'seen', 'hidden'].flatMap((prefix) =>
     Array.from({ length: 30 }, (_, at) => `${prefix}:${at}:old`),
   );
   await other.mset(keys.flatMap((key) => [key, 'v']));
   await other.sadd('app:set:old', 'm');
-  const rules = ['~app:*', '~strict:*', '%R~seen:*', '+@read', '+@write', '+@transaction'];
+  const commands = ['+@read', '+@write', '+@transaction'];
+  const rules = ['~app:*', '~strict:*', '%R~seen:*', ...commands, `(~extra:* ${commands.join(' ')})`];
   await other.call('ACL', 'SETUSER', 'editor', 'on', '>pw', ...rules);
   const { call } = await openApi(address, { user: 'editor', password: 'pw' });
   const matches = await call('matches', { pattern: '*:old', type: 'string', cursor: '' });
-  t.like(matches, { keys: { length: 60 }, denied: 30, cursor: '' });
+  t.like(matches, { keys: { length: 90 }, denied: 30, cursor: '' });
   const kept = ['app:3:old', 'strict:7:old', 'app:new:old'];
   await other.mset(kept.flatMap((key) => [key, 'v']));
-  t.deepEqual(await call('deleteMatches', matches), { deleted: 58 });
-  t.is(await other.exists(...kept, 'app:set:old', ...keys.slice(60)), 64);
-  t.is(await other.exists(...keys.slice(0, 60)), 2);
+  t.deepEqual(await call('deleteMatches', matches), { deleted: 88 });
+  t.is(await other.exists(...kept, 'app:set:old', ...keys.slice(90)), 64);
+  t.is(await other.exists(...keys.slice(0, 90)), 2);
 });
 
 test.serial('a user who lacks a permission changes nothing', async (t) => {

@@ -4,7 +4,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
 import { openBrowser } from '../../../scripts/harness/processes/browser.js';
-import { openTab, startConsoleCluster, waitForCard } from './console-fixtures.js';
+import { openTab, startConsoleCluster, waitForCard, writeSiblings } from './console-fixtures.js';
 
 let browser: Browser;
 
@@ -179,6 +179,21 @@ test.serial('a change through another node is shown instead of overwritten, and 
   await user.shoot('delete-conflict');
   await page.keyboard.press('Escape');
   t.deepEqual(await other.hgetall('user:1'), { name: 'Ada King', new: 'field' });
+
+  await writeSiblings(other, 'cart', ['milk', 'tea']);
+  await user.open('cart');
+  await page.getByLabel('Merged value').fill('milk,tea');
+  await other.multi().del('cart').hset('cart', 'milk', 1).exec();
+  await press('Replace 2 siblings');
+  await alert('replaced by one of type hash');
+  await confirm('Cancel');
+  t.deepEqual(await other.hgetall('cart'), { milk: '1' });
+
+  // A write arrives during a reload. The key's version then covers it, so the table must show it.
+  await waitForCard(page, 'cart', 'milk1');
+  await page.route('**/api/key', (route) => other.hset('cart', 'late', 2).then(() => route.continue()), { times: 1 });
+  await press('Reload');
+  await waitForCard(page, 'cart', 'late2');
 
   await other.rpush('jobs', 'same', 'same');
   await user.open('jobs');

@@ -107,11 +107,16 @@ test.serial('merging two siblings in the console preserves a concurrently writte
   const [seenByOther] = (await client.call('GET', 'cart:42', 'CONTEXT')) as [string];
   await client.call('SET', 'cart:42', 'tea', 'CONTEXT', seenByOther);
   await page.getByRole('button', { name: 'Replace 2 siblings' }).click();
-  await waitForCard(page, 'cart:42', 'Your value was saved');
-  t.deepEqual(await siblingsOf(client, 'cart:42'), ['milk,bread,eggs', 'tea']);
+  const dialog = page.getByRole('dialog');
+  await dialog
+    .getByRole('alert')
+    .filter({ hasText: /has changed.*tea/ })
+    .waitFor();
+  t.deepEqual(await siblingsOf(client, 'cart:42'), ['tea']);
+  t.is(await dialog.getByLabel('Value', { exact: true }).inputValue(), 'milk,bread,eggs');
 
-  await page.getByLabel('Merged value').fill('Tee für alle');
-  await page.getByRole('button', { name: 'Replace 2 siblings' }).click();
+  await dialog.getByLabel('Value', { exact: true }).fill('Tee für alle');
+  await dialog.getByRole('button', { name: 'Save anyway' }).click();
   await page.locator('pre', { hasText: 'Tee für alle' }).waitFor();
   t.is(await client.get('cart:42'), 'Tee für alle');
   t.is((await siblingsOf(client, 'cart:42')).length, 1);

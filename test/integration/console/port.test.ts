@@ -19,6 +19,8 @@ function basic(user: string, password: string): Headers {
   return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` };
 }
 
+const STRING = { db: 0, type: 'string', id: '', digest: null };
+
 test.serial('without a password, the console serves only local, same-origin requests', async (t) => {
   const { address, client } = await startConsoleCluster(t, 1);
   const api = await logIn(address);
@@ -59,8 +61,7 @@ test.serial(
     t.regex(String(await client.call('ACL', 'LOG')), /watcher.* addr=127\.0\.0\.1:\d+ /);
 
     const api = await logIn(address, { user: 'reader', password: 'pw' });
-    const [token] = (await client.call('GET', 'cart', 'CONTEXT')) as [string];
-    t.is((await api('merge', { db: 0, key: 'cart', token, value: 'mine' })).status, 403);
+    t.is((await api('edit', { ...STRING, key: 'cart', version: null, values: ['mine'] })).status, 403);
     // The user may not SELECT, so the request must fail instead of falling back to database 0.
     t.is((await api('key', { db: 1, key: 'cart' })).status, 403);
     t.is((await api('key', { db: 0, key: 'cart' })).status, 200);
@@ -82,7 +83,7 @@ test.serial('bad requests get an error message and leave the session valid', asy
     ['keys', { db: 0, prefix: '', type: '', cursor: 'x' }, 502, /invalid cursor/],
     ['elements', { db: 0, key: 'k', type: 'constructor', cursor: '' }, 400, /no elements/],
     ['elements', { db: 0, key: 'k', type: 'hash', cursor: '' }, 502, /WRONGTYPE/],
-    ['merge', { db: 0, key: 'k', token: 'x', value: 'w' }, 502, /BADCONTEXT/],
+    ['edit', { ...STRING, key: 'k', version: null, values: ['w'] }, 412, /has changed/],
     ['delete', { db: 0, key: 'k', type: 'string' }, 400, /'version'/],
     ['delete', { db: 0, key: 'k', type: 'string', version: 'x' }, 400, /version is not valid/],
     ['create', { db: 0, key: 'n', type: 'hash', values: ['f'], ttlSeconds: 0 }, 400, /must be: field, value/],
@@ -110,9 +111,9 @@ longTest('large values are truncated, each element is on exactly one page, and a
   const api = await logIn(address);
   const viewOf = async (key: string) => JSON.parse((await api('key', { db: 0, key })).text) as KeyDetails;
   await client.set('long', 'x'.repeat(3_000_000));
-  t.like(await viewOf('long'), { length: 3_000_000, token: null, siblings: [{ bytes: 'x'.repeat(2048) }] });
+  t.like(await viewOf('long'), { length: 3_000_000, siblings: [{ bytes: 'x'.repeat(2048) }] });
   await writeSiblings(client, 'uneven', ['x'.repeat(3_000_000), 'short']);
-  t.is((await viewOf('uneven')).token, null);
+  t.true((await viewOf('uneven')).siblings.every(({ bytes }) => bytes.length <= 2 ** 20));
 
   const names = Array.from({ length: 700 }, (_, at) => `e${at}`);
   await client.hset('hash', ...names.flatMap((name) => [name, 'v']));
@@ -135,7 +136,7 @@ longTest('large values are truncated, each element is on exactly one page, and a
   }
 
   await client.set('session', 'a', 'EX', 1000);
-  await api('merge', { db: 0, key: 'session', token: (await viewOf('session')).token, value: 'b' });
+  await api('edit', { ...STRING, key: 'session', version: (await viewOf('session')).version, values: ['b'] });
   t.is(await client.get('session'), 'b');
   t.true((await client.ttl('session')) > 0);
 });
