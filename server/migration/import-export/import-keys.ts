@@ -6,6 +6,7 @@ import { isInDoubt, isTransient, withRetries } from '../../client/retry.js';
 import type { FileEntry, FileKey } from '../../datatypes/rdb/file-parser.js';
 import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
 import { BulkLoader } from './bulk-loader.js';
+import { clusterClock } from './cluster-clock.js';
 import { keyDifference, payloadOf } from './key-difference.js';
 import { hasExpired } from './key-expiry.js';
 import { shownName } from './key-report.js';
@@ -62,6 +63,7 @@ export class KeyImport {
   readonly #bulk: BulkLoader;
   readonly #retried = new WeakSet<FileKey>();
   readonly #origin: string;
+  #nowMs: () => number = Date.now;
   #db = 0;
   #isFirstOfDatabase = true;
 
@@ -84,10 +86,11 @@ export class KeyImport {
       return;
     }
     if (entry.db !== this.#db) await this.#select(entry.db);
-    if (!this.#bulk.hasChecked) await this.#bulk.checkEmpty();
+    if (!this.#bulk.hasChecked) await Promise.all([this.#bulk.checkEmpty(), this.#readClock()]);
     if (this.#isFirstOfDatabase && this.#bulk.hadKeys) this.usedDatabases.push(entry.db);
     this.#isFirstOfDatabase = false;
-    if (hasExpired(entry, Date.now())) await this.#inFlight.add(entry.value.length, () => this.#importExpired(entry));
+    if (hasExpired(entry, this.#nowMs()))
+      await this.#inFlight.add(entry.value.length, () => this.#importExpired(entry));
     else if (!this.#bulk.accepts(entry)) await this.#inFlight.add(entry.value.length, () => this.#importKey(entry));
     else if (this.#bulk.add(entry)) await this.#fill(this.#bulk.takeBatch());
   }
@@ -96,6 +99,12 @@ export class KeyImport {
   async end(): Promise<void> {
     await this.#fill(this.#bulk.takeBatch());
     await this.#inFlight.end();
+  }
+
+  /** A follower's import can outlast an advance of the time, so each large collection reads the clock again. */
+  async #readClock(): Promise<() => number> {
+    this.#nowMs = await clusterClock(this.#client);
+    return this.#nowMs;
   }
 
   /** Switches databases. Waits for in-flight writes first, because their retries must go to the previous database. */
@@ -139,7 +148,7 @@ export class KeyImport {
   async #importKey(key: FileKey, wasSent = false, replaces = this.#replaces): Promise<void> {
     let mayBeOwn = wasSent;
     const reply = isLargeCollection(key)
-      ? await new LargeCollectionImport(this.#client, key).write(replaces)
+      ? await new LargeCollectionImport(this.#client, key, await this.#readClock()).write(replaces)
       : await withRetries((mayBeDone) => {
           mayBeOwn ||= mayBeDone;
           return this.#restore(key, replaces);
@@ -162,19 +171,19 @@ export class KeyImport {
       return this.#reportProblem('differing', key, `it exists, and could not be compared: ${stored.message}`);
     }
     if (stored === undefined) return this.#retryVanished(key);
-    const difference = keyDifference(key, stored, Date.now());
+    const difference = keyDifference(key, stored, this.#nowMs());
     if (difference === undefined) this.counts[ifEqual]++;
     else if (ifEqual === 'expired')
       this.#reportProblem('differing', key, 'it has expired in the file, but the cluster has it');
     // An interrupted import left this collection partly written.
-    else if (difference.isPart && isLargeCollection(key) && isPartialExpiry(stored.expiryMs)) {
+    else if (difference.isPart && isLargeCollection(key) && isPartialExpiry(stored.expiryMs, this.#nowMs())) {
       await this.#importKey(key, false, true);
     } else this.#reportProblem('differing', key, `the cluster has it with ${difference.what}`);
   }
 
   /** The existing key expired or was deleted before it could be compared. The write is retried once. */
   async #retryVanished(key: FileKey): Promise<void> {
-    if (hasExpired(key, Date.now())) this.counts.expired++;
+    if (hasExpired(key, this.#nowMs())) this.counts.expired++;
     else if (this.#retried.has(key))
       this.#reportProblem('differing', key, 'other clients keep writing and deleting it');
     else {

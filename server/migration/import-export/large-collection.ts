@@ -50,23 +50,26 @@ export function isLargeCollection(key: FileKey): boolean {
 }
 
 /** Whether this can be the provisional expiry of a partial collection. */
-export function isPartialExpiry(expiryMs: number): boolean {
-  return expiryMs % 1000 === MARKER_MS && expiryMs <= partialExpiry();
+export function isPartialExpiry(expiryMs: number, nowMs: number): boolean {
+  return expiryMs % 1000 === MARKER_MS && expiryMs <= partialExpiry(nowMs);
 }
 
-function partialExpiry(): number {
-  return Math.floor((Date.now() + PROVISIONAL_TTL_MS) / 1000) * 1000 + MARKER_MS;
+function partialExpiry(nowMs: number): number {
+  return Math.floor((nowMs + PROVISIONAL_TTL_MS) / 1000) * 1000 + MARKER_MS;
 }
 
 export class LargeCollectionImport {
   readonly #client: NodeClient;
   readonly #key: FileKey;
   readonly #type: StepType | 'stream';
+  readonly #nowMs: () => number;
   #provisionalExpiryMs = 0;
   /** Number of words (names and values), or of stream entries, written so far. */
   #written = 0;
 
-  constructor(client: NodeClient, key: FileKey) {
+  /** `nowMs` gives the cluster's time. */
+  constructor(client: NodeClient, key: FileKey, nowMs: () => number) {
+    this.#nowMs = nowMs;
     this.#client = client;
     this.#key = key;
     this.#type = typeOf(key) as StepType | 'stream';
@@ -157,7 +160,7 @@ export class LargeCollectionImport {
   }
 
   #begin(payload: Buffer, replaces: boolean): Promise<NodeReply> {
-    this.#provisionalExpiryMs = partialExpiry();
+    this.#provisionalExpiryMs = partialExpiry(this.#nowMs());
     const restore = ['RESTORE', this.#key.name, `${this.#provisionalExpiryMs}`, payload, 'ABSTTL'];
     return withRetries(async (mayBeDone) => {
       const isForced = replaces || (mayBeDone && (await this.#hasProvisionalTtl()));
@@ -181,9 +184,9 @@ export class LargeCollectionImport {
 
   /** Extends the provisional TTL in time. */
   async #renew(): Promise<Error | undefined> {
-    if (this.#provisionalExpiryMs - Date.now() >= RENEW_BELOW_MS) return undefined;
+    if (this.#provisionalExpiryMs - this.#nowMs() >= RENEW_BELOW_MS) return undefined;
     if (!(await this.#hasProvisionalTtl())) return new Error(CHANGED);
-    this.#provisionalExpiryMs = partialExpiry();
+    this.#provisionalExpiryMs = partialExpiry(this.#nowMs());
     const reply = await this.#call('PEXPIREAT', this.#key.name, `${this.#provisionalExpiryMs}`);
     return reply instanceof Error ? reply : undefined;
   }
@@ -228,7 +231,7 @@ export class LargeCollectionImport {
     let expiriesMs: number[] = [];
     let bytes = 0;
     const isPaired = this.#type !== 'list' && this.#type !== 'set';
-    const nowMs = Date.now();
+    const nowMs = this.#nowMs();
     for (const batch of partsOf(new RdbReader(this.#key.value), this.#key)) {
       for (const [at, word] of batch.words.entries()) {
         const expiryMs = batch.expiriesMs?.[Math.floor(at / 2)] ?? 0;

@@ -3,6 +3,7 @@
 import { InFlight } from '../../client/in-flight.js';
 import { withRetries } from '../../client/retry.js';
 import { type FileKey, FileParser } from '../../datatypes/rdb/file-parser.js';
+import { clusterClock } from './cluster-clock.js';
 import type { CommandClient } from './export-keys.js';
 import { expiresAtMs } from './key-expiry.js';
 import type { RdbInput } from './rdb-input.js';
@@ -26,6 +27,7 @@ export async function findMissing(
     if (reply instanceof Error) throw new Error(`the written keys could not be read back: ${reply.message}`);
     return reply;
   };
+  const nowMs = await clusterClock(node);
   let db: number | undefined;
   await readEntries(
     input,
@@ -38,7 +40,7 @@ export async function findMissing(
         db = key.db;
       }
       await inFlight.add(key.value.length, async () => {
-        if ((await call('EXISTS', key.name)) === 0 && expiresAtMs(key) > Date.now()) onMissing(key);
+        if ((await call('EXISTS', key.name)) === 0 && expiresAtMs(key) > nowMs()) onMissing(key);
       });
     },
     () => 'read back',

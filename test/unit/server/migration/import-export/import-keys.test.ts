@@ -50,7 +50,7 @@ test('batched string import resumes after transient errors', async (t) => {
   ]);
   const requests: string[] = [];
   const call = async (command: string, word: Buffer | string): Promise<NodeReply> => {
-    requests.push(command === 'DYNAMO' ? String(word) : command);
+    if (command !== 'TIME') requests.push(command === 'DYNAMO' ? String(word) : command);
     return replies.get(String(word))?.shift() ?? null;
   };
   const keys = new KeyImport({ call } as unknown as NodeClient, false);

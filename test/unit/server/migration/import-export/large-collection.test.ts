@@ -67,7 +67,7 @@ class FlakyNode {
 }
 
 function write(node: FlakyNode, replaces = false, value = LIST): Promise<NodeReply> {
-  return new LargeCollectionImport(node as unknown as NodeClient, { ...KEY, value }).write(replaces);
+  return new LargeCollectionImport(node as unknown as NodeClient, { ...KEY, value }, Date.now).write(replaces);
 }
 
 test('each element is imported once and in order despite in-doubt replies', async (t) => {
