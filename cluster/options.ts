@@ -105,5 +105,6 @@ export function wireOf(
     requestTimeoutMs: options.requestTimeoutMs,
     peerTimeoutMs: options.peerTimeoutMs ?? SILENT_MAX_MS,
     tombstoneGraceMs: options.tombstoneGraceMs,
+    isAdvanced: () => (options.advancedMs ?? 0) > 0,
   };
 }

@@ -50,6 +50,7 @@ export function assembleBase(startup: StartupState, options: NodeOptions): NodeB
     // to know nothing of earlier data.
     extension: clockHandshake(hybridClock, () => identity.markAlive()),
     notices: new LinkNotices(),
+    isAdvanced: () => world.clock.advancedMs > 0,
   };
   const watch = new LinkMonitor(world, options.requestTimeoutMs);
   const peers = new Peers(

@@ -53,7 +53,7 @@ export function assembleSites(
       pubSub,
       whenUnlocked: (done) => core.leading.whenUnlocked(() => true, done),
       sizes: base.sizes,
-      obstacle: () => linkObstacle(shared, evictor),
+      obstacle: () => linkObstacle(shared, evictor, world.clock.advancedMs),
       onLinked: () => stopEvicting(evictor, world.log),
     },
     stored.sites,
@@ -63,7 +63,8 @@ export function assembleSites(
   return sites;
 }
 
-function linkObstacle({ following }: SharedState, evictor: Evictor): string | undefined {
+function linkObstacle({ following }: SharedState, evictor: Evictor, advancedMs: number): string | undefined {
+  if (advancedMs > 0) return 'has a time that a test has advanced';
   if (following.state.versions.get(SOURCE_ENTRY)?.text) return 'replicates from a Redis server';
   return evictor.policy === 'noeviction' ? undefined : 'evicts keys: maxmemory-policy must be noeviction';
 }

@@ -37,6 +37,7 @@ const FEATURES = 1;
  */
 const SEVERAL_PROOFS = 2;
 const HAS_PATTERNS = 4;
+const IS_ADVANCED = 8;
 const FEATURES_AT = 12;
 /**
  * Precedes the patterns. Earlier releases read it as the default peer timeout, or as an invalid time, and ignore the
@@ -86,6 +87,8 @@ export interface Party {
   /** Extra data appended to the greeting (see `WireOptions.extension`). */
   readonly extension?: Buffer | undefined;
   readonly patterns?: PatternCheck | undefined;
+  /** Whether a test has advanced this side's time. The two sides would otherwise disagree on what has expired. */
+  readonly isAdvanced?: boolean | undefined;
 }
 
 /** The peer's authenticated identity and the negotiated version. */
@@ -221,7 +224,8 @@ function encodeGreeting(party: Party, nonce: Buffer): Buffer {
   MAGIC.copy(bytes, 0);
   bytes.writeUInt16LE(party.versionMin, 8);
   bytes.writeUInt16LE(party.versionMax, 10);
-  bytes.writeUInt32LE(FEATURES | (party.patterns === undefined ? 0 : HAS_PATTERNS), FEATURES_AT);
+  const features = FEATURES | (party.patterns === undefined ? 0 : HAS_PATTERNS) | (party.isAdvanced ? IS_ADVANCED : 0);
+  bytes.writeUInt32LE(features, FEATURES_AT);
   bytes.writeUInt32LE(party.partitionCount, 16);
   clusterId(party.clusterName).copy(bytes, CLUSTER_ID_AT);
   bytes.write(party.nodeId, NODE_ID_AT, NODE_ID_BYTES, 'hex');
@@ -265,6 +269,9 @@ function readGreeting(party: Party, body: Buffer): Greeting | (HandshakeStep & {
   }
   if (bytes.compare(clusterId(party.clusterName), 0, CLUSTER_ID_BYTES, CLUSTER_ID_AT, NODE_ID_AT) !== 0) {
     return refuse('cluster', 'the nodes have different cluster names');
+  }
+  if (((bytes[FEATURES_AT] & IS_ADVANCED) !== 0) !== (party.isAdvanced === true)) {
+    return refuse('cluster', 'a test has advanced the time of only one side');
   }
   const partitionCount = bytes.readUInt32LE(16);
   if (partitionCount !== party.partitionCount) {

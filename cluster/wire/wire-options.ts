@@ -37,6 +37,8 @@ export interface WireOptions {
   /** Extra data exchanged in each handshake, before any request. `receive` returns the bytes it did not consume. */
   readonly extension?: { encode(): Buffer; receive(bytes: Buffer): Buffer };
   readonly notices?: LinkNotices;
+  /** See `Party.isAdvanced`. Called for each handshake. */
+  readonly isAdvanced?: () => boolean;
 }
 
 /** How this node introduces itself in a new handshake. */
@@ -54,6 +56,7 @@ export function partyOf(options: WireOptions): Party {
     versionMax: Math.max(versionMin, Math.min(options.versionMax, VERSION_MAX)),
     extension: encodeExtension(options),
     patterns: options.patterns,
+    isAdvanced: options.isAdvanced?.(),
   };
 }
 

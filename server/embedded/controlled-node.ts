@@ -65,6 +65,14 @@ class ControlledNode implements NodeControl {
     await loadRdb(this.#running(), path);
   }
 
+  async checkOwned(own: readonly NodeId[]): Promise<void> {
+    const { membership, sites } = this.#running().node;
+    const other = membership.nodes().find(({ id }) => !own.includes(id));
+    if (other === undefined && !sites?.isLinked) return;
+    const who = other === undefined ? 'a linked site' : `the node at ${endpointText(other.host, other.peerPort)}`;
+    throw new Error(`advanceTime() cannot move the time of ${who}, which this start() has not started`);
+  }
+
   async advance(phase: AdvancePhase, totalMs: number): Promise<void> {
     await this.#running().node.timeAdvance.run(phase, totalMs);
   }

@@ -71,15 +71,10 @@ export class LocalCluster {
   /** A node that is down gets the new time when it restarts. */
   advanceTime(ms: unknown): Promise<void> {
     return this.#change(async () => {
+      await this.#onSurviving((child) => child.call('checkOwned', this.#ids));
       this.#time.add(ms);
-      for (const phase of ADVANCE_PHASES) {
-        await this.#onRunning((child) =>
-          child.call('advance', phase, this.#time.totalMs).catch((error: unknown) => {
-            if (child.isRunning) throw error;
-          }),
-        );
-        this.#checkNotStopped();
-      }
+      for (const phase of ADVANCE_PHASES)
+        await this.#onSurviving((child) => child.call('advance', phase, this.#time.totalMs));
     });
   }
 
@@ -140,6 +135,16 @@ export class LocalCluster {
 
   #onRunning(call: (child: ChildNode, index: number) => Promise<void>): Promise<unknown> {
     return Promise.all(this.#children.map((child, index) => child.isRunning && call(child, index)));
+  }
+
+  /** Like `#onRunning`, but ignores a node that ends meanwhile. */
+  async #onSurviving(call: (child: ChildNode) => Promise<void>): Promise<void> {
+    await this.#onRunning((child) =>
+      call(child).catch((error: unknown) => {
+        if (child.isRunning) throw error;
+      }),
+    );
+    this.#checkNotStopped();
   }
 
   #change(run: () => Promise<void>): Promise<void> {

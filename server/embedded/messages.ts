@@ -20,6 +20,8 @@ export interface NodeControl {
   serve(argv: readonly string[], separated: readonly NodeId[], advancedMs: number): Promise<NodeId>;
   /** Writes the data of an RDB file into the cluster. */
   load(path: string): Promise<void>;
+  /** Throws if the node shares its data with a linked site, or with a node that is not in `own`. */
+  checkOwned(own: readonly NodeId[]): Promise<void>;
   /** See `TimeAdvance.run`. */
   advance(phase: AdvancePhase, totalMs: number): Promise<void>;
   /** Drops the traffic with exactly these nodes. */

@@ -1,20 +1,23 @@
 /** Tests `advanceTime` of `server/docs/embedding.md`. Nothing here waits for a result of an advance. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { SeededRandom } from '../../scripts/experiments/requests.js';
+import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { type Cluster, type StartOptions, start } from '../../server/embedded/start.js';
 import { byMode, SEED } from '../run-mode.js';
-import { READY_MS, TIMEOUTS, temporaryDir } from './processes.js';
+import { launchLine } from './launch.js';
+import { portPairs, READY_MS, runProgram, TIMEOUTS, temporaryDir } from './processes.js';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 /** More than a hash can hold in one row. */
 const LARGE_FIELDS = 600;
+const SECRET = 'the secret of this test, which is long enough';
 
 async function started(t: ExecutionContext, { options, ...rest }: StartOptions = {}): Promise<Cluster> {
   const cluster = await start({ ...rest, options: { ...TIMEOUTS, ...options } });
@@ -242,4 +245,75 @@ test.serial('keys that are only on disk expire too', async (t) => {
   await advanceTime(DAY_MS);
   t.is(await sendCommand(port, 'DBSIZE'), 0);
   t.is(await infoField(port, 'stats', 'expired_keys'), '4000');
+});
+
+test.serial('a dump from before an advance is restored whole, except for what has expired since', async (t) => {
+  const dir = scratchDir(t);
+  const { nodes, port, advanceTime } = await started(t, { dir });
+  const redis = await connect(t, nodes[0]);
+  const names = Array.from({ length: 20_000 }, (_, at) => `element ${at}`);
+  await redis.rpush('list', ...names);
+  await redis.hset('hash', Object.fromEntries(names.map((name) => [name, 'v'])));
+  await redis.call('HEXPIRE', 'hash', 3600, 'FIELDS', names.length - 1, ...names.slice(1));
+  await redis.set('short', 'v', 'EX', 3600);
+  await redis.save();
+  const savedS = await redis.lastsave();
+  await advanceTime(DAY_MS);
+  const restore = [NODE_PROGRAM, 'restore', join(dir, 'dump.rdb'), '-p', `${port}`];
+  for (const options of [['--replace'], []]) {
+    const { code, output, errorOutput } = await runProgram(process.execPath, [...restore, ...options]);
+    t.is(code, 0, errorOutput);
+    t.regex(output, /keys that have expired since: 1/);
+    t.deepEqual([await redis.llen('list'), await redis.hkeys('hash')], [names.length, [names[0]]]);
+  }
+  await redis.save();
+  t.true((await redis.lastsave()) - savedS >= DAY_MS / 1000);
+  t.deepEqual(
+    readdirSync(dir).filter((name) => name.includes('.rdb')),
+    ['dump.rdb'],
+  );
+});
+
+test.serial('an advance is refused with a node of another start(), and no such node joins after one', async (t) => {
+  const [{ peerPort }, { peerPort: advancedPort }] = await portPairs(2);
+  const shared = { 'cluster-secret': SECRET, partitions: 16 };
+  const seed = await started(t, { options: { ...shared, 'peer-port': peerPort } });
+  const joined = await started(t, { options: { ...shared, seeds: `127.0.0.1:${peerPort}` } });
+  for (const cluster of [joined, seed]) {
+    await t.throwsAsync(cluster.advanceTime(DAY_MS), { message: /cannot move the time of the node at 127.0.0.1:/ });
+    t.is(await hoursAhead(cluster), 0);
+  }
+  const advanced = await started(t, { options: { ...shared, 'peer-port': advancedPort } });
+  await advanced.advanceTime(DAY_MS);
+  const [{ port, peerPort: latePort }] = await portPairs(1);
+  const { printed } = launchLine(
+    t,
+    `'${process.execPath}' '${NODE_PROGRAM}' --storage memory --port ${port} --peer-port ${latePort} --partitions 16 ` +
+      `--cluster-secret '${SECRET}' --seeds 127.0.0.1:${advancedPort}`,
+  );
+  await waitUntil(
+    'the node is refused',
+    READY_MS,
+    async () => /a test has advanced the time/.test(printed()) || printed(),
+  );
+  t.is(await infoField(advanced.port, 'dynamo', 'nodes_reachable'), '1');
+});
+
+test.serial('an advance and a link between sites exclude each other', async (t) => {
+  const dir = scratchDir(t);
+  writeFileSync(join(dir, 'secret'), SECRET, { mode: 0o600 });
+  const ports = await portPairs(3);
+  const [first, second, advanced] = await Promise.all(
+    ports.map(({ port }, at) => {
+      const options = { 'site-name': `site${at}`, 'link-port': port, 'link-secret-file': join(dir, 'secret') };
+      return started(t, { dir: join(dir, `${at}`), options: { ...options, partitions: 16 } });
+    }),
+  );
+  const link = ({ port }: Cluster) =>
+    runProgram(process.execPath, [NODE_PROGRAM, 'link', 'add', `127.0.0.1:${ports[0].port}`, '-p', `${port}`]);
+  await advanced.advanceTime(DAY_MS);
+  t.regex((await link(advanced)).errorOutput, /has a time that a test has advanced/);
+  t.like(await link(second), { code: 0 });
+  for (const site of [first, second])
+    await t.throwsAsync(site.advanceTime(DAY_MS), { message: /cannot move the time of a linked site/ });
 });
