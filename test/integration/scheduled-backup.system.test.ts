@@ -128,13 +128,19 @@ test.serial('the settings of rclone do not change the result', async (t) => {
   const settings = [
     'PROGRESS=true PROGRESS_TERMINAL_TITLE=true LOG_FILE=/dev/stdout VERBOSE=2 HEAD=5 SEPARATOR=x FORMAT=sp ABSOLUTE=true',
     'DRY_RUN=true INTERACTIVE=true DISCARD=true DIRS_ONLY=true SIZE=1 MAX_DELETE=0',
-    'EXCLUDE=*.rdb MIN_AGE=1d MAX_SIZE=1B',
+    'EXCLUDE=*.rdb MIN_AGE=1d MAX_SIZE=1B DUMP=filters,goroutines',
   ];
+  // Older versions of rclone ignore these.
+  const flags = ['progress = true', 'dry_run = true', 'interactive = true', 'dump = goroutines'];
+  writeFileSync(
+    join(cluster.dir, 'rclone.conf'),
+    ['[store]', 'type = local', ...flags.map((flag) => `global.${flag}`)].join('\n'),
+  );
   for (const line of settings) {
     const dir = dirWithOldBackups();
     const { code, errorOutput } = await shell(
       cluster.dir,
-      `set -f; export RCLONE_CONFIG=/dev/null RCLONE_CONFIG_STORE_TYPE=local ${line.replace(/\w+=/g, 'RCLONE_$&')}
+      `set -f; export RCLONE_CONFIG=$PWD/rclone.conf ${line.replace(/\w+=/g, 'RCLONE_$&')}
       cartwheel backup --into store:${dir} --keep 2 -p ${port}`,
     );
     t.is(code, 0, errorOutput);
