@@ -6,6 +6,7 @@ import type { Address } from '../../../cluster/ring/address.js';
 import { DUMP_PIECE, decodePiece } from '../../datatypes/dump-pieces.js';
 import { decodeVersioned } from '../../datatypes/dumped-key.js';
 import { versionedValue } from '../../datatypes/rdb/stored-value.js';
+import { uncheckedString } from '../../datatypes/rdb/value-payload.js';
 import type { Call } from '../command.js';
 import { fail } from '../command-error.js';
 import { inspect, readComplete, readElements, readMerged } from '../key-access.js';
@@ -17,6 +18,8 @@ import { keepsSiblings } from '../visible-sibling.js';
 
 const START = '0';
 const CURSOR = /^([0-9a-f]{16})-([1-9]\d{0,14})$/;
+/** A checksum of a longer string would delay other clients. */
+const CHECKED_BYTES_MAX = 128 * 1024;
 const BAD_CURSOR = 'ERR invalid cursor';
 const INTERRUPTED = 'ERR the dump was interrupted: start again with cursor 0';
 
@@ -54,11 +57,10 @@ export function* dumpPiece(
   const piece = hasPieces ? decodePiece(yield* inspect(keys, address, words, false)) : undefined;
   if (piece === undefined && cursor !== START) fail(INTERRUPTED);
   if (piece === 'missing') return replyOf(call, address, undefined);
-  const reply = replyOf(
-    call,
-    address,
-    piece ? { key, ...piece } : yield* readVersioned(server, keys, address, version, key),
-  );
+  const dumped = piece
+    ? { key, ...piece }
+    : (longString(key) ?? (yield* readVersioned(server, keys, address, version, key)));
+  const reply = replyOf(call, address, dumped);
   return reply && [...reply, piece?.isLast === false ? `${piece.id}-${Number(number) + 1}` : START];
 }
 
@@ -73,6 +75,12 @@ function replyOf({ server, slot }: Call, address: Address, dumped: VersionedKey 
 }
 
 type VersionedKey = ReturnType<typeof versionedValue> & { readonly key: MergedKey };
+
+function longString(key: MergedKey): VersionedKey | undefined {
+  const stored = key.type === 'string' ? visibleValueOf(key) : undefined;
+  if (stored === undefined || stored.value.length <= CHECKED_BYTES_MAX) return undefined;
+  return { key, payload: uncheckedString(stored.value), losses: [] };
+}
 
 function* readVersioned(
   server: Server,

@@ -14,6 +14,8 @@ import type { Server } from '../server.js';
 const TIME_SLICE_US = 1_000;
 
 export class InProcessClient {
+  /** All replies may be long, and are held in this node's memory. */
+  readonly callsMax = 16;
   readonly #server: Server;
   readonly #connection: ClientConnection;
   readonly #caller: Caller;
@@ -29,7 +31,9 @@ export class InProcessClient {
 
   /** Runs a command. Rejects if the connection has closed. */
   async call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
-    await this.yieldIfDue();
+    // Concurrent calls resume together, and the first may use up the new time slice.
+    do await this.yieldIfDue();
+    while (this.#isSliceUsedUp);
     if (this.#connection.isDisconnected) throw new Error('the client has gone');
     const args = words.map((word) => (typeof word === 'string' ? Buffer.from(word) : word));
     return new Promise((resolve) => this.#run(args, (reply) => resolve(parseReply(reply))));
@@ -38,7 +42,7 @@ export class InProcessClient {
   /** Waits for a later tick if the time slice is used up. */
   async yieldIfDue(): Promise<void> {
     const { clock } = this.#server;
-    if (this.#nextTick === undefined && clock.monotonicUs() - this.#sliceStartUs > TIME_SLICE_US) {
+    if (this.#nextTick === undefined && this.#isSliceUsedUp) {
       this.#nextTick = new Promise((resolve) => {
         const resumeScheduled = (): void => {
           this.#nextTick = undefined;
@@ -49,6 +53,10 @@ export class InProcessClient {
       });
     }
     await this.#nextTick;
+  }
+
+  get #isSliceUsedUp(): boolean {
+    return this.#server.clock.monotonicUs() - this.#sliceStartUs > TIME_SLICE_US;
   }
 
   #run(args: Buffer[], onReply: (reply: Buffer) => void): void {

@@ -53,9 +53,10 @@ export function stripFooter(payload: Buffer): Body | undefined {
 export function* stripFooterInSteps(payload: Buffer): Work<Body | undefined> {
   const end = payload.length - FOOTER_BYTES;
   if (end < 0) return undefined;
-  const checksum = yield* checksumOf([payload.subarray(0, -CRC_BYTES)]);
   // As in Redis, a checksum of zero means that the writer did not compute one.
-  const isRight = checksum.equals(payload.subarray(-CRC_BYTES)) || payload.readBigUInt64LE(end + VERSION_BYTES) === 0n;
+  const isRight =
+    payload.readBigUInt64LE(end + VERSION_BYTES) === 0n ||
+    (yield* checksumOf([payload.subarray(0, -CRC_BYTES)])).equals(payload.subarray(-CRC_BYTES));
   return isRight ? { bytes: payload.subarray(0, end), version: payload.readUInt16LE(end) } : undefined;
 }
 

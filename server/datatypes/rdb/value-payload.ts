@@ -10,7 +10,7 @@ import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../../cluster/versioning/collection.js';
 import { elementsPayload, streamPayload } from './collection-payload.js';
 import { type ForeignKind, foreignKind, skipKeyMetadata } from './foreign-values.js';
-import { appendFooter, stripFooter } from './payload.js';
+import { appendFooter, stripFooter, uncheckedFooter } from './payload.js';
 import { MalformedData, RdbReader, TooLong } from './rdb-reader.js';
 import { encodeString } from './rdb-writer.js';
 import { streamOf } from './stream-value.js';
@@ -23,6 +23,11 @@ const KEY_METADATA = 243;
 export function dumped({ type, words }: RdbValue): Buffer {
   if (type === 'string') return appendFooter([Buffer.of(WRITTEN_TYPES.string), ...words.flatMap(encodeString)]);
   return dumpedElements(type, namedIn(type, words));
+}
+
+/** Like `dumped`, for a string, but without a checksum. */
+export function uncheckedString(value: Buffer): Buffer {
+  return Buffer.concat([Buffer.of(WRITTEN_TYPES.string), ...encodeString(value), uncheckedFooter()]);
 }
 
 /** Like `dumped`, from a collection's elements. */

@@ -32,6 +32,8 @@ const UNKNOWN_COMMAND = /^ERR unknown command/;
 /** A connection to the node that serves the keys. */
 export interface CommandClient {
   call(...words: readonly (Buffer | string)[]): Promise<NodeReply>;
+  /** Limits the values in flight, for a client without flow control. */
+  readonly callsMax?: number;
 }
 
 /** Selects what to export. */
@@ -152,7 +154,8 @@ export class KeyExport {
         for (const [at, snapshot] of snapshots.entries())
           if (snapshot?.rest) await this.#writeLarge(db, batch[at], snapshot);
         const bytes = this.#length - before;
-        this.#batchSize = Math.ceil(Math.min(BATCH_VALUES_MAX, (BATCH_BYTES * batch.length) / Math.max(1, bytes)));
+        const valuesMax = this.#client.callsMax ?? BATCH_VALUES_MAX;
+        this.#batchSize = Math.ceil(Math.min(valuesMax, (BATCH_BYTES * batch.length) / Math.max(1, bytes)));
       }
       onProgress(Math.min(1, this.written / Math.max(1, total)));
       last = new Set(keys.keys());
@@ -254,8 +257,19 @@ export class KeyExport {
     return withRetries(() => this.#client.call(...words));
   }
 
+  /** Joins the short parts, and does not copy the long ones. */
   async #append(parts: readonly Buffer[]): Promise<void> {
-    const bytes = Buffer.concat(parts);
+    let from = 0;
+    for (const [at, part] of parts.entries()) {
+      if (part.length < PIECE_BYTES) continue;
+      await this.#appendBytes(Buffer.concat(parts.slice(from, at)));
+      await this.#appendBytes(part);
+      from = at + 1;
+    }
+    await this.#appendBytes(Buffer.concat(parts.slice(from)));
+  }
+
+  async #appendBytes(bytes: Buffer): Promise<void> {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       const piece = bytes.subarray(at, at + PIECE_BYTES);
       this.#crc = crc64(piece, piece.length, this.#crc);
