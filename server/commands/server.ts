@@ -157,18 +157,23 @@ export class Server {
     this.waitingForMemory = memoryBackpressure(deps, deps.node.replica, () => this.config.requestTimeoutMs);
     this.clientSurvey = new ClientSurvey(deps.node, deps.clients);
     this.longValues = new LongValues(deps.node);
-    this.memory = new MemoryMeter(deps.node, this.clientSurvey);
+    this.memory = new MemoryMeter(deps.node, () => this.config.maxmemory);
     deps.statistics.onSample = () => this.memory.samplePeak();
     this.disk = new DiskMeter(deps.host, deps.timers);
     this.lostPeers = new LostPeers(deps.node, deps.host, deps.log);
     this.saves = new Saves(deps.clock);
-    this.unsaved = new UnsavedChanges(deps.node, this.config.databases, () =>
-      deps.statistics.writeCommands(deps.commands),
-    );
     this.flushes = new Saves(deps.clock);
     this.scripting = deps.scripting ?? new Scripting(deps.timers, deps.host.cpuUs);
     deps.node.scripts.onFlush = () => this.scripting.engine.reset();
     this.allNodes = new ScatterGather(deps.node, deps.timers, deps.log);
+    this.unsaved = new UnsavedChanges({
+      node: deps.node,
+      allNodes: this.allNodes,
+      timers: deps.timers,
+      runId: this.runId,
+      databaseCount: this.config.databases,
+      writeCommands: () => deps.statistics.writeCommands(deps.commands),
+    });
     this.slowLog = new SlowLog(deps.clock, () => this.config.slowlogMaxLen);
     this.insight = new ClusterReports({ ...deps, disk: this.disk }, this.slowLog, this.allNodes);
     this.spikes = deps.spikes;
@@ -202,6 +207,7 @@ export class Server {
     this.#redirectReceiver.close();
     this.insight.close();
     this.disk.close();
+    this.unsaved.close();
     this.lostPeers.close();
     this.pause.end();
     this.waitingForMemory.end();

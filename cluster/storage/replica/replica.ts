@@ -448,6 +448,11 @@ export class Replica {
     return this.#identity.bornMs;
   }
 
+  /** See `Identity.hasRunBefore`. */
+  get hasRunBefore(): boolean {
+    return this.#identity.hasRunBefore;
+  }
+
   /** See `RecordWriter.written`. */
   get written(): Readonly<RecordWriter['written']> {
     return this.#writer.written;

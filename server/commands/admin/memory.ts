@@ -47,7 +47,7 @@ function checkSamples(args: readonly Buffer[]): void {
 
 /** `MEMORY STATS`, with the same fields and order as Redis. */
 function stats({ server, slot }: Call) {
-  const { used, peak, process: inUse, allocated, resident, clients } = server.memory.measure();
+  const { used, peak, process: inUse, allocated, resident } = server.memory.measure();
   const { entries: keys, bytes: cachedBytes } = server.node.replica.stats();
   const fields: Readonly<Record<string, number>> = {
     'peak.allocated': peak,
@@ -55,7 +55,7 @@ function stats({ server, slot }: Call) {
     'startup.allocated': 0,
     'replication.backlog': 0,
     'clients.slaves': 0,
-    'clients.normal': clients,
+    'clients.normal': server.clientSurvey.totals().bufferedBytes,
     'cluster.links': 0,
     'aof.buffer': 0,
     'lua.caches': 0,

@@ -38,6 +38,8 @@ export function countAllKeys({ node }: Server, db: number): Promise<number | str
 
 /** `FAILOVER` has no effect, because other nodes always take over. */
 const SHUTDOWN_OPTIONS = ['SAVE', 'NOSAVE', 'NOW', 'FORCE', 'ABORT', 'SAFE', 'FAILOVER'];
+/** Longer than any save. */
+const SHUTDOWN_PAUSE_MS = 7 * 24 * 3_600_000;
 
 function shutDown(call: Call) {
   const { server, connection, args, slot } = call;
@@ -57,10 +59,17 @@ function shutDown(call: Call) {
     server.shutDown();
   };
   if (!options.has('SAVE')) return stop();
-  const failed = options.has('FORCE') ? stop : () => refuse(server, slot, 'ERR Errors trying to SHUTDOWN. Check logs.');
   connection.requests.runExclusive(slot, () => {
-    if (server.saves.isInBackground) void server.saves.cancel();
-    runSave(call, false).then(stop, failed);
+    const { pause, saves } = server;
+    // The dump must have every write that this node has acknowledged. A failure leaves an earlier `CLIENT PAUSE` alone.
+    const wasPaused = pause.isOn;
+    if (!wasPaused) pause.begin(SHUTDOWN_PAUSE_MS, true);
+    if (saves.isInBackground) void saves.cancel();
+    runSave(call, false).then(stop, () => {
+      if (options.has('FORCE')) return stop();
+      if (!wasPaused) pause.end();
+      refuse(server, slot, 'ERR Errors trying to SHUTDOWN. Check logs.');
+    });
   });
 }
 

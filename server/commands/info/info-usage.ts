@@ -29,7 +29,7 @@ const zeros = (...names: readonly string[]): InfoField[] => names.map((name) => 
 function memoryFields(server: Server): InfoField[] {
   const { libraries, functions } = functionsOf(server);
   const { scripts } = server.node;
-  const { used, peak, peakAtMs, process: inUse, allocated, resident, clients } = server.memory.measure();
+  const { used, peak, peakAtMs, process: inUse, allocated, resident } = server.memory.measure();
   return [
     ...bytesField('used_memory', used),
     ...bytesField('used_memory_rss', resident),
@@ -70,7 +70,7 @@ function memoryFields(server: Server): InfoField[] {
       'mem_total_replication_buffers',
       'mem_clients_slaves',
     ),
-    ['mem_clients_normal', clients],
+    ['mem_clients_normal', server.clientSurvey.totals().bufferedBytes],
     ...zeros('mem_cluster_links', 'mem_aof_buffer'),
     ['mem_allocator', 'v8'],
     ...zeros('active_defrag_running', 'lazyfree_pending_objects', 'lazyfreed_objects'),

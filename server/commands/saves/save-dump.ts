@@ -44,10 +44,10 @@ export async function saveDump(server: Server, context: ConnectionContext, signa
   const connection = detachedConnection(context);
   connection.job = connection.job.withUser(server.access.users.unrestricted());
   const slot = connection.replies.open();
-  const mark = server.unsaved.mark();
   signal.addEventListener('abort', () => connection.close('the save was cancelled'));
   try {
     await new Promise<void>((resolve) => connection.requests.runExclusive(slot, resolve));
+    const mark = await server.unsaved.mark();
     await writeDump(server, new InProcessClient(server, connection), signal);
     server.unsaved.saved = mark;
   } catch (error) {

@@ -1,6 +1,11 @@
 import type { ClusterNode } from '../../../cluster/node.js';
 import { codeOf } from '../../net/listen-error.js';
-import type { ClientSurvey } from './client-survey.js';
+
+/**
+ * With a disk and without eviction, a full cache rejects no write. Like a page cache it must not make the node look
+ * full, which health checks assume from about 80 %.
+ */
+const CLEAN_CACHE_SHARE_MAX = 0.7;
 
 /** Memory usage of this node, in bytes. */
 export interface NodeMemory {
@@ -16,8 +21,6 @@ export interface NodeMemory {
   readonly allocated: number;
   /** Resident set size. */
   readonly resident: number;
-  /** Client input and output buffers. */
-  readonly clients: number;
 }
 
 /** Measures the memory of this node for `INFO` and `MEMORY STATS`. */
@@ -27,7 +30,7 @@ export class MemoryMeter {
 
   constructor(
     private readonly node: ClusterNode,
-    private readonly clients: ClientSurvey,
+    private readonly maxmemory: () => number,
   ) {}
 
   measure(): NodeMemory {
@@ -40,7 +43,6 @@ export class MemoryMeter {
       process: heapUsed + external,
       allocated: Math.max(heapUsed, heapTotal) + external,
       resident,
-      clients: this.clients.totals().bufferedBytes,
     };
   }
 
@@ -49,15 +51,20 @@ export class MemoryMeter {
     const { replica, evictor, clock } = this.node;
     // Deleted data never makes a node full.
     const liveBytes = replica.space.bytes - evictor.pressure.garbageBytes;
-    // If the data may spill to the disk, `maxmemory` limits only its cached part.
     const maySpill = !replica.space.isEvicting && replica.storeMemory === undefined;
-    const used = Math.max(1, Math.round(maySpill ? Math.min(liveBytes, replica.stats().bytes) : liveBytes));
+    const used = Math.max(1, Math.round(maySpill ? Math.min(liveBytes, this.#cachedBytes()) : liveBytes));
     if (used > this.#peak) [this.#peak, this.#peakAtMs] = [used, clock.nowMs()];
     return used;
   }
 
   resetPeak(): void {
     this.#peak = 0;
+  }
+
+  #cachedBytes(): number {
+    const { bytes, dirtyBytes } = this.node.replica.stats();
+    const cleanBytesMax = CLEAN_CACHE_SHARE_MAX * this.maxmemory() || Number.POSITIVE_INFINITY;
+    return Math.min(bytes, Math.max(cleanBytesMax, dirtyBytes));
   }
 }
 

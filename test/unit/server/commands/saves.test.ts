@@ -2,9 +2,11 @@
 import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { readInfo } from '../../../../server/client/info-text.js';
 import { FileParser } from '../../../../server/datatypes/rdb/file-parser.js';
+import { MemoryStore } from '../../../simulation/memory-store.js';
 import { LiveServer, type RawClient } from './live-server.js';
 
 const DEADLINE_MS = 60_000;
@@ -133,6 +135,79 @@ test('a save that fails leaves the previous dump, and the node serves on', async
   client.socket.write('SHUTDOWN SAVE\r\n');
   await waitUntil('the node stops', DEADLINE_MS, () => live.shutdownRequests === 1 || 'no');
   t.is(keysIn(dir).length, 13);
+});
+
+test('SHUTDOWN SAVE acknowledges no write that its dump lacks', async (t) => {
+  const { live, client } = await start(t, { storage: 'memory' });
+  const [writer, reader] = [await live.connect(), await live.connect()];
+  const held = holdSaves(live);
+  const refused = client.ask('SHUTDOWN SAVE');
+  await held.reached;
+  let isAcknowledged = false;
+  const written = writer.ask('SET late v').finally(() => {
+    isAcknowledged = true;
+  });
+  await waitUntil('the write arrives', DEADLINE_MS, () => isAcknowledged || live.server.pause.heldCount > 0 || 'no');
+  t.is(await reader.ask('EXISTS late'), ':0\r\n');
+  void live.server.saves.cancel();
+  held.release();
+  t.regex(await refused, /Errors trying to SHUTDOWN/);
+  t.is(await written, OK);
+});
+
+test('a save holds few long values at a time, even after many short ones', async (t) => {
+  const { live, client, dir } = await start(t);
+  await client.ask(`MSET ${Array.from({ length: 100 }, (_, at) => `short${at} v`).join(' ')}\r\nSELECT 1`);
+  for (let at = 0; at < 40; at++) await client.ask(`SETRANGE long${at} ${MIB / 4} v`);
+  const { commands, node } = live.server;
+  const resolve = commands.resolveOriginal.bind(commands);
+  let [reads, readsAtLastWrite] = [0, 0];
+  const batches: number[] = [];
+  commands.resolveOriginal = (args) => {
+    if (String(args[1]).startsWith('long')) reads++;
+    return resolve(args);
+  };
+  node.replica.health.spareBytes = () => {
+    batches.push(reads - readsAtLastWrite);
+    readsAtLastWrite = reads;
+    return Promise.resolve(Number.POSITIVE_INFINITY);
+  };
+  t.is(await client.ask('SAVE'), OK);
+  t.is(keysIn(dir).length, 140);
+  t.true(Math.max(...batches) <= 32, `${batches}`);
+  t.true((await client.ask('DUMP long0 VERSION 10 CURSOR 0')).includes(`v\n${'\0'.repeat(9)}\r\n`), 'no checksum');
+});
+
+test('a node counts the unsaved writes that involve only other nodes', async (t) => {
+  const cluster = await LiveServer.startCluster(4);
+  t.teardown(async () => {
+    for (const live of cluster) await live.stop();
+  });
+  const [client, other] = [await cluster[0].connect(), await cluster[1].connect()];
+  const unsaved = () => field(client, 'rdb_changes_since_last_save');
+  const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
+  t.is(await client.ask('SAVE'), OK);
+  for (const key of keys) await other.ask(`SET ${key} v\r\nWAIT 2 0`);
+  await waitUntil('all writes count', DEADLINE_MS, async () => (await unsaved()) === '40' || 'no');
+  t.is(await client.ask('SAVE'), OK);
+  t.is(await unsaved(), '0');
+});
+
+test('a single node counts no command that changes nothing, but counts a restart', async (t) => {
+  const store = new MemoryStore(new NodeTimers());
+  const first = await LiveServer.start({}, undefined, store);
+  const client = await first.connect();
+  const fields = Array.from({ length: 3000 }, (_, at) => `f${at} v`).join(' ');
+  await client.ask(`SET k v\r\nHSET large ${fields}\r\nSAVE\r\nDEL none\r\nSETNX k w\r\nRPOP none`);
+  t.is(await field(client, 'rdb_changes_since_last_save'), '0');
+  for (const line of ['HDEL large f1', 'HEXPIRE large 99 FIELDS 1 f2', 'EXPIRE k 99', 'PERSIST k', 'FUNCTION FLUSH']) {
+    await client.ask(`SAVE\r\n${line}`);
+    t.not(await field(client, 'rdb_changes_since_last_save'), '0', line);
+  }
+  await first.stop();
+  const second = await LiveServer.start({}, undefined, store);
+  t.teardown(() => second.stop());
+  t.is(await field(await second.connect(), 'rdb_changes_since_last_save'), '1');
 });
 
 test('a dump of other data is kept, and never in place of an earlier one', async (t) => {

@@ -131,6 +131,11 @@ for (const given of [{}, { maxmemoryPolicy: 'allkeys-lru' }, { storage: 'memory'
     const beforeS = Math.trunc(live.server.clock.nowMs() / 1000);
     for (const key of keys.slice(32)) await client.ask(`SETRANGE ${key} ${MIB / 8} v`);
     await untilField(client, 'used_memory', (bytes) => bytes > 8 * MIB && bytes < 16.5 * MIB);
+    if (Object.keys(given).length === 0) {
+      await live.server.node.persist();
+      await untilField(client, 'store_dirty_bytes', (bytes) => bytes === 0);
+      t.true((await share()) < 0.75, 'a node that can take more data does not look full');
+    }
     await client.ask(`DEL ${keys.join(' ')}`);
     await untilField(client, 'used_memory', (bytes) => bytes < MIB / 8);
     const [peak, peakS, inUse] = await numbers(
