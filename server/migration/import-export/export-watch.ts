@@ -10,12 +10,14 @@ export class ExportWatch {
     /** The reply to `INFO sites`, or the error that prevents this check. */
     readonly sites: string | Error,
     private readonly readEpoch: string | undefined,
+    private readonly wasCopying: boolean,
   ) {}
 
   static async begin(node: CommandClient): Promise<ExportWatch> {
     const databases = await DatabaseWatch.begin(node);
     const sites = await node.call('INFO', 'sites');
-    return new ExportWatch(node, databases, sites instanceof Error ? sites : String(sites), await readEpochOf(node));
+    const [readEpoch, copies] = [await readEpochOf(node), await isCopying(node)];
+    return new ExportWatch(node, databases, sites instanceof Error ? sites : String(sites), readEpoch, copies);
   }
 
   /** Returns the reasons why the output `name`, read since `begin`, may be incomplete. */
@@ -26,6 +28,8 @@ export class ExportWatch {
       doubts.push(`a node was down or catching up, so ${name} may lack keys of keyspaces with W = 1 or R + W <= N`);
     if (change !== undefined)
       doubts.push(`${change} during this run, so ${name} may lack keys or have them in another database`);
+    if (this.wasCopying || (await isCopying(this.node)))
+      doubts.push(`the cluster had not copied all keys of the server that it replicates, so ${name} may lack some`);
     for (const site of unseededIn(String(this.sites)))
       doubts.push(`this site may not have received all keys of site ${site} yet, so ${name} may lack some`);
     return doubts;
@@ -35,6 +39,13 @@ export class ExportWatch {
 /** Undefined for a node of release 1.1.0, or without the permission. */
 async function readEpochOf(node: CommandClient): Promise<string | undefined> {
   return /^read_epoch:(\w+)/m.exec(String(await node.call('INFO', 'health')))?.[1];
+}
+
+/** Whether the cluster replicates from Redis, and has no complete copy. The offset is 0 until it has one. */
+async function isCopying(node: CommandClient): Promise<boolean> {
+  const info = String(await node.call('INFO', 'replication'));
+  const isDown = /^master_link_status:down/m.test(info);
+  return isDown && /^(?:master_sync_in_progress:1|slave_repl_offset:0)\b/m.test(info);
 }
 
 /** The linked sites whose first copy to this site is not known to be complete. */

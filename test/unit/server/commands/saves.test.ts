@@ -137,6 +137,23 @@ test('a save that fails leaves the previous dump, and the node serves on', async
   t.is(keysIn(dir).length, 13);
 });
 
+test('a save fails until the cluster has a complete copy of the server that it replicates', async (t) => {
+  const { live, client } = await start(t);
+  const { following, clock } = live.server;
+  const source = { host: '127.0.0.1', port: live.port };
+  const at = { id: 'a', offset: 7, db: 0 };
+  await following.begin({ ...source, merges: false });
+  for (const [link, reply] of [
+    [{ state: 'copying' }, /not copied all keys/],
+    [{ state: 'connecting' }, /not copied all keys/],
+    [{ state: 'following', at }, /OK/],
+    [{ state: 'connecting', at }, /OK/],
+  ] as const) {
+    await following.saveProgress({ atMs: clock.nowMs(), links: [{ ...source, ...link }] });
+    t.regex(await client.ask('SAVE'), reply, JSON.stringify(link));
+  }
+});
+
 test('SHUTDOWN SAVE acknowledges no write that its dump lacks', async (t) => {
   const { live, client } = await start(t, { storage: 'memory' });
   const [writer, reader] = [await live.connect(), await live.connect()];
