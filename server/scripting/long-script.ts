@@ -36,7 +36,8 @@ const MEMORY_MB_MAX = 64;
 const THREADS_MAX = Math.max(4, availableParallelism());
 /** Upper bound of `lua-time-limit`, because other clients wait for the script's keys. */
 const SCRIPT_MS_MAX = 7_000;
-const TOO_LONG = 'ERR the script was ended after lua-time-limit. It has written nothing';
+export const NOTHING_WRITTEN = 'It has written nothing';
+const TOO_LONG = `ERR the script was ended after lua-time-limit. ${NOTHING_WRITTEN}`;
 
 interface Running {
   /** The name of the library function, or undefined for a plain script. */

@@ -13,7 +13,7 @@
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Timers } from '../../cluster/ports/timers.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
-import { LongScripts, type ScriptCallback } from './long-script.js';
+import { LongScripts, NOTHING_WRITTEN, type ScriptCallback } from './long-script.js';
 import type { PausedScript, ScriptEngine } from './script-engine.js';
 import { nameOf, type Script, type ScriptHost } from './script-host.js';
 import { FIRST_SLICE_US, TimeBudget } from './time-budget.js';
@@ -47,6 +47,8 @@ export interface ScriptJob {
    * batch of its own here.
    */
   readonly isForwarded?: boolean;
+  /** Set if the script has passed a command that cannot be rolled back. */
+  readonly hasCommitted?: boolean;
   readonly reply: ReplyBuffer;
   readonly clock: { monotonicUs(): number };
   /** `lua-time-limit`. */
@@ -180,7 +182,7 @@ export class ScriptRunner {
     sliced.paused.drop();
     sliced.undo?.();
     job.begin();
-    if (error !== undefined) job.reply.error(error);
+    if (error !== undefined) job.reply.error(abortText(job, error));
     job.end();
   }
 
@@ -226,10 +228,15 @@ export class ScriptRunner {
         undo?.();
         job.begin();
       }
-      reply.raw(bytes);
+      reply.raw(ended === 'stopped' ? Buffer.from(abortText(job, bytes.toString('latin1')), 'latin1') : bytes);
       job.end();
     };
     const graceMs = (): number => within.graceMs ?? 0;
     this.long.run({ script, keys, args, resp: reply.resp }, job.command, job.host(budget), limitMs, onEnd, graceMs);
   }
+}
+
+function abortText({ hasCommitted }: ScriptJob, text: string): string {
+  const written = 'Its writes up to its last FLUSHDB, or similar command, have taken effect';
+  return hasCommitted === true ? text.replace(NOTHING_WRITTEN, written) : text;
 }

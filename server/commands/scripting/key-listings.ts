@@ -67,7 +67,7 @@ export class KeyListings {
     return listings;
   }
 
-  /** Call it when the script has changed the databases. */
+  /** Call it when writes that came after the listings have been committed. */
   static forget(request: readonly Buffer[]): void {
     BY_REQUEST.delete(request);
   }

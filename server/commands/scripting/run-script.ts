@@ -2,7 +2,7 @@
 
 import type { Failure } from '../../../cluster/failure.js';
 import { usesOnlyDeclaredKeys } from '../../scripting/declared-keys.js';
-import type { LongScripts } from '../../scripting/long-script.js';
+import { type LongScripts, NOTHING_WRITTEN } from '../../scripting/long-script.js';
 import type { Script, ScriptRequest } from '../../scripting/script-host.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
@@ -131,7 +131,7 @@ export function killLong({ server, slot }: Call, what: 'SCRIPT' | 'FUNCTION') {
     return refuse(server, slot, text);
   }
   for (const { end } of targets) {
-    end(`ERR Error running script: Script killed by user with ${what} KILL. It has written nothing`);
+    end(`ERR Error running script: Script killed by user with ${what} KILL. ${NOTHING_WRITTEN}`);
   }
   slot.out.ok();
   slot.complete();

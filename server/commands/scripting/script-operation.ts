@@ -70,6 +70,7 @@ export class ScriptExecution {
       command,
       within: control,
       isForwarded: this.#remote !== undefined,
+      hasCommitted: this.#hasCommitted,
       reply: this.reply,
       clock: server.clock,
       limitMs: server.config.luaTimeLimit,
@@ -97,8 +98,12 @@ export class ScriptExecution {
     keys.rerunAfter?.(this.#barriers.passNext);
   }
 
+  get #hasCommitted(): boolean {
+    return this.#barriers !== undefined && this.#barriers.calls.length > 0;
+  }
+
   protected errorText(failure: Failure): string {
-    if (this.#barriers === undefined || this.#barriers.calls.length === 0) return failureText(failure);
+    if (!this.#hasCommitted) return failureText(failure);
     const reason = 'reason' in failure ? failure.reason : 'too few replicas have responded';
     return `INDOUBT the script has failed after a command that cannot be rolled back, such as FLUSHDB: ${reason}`;
   }

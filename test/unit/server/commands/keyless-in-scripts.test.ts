@@ -130,3 +130,18 @@ test('a flush or swap in a script takes effect once, between the calls before an
   t.is(await client.dbsize(), 0);
   await t.throwsAsync(client.eval_ro("redis.call('FLUSHALL')", 0), { message: /Write commands are not allowed/ });
 });
+
+test('a script that is ended after a flush does not claim to have written nothing', async (t) => {
+  const { client } = await open(t, 1);
+  await client.config('SET', 'lua-time-limit', 200);
+  for (const loop of ['while true do end', 'table.sort({1, 2}, function() while true do end end)']) {
+    const ended = client.eval(`redis.call('FLUSHDB') ${loop}`, 0);
+    await t.throwsAsync(ended, { message: /lua-time-limit. Its writes up to its last FLUSHDB/ });
+  }
+});
+
+test("a script that swaps in a transaction lists the transaction's earlier writes", async (t) => {
+  const { client } = await open(t, 1);
+  const script = "local keys = redis.call('KEYS', '*') redis.call('SWAPDB', 0, 1) return keys";
+  t.deepEqual((await client.multi().set('k', 1).eval(script, 0).exec())?.[1], [null, ['k']]);
+});
