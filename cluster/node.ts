@@ -22,6 +22,7 @@ import type { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement
 import type { Keyspaces } from './placement/keyspaces/keyspaces.js';
 import type { PlacementPatterns } from './placement/placement-patterns.js';
 import type { Routes } from './placement/routes.js';
+import type { LongWorkListener } from './ports/long-work.js';
 import type { Store, StoreRow } from './ports/store.js';
 import type { World } from './ports/world.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
@@ -319,6 +320,9 @@ export class ClusterNode {
   get valueBytesMax(): number {
     return this.#quorum.sizes.valueBytesMax;
   }
+
+  /** Asks the peers to tolerate a stall. */
+  readonly expectWork: LongWorkListener = (ms, isDone) => this.#lifecycle.expectWork(ms, isDone);
 
   /** Whether this node may still lack writes that it missed while it was down. */
   get isCatchingUp(): boolean {

@@ -4,7 +4,7 @@
  */
 
 import type { SiteId } from './versioning/actor.js';
-import { earlierFrameBytesMax, frameBytesMax } from './wire/limits.js';
+import { EARLIER_KEY_AND_NAME_BYTES_MAX, earlierFrameBytesMax, frameBytesMax } from './wire/limits.js';
 
 /** A merge may combine siblings accepted by several nodes, and the result must still fit in a frame. */
 const OBJECTS_PER_FRAME = 4;
@@ -16,6 +16,8 @@ export interface Sizes {
   readonly objectBytesMax: number;
   /** The longest frame that may be sent. */
   readonly frameBytesMax: number;
+  /** Limits a key together with a member or field name. Undefined if a name may be as long as a value. */
+  readonly keyAndNameBytesMax?: number | undefined;
 }
 
 export class SizeLimits implements Sizes {
@@ -31,7 +33,10 @@ export class SizeLimits implements Sizes {
   ) {
     const { valueBytesMax, earlierValueBytesMax = valueBytesMax } = options;
     this.current = sizesOf(valueBytesMax, frameBytesMax(valueBytesMax));
-    this.earlier = sizesOf(earlierValueBytesMax, earlierFrameBytesMax(earlierValueBytesMax));
+    this.earlier = {
+      ...sizesOf(earlierValueBytesMax, earlierFrameBytesMax(earlierValueBytesMax)),
+      keyAndNameBytesMax: EARLIER_KEY_AND_NAME_BYTES_MAX,
+    };
   }
 
   get valueBytesMax(): number {
@@ -40,6 +45,10 @@ export class SizeLimits implements Sizes {
 
   get objectBytesMax(): number {
     return this.#everywhere.objectBytesMax;
+  }
+
+  get keyAndNameBytesMax(): number | undefined {
+    return this.#everywhere.keyAndNameBytesMax;
   }
 
   /** Other sites do not matter here, because data that is already stored must stay readable. */

@@ -52,6 +52,7 @@ export const SHORT_FORMS = {
   'integration/libraries/node-redis-collections': [],
   'integration/libraries/rate-limiter-flexible': [],
   'integration/libraries/socket-io-streams': [],
+  'integration/longest-values': [],
   'integration/memory-storage': [],
   'integration/migration/follow-documents': [],
   'integration/password-rotation': [],

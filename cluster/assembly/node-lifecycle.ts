@@ -22,6 +22,10 @@ export class NodeLifecycle {
     parts.repair.outage.closeSilentLink = (id, ms) => this.#service.closeIfSilent(id, ms);
   }
 
+  expectWork(ms: number, isDone?: () => boolean): void {
+    this.#service.expectWork(ms, isDone);
+  }
+
   async start(): Promise<void> {
     const { base, core, repair, services, sites } = this.#parts;
     const { options, peers, replica, startsGradually, store, tasks, upgrade } = base;

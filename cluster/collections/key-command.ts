@@ -87,6 +87,8 @@ export interface KeyContext extends DotSource {
    */
   readonly position: number;
   readonly valueBytesMax: number;
+  /** See `Sizes`. */
+  readonly keyAndNameBytesMax?: number | undefined;
   /** Whether the key holds a many-row collection. */
   readonly isManyRows: boolean;
   /** The checksum of its rows before this batch, if they have been counted. */

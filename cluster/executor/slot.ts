@@ -146,6 +146,10 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
     return this.quorum.sizes.valueBytesMax;
   }
 
+  get keyAndNameBytesMax(): number | undefined {
+    return this.quorum.sizes.keyAndNameBytesMax;
+  }
+
   get random(): Random {
     return this.quorum.world.random;
   }

@@ -7,7 +7,9 @@
  *   response:  per step: u8 0 (failed on overflow), or u8 1 and 8 bytes
  * ```
  */
+
 import { type FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
+import { COST_MS, expectWork } from '../ports/long-work.js';
 import { type Operation, type OperationUpdate, operate, stringOperation } from './operation.js';
 
 /** An integer within a string. */
@@ -31,6 +33,7 @@ export interface BitfieldStep extends BitField {
 const KINDS = ['get', 'set', 'incrby'] as const;
 const OVERFLOWS = ['wrap', 'sat', 'fail'] as const;
 const BITS_MAX = 64;
+const ARGUMENTS_PER_STEP = 4;
 const EMPTY = Buffer.alloc(0);
 
 /** Reads the integer in a field. Bits past the end of the value read as 0. */
@@ -133,7 +136,9 @@ export const BITFIELD: Operation = stringOperation(decodeSteps, bytesNeeded, app
 /** Throws `MalformedFields`. */
 function decodeSteps(reader: FieldReader): BitfieldStep[] {
   const steps: BitfieldStep[] = [];
-  for (let left = reader.u32(); left > 0; left--) {
+  const count = reader.u32();
+  expectWork(count * ARGUMENTS_PER_STEP * COST_MS.argument);
+  for (let left = count; left > 0; left--) {
     const kind = KINDS[reader.u8()];
     const signed = reader.u8() === 1;
     const bits = reader.u8();

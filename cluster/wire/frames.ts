@@ -9,8 +9,10 @@
  *   +--------+------+------------+--------------
  * ```
  */
+
 import { bufferPool, type PooledBlock } from '../bytes/buffer-pool.js';
 import { readU32, writeU32 } from '../bytes/words.js';
+import { COST_MS, expectWork } from '../ports/long-work.js';
 import { FRAMES_AHEAD_MAX, PARTIAL_FRAME_BYTES_KEPT } from './limits.js';
 import type { OutBuffer } from './out-buffer.js';
 
@@ -137,6 +139,7 @@ export class FrameDecoder {
     this.#partialLength += copied;
     at += copied;
     if (this.#partialLength < frameBytes) return at;
+    expectWork(frameBytes * COST_MS.byte);
     const partial = this.#partial;
     this.#partialLength = 0;
     this.#error = this.handler.frame(partial[4], readU32(partial, 5), partial, FRAME_HEADER_BYTES, frameBytes);

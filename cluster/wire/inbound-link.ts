@@ -32,6 +32,7 @@ import {
   appendFrame,
   appendGetReply,
   appendPutReply,
+  BUSY,
   CLOSING,
   type ClosingReason,
   DECLINED,
@@ -117,8 +118,8 @@ export interface PeerRequests {
 export interface InboundOwner {
   /** Whether a new link may start its handshake. May evict another unauthenticated link. */
   admits(newest: InboundLink): boolean;
-  /** Whether this process just stalled for longer than the request timeout or the peer's `peerTimeoutMs`. */
-  hasStalled(nowUs: number, peerTimeoutMs: number): boolean;
+  /** Whether this process just stalled for longer than a peer waits that has these timeout and announcement. */
+  hasStalled(nowUs: number, peerTimeoutMs: number, busyMs: number): boolean;
   authenticated(link: InboundLink, identity: PeerIdentity): void;
   /** Called exactly once, as the link's last event. */
   closed(link: InboundLink, reason: string): void;
@@ -145,6 +146,8 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   #receivedUs: number;
   /** How long the peer tolerates silence from this node. */
   #peerTimeoutMs = SILENT_MAX_MS;
+  /** The stall that was last announced to the peer. */
+  #busyMs = 0;
   #receivedSinceReady = false;
   /** Forwarded requests are declined until this time, because their sender may have timed them out. */
   #declineUntilUs = 0;
@@ -214,6 +217,16 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
     this.#reportedUs = this.#receivedUs;
     appendFrame(this.#writer.out, RECEIVING, 0, undefined);
     this.#writer.appended();
+  }
+
+  /** Tells the peer at once for how long this node may stall, if that has changed. */
+  reportBusy(ms: number): void {
+    const isKnown = (this.identity?.version ?? 0) >= FEATURE_VERSIONS.busyReports;
+    // An announcement must not excuse a stall that has already happened.
+    if (ms === this.#busyMs || !isKnown || this.#closeIfStalled(this.world.clock.monotonicUs()) || !this.#open) return;
+    this.#busyMs = ms;
+    appendFrame(this.#writer.out, BUSY, ms, undefined);
+    this.#writer.flush();
   }
 
   closed(reason: string): void {
@@ -353,7 +366,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
    * undo later writes.
    */
   #closeIfStalled(nowUs: number): boolean {
-    if (this.identity === undefined || !this.owner.hasStalled(nowUs, this.#peerTimeoutMs)) return false;
+    if (this.identity === undefined || !this.owner.hasStalled(nowUs, this.#peerTimeoutMs, this.#busyMs)) return false;
     this.close('late', 'this node stalled for longer than the request timeout');
     return true;
   }

@@ -17,15 +17,17 @@ export const KNOWN_HOSTS_MAX = 4096;
 /** Longest text of a CLOSING frame. */
 export const CLOSING_TEXT_BYTES_MAX = 400;
 
-/** Maximum length of a client key or an element name. */
+/** Maximum length of a client key. */
 export const KEY_BYTES_MAX = 65_536;
 /** An element's row key consists of its collection's key, a length and the element name. */
-const ELEMENT_KEY_BYTES_MAX = 2 * KEY_BYTES_MAX + 3;
+const ELEMENT_KEY_BYTES_MAX = KEY_BYTES_MAX + 3 + 64 * 2 ** 20;
+/** Nodes without the feature `longValues` accept an element whose key and name have this many bytes together. */
+export const EARLIER_KEY_AND_NAME_BYTES_MAX = 2 * KEY_BYTES_MAX;
 export const DURABILITY_MAX = 2;
 /** Flag in the durability byte: the sender writes as the key's leader. */
 export const AS_LEADER = 64;
-/** Maximum frame bytes besides the object: the PUT fields and the longest key. */
-export const FRAME_OVERHEAD_BYTES_MAX = ELEMENT_KEY_BYTES_MAX + 1024;
+/** Maximum frame bytes besides the object and a long element name: the PUT fields and the key. */
+export const FRAME_OVERHEAD_BYTES_MAX = EARLIER_KEY_AND_NAME_BYTES_MAX + 3 + 1024;
 /** Hard limit regardless of configuration, because a frame must fit in one Buffer. */
 const FRAME_BYTES_LIMIT = 2 ** 30;
 /** Every node accepts a frame of this size plus the overhead, whatever its release and options. */
@@ -83,6 +85,11 @@ const IDLE_CHECK_PERIOD_FACTOR_MS = 0.016;
 export const SILENT_MAX_MS = 1_000;
 /** Upper bound of `peer-timeout-ms`. A link that is silent from the start must time out before it counts as stable. */
 export const PEER_TIMEOUT_MS_MAX = 8_000;
+/**
+ * A node asks its peers to tolerate a stall of a multiple of `stepMs`. It withdraws that `sweeps` sweeps after the
+ * work has ended.
+ */
+export const STALLS = { stepMs: 500, msMax: PEER_TIMEOUT_MS_MAX - SILENT_MAX_MS, sweeps: 4 } as const;
 /**
  * Idle timeout for accepted links. The dialler sends pings, so this much silence means it is gone. Grows with
  * `peer-timeout-ms`.
@@ -148,6 +155,11 @@ export function earlierFrameBytesMax(valueBytesMax: number): number {
  */
 export function idleCheckPeriodMs(links: number): number {
   return Math.min(IDLE_CHECK_PERIOD_MAX_MS, links ** 3 * IDLE_CHECK_PERIOD_FACTOR_MS);
+}
+
+/** The peer timeout for a node that has announced a stall of `busyMs`. */
+export function busyTimeoutMs(peerTimeoutMs: number, busyMs: number): number {
+  return Math.min(peerTimeoutMs + busyMs, PEER_TIMEOUT_MS_MAX);
 }
 
 /** Returns the idle timeout for accepted links. */

@@ -24,6 +24,7 @@ export const PING = 6;
 export const PONG = 7;
 export const NOTICE = 8;
 export const RECEIVING = 9;
+export const BUSY = 10;
 export const PUT = 16;
 export const PUT_REPLY = 17;
 export const GET = 18;
@@ -57,6 +58,7 @@ export const MESSAGES: readonly MessageRow[] = [
   { kind: PONG, name: 'PONG', from: 'listener', body: '' },
   { kind: NOTICE, name: 'NOTICE', from: 'either', body: 'receipt' },
   { kind: RECEIVING, name: 'RECEIVING', from: 'listener', body: '' },
+  { kind: BUSY, name: 'BUSY', from: 'listener', body: '' },
   { kind: PUT, name: 'PUT', from: 'dialler', body: 'partition u16, db u8, durability u8, key length u32, key, object' },
   { kind: PUT_REPLY, name: 'PUT_REPLY', from: 'listener', body: 'status u8' },
   { kind: GET, name: 'GET', from: 'dialler', body: 'partition u16, db u8, fingerprint u32, key' },

@@ -13,11 +13,12 @@ import type { NodeId } from '../ring/ring.js';
 import { BatchedWriter } from './batched-writer.js';
 import { FrameDecoder, type FrameHandler } from './frames.js';
 import { DiallingHandshake, greetingNodeId, NONCE_BYTES, type PeerIdentity } from './handshake.js';
-import { HANDSHAKE_FRAME_BYTES_MAX, HANDSHAKE_TIME_LIMIT_MS, PING_AFTER_MS } from './limits.js';
+import { busyTimeoutMs, HANDSHAKE_FRAME_BYTES_MAX, HANDSHAKE_TIME_LIMIT_MS, PING_AFTER_MS, STALLS } from './limits.js';
 import { LinkLag, NO_PING } from './link-lag.js';
 import {
   appendClosing,
   appendFrame,
+  BUSY,
   CHALLENGE,
   CLOSING,
   type ClosingReason,
@@ -65,6 +66,8 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   wasReset = false;
   /** The node id that the other end claims. Unauthenticated until READY. */
   claimedId: NodeId | undefined;
+  /** For how long the peer has announced that it may stall. */
+  busyMs = 0;
   readonly #link: Link;
   readonly #decoder: FrameDecoder;
   readonly #handshake: DiallingHandshake;
@@ -148,7 +151,8 @@ export class PeerConnection implements LinkEvents, FrameHandler {
       return undefined;
     }
     if (kind === NOTICE) return this.options.notices?.receive(this.#identity.nodeId, bytes, start, end);
-    if (kind === RECEIVING) return undefined;
+    if (kind === BUSY) this.busyMs = Math.min(requestId, STALLS.msMax);
+    if (kind === BUSY || kind === RECEIVING) return undefined;
     return kind === PONG ? this.#onPong(requestId) : this.owner.replied(kind, requestId, bytes, start, end);
   }
 
@@ -165,7 +169,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
       return;
     }
     this.#awaitedSinceUs = Math.min(this.#awaitedSinceUs, waitingSinceUs, this.lag.pingSentUs);
-    const { peerTimeoutMs } = this.options;
+    const peerTimeoutMs = busyTimeoutMs(this.options.peerTimeoutMs, this.busyMs);
     const isSilent = nowUs - Math.max(this.receivedUs, this.#awaitedSinceUs) >= peerTimeoutMs * 1000;
     // Require an unanswered PING, the only message that gets an immediate response. A request may be queued behind
     // others, or this node may have stalled since sending it.

@@ -1,12 +1,20 @@
 /** The listening side: accepts links from other nodes, and passes their requests to the node. */
+
 import { audit } from '../ports/log.js';
 import type { Timer } from '../ports/timers.js';
 import type { Link, LinkEvents, Listener, PeerAddress } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
+import { ExpectedStalls } from './expected-stalls.js';
 import type { PeerIdentity } from './handshake.js';
 import { InboundLink, type InboundOwner, type PeerRequests, TOO_MANY_HANDSHAKES } from './inbound-link.js';
-import { SILENT_MAX_MS, SWEEP_PERIOD_MS, SWEEPS_PER_FULL_CHECK, UNAUTHENTICATED_LINKS_MAX } from './limits.js';
+import {
+  busyTimeoutMs,
+  SILENT_MAX_MS,
+  SWEEP_PERIOD_MS,
+  SWEEPS_PER_FULL_CHECK,
+  UNAUTHENTICATED_LINKS_MAX,
+} from './limits.js';
 import { LINK_REFUSED, RateLimitedLog } from './rate-limited-log.js';
 import type { WireOptions } from './wire-options.js';
 
@@ -19,6 +27,8 @@ export class PeerService implements InboundOwner {
   /** One link for each other node. A newer one replaces an older one. */
   readonly #linkOf = new Map<NodeId, InboundLink>();
   readonly #limitedLog: RateLimitedLog;
+  readonly #stalls = new ExpectedStalls();
+  #busyMs = 0;
   #listener: Listener | undefined;
   #sweep: Timer | undefined;
   #sweptUs = 0;
@@ -61,6 +71,20 @@ export class PeerService implements InboundOwner {
     return this.#linkOf.get(node)?.closeIfSilent(this.world.clock.monotonicUs(), ms) ?? true;
   }
 
+  /** See `LongWorkListener`. */
+  expectWork(ms: number, isDone?: () => boolean): void {
+    if (this.#sweep === undefined) return;
+    this.#stalls.add(ms, isDone);
+    if (ms > this.#busyMs) this.#reportBusy();
+  }
+
+  #reportBusy(): void {
+    const { longestMs } = this.#stalls;
+    if (longestMs === this.#busyMs) return;
+    this.#busyMs = longestMs;
+    for (const link of this.#linkOf.values()) link.reportBusy(longestMs);
+  }
+
   admits(newest: InboundLink): boolean {
     if (this.#unauthenticated.size <= UNAUTHENTICATED_LINKS_MAX) return true;
     const victim = chooseVictim(newest, [...this.#unauthenticated]);
@@ -70,8 +94,8 @@ export class PeerService implements InboundOwner {
     return victim !== undefined;
   }
 
-  hasStalled(nowUs: number, peerTimeoutMs: number): boolean {
-    const limitMs = Math.min(this.options.requestTimeoutMs, peerTimeoutMs) + SWEEP_PERIOD_MS;
+  hasStalled(nowUs: number, peerTimeoutMs: number, busyMs: number): boolean {
+    const limitMs = busyTimeoutMs(Math.min(this.options.requestTimeoutMs, peerTimeoutMs), busyMs) + SWEEP_PERIOD_MS;
     return this.#sweep !== undefined && nowUs - this.#sweptUs >= limitMs * 1000;
   }
 
@@ -82,6 +106,7 @@ export class PeerService implements InboundOwner {
     this.#linkOf.set(node, link);
     older?.close('replaced', 'the node has opened a newer link');
     this.world.log.debug({ peer: link.remoteAddress, node, actor, version }, 'a peer has connected');
+    link.reportBusy(this.#busyMs);
     this.connected(node);
   }
 
@@ -115,9 +140,11 @@ export class PeerService implements InboundOwner {
   #sweepLinks(): void {
     const nowUs = this.world.clock.monotonicUs();
     this.#sweeps += 1;
-    const isFullSweep = this.#sweeps % SWEEPS_PER_FULL_CHECK === 0 || this.hasStalled(nowUs, SILENT_MAX_MS);
+    const isFullSweep = this.#sweeps % SWEEPS_PER_FULL_CHECK === 0 || this.hasStalled(nowUs, SILENT_MAX_MS, 0);
     for (const link of isFullSweep ? this.#links : this.#unauthenticated) link.check(nowUs);
     this.#sweptUs = nowUs;
+    this.#stalls.sweep();
+    this.#reportBusy();
   }
 
   #accept(link: Link): LinkEvents {

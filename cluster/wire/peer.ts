@@ -512,8 +512,8 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   }
 
   /**
-   * How long a request may take, if that is longer than the timeout: this node has stalled, or the peer is busy but
-   * responds.
+   * How long a request may take, if that is longer than the timeout: this node has stalled, the peer has announced
+   * long work, or it is busy but responds.
    */
   #patienceUs(nowUs: number): number {
     const { monitor } = this;
@@ -522,6 +522,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     const timeoutUs = this.#timeoutUs;
     const longestUs = PATIENCE.timeoutsMax * timeoutUs;
     if (ready === undefined || !table.hasCapacityFor(OUTSTANDING_MAX / 2)) return 0;
+    if (ready.busyMs > 0) return Math.max(longestUs, timeoutUs + ready.busyMs * 1000);
     if (nowUs - monitor.resumedUs < timeoutUs) return longestUs;
     return nowUs - ready.receivedUs < timeoutUs ? Math.min(ready.lag.allowanceUs(nowUs), longestUs) : 0;
   }

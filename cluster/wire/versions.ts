@@ -62,6 +62,8 @@ export const FEATURE_VERSIONS = {
   longValues: 17,
   /** A listener reports that a long frame is arriving. Each link can use this as soon as both ends have it. */
   receivingReports: 17,
+  /** A listener announces work that may stall it. Each link can use this as soon as both ends have it. */
+  busyReports: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -2,7 +2,10 @@
  * Tries to serve a blocking command from its first non-empty key, without overtaking a blocked client
  * (`cluster/services/blocking/README.md`).
  */
+
+import { chunksOf } from '../../cluster/bytes/chunks.js';
 import type { PopTurn } from '../../cluster/collections/pop-turn.js';
+import { endOfTick } from '../../cluster/ports/timers.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { Contested } from '../../cluster/services/blocking/blocked-clients.js';
 import type { CollectionType } from '../../cluster/versioning/collection.js';
@@ -24,6 +27,8 @@ const COMMITTED_MS = 100;
 const UNLOCKED_ROUNDS_MAX = 3;
 /** After this many, it waits to be woken. */
 const ROUNDS_MAX = 8;
+/** More reads at once would time out in the queues of the replicas. */
+const READS_PER_STEP = 4_096;
 
 /**
  * What each connection's last command found at once: the index of its first key with elements, or no elements. The next
@@ -224,7 +229,18 @@ export class BlockingAttempts {
     return this.call.server.node.blockedClients.contested({ id: this.id, type, group }, addresses, givesUp);
   }
 
-  #existing(addresses: readonly Address[], keepsUnreadable = true): Promise<readonly Address[]> {
+  async #existing(addresses: readonly Address[], keepsUnreadable = true): Promise<readonly Address[]> {
+    if (addresses.length <= READS_PER_STEP) return this.#readStep(addresses, keepsUnreadable);
+    const found: (readonly Address[])[] = [];
+    for (const step of chunksOf(addresses, READS_PER_STEP)) {
+      if (!this.isWanted()) break;
+      found.push(await this.#readStep(step, keepsUnreadable));
+      await endOfTick(this.call.server.timers);
+    }
+    return found.flat();
+  }
+
+  #readStep(addresses: readonly Address[], keepsUnreadable: boolean): Promise<readonly Address[]> {
     const { server, job } = this.call;
     let left = addresses.length;
     const mayHold: boolean[] = [];

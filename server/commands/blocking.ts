@@ -2,11 +2,12 @@
 
 import { binaryText, hasSameBytes, partOf } from '../../cluster/bytes/short-bytes.js';
 import { isTransient } from '../../cluster/failure.js';
+import { COST_MS, expectWork, isLongWork } from '../../cluster/ports/long-work.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { BlockedClient } from '../../cluster/services/blocking/blocked-clients.js';
-import { OVERDUE_MS_MAX, SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
+import { OVERDUE_MS_MAX, POLLING, RENEW_MS, SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
 import type { Outcome } from '../../cluster/services/blocking/wait-queue.js';
 import { denialOf } from '../acl/permission.js';
 import type { Block } from '../net/connection/client-state.js';
@@ -116,6 +117,8 @@ class BlockingCommand {
   /** Retries when data may become available without a write. */
   #retryTimer: Timer | undefined;
   #isTrying = false;
+  /** Whether the command has too many keys to be woken by their leaders. */
+  readonly #polls: boolean;
   /** Monotonic times of the request's arrival and of its timeout, which starts once the keys were found empty. */
   readonly #arrivedUs: number;
   #endUs: number;
@@ -139,6 +142,7 @@ class BlockingCommand {
     this.#attempts = new BlockingAttempts(call, spec, this.#id, isWanted, isOverdue);
     this.#call = call;
     this.#spec = spec;
+    this.#polls = call.args.length > POLLING.keysAbove && sourcesOf(spec.attempt()).length > POLLING.keysAbove;
     this.#block.hasTimeout = spec.timeoutMs > 0;
   }
 
@@ -151,7 +155,7 @@ class BlockingCommand {
       id: this.#id,
       type,
       group,
-      addresses: () => sourcesOf(this.#spec.attempt()),
+      addresses: () => (this.#polls ? [] : sourcesOf(this.#spec.attempt())),
       versions: survey && (() => survey.versions),
       // A change of leaders registers the client early, so a wake-up can arrive during the first attempt.
       attempt: async (keys) => (this.#attempts.isWaiting || (await first) === 'nothing' ? this.#attempt(keys) : 'gone'),
@@ -178,7 +182,11 @@ class BlockingCommand {
     const { pause, clock } = this.#server;
     const connection = this.#connection;
     // An attempt is a write, so it must respect `CLIENT PAUSE`.
-    if (this.#isEnding || (isWaiting && pause.appliesTo(connection, true))) return 'gone';
+    if (this.#isEnding) return 'gone';
+    if (isWaiting && pause.appliesTo(connection, true)) {
+      if (this.#polls) this.#pollAfter(clock.monotonicUs(), this.#server.node.clock.advancedMs);
+      return 'gone';
+    }
     // As in Redis, permissions are checked again when the client is woken.
     const refusal = this.#accessError() ?? homeErrorOfRequest(this.#server, this.#call.args);
     if (refusal !== undefined) {
@@ -189,12 +197,14 @@ class BlockingCommand {
     const beganUs = clock.monotonicUs();
     const { advancedMs } = this.#server.node.clock;
     this.#isTrying = true;
+    this.#expectWork();
     const { attempt, result } = await this.#attempts.run(written);
     this.#isTrying = false;
     const onlyReads = this.#spec.type === 'stream' && this.#spec.group === undefined;
     if (result === undefined || canKeepWaiting(result, isWaiting, onlyReads)) {
       if (this.#hasLeft()) this.#isEnding = true;
       if (this.#isEnding) this.#finishUnserved();
+      else if (this.#polls) this.#pollAfter(beganUs, advancedMs);
       else this.#retryAfter(attempt.retryAfterMs?.() ?? Number.POSITIVE_INFINITY, advancedMs);
       // After a failure, the command is retried when its node next announces the blocked client. Only contention lets
       // it stay at the head of the queue: its destination may be unavailable while other clients could be served.
@@ -242,8 +252,18 @@ class BlockingCommand {
    * and leaders, and could end in doubt.
    */
   async #timeOut(): Promise<void> {
-    if (await this.#attempts.hasSource()) await this.#server.node.blockedClients.retry(this.#id);
+    if (this.#polls || (await this.#attempts.hasSource())) await this.#server.node.blockedClients.retry(this.#id);
     this.#end();
+  }
+
+  #pollAfter(beganUs: number, advancedMs: number): void {
+    const tookMs = (this.#server.clock.monotonicUs() - beganUs) / 1000;
+    this.#retryAfter(Math.max(RENEW_MS, POLLING.pauses * tookMs), advancedMs);
+  }
+
+  #expectWork(): void {
+    const ms = this.#call.args.length * COST_MS.argument;
+    if (isLongWork(ms)) expectWork(ms, () => !this.#isTrying);
   }
 
   #retryAfter(ms: number, advancedMs: number): void {

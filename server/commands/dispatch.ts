@@ -23,6 +23,7 @@ import { failureText } from './errors.js';
 import { hasFullOrder } from './full-order.js';
 import { homeRefusal } from './home-check.js';
 import { tryAsTransaction } from './implicit-transaction.js';
+import { expectWorkFor } from './large-job.js';
 import { type Start, startInOrder } from './ordering.js';
 import { unconfirmedPatternError } from './pattern-check.js';
 import { declaresNoWrites } from './scripting/eval-script.js';
@@ -219,6 +220,7 @@ export class Dispatcher implements RequestHandler {
     if (this.#sampler.isOn) this.#sampler.record(command.row, args, call.job);
     slot.command = command;
     slot.args = args;
+    expectWorkFor(call, args.length);
     const { isShown } = command.row;
     if (server.monitors.isOn && isShown === 'first') server.monitors.feed(connection, command, args);
     if (call.job.isNested) this.#start(call, command);

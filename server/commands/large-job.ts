@@ -5,6 +5,7 @@ import { SHARED_KEYS_MAX } from '../../cluster/executor/limits.js';
 import type { WantedKey } from '../../cluster/executor/locked-key.js';
 import { NO_MEMORY_FOR_KEYS } from '../../cluster/executor/size-guard.js';
 import type { Failure } from '../../cluster/failure.js';
+import { COST_MS, expectWork, isLongWork } from '../../cluster/ports/long-work.js';
 import type { Call } from './command.js';
 
 /**
@@ -19,6 +20,22 @@ interface LargeJob {
   readonly done: (failure: Failure | undefined) => void;
   /** Whether it runs without locks if its keys do not fit in memory. */
   readonly mayRunUnlocked: boolean;
+}
+
+/**
+ * HOT PATH. Announces long work for as long as the call runs. With many arguments or keys, any of its steps may be
+ * long, if only because it collects their garbage.
+ */
+export function expectWorkFor(call: Call, argumentCount: number): void {
+  const ms = argumentCount * COST_MS.argument;
+  if (isLongWork(ms)) expectWork(ms, endOf(call));
+}
+
+function endOf({ connection, slot }: Call): () => boolean {
+  const { command, startedUs } = slot;
+  // A slot is reused for later requests.
+  const isReused = (): boolean => slot.command !== command || slot.startedUs !== startedUs;
+  return () => slot.isComplete || isReused() || connection.isClosed || connection.block !== undefined;
 }
 
 export function isLargeJob({ job }: Call, wanted: readonly WantedKey[]): boolean {
@@ -38,6 +55,7 @@ export function transactLarge(
       run(keys, () => done(undefined));
     } else done(failure);
   };
+  expectWorkFor(call, wanted.length);
   const begin = (): void => connection.clusterSession.asOnlyRequest(() => keys.transact(wanted, run, ended));
   connection.requests.runExclusive(slot, () => server.timers.after(0, begin));
 }

@@ -16,6 +16,7 @@ import { requestBytes } from '../../cluster/collections/key-command.js';
 import type { LiveValue } from '../../cluster/collections/live-value.js';
 import { type MayTake, type PopTurn, takesOldEnough } from '../../cluster/collections/pop-turn.js';
 import { TOO_MANY } from '../../cluster/collections/row-reader.js';
+import { COST_MS, expectWork } from '../../cluster/ports/long-work.js';
 import { WRONG_TYPE } from '../../cluster/updates/update-kind.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import type { Element } from '../../cluster/versioning/collection.js';
@@ -47,7 +48,8 @@ const AS_OBJECTS_MAX = (0.7 * getHeapStatistics().heap_size_limit) / 400;
 const EMPTY = Buffer.alloc(0);
 /** Encoding overhead per element, excluding name and value. */
 const ELEMENT_BYTES = 14;
-const WORDS_MAX = 2 ** 21;
+/** The highest `proto-max-multibulk-len`. */
+const WORDS_MAX = 2 ** 24;
 /** Longer than any name of a command or an option. */
 const WORD_SHOWN_MAX = 32;
 /**
@@ -149,7 +151,7 @@ export class KeyRequest implements KeyCommand {
 
   run(
     live: LiveValue | undefined,
-    { nowMs, random, position, valueBytesMax }: KeyContext,
+    { nowMs, random, position, valueBytesMax, keyAndNameBytesMax }: KeyContext,
     mayTake = this.turn && takesOldEnough(this.turn),
   ): Buffer | Work<Buffer> {
     if (live === undefined) return errorReply(this.fn.wrongType ?? WRONG_TYPE);
@@ -159,7 +161,7 @@ export class KeyRequest implements KeyCommand {
     // A command that was aborted on reaching unloaded elements may have left a partial reply.
     if (out.length > 0) out.clear();
     out.resp = this.resp;
-    const started = this.fn.run(live.value, {
+    let started = this.fn.run(live.value, {
       args: this.args,
       out,
       nowMs,
@@ -169,6 +171,8 @@ export class KeyRequest implements KeyCommand {
       scans: live.scans,
       mayTake,
     });
+    if (keyAndNameBytesMax !== undefined)
+      started = checkNames(started, live, length, keyAndNameBytesMax - this.args[1].length);
     // A consumer group removes no entries, and calls `mayTake` itself.
     const result =
       mayTake === undefined || live.type.name === 'stream' ? started : checkRemovals(started, live, length, mayTake);
@@ -220,6 +224,19 @@ function* checkRemovals(
   return mayTake(newest) ? undefined : NOT_NEXT;
 }
 
+/** Finishes a command, and fails it if it has added an element whose name an earlier release cannot replicate. */
+function* checkNames(
+  started: ReturnType<KeyFunction['run']>,
+  { log }: LiveValue,
+  length: number,
+  bytesMax: number,
+): Work<string | undefined> {
+  const error = typeof started === 'object' ? yield* started : started;
+  const isTooLong = log.writes.slice(length).some(({ name, before }) => !before && name.length > bytesMax);
+  if (error !== undefined || !isTooLong) return error;
+  return `ERR a member or field name may have at most ${bytesMax} bytes until all nodes and linked sites are upgraded`;
+}
+
 function errorReply(text: string): Buffer {
   replies.clear();
   replies.error(text, 'latin1');
@@ -235,6 +252,7 @@ export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): Com
       const resp = reader.u8() === 3 ? 3 : 2;
       const count = reader.u32();
       if (count > WORDS_MAX) throw new MalformedFields('a command has too many arguments');
+      expectWork(count * COST_MS.argument);
       const args: Buffer[] = [];
       while (args.length < count) args.push(reader.bytes());
       const requested = reader.isAtEnd() ? REQUESTED.nothing : reader.u8();

@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isElastic } from '../../cluster/membership/membership.js';
 import { ClusterNode } from '../../cluster/node.js';
 import type { Log } from '../../cluster/ports/log.js';
+import { onLongWork } from '../../cluster/ports/long-work.js';
 import { nodeClock } from '../../cluster/ports/node-clock.js';
 import { nodeRandom } from '../../cluster/ports/node-random.js';
 import type { Unready } from '../../cluster/services/readiness.js';
@@ -122,6 +123,7 @@ export async function runServer(
   node.rebalancer?.onGone(shutDown);
   if (isElastic(node.membership)) node.membership.onDuplicate(shutDown);
   opened = node;
+  const stopAnnouncing = onLongWork(node.expectWork);
   limitInliningInCluster(node.membership);
   settings.addGuard(evictionGuard(node));
   settings.onChange((changed) => {
@@ -169,6 +171,7 @@ export async function runServer(
     await sentinel?.close();
     await node.drain();
     server.close();
+    stopAnnouncing();
     await node.close();
     await store.close();
     await webConsole?.close();

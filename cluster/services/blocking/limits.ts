@@ -35,6 +35,11 @@ export const MESSAGE_BYTES = 256 * 1024;
 export const SET_KEYS_MIN = 9;
 /** Maximum size of such a set. The keys of a larger one are registered individually. */
 export const SET_BYTES_MAX = 1024 * 1024;
+/**
+ * A waiter with more keys registers none, because each renewal would take most of `RENEW_MS`. It polls instead, and
+ * pauses for `pauses` times as long as its last attempt took.
+ */
+export const POLLING = { keysAbove: 65_536, pauses: 2 } as const;
 /** How long deregistering a key set may be delayed, so that it can share a message with the client's next wait. */
 export const LEAVE_DELAY_MS = 50;
 /** Without a replica's response in this time, its keys have unknown versions and are read instead. */

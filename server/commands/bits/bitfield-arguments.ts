@@ -7,7 +7,6 @@ import { parseBitOffset } from './bit-offset.js';
 const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
 const BAD_OVERFLOW = 'ERR Invalid OVERFLOW type specified';
 const FIRST_STEP = 2;
-const ARGUMENTS_MAX = 16_384;
 const SIGNED = 105; // ASCII `i`
 const UNSIGNED = 117; // ASCII `u`
 const SIGNED_BITS_MAX = 64n;
@@ -28,8 +27,6 @@ const ARGUMENT_COUNTS = { get: 2, set: 3, incrby: 3 } as const;
 
 /** Parses the subcommands of `BITFIELD key …`. As in Redis, the first invalid argument determines the error. */
 export function parseBitfieldArguments(server: Server, args: readonly Buffer[]): BitfieldStep[] {
-  // All subcommands run as a single update that blocks the event loop, so their number is limited.
-  if (args.length > ARGUMENTS_MAX) fail(`ERR BITFIELD takes at most ${ARGUMENTS_MAX - 1} arguments`);
   const steps: BitfieldStep[] = [];
   let overflow: BitfieldStep['overflow'] = 'wrap';
   let at = FIRST_STEP;

@@ -39,12 +39,13 @@ import {
   snapshotKey,
   stateOf,
 } from '../key-state.js';
-import { isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
+import { expectWorkFor, isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { insertLateReplies } from '../late-replies.js';
 import { beginInOrder, isShortWatch } from '../ordering.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
+import { KeyListings } from '../scripting/key-listings.js';
 import { NEEDS_NO_LOCKS } from '../scripting/script-barriers.js';
 import type { Server } from '../server.js';
 import { watchedState } from '../watched-state.js';
@@ -83,6 +84,7 @@ const exec: Handler = (call) => {
     return refuse(server, slot, transaction === undefined ? WITHOUT_MULTI : EXEC_ABORT);
   }
   const { requests } = transaction;
+  expectWorkFor(call, requests.length + watched.addresses.length);
   for (const request of requests) {
     const elsewhere = homeErrorOfRequest(server, request);
     if (elsewhere === undefined) continue;
@@ -215,6 +217,8 @@ function runTransaction(
     else runProgram<Outcome>(keys, () => firstChange(server, keys, watched), begin);
   };
   const runUnlocked = (): void => {
+    // The listings of a locked run lack the writes that are now committed one by one.
+    for (const request of requests) KeyListings.forget(request);
     if (wanted.some(({ address }) => server.node.strict.covers(address))) finish(NOT_ATOMIC);
     else run(connection.clusterSession, finish);
   };

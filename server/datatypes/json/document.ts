@@ -3,6 +3,7 @@
 import type { DataType } from '../../../cluster/collections/data-type.js';
 import type { ElementChanges } from '../../../cluster/collections/rollback-log.js';
 import { NO_DOTS, RollbackLog } from '../../../cluster/collections/rollback-log.js';
+import { COST_MS, expectWork } from '../../../cluster/ports/long-work.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
 import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { collectionType, type LoadedCollection } from '../key-type.js';
@@ -61,6 +62,7 @@ export class JsonDocument implements LoadedCollection {
 
   get root(): JsonNode | undefined {
     if (this.#roots === 0) return undefined;
+    expectWork(this.#writtenBytes * COST_MS.jsonByte);
     this.#tree ??= treeOf([...this.#elements.values()]);
     return this.#tree.top.children.at(0);
   }

@@ -1,6 +1,7 @@
 /** Parses and prints JSON text as RedisJSON does. */
 
 import { isUtf8 } from 'node:buffer';
+import { COST_MS, expectWork } from '../../../cluster/ports/long-work.js';
 import type { Budget } from './budget.js';
 import { JsonError } from './json-error.js';
 import { type ParseOptions, TextParser } from './text-parser.js';
@@ -19,6 +20,7 @@ const [PLAIN_EXPONENT_MIN, PLAIN_EXPONENT_MAX] = [-5, 15];
 
 /** Throws `JsonError`, whose message has no error code. */
 export function parseJson(bytes: Buffer, options: ParseOptions = {}): Json {
+  expectWork(bytes.length * COST_MS.jsonByte);
   if (!isUtf8(bytes)) throw new JsonError("Couldn't parse as UTF-8 string");
   return new TextParser(bytes.toString(), options).whole();
 }

@@ -8,6 +8,7 @@
  * The document is JSON text in encoding 3, which RedisJSON from 2.0 on and valkey-json load, and CBOR in encoding 4.
  */
 
+import { COST_MS, expectWork } from '../../../cluster/ports/long-work.js';
 import { JsonError } from '../json/json-error.js';
 import { RESTORED_FACTOR } from '../json/limits.js';
 import { parseJson, printJson } from '../json/text.js';
@@ -36,6 +37,7 @@ export function readDocument(outer: RdbReader): Buffer {
   const bytes = reader.string();
   if (reader.length() !== END) throw new MalformedData('a JSON document has several parts');
   outer.at = reader.at;
+  expectWork(bytes.length * COST_MS.jsonByte);
   try {
     const text = printJson(id === CBOR_ID ? parseCbor(bytes) : parseJson(bytes));
     if (text.length > reader.stringBytesMax) throw new TooLong();

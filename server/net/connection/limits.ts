@@ -89,9 +89,9 @@ export const TRANSACTION_ARGUMENT_BYTES = 96;
 /** Short arguments are copied into chunks of this size. */
 export const TRANSACTION_CHUNK_BYTES = 1024;
 /** Maximum keys that one client may watch, counting duplicates. */
-export const WATCHED_KEYS_MAX = 100_000;
+export const WATCHED_KEYS_MAX = 2 ** 20;
 /** Maximum total bytes of those keys. They are held as strings, for which less memory is available than for buffers. */
-export const WATCHED_BYTES_MAX = 16 * 1024 * 1024;
+export const WATCHED_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
  * Recent writes remembered per `NOLOOP` client, to suppress invalidations when other replicas report the same write.

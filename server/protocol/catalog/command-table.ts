@@ -21,9 +21,7 @@ export const NAME_BYTES_MAX = 64;
 const ANY_ARGUMENTS = 2 ** 30 - 1;
 
 /** Whether the arguments can be keys, elements, channels or scripts, of which an application may have any number. */
-function namesData({ flags, group, keys, name }: DescribedCommand): boolean {
-  // These wait for all their keys at once. The other blocking commands name the number of their keys.
-  if (flags.includes('blocking') && keys?.last === -2) return false;
+function namesData({ group, keys, name }: DescribedCommand): boolean {
   return keys !== undefined || group === 'pubsub' || name === 'exists' || name.startsWith('getkeys');
 }
 

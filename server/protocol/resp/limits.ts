@@ -8,7 +8,7 @@ export interface RequestLimits {
   readonly queryBufferBytesMax: number;
 }
 
-/** Maximum arguments of `BLPOP` and of commands on the server's state, which visit them without a pause. */
+/** Maximum arguments of commands on the server's state, which visit them without a pause. */
 export const UNPAUSED_ARGUMENTS_MAX = 16_384;
 /** Requests with more than `FEW_ARGUMENTS` are parsed incrementally, in pieces of at least `PARSED_AHEAD_BYTES`. */
 export const FEW_ARGUMENTS = 1024;

@@ -1,5 +1,7 @@
 /** HOT PATH. */
+
 import RedisParser from 'redis-parser';
+import { COST_MS, expectWork } from '../../../cluster/ports/long-work.js';
 import { splitInline } from './inline-command.js';
 import type { RequestLimits } from './limits.js';
 import { FEW_ARGUMENTS, PARSED_AHEAD_BYTES, RUN_REQUESTS_MAX } from './limits.js';
@@ -237,6 +239,7 @@ export class RequestReader {
       return;
     }
     const isSplit = pending.length > 0;
+    if (isSplit) expectWork(pending.length * COST_MS.byte);
     const bytes = isSplit ? pending.take(chunk, start, end) : chunk;
     const first = isSplit ? 0 : start;
     const last = isSplit ? bytes.length : end;
@@ -267,6 +270,7 @@ export class RequestReader {
     const { headerAt, bulks } = framer;
     let from = start;
     if (bulks > FEW_ARGUMENTS && headerAt - start + pending.length >= PARSED_AHEAD_BYTES && headerAt > start) {
+      expectWork(bulks * COST_MS.argument);
       // Parsing all arguments at the end would stall other clients. The parser accumulates them across calls.
       const bytes = pending.take(chunk, start, headerAt);
       parsing.parsedBytes += bytes.length;

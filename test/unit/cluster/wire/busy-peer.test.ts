@@ -61,3 +61,50 @@ test('a peer stays reachable while a long frame takes seconds to arrive', async 
   }
   t.deepEqual([replies.lines, pair.reachable, pair.requests.received.length], [[], [true], 1]);
 });
+
+/** A listener that has announced `busyMs` until `work.isDone`, with a request on its way. */
+async function withLongWork(busyMs: number, versionMax = VERSION_MAX) {
+  const [pair, replies] = [await new Pair({ versionMax }, { versionMax }).connect(), new ReplyLog()];
+  const work = { isDone: false };
+  pair.service.expectWork(busyMs, () => work.isDone);
+  pair.world.advance(3_000);
+  return { pair, replies, work };
+}
+
+function silence({ peer, world }: Pair, replies: ReplyLog, ms: number): void {
+  world.network.silent = true;
+  peer.query(replies, Buffer.of(1));
+  world.advance(ms);
+}
+
+test('a peer that has announced long work may be silent for that much longer', async (t) => {
+  const { pair, replies } = await withLongWork(6_000);
+  silence(pair, replies, 6_400);
+  t.deepEqual([replies.lines, pair.reachable], [[], [true]]);
+  pair.world.advance(1_000);
+  t.deepEqual([replies.lines.length, pair.reachable], [1, [true, false]]);
+});
+
+test('the usual timeout applies after the long work, and on a link of an earlier version', async (t) => {
+  const [ended, earlier] = [await withLongWork(6_000), await withLongWork(6_000, 16)];
+  ended.work.isDone = true;
+  ended.pair.world.advance(1_250);
+  for (const { pair, replies } of [ended, earlier]) {
+    silence(pair, replies, 1_200);
+    t.deepEqual(pair.reachable, [true, false]);
+  }
+});
+
+test('a node keeps its links only through a stall that it has announced in advance', async (t) => {
+  for (const [announcedMs, stallMs, isKept] of [
+    [3_000, 3_500, true],
+    [3_000, 4_500, false],
+    [0, 3_500, false],
+  ] as const) {
+    const { pair } = await withLongWork(announcedMs);
+    pair.world.freeze(stallMs);
+    pair.service.expectWork(7_000);
+    pair.world.advance(300);
+    t.is(!/stalled for longer/.test(pair.world.logText()), isKept);
+  }
+});

@@ -3,7 +3,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { FRAME_HEADER_BYTES } from '../../../../cluster/wire/frames.js';
-import { AS_LEADER } from '../../../../cluster/wire/limits.js';
+import { AS_LEADER, keyError } from '../../../../cluster/wire/limits.js';
 import {
   appendClosing,
   appendForwardTogether,
@@ -121,11 +121,11 @@ test('fields out of bounds are refused with a reason', (t) => {
   t.is(put(0, 0, 0, '', OBJECT), undefined);
   t.regex(put(128, 0, 0, 'k', OBJECT) ?? '', /partition 128/);
   t.is(
-    put(0, 255, 0, 'k'.repeat(131_075), OBJECT),
+    put(0, 255, 0, 'k'.repeat(131_076), OBJECT),
     undefined,
     'an element key holds both the collection key and the element name',
   );
-  t.regex(put(0, 128, 0, 'k'.repeat(131_076), OBJECT) ?? '', /key of 131076/);
+  t.regex(keyError(128, 67_174_404) ?? '', /key of 67174404/);
   t.regex(put(0, 0, 3, 'k', OBJECT) ?? '', /durability 3/);
   t.regex(put(0, 0, 0, 'k'.repeat(65_537), OBJECT) ?? '', /key of 65537/);
   t.regex(put(0, 0, 0, 'k', Buffer.concat([OBJECT, OBJECT])) ?? '', /trailing bytes/);
@@ -135,8 +135,7 @@ test('fields out of bounds are refused with a reason', (t) => {
   };
   t.is(get(127, 15, 'k'.repeat(65_536)), undefined);
   t.regex(get(128, 0, 'k') ?? '', /partition 128/);
-  t.is(get(0, 255, 'k'.repeat(131_075)), undefined);
-  t.regex(get(0, 128, 'k'.repeat(131_076)) ?? '', /key of 131076/);
+  t.is(get(0, 255, 'k'.repeat(131_076)), undefined);
   t.regex(get(0, 0, 'k'.repeat(65_537)) ?? '', /key of 65537/);
   t.regex(new GetReplyFields().read(Buffer.from([3]), 0, 1) ?? '', /verdict 3/);
   t.regex(new GetReplyFields().read(Buffer.from([1, 0]), 0, 2) ?? '', /trailing bytes/);

@@ -113,7 +113,7 @@ test('a peer that violates the protocol is notified, logged and disconnected', a
     [Buffer.from([0, 0, 0, 0]), /shorter than a frame/],
     [Buffer.from([0, 0, 0, 255]), /longer than/],
     [frameOf(99, 1, Buffer.alloc(0)), /kind 99 is not a request/],
-    [frameOf(10, 0, Buffer.alloc(0)), /kind 10 is not a request/],
+    [frameOf(11, 0, Buffer.alloc(0)), /kind 11 is not a request/],
     [Buffer.from(GOLDEN.putReply), /PUT_REPLY is not a request/],
     [Buffer.from(GOLDEN.hello), /HELLO is not a request/],
     [Buffer.from(GOLDEN.get), /received request 2, expected 1/],

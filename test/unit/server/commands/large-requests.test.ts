@@ -1,4 +1,7 @@
 import test from 'ava';
+import { Redis } from 'ioredis';
+import { POLLING } from '../../../../cluster/services/blocking/limits.js';
+import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { requestOf } from '../../../commands/request.js';
 import { LiveServer, type RawClient } from './live-server.js';
 
@@ -226,9 +229,7 @@ test.serial('commands whose steps cannot pause have a lower limit on arguments',
   t.teardown(() => live.stop());
   const client = await live.connect();
   const requests: [words: string, word: string, max: number][] = [
-    ['BITFIELD key', 'GET', 16_383],
     ['ACL SETUSER u', '~k', 16_383],
-    ['BLPOP', '1', 16_383],
     ['CLIENT LIST ID', '1', 16_383],
     ['GEOSEARCH k BYPOLYGON 9', '1', 1023],
   ];
@@ -236,6 +237,37 @@ test.serial('commands whose steps cannot pause have a lower limit on arguments',
     client.socket.write(largeRequest(words.split(' '), () => word, max + 1));
     t.regex(await client.ask('PING'), new RegExp(`^-ERR [A-Z ]+ takes at most ${max} arguments\r\n\\+PONG\r\n$`));
   }
+});
+
+test.serial('BITFIELD and WATCH accept more than 100,000 arguments', async (t) => {
+  t.timeout(300_000);
+  const live = await LiveServer.start();
+  const client = new Redis({ port: live.port });
+  t.teardown(() => live.stop());
+  t.teardown(() => client.disconnect());
+  const steps = Array.from({ length: 25_001 }, () => ['INCRBY', 'u16', 0, 1]).flat();
+  t.is(((await client.call('BITFIELD', ['bits', ...steps])) as number[]).at(-1), 25_001);
+  t.is(await client.watch(Array.from({ length: 100_001 }, (_, at) => `k${at}`)), 'OK');
+  await client.set('k100000', 1);
+  t.is(await client.multi().get('bits').exec(), null);
+});
+
+test.serial('a command that blocks on very many keys finds a later push, and times out', async (t) => {
+  t.timeout(300_000);
+  const live = await LiveServer.start();
+  const [client, pusher] = [0, 1].map(() => new Redis({ port: live.port }));
+  t.teardown(() => live.stop());
+  for (const each of [client, pusher]) t.teardown(() => each.disconnect());
+  const keys = Array.from({ length: POLLING.keysAbove + 1 }, (_, at) => `k${at}`);
+  const popped = client.call('BLPOP', [...keys, 0]);
+  await waitUntil(
+    'the client blocks',
+    300_000,
+    async () => /blocked_clients:1/.test(await pusher.info('clients')) || 'it has not',
+  );
+  await pusher.rpush('k60000', 'job');
+  t.deepEqual(await popped, ['k60000', 'job']);
+  t.is(await client.call('BLPOP', [...keys, 0.01]), null);
 });
 
 test.serial('a hash field command accepts more than 1,023 fields', async (t) => {

@@ -21,3 +21,20 @@ test('a value of 16 MiB passes through a cluster, and a longer one is refused', 
   t.is(await first.hstrlen('hash', 'field'), VALUE.length);
   t.is(await first.eval('return #cjson.encode({ARGV[1]})', 0, VALUE), VALUE.length + 4);
 });
+
+test('a long member is replicated, or is refused until the upgrade has ended', async (t) => {
+  t.timeout(DEADLINE_MS);
+  const member = VALUE.subarray(0, 200_000);
+  for (const protocolVersionMax of [16, 17]) {
+    const cluster = await LiveServer.startCluster(2, { protocolVersionMax, requestTimeoutMs: DEADLINE_MS });
+    const client = new Redis({ port: cluster[0].port });
+    t.teardown(async () => {
+      client.disconnect();
+      await Promise.all(cluster.map((live) => live.stop()));
+    });
+    const added = client.zadd('schedule', 1, 'short', 2, member);
+    if (protocolVersionMax === 16) await t.throwsAsync(added, { message: /at most 131064 bytes until .* upgraded/ });
+    else await added;
+    t.is(await client.zcard('schedule'), protocolVersionMax === 16 ? 0 : 2);
+  }
+});
