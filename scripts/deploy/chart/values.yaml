@@ -2,7 +2,7 @@
 
 # At least 3. With 0, all nodes stop and keep their data. Without a value, a cluster keeps its size, and a new one has 3.
 replicas: null
-# To lower `replicas`, set this to the current number of nodes.
+# To lower `replicas`, set this to the current number of nodes. It counts only in the upgrade that changes it.
 scaleDownFrom: null
 
 image:

@@ -58,6 +58,10 @@ for (const helm of HELMS) {
       t.deepEqual((await release.statefulSet()).spec.template, template);
       t.is(await release.kubectl('get', 'cronjobs,servicemonitors', '--output=name'), '');
       t.deepEqual(await release.secret('cartwheel'), secret);
+
+      await release.patchSecret('cartwheel', { password: 'rotated' });
+      await release.upgrade(CHANGE);
+      t.like(await release.secret('cartwheel'), { password: 'rotated' });
     },
   );
 
@@ -78,6 +82,12 @@ for (const helm of HELMS) {
     await release.upgrade({ replicas: 4, scaleDownFrom: 5 });
     t.is(await replicasOf(release), 4);
     await t.throwsAsync(release.upgrade({ replicas: 3 }, '--reuse-values'), { message: /scaleDownFrom=4/ });
+
+    await release.upgrade({ replicas: 5 }, '--reuse-values');
+    await t.throwsAsync(release.upgrade({ replicas: 4 }, '--reuse-values'), { message: /from an earlier upgrade/ });
+    await release.upgrade({ replicas: 5, scaleDownFrom: 0 }, '--reuse-values');
+    await release.upgrade({ replicas: 4, scaleDownFrom: 5 }, '--reuse-values');
+    t.is(await replicasOf(release), 4);
     await release.helm('rollback', '1');
     t.is(await replicasOf(release), 3);
   });

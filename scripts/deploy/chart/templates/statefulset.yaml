@@ -21,6 +21,10 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "cartwheel.metadata" . | nindent 2 }}
+  {{- with .Values.scaleDownFrom }}
+  annotations:
+    cartwheel/scale-down-from: {{ int . | quote }}
+  {{- end }}
 spec:
   replicas: {{ include "cartwheel.replicas" . }}
   serviceName: {{ include "cartwheel.name" . }}-nodes
