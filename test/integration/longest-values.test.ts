@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { READY_MS, TestCluster, waitUntilCaughtUp } from './processes.js';
+import { CATCH_UP_MS, READY_MS, TestCluster, waitUntilCaughtUp } from './processes.js';
 import { addLink, cartwheel, startSite, untilLink } from './sites/site-fixtures.js';
 
 const BYTES = 16 * 2 ** 20;
@@ -86,6 +86,15 @@ async function untilComplete(t: ExecutionContext, port: number): Promise<void> {
   t.pass();
 }
 
+/** With W = 1 a node counts as caught up at once, but is ready only after it has synced with all others. */
+async function untilRecovered({ ports }: TestCluster): Promise<void> {
+  await waitUntilCaughtUp(ports);
+  await waitUntil('the returned node is ready', CATCH_UP_MS, async () => {
+    const info = String(await sendCommand(ports[2], 'INFO', 'everything'));
+    return info.includes('readiness:ready') || `${/readiness.*/.exec(info)}`;
+  });
+}
+
 async function start(t: ExecutionContext, args: readonly string[]): Promise<TestCluster> {
   t.timeout(TIMEOUT_MS);
   const cluster = await TestCluster.start({ args: [...ARGS, ...args] });
@@ -95,11 +104,11 @@ async function start(t: ExecutionContext, args: readonly string[]): Promise<Test
 
 for (const storage of ['rocksdb', 'memory']) {
   test.serial(`a node with storage ${storage} recovers the longest values that it has missed`, async (t) => {
-    const cluster = await start(t, ['--storage', storage, '--maxmemory', '1gb', '--hint-bytes-max', '1mb']);
+    const cluster = await start(t, ['--storage', storage, '--maxmemory', '1gb', '--hint-window-ms', '1000']);
     await cluster.node(2).kill();
     await writeAll(t, cluster.node(0).port);
     await cluster.revive(2);
-    await waitUntilCaughtUp(cluster.ports);
+    await untilRecovered(cluster);
     await Promise.all([0, 1].map((index) => cluster.node(index).kill()));
     await untilComplete(t, cluster.node(2).port);
   });
@@ -110,7 +119,7 @@ test.serial('the longest values are handed off by fallbacks, and move with their
   await cluster.node(2).kill();
   await writeAll(t, cluster.node(0).port);
   await cluster.revive(2);
-  await waitUntilCaughtUp(cluster.ports);
+  await untilRecovered(cluster);
   await cluster.leave(cluster.node(0));
   await cluster.node(0).kill();
   await untilComplete(t, cluster.node(1).port);
