@@ -8,6 +8,7 @@ import type { PopTurn } from '../../cluster/collections/pop-turn.js';
 import { endOfTick } from '../../cluster/ports/timers.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { Contested } from '../../cluster/services/blocking/blocked-clients.js';
+import { READS_PER_STEP } from '../../cluster/services/blocking/limits.js';
 import type { CollectionType } from '../../cluster/versioning/collection.js';
 import { COUNTERS_PER_MS } from '../../cluster/versioning/hybrid-clock.js';
 import { type Attempt, type AttemptResult, attemptInTransaction, isNotNext, type TurnAt } from './attempt.js';
@@ -27,8 +28,6 @@ const COMMITTED_MS = 100;
 const UNLOCKED_ROUNDS_MAX = 3;
 /** After this many, it waits to be woken. */
 const ROUNDS_MAX = 8;
-/** More reads at once would time out in the queues of the replicas. */
-const READS_PER_STEP = 4_096;
 
 /**
  * What each connection's last command found at once: the index of its first key with elements, or no elements. The next

@@ -40,6 +40,8 @@ export const SET_BYTES_MAX = 1024 * 1024;
  * pauses for `pauses` times as long as its last attempt took.
  */
 export const POLLING = { keysAbove: 65_536, pauses: 2 } as const;
+/** A command with more keys reads them in steps, because so many reads would time out in the replicas' queues. */
+export const READS_PER_STEP = 4_096;
 /** How long deregistering a key set may be delayed, so that it can share a message with the client's next wait. */
 export const LEAVE_DELAY_MS = 50;
 /** Without a replica's response in this time, its keys have unknown versions and are read instead. */

@@ -6,6 +6,7 @@
 import { BoundedCache } from '../../../cluster/bytes/bounded-cache.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { MISSING, UNKNOWN } from '../../../cluster/services/blocking/key-versions.js';
+import { READS_PER_STEP } from '../../../cluster/services/blocking/limits.js';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
 import { namedFunction } from '../../datatypes/key-function.js';
 import type { Survey } from '../blocking-attempts.js';
@@ -81,12 +82,20 @@ export class StreamSurvey implements Survey {
     const { server, connection, slot } = this.call;
     const addresses = this.addresses();
     this.versions = undefined;
-    if (!connection.replies.isFirst(slot)) yield* this.#afterEarlierWrites(addresses);
+    const versions = new Uint32Array(addresses.length);
+    const all: Found[] = [];
     const { changes } = server.node.keyVersions;
-    const versions = yield* waitFor<Uint32Array>((done) => {
-      void server.node.keyVersions.read(addresses).then((read) => done(undefined, read));
-    });
-    const all = yield* this.#summariesOf(addresses, versions, changes, isWaiting);
+    for (let from = 0; from < addresses.length; from += READS_PER_STEP) {
+      if (from > 0) yield* waitFor<void>((done) => server.timers.endOfTick(() => done(undefined)));
+      const step = addresses.slice(from, from + READS_PER_STEP);
+      if (!connection.replies.isFirst(slot)) yield* this.#afterEarlierWrites(step);
+      const ofStep = yield* waitFor<Uint32Array>((done) => {
+        void server.node.keyVersions.read(step).then((read) => done(undefined, read));
+      });
+      for (const found of yield* this.#summariesOf(step, ofStep, changes, isWaiting)) all.push(found);
+      versions.set(ofStep, from);
+    }
+    if (server.node.keyVersions.changes !== changes && addresses.length > READS_PER_STEP) versions.fill(UNKNOWN);
     for (let at = 0; at < all.length && !positions.isChecked; at++) {
       const found = all[at];
       if (found instanceof CommandError) throw found;
