@@ -49,7 +49,6 @@ import {
   LOAD_BATCH_SIZE,
   RUN_ELEMENTS_PER_STEP,
 } from './limits.js';
-import { hasTooLongName, NAME_TOO_LONG } from './long-names.js';
 import { findMissedHeader } from './missed-rows.js';
 import { sortByRowName } from './row-order.js';
 import type { RowSource } from './row-source.js';
@@ -258,7 +257,6 @@ export class Growth {
     let lastBulk: RowPut[] | undefined;
     const inFlight = new Set<Promise<void>>();
     for (const rows of steps) {
-      if (rows.some(({ address }) => hasTooLongName(this.quorum, address))) failed ??= NAME_TOO_LONG;
       if (failed !== undefined) break;
       onStep?.(rows);
       if (count >= BULK_COLLECTION_MIN) lastBulk = rows;

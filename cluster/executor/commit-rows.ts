@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import { chunksByBytes, chunksOf } from '../bytes/chunks.js';
 import { mayHaveRows } from '../collections/key-state.js';
 import { HEADER_REFRESH_MS } from '../collections/limits.js';
-import { hasTooLongName, NAME_TOO_LONG } from '../collections/long-names.js';
 import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
 import { seenPart } from '../collections/pending-rows.js';
 import { listExpired } from '../collections/row-removal.js';
@@ -188,11 +187,9 @@ export class CommitRows {
 
   /** Fails if one of the rows from index `from` on does not fit in a frame. */
   sizeRefusal(from = 0): Failure | undefined {
-    const { quorum } = this.batch.deps;
-    const bytesMax = quorum.sizes.frameBytesMax - FRAME_OVERHEAD_BYTES_MAX;
+    const bytesMax = this.batch.deps.quorum.sizes.frameBytesMax - FRAME_OVERHEAD_BYTES_MAX;
     for (let at = from; at < this.rows.length; at++) {
       const { address, object } = this.rows[at];
-      if (hasTooLongName(quorum, address)) return NAME_TOO_LONG;
       if (address.key.length + object.length <= bytesMax) continue;
       const reason = `it would write ${object.length} bytes in place of another value, and ${bytesMax} are possible: delete that first`;
       return { code: 'Refused', reason };
