@@ -43,13 +43,12 @@ export class InProcessClient {
   async yieldIfDue(): Promise<void> {
     const { clock } = this.#server;
     if (this.#nextTick === undefined && this.#isSliceUsedUp) {
-      this.#nextTick = new Promise((resolve) => {
-        const resumeScheduled = (): void => {
-          this.#nextTick = undefined;
-          this.#sliceStartUs = clock.monotonicUs();
-          resolve();
-        };
-        this.#connection.context.scheduler.deferLong({ resumeScheduled });
+      const { scheduler } = this.#connection.context;
+      const resumed = new Promise<void>((resumeScheduled) => scheduler.deferLong({ resumeScheduled }));
+      // The waiters run after the rest of that tick, which must not count against their slice.
+      this.#nextTick = resumed.then(() => {
+        this.#nextTick = undefined;
+        this.#sliceStartUs = clock.monotonicUs();
       });
     }
     await this.#nextTick;

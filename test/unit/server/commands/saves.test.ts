@@ -172,6 +172,25 @@ test('SHUTDOWN SAVE acknowledges no write that its dump lacks', async (t) => {
   t.is(await written, OK);
 });
 
+test.serial('a save advances although other work follows it in every tick', async (t) => {
+  const { dir, client } = await start(t);
+  await client.ask('MSET a 1 b 2 c 3');
+  const timers = new NodeTimers();
+  const pause = new Int32Array(new SharedArrayBuffer(4));
+  let ticksLeft = 15_000;
+  // Stands for the commits and replies of many clients.
+  const work = (): void => void Atomics.wait(pause, 0, 0, 2);
+  const everyTick = (): void => {
+    timers.endOfTick(work, true);
+    if (--ticksLeft > 0) timers.endOfTick(everyTick);
+  };
+  everyTick();
+  t.is(await client.ask('SAVE'), OK);
+  t.true(ticksLeft > 0, 'the save has ended before the other work');
+  ticksLeft = 0;
+  t.deepEqual(keysIn(dir), ['0/a', '0/b', '0/c']);
+});
+
 test('a save holds few long values at a time, even after many short ones', async (t) => {
   const { live, client, dir } = await start(t);
   await client.ask(`MSET ${Array.from({ length: 100 }, (_, at) => `short${at} v`).join(' ')}\r\nSELECT 1`);
