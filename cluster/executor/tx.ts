@@ -19,6 +19,7 @@ import { OneRow } from '../collections/one-row.js';
 import { removalByClock } from '../collections/row-removal.js';
 import { INDEX_BUILDING, KEEPS_CHANGING } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
+import { COST_MS, expectWork, isLongWork } from '../ports/long-work.js';
 import type { ReadDone } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { beforeWriting, isDiskFull } from '../quorum/outcome.js';
@@ -70,6 +71,12 @@ const NEEDS_ANY: Need = { kind: 'any' };
 const NEEDS_ALL: Need = { kind: 'all' };
 const NO_KEYS: readonly Address[] = [];
 
+interface TxJob {
+  readonly address: Address | undefined;
+  readonly outdatedRuns: number;
+  readonly state: 'waiting' | 'run' | 'ended';
+}
+
 export class Tx implements Keys {
   /** The keys that this run used without a lock, or for which it needs more elements. */
   missing = NO_KEYS;
@@ -117,7 +124,7 @@ export class Tx implements Keys {
   /** `isAlone` is true if no job on other keys is waiting for this job. */
   constructor(
     batch: Batch,
-    job: { readonly address: Address | undefined; readonly outdatedRuns: number },
+    private readonly job: TxJob,
     isAlone: boolean,
   ) {
     this.runsOf = job;
@@ -342,6 +349,8 @@ export class Tx implements Keys {
     const { commands } = this.#batch.deps.large.options;
     if (commands === undefined) return this.#fail(NO_COMMANDS);
     const command = Buffer.isBuffer(request) ? commands.decode(request) : request;
+    const workMs = command.argumentCount * COST_MS.argument;
+    if (isLongWork(workMs)) this.#expectWork(workMs);
     const slot = this.#slot(address, command);
     if (slot === undefined) return undefined;
     const live = this.#open(slot, command);
@@ -350,6 +359,12 @@ export class Tx implements Keys {
     return isEmpty && isKnownEmpty(this.#batch, slot)
       ? this.#runOnEmpty(slot, live, command)
       : this.#run(slot, live, command);
+  }
+
+  /** The commit of a command with many arguments has long steps too. */
+  #expectWork(ms: number): void {
+    const { job } = this;
+    expectWork(ms, () => job.state === 'ended');
   }
 
   #run(slot: Slot, live: LiveValue | undefined, command: KeyCommand): Buffer | Work<Buffer | undefined> | undefined {
