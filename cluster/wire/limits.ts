@@ -23,11 +23,12 @@ export const KEY_BYTES_MAX = 65_536;
 const ELEMENT_KEY_BYTES_MAX = KEY_BYTES_MAX + 3 + 64 * 2 ** 20;
 /** Nodes without the feature `longValues` accept an element whose key and name have this many bytes together. */
 export const EARLIER_KEY_AND_NAME_BYTES_MAX = 2 * KEY_BYTES_MAX;
+export const EARLIER_ELEMENT_KEY_BYTES_MAX = EARLIER_KEY_AND_NAME_BYTES_MAX + 3;
 export const DURABILITY_MAX = 2;
 /** Flag in the durability byte: the sender writes as the key's leader. */
 export const AS_LEADER = 64;
 /** Maximum frame bytes besides the object and a long element name: the PUT fields and the key. */
-export const FRAME_OVERHEAD_BYTES_MAX = EARLIER_KEY_AND_NAME_BYTES_MAX + 3 + 1024;
+export const FRAME_OVERHEAD_BYTES_MAX = EARLIER_ELEMENT_KEY_BYTES_MAX + 1024;
 /** Hard limit regardless of configuration, because a frame must fit in one Buffer. */
 const FRAME_BYTES_LIMIT = 2 ** 30;
 /** Every node accepts a frame of this size plus the overhead, whatever its release and options. */

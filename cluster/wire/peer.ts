@@ -14,7 +14,14 @@ import { incarnationOf } from '../versioning/actor.js';
 import type { RowGroup } from '../versioning/row-group.js';
 import { FRAME_HEADER_BYTES } from './frames.js';
 import type { PeerIdentity } from './handshake.js';
-import { keyError, OUTSTANDING_MAX, PATIENCE, RECONNECT_DELAY_MAX_MS, TICK_BATCH_MAX } from './limits.js';
+import {
+  EARLIER_ELEMENT_KEY_BYTES_MAX,
+  keyError,
+  OUTSTANDING_MAX,
+  PATIENCE,
+  RECONNECT_DELAY_MAX_MS,
+  TICK_BATCH_MAX,
+} from './limits.js';
 import type { LinkLag } from './link-lag.js';
 import { LinkMonitor, type MonitoredLink } from './link-monitor.js';
 import {
@@ -45,6 +52,7 @@ import { Redial } from './redial.js';
 import { RequestTable } from './request-table.js';
 import { RoundTrips } from './round-trips.js';
 import { appendPutTogether, rowGroupBytes } from './row-group.js';
+import { FEATURE_VERSIONS } from './versions.js';
 import type { WireOptions } from './wire-options.js';
 
 /**
@@ -272,7 +280,8 @@ export class Peer implements ConnectionOwner, MonitoredLink {
    */
   putTogether(handler: PutHandler, target: NodeId | undefined, rows: RowGroup, durability: number): void {
     const bodyBytes = rowGroupBytes(rows);
-    const connection = this.#admit(handler, bodyBytes);
+    const longKeyed = bodyBytes > EARLIER_ELEMENT_KEY_BYTES_MAX ? rows.addresses.find(hasLongKey) : undefined;
+    const connection = this.#admit(handler, bodyBytes, longKeyed);
     if (connection === undefined) return;
     const id = this.#issue(handler, PUT_REPLY, connection);
     if (id < 0) return;
@@ -455,7 +464,9 @@ export class Peer implements ConnectionOwner, MonitoredLink {
       return undefined;
     }
     const isTooLong = bodyBytes + FRAME_HEADER_BYTES > this.options.sent.frameBytesMax;
-    if (isTooLong || keyError(address.db, address.key.length) !== undefined) {
+    // An earlier release would close the link.
+    const isTooNew = hasLongKey(address) && (this.version() ?? 0) < FEATURE_VERSIONS.longValues;
+    if (isTooLong || isTooNew || keyError(address.db, address.key.length) !== undefined) {
       this.world.log.warn({ peer: this.#addressText(), bodyBytes }, 'a request is too long for a frame');
       handler.failed(this, 'refused');
       return undefined;
@@ -568,4 +579,8 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   #addressText(): string {
     return `${this.address.host}:${this.address.port}`;
   }
+}
+
+function hasLongKey({ key }: Address): boolean {
+  return key.length > EARLIER_ELEMENT_KEY_BYTES_MAX;
 }

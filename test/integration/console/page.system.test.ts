@@ -84,7 +84,7 @@ longTest('the console shows a node going down, its restart, and a fourth node jo
   await waitForVerdict(page, `127.0.0.1:${cluster.node(0).port} has been down since`);
 });
 
-test.serial('merging two siblings in the console preserves a concurrently written value', async (t) => {
+test.serial('merging two siblings in the console shows a concurrent write instead of replacing it', async (t) => {
   const { address, client } = await startConsoleCluster(t, 3);
   await writeSiblings(client, 'cart:42', ['milk,bread', 'milk,eggs']);
   await client.set('other', 'x');

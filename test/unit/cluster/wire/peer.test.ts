@@ -260,6 +260,27 @@ test('an oversized request is refused without closing the link', async (t) => {
   t.true(peer.reachable());
 });
 
+test('a long element name is not sent to a release that would close the link', async (t) => {
+  for (const [versionMax, keyBytes, refusals] of [
+    [16, 131_075, 0],
+    [16, 131_076, 3],
+    [17, 131_076, 0],
+  ]) {
+    const { peer } = await new Pair({ versionMax }, { versionMax }).connect();
+    const replies = new ReplyLog();
+    const address = addressAt(0, 128, 'k'.repeat(keyBytes));
+    peer.get(replies, address, 0);
+    peer.put(replies, address, 0, OBJECT, OBJECT.length);
+    peer.putTogether(
+      replies,
+      undefined,
+      { addresses: [addressAt(0, 0, 'k'), address], objects: [OBJECT, OBJECT], isAtomic: true },
+      0,
+    );
+    t.deepEqual(replies.lines, Array(refusals).fill('refused'));
+  }
+});
+
 test('requests beyond the cap on outstanding ones are refused', async (t) => {
   const { peer } = await new Pair().connect();
   const replies = new ReplyLog();
