@@ -38,8 +38,6 @@ export function countAllKeys({ node }: Server, db: number): Promise<number | str
 
 /** `FAILOVER` has no effect, because other nodes always take over. */
 const SHUTDOWN_OPTIONS = ['SAVE', 'NOSAVE', 'NOW', 'FORCE', 'ABORT', 'SAFE', 'FAILOVER'];
-/** Longer than any save. */
-const SHUTDOWN_PAUSE_MS = 7 * 24 * 3_600_000;
 
 function shutDown(call: Call) {
   const { server, connection, args, slot } = call;
@@ -61,13 +59,12 @@ function shutDown(call: Call) {
   if (!options.has('SAVE')) return stop();
   connection.requests.runExclusive(slot, () => {
     const { pause, saves } = server;
-    // The dump must have every write that this node has acknowledged. A failure leaves an earlier `CLIENT PAUSE` alone.
-    const wasPaused = pause.isOn;
-    if (!wasPaused) pause.begin(SHUTDOWN_PAUSE_MS, true);
+    // The dump must have every write that this node has acknowledged.
+    const resumeWrites = pause.stopWrites();
     if (saves.isInBackground) void saves.cancel();
     runSave(call, false).then(stop, () => {
       if (options.has('FORCE')) return stop();
-      if (!wasPaused) pause.end();
+      resumeWrites();
       refuse(server, slot, 'ERR Errors trying to SHUTDOWN. Check logs.');
     });
   });

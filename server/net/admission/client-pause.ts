@@ -11,7 +11,9 @@ export class ClientPause {
   isOn = false;
   #onlyWrites = true;
   #endMs = 0;
+  /** Set during a `CLIENT PAUSE`. */
   #timer: Timer | undefined;
+  #writeStops = 0;
   /** The paused commands in arrival order, at most one per client. */
   #held = new Map<ClientConnection, () => void>();
 
@@ -23,11 +25,21 @@ export class ClientPause {
   /** If a pause is already active, the later deadline and the stricter mode win, as in Redis. */
   begin(ms: number, onlyWrites: boolean): void {
     const endMs = this.clock.nowMs() + ms;
-    this.#endMs = this.isOn ? Math.max(this.#endMs, endMs) : endMs;
-    this.#onlyWrites = onlyWrites && (this.#onlyWrites || !this.isOn);
+    this.#endMs = this.#timer !== undefined ? Math.max(this.#endMs, endMs) : endMs;
+    this.#onlyWrites = onlyWrites && this.#onlyWrites;
     this.isOn = true;
     this.#timer?.stop();
     this.#timer = this.timers.after(this.#endMs - this.clock.nowMs(), () => this.end());
+  }
+
+  /** Pauses writes until the returned function is called, even if `end` is called earlier. */
+  stopWrites(): () => void {
+    this.isOn = true;
+    this.#writeStops++;
+    return () => {
+      this.#writeStops--;
+      if (this.#timer === undefined) this.end();
+    };
   }
 
   /** Whether a command of this client has to wait. */
@@ -53,9 +65,11 @@ export class ClientPause {
 
   /** Ends the pause and runs the waiting commands. */
   end(): void {
-    this.isOn = false;
     this.#timer?.stop();
     this.#timer = undefined;
+    this.#onlyWrites = true;
+    if (this.#writeStops > 0) return;
+    this.isOn = false;
     const held = this.#held;
     this.#held = new Map();
     for (const [connection, run] of held) release(connection, run);

@@ -158,8 +158,10 @@ test('SHUTDOWN SAVE acknowledges no write that its dump lacks', async (t) => {
   const { live, client } = await start(t, { storage: 'memory' });
   const [writer, reader] = [await live.connect(), await live.connect()];
   const held = holdSaves(live);
+  await reader.ask('CLIENT PAUSE 600000 WRITE');
   const refused = client.ask('SHUTDOWN SAVE');
   await held.reached;
+  await reader.ask('CLIENT UNPAUSE');
   let isAcknowledged = false;
   const written = writer.ask('SET late v').finally(() => {
     isAcknowledged = true;
