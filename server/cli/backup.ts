@@ -58,7 +58,8 @@ async function deleteOld(store: BackupStore, newest: string, keep: number, warn:
 }
 
 /**
- * Returns whether the cluster has recorded the event. A backup is worth more than its metric, so it is made despite a refusal.
+ * Returns whether the cluster has recorded the event. A refusal does not prevent the backup, which is worth more than
+ * its metric.
  */
 async function report(event: BackupEvent, { address, timeoutMs }: FileOptions, warn: Warn): Promise<boolean> {
   const client = await NodeClient.open(address, undefined, timeoutMs);

@@ -13,7 +13,7 @@ export interface ConfigFiles {
   list(dir: string): readonly string[];
 }
 
-/** The path that stands for standard input. */
+/** As a path, this means standard input. */
 export const STANDARD_INPUT = '-';
 /** Standard input can be read only once. */
 let input: string | undefined;

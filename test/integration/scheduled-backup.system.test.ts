@@ -1,4 +1,4 @@
-/** `cartwheel backup --into`, with a directory, with rclone, and with a script that stands in for it and can fail. */
+/** `cartwheel backup --into`, with a directory, with rclone, and with a mock of rclone that can fail. */
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';

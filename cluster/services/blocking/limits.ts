@@ -40,7 +40,7 @@ export const SET_BYTES_MAX = 1024 * 1024;
  * pauses for `pauses` times as long as its last attempt took.
  */
 export const POLLING = { keysAbove: 65_536, pauses: 2 } as const;
-/** A command with more keys reads them in steps, because so many reads would time out in the replicas' queues. */
+/** A command with more keys reads them in batches. All at once, they would time out in the replicas' queues. */
 export const READS_PER_STEP = 4_096;
 /** How long deregistering a key set may be delayed, so that it can share a message with the client's next wait. */
 export const LEAVE_DELAY_MS = 50;
