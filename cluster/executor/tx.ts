@@ -8,16 +8,10 @@
  */
 
 import assert from 'node:assert/strict';
-import type { DataType } from '../collections/data-type.js';
-import { NotLoaded } from '../collections/data-type.js';
 import type { CommandRequest, KeyCommand, Need, Work } from '../collections/key-command.js';
 import { runToCompletion } from '../collections/key-command.js';
-import { CACHED_ROW_BYTES_MIN } from '../collections/limits.js';
-import type { LiveValue } from '../collections/live-value.js';
-import { ManyRows } from '../collections/many-rows.js';
 import { OneRow } from '../collections/one-row.js';
-import { removalByClock } from '../collections/row-removal.js';
-import { INDEX_BUILDING, KEEPS_CHANGING } from '../collections/row-source.js';
+import { KEEPS_CHANGING } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import { COST_MS, expectWork, isLongWork } from '../ports/long-work.js';
 import type { ReadDone } from '../quorum/get.js';
@@ -29,19 +23,15 @@ import { isBlind } from '../updates/set.js';
 import type { Update } from '../updates/update.js';
 import { applyRetry, applyUpdate } from '../updates/update.js';
 import type { UpdateOutcome } from '../updates/update-kind.js';
-import { tombstoneOf, unchanged } from '../updates/update-kind.js';
+import { unchanged } from '../updates/update-kind.js';
 import { startTtl, type Written } from '../versioning/codec.js';
-import { type CollectionType, collectionTypeOf } from '../versioning/collection.js';
+import type { CollectionType } from '../versioning/collection.js';
 import { keyExpiryMs } from '../versioning/key-expiry.js';
 import { COLLECTION } from '../versioning/kinds.js';
-import { deletionClock } from '../versioning/large-collection.js';
-import { vacantHeader } from '../versioning/merging/header-write.js';
 import type { VersionVector } from '../versioning/object.js';
-import { joinClocks } from '../versioning/object.js';
-import { stagingActorsOf } from '../versioning/staged-rows.js';
 import type { KeyPrefetcher } from '../wire/messages.js';
 import type { Batch } from './batch.js';
-import { isHuge, isKnownEmpty, isOnlyHeader, mayBeEmpty, mayDelete, mayDeleteAfterRead } from './empty-collections.js';
+import { isOnlyHeader, mayBeEmpty } from './empty-collections.js';
 import type {
   ClientPut,
   CommandDone,
@@ -56,6 +46,8 @@ import type {
 import { GRACE_MS_PER_KEY, GUESSED_RANKS_MAX, OUTDATED_RUNS_MAX } from './limits.js';
 import { lockKeys } from './lock-steps.js';
 import { toRead, type WantedKey } from './locked-key.js';
+import { hasAllRows, mayRemove, openManyRows, openOneRow } from './open-value.js';
+import { type CommandRun, runCommand } from './run-command.js';
 import type { Slot } from './slot.js';
 
 /** No client sees this, because the job runs again. */
@@ -65,8 +57,6 @@ const PREVIOUS_UNKNOWN: Failure = {
   code: 'OutcomeUnknown',
   reason: 'the coordinator became unreachable, and its update can not be distinguished from the previous value',
 };
-const NEEDS_CLOCK: Need = { kind: 'clock' };
-const NEEDS_REMOVAL: Need = { kind: 'removal' };
 const NEEDS_ANY: Need = { kind: 'any' };
 const NEEDS_ALL: Need = { kind: 'all' };
 const NO_KEYS: readonly Address[] = [];
@@ -77,7 +67,7 @@ interface TxJob {
   readonly state: 'waiting' | 'run' | 'ended';
 }
 
-export class Tx implements Keys {
+export class Tx implements Keys, CommandRun {
   /** The keys that this run used without a lock, or for which it needs more elements. */
   missing = NO_KEYS;
   /** The parts of many-row collections that must be loaded for a rerun. */
@@ -105,8 +95,8 @@ export class Tx implements Keys {
   /** The slots that a program has accessed. */
   readonly used: Slot[] = [];
   readonly runsOf: object;
-  readonly #batch: Batch;
-  readonly #isSingleKey: boolean;
+  readonly batch: Batch;
+  readonly isSingleKey: boolean;
   readonly #isAlone: boolean;
   readonly #nowMs: number;
   /** How many of the batch's first keys cannot make the run outdated. Their reads wait for it anyway. */
@@ -128,8 +118,8 @@ export class Tx implements Keys {
     isAlone: boolean,
   ) {
     this.runsOf = job;
-    this.#batch = batch;
-    this.#isSingleKey = job.address !== undefined;
+    this.batch = batch;
+    this.isSingleKey = job.address !== undefined;
     this.#isAlone = isAlone;
     this.#nowMs = batch.clock.nowMs();
     this.#exemptCount = job.outdatedRuns < OUTDATED_RUNS_MAX ? 0 : batch.slots.size;
@@ -144,7 +134,7 @@ export class Tx implements Keys {
 
   /** Whether the run saw a key or field that had expired by the time its last key was locked. It must then be repeated. */
   get isOutdated(): boolean {
-    const { clock, slots } = this.#batch;
+    const { clock, slots } = this.batch;
     if (this.#exemptCount === 0) return clock.hasExpiredSince(this.#nowMs, this.used);
     const late = new Set([...slots.keys()].slice(this.#exemptCount));
     return clock.hasExpiredSince(
@@ -159,12 +149,14 @@ export class Tx implements Keys {
     this.onEnd?.();
   }
 
-  abortRun(failure?: Failure): void {
-    this.#fail(failure);
+  abortRun(failure?: Failure): undefined {
+    this.failure ??= failure;
+    this.isStuck = true;
+    return undefined;
   }
 
   requireOwnBatch(): boolean {
-    if (this.#isAlone) this.#batch.keepAlive();
+    if (this.#isAlone) this.batch.keepAlive();
     else this.isStuck = this.needsOwnBatch = true;
     return this.#isAlone;
   }
@@ -192,11 +184,11 @@ export class Tx implements Keys {
   }
 
   get graceMs(): number {
-    return (this.#batch.slots.size + this.missing.length) * GRACE_MS_PER_KEY + this.#waitedMs;
+    return (this.batch.slots.size + this.missing.length) * GRACE_MS_PER_KEY + this.#waitedMs;
   }
 
   async fetchMissing(): Promise<boolean> {
-    const batch = this.#batch;
+    const { batch } = this;
     const { paths, world } = batch.deps.quorum;
     this.isStuck = true;
     if (this.failure !== undefined || this.needsOwnBatch) return false;
@@ -219,16 +211,16 @@ export class Tx implements Keys {
 
   /** Calls `resume` after other requests have run. */
   afterPause(resume: () => void): void {
-    this.#batch.deps.quorum.world.timers.endOfTick(resume);
+    this.batch.deps.quorum.world.timers.endOfTick(resume);
   }
 
   savepoint(): () => void {
-    const { savepoint } = this.#batch;
-    return () => this.#batch.rollback(savepoint);
+    const { savepoint } = this.batch;
+    return () => this.batch.rollback(savepoint);
   }
 
   get prefetcher(): KeyPrefetcher {
-    return this.#batch.deps.quorum.replica.prefetcher;
+    return this.batch.deps.quorum.replica.prefetcher;
   }
 
   nowMs(): number {
@@ -240,7 +232,7 @@ export class Tx implements Keys {
   }
 
   addressOf(db: number, key: Buffer): Address {
-    return this.#batch.deps.quorum.routes.partitioner.intern(db, key);
+    return this.batch.deps.quorum.routes.partitioner.intern(db, key);
   }
 
   get<T>(address: Address, state: T, done: ReadDone<T>): void {
@@ -257,7 +249,7 @@ export class Tx implements Keys {
   put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void {
     const slot = this.#slot(address, 'overwrites');
     const values = [startTtl(written, this.#nowMs)];
-    const failure = slot === undefined || !this.#mayWrite(slot) ? STUCK : this.#batch.write(slot, context, values);
+    const failure = slot === undefined || !this.mayWrite(slot) ? STUCK : this.batch.write(slot, context, values);
     done(state, failure, failure === undefined ? (slot?.object ?? undefined) : undefined);
   }
 
@@ -280,25 +272,25 @@ export class Tx implements Keys {
   /** Applies an update. See `UpdateJob.ranSince` for `ranSince`. */
   update(address: Address, change: Update, ranSince: number | undefined): UpdateOutcome | Failure {
     const slot = this.#slot(address, change);
-    if (slot === undefined || (change.kind !== 'increment' && !this.#hasAllRows(slot))) return STUCK;
-    if (change.kind === 'expire' && mayBeEmpty(this.#batch, slot) && !this.#manyRows(slot, NEEDS_ANY)) return STUCK;
-    const failure = this.#batch.materialize(slot);
+    if (slot === undefined || (change.kind !== 'increment' && !hasAllRows(this, slot))) return STUCK;
+    if (change.kind === 'expire' && mayBeEmpty(this.batch, slot) && !openManyRows(this, slot, NEEDS_ANY)) return STUCK;
+    const failure = this.batch.materialize(slot);
     if (failure !== undefined) return failure;
     let outcome = this.#apply(slot, change, ranSince);
     if (outcome?.written?.[0].tombstone === true && slot.isManyRows && slot.removal === undefined) {
-      if (!this.#mayRemove(slot)) return STUCK;
+      if (!mayRemove(this, slot)) return STUCK;
       if (slot.removal !== undefined) outcome = this.#apply(slot, change, ranSince);
     }
     if (outcome === undefined) return PREVIOUS_UNKNOWN;
     const { refusal, written, context, backdateUs } = outcome;
     if (refusal !== undefined) return { code: 'NotApplicable', reason: refusal };
-    if (written !== undefined && !this.#mayWrite(slot)) return STUCK;
-    return (written && this.#batch.write(slot, context, written, backdateUs)) ?? outcome;
+    if (written !== undefined && !this.mayWrite(slot)) return STUCK;
+    return (written && this.batch.write(slot, context, written, backdateUs)) ?? outcome;
   }
 
   elementsClock(address: Address): VersionVector {
     const slot = this.#slot(address);
-    return slot !== undefined && this.#hasAllRows(slot) ? slot.rowClock : new Map();
+    return slot !== undefined && hasAllRows(this, slot) ? slot.rowClock : new Map();
   }
 
   liveType(address: Address): CollectionType | undefined {
@@ -308,7 +300,7 @@ export class Tx implements Keys {
   }
 
   writtenKeys(): readonly WrittenKey[] {
-    return [...this.#batch.writtenSlots()].map(({ address, key }) => ({ address, before: key.object ?? undefined }));
+    return [...this.batch.writtenSlots()].map(({ address, key }) => ({ address, before: key.object ?? undefined }));
   }
 
   isOpen(address: Address): boolean {
@@ -320,15 +312,15 @@ export class Tx implements Keys {
   openKey(address: Address, names?: readonly string[]): OpenKey | undefined {
     const slot = this.#slot(address);
     const need: Need = names === undefined ? NEEDS_ALL : { kind: 'names', names, isLookup: false };
-    const live = slot && (slot.isManyRows ? this.#manyRows(slot, need) : this.#oneRow(slot, undefined));
+    const live = slot && (slot.isManyRows ? openManyRows(this, slot, need) : openOneRow(this, slot, undefined));
     if (slot === undefined || live === undefined || live.isMissing) return undefined;
     if (live instanceof OneRow) slot.oneRow = live;
     else if (names === undefined) live.noteTraversal();
     const add = (write: (target: OneRow) => void): void => {
       assert(live instanceof OneRow, 'elements are copied into a many-row collection');
-      this.#batch.logWrite(slot, live, live.log.length);
+      this.batch.logWrite(slot, live, live.log.length);
       live.log.beginCommand();
-      if (this.#mayWrite(slot)) write(live);
+      if (this.mayWrite(slot)) write(live);
     };
     return {
       live,
@@ -346,70 +338,19 @@ export class Tx implements Keys {
 
   /** Runs a command. The result, whether immediate or from the returned `Work`, is undefined if the run is stuck. */
   execute(address: Address, request: CommandRequest): Buffer | Work<Buffer | undefined> | undefined {
-    const { commands } = this.#batch.deps.large.options;
-    if (commands === undefined) return this.#fail(NO_COMMANDS);
+    const { commands } = this.batch.deps.large.options;
+    if (commands === undefined) return this.abortRun(NO_COMMANDS);
     const command = Buffer.isBuffer(request) ? commands.decode(request) : request;
     const workMs = command.argumentCount * COST_MS.argument;
     if (isLongWork(workMs)) this.#expectWork(workMs);
     const slot = this.#slot(address, command);
-    if (slot === undefined) return undefined;
-    const live = this.#open(slot, command);
-    if (this.isStuck) return undefined;
-    const isEmpty = live instanceof ManyRows && live.isMissing && command.type !== undefined;
-    return isEmpty && isKnownEmpty(this.#batch, slot)
-      ? this.#runOnEmpty(slot, live, command)
-      : this.#run(slot, live, command);
+    return slot === undefined ? undefined : runCommand(this, slot, command);
   }
 
   /** The commit of a command with many arguments has long steps too. */
   #expectWork(ms: number): void {
     const { job } = this;
     expectWork(ms, () => job.state === 'ended');
-  }
-
-  #run(slot: Slot, live: LiveValue | undefined, command: KeyCommand): Buffer | Work<Buffer | undefined> | undefined {
-    const length = live?.log.length ?? 0;
-    live?.log.beginCommand();
-    try {
-      const reply = command.run(live, slot);
-      return Buffer.isBuffer(reply)
-        ? this.#finishCommand(slot, live, length, reply)
-        : this.#runInSteps(slot, live, length, reply);
-    } catch (thrown) {
-      return this.#handleGap(slot, live, length, thrown);
-    }
-  }
-
-  /** A write to an empty many-row collection creates a new key, so the old one is removed first. */
-  #runOnEmpty(slot: Slot, rows: ManyRows, command: KeyCommand): Buffer | undefined {
-    const isKeptByReads = !mayDeleteAfterRead(this.#batch, slot);
-    const undo = this.savepoint();
-    if (!this.#removeEmpty(slot)) return undefined;
-    const [object, length] = [slot.object, rows.log.length];
-    const running = this.#run(slot, this.#open(slot, command), command);
-    const reply = running === undefined || Buffer.isBuffer(running) ? running : runToCompletion(running);
-    const hasWritten = slot.object !== object || rows.log.length > length || slot.oneRow?.isChanged === true;
-    if (isKeptByReads && !hasWritten) undo();
-    return reply;
-  }
-
-  /** Deletes an empty many-row collection or, if its header must stay, its TTL. Returns false if the run is stuck. */
-  #removeEmpty(slot: Slot): boolean {
-    const batch = this.#batch;
-    const isDeleted = mayDelete(batch, slot);
-    if (!isDeleted && batch.deps.large.sync.awaitsFirstDial(slot.address)) {
-      this.#recordNeed(slot, NEEDS_CLOCK, true);
-      return false;
-    }
-    if (isDeleted && !this.#mayRemove(slot)) return false;
-    const { stored, values } = slot.held;
-    const revision = slot.revision(slot.nextDot());
-    slot.removesExpired ||= !isDeleted && slot.header.type === 'hash';
-    const failure = isDeleted
-      ? batch.replace(slot, tombstoneOf({ siblings: stored, values }, slot.updateContext()))
-      : batch.replace(slot, vacantHeader(slot.header.type, stored, revision), revision.dot.counter);
-    if (failure !== undefined) this.#fail(failure);
-    return failure === undefined;
   }
 
   /** A nested transaction runs inline. Its keys are either locked already or recorded as misses. */
@@ -419,148 +360,13 @@ export class Tx implements Keys {
 
   #apply(slot: Slot, change: Update, ranSince: number | undefined): UpdateOutcome | undefined {
     // A TTL for a collection without elements would later hide the concurrent writes of others.
-    const object = change.kind === 'expire' && isOnlyHeader(this.#batch, slot) ? null : slot.object;
+    const object = change.kind === 'expire' && isOnlyHeader(this.batch, slot) ? null : slot.object;
     if (ranSince !== undefined) return applyRetry(object, change, slot.updateContext(), ranSince);
     if (object === null && change.kind === 'delete') return unchanged(undefined);
-    const { hybridClock } = this.#batch.deps.quorum;
+    const { hybridClock } = this.batch.deps.quorum;
     const isFast = change.kind === 'increment' && object !== null;
     const fast = isFast ? tryFastIncrement(object, change, slot.actorId, this.#nowMs, hybridClock.nowUs()) : undefined;
     return fast ?? applyUpdate(object, change, slot.updateContext());
-  }
-
-  *#runInSteps(slot: Slot, live: LiveValue | undefined, length: number, work: Work<Buffer>): Work<Buffer | undefined> {
-    // Add the undo entry first, because the job may be abandoned at any yield.
-    if (live !== undefined) this.#batch.logWrite(slot, live, length);
-    try {
-      return this.#finishCommand(slot, live, length, yield* work);
-    } catch (thrown) {
-      return this.#handleGap(slot, live, length, thrown);
-    }
-  }
-
-  #handleGap(slot: Slot, live: LiveValue | undefined, length: number, thrown: unknown): undefined {
-    if (!(thrown instanceof NotLoaded)) throw thrown;
-    live?.rollback(length);
-    const blocks = thrown.need.kind === 'order' ? thrown.need.blocks : undefined;
-    // A wide range may result from an earlier guess, and could make the batch load the whole set.
-    if (this.needs !== undefined && blocks?.by === 'rank' && blocks.last - blocks.first > GUESSED_RANKS_MAX)
-      return this.#fail(undefined);
-    this.#lackedBlocks = blocks && JSON.stringify(blocks);
-    return this.#recordNeed(slot, thrown.need, true);
-  }
-
-  /**
-   * Keeps a collection decoded, and encodes any other result into the slot's object. `length` is the log's length
-   * before the command.
-   */
-  #finishCommand(slot: Slot, live: LiveValue | undefined, length: number, reply: Buffer): Buffer | undefined {
-    if (live === undefined) return reply;
-    const batch = this.#batch;
-    if (live instanceof ManyRows && live.loader.blocks !== undefined)
-      for (const blocks of live.loader.blocks.missed.splice(0))
-        this.#recordNeed(slot, { kind: 'order', names: [], blocks }, false);
-    const staysLive = live.type.name !== undefined && !live.isMissing;
-    if (live.log.length > length) {
-      batch.logWrite(slot, live, length);
-      if (!this.#mayWrite(slot)) return undefined;
-    }
-    let failure: Failure | undefined;
-    if (live instanceof OneRow) {
-      if (staysLive) slot.oneRow = live;
-      else if (live.isChanged) failure = batch.replace(slot, live.encode(), live.lastDot.counter);
-    } else if (!staysLive && live instanceof ManyRows) {
-      // This can also follow a read, if all elements have expired or a concurrent deletion has hidden them.
-      const isRemoved = live.log.length > length || mayDeleteAfterRead(batch, slot);
-      if (isRemoved && !this.#removeEmpty(slot)) return undefined;
-    }
-    return failure === undefined ? reply : this.#fail(failure);
-  }
-
-  /** Returns the decoded value for a command, or undefined if the key holds another type or the run is stuck. */
-  #open(slot: Slot, command: KeyCommand): LiveValue | undefined {
-    const { type } = command;
-    if (type?.replaces === true) {
-      const failure = this.#batch.materialize(slot);
-      if (failure !== undefined) return this.#fail(failure);
-      if (!slot.isManyRows) return OneRow.open(type, slot.held, slot);
-      if (!this.#hasAllRows(slot) || !this.#mayRemove(slot)) return undefined;
-      return OneRow.open(type, { ...slot.held, seen: deletionClock(slot.header, slot.removableClock) }, slot);
-    }
-    if (!slot.isManyRows) return this.#oneRow(slot, type);
-    const { manyRows, held } = slot;
-    const stored = manyRows?.header.type ?? (held.newest && collectionTypeOf(held.newest.value));
-    if (type !== undefined && type.name !== stored) return undefined;
-    const need = type === undefined ? command.need() : undefined;
-    if (need?.kind === 'dump')
-      return slot.pieces?.get(need.id)?.number === need.number ? undefined : this.#recordNeed(slot, need, true);
-    const rows = this.#manyRows(slot, command);
-    if (rows !== undefined && command.visitsAll && rows.runs === undefined) rows.noteTraversal();
-    if (rows !== undefined && command.readsOrder === true) rows.index ??= 'wanted';
-    return rows;
-  }
-
-  /** An undefined `type` accepts any collection type. */
-  #oneRow(slot: Slot, type: DataType | undefined): OneRow | undefined {
-    const { address, object, oneRow } = slot;
-    if (oneRow !== undefined) {
-      oneRow.copyDeferred();
-      return type === undefined || type === oneRow.type ? oneRow : undefined;
-    }
-    const { large, oneRows, isCache } = this.#batch.deps;
-    const { held } = slot;
-    const { newest } = held;
-    if (object === null) {
-      // In a cache, tombstones are reaped early. Rows of a deleted collection may remain, and must stay
-      // hidden. The staging actor keeps this clock from being pruned.
-      const rows = type?.name !== undefined && isCache() ? slot.removableClock : undefined;
-      const seen = rows?.size ? joinClocks(rows, new Map([[stagingActorsOf(slot.actorId)[0], 1]])) : held.seen;
-      return type && OneRow.open(type, seen === held.seen ? held : { ...held, seen }, slot);
-    }
-    if (newest?.kind !== COLLECTION) return type && OneRow.open(type, held, slot);
-    const stored = large.options.commands?.types.get(collectionTypeOf(newest.value));
-    if (stored === undefined || (type !== undefined && type !== stored)) return undefined;
-    // Always cache for programs, which tend to reuse the same few keys.
-    const isCached =
-      stored.isCostlyToOpen === true && (!this.#isSingleKey || newest.value.length >= CACHED_ROW_BYTES_MIN);
-    return (
-      (isCached ? oneRows.checkOut(address, object, held, slot) : undefined) ??
-      OneRow.open(stored, held, slot, isCached)
-    );
-  }
-
-  #manyRows(slot: Slot, wanted: KeyCommand | Need): ManyRows | undefined {
-    slot.manyRows ??= this.#batch.deps.large.checkOut(slot);
-    const rows = slot.manyRows;
-    if (rows?.isComplete === true) return rows;
-    const need = 'kind' in wanted ? wanted : wanted.need();
-    if (need.kind === 'clock') return undefined;
-    const coverage = rows === undefined ? 'no' : this.#batch.deps.large.covers(slot, rows, need);
-    // Only this job fails, whereas a failed load would break up its batch.
-    if (coverage === 'building' && this.#isSingleKey) return this.#fail(INDEX_BUILDING);
-    if (coverage !== 'yes') this.#recordNeed(slot, need, coverage !== 'guess');
-    return coverage === 'yes' || coverage === 'guess' ? rows : undefined;
-  }
-
-  /**
-   * Whether the element rows, and therefore their clock, are complete, as a deletion requires. If not, the job must be
-   * rerun once they are.
-   */
-  #hasAllRows(slot: Slot): boolean {
-    if (!slot.isManyRows || this.#batch.deps.large.hasRowClock(slot)) return true;
-    this.#recordNeed(slot, NEEDS_CLOCK, true);
-    return false;
-  }
-
-  /**
-   * Whether it is known what a deletion of the many-row collection removes. If not, the job must be rerun once it is.
-   */
-  #mayRemove(slot: Slot): boolean {
-    const { deps, strict } = this.#batch;
-    const { horizon } = deps.quorum;
-    if (strict !== undefined || !horizon.mayConflict(slot.address)) return true;
-    slot.removal ??= removalByClock(slot, horizon.of(slot.address), isHuge(this.#batch, slot));
-    if (slot.removal === undefined) this.#recordNeed(slot, NEEDS_REMOVAL, true);
-    return slot.removal !== undefined;
   }
 
   /**
@@ -568,7 +374,7 @@ export class Tx implements Keys {
    * quorum read.
    */
   #slot(address: Address, use?: Update | KeyCommand | 'overwrites'): Slot | undefined {
-    const batch = this.#batch;
+    const { batch } = this;
     if (this.isTooLarge) return undefined;
     let slot = this.lastSlot;
     if (slot?.address !== address) slot = batch.slots.get(address.name);
@@ -579,34 +385,34 @@ export class Tx implements Keys {
     if (slot === undefined) {
       this.#miss(address);
       slot = batch.assume(address);
-      if (slot === undefined) return this.#fail(undefined);
+      if (slot === undefined) return this.abortRun();
     }
     const refusal = batch.guard.refusal(batch.slots.size + this.missing.length);
     this.isTooLarge = refusal !== undefined;
-    if (this.isTooLarge) return this.#fail(refusal);
-    if (slot.isFlushed) return this.#fail(KEEPS_CHANGING);
+    if (this.isTooLarge) return this.abortRun(refusal);
+    if (slot.isFlushed) return this.abortRun(KEEPS_CHANGING);
     if (!slot.isRead && use !== 'overwrites') {
       this.#miss(address);
-      return this.#fail(KEEPS_CHANGING);
+      return this.abortRun(KEEPS_CHANGING);
     }
     const { readFailure } = slot.key;
     if (readFailure !== undefined && !this.#merges(address, readFailure, use))
-      return this.#fail(beforeWriting(readFailure));
+      return this.abortRun(beforeWriting(readFailure));
     const usedMs = slot.nowMs;
     slot.nowMs = this.#nowMs;
-    if (!this.#isSingleKey && slot.listedBy !== this) {
-      if (this.#hasUsedFlushedKey()) return this.#fail(KEEPS_CHANGING);
+    if (!this.isSingleKey && slot.listedBy !== this) {
+      if (this.#hasUsedFlushedKey()) return this.abortRun(KEEPS_CHANGING);
       slot.listedBy = this;
       this.used.push(slot);
     }
     if (slot.mayShowExpired) {
       const failure = batch.materialize(slot);
-      if (failure !== undefined) return this.#fail(failure);
+      if (failure !== undefined) return this.abortRun(failure);
       slot.oneRow = undefined;
     }
     if (usedMs < this.#nowMs && slot.hasExpiredWrite(usedMs, batch.deps.verdicts.areWanted)) {
       slot.nowMs = usedMs;
-      return this.#fail(KEEPS_CHANGING);
+      return this.abortRun(KEEPS_CHANGING);
     }
     this.lastSlot = slot;
     return slot;
@@ -614,16 +420,16 @@ export class Tx implements Keys {
 
   /** The commit would keep the writes to a key that is locked after a flush, whichever values they are based on. */
   #hasUsedFlushedKey(): boolean {
-    const { stamp } = this.#batch.deps.databases;
+    const { stamp } = this.batch.deps.databases;
     if (stamp === this.#databasesStamp) return false;
     this.#databasesStamp = stamp;
     return this.used.some(({ isFlushed }) => isFlushed);
   }
 
   /** Fails the whole job if the key's home is another site. */
-  #mayWrite(slot: Slot): boolean {
-    const refusal = this.#batch.deps.quorum.site.writeRefusal(slot.address);
-    if (refusal !== undefined) this.#fail(refusal);
+  mayWrite(slot: Slot): boolean {
+    const refusal = this.batch.deps.quorum.site.writeRefusal(slot.address);
+    if (refusal !== undefined) this.abortRun(refusal);
     else slot.isWritten = true;
     return refusal === undefined;
   }
@@ -634,12 +440,12 @@ export class Tx implements Keys {
    * merged.
    */
   #merges(address: Address, failure: Failure, use: Update | KeyCommand | 'overwrites' | undefined): boolean {
-    if (!this.#isSingleKey || typeof use !== 'object') return false;
+    if (!this.isSingleKey || typeof use !== 'object') return false;
     if (failure.code !== 'ReadQuorumNotMet') return isDiskFull(failure) && 'kind' in use && use.kind === 'delete';
     if ('merges' in use) return use.merges;
     if (use.kind === 'set') return isBlind(use);
     // The key may have been deleted on other replicas, so only a caught-up primary may increment it.
-    const { quorum } = this.#batch.deps;
+    const { quorum } = this.batch.deps;
     const placement = placementOf(quorum, address);
     if (use.kind !== 'increment' || !placement.isPrimary) return false;
     const { w } = quorum.keyspaces.ofRow(address);
@@ -654,7 +460,16 @@ export class Tx implements Keys {
     (this.missing as Address[]).push(address);
   }
 
-  #recordNeed(slot: Slot, need: Need, isStuck: boolean): undefined {
+  recordGap(slot: Slot, need: Need): undefined {
+    const blocks = need.kind === 'order' ? need.blocks : undefined;
+    // A wide range may result from an earlier guess, and could make the batch load the whole set.
+    if (this.needs !== undefined && blocks?.by === 'rank' && blocks.last - blocks.first > GUESSED_RANKS_MAX)
+      return this.abortRun();
+    this.#lackedBlocks = blocks && JSON.stringify(blocks);
+    return this.recordNeed(slot, need, true);
+  }
+
+  recordNeed(slot: Slot, need: Need, isStuck: boolean): undefined {
     this.#miss(slot.address);
     this.needs ??= new Map();
     const needs = this.needs.get(slot);
@@ -662,12 +477,6 @@ export class Tx implements Keys {
     // Once a run is stuck, its later accesses result from the failure and do not show what the job really needs.
     else if (!this.isStuck || need.kind === 'names') needs.push(need);
     this.isStuck ||= isStuck;
-    return undefined;
-  }
-
-  #fail(failure: Failure | undefined): undefined {
-    this.failure ??= failure;
-    this.isStuck = true;
     return undefined;
   }
 }
