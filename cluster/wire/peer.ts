@@ -1,29 +1,19 @@
 /**
  * HOT PATH. The client side of the peer protocol: sends requests to one node and dispatches the replies. Requests
- * allocate nothing, and are written in batches covering one or a few event loop ticks.
+ * allocate nothing, and are written in batches covering one or a few event loop ticks. `PeerLink` maintains the link.
  */
 
 import { partOf } from '../bytes/short-bytes.js';
 import type { LatencyRecorder } from '../ports/latency.js';
-import { audit } from '../ports/log.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import { type Address, NO_ADDRESS } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { incarnationOf } from '../versioning/actor.js';
 import type { RowGroup } from '../versioning/row-group.js';
 import { FRAME_HEADER_BYTES } from './frames.js';
-import type { PeerIdentity } from './handshake.js';
-import {
-  EARLIER_ELEMENT_KEY_BYTES_MAX,
-  keyError,
-  OUTSTANDING_MAX,
-  PATIENCE,
-  RECONNECT_DELAY_MAX_MS,
-  TICK_BATCH_MAX,
-} from './limits.js';
+import { EARLIER_ELEMENT_KEY_BYTES_MAX, keyError, OUTSTANDING_MAX, PATIENCE, TICK_BATCH_MAX } from './limits.js';
 import type { LinkLag } from './link-lag.js';
-import { LinkMonitor, type MonitoredLink } from './link-monitor.js';
+import { LinkMonitor } from './link-monitor.js';
 import {
   appendForwardTogether,
   appendFrame,
@@ -45,10 +35,8 @@ import {
   QUERY,
   TOGETHER_COUNT_BYTES,
 } from './messages.js';
-import { type ConnectionOwner, PeerConnection } from './peer-connection.js';
-import { LINK_REFUSED } from './rate-limited-log.js';
-import { type PeerView, Reachability } from './reachability.js';
-import { Redial } from './redial.js';
+import type { PeerConnection } from './peer-connection.js';
+import { PeerLink } from './peer-link.js';
 import { RequestTable } from './request-table.js';
 import { RoundTrips } from './round-trips.js';
 import { appendPutTogether, rowGroupBytes } from './row-group.js';
@@ -83,94 +71,32 @@ export type QueryHandler = Pick<ReplyHandler, 'forwardReplied' | 'failed'>;
 /** Requests time out this many monitor ticks early (detected up to one tick later), leaving time to retry elsewhere. */
 const TIMEOUT_MARGIN_TICKS = 1.5;
 
-export class Peer implements ConnectionOwner, MonitoredLink {
-  /** Managed by `LinkMonitor`. */
-  active = false;
-  /** Whether the last dial reached a different node at this address. */
-  reachedWrongNode = false;
-  /**
-   * Whether the latest established link was reset, which suggests a crash rather than a stall or a network partition.
-   */
-  wasReset = false;
-  /** Whether the latest established link leads to another process than the one before. */
-  hasRestarted = false;
-  #connection: PeerConnection | undefined;
-  /** The connection, from the end of its handshake until it is lost. */
-  #ready: PeerConnection | undefined;
-  #identity: PeerIdentity | undefined;
+export class Peer extends PeerLink {
   /** Handlers may be partial, because the table returns one only for the reply kind that its request expects. */
   #table = new RequestTable<FailureHandler & Partial<ReplyHandler>>(FIRST_REQUEST_ID);
   /** Round-trip times of GETs only, because their cost to the peer is roughly constant. */
   readonly #gets = new RoundTrips();
   readonly #recorder: LatencyRecorder;
   readonly #getReply = new GetReplyFields();
-  readonly #reachability: Reachability;
-  readonly #reachableCallbacks: ((reachable: boolean) => void)[] = [];
-  readonly #probationCallbacks: (() => void)[] = [];
   readonly #timeoutUs: number;
-  #started = false;
-  readonly #redial: Redial;
   /** Start time and request count of the current write batch. */
   #batchStartUs = 0;
   #batchRequests = 0;
   #lastGetUs = 0;
   #lastRoundTripUs = 0;
-  #readyUs = 0;
-  /** When the last bytes arrived on a lost link. */
-  #lastReceivedUs: number | undefined;
-  #loggedMismatch = '';
 
   constructor(
-    private readonly world: World,
-    private readonly options: WireOptions,
-    readonly id: NodeId,
-    readonly address: PeerAddress,
-    /** Shared by all peers of a node. */
-    private readonly monitor = new LinkMonitor(world, options.requestTimeoutMs),
+    world: World,
+    options: WireOptions,
+    id: NodeId,
+    address: PeerAddress,
+    monitor = new LinkMonitor(world, options.requestTimeoutMs),
   ) {
+    super(world, options, id, address, monitor);
     const { requestTimeoutMs } = options;
     const { tickMs } = monitor;
-    this.#reachability = new Reachability(world.clock);
-    this.#redial = new Redial(world, () => this.#dial());
     this.#timeoutUs = Math.max(requestTimeoutMs - TIMEOUT_MARGIN_TICKS * tickMs, tickMs) * 1000;
     this.#recorder = world.latencies.recorder(`peer ${address.host}:${address.port}`);
-  }
-
-  /**
-   * Whether the peer counts as reachable (see `Reachability`). Requests can also be sent while its link is on
-   * probation.
-   */
-  reachable(): boolean {
-    return this.#reachability.reachable && this.#ready?.ready === true;
-  }
-
-  /** Returns the peer's reachability, with its start time and reason. */
-  view(): PeerView {
-    return this.#reachability;
-  }
-
-  /**
-   * Returns the time since data last arrived on an authenticated link, or undefined if none has since this node
-   * started.
-   */
-  silenceMs(): number | undefined {
-    const receivedUs = this.#ready?.receivedUs ?? this.#lastReceivedUs;
-    return receivedUs === undefined ? undefined : Math.round((this.world.clock.monotonicUs() - receivedUs) / 1000);
-  }
-
-  /** The peer's actor from the latest handshake, or undefined before the first. */
-  actor(): PeerIdentity['actor'] | undefined {
-    return this.#identity?.actor;
-  }
-
-  /** The protocol version from the latest handshake, or undefined before the first. */
-  version(): number | undefined {
-    return this.#identity?.version;
-  }
-
-  /** The lowest version that the peer accepted at the latest handshake, or undefined before the first. */
-  versionMin(): number | undefined {
-    return this.#identity?.versionMin;
   }
 
   /** Returns the number of in-flight requests. */
@@ -181,7 +107,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   /** Returns how many requests are ahead of a new one. Excludes its own write batch, which arrives at the same time. */
   queueAhead(): number {
     return (
-      this.#table.count - (this.#ready?.writer.pending === true ? Math.min(this.#batchRequests, TICK_BATCH_MAX) : 0)
+      this.#table.count - (this.ready?.writer.pending === true ? Math.min(this.#batchRequests, TICK_BATCH_MAX) : 0)
     );
   }
 
@@ -218,8 +144,8 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   /** Returns the link's lag and measures it again, if that is due. Undefined if the last reply took at most `quickUs`. */
   probe(quickUs: number, nowUs: number): LinkLag | undefined {
     if (this.#lastRoundTripUs <= quickUs) return undefined;
-    const lag = this.#ready?.lag;
-    if (lag?.isCurrent(nowUs, this.#lastRoundTripUs) === false) this.#ready?.ping();
+    const lag = this.ready?.lag;
+    if (lag?.isCurrent(nowUs, this.#lastRoundTripUs) === false) this.ready?.ping();
     return lag;
   }
 
@@ -309,7 +235,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
 
   /** As `forward`, for several operations in one frame. Each is a request of its own, with its handler. */
   forwardTogether(handlers: readonly QueryHandler[], body: Buffer): void {
-    const connection = this.#ready;
+    const connection = this.ready;
     const fits = body.length + TOGETHER_COUNT_BYTES + FRAME_HEADER_BYTES <= this.options.sent.frameBytesMax;
     if (connection?.ready !== true || !fits || !this.#table.hasCapacityFor(handlers.length)) {
       for (const handler of handlers) handler.failed(this, 'refused');
@@ -326,68 +252,6 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   /** Sends a query (`queries.ts`). The response arrives through `forwardReplied`. `body` is copied. */
   query(handler: QueryHandler, body: Buffer): void {
     this.#sendFrame(handler, QUERY, body);
-  }
-
-  /** Calls `callback` at each change of `reachable()`, before the requests on a lost link fail. */
-  onReachableChange(callback: (reachable: boolean) => void): void {
-    this.#reachableCallbacks.push(callback);
-  }
-
-  isOnProbation(): boolean {
-    return this.#reachability.onProbation;
-  }
-
-  /**
-   * Calls `callback` when a link is established on probation. It can carry requests, but the peer does not count as
-   * reachable yet.
-   */
-  onProbation(callback: () => void): void {
-    this.#probationCallbacks.push(callback);
-  }
-
-  /** Skips the remaining reconnect delay. Call when the peer is known to be up. */
-  dialSoon(): void {
-    this.#redial.skipDelay();
-  }
-
-  /** Closes the link, which is then dialled again. */
-  reconnect(text: string): void {
-    this.#connection?.close('replaced', text);
-  }
-
-  /** Dials, and dials again whenever the link is lost. */
-  start(): void {
-    if (this.#started) return;
-    this.#started = true;
-    this.monitor.add(this);
-    this.#dial();
-  }
-
-  /** Closes the link and stops redialling. In-flight requests fail synchronously. */
-  stop(): void {
-    this.#started = false;
-    this.monitor.remove(this);
-    this.#redial.stop();
-    const connection = this.#connection;
-    this.#connection = undefined;
-    connection?.close('stopping', 'the node is stopping');
-    const wasReachable = this.#reachability.reachable;
-    this.#reachability.linkLost('this node is stopping');
-    this.#lost(wasReachable);
-  }
-
-  connected(connection: PeerConnection, identity: PeerIdentity): void {
-    this.hasRestarted =
-      this.#identity !== undefined && incarnationOf(this.#identity.actor) !== incarnationOf(identity.actor);
-    this.#ready = connection;
-    this.#identity = identity;
-    this.#readyUs = this.world.clock.monotonicUs();
-    this.#loggedMismatch = '';
-    this.reachedWrongNode = false;
-    this.wasReset = false;
-    const awayMs = this.#reachability.forMs;
-    if (this.#reachability.linkEstablished(this.hasRestarted)) this.#becameReachable(identity, awayMs);
-    else for (const callback of this.#probationCallbacks) callback();
   }
 
   replied(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
@@ -408,7 +272,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
         if (error !== undefined) return error;
         const handler = table.take(requestId, kind);
         if (handler === undefined) return table.replyError(requestId, kind);
-        this.#gets.record(this.#measure(startUs), this.#ready?.receivedUs ?? startUs);
+        this.#gets.record(this.#measure(startUs), this.ready?.receivedUs ?? startUs);
         handler.getReplied?.(this, getReply.same, getReply.object);
         getReply.object = undefined;
         return undefined;
@@ -431,22 +295,6 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     }
   }
 
-  closed(connection: PeerConnection, reason: string): void {
-    if (connection !== this.#connection) return;
-    this.#connection = undefined;
-    this.reachedWrongNode =
-      connection.configMismatch && connection.claimedId !== undefined && connection.claimedId !== this.id;
-    const wasReachable = this.#reachability.reachable;
-    this.#report(reason, connection.configMismatch);
-    this.#lost(wasReachable);
-    if (this.#started) this.#redial.schedule();
-  }
-
-  #dial(): void {
-    this.#connection = new PeerConnection(this.world, this.options, this.id, this.address, this);
-    this.monitor.activate(this);
-  }
-
   #sendFrame(handler: QueryHandler, kind: number, body: Buffer): void {
     const connection = this.#admit(handler, body.length);
     if (connection === undefined) return;
@@ -458,7 +306,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
 
   /** Returns the connection for a request. If it cannot be sent, calls `handler.failed` and returns undefined. */
   #admit(handler: FailureHandler, bodyBytes: number, address = NO_ADDRESS): PeerConnection | undefined {
-    const connection = this.#ready;
+    const connection = this.ready;
     if (connection === undefined || !connection.ready) {
       handler.failed(this, 'unreachable');
       return undefined;
@@ -467,7 +315,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     // An earlier release would close the link.
     const isTooNew = hasLongKey(address) && (this.version() ?? 0) < FEATURE_VERSIONS.longValues;
     if (isTooLong || isTooNew || keyError(address.db, address.key.length) !== undefined) {
-      this.world.log.warn({ peer: this.#addressText(), bodyBytes }, 'a request is too long for a frame');
+      this.world.log.warn({ peer: this.addressText(), bodyBytes }, 'a request is too long for a frame');
       handler.failed(this, 'refused');
       return undefined;
     }
@@ -489,7 +337,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
   }
 
   #measure(startUs: number): number {
-    const us = (this.#ready?.receivedUs ?? startUs) - startUs;
+    const us = (this.ready?.receivedUs ?? startUs) - startUs;
     this.#recorder.record(us);
     this.#lastRoundTripUs = us;
     return us;
@@ -501,15 +349,18 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     const waitingSinceUs = Math.max(table.oldestStartUs(), this.monitor.resumedUs);
     const oldestUs = this.unansweredUs(nowUs);
     if (oldestUs >= this.#timeoutUs) this.#expire(nowUs);
-    if (oldestUs >= this.#timeoutUs * PATIENCE.probeShare) this.#ready?.ping();
-    this.#connection?.check(nowUs, waitingSinceUs);
-    if (this.#ready !== undefined) this.#redial.recordUptime((nowUs - this.#readyUs) / 1000);
-    const awayMs = this.#reachability.forMs;
-    const identity = this.#identity;
-    const ready = this.#ready;
-    if (identity && ready && this.#reachability.tryEndProbation(ready.receivedUs))
-      this.#becameReachable(identity, awayMs);
-    return this.#isDueSoon(nowUs);
+    if (oldestUs >= this.#timeoutUs * PATIENCE.probeShare) this.ready?.ping();
+    return this.checkLink(nowUs, waitingSinceUs);
+  }
+
+  protected detachRequests(): () => void {
+    const table = this.#table;
+    this.#table = new RequestTable(FIRST_REQUEST_ID);
+    return () => {
+      for (let handler = table.takeOldest(); handler !== undefined; handler = table.takeOldest()) {
+        handler.failed(this, 'unreachable');
+      }
+    };
   }
 
   #expire(nowUs: number): void {
@@ -528,7 +379,7 @@ export class Peer implements ConnectionOwner, MonitoredLink {
    */
   #patienceUs(nowUs: number): number {
     const { monitor } = this;
-    const ready = this.#ready;
+    const ready = this.ready;
     const table = this.#table;
     const timeoutUs = this.#timeoutUs;
     const longestUs = PATIENCE.timeoutsMax * timeoutUs;
@@ -536,48 +387,6 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     if (ready.busyMs > 0) return Math.max(longestUs, timeoutUs + ready.busyMs * 1000);
     if (nowUs - monitor.resumedUs < timeoutUs) return longestUs;
     return nowUs - ready.receivedUs < timeoutUs ? Math.min(ready.lag.allowanceUs(nowUs), longestUs) : 0;
-  }
-
-  #isDueSoon(nowUs: number): boolean {
-    const connection = this.#connection;
-    if (connection === undefined) return false;
-    const isNew = nowUs - this.#readyUs <= RECONNECT_DELAY_MAX_MS * 1000;
-    return isNew || this.#table.count > 0 || connection.isWaiting || this.#reachability.onProbation;
-  }
-
-  #becameReachable({ nodeId, actor, version }: PeerIdentity, awayMs: number): void {
-    this.world.log.info({ peer: this.#addressText(), node: nodeId, actor, version, awayMs }, 'the peer is reachable');
-    for (const callback of this.#reachableCallbacks) callback(true);
-  }
-
-  #lost(wasReachable: boolean): void {
-    if (this.#ready === undefined) return;
-    this.#lastReceivedUs = this.#ready.receivedUs;
-    this.wasReset = this.#ready.wasReset;
-    this.#ready = undefined;
-    const table = this.#table;
-    this.#table = new RequestTable(FIRST_REQUEST_ID);
-    if (wasReachable) for (const callback of this.#reachableCallbacks) callback(false);
-    for (let handler = table.takeOldest(); handler !== undefined; handler = table.takeOldest()) {
-      handler.failed(this, 'unreachable');
-    }
-  }
-
-  /** Warns on each reachability change and each new configuration mismatch. */
-  #report(reason: string, isMismatch: boolean): void {
-    const reachability = this.#reachability;
-    const reachableMs = reachability.reachable ? reachability.forMs : undefined;
-    const peer = this.#addressText();
-    const fields = { peer, node: this.id, reason, reachableMs, silentMs: this.silenceMs() };
-    const shouldWarn = reachability.linkLost(reason) || (isMismatch && reason !== this.#loggedMismatch);
-    if (isMismatch) this.#loggedMismatch = reason;
-    const refused = isMismatch ? audit(this.id, peer, LINK_REFUSED) : undefined;
-    if (shouldWarn) this.world.log.warn({ ...refused, ...fields }, 'the peer is not reachable');
-    else this.world.log.debug(fields, 'the peer is still not reachable');
-  }
-
-  #addressText(): string {
-    return `${this.address.host}:${this.address.port}`;
   }
 }
 
