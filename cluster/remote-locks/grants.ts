@@ -10,6 +10,7 @@ import { type LockDependencies, LockSet } from '../executor/lock-set.js';
 import type { Granted, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import type { Peers } from '../membership/peers.js';
+import { COST_MS, expectWork, isLongWork } from '../ports/long-work.js';
 import type { Timer } from '../ports/timers.js';
 import type { BatchMessage } from '../quorum/batches/batch-message.js';
 import type { BatchReplica } from '../quorum/batches/batch-replica.js';
@@ -98,6 +99,7 @@ export class Grants {
       if (!awaitsEarlyWrites(this.deps.quorum, wanted, resolve)) resolve(undefined);
     });
     grant.isGranting = false;
+    expectWorkFor(grant.locks);
     if ('code' in granted)
       return 'code' in granted && ['NotLeader', 'LeaderGone', 'RowsChanged'].includes(granted.code)
         ? undefined
@@ -264,6 +266,12 @@ export class Grants {
     await this.deps.large.sync.recoverMissedWrites(locks.addresses);
     await locks.abandon();
   }
+}
+
+/** Locks are granted in steps, but released in one. */
+function expectWorkFor(locks: LockSet): void {
+  const ms = locks.names.length * COST_MS.argument;
+  if (isLongWork(ms)) expectWork(ms, () => locks.isEnded);
 }
 
 function nameOf(owner: NodeId, id: number): string {

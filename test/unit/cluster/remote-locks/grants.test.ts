@@ -1,6 +1,7 @@
 import test from 'ava';
 import { KeyReader } from '../../../../cluster/executor/key-reader.js';
 import { RENEW_MS } from '../../../../cluster/executor/limits.js';
+import { onLongWork } from '../../../../cluster/ports/long-work.js';
 import { BatchSender } from '../../../../cluster/quorum/batches/batch-sender.js';
 import { IntentLog } from '../../../../cluster/quorum/batches/intent-log.js';
 import { Grants } from '../../../../cluster/remote-locks/grants.js';
@@ -115,5 +116,21 @@ test('a key that was unlocked while it was read is not resolved for the batch', 
     t.is((await granted) === undefined, id === 1);
     t.is(resolved, id - 1);
   }
+  grants.stop();
+});
+
+test('a leader announces long work for as long as a batch holds very many of its locks', async (t) => {
+  const { grants, owner } = await open();
+  const announced: (() => boolean)[] = [];
+  t.teardown(onLongWork((_ms, isDone) => isDone && announced.push(isDone)));
+  const step = (name: string) =>
+    Array.from({ length: 16_000 }, (_, at) => ({ address: addressAt(0, 0, `${name}${at}`), reads: false }));
+  await grants.lock('take', owner, 1, step('a'), 1);
+  t.is(announced.length, 0);
+  await grants.lock('next', owner, 1, step('b'), 2);
+  t.is(announced.length, 1);
+  t.false(announced[0]());
+  grants.unlock(owner, 1);
+  t.true(announced[0]());
   grants.stop();
 });
