@@ -20,6 +20,7 @@ export class NodeLifecycle {
       peers.get(id)?.dialSoon();
     });
     parts.repair.outage.closeSilentLink = (id, ms) => this.#service.closeIfSilent(id, ms);
+    parts.services.slowness.hasLongCommand = () => this.#service.hasLongCommand;
   }
 
   expectWork(ms: number, isDone?: () => boolean): void {

@@ -10,6 +10,11 @@ export class ExpectedStalls {
     return Math.max(0, ...this.#sweepsLeft.keys());
   }
 
+  /** Whether work that reports its own end is under way. */
+  get hasUnfinished(): boolean {
+    return this.#unfinished.length > 0;
+  }
+
   add(workMs: number, isDone?: () => boolean): void {
     const ms = Math.min(Math.ceil(workMs / STALLS.stepMs) * STALLS.stepMs, STALLS.msMax);
     this.#sweepsLeft.set(ms, STALLS.sweeps);

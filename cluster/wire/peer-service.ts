@@ -78,6 +78,10 @@ export class PeerService implements InboundOwner {
     if (ms > this.#busyMs) this.#reportBusy();
   }
 
+  get hasLongCommand(): boolean {
+    return this.#stalls.hasUnfinished;
+  }
+
   #reportBusy(): void {
     const { longestMs } = this.#stalls;
     if (longestMs === this.#busyMs) return;

@@ -15,6 +15,8 @@ import { ACTIVE_MS, SLOW } from './limits.js';
 import { SlowState } from './slow-state.js';
 
 export class SlowDetector {
+  /** Whether this node works on a command with very many arguments or keys. */
+  hasLongCommand: () => boolean = () => false;
   readonly #state = new SlowState();
   readonly #marginUs: number;
 
@@ -58,7 +60,9 @@ export class SlowDetector {
     if (this.cause === undefined && 2 * usable.length <= peers.length) return undefined;
     const theirs = usable.map((report) => report.delays);
     const outlier = outlierOf(delays, theirs, this.#marginUs);
-    return outlier === 'cpu' && cpuShare >= SLOW.busyCpuShare ? undefined : outlier;
+    // Each move of leaders would make a long command take all its locks again.
+    const isOwnWork = cpuShare >= SLOW.busyCpuShare || this.hasLongCommand();
+    return outlier === 'cpu' && isOwnWork ? undefined : outlier;
   }
 
   /** A node of release 1.1.0 responds with nothing. */

@@ -141,3 +141,19 @@ test.serial("a backlog of scripts at their leader does not starve other nodes' c
     { programJobsMax: 2 },
   ),
 );
+
+test.serial('a node that is late during a long command keeps its keys until that has ended', (t) => {
+  const play = async (stage: Stage) => {
+    const [slow, ...others] = stage.cluster.small.machines;
+    let isDone = false;
+    slow.node?.expectWork(1_000, () => isDone);
+    const slowdown = SLOWDOWNS.cpu(stage, slow, 20 * SECOND_US);
+    await load(stage, others, 40, 9);
+    t.is(slow.node?.slowness.cause, undefined);
+    isDone = true;
+    await load(stage, others, 40, 9);
+    t.is(slow.node?.slowness.cause, 'cpu');
+    await slowdown;
+  };
+  return onHealthyCluster(3, 1, play, SYNCED);
+});
