@@ -110,6 +110,7 @@ class BlockingCommand {
     end: undefined,
     canUnblock: true,
     hasTimeout: false,
+    isTrying: () => this.#isTrying,
     abandon: () => this.#end(),
     onUnblocked: () => this.#end(),
   };

@@ -29,6 +29,7 @@ import { unconfirmedPatternError } from './pattern-check.js';
 import { declaresNoWrites } from './scripting/eval-script.js';
 import type { Server } from './server.js';
 import { explainMissingCommand } from './unsupported-features.js';
+import { isWrite, WRITING_SCRIPTS } from './writes.js';
 
 /** In the unknown-command error, Redis truncates the command name, and the combined arguments, to this length. */
 const QUOTED_BYTES_MAX = 128;
@@ -176,7 +177,7 @@ export class Dispatcher implements RequestHandler {
   }
 
   #pause(call: Request, command: RunnableCommand): void {
-    this.#server.pause.hold(call.connection, () => {
+    this.#server.pause.hold(call.connection, mayWrite(call, command), () => {
       if (call.connection.isClosed) call.slot.complete();
       // Recheck the ACL, as Redis does: permissions may have changed during the pause.
       else if (!this.#rejectIfDenied(call, command)) this.#proceed(call, command);
@@ -353,11 +354,6 @@ function refusesSubscriber({ connection, job }: Call, { fullName }: Command): bo
 
 /** Commands treated as writes although they lack the flag, because Redis propagates them to its replicas. */
 const ALSO_WRITES = ['publish', 'spublish', 'pfcount'];
-const WRITING_SCRIPTS = ['eval', 'evalsha', 'fcall'];
-
-function isWrite({ row }: Command): boolean {
-  return row.flags.includes('write');
-}
 
 function mayWrite({ server, connection: { transaction }, args }: Call, command: Command): boolean {
   const { fullName } = command;

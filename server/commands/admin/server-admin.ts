@@ -1,9 +1,11 @@
+import { sleep } from '../../../cluster/ports/timers.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { respond } from '../reply.js';
 import { isNodeScopedFor } from '../scan-scope.js';
 import type { Server } from '../server.js';
+import { hasWriteInFlight } from '../writes.js';
 import { runSave } from './persistence.js';
 
 function time({ job, slot }: Call) {
@@ -38,6 +40,25 @@ export function countAllKeys({ node }: Server, db: number): Promise<number | str
 
 /** `FAILOVER` has no effect, because other nodes always take over. */
 const SHUTDOWN_OPTIONS = ['SAVE', 'NOSAVE', 'NOW', 'FORCE', 'ABORT', 'SAFE', 'FAILOVER'];
+/** How long `SHUTDOWN SAVE` waits for the writes in flight, and how often it checks them. */
+const WRITES_WAIT_MS = 10_000;
+const WRITES_POLL_MS = 10;
+
+/** Call once writes are paused. Rejects if earlier ones do not end in time, unless `isForced`. */
+async function saveAfterWrites(call: Call, isForced: boolean): Promise<void> {
+  const { clients, clock, log, saves, timers } = call.server;
+  const pausedUs = clock.monotonicUs();
+  while ([...clients].some((client) => hasWriteInFlight(client, pausedUs))) {
+    if (clock.monotonicUs() - pausedUs > WRITES_WAIT_MS * 1000) {
+      log.error({}, 'SHUTDOWN SAVE has waited in vain for a running write or script');
+      if (isForced) break;
+      throw new Error('writes are still in flight');
+    }
+    await sleep(timers, WRITES_POLL_MS);
+  }
+  if (saves.isInBackground) void saves.cancel();
+  return runSave(call, false);
+}
 
 function shutDown(call: Call) {
   const { server, connection, args, slot } = call;
@@ -58,11 +79,9 @@ function shutDown(call: Call) {
   };
   if (!options.has('SAVE')) return stop();
   connection.requests.runExclusive(slot, () => {
-    const { pause, saves } = server;
     // The dump must have every write that this node has acknowledged.
-    const resumeWrites = pause.stopWrites();
-    if (saves.isInBackground) void saves.cancel();
-    runSave(call, false).then(stop, () => {
+    const resumeWrites = server.pause.stopWrites();
+    saveAfterWrites(call, options.has('FORCE')).then(stop, () => {
       if (options.has('FORCE')) return stop();
       resumeWrites();
       refuse(server, slot, 'ERR Errors trying to SHUTDOWN. Check logs.');

@@ -15,7 +15,7 @@ export class ClientPause {
   #timer: Timer | undefined;
   #writeStops = 0;
   /** The paused commands in arrival order, at most one per client. */
-  #held = new Map<ClientConnection, () => void>();
+  #held = new Map<ClientConnection, { readonly isWrite: boolean; readonly run: () => void }>();
 
   constructor(
     private readonly clock: Clock,
@@ -48,14 +48,14 @@ export class ClientPause {
   }
 
   /** Suspends the client's requests, and calls `run` when the pause ends, unless the client has disconnected. */
-  hold(connection: ClientConnection, run: () => void): void {
+  hold(connection: ClientConnection, isWrite: boolean, run: () => void): void {
     connection.requests.suspendBlocked();
     const abandon = (): boolean => this.#held.delete(connection);
     const drop = (): void => {
       if (abandon()) release(connection, run);
     };
     connection.block = { end: undefined, canUnblock: false, abandon, drop };
-    this.#held.set(connection, run);
+    this.#held.set(connection, { isWrite, run });
   }
 
   /** Number of paused commands. */
@@ -63,16 +63,19 @@ export class ClientPause {
     return this.#held.size;
   }
 
-  /** Ends the pause and runs the waiting commands. */
+  /** Ends the pause and runs the waiting commands, except for the writes that `stopWrites` holds. */
   end(): void {
     this.#timer?.stop();
     this.#timer = undefined;
     this.#onlyWrites = true;
-    if (this.#writeStops > 0) return;
-    this.isOn = false;
+    this.isOn = this.#writeStops > 0;
     const held = this.#held;
     this.#held = new Map();
-    for (const [connection, run] of held) release(connection, run);
+    for (const [connection, command] of held) {
+      // A released command may itself stop the writes.
+      if (command.isWrite && this.#writeStops > 0) this.#held.set(connection, command);
+      else release(connection, command.run);
+    }
   }
 }
 

@@ -15,6 +15,8 @@ export interface Block {
   readonly canUnblock: boolean;
   /** Whether the command has set a time limit for the wait. */
   hasTimeout?: boolean;
+  /** Whether the command is being served at this moment. */
+  readonly isTrying?: () => boolean;
   /** Called if the client disconnects before the wait ends. */
   readonly abandon?: () => void;
   /** Called when `CLIENT UNBLOCK` has set `end`. */

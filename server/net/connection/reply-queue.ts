@@ -227,6 +227,13 @@ export class ReplyQueue {
     return this.#tail;
   }
 
+  /** Returns the slots whose replies are not complete. */
+  unfinished(): ReplySlot[] {
+    const slots: ReplySlot[] = [];
+    for (let slot = this.#head; slot !== undefined; slot = slot.next) if (!slot.isComplete) slots.push(slot);
+    return slots;
+  }
+
   /** Reply bytes not yet accepted by the kernel. */
   get bytes(): number {
     return this.out.length + this.#waitingBytes + this.#writer.unsentBytes + (this.#pushed?.bytes ?? 0);

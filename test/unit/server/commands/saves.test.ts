@@ -12,6 +12,7 @@ import { LiveServer, type RawClient } from './live-server.js';
 const DEADLINE_MS = 60_000;
 const MIB = 1024 * 1024;
 const OK = '+OK\r\n';
+const SLOW_SET = "for i = 1, 2e7 do end return redis.call('SET', KEYS[1], 'v')";
 
 async function start(t: ExecutionContext, given: Record<string, unknown> = {}) {
   const live = await LiveServer.start(given);
@@ -170,6 +171,61 @@ test('SHUTDOWN SAVE acknowledges no write that its dump lacks', async (t) => {
   t.is(await reader.ask('EXISTS late'), ':0\r\n');
   void live.server.saves.cancel();
   held.release();
+  t.regex(await refused, /Errors trying to SHUTDOWN/);
+  t.is(await written, OK);
+});
+
+for (const [kind, write] of Object.entries({
+  script: `EVAL "${SLOW_SET}" 1 late`,
+  transaction: `MULTI\r\nEVAL "${SLOW_SET}" 1 late\r\nEXEC`,
+})) {
+  test.serial(`SHUTDOWN SAVE waits for a running ${kind}, but not for a blocked client`, async (t) => {
+    const { live, client, dir } = await start(t, { storage: 'memory' });
+    const [writer, blocked] = [await live.connect(), await live.connect()];
+    const { clients } = live.server;
+    const untilBusy = (name: string) =>
+      waitUntil(name, DEADLINE_MS, () => [...clients].some(({ lastCommand }) => lastCommand === name) || 'no');
+    blocked.socket.write('BLPOP queue 0\r\n');
+    await untilBusy('blpop');
+    writer.socket.write(`${write}\r\n`);
+    await untilBusy(kind === 'script' ? 'eval' : 'exec');
+    client.socket.write('SHUTDOWN SAVE\r\n');
+    await waitUntil('the node stops', DEADLINE_MS, () => live.shutdownRequests === 1 || 'no');
+    t.deepEqual(keysIn(dir), ['0/late']);
+  });
+}
+
+test('SHUTDOWN SAVE fails, and writes resume, if an earlier request does not end', async (t) => {
+  const { live, client } = await start(t, { storage: 'memory' });
+  const id = Number((await (await live.connect()).ask('CLIENT ID')).slice(1));
+  const stuck = live.server.clients.byId(id)?.replies.open();
+  t.regex(await client.ask('SHUTDOWN SAVE'), /Errors trying to SHUTDOWN/);
+  t.deepEqual([await client.ask('SET k v'), live.shutdownRequests], [OK, 0]);
+  stuck?.send(Buffer.from(OK));
+});
+
+test('the end of a CLIENT PAUSE releases reads, but no write that follows SHUTDOWN SAVE', async (t) => {
+  const { live, client } = await start(t, { storage: 'memory' });
+  const [writer, reader] = [await live.connect(), await live.connect()];
+  const { pause, saves } = live.server;
+  const untilHeld = (count: number) => waitUntil('it is held', DEADLINE_MS, () => pause.heldCount === count || 'no');
+  const held = holdSaves(live);
+  pause.begin(DEADLINE_MS, false);
+  const refused = client.ask('SHUTDOWN SAVE');
+  await untilHeld(1);
+  const written = writer.ask('SET late v');
+  await untilHeld(2);
+  pause.end();
+  await held.reached;
+  pause.begin(DEADLINE_MS, false);
+  const heldBefore = pause.heldCount;
+  const read = reader.ask('EXISTS late');
+  await untilHeld(heldBefore + 1);
+  pause.end();
+  const heldAfter = pause.heldCount;
+  void saves.cancel();
+  held.release();
+  t.deepEqual([heldBefore, heldAfter, await read], [1, 1, ':0\r\n']);
   t.regex(await refused, /Errors trying to SHUTDOWN/);
   t.is(await written, OK);
 });
