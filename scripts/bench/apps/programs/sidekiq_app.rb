@@ -5,6 +5,9 @@ require 'sidekiq/api'
 Redis.silence_deprecations = true
 JOB_LOG = File.open(ENV.fetch('JOB_LOG'), 'a')
 
+# As in the other applications, the client has no time limit and never reconnects. It would hide a lost connection.
+CONNECTION = { network_timeout: 3600, pool_timeout: 3600, reconnect_attempts: 0 }.freeze
+
 class Record
   include Sidekiq::Worker
 
@@ -15,6 +18,7 @@ class Record
 end
 
 Sidekiq.configure_server do |config|
+  config.redis = CONNECTION.dup
   config.logger.level = Logger::WARN
   config.on(:startup) { JOB_LOG.syswrite("ready\n") }
   # Sidekiq would retry after an error of the server, which must not pass unnoticed.
@@ -26,7 +30,7 @@ end
 
 class Producer
   def initialize(urls)
-    @clients = urls.map { |url| Sidekiq::Client.new(Sidekiq::RedisConnection.create(url: url)) }
+    @clients = urls.map { |url| Sidekiq::Client.new(Sidekiq::RedisConnection.create(url: url, **CONNECTION)) }
   end
 
   def enqueue(instance, priority, ids)
