@@ -9,8 +9,11 @@ import { endOfTick } from '../../cluster/ports/timers.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { Contested } from '../../cluster/services/blocking/blocked-clients.js';
 import { READS_PER_STEP } from '../../cluster/services/blocking/limits.js';
-import type { CollectionType } from '../../cluster/versioning/collection.js';
+import { type CollectionType, collectionClock, outlineOf } from '../../cluster/versioning/collection.js';
+import { soleValue } from '../../cluster/versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../../cluster/versioning/hybrid-clock.js';
+import { COLLECTION } from '../../cluster/versioning/kinds.js';
+import { hasSeen, type VersionVector } from '../../cluster/versioning/object.js';
 import { type Attempt, type AttemptResult, attemptInTransaction, isNotNext, type TurnAt } from './attempt.js';
 import type { Call } from './command.js';
 import { CommandError } from './command-error.js';
@@ -58,6 +61,9 @@ export interface AttemptSpec {
   readonly attempt: (only?: ReadonlySet<string>) => Attempt;
 }
 
+/** Selects among existing keys. `collection` is the encoded value, if it is one small collection. */
+type KeyFilter = (address: Address, collection: Buffer | undefined) => boolean;
+
 interface Tried {
   readonly attempt: Attempt;
   readonly result: AttemptResult;
@@ -74,6 +80,9 @@ function areEmpty(addresses: readonly Address[], contested: Contested): boolean 
 export class BlockingAttempts {
   /** Whether the client has joined the wait queues. */
   isWaiting = false;
+  /** Whether the last attempt found elements, but had to leave them to other clients for now. */
+  wasRefused = false;
+  #waitsForTurn = true;
 
   /**
    * `id` is the hybrid clock counter of the command's arrival. Nothing is popped once `isWanted` returns false, and no
@@ -87,8 +96,9 @@ export class BlockingAttempts {
     private readonly isOverdue: () => boolean,
   ) {}
 
-  /** `written` are the keys for which the client was woken. */
-  async run(written?: ReadonlySet<string>): Promise<Tried> {
+  /** `written` are the keys for which the client was woken. Without `waitsForTurn`, a refusal ends the attempt. */
+  async run(written: ReadonlySet<string> | undefined, waitsForTurn: boolean): Promise<Tried> {
+    this.#waitsForTurn = waitsForTurn;
     const tried = await this.#runRounds(written);
     if (tried.result === undefined && !this.isWaiting) lastFound.set(this.call.connection, 'nothing');
     return tried;
@@ -99,8 +109,9 @@ export class BlockingAttempts {
     for (let round = 1; ; round++) {
       const all = this.spec.attempt();
       const tried = await (this.spec.type === 'stream' ? this.#read(all, written) : this.#pop(all, round, promising));
-      if (!isNotNext(tried.result)) return tried;
-      if (this.#isQueuedEarly) return { ...tried, result: undefined };
+      this.wasRefused = isNotNext(tried.result);
+      if (!this.wasRefused) return tried;
+      if (this.#isQueuedEarly || !this.#waitsForTurn) return { ...tried, result: undefined };
       const sources = sourcesOf(tried.attempt);
       for (const { key } of sources) promising.add(key);
       const contested = await this.#contested(sources);
@@ -115,10 +126,23 @@ export class BlockingAttempts {
     return !this.isWaiting && this.call.server.node.blockedClients.isRegistered(this.id);
   }
 
-  /** Whether a plain read finds any of the keys that supply data. A survey costs less than finding out. */
-  async hasSource(): Promise<boolean> {
-    if (this.spec.survey !== undefined) return true;
-    return (await this.#existing(sourcesOf(this.spec.attempt()), false)).length > 0;
+  /**
+   * Reads the keys that supply data. Resolves to undefined if all are empty, or else to a function that tells whether
+   * any of their present elements may be left. A survey costs less than finding out.
+   */
+  async watchElements(): Promise<(() => Promise<boolean>) | undefined> {
+    if (this.spec.survey !== undefined) return async () => true;
+    const clocks = new Map<string, VersionVector>();
+    const note: KeyFilter = ({ key }, collection) => {
+      if (collection !== undefined) clocks.set(key, collectionClock(collection));
+      return true;
+    };
+    const hasNoted: KeyFilter = ({ key }, collection) => {
+      const clock = clocks.get(key);
+      return !clock || !collection || outlineOf(collection).oldest.some((dot) => hasSeen(clock, dot));
+    };
+    const sources = await this.#existing(sourcesOf(this.spec.attempt()), false, note);
+    return sources.length === 0 ? undefined : async () => (await this.#existing(sources, true, hasNoted)).length > 0;
   }
 
   async #read(all: Attempt, written: ReadonlySet<string> | undefined): Promise<Tried> {
@@ -222,24 +246,32 @@ export class BlockingAttempts {
     });
   }
 
-  #contested(addresses: readonly Address[], waits = true): Promise<Contested> {
+  #contested(addresses: readonly Address[], waits = this.#waitsForTurn): Promise<Contested> {
     const { type, group } = this.spec;
     const givesUp = (): boolean => !waits || this.isOverdue() || this.#isQueuedEarly;
     return this.call.server.node.blockedClients.contested({ id: this.id, type, group }, addresses, givesUp);
   }
 
-  async #existing(addresses: readonly Address[], keepsUnreadable = true): Promise<readonly Address[]> {
-    if (addresses.length <= READS_PER_STEP) return this.#readStep(addresses, keepsUnreadable);
+  async #existing(
+    addresses: readonly Address[],
+    keepsUnreadable = true,
+    filter?: KeyFilter,
+  ): Promise<readonly Address[]> {
+    if (addresses.length <= READS_PER_STEP) return this.#readStep(addresses, keepsUnreadable, filter);
     const found: (readonly Address[])[] = [];
     for (const step of chunksOf(addresses, READS_PER_STEP)) {
       if (!this.isWanted()) break;
-      found.push(await this.#readStep(step, keepsUnreadable));
+      found.push(await this.#readStep(step, keepsUnreadable, filter));
       await endOfTick(this.call.server.timers);
     }
     return found.flat();
   }
 
-  #readStep(addresses: readonly Address[], keepsUnreadable: boolean): Promise<readonly Address[]> {
+  #readStep(
+    addresses: readonly Address[],
+    keepsUnreadable: boolean,
+    filter: KeyFilter | undefined,
+  ): Promise<readonly Address[]> {
     const { server, job } = this.call;
     let left = addresses.length;
     const mayHold: boolean[] = [];
@@ -247,6 +279,8 @@ export class BlockingAttempts {
       job.keys.getMany(addresses, (index, failure, object) => {
         mayHold[index] =
           failure === undefined ? hasVisibleValue(server, addresses[index], object, job.keys.nowMs()) : keepsUnreadable;
+        if (filter && object && mayHold[index])
+          mayHold[index] = filter(addresses[index], soleValue(object, COLLECTION));
         if (--left === 0) resolve(addresses.filter((_address, at) => mayHold[at]));
       });
     });

@@ -3,11 +3,18 @@
 import { binaryText, hasSameBytes, partOf } from '../../cluster/bytes/short-bytes.js';
 import { isTransient } from '../../cluster/failure.js';
 import { COST_MS, expectWork, isLongWork } from '../../cluster/ports/long-work.js';
-import type { Timer } from '../../cluster/ports/timers.js';
+import { sleep, type Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { BlockedClient } from '../../cluster/services/blocking/blocked-clients.js';
-import { OVERDUE_MS_MAX, POLLING, RENEW_MS, SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
+import {
+  OVERDUE_CHECK_MS,
+  OVERDUE_MS_MAX,
+  POLLING,
+  RENEW_MS,
+  SET_KEYS_MIN,
+  UNQUEUED_MS_MIN,
+} from '../../cluster/services/blocking/limits.js';
 import type { Outcome } from '../../cluster/services/blocking/wait-queue.js';
 import { denialOf } from '../acl/permission.js';
 import type { Block } from '../net/connection/client-state.js';
@@ -125,6 +132,7 @@ class BlockingCommand {
   #endUs: number;
   /** Whether an attempt has spent the whole timeout behind earlier clients, which counts as being blocked. */
   #wasOverdue = false;
+  #isTimedOut = false;
   /** Set once the wait is ending, either now or when the in-flight attempt completes. */
   #isEnding = false;
 
@@ -137,7 +145,8 @@ class BlockingCommand {
     const isWanted = (): boolean => !this.#hasLeft() && this.#isAllowed();
     this.#endUs = spec.timeoutMs > 0 ? server.clock.monotonicUs() + spec.timeoutMs * 1000 : Number.POSITIVE_INFINITY;
     const isOverdue = (): boolean => {
-      this.#wasOverdue = server.clock.monotonicUs() > this.#endUs + OVERDUE_MS_MAX * 1000;
+      const graceMs = this.#attempts.isWaiting ? OVERDUE_MS_MAX : Math.max(0, UNQUEUED_MS_MIN - spec.timeoutMs);
+      this.#wasOverdue = server.clock.monotonicUs() > this.#endUs + graceMs * 1000;
       return this.#wasOverdue || this.#isEnding || connection.isClosed;
     };
     this.#attempts = new BlockingAttempts(call, spec, this.#id, isWanted, isOverdue);
@@ -199,7 +208,8 @@ class BlockingCommand {
     const { advancedMs } = this.#server.node.clock;
     this.#isTrying = true;
     this.#expectWork();
-    const { attempt, result } = await this.#attempts.run(written);
+    // Waiting in a last attempt would delay the client's wake-up, so that the queue would be served one by one.
+    const { attempt, result } = await this.#attempts.run(written, !this.#isTimedOut || written !== undefined);
     this.#isTrying = false;
     const onlyReads = this.#spec.type === 'stream' && this.#spec.group === undefined;
     if (result === undefined || canKeepWaiting(result, isWaiting, onlyReads)) {
@@ -250,10 +260,19 @@ class BlockingCommand {
 
   /**
    * A last attempt finds the elements whose wake-up has not arrived yet. Empty keys need none: it would wait for locks
-   * and leaders, and could end in doubt.
+   * and leaders, and could end in doubt. If it is refused, the client stays blocked until the clients ahead have taken
+   * those elements. Later ones could keep it until its own timeout, and a reply that crosses a disconnect is lost.
    */
   async #timeOut(): Promise<void> {
-    if (this.#polls || (await this.#attempts.hasSource())) await this.#server.node.blockedClients.retry(this.#id);
+    const { node, timers, clock } = this.#server;
+    const untilUs = clock.monotonicUs() + OVERDUE_MS_MAX * 1000;
+    this.#isTimedOut = true;
+    const areLeft = this.#polls ? async () => true : await this.#attempts.watchElements();
+    for (let mayRetry = areLeft !== undefined; mayRetry; mayRetry = (await areLeft?.()) === true) {
+      await node.blockedClients.retry(this.#id);
+      if (!this.#attempts.wasRefused || this.#isEnding || clock.monotonicUs() > untilUs) break;
+      await sleep(timers, OVERDUE_CHECK_MS);
+    }
     this.#end();
   }
 

@@ -23,6 +23,10 @@ export const WAKE_WINDOW_MAX = 128;
 export const HOLD_MS_MAX = 100;
 /** How long after its timeout a command still waits for the clients ahead, which may leave it an element. */
 export const OVERDUE_MS_MAX = 10_000;
+/** Meanwhile, the pause between its attempts. */
+export const OVERDUE_CHECK_MS = 250;
+/** A new command waits outside the queue until its timeout, but at least this long. Then it joins the queue. */
+export const UNQUEUED_MS_MIN = 1_000;
 /** Maximum stream readers woken concurrently. */
 export const READER_WAKE_CONCURRENCY = 16;
 /** Maximum wait for leaders to acknowledge a registration. After that the client counts as blocked anyway. */

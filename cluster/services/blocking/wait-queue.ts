@@ -123,7 +123,7 @@ export class FifoQueue implements WaitQueue {
     entry.pop = undefined;
     if (isServed) this.leave(turn.node, turn.id);
     if (isServed && mayHoldMore) this.#window = Math.min(this.#window + 1, WAKE_WINDOW_MAX);
-    else if (!isServed) this.#window = Math.max(this.#window - 1, 1);
+    else if (!isServed && entry.isWaking) this.#window = Math.max(this.#window - 1, 1);
   }
 
   #someAhead(arrival: Arrival, matches: (entry: Entry) => boolean): boolean {

@@ -35,6 +35,63 @@ test('a client times out although a client ahead of it cannot finish its attempt
   });
 });
 
+test('jobs that arrive after its timeout do not keep a client waiting behind slow clients', async (t) => {
+  const turnUs = 150_000;
+  for (const isBlocked of [true, false]) {
+    await onHealthyCluster(3, SEED, async (stage) => {
+      const { node } = stage.leaderOf('queue');
+      const addresses = [node?.openSession().addressOf(0, Buffer.from('queue'))].flatMap((each) => each ?? []);
+      const [client, others] = await stage.connectUsers(2);
+      // Each client ahead is slow to take its job, and the next job has arrived by then.
+      for (let id = 1; id <= (2 * OVERDUE_MS_MAX * 1_000) / turnUs; id++) {
+        const attempt = async () => {
+          await stage.sleep(turnUs);
+          await others.call('LPUSH', 'queue', `job${id}`);
+          await others.call('RPOP', 'queue');
+          node?.blockedClients.end(id);
+          return 'served' as const;
+        };
+        await node?.blockedClients.begin({ id, type: 'list', addresses: () => addresses, attempt });
+      }
+      if (!isBlocked) await others.call('LPUSH', 'queue', 'first');
+      const reply = stage.within((TIMEOUT_S + 1) * 1_000_000, client.call('BRPOP', 'high', 'queue', TIMEOUT_S));
+      await stage.sleep(turnUs);
+      if (isBlocked) await others.call('LPUSH', 'queue', 'first');
+      t.is((await reply)?.value, null, `blocked: ${isBlocked}`);
+    });
+  }
+});
+
+test('clients that are past their timeout are served in batches, like other blocked clients', async (t) => {
+  const count = 64;
+  const roundTripsFor = (timeoutS: number) =>
+    onHealthyCluster(3, SEED, async (stage) => {
+      const { machines, network } = stage.cluster.small.cluster;
+      for (const one of machines)
+        for (const other of machines) if (one !== other) network.setDistance(one.host, other.host, DELAY_US);
+      const leader = stage.leaderOf('queue');
+      const { node } = leader;
+      const addresses = [node?.openSession().addressOf(0, Buffer.from('queue'))].flatMap((each) => each ?? []);
+      let resumedUs = 0;
+      const attempt = async () => {
+        await stage.sleep((TIMEOUT_S + 1) * 1_000_000);
+        resumedUs = stage.nowUs;
+        node?.blockedClients.end(1);
+        return 'gone' as const;
+      };
+      await node?.blockedClients.begin({ id: 1, type: 'list', addresses: () => addresses, attempt });
+      const others = machines.filter((machine) => machine !== leader);
+      const workers = await Promise.all(Array.from({ length: count }, () => stage.connectUser(others)));
+      const replies = Promise.all(workers.map((worker) => worker.call('BRPOP', 'queue', timeoutS)));
+      await stage.sleep(100 * DELAY_US);
+      await (await stage.connectUser()).call('LPUSH', 'queue', ...workers.map((_, at) => `job${at}`));
+      t.false((await replies).some(({ value }) => value === null));
+      return (stage.nowUs - resumedUs) / (2 * DELAY_US);
+    });
+  const [patient, overdue] = [await roundTripsFor(0), await roundTripsFor(TIMEOUT_S)];
+  t.true(overdue < 2 * patient, `${overdue} round trips, against ${patient} without a timeout`);
+});
+
 test('a client keeps its place although its attempt outlasts the request timeout', async (t) => {
   await onHealthyCluster(3, SEED, async (stage) => {
     const others = stage.cluster.small.machines.filter((machine) => machine !== stage.leaderOf('queue'));
