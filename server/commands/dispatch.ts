@@ -169,7 +169,8 @@ export class Dispatcher implements RequestHandler {
       this.#queue(call, transaction, command);
       return;
     }
-    if (call.connection.isMonitor && accessesKeys(command)) {
+    // No pause applies to a monitor, so it must not write in any way.
+    if (call.connection.isMonitor && (accessesKeys(command) || mayWrite(call, command))) {
       this.#reject(call, "ERR Replica can't interact with the keyspace", command);
       return;
     }

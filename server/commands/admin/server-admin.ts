@@ -44,10 +44,9 @@ const SHUTDOWN_OPTIONS = ['SAVE', 'NOSAVE', 'NOW', 'FORCE', 'ABORT', 'SAFE', 'FA
 const WRITES_WAIT_MS = 10_000;
 const WRITES_POLL_MS = 10;
 
-/** Call once writes are paused. Rejects if earlier ones do not end in time, unless `isForced`. */
-async function saveAfterWrites(call: Call, isForced: boolean): Promise<void> {
+/** Rejects if the writes from before the pause do not end in time, unless `isForced`. */
+async function saveAfterWrites(call: Call, pausedUs: number, isForced: boolean): Promise<void> {
   const { clients, clock, log, saves, timers } = call.server;
-  const pausedUs = clock.monotonicUs();
   while ([...clients].some((client) => hasWriteInFlight(client, pausedUs))) {
     if (clock.monotonicUs() - pausedUs > WRITES_WAIT_MS * 1000) {
       log.error({}, 'SHUTDOWN SAVE has waited in vain for a running write or script');
@@ -81,7 +80,9 @@ function shutDown(call: Call) {
   connection.requests.runExclusive(slot, () => {
     // The dump must have every write that this node has acknowledged.
     const resumeWrites = server.pause.stopWrites();
-    saveAfterWrites(call, options.has('FORCE')).then(stop, () => {
+    const pausedUs = server.clock.monotonicUs();
+    const saved = server.saves.runFinal(() => saveAfterWrites(call, pausedUs, options.has('FORCE')));
+    saved.then(stop, () => {
       if (options.has('FORCE')) return stop();
       resumeWrites();
       refuse(server, slot, 'ERR Errors trying to SHUTDOWN. Check logs.');

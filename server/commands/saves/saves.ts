@@ -26,6 +26,7 @@ export class Saves {
   #running: RunningSave | undefined;
   #isBackgroundWaiting = false;
   #isClosed = false;
+  #final: Promise<void> | undefined;
 
   constructor(private readonly clock: Clock) {
     this.lastS = Math.trunc(clock.nowMs() / MS_PER_S);
@@ -59,6 +60,12 @@ export class Saves {
     const done = this.#record(work(abort.signal), abort.signal, startedUs);
     this.#running = { isBackground, startedUs, abort, ended: done.catch(() => undefined) };
     return done;
+  }
+
+  /** For `SHUTDOWN SAVE`. Calls `save` only if all earlier ones fail: no write follows one that succeeds. */
+  runFinal(save: () => Promise<void>): Promise<void> {
+    this.#final = this.#final?.catch(save) ?? save();
+    return this.#final;
   }
 
   /** Resolves once the running save, if any, has ended. */

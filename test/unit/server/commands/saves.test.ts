@@ -195,6 +195,27 @@ for (const [kind, write] of Object.entries({
   });
 }
 
+test('two SHUTDOWN SAVEs share one dump, so that the stop cannot fail the second', async (t) => {
+  const { live, client } = await start(t, { storage: 'memory' });
+  const { clients, saves } = live.server;
+  const held = holdSaves(live);
+  for (const each of [client, await live.connect()]) each.socket.write('SHUTDOWN SAVE\r\n');
+  const waiting = () => [...clients].filter(({ lastCommand }) => lastCommand === 'shutdown').length;
+  await waitUntil('both arrive', DEADLINE_MS, () => waiting() === 2 || 'no');
+  held.release();
+  await waitUntil('both succeed', DEADLINE_MS, () => live.shutdownRequests === 2 || 'no');
+  t.is(saves.count, 1);
+});
+
+test('a monitor, which no pause holds, cannot write with a script or a transaction', async (t) => {
+  const { live, client } = await start(t, { storage: 'memory' });
+  const monitor = await live.connect();
+  await monitor.ask('MONITOR');
+  t.regex(await monitor.ask(`EVAL "return redis.call('SET', KEYS[1], 'v')" 1 k`), /-ERR Replica can't interact/);
+  t.regex(await monitor.ask('MULTI\r\nSET k v\r\nEXEC'), /-EXECABORT/);
+  t.is(await client.ask('EXISTS k'), ':0\r\n');
+});
+
 test('SHUTDOWN SAVE fails, and writes resume, if an earlier request does not end', async (t) => {
   const { live, client } = await start(t, { storage: 'memory' });
   const id = Number((await (await live.connect()).ask('CLIENT ID')).slice(1));
