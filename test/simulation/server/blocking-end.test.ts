@@ -62,6 +62,47 @@ test('jobs that arrive after its timeout do not keep a client waiting behind slo
   }
 });
 
+const LONG_LIST = Array.from({ length: 3_000 }, (_, at) => `job${at}`);
+for (const [name, type, command, push] of [
+  ['BLMOVE', 'list', ['BLMOVE', 'queue', 'done', 'LEFT', 'LEFT', TIMEOUT_S], ['RPUSH', 'queue', 'a']],
+  ['a long list', 'list', ['BLPOP', 'queue', TIMEOUT_S], ['RPUSH', 'queue', ...LONG_LIST]],
+  ['many keys', 'list', ['BLPOP', ...LONG_LIST.slice(0, QUEUES), 'queue', TIMEOUT_S], ['RPUSH', 'queue', 'a']],
+  ['BZPOPMIN', 'zset', ['BZPOPMIN', 'other', 'queue', TIMEOUT_S], ['ZADD', 'queue', 1, 'a']],
+  [
+    'XREADGROUP',
+    'stream',
+    ['XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', TIMEOUT_S * 1_000, 'STREAMS', 'queue', '>'],
+    ['XADD', 'queue', '*', 'f', 'v'],
+  ],
+] as const) {
+  test(`an overdue client gets what a slow client leaves, unless it is unblocked: ${name}`, async (t) => {
+    for (const event of ['blocks first', 'blocks later', 'is unblocked']) {
+      await onHealthyCluster(3, SEED, async (stage) => {
+        const { node } = stage.leaderOf('queue');
+        const addresses = [node?.openSession().addressOf(0, Buffer.from('queue'))].flatMap((each) => each ?? []);
+        const [client, other] = await stage.connectUsers(2);
+        const group = type === 'stream' ? 'g' : undefined;
+        if (group !== undefined) await other.call('XGROUP', 'CREATE', 'queue', group, '$', 'MKSTREAM');
+        const attempt = async () => {
+          await stage.sleep((TIMEOUT_S + 2) * 1_000_000);
+          node?.blockedClients.end(1);
+          return 'gone' as const;
+        };
+        await node?.blockedClients.begin({ id: 1, type, group, addresses: () => addresses, attempt });
+        const id = String((await client.call('CLIENT', 'ID')).value);
+        if (event === 'blocks later') await other.call(...push);
+        const reply = client.call(...command);
+        await stage.sleep(100 * DELAY_US);
+        if (event !== 'blocks later') await other.call(...push);
+        await stage.sleep(TIMEOUT_S * 1_000_000);
+        if (event === 'is unblocked') await other.call('CLIENT', 'UNBLOCK', id);
+        const { error, value } = await reply;
+        t.deepEqual([error, value === null], [undefined, event === 'is unblocked'], event);
+      });
+    }
+  });
+}
+
 test('clients that are past their timeout are served in batches, like other blocked clients', async (t) => {
   const count = 64;
   const roundTripsFor = (timeoutS: number) =>
