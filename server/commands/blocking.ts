@@ -194,6 +194,7 @@ class BlockingCommand {
     // An attempt is a write, so it must respect `CLIENT PAUSE`.
     if (this.#isEnding) return 'gone';
     if (isWaiting && pause.appliesTo(connection, true)) {
+      this.#attempts.wasRefused = false;
       if (this.#polls) this.#pollAfter(clock.monotonicUs(), this.#server.node.clock.advancedMs);
       return 'gone';
     }

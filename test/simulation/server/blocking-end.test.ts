@@ -103,6 +103,22 @@ for (const [name, type, command, push] of [
   });
 }
 
+test('a pause ends the wait of an overdue client, which leaves the element', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('queue');
+    const attempt = () => new Promise<never>(() => undefined);
+    const addresses = [leader.node?.openSession().addressOf(0, Buffer.from('queue'))].flatMap((each) => each ?? []);
+    await leader.node?.blockedClients.begin({ id: 1, type: 'list', addresses: () => addresses, attempt });
+    const [client, admin] = [await stage.connectUser([leader]), await stage.connectUser([leader])];
+    await admin.call('LPUSH', 'queue', 'job');
+    const reply = client.call('BRPOP', 'queue', TIMEOUT_S);
+    await stage.sleep((TIMEOUT_S + 1) * 1_000_000);
+    await admin.call('CLIENT', 'PAUSE', OVERDUE_MS_MAX, 'WRITE');
+    t.is((await stage.within(1_000_000, reply))?.value, null);
+    t.is((await admin.call('LLEN', 'queue')).value, 1);
+  });
+});
+
 test('clients that are past their timeout are served in batches, like other blocked clients', async (t) => {
   const count = 64;
   const roundTripsFor = (timeoutS: number) =>
