@@ -9,11 +9,10 @@ import { endOfTick } from '../../cluster/ports/timers.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { Contested } from '../../cluster/services/blocking/blocked-clients.js';
 import { READS_PER_STEP } from '../../cluster/services/blocking/limits.js';
-import { type CollectionType, collectionClock, outlineOf } from '../../cluster/versioning/collection.js';
+import { type CollectionType, decodeCollection } from '../../cluster/versioning/collection.js';
 import { soleValue } from '../../cluster/versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../../cluster/versioning/hybrid-clock.js';
 import { COLLECTION } from '../../cluster/versioning/kinds.js';
-import { hasSeen, type VersionVector } from '../../cluster/versioning/object.js';
 import { type Attempt, type AttemptResult, attemptInTransaction, isNotNext, type TurnAt } from './attempt.js';
 import type { Call } from './command.js';
 import { CommandError } from './command-error.js';
@@ -71,6 +70,10 @@ interface Tried {
 
 export function sourcesOf({ addresses, sources = addresses }: Attempt): readonly Address[] {
   return sources;
+}
+
+function namesIn(collection: Buffer): string[] {
+  return decodeCollection(collection).elements.map(({ name }) => name);
 }
 
 function areEmpty(addresses: readonly Address[], contested: Contested): boolean {
@@ -132,14 +135,14 @@ export class BlockingAttempts {
    */
   async watchElements(): Promise<(() => Promise<boolean>) | undefined> {
     if (this.spec.survey !== undefined) return async () => true;
-    const clocks = new Map<string, VersionVector>();
+    const noted = new Map<string, ReadonlySet<string>>();
     const note: KeyFilter = ({ key }, collection) => {
-      if (collection !== undefined) clocks.set(key, collectionClock(collection));
+      if (collection !== undefined) noted.set(key, new Set(namesIn(collection)));
       return true;
     };
     const hasNoted: KeyFilter = ({ key }, collection) => {
-      const clock = clocks.get(key);
-      return !clock || !collection || outlineOf(collection).oldest.some((dot) => hasSeen(clock, dot));
+      const names = noted.get(key);
+      return !names || !collection || namesIn(collection).some((name) => names.has(name));
     };
     const sources = await this.#existing(sourcesOf(this.spec.attempt()), false, note);
     return sources.length === 0 ? undefined : async () => (await this.#existing(sources, true, hasNoted)).length > 0;

@@ -95,6 +95,7 @@ for (const [name, type, command, push] of [
         await stage.sleep(100 * DELAY_US);
         if (event !== 'blocks later') await other.call(...push);
         await stage.sleep(TIMEOUT_S * 1_000_000);
+        if (type === 'zset') await other.call('ZINCRBY', 'queue', 1, 'a');
         if (event === 'is unblocked') await other.call('CLIENT', 'UNBLOCK', id);
         const { error, value } = await reply;
         t.deepEqual([error, value === null], [undefined, event === 'is unblocked'], event);
