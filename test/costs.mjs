@@ -233,13 +233,13 @@ export const SHORT_FORMS = {
     'a slow function does not block other clients, and *',
     'FUNCTION STATS shows a running function, and *',
   ],
-  'unit/server/commands/hashes/hexpire-httl': [],
-  'unit/server/commands/hashes/large-replies': [],
+  'unit/server/types/hash/hexpire-httl': [],
+  'unit/server/types/hash/large-replies': [],
   'unit/server/commands/info/info-values': [
     'slow log totals survive SLOWLOG RESET, and do not *',
     'failed saves are counted until one succeeds',
   ],
-  'unit/server/commands/json/documents': ['a document has a type, a TTL, *'],
+  'unit/server/types/json/documents': ['a document has a type, a TTL, *'],
   'unit/server/commands/key-listings': [],
   'unit/server/commands/keys/cluster-scan': [],
   'unit/server/commands/large-collections': [
@@ -271,12 +271,12 @@ export const SHORT_FORMS = {
     'a slow script does not block other clients, and *',
   ],
   'unit/server/commands/scripts-on-remote-keys': ['a script runs while the leader of its keys pauses *'],
-  'unit/server/commands/sets/spop-srandmember': [],
+  'unit/server/types/set/spop-srandmember': [],
   'unit/server/commands/several-leaders': [
     'a job pushes to and pops from a large list at *',
     'a founder that has met no other node refuses *',
   ],
-  'unit/server/datatypes/json/fuzz': ['a value survives as text, *', 'any path gives an error or matches *'],
+  'unit/server/types/json/fuzz': ['a value survives as text, *', 'any path gives an error or matches *'],
   'unit/server/datatypes/rdb/older-streams': [],
   'unit/server/migration/import-export/backup-content': [
     'a plain DUMP and RESTORE keep field TTLs and the *',

@@ -4,13 +4,13 @@ import type { Address } from '../../cluster/ring/address.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import type { NamedFunction } from '../datatypes/key-function.js';
 import { newElement } from '../datatypes/new-element.js';
-import type { Member } from '../datatypes/sorted-set.js';
+import { PUSHES } from '../types/list/commands/lpush-lpop.js';
+import { setCommands } from '../types/set/commands/sadd-srem-smembers.js';
+import { zaddCommands } from '../types/sorted-set/commands/zadd-zincrby-zrem.js';
+import type { Member } from '../types/sorted-set/sorted-set.js';
 import { callFunction, functionOf } from './function-call.js';
 import { DELETE, update } from './key-access.js';
-import { PUSHES } from './lists/lpush-lpop.js';
 import type { Steps } from './program.js';
-import { setCommands } from './sets/sadd-srem-smembers.js';
-import { zaddCommands } from './sorted-sets/zadd-zincrby-zrem.js';
 
 const ITEMS_PER_REQUEST = 1_000;
 const SCORE_BYTES = 8;

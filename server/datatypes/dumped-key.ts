@@ -9,9 +9,9 @@
 
 import type { Work } from '../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../cluster/versioning/collection.js';
+import type { Stream } from '../types/stream/stream.js';
 import { elementsPayload, streamPayload } from './rdb/collection-payload.js';
 import { LOSSES, type Loss, versionedPayload } from './rdb/versioned-payload.js';
-import type { Stream } from './stream.js';
 
 /** The tag byte `$`, which never starts an encoded collection or an error reply. */
 export const DUMPED = 36;

@@ -5,9 +5,9 @@ import type { DataType } from '../../cluster/collections/data-type.js';
 import type { RollbackLog } from '../../cluster/collections/rollback-log.js';
 import { type Collection, decodeCollection, type Element } from '../../cluster/versioning/collection.js';
 import { JSON_TYPE } from '../../cluster/versioning/json-type.js';
-import { JsonDocument } from './json/document.js';
+import { JsonDocument } from '../types/json/document.js';
+import { List } from '../types/list/list.js';
 import type { KeyFunction } from './key-type.js';
-import { List } from './list.js';
 
 /** A key of any type that is about to be overwritten. */
 class Replaceable {

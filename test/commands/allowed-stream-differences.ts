@@ -1,4 +1,4 @@
-import { STREAM_FORMS } from '../../server/datatypes/rdb/stream-writer.js';
+import { STREAM_FORMS } from '../../server/types/stream/rdb-writer.js';
 import type { AllowedDifference } from './allowed-differences.js';
 
 /** Matches the idle time of a consumer or pending entry, in ms: a small value, plus any offset set by the case. */

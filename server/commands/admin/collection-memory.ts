@@ -5,7 +5,7 @@
 import { type Collection, decodeCollection } from '../../../cluster/versioning/collection.js';
 import { parseInteger } from '../../../cluster/versioning/decimal.js';
 import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
-import { arrayUsage } from '../arrays/arinfo.js';
+import { arrayUsage } from '../../types/array/commands/arinfo.js';
 import { stringBytes } from '../redis-memory.js';
 
 /** Sizes of Redis's internal structures. */

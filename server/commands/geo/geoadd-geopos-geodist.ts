@@ -1,13 +1,14 @@
 /** `GEOADD`, `GEODIST`, `GEOHASH`, `GEOPOS`. Locations are sorted set members with geohashes as scores. */
-import { type Member, SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
+
 import { fixedText } from '../../protocol/resp/number-text.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
+import { type ZaddArguments, zaddRow } from '../../types/sorted-set/commands/zadd-zincrby-zrem.js';
+import { type Member, SORTED_SET, type SortedSet } from '../../types/sorted-set/sorted-set.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { onParsed } from '../parsed-row.js';
-import { type ZaddArguments, zaddRow } from '../sorted-sets/zadd-zincrby-zrem.js';
 import { distanceBetween } from './distances.js';
 import { geohashText, type Position, positionOf, scoreOf } from './geohash.js';
 import { readPosition, readUnit } from './position-arguments.js';

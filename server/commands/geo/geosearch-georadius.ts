@@ -1,8 +1,8 @@
 /** `GEOSEARCH`, `GEOSEARCHSTORE`, `GEORADIUS`, `GEORADIUSBYMEMBER` and their `_RO` variants. */
 
-import { SORTED_SET } from '../../datatypes/sorted-set.js';
 import type { KeySpec } from '../../protocol/catalog/described-command.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
+import { SORTED_SET } from '../../types/sorted-set/sorted-set.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
 import { CommandError, caught } from '../command-error.js';

@@ -1,5 +1,5 @@
 /** Parses geo search arguments. Like Redis, checks the key first and then the options in order. */
-import type { SortedSet } from '../../datatypes/sorted-set.js';
+import type { SortedSet } from '../../types/sorted-set/sorted-set.js';
 import { parseDouble } from '../arguments/double.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

@@ -1,5 +1,5 @@
 /** Finds the sorted set members within a search area. */
-import type { Member, SortedSet } from '../../datatypes/sorted-set.js';
+import type { Member, SortedSet } from '../../types/sorted-set/sorted-set.js';
 import { distanceBetween, distanceOfLatitudes } from './distances.js';
 import { type Position, positionOf, scoresOf } from './geohash.js';
 import { isInside } from './polygon.js';

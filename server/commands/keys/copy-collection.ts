@@ -5,9 +5,9 @@ import type { Address } from '../../../cluster/ring/address.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
 import { type Element, encodeCollection } from '../../../cluster/versioning/collection.js';
 import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
-import { flattened } from '../../datatypes/json/document.js';
 import { namedFunction } from '../../datatypes/key-function.js';
 import { replaceCollection } from '../../datatypes/replace-collection.js';
+import { flattened } from '../../types/json/document.js';
 import { callNow, integerIn } from '../function-call.js';
 
 const WRITE_WHOLE = namedFunction('restore', replaceCollection);

@@ -6,19 +6,19 @@ import type { Keys, LargeRead } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
-import { LIST, type List } from '../../datatypes/list.js';
-import { type MemberSet, SET } from '../../datatypes/member-set.js';
-import { SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
 import { mapped } from '../../datatypes/work.js';
+import { listCommands } from '../../types/list/commands/lrange-lset-lrem.js';
+import { LIST, type List } from '../../types/list/list.js';
+import { setCommands } from '../../types/set/commands/sadd-srem-smembers.js';
+import { type MemberSet, SET } from '../../types/set/member-set.js';
+import { sortedSetCommands } from '../../types/sorted-set/commands/sorted-sets.js';
+import { SORTED_SET, type SortedSet } from '../../types/sorted-set/sorted-set.js';
 import { fail } from '../command-error.js';
 import { callFunction, type FunctionCall, functionOf, valuesIn } from '../function-call.js';
 import { readRow } from '../key-access.js';
-import { listCommands } from '../lists/lrange-lset-lrem.js';
 import { decodeAs, mergedKey } from '../merged-key.js';
 import type { Steps } from '../program.js';
 import type { Server } from '../server.js';
-import { setCommands } from '../sets/sadd-srem-smembers.js';
-import { sortedSetCommands } from '../sorted-sets/sorted-sets.js';
 
 const READ: LargeRead = { isContinuation: true, isShared: true };
 

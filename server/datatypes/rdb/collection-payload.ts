@@ -3,15 +3,15 @@
 import type { Work } from '../../../cluster/collections/key-command.js';
 import { ARRAY_CURSOR, type CollectionType, type Element } from '../../../cluster/versioning/collection.js';
 import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
-import { flattened } from '../json/document.js';
-import type { Stream } from '../stream.js';
+import { ARRAY_FORM, arrayHeader, writeArrayElement } from '../../types/array/rdb.js';
+import { flattened } from '../../types/json/document.js';
+import { encodeDocument } from '../../types/json/rdb.js';
+import { STREAM_FORMS, type StreamFormat, writeStream } from '../../types/stream/rdb-writer.js';
+import type { Stream } from '../../types/stream/stream.js';
 import { ITEMS_PER_STEP } from '../work.js';
-import { ARRAY_FORM, arrayHeader, writeArrayElement } from './array-value.js';
-import { encodeDocument } from './json-value.js';
 import { appendFooterInSteps } from './payload.js';
 import { PayloadWriter } from './payload-writer.js';
 import { encodeLength } from './rdb-writer.js';
-import { STREAM_FORMS, type StreamFormat, writeStream } from './stream-writer.js';
 import { WRITTEN_TYPES } from './value-types.js';
 
 /** Elements can be large, so also yield after this many bytes. */

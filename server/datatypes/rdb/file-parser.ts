@@ -14,9 +14,9 @@
  * ```
  */
 
+import { MODULE } from '../../types/json/rdb.js';
 import { crc64 } from './crc64.js';
 import { type ForeignKind, foreignKind, skipForeign, skipKeyMetadata, skipModuleData } from './foreign-values.js';
-import { MODULE } from './json-value.js';
 import { EndOfBytes, LENGTH_6_MAX, MalformedData, RdbReader } from './rdb-reader.js';
 import { isValkey, type ValueForm } from './value-form.js';
 import { isKnown, skipValue, UnknownType, WRITTEN_TYPES } from './value-types.js';

@@ -5,15 +5,15 @@
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
-import type { Stream } from '../stream.js';
-import { PART } from '../stream-parts.js';
+import { TIMED_HASH, timedHashHeader, writeTimedField } from '../../types/hash/timed-rdb.js';
+import { PART } from '../../types/stream/parts.js';
+import { NodePacker } from '../../types/stream/rdb-nodes.js';
+import { streamOf } from '../../types/stream/rdb-reader.js';
+import { STREAM_FORMS, writeMetadata, writeNode } from '../../types/stream/rdb-writer.js';
+import type { Stream } from '../../types/stream/stream.js';
 import { WRITERS } from './collection-payload.js';
 import { uncheckedFooter } from './payload.js';
 import type { PayloadWriter } from './payload-writer.js';
-import { NodePacker } from './stream-nodes.js';
-import { streamOf } from './stream-value.js';
-import { STREAM_FORMS, writeMetadata, writeNode } from './stream-writer.js';
-import { TIMED_HASH, timedHashHeader, writeTimedField } from './timed-hash.js';
 import type { ValueForm } from './value-form.js';
 import { WRITTEN_TYPES } from './value-types.js';
 import { type Loss, streamFormatFor } from './versioned-payload.js';

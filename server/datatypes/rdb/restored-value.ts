@@ -5,11 +5,11 @@
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../../cluster/versioning/collection.js';
+import { readStream, streamVersion } from '../../types/stream/rdb-reader.js';
 import { newElement } from '../new-element.js';
 import { NameSet } from './name-set.js';
 import { stripFooterInSteps } from './payload.js';
 import { RdbReader } from './rdb-reader.js';
-import { readStream, streamVersion } from './stream-value.js';
 import type { ValueForm } from './value-form.js';
 import { type PayloadError, payloadErrorOf, readForm } from './value-payload.js';
 import { partsOf, typeOf, ValueValidator } from './value-types.js';

@@ -2,8 +2,8 @@
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import { decodeCollection, type Element } from '../../../cluster/versioning/collection.js';
+import { streamOf } from '../../types/stream/rdb-reader.js';
 import type { VersionedKey } from '../dumped-key.js';
-import { streamOf } from './stream-value.js';
 import { dumped, dumpedElements } from './value-payload.js';
 import { versionedPayload } from './versioned-payload.js';
 

@@ -8,12 +8,12 @@
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../../cluster/versioning/collection.js';
+import { streamOf } from '../../types/stream/rdb-reader.js';
 import { elementsPayload, streamPayload } from './collection-payload.js';
 import { type ForeignKind, foreignKind, skipKeyMetadata } from './foreign-values.js';
 import { appendFooter, stripFooter, uncheckedFooter } from './payload.js';
 import { MalformedData, RdbReader, TooLong } from './rdb-reader.js';
 import { encodeString } from './rdb-writer.js';
-import { streamOf } from './stream-value.js';
 import type { ValueForm } from './value-form.js';
 import { type RdbValue, readValue, UnknownType, WRITTEN_TYPES } from './value-types.js';
 

@@ -3,14 +3,14 @@
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
 import { JSON_ROOT, JSON_TYPE } from '../../../cluster/versioning/json-type.js';
-import { ARRAY_FORM, arrayElements, isArray, skipArray } from './array-value.js';
+import { ARRAY_FORM, arrayElements, isArray, skipArray } from '../../types/array/rdb.js';
+import { isTimedHash, skipTimedHash, timedFields } from '../../types/hash/timed-rdb.js';
+import { MODULE, readDocument } from '../../types/json/rdb.js';
+import { readStream, skipStream, streamVersion } from '../../types/stream/rdb-reader.js';
 import { skipModule } from './foreign-values.js';
-import { MODULE, readDocument } from './json-value.js';
 import { NameSet } from './name-set.js';
 import { intsetElements, listpackElements, ziplistElements, zipmapElements } from './packed.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
-import { readStream, skipStream, streamVersion } from './stream-value.js';
-import { isTimedHash, skipTimedHash, timedFields } from './timed-hash.js';
 import type { ValueForm } from './value-form.js';
 
 /**

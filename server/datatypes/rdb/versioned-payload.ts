@@ -2,14 +2,14 @@
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../../cluster/versioning/collection.js';
-import type { Stream } from '../stream.js';
+import { ARRAY_FORM } from '../../types/array/rdb.js';
+import { TIMED_HASH, timedHashHeader, writeTimedField } from '../../types/hash/timed-rdb.js';
+import type { StreamFormat } from '../../types/stream/rdb-writer.js';
+import type { Stream } from '../../types/stream/stream.js';
 import { eachOf } from '../work.js';
-import { ARRAY_FORM } from './array-value.js';
 import { elementsPayload, streamPayload } from './collection-payload.js';
 import { appendFooterInSteps } from './payload.js';
 import { PayloadWriter } from './payload-writer.js';
-import type { StreamFormat } from './stream-writer.js';
-import { TIMED_HASH, timedHashHeader, writeTimedField } from './timed-hash.js';
 
 /** The RDB versions of Redis 7.0, 7.4 and 8.8. */
 export const RDB_VERSION = { redis70: 10, redis74: 12, redis88: 14 } as const;

@@ -7,8 +7,8 @@
  */
 
 import type { NodeReply } from '../../client/node-client.js';
-import { isTimedHash, TIMED_HASH } from '../../datatypes/rdb/timed-hash.js';
 import type { ValueForm } from '../../datatypes/rdb/value-form.js';
+import { isTimedHash, TIMED_HASH } from '../../types/hash/timed-rdb.js';
 
 /** 16 MiB per filter. With ten million names, 7 % of the other keys are probed needlessly. */
 const FILTER_BITS = 2 ** 27;

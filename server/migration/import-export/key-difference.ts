@@ -3,15 +3,15 @@
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
 import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
-import { flattened } from '../../datatypes/json/document.js';
-import { parseJson } from '../../datatypes/json/text.js';
-import { areEqual } from '../../datatypes/json/value.js';
 import { streamPayload } from '../../datatypes/rdb/collection-payload.js';
 import type { BackupSibling, FileKey } from '../../datatypes/rdb/file-parser.js';
 import { appendFooter } from '../../datatypes/rdb/payload.js';
 import { decodeForRestore, type RestoredValue } from '../../datatypes/rdb/restored-value.js';
-import { streamOf } from '../../datatypes/rdb/stream-value.js';
-import { entryFields, PART } from '../../datatypes/stream-parts.js';
+import { flattened } from '../../types/json/document.js';
+import { parseJson } from '../../types/json/text.js';
+import { areEqual } from '../../types/json/value.js';
+import { entryFields, PART } from '../../types/stream/parts.js';
+import { streamOf } from '../../types/stream/rdb-reader.js';
 import type { KeySnapshot } from './key-snapshot.js';
 
 type Collection = Exclude<RestoredValue, { type: 'string' }>;

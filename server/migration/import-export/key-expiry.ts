@@ -1,6 +1,6 @@
 import type { FileKey } from '../../datatypes/rdb/file-parser.js';
 import { MalformedData, RdbReader } from '../../datatypes/rdb/rdb-reader.js';
-import { isTimedHash, timedFields } from '../../datatypes/rdb/timed-hash.js';
+import { isTimedHash, timedFields } from '../../types/hash/timed-rdb.js';
 
 const orNever = (expiryMs: number): number => (expiryMs === 0 ? Number.POSITIVE_INFINITY : expiryMs);
 

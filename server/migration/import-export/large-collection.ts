@@ -9,13 +9,13 @@ import type { CollectionType } from '../../../cluster/versioning/collection.js';
 import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
-import type { Pending } from '../../datatypes/pending-entry.js';
-import { deliveries } from '../../datatypes/pending-entry.js';
 import type { FileKey } from '../../datatypes/rdb/file-parser.js';
 import { MalformedData, RdbReader } from '../../datatypes/rdb/rdb-reader.js';
 import { dumped } from '../../datatypes/rdb/value-payload.js';
 import { partsOf, type RdbValue, typeOf } from '../../datatypes/rdb/value-types.js';
-import { idText } from '../../datatypes/stream-id.js';
+import { idText } from '../../types/stream/id.js';
+import type { Pending } from '../../types/stream/pending-entry.js';
+import { deliveries } from '../../types/stream/pending-entry.js';
 import { StreamSteps } from './stream-steps.js';
 
 type StepType = Exclude<CollectionType, 'stream' | typeof JSON_TYPE>;

@@ -7,10 +7,10 @@ import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { FileKey } from '../../datatypes/rdb/file-parser.js';
 import { appendFooter, FOOTER_BYTES } from '../../datatypes/rdb/payload.js';
 import { MalformedData, RdbReader } from '../../datatypes/rdb/rdb-reader.js';
-import { nodeEntries } from '../../datatypes/rdb/stream-nodes.js';
-import { readStream, streamVersion } from '../../datatypes/rdb/stream-value.js';
-import type { Group } from '../../datatypes/stream-group.js';
-import { idText } from '../../datatypes/stream-id.js';
+import type { Group } from '../../types/stream/group.js';
+import { idText } from '../../types/stream/id.js';
+import { nodeEntries } from '../../types/stream/rdb-nodes.js';
+import { readStream, streamVersion } from '../../types/stream/rdb-reader.js';
 
 type Words = readonly (Buffer | string)[];
 

@@ -1,8 +1,8 @@
 /** Reads a key of the cluster, and turns it into commands for a Redis. */
 
-import { TIMED_HASH } from '../../datatypes/rdb/timed-hash.js';
 import { dumped, restored } from '../../datatypes/rdb/value-payload.js';
 import { type Loss, RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { TIMED_HASH } from '../../types/hash/timed-rdb.js';
 import type { CommandClient } from '../import-export/export-keys.js';
 import { type KeySnapshot, readSnapshot } from '../import-export/key-snapshot.js';
 import { Refused } from './errors.js';

@@ -2,9 +2,9 @@
 
 import type { Semaphore } from '../../../cluster/background/semaphore.js';
 import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import { compareDocuments } from '../../types/json/compare.js';
+import { compareStreams } from '../../types/stream/compare.js';
 import { compareArrays, compareHashes, compareLists, compareSets, compareSortedSets } from './compare-collections.js';
-import { compareDocuments } from './compare-documents.js';
-import { compareStreams } from './compare-streams.js';
 import { compareStrings } from './compare-strings.js';
 import { type Difference, EXTRA, MISSING, mismatch } from './difference.js';
 import { expiryMismatch, GONE, isSameExpiry, readExpiry } from './expiry.js';

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 
-import { Edit } from '../../../server/datatypes/json/edit.js';
+import { Edit } from '../../../server/types/json/edit.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { Prng } from '../prng.js';
 import { DB } from '../row-name.js';

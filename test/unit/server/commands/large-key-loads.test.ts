@@ -16,7 +16,7 @@ import { actorBytes } from '../../../../cluster/versioning/actor.js';
 import { encodeReplacing } from '../../../../cluster/versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../../../../cluster/versioning/hybrid-clock.js';
 import { stagingActor } from '../../../../cluster/versioning/staged-rows.js';
-import { SortedSet } from '../../../../server/datatypes/sorted-set.js';
+import { SortedSet } from '../../../../server/types/sorted-set/sorted-set.js';
 import { stubMethod } from '../../../simulation/stub-method.js';
 import { LiveServer } from './live-server.js';
 

@@ -3,7 +3,7 @@ import test from 'ava';
 import { Redis } from 'ioredis';
 import { NO_DOTS, RollbackLog } from '../../../../cluster/collections/rollback-log.js';
 import type { Dot } from '../../../../cluster/versioning/object.js';
-import { List } from '../../../../server/datatypes/list.js';
+import { List } from '../../../../server/types/list/list.js';
 import { LiveServer } from './live-server.js';
 
 for (const [kind, length, pops] of [

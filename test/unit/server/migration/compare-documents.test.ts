@@ -1,6 +1,6 @@
 import test from 'ava';
-import { compareDocuments } from '../../../../server/migration/verify/compare-documents.js';
 import type { KeyPair } from '../../../../server/migration/verify/key-reader.js';
+import { compareDocuments } from '../../../../server/types/json/compare.js';
 
 function compared(printed: string, items: string, stored: string, name = 'v') {
   const reader = (replies: Record<string, string>) => ({

@@ -6,7 +6,7 @@ import { ScoreIndex } from '../../../../../cluster/collections/scores/score-inde
 import { END_KEY, FIRST_KEY, keyOf, memberOf } from '../../../../../cluster/collections/scores/score-keys.js';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { StoreError } from '../../../../../cluster/ports/store.js';
-import { compareMembers } from '../../../../../server/datatypes/sorted-set.js';
+import { compareMembers } from '../../../../../server/types/sorted-set/sorted-set.js';
 import { SEED } from '../../../../run-mode.js';
 import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
 import { Prng } from '../../../../simulation/prng.js';

@@ -5,9 +5,9 @@ import type { Element } from '../../../../../cluster/versioning/collection.js';
 import { newElement } from '../../../../../server/datatypes/new-element.js';
 import { elementsPayload, streamPayload } from '../../../../../server/datatypes/rdb/collection-payload.js';
 import { decodeForRestore } from '../../../../../server/datatypes/rdb/restored-value.js';
-import { streamOf } from '../../../../../server/datatypes/rdb/stream-value.js';
-import { idOf } from '../../../../../server/datatypes/stream-id.js';
 import { ITEMS_PER_STEP } from '../../../../../server/datatypes/work.js';
+import { idOf } from '../../../../../server/types/stream/id.js';
+import { streamOf } from '../../../../../server/types/stream/rdb-reader.js';
 
 const COUNT = 5 * ITEMS_PER_STEP;
 const BYTES_MAX = 1024 * 1024;

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { TIMED_HASH } from '../../../../../server/datatypes/rdb/timed-hash.js';
 import { ExpiryGuard, mayHaveExpired } from '../../../../../server/migration/from-redis/expiry-guard.js';
+import { TIMED_HASH } from '../../../../../server/types/hash/timed-rdb.js';
 
 /** Returns the expiry probes for a command whose keys are its first `keyCount` arguments. */
 function probes(guard: ExpiryGuard, command: string, keyCount = 1): string[] {

@@ -1,0 +1,9 @@
+import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import type { TypeModule } from '../type-module.js';
+import { json } from './view.js';
+
+export const jsonType: TypeModule = {
+  name: JSON_TYPE,
+
+  view: json,
+};

@@ -1,0 +1,14 @@
+import { namedElements } from '../../console/key-types/named-elements.js';
+import { byScan } from '../../console/key-types/pages.js';
+
+export const set = namedElements({
+  name: 'set',
+  title: 'Set',
+  element: 'member',
+  inputs: [{ name: 'member', kind: 'text' }],
+  writer: 'SADD',
+  remover: 'SREM',
+  length: 'SCARD',
+  listing: { columns: ['member'], page: byScan('SSCAN', 1) },
+  read: async ({ client, key }, member) => ((await client.call('SISMEMBER', key, member)) === 1 ? [member] : undefined),
+});
