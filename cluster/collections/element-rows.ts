@@ -3,6 +3,7 @@
  * layout.
  */
 
+import { rowOf } from '../types/table.js';
 import {
   decodeObject,
   type ObjectBytes,
@@ -55,12 +56,13 @@ export function elementsIn(
   // A replaced collection may have left a hidden run (a multi-element row) under the same name as a single element.
   if (siblings.some(({ kind, dot }) => kind === COLLECTION && !isHidden(hidden, dot)))
     return runIn(siblings, header, nowMs);
+  const { hasElementTtls, join } = rowOf(type);
   // A copied field has a TTL but no history. Rule 3 decides whether that TTL ends a concurrent value.
   const hasEntries = ({ dot, history, kind, expiryMs }: Sibling): boolean =>
     history === undefined
-      ? type === 'hash' && kind === undefined && expiryMs !== 0 && !isHidden(hidden, dot)
+      ? hasElementTtls && kind === undefined && expiryMs !== 0 && !isHidden(hidden, dot)
       : isRowHistory(history);
-  if (siblings.some(hasEntries)) {
+  if (siblings.some(hasEntries) || (join !== undefined && siblings.length > 1)) {
     const element = elementOfRow(type, name, siblings, hidden, nowMs);
     return element !== undefined && isOfType(element, type, canDecode) ? { elements: [element] } : NO_ELEMENTS;
   }
@@ -75,9 +77,8 @@ export function elementsIn(
   return { elements: visible.length <= 1 ? visible : [visible.reduce((a, b) => mergeElements(type, a, b))] };
 }
 
-/** Only hash fields can expire. */
 function isOfType(element: Element, type: CollectionType, canDecode: (element: Element) => boolean): boolean {
-  return (element.expiryMs === 0 || type === 'hash') && canDecode(element);
+  return (element.expiryMs === 0 || rowOf(type).hasElementTtls) && canDecode(element);
 }
 
 /** Merges the versions of a run. */

@@ -7,6 +7,8 @@
  */
 
 import { allocBytes, textOf } from '../bytes/short-bytes.js';
+import { STREAM_ENTRY } from '../types/stream.js';
+import { rowOf } from '../types/table.js';
 import type { ActorId } from '../versioning/actor.js';
 import type { Written } from '../versioning/codec.js';
 import {
@@ -16,7 +18,6 @@ import {
   encodeCollection,
   encodeSeen,
   LIST_POSITION_BYTES,
-  STREAM_ENTRY,
 } from '../versioning/collection.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import type { VersionVector } from '../versioning/object.js';
@@ -91,7 +92,7 @@ export class ElementRuns {
 
   /** Returns undefined for types whose elements never share rows. */
   static of(type: CollectionType): ElementRuns | undefined {
-    return type === 'list' || type === 'stream' ? new ElementRuns(type) : undefined;
+    return rowOf(type).layout === 'runs' ? new ElementRuns(type) : undefined;
   }
 
   /** The number of elements. */

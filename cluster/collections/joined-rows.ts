@@ -8,19 +8,14 @@ import { successorOf } from '../quorum/successor.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import { isLiveRecord } from '../storage/cache/record.js';
+import { rowOf } from '../types/table.js';
 import type { ActorId } from '../versioning/actor.js';
 import { actorBytes } from '../versioning/actor.js';
 import { clockIn, encodeObject, type ObjectBytes, siblingsIn } from '../versioning/codec.js';
 import type { CollectionType, Element } from '../versioning/collection.js';
 import { joinBytes } from '../versioning/encoded.js';
 import type { BaseElement, MergedBase } from '../versioning/merging/base.js';
-import {
-  arePlain,
-  carriesEntries,
-  hasRunningTtl,
-  readElement,
-  survivingValueEntries,
-} from '../versioning/merging/element-entries.js';
+import { arePlain, hasRunningTtl, readElement, survivingValueEntries } from '../versioning/merging/element-entries.js';
 import { areSameEntries, clockWith, type Entry, includesEntry, isMarker } from '../versioning/merging/entries.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
 import type { Revision } from '../versioning/merging/revision.js';
@@ -72,7 +67,7 @@ export async function joinedRows(
     for (const [at, address] of addresses.entries()) {
       const stored = join.pending?.get(address.name) ?? source.peek(address);
       if (stored === undefined) return KEEPS_CHANGING;
-      const object = carriesEntries(join.type)
+      const object = rowOf(join.type).carriesEntries
         ? rewritten(quorum, stored, chunk[at], join)
         : asSiblings(stored, chunk[at], join);
       if (object !== undefined && 'code' in object) return object;

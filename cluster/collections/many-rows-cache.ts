@@ -6,6 +6,7 @@
 
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { Address } from '../ring/address.js';
+import { rowOf } from '../types/table.js';
 import { mayHaveRows } from './key-state.js';
 import {
   CHEAP_ELEMENTS_MAX,
@@ -106,9 +107,7 @@ export class ManyRowsCache {
     const count = runs?.size ?? rows.size;
     if (this.isOutgrown(rows, bytes) && rows.index !== 'wanted' && rows.index !== 'building') {
       if (!rows.isFullyUsed) rows.neededBytes = 0;
-    }
-    // Most commands on these types need all elements.
-    else if (header.type === 'zset' || header.type === 'array') rows.noteNeed(bytes);
+    } else if (rowOf(header.type).needsAllElements) rows.noteNeed(bytes);
     // A stream's groups and pending entries are always loaded.
     else if (runs !== undefined) rows.noteNeed(rows.type.fixedBytes?.(rows.value) ?? 0);
     rows.neededBytes = Math.min(rows.neededBytes, bytes);

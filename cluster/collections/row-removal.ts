@@ -9,11 +9,11 @@ import type { SiteView } from '../quorum/site-view.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import { isLiveRecord } from '../storage/cache/record.js';
+import { rowOf } from '../types/table.js';
 import type { ActorId } from '../versioning/actor.js';
 import { decodeObject, type ObjectBytes, siblingsIn, type Written } from '../versioning/codec.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import { deletionClock, type LargeHeader } from '../versioning/large-collection.js';
-import { carriesEntries } from '../versioning/merging/element-entries.js';
 import { isMarker } from '../versioning/merging/entries.js';
 import type { Replaced } from '../versioning/merging/history.js';
 import { NO_MARKS } from '../versioning/merging/idle-actors.js';
@@ -55,7 +55,7 @@ export interface RemovedKey extends DotSource {
 export function removalByClock(key: RemovedKey, horizon: number, isHuge: boolean): Removal | undefined {
   const { clock, isAwaiting } = upToHorizon(key, horizon);
   if (isHuge) return { clock: joinClocks(clock, key.removableClock), isAwaiting, rows: [] };
-  return isAwaiting || carriesEntries(key.header.type) ? undefined : { clock, isAwaiting, rows: [] };
+  return isAwaiting || rowOf(key.header.type).carriesEntries ? undefined : { clock, isAwaiting, rows: [] };
 }
 
 /** Never rejects. */
@@ -65,7 +65,7 @@ export async function listRemoval(key: RemovedKey, horizon: number, source: RowS
   const hidden = new Map(deletionClock(key.header, clock)).set(SWEEPER, Number.POSITIVE_INFINITY);
   const rows: FinalRow[] = [];
   // The row of an absent field can hold a TTL, or a value that a renewal would bring back.
-  const withAbsent = isAwaiting && key.header.type === 'hash';
+  const withAbsent = isAwaiting && rowOf(key.header.type).hasElementTtls;
   const visit = (name: string, stored: ObjectBytes): Failure | undefined => {
     if (withAbsent && !mustBeRemoved(stored, key.header, rows.length)) return undefined;
     const { row, context } = seenPart(stored, key.header.hidden);
@@ -137,7 +137,7 @@ function tombstoneFor(
   const { type } = header;
   const { dot } = revision;
   const { clock, siblings } = decodeObject(stored);
-  if (!carriesEntries(type)) {
+  if (!rowOf(type).carriesEntries) {
     const run = siblings.some(({ kind }) => kind === COLLECTION) ? runIn(siblings, header, 0).clock : undefined;
     if (covers(hidden, clock) && covers(hidden, run ?? NO_MARKS)) return undefined;
     return run === undefined ? DELETED : writtenRun(type, [], run);

@@ -14,7 +14,7 @@ import {
   someHistory,
 } from '../versioning/encoded.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
-import { hasRunningTtl, readElement } from '../versioning/merging/element-entries.js';
+import { ANY_TYPE, hasRunningTtl, readElement } from '../versioning/merging/element-entries.js';
 import { isData, isMarker, isTtl } from '../versioning/merging/entries.js';
 import { keepsField, rowHistoryOf } from '../versioning/merging/history.js';
 import { NO_MARKED_ENTRIES } from '../versioning/merging/idle-actors.js';
@@ -107,13 +107,13 @@ export function expiredField(
   const isSwept = newestLiveSibling(object, 0) < 0;
   if (isSwept ? !someHistory(object, keepsField) : !hasHistory(object) && newestLiveSibling(object, nowMs) >= 0)
     return undefined;
-  const set = entriesOfRow('hash', siblingsIn(object));
+  const set = entriesOfRow(ANY_TYPE, siblingsIn(object));
   const isSettled = highestCounter(object) < renewable;
   const freed = freedRow(set);
   if (isSwept) return isSettled ? freed : undefined;
   // A deletion or expiry of the key may have removed the TTL, and not the value.
   const left = set.entries.filter((entry) => isMarker(entry) || !isObsolete(hidden, entry.dot));
-  if (hasHistory(object) && [set.entries, left].some((entries) => readElement('hash', '', entries, nowMs)))
+  if (hasHistory(object) && [set.entries, left].some((entries) => readElement(ANY_TYPE, '', entries, nowMs)))
     return undefined;
   if (renewable === Number.POSITIVE_INFINITY) return freed;
   // A deletion of the key only hides rows, and could not show a tombstone again.

@@ -1,8 +1,10 @@
 /** HOT PATH. Adds the history that a changed element row needs, given the row that it replaces. Pure. */
+
+import { rowOf } from '../types/table.js';
 import { type ObjectBytes, siblingHasHistory, siblingsIn, type Written } from '../versioning/codec.js';
 import { dotAt, siblingCount, siblingsOffset } from '../versioning/encoded.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
-import { applyWrites, carriesEntries } from '../versioning/merging/element-entries.js';
+import { applyWrites } from '../versioning/merging/element-entries.js';
 import { encodeHistory, NO_HISTORY } from '../versioning/merging/history.js';
 import { entriesOfRow, SWEEPER, writtenRow } from '../versioning/merging/row-entries.js';
 import { keepOnly } from '../versioning/merging/subtotals.js';
@@ -25,7 +27,7 @@ export function writtenOver(
     return stored === null || isSingle(stored) ? written : withLosers(stored, row, header, dot);
   const { type, hidden } = header;
   const isPlain = writes === undefined || writes[writes.length - 1].intent === undefined;
-  if (!carriesEntries(type) || (isPlain && (stored === null || isImplied(stored, header, dot)))) return written;
+  if (!rowOf(type).carriesEntries || (isPlain && (stored === null || isImplied(stored, header, dot)))) return written;
   const revision = source.revision(dot);
   const before = entriesOfRow(type, stored === null ? [] : siblingsIn(stored), hidden);
   const visible = keepOnly(before.entries, (entry) => !isHidden(hidden, entry.dot), dot);

@@ -22,10 +22,9 @@ import { isElement } from '../ring/address.js';
 import { BULK_ROWS_MIN } from '../storage/replica/limits.js';
 import { DISK_FULL, grows } from '../storage/replica/write-health.js';
 import { siblingContentBytes } from '../versioning/codec.js';
-import { collectionTypeOf, elementCount } from '../versioning/collection.js';
+import { collectionTypeOf, elementCount, typeRowOf } from '../versioning/collection.js';
 import { clockCounter, siblingsOffset, soleValue, someHistory } from '../versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
-import { JSON_TYPE } from '../versioning/json-type.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import { refreshHeader, vacantHeader } from '../versioning/merging/header-write.js';
 import { isVacant } from '../versioning/merging/history.js';
@@ -130,7 +129,7 @@ export class CommitRows {
     const bytes = Math.max(value?.length ?? 0, withHistory / HISTORY_SIZE_FACTOR);
     if (
       value &&
-      collectionTypeOf(value) !== JSON_TYPE &&
+      typeRowOf(value).layout !== 'one row' &&
       (bytes > quorum.thresholds.smallBytesMax || elementCount(value) > oneRowElementsMax)
     )
       return 'slow';

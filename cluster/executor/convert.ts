@@ -13,13 +13,14 @@ import { unreachableQuorum } from '../quorum/key-placement.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import type { SiteView } from '../quorum/site-view.js';
 import type { FinalRow } from '../quorum/write-all.js';
+import { rowOf } from '../types/table.js';
 import { clockIn, type Written } from '../versioning/codec.js';
 import { type CollectionType, collectionClock, type Element } from '../versioning/collection.js';
 import { clockCounter, joinBytes } from '../versioning/encoded.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import { type BaseElement, encodeBase } from '../versioning/merging/base.js';
 import { type RevisedCollection, reviseCollection } from '../versioning/merging/collection-write.js';
-import { carriesEntries, plainEntries } from '../versioning/merging/element-entries.js';
+import { plainEntries } from '../versioning/merging/element-entries.js';
 import { entriesOf } from '../versioning/merging/element-sets.js';
 import type { Entry } from '../versioning/merging/entries.js';
 import { clockWith } from '../versioning/merging/entries.js';
@@ -65,7 +66,7 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
     hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? NO_MARKS,
     elements: () => live.each(),
     deferred: live.deferred ?? [],
-    hasEntries: carriesEntries(type),
+    hasEntries: rowOf(type).carriesEntries,
     withEntries: merges ? elementsWithEntries(type, live, revised) : [],
     removed: replaced && removedRowsOf(quorum.site, slot, replaced),
     rowsWithHeaderMax,

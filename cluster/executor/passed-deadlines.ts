@@ -2,6 +2,7 @@
 
 import { WORK_MS_MAX } from '../collections/limits.js';
 import type { LiveValue } from '../collections/live-value.js';
+import { rowOf } from '../types/table.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { lastDeadlineMs } from '../versioning/deadlines.js';
 import { hasKind } from '../versioning/encoded.js';
@@ -34,7 +35,8 @@ export function reportPassedDeadlines(
     replaced.add(object ?? slot);
     // The write of a hash may replace rows, also of an earlier hash. Their deadlines are not in the object.
     const mayBeLargeHash = areWanted && object !== null && hasKind(object, LARGE) && mayBeHash(slot);
-    const isHash = mayBeLargeHash || (areWanted && (live ?? slot.manyRows)?.type.name === 'hash');
+    const opened = areWanted ? (live ?? slot.manyRows)?.type.name : undefined;
+    const isHash = mayBeLargeHash || (opened !== undefined && rowOf(opened).hasElementTtls);
     // A large hash keeps the fields that were live when the batch opened it.
     const keptMs = slot.manyRows?.expiries.firstMs ?? Number.POSITIVE_INFINITY;
     const passedMs = isHash ? Math.min(nowMs, keptMs - 1) : object === null ? 0 : lastDeadlineMs(object, nowMs);
@@ -48,5 +50,5 @@ export function reportPassedDeadlines(
 
 /** The type of a large collection is not decoded unless a job has opened it. */
 function mayBeHash({ manyRows }: Slot): boolean {
-  return manyRows === undefined || manyRows.header.type === 'hash';
+  return manyRows === undefined || rowOf(manyRows.header.type).hasElementTtls;
 }

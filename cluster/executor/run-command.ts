@@ -7,6 +7,7 @@ import type { LiveValue } from '../collections/live-value.js';
 import { ManyRows } from '../collections/many-rows.js';
 import { OneRow } from '../collections/one-row.js';
 import type { Failure } from '../failure.js';
+import { rowOf } from '../types/table.js';
 import { tombstoneOf } from '../updates/update-kind.js';
 import { vacantHeader } from '../versioning/merging/header-write.js';
 import { isKnownEmpty, mayDelete, mayDeleteAfterRead } from './empty-collections.js';
@@ -72,7 +73,7 @@ function removeEmpty(run: CommandRun, slot: Slot): boolean {
   if (isDeleted && !mayRemove(run, slot)) return false;
   const { stored, values } = slot.held;
   const revision = slot.revision(slot.nextDot());
-  slot.removesExpired ||= !isDeleted && slot.header.type === 'hash';
+  slot.removesExpired ||= !isDeleted && rowOf(slot.header.type).hasElementTtls;
   const failure = isDeleted
     ? batch.replace(slot, tombstoneOf({ siblings: stored, values }, slot.updateContext()))
     : batch.replace(slot, vacantHeader(slot.header.type, stored, revision), revision.dot.counter);

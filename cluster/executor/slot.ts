@@ -23,6 +23,7 @@ import { highestSeen, siblingsRefusal, successorOf } from '../quorum/successor.j
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { Summary } from '../storage/counts/tally.js';
+import { rowOf } from '../types/table.js';
 import type { UpdateEnv } from '../updates/update-kind.js';
 import type { ActorId } from '../versioning/actor.js';
 import { readActor } from '../versioning/actor.js';
@@ -30,7 +31,6 @@ import type { ObjectBytes, Written } from '../versioning/codec.js';
 import { clockIn } from '../versioning/codec.js';
 import { lastDeadlineMs } from '../versioning/deadlines.js';
 import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
-import { JSON_TYPE } from '../versioning/json-type.js';
 import { LARGE } from '../versioning/kinds.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
@@ -233,7 +233,9 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
     if (oneRow !== undefined)
       return (
         oneRow.deferred !== undefined ||
-        (oneRow.isChanged && oneRow.size > oneRowElementsMax && oneRow.type.name !== JSON_TYPE)
+        (oneRow.isChanged &&
+          oneRow.size > oneRowElementsMax &&
+          (oneRow.type.name === undefined || rowOf(oneRow.type.name).layout !== 'one row'))
       );
     const syncMax = this.removesExpired ? 0 : this.quorum.thresholds.syncEncodeMax;
     return manyRows !== undefined && manyRows.log.length > syncMax && this.isManyRows;

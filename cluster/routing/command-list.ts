@@ -14,10 +14,10 @@ import { BYTES, decode, encode, enumOf, FLAG, fieldsOf, maybe, prefixed, restOf,
 import { type CommandRequest, requestBytes } from '../collections/key-command.js';
 import type { PopTurn } from '../collections/pop-turn.js';
 import { NODE_ID } from '../ring/node-id-codec.js';
+import { TYPES } from '../types/table.js';
 import { type OperationUpdate, operate } from '../updates/operation.js';
 import { COMMAND_LIST } from '../updates/operations.js';
 import type { Update } from '../updates/update.js';
-import { TYPES } from '../versioning/collection.js';
 
 const PARTS = restOf(BYTES);
 /** No command starts with this byte. */

@@ -4,7 +4,7 @@
  */
 
 import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
-import { type Decimal, decimalText, isInt64, parseDecimal, unitsAt } from '../versioning/decimal.js';
+import { type Decimal, decimalText, isInt64, parseDecimal, unitsAt } from '../types/decimal.js';
 import type { Sibling } from '../versioning/object.js';
 import { type Expiring, expiryAt } from '../versioning/ttl.js';
 import { applyIncrement } from './increment.js';

@@ -2,14 +2,6 @@
 
 import { MalformedFields } from '../bytes/byte-fields.js';
 import { bytesOfText } from '../bytes/short-bytes.js';
-import type { ActorId } from '../versioning/actor.js';
-import {
-  type ObjectBytes,
-  SIBLING_HEADER_BYTES,
-  siblingExpiryMs,
-  siblingHistory,
-  siblingValueBytes,
-} from '../versioning/codec.js';
 import {
   addDecimals,
   type Decimal,
@@ -20,7 +12,15 @@ import {
   parseInteger,
   SAFE_MAX,
   safeInteger,
-} from '../versioning/decimal.js';
+} from '../types/decimal.js';
+import type { ActorId } from '../versioning/actor.js';
+import {
+  type ObjectBytes,
+  SIBLING_HEADER_BYTES,
+  siblingExpiryMs,
+  siblingHistory,
+  siblingValueBytes,
+} from '../versioning/codec.js';
 import { dotAt, newestLiveSibling, siblingCount, siblingsOffset } from '../versioning/encoded.js';
 import { addToOwnSubtotal } from '../versioning/merging/history.js';
 import { writeString } from '../versioning/merging/string-write.js';

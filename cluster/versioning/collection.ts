@@ -21,27 +21,17 @@
 
 import { allocBytes, binaryText, copyBytes, partOf, textOf, writeText } from '../bytes/short-bytes.js';
 import { readU32, readU64, writeU32, writeU64 } from '../bytes/words.js';
+import { type CollectionType, rowOf, TYPE_ROWS } from '../types/table.js';
+import { type TypeRow } from '../types/type-row.js';
 import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { decodeSums, type Sums, sumsBytes, writeSums } from './format-10/sums.js';
-import { JSON_ROOT, JSON_TYPE } from './json-type.js';
 import type { Sibling } from './object.js';
 import { type Dot, joinClocks, type VersionVector } from './object.js';
 
-/** Indexes are stored and sent on the wire, so only append. */
-export const TYPES = ['hash', 'set', 'zset', 'list', 'stream', 'array', JSON_TYPE] as const;
-export type CollectionType = (typeof TYPES)[number];
-
-/** Name prefix of the elements that are stream entries. */
-export const STREAM_ENTRY = 'e';
+export type { CollectionType };
 
 /** Width of the position that starts a list element's name. Each push advances the position by one. */
 export const LIST_POSITION_BYTES = 6;
-
-/**
- * Name of the element that stores an array's next insert position. Other elements are named by index and sort before
- * it.
- */
-export const ARRAY_CURSOR = '\xff'.repeat(8);
 
 export interface Element {
   /** A binary string, unique within the collection. */
@@ -92,7 +82,7 @@ export function encodeCollection(collection: Collection): Buffer {
   for (let index = 0; index < elements.length; index++) size += elementBytes(elements[index], hasRows);
   const bytes = allocBytes(size);
   bytes[0] = 0;
-  bytes[1] = TYPES.indexOf(type) + (hasRows ? HAS_ROWS : 0);
+  bytes[1] = rowOf(type).code + (hasRows ? HAS_ROWS : 0);
   let at = writeClock(bytes, 2, actors);
   writeU32(bytes, at, elements.length);
   at += 4;
@@ -182,7 +172,7 @@ export function mayHaveKeyExpiry(value: Uint8Array): boolean {
  * collection begins at `start`, and may have any type.
  */
 export function lastFieldExpiryMs(bytes: Buffer, start: number, upToMs: number): number {
-  if (TYPES[bytes[start + 1] % HAS_ROWS] !== 'hash') return 0;
+  if (TYPE_ROWS[bytes[start + 1] % HAS_ROWS]?.hasElementTtls !== true) return 0;
   let lastMs = 0;
   let at = start + HEADER_BYTES + bytes[start + 2] * CLOCK_ENTRY_BYTES + 4;
   for (let left = readU32(bytes, at - 4); left > 0; left--) {
@@ -238,13 +228,18 @@ export function hasRows(value: Uint8Array): boolean {
 
 /** Decodes only the type of a validated collection. */
 export function collectionTypeOf(value: Buffer): CollectionType {
-  return TYPES[value[1] % HAS_ROWS] ?? 'hash';
+  return typeRowOf(value).name;
+}
+
+/** The row of a validated collection or header. */
+export function typeRowOf(value: Uint8Array): TypeRow<CollectionType> {
+  return TYPE_ROWS[value[1] % HAS_ROWS] ?? TYPE_ROWS[0];
 }
 
 /** Validates an encoded collection. Returns an error message, or undefined if it is valid. */
 export function collectionError(value: Buffer): string | undefined {
   if (value.length < HEADER_BYTES || value[0] !== 0) return TRUNCATED;
-  if (value[1] % HAS_ROWS >= TYPES.length) return `unknown collection type ${value[1]}`;
+  if (value[1] % HAS_ROWS >= TYPE_ROWS.length) return `unknown collection type ${value[1]}`;
   const actors = value[2];
   let at = HEADER_BYTES + actors * CLOCK_ENTRY_BYTES;
   if (value.length < at + 4) return TRUNCATED;
@@ -281,19 +276,9 @@ export function decodeSeen(value: Buffer): VersionVector {
   return new Map(readClock(value, 0));
 }
 
-/**
- * Concurrent deletions can leave an array with only its cursor, or a document without its root. Both count as empty.
- */
+/** See `TypeRow.isEmpty`. */
 export function isEmptyCollection({ type, elements }: Pick<Collection, 'type' | 'elements'>): boolean {
-  if (type === JSON_TYPE) return documentRoot(elements) === undefined;
-  return elements.every(({ name }) => type === 'array' && name === ARRAY_CURSOR);
-}
-
-export function documentRoot(elements: Iterable<Element>): Element | undefined {
-  let root: Element | undefined;
-  for (const element of elements)
-    if (element.name[0] === JSON_ROOT && element.name > (root?.name ?? '')) root = element;
-  return root;
+  return elements.length === 0 || rowOf(type).isEmpty?.(elements) === true;
 }
 
 /** Returns the joined clocks of all collection tombstones in `values`. */

@@ -10,8 +10,9 @@
  * therefore takes one write regardless of size, and elements added concurrently on other nodes survive.
  */
 
+import { rowOf, TYPE_ROWS } from '../types/table.js';
 import type { ActorId } from './actor.js';
-import { type CollectionType, decodeSeen, encodeSeen, TYPES } from './collection.js';
+import { type CollectionType, decodeSeen, encodeSeen, typeRowOf } from './collection.js';
 import { covers, joinClocks, type VersionVector } from './object.js';
 import { withoutCutoff } from './staged-rows.js';
 
@@ -36,13 +37,13 @@ const MIXED = 'fffffffe00000001' as ActorId;
 export function encodeHeader({ type, hidden, grownFrom, isMixed }: LargeHeader): Buffer {
   const stored = isMixed === true ? new Map(hidden).set(MIXED, 1) : hidden;
   const clocks = covers(hidden, grownFrom) ? [stored] : [stored, grownFrom];
-  return Buffer.concat([Buffer.of(0, TYPES.indexOf(type)), ...clocks.map(encodeSeen)]);
+  return Buffer.concat([Buffer.of(0, rowOf(type).code), ...clocks.map(encodeSeen)]);
 }
 
 export function decodeHeader(value: Buffer): LargeHeader {
   const end = hiddenEnd(value);
   const header = {
-    type: TYPES[value[1]] ?? 'hash',
+    type: typeRowOf(value).name,
     hidden: value[TYPE_END] === 0 ? EMPTY_CLOCK : decodeSeen(value.subarray(TYPE_END, end)),
     grownFrom: end === value.length ? EMPTY_CLOCK : decodeSeen(value.subarray(end)),
   };
@@ -57,7 +58,7 @@ function hiddenEnd(value: Buffer): number {
 /** Validates an encoded header. Returns an error message, or undefined if it is valid. */
 export function headerError(value: Buffer): string | undefined {
   if (value.length <= TYPE_END || value[0] !== 0) return 'collection header is cut off';
-  if (value[1] >= TYPES.length) return `unknown collection type ${value[1]}`;
+  if (value[1] >= TYPE_ROWS.length) return `unknown collection type ${value[1]}`;
   const end = hiddenEnd(value);
   const clocks = [value.subarray(TYPE_END, end), ...(end < value.length ? [value.subarray(end)] : [])];
   return clocks.every((clock) => encodeSeen(decodeSeen(clock)).equals(clock))

@@ -64,6 +64,8 @@ export const FEATURE_VERSIONS = {
   receivingReports: 17,
   /** A listener announces work that may stall it. Each link can use this as soon as both ends have it. */
   busyReports: 17,
+  /** Collections may have the types whose row names this feature (`cluster/types/table.ts`). */
+  extendedTypes: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

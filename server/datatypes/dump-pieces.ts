@@ -10,8 +10,8 @@
 
 import type { DumpEncoder, DumpNeed } from '../../cluster/collections/key-command.js';
 import { DUMP_ID_BYTES } from '../../cluster/collections/key-command.js';
+import { JSON_TYPE } from '../../cluster/types/json.js';
 import type { Element } from '../../cluster/versioning/collection.js';
-import { JSON_TYPE } from '../../cluster/versioning/json-type.js';
 import { decodeLosses, encodeLosses, type VersionedKey } from './dumped-key.js';
 import { PayloadWriter } from './rdb/payload-writer.js';
 import { ElementsEncoder, type PieceEncoder, StreamEncoder } from './rdb/piece-encoders.js';

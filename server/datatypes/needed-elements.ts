@@ -2,7 +2,7 @@
 
 import { binaryText } from '../../cluster/bytes/short-bytes.js';
 import type { Need } from '../../cluster/collections/key-command.js';
-import { ARRAY_CURSOR } from '../../cluster/versioning/collection.js';
+import { ARRAY_CURSOR } from '../../cluster/types/array.js';
 import { INDEX_MAX, nameOfIndex, parseIndex } from '../types/array/names.js';
 
 /** Read-only commands whose arguments name elements. Treating their other arguments as names too is harmless. */

@@ -3,8 +3,8 @@
 import { closeCollection } from '../../cluster/collections/closing.js';
 import type { DataType } from '../../cluster/collections/data-type.js';
 import type { RollbackLog } from '../../cluster/collections/rollback-log.js';
+import { JSON_TYPE } from '../../cluster/types/json.js';
 import { type Collection, decodeCollection, type Element } from '../../cluster/versioning/collection.js';
-import { JSON_TYPE } from '../../cluster/versioning/json-type.js';
 import { JsonDocument } from '../types/json/document.js';
 import { List } from '../types/list/list.js';
 import type { KeyFunction } from './key-type.js';

@@ -16,7 +16,7 @@ import { isLeader } from '../../quorum/key-placement.js';
 import { type Address, elementName, isElement } from '../../ring/address.js';
 import type { Entry } from '../../storage/cache/entry.js';
 import { siblingExpiryMs, siblingKind, siblingsIn } from '../../versioning/codec.js';
-import { collectionTypeOf, decodeCollection } from '../../versioning/collection.js';
+import { decodeCollection, typeRowOf } from '../../versioning/collection.js';
 import { strippedDeadlineMs } from '../../versioning/deadlines.js';
 import { hasKind, newestDot, siblingCount, siblingsOffset, storedValue } from '../../versioning/encoded.js';
 import { foldedObject, visibleSibling } from '../../versioning/folded.js';
@@ -266,7 +266,7 @@ function smallHash(
   const at = visibleSibling(object, sinceMs, true);
   if (at < 0 || siblingKind(object, at) !== COLLECTION) return undefined;
   const value = storedValue(object, at);
-  if (collectionTypeOf(value) !== 'hash') return undefined;
+  if (!typeRowOf(value).hasElementTtls) return undefined;
   const { elements, keyExpiryMs = siblingExpiryMs(object, at) } = decodeCollection(value);
   const isPending = ({ name, expiryMs }: Deadline): boolean =>
     expiryMs === 0 || expiryMs > nowMs || (expiryMs > sinceMs && !recent.has(address.name, name, expiryMs));

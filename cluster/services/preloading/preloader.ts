@@ -26,6 +26,7 @@ import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { CHANGED_MAX, ChangedRows } from '../../storage/counts/changed-rows.js';
 import type { Summary } from '../../storage/counts/tally.js';
+import { rowOf } from '../../types/table.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
 import { collectionTypeOf } from '../../versioning/collection.js';
 import { LARGE } from '../../versioning/kinds.js';
@@ -109,9 +110,10 @@ export class Preloader implements Preloading {
 
   /** HOT PATH. Called when a collection is cached or changed. Keeps it preloaded if it qualifies. */
   consider(rows: ManyRows): void {
-    const { address, changed, charged, header, runs } = rows;
-    if (runs !== undefined || charged < this.#elementsMin || header.type === 'array') return;
-    if (header.type !== 'zset' && !rows.isFullyUsed) return;
+    const { address, changed, charged, header } = rows;
+    if (charged < this.#elementsMin) return;
+    const { preloading } = rowOf(header.type);
+    if (preloading === 'never' || (preloading === 'if fully used' && !rows.isFullyUsed)) return;
     changed.limit = changedMax(charged);
     if (this.#preloaded.get(address.name)?.rows === rows) return;
     this.#preloaded.set(address.name, { rows, size: charged });

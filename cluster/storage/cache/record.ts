@@ -17,6 +17,7 @@ import { hasKind, newestLiveSibling, siblingCount, someHistory } from '../../ver
 import { firstExpiryMs } from '../../versioning/expired.js';
 import { foldedObject } from '../../versioning/folded.js';
 import { SUMMED } from '../../versioning/kinds.js';
+import { ANY_TYPE } from '../../versioning/merging/element-entries.js';
 import { isData } from '../../versioning/merging/entries.js';
 import { isRowHistory } from '../../versioning/merging/history.js';
 import { entriesOfRow } from '../../versioning/merging/row-entries.js';
@@ -98,7 +99,7 @@ export function recordExpiryMs(record: Buffer): number {
 export function isLiveRecord(record: Buffer): boolean {
   if (newestLiveSibling(record, 0) < 0) return false;
   if (siblingCount(record) === 1 || !hasRowHistory(record)) return true;
-  return entriesOfRow('hash', siblingsIn(record)).entries.some(isData);
+  return entriesOfRow(ANY_TYPE, siblingsIn(record)).entries.some(isData);
 }
 
 function hasRowHistory(record: Buffer): boolean {

@@ -1,4 +1,6 @@
 /** Merges the collections among an object's siblings. */
+
+import { rowOf } from '../../types/table.js';
 import type { CollectionType, Element } from '../collection.js';
 import { type Collection, decodeCollection, encodeSeen, isEmptyCollection, tombstoneClock } from '../collection.js';
 import { encodeWithExpiry, keyExpiryOf } from '../collection-expiry.js';
@@ -64,8 +66,7 @@ export function mergeCollections(a: Collection, b: Collection): Collection {
     } else if (!hasSeen(b.clock, ours.dot)) elements.push(ours);
   }
   for (const theirs of others.values()) if (!hasSeen(a.clock, theirs.dot)) elements.push(theirs);
-  // List elements are ordered by name.
-  if (a.type === 'list') elements.sort((x, y) => (x.name < y.name ? -1 : 1));
+  if (rowOf(a.type).isSortedByName) elements.sort((x, y) => (x.name < y.name ? -1 : 1));
   return { type: a.type, clock: joinClocks(a.clock, b.clock), elements };
 }
 

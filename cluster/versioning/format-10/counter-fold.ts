@@ -3,7 +3,7 @@
  * ordered by its epoch, because increments belong to the value they were applied to.
  */
 
-import { decimalText, parseDecimal } from '../decimal.js';
+import { decimalText, parseDecimal } from '../../types/decimal.js';
 import { type Dot, isLive, NEVER_WRITTEN, newerDotFirst, type Sibling } from '../object.js';
 import { type Counter, counterValue, decodeCounter, epochOfExpiry, mergeCounters } from './counter.js';
 

@@ -20,8 +20,8 @@
 import { tryDecode } from '../../bytes/byte-fields.js';
 import { decode, encode, fieldsOf, maybe, U64 } from '../../bytes/codecs.js';
 import { readU64, writeU64 } from '../../bytes/words.js';
+import { type Decimal, decimalText, type Scale, unitsAt } from '../../types/decimal.js';
 import { ACTOR_BYTES, type ActorId, NO_ACTOR, readActor, writeActor } from '../actor.js';
-import { type Decimal, decimalText, type Scale, unitsAt } from '../decimal.js';
 import type { Dot } from '../object.js';
 import { currentTotals, joinGroups, SITE_GROUPS, type SiteGroups } from './site-groups.js';
 import {

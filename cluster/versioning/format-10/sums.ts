@@ -12,8 +12,8 @@ import { tryDecode } from '../../bytes/byte-fields.js';
 import { decode, encode } from '../../bytes/codecs.js';
 import { allocBytes, binaryText, writeText } from '../../bytes/short-bytes.js';
 import { readU64, writeU64 } from '../../bytes/words.js';
+import { type CollectionType, rowOf } from '../../types/table.js';
 import { ACTOR_BYTES, type ActorId, readActor, writeActor } from '../actor.js';
-import { arithmeticOf } from '../arithmetic.js';
 import { type Dot, hasSeen, newerDotFirst, type VersionVector } from '../object.js';
 import { actorsSinceCompaction, currentTotals, joinGroups, SITE_GROUPS, type SiteGroups } from './site-groups.js';
 
@@ -42,10 +42,10 @@ const EPOCH_BYTES = ACTOR_BYTES + 8;
  * Merges two concurrent versions of an element: the newer one, plus the increments that only the older one has. If
  * their epochs differ, the older version is discarded.
  */
-export function mergeSums<T extends Summed>(type: string, newer: T, older: T): T {
+export function mergeSums<T extends Summed>(type: CollectionType, newer: T, older: T): T {
   const { sums } = newer;
   if (sums === undefined || older.sums === undefined || newerDotFirst(sums.epoch, older.sums.epoch) !== 0) return newer;
-  const { add, negate, read, write } = arithmeticOf(type);
+  const { add, negate, read, write } = rowOf(type).arithmetic;
   const groups = joinGroups(sums.groups, older.sums.groups);
   const totals = currentTotals(sums, groups);
   let amount = read(newer.value);
@@ -63,12 +63,17 @@ export function mergeSums<T extends Summed>(type: string, newer: T, older: T): T
  * Subtracts the increments that another replica observed before it removed the element and recreated it as `other`.
  * `seen` is that replica's clock.
  */
-export function withoutRemoved<T extends Summed>(type: string, element: T, other: Summed, seen: VersionVector): T {
+export function withoutRemoved<T extends Summed>(
+  type: CollectionType,
+  element: T,
+  other: Summed,
+  seen: VersionVector,
+): T {
   const { sums } = element;
   if (sums === undefined || other.sums === undefined || newerDotFirst(sums.epoch, other.sums.epoch) !== 0) {
     return element;
   }
-  const { add, negate, read, write } = arithmeticOf(type);
+  const { add, negate, read, write } = rowOf(type).arithmetic;
   const totals = new Map(sums.totals);
   let amount = read(element.value);
   for (const [actor, total] of sums.totals) {

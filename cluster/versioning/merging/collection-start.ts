@@ -10,6 +10,7 @@ import { joinClocks, type Sibling } from '../object.js';
 import { isStagingActor } from '../staged-rows.js';
 import { decodeSet } from './base.js';
 import { isCollectionPart, isHeader, MergedCollection } from './collection-parts.js';
+import { ANY_TYPE } from './element-entries.js';
 import { entriesOf, historyFor, NO_HISTORIES } from './element-sets.js';
 import { type Entry, RANK } from './entries.js';
 import {
@@ -146,12 +147,12 @@ function markersOf(parts: readonly Part[], revision: Revision): ElementHistories
     for (const [name, each] of history.base ? decodeSet(history.base).histories : (history.elements ?? NO_HISTORIES))
       removed.set(name, [
         ...(removed.get(name) ?? []),
-        ...keepOnly(entriesOf('hash', undefined, each), () => false, revision.dot),
+        ...keepOnly(entriesOf(ANY_TYPE, undefined, each), () => false, revision.dot),
       ]);
   }
   const histories = new Map<string, ElementHistory>();
   for (const [name, markers] of removed) {
-    const history = historyFor('hash', withoutSpentMarkers(markers, revision), undefined);
+    const history = historyFor(ANY_TYPE, withoutSpentMarkers(markers, revision), undefined);
     if (history !== undefined) histories.set(name, history);
   }
   return histories;

@@ -1,5 +1,6 @@
 /** HOT PATH. Encodes a small collection after a write, together with its history. Pure. */
 
+import { rowOf } from '../../types/table.js';
 import type { ActorId } from '../actor.js';
 import type { Written } from '../codec.js';
 import {
@@ -8,21 +9,19 @@ import {
   clockBytes,
   collectionClock,
   collectionTypeOf,
-  documentRoot,
   type Element,
   encodeSeen,
 } from '../collection.js';
 import { encodeWithExpiry, keyExpiryOf } from '../collection-expiry.js';
 import { FLOOR } from '../deletion-floor.js';
 import { ElementList, type Elements } from '../element-list.js';
-import { JSON_TYPE } from '../json-type.js';
 import { COLLECTION } from '../kinds.js';
 import type { Dot } from '../object.js';
 import { isSameDot, joinClocks, type Sibling, type VersionVector } from '../object.js';
 import { isStagingActor } from '../staged-rows.js';
 import { MergedCollection } from './collection-parts.js';
 import { continued, emptied } from './collection-start.js';
-import { applyWrites, type ElementWrite } from './element-entries.js';
+import { ANY_TYPE, applyWrites, type ElementWrite } from './element-entries.js';
 import { entriesOf, historyFor, NO_HISTORIES } from './element-sets.js';
 import { type Entry, isMarker, isTtl } from './entries.js';
 import { type ElementHistories, encodeHistory, type History, originOf, ttlsOnly } from './history.js';
@@ -67,8 +66,7 @@ export function writeCollection(
   if (elements.length === 0) return deleteCollections(siblings, revision);
   const { type } = write;
   const [first] = siblings;
-  // A change to a document is flushed with its root, and is ordered among concurrent values by it.
-  const origin = type === JSON_TYPE ? documentRoot(elements)?.dot : undefined;
+  const origin = rowOf(type).rootOf?.(elements)?.dot;
   if (origin !== undefined && !isSameDot(origin, revision.dot))
     return encodeRevised(siblings, write, elements, revision, origin);
   const kept = siblings.length === 1 && isPlain(write) && first.history ? ttlsOnly(first.history) : undefined;
@@ -99,9 +97,9 @@ export function expireCollection(
 export function deleteCollections(siblings: readonly Sibling[], revision: Revision): Written {
   const { dot } = revision;
   const start = emptied(siblings, revision);
-  const elements = withoutSettledAbsent('hash', start.histories, revision);
+  const elements = withoutSettledAbsent(ANY_TYPE, start.histories, revision);
   const { clock, idleSince } = pruned(
-    'hash',
+    ANY_TYPE,
     { idleSince: start.idleSince, clock: new Map(start.clock).set(dot.actor, dot.counter) },
     [],
     elements,

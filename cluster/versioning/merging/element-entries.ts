@@ -1,5 +1,8 @@
 /** Reads an element or a string from its entries (rule 2), and applies writes to them. Pure. */
-import { arithmeticOf } from '../arithmetic.js';
+
+import { DECIMALS } from '../../types/arithmetic.js';
+import { rowOf } from '../../types/table.js';
+import { type ValueRules } from '../../types/type-row.js';
 import type { CollectionType, Element } from '../collection.js';
 import { encodeSums } from '../format-10/sums.js';
 import { uniteSketches } from '../hyperloglog/sketch.js';
@@ -28,17 +31,19 @@ export interface ElementWrite {
   readonly intent: Intent | undefined;
 }
 
-/**
- * Whether a write can leave some of an element's entries in place. In other types, a row's siblings are its entries.
- */
-export function carriesEntries(type: CollectionType): boolean {
-  return type === 'hash' || type === 'zset';
+/** Stands in where the type is unknown and no value is computed. Its entries include TTLs, so none is overlooked. */
+export const ANY_TYPE: CollectionType = 'hash';
+
+const STRINGS: ValueRules = { arithmetic: DECIMALS, join: uniteSketches };
+
+function rulesOf(type: ValueType): ValueRules {
+  return type === 'string' ? STRINGS : rowOf(type);
 }
 
 /** The entries of an element that is stored without any. */
 export function plainEntries(type: CollectionType, { dot, value, expiryMs, sums }: Omit<Element, 'name'>): Entry[] {
   const assignment = { kind: 'assignment', dot, value, totals: sums && encodeSums(sums) } as const;
-  return type === 'hash' ? [assignment, ttlOf(dot, RANK.inherited, expiryMs, 0, dot.counter)] : [assignment];
+  return rowOf(type).hasElementTtls ? [assignment, ttlOf(dot, RANK.inherited, expiryMs, 0, dot.counter)] : [assignment];
 }
 
 /** Whether `plainEntries` can restore the entries from the element. */
@@ -48,7 +53,8 @@ export function arePlain(type: CollectionType, entries: readonly Entry[], { dot 
       ? entry.rank === RANK.inherited && entry.born === dot.counter
       : entry.kind === 'assignment' && entry.totals === undefined;
   return (
-    entries.length === (type === 'hash' ? 2 : 1) && entries.every((each) => isSameDot(each.dot, dot) && isPlain(each))
+    entries.length === (rowOf(type).hasElementTtls ? 2 : 1) &&
+    entries.every((each) => isSameDot(each.dot, dot) && isPlain(each))
   );
 }
 
@@ -58,17 +64,19 @@ export function survivingValueEntries(type: ValueType, a: EntrySet, b: EntrySet)
 }
 
 /**
- * The newest assignment plus all increments, of the entries from the counter `cutoff` on. Undefined if there are none.
+ * The newest assignment, or the join of all, plus all increments, of the entries from the counter `cutoff` on.
+ * Undefined if there are none.
  */
-export function mergedValue(type: ValueType, entries: readonly Entry[], cutoff: number): Buffer | undefined {
+export function mergedValue(type: ValueType, entries: readonly Entry[], cutoff: number, name = ''): Buffer | undefined {
   const data = entries.filter(isData).filter(({ dot }) => dot.counter >= cutoff);
   if (data.length === 0) return undefined;
   data.sort((a, b) => newerDotFirst(a.dot, b.dot));
   const [newest, ...older] = data.flatMap((entry) => (entry.kind === 'assignment' ? [entry.value] : []));
-  const [subtotals, numbers] = [data.filter(isSubtotal), arithmeticOf(type)];
-  if (newest !== undefined && (subtotals.length === 0 || !numbers.isNumber(newest)))
-    return type === 'string' ? uniteSketches(newest, older) : newest;
-  const start = newest === undefined ? '0' : numbers.read(newest);
+  const { arithmetic: numbers, join } = rulesOf(type);
+  const assigned = join === undefined || older.length === 0 ? newest : join(newest, older, name);
+  const subtotals = data.filter(isSubtotal);
+  if (assigned !== undefined && (subtotals.length === 0 || !numbers.isNumber(assigned))) return assigned;
+  const start = assigned === undefined ? '0' : numbers.read(assigned);
   return numbers.write(subtotals.reduceRight((sum, each) => numbers.add(sum, amountOf(entries, each, numbers)), start));
 }
 
@@ -80,7 +88,7 @@ export function readElement(
   nowMs: number,
 ): Element | undefined {
   const lifetime = lifetimeOf(entries.filter(isTtl), nowMs);
-  const value = mergedValue(type, entries, lifetime.cutoff);
+  const value = mergedValue(type, entries, lifetime.cutoff, name);
   if (value === undefined) return undefined;
   const { dot } = entries
     .filter((entry) => !isMarker(entry))
@@ -106,7 +114,8 @@ export function dataAfterWrite(
 ): Entry[] {
   if (intent !== undefined && intent.kind !== 'assign') {
     const kept = keepOnly(entries, (entry) => isData(entry) && entry.dot.counter >= cutoff, dot);
-    const next = intent.kind === 'expire' ? kept : withIncrement(kept, intent.by, dot, settled, arithmeticOf(type));
+    const next =
+      intent.kind === 'expire' ? kept : withIncrement(kept, intent.by, dot, settled, rulesOf(type).arithmetic);
     if (next !== undefined) return next;
   }
   return [...keepOnly(entries, () => false, dot), { kind: 'assignment', dot, value }];
@@ -133,7 +142,7 @@ function applyWrite(type: CollectionType, entries: readonly Entry[], write: Elem
   const lifetime = before && lifetimeOf(entries.filter(isTtl), nowMs);
   const cutoff = lifetime?.cutoff ?? Number.POSITIVE_INFINITY;
   const data = dataAfterWrite(type, entries, cutoff, { dot, intent, value: after.value }, revision.settled);
-  if (type !== 'hash') return data;
+  if (!rowOf(type).hasElementTtls) return data;
   const { inherited, set } = ttlsAfterWrite(
     lifetime,
     dot,

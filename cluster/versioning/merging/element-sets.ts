@@ -4,6 +4,7 @@
  */
 
 import { FieldReader, FieldWriter, tryDecode } from '../../bytes/byte-fields.js';
+import { rowOf } from '../../types/table.js';
 import { type CollectionType, decodeCollection, decodeSeen, type Element } from '../collection.js';
 import { hasSeen, isSameDot, joinClocks, type Sibling, type VersionVector } from '../object.js';
 import { arePlain, plainEntries, readElement, survivingValueEntries } from './element-entries.js';
@@ -114,8 +115,7 @@ export class ElementVersions {
       if (element !== undefined) elements.push(element);
       if (history !== undefined) histories.set(name, history);
     }
-    // List elements are ordered by name.
-    if (this.type === 'list') elements.sort((a, b) => (a.name < b.name ? -1 : 1));
+    if (rowOf(this.type).isSortedByName) elements.sort((a, b) => (a.name < b.name ? -1 : 1));
     return { clock: this.clock, elements, histories };
   }
 

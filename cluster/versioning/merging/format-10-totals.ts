@@ -2,7 +2,8 @@
  * Among entries, a counter or a summed element of format 10 is one assignment that retains its totals. Two such
  * assignments combine as they did in format 10, so no increment is lost while writers change format. Pure.
  */
-import { decimalText } from '../decimal.js';
+import { decimalText } from '../../types/decimal.js';
+import { type CollectionType } from '../../types/table.js';
 import { counterError, counterValue, decodeCounter, encodeCounter, mergeCounters } from '../format-10/counter.js';
 import { decodeSums, encodeSums, mergeSums, type Summed, withoutRemoved } from '../format-10/sums.js';
 import { newerDotFirst } from '../object.js';
@@ -11,7 +12,11 @@ import type { Assignment, Entry, EntrySet } from './entries.js';
 type WithTotals = Assignment & { readonly totals: Buffer };
 
 /** If both sets have such an assignment, replaces it in both by their combination. */
-export function withCombinedTotals(type: string, a: EntrySet, b: EntrySet): readonly [EntrySet, EntrySet] {
+export function withCombinedTotals(
+  type: CollectionType | 'string',
+  a: EntrySet,
+  b: EntrySet,
+): readonly [EntrySet, EntrySet] {
   const [ours, theirs] = [a.entries.find(hasTotals), b.entries.find(hasTotals)];
   if (ours === undefined || theirs === undefined) return [a, b];
   const combined =
@@ -44,7 +49,7 @@ function summedOf({ dot, value, totals }: WithTotals): Summed {
   return { dot, value, sums: decodeSums(totals) };
 }
 
-function combineSums(type: string, a: Summed, b: Summed): Assignment {
+function combineSums(type: CollectionType, a: Summed, b: Summed): Assignment {
   const { dot, value, sums } = newerDotFirst(a.dot, b.dot) <= 0 ? mergeSums(type, a, b) : mergeSums(type, b, a);
   return { kind: 'assignment', dot, value, totals: sums && encodeSums(sums) };
 }

@@ -1,5 +1,5 @@
 /** Increments, and the markers that let a removal take exactly the increments that it has seen. Pure. */
-import type { Arithmetic } from '../arithmetic.js';
+import type { Arithmetic } from '../../types/arithmetic.js';
 import { COUNTERS_PER_MS } from '../hybrid-clock.js';
 import { type Dot, newerDotFirst } from '../object.js';
 import { type Entry, isMarker, type Marker, type Subtotal } from './entries.js';

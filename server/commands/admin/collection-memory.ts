@@ -2,9 +2,10 @@
  * Computes the memory that Redis 8.8 would use for a collection. As in Redis, this is exact for packed encodings and an
  * estimate otherwise.
  */
+
+import { parseInteger } from '../../../cluster/types/decimal.js';
+import { JSON_TYPE } from '../../../cluster/types/json.js';
 import { type Collection, decodeCollection } from '../../../cluster/versioning/collection.js';
-import { parseInteger } from '../../../cluster/versioning/decimal.js';
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { arrayUsage } from '../../types/array/commands/arinfo.js';
 import { stringBytes } from '../redis-memory.js';
 

@@ -1,5 +1,5 @@
 import { binaryText } from '../../../cluster/bytes/short-bytes.js';
-import { parseInteger } from '../../../cluster/versioning/decimal.js';
+import { parseInteger } from '../../../cluster/types/decimal.js';
 import { fail, NOT_AN_INTEGER } from '../command-error.js';
 
 const LOWER_A = 97;

@@ -1,6 +1,7 @@
 /** The `OBJECT ENCODING` that Redis 8.8 would report. Cartwheel does not use these encodings itself. */
+
+import { JSON_TYPE } from '../../../cluster/types/json.js';
 import { type Collection, decodeCollection } from '../../../cluster/versioning/collection.js';
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { type ForeignValues, numericOption } from '../../config/redis-options.js';
 import type { StoredValue } from '../../datatypes/rdb/stored-value.js';
 import { parseInt64 } from '../arguments/words.js';

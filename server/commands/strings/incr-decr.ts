@@ -1,6 +1,6 @@
 /** `INCR`, `DECR`, `INCRBY`, `DECRBY` and `INCRBYFLOAT`. Concurrent increments on different nodes are all counted. */
 
-import { type Decimal, parseDecimal, safeInteger } from '../../../cluster/versioning/decimal.js';
+import { type Decimal, parseDecimal, safeInteger } from '../../../cluster/types/decimal.js';
 import { checkKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';

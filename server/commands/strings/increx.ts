@@ -1,7 +1,7 @@
 /** `INCREX`: increments a number within bounds and sets its expiry. */
 
+import { type Decimal, parseDecimal, unitsAt } from '../../../cluster/types/decimal.js';
 import { type BoundedIncrement, boundedIncrement } from '../../../cluster/updates/bounded-increment.js';
-import { type Decimal, parseDecimal, unitsAt } from '../../../cluster/versioning/decimal.js';
 import { NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
 import { EXPIRY_OPTIONS, positiveExpiry } from '../arguments/expiry.js';
 import { checkKey } from '../arguments/key-argument.js';

@@ -1,8 +1,9 @@
 /** Builds the `DUMP` payload of a collection incrementally. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { ARRAY_CURSOR, type CollectionType, type Element } from '../../../cluster/versioning/collection.js';
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import { ARRAY_CURSOR } from '../../../cluster/types/array.js';
+import { JSON_TYPE } from '../../../cluster/types/json.js';
+import { type CollectionType, type Element } from '../../../cluster/versioning/collection.js';
 import { ARRAY_FORM, arrayHeader, writeArrayElement } from '../../types/array/rdb.js';
 import { flattened } from '../../types/json/document.js';
 import { encodeDocument } from '../../types/json/rdb.js';

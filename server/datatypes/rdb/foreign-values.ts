@@ -7,7 +7,7 @@
  *
  * A module type ID consists of nine 6-bit characters and a 10-bit version.
  */
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import { JSON_TYPE } from '../../../cluster/types/json.js';
 import { isDocumentAt, MODULE } from '../../types/json/rdb.js';
 import { MalformedData, RdbReader } from './rdb-reader.js';
 import type { ValueForm } from './value-form.js';

@@ -1,7 +1,7 @@
 /**
  * Encodes listpacks byte for byte as Redis does. `listpackElements` in `packed.ts` decodes them. Performance-sensitive.
  */
-import { parseInteger } from '../../../cluster/versioning/decimal.js';
+import { parseInteger } from '../../../cluster/types/decimal.js';
 
 const HEADER_BYTES = 6;
 const ELEMENTS_MAX = 0xffff;

@@ -1,8 +1,8 @@
 /** RDB value types and their layouts. */
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
+import { JSON_ROOT, JSON_TYPE } from '../../../cluster/types/json.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
-import { JSON_ROOT, JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { ARRAY_FORM, arrayElements, isArray, skipArray } from '../../types/array/rdb.js';
 import { isTimedHash, skipTimedHash, timedFields } from '../../types/hash/timed-rdb.js';
 import { MODULE, readDocument } from '../../types/json/rdb.js';

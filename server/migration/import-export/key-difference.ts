@@ -1,8 +1,8 @@
 /** Compares a key from an RDB file with the same key in the cluster. Performs no I/O. */
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
+import { JSON_TYPE } from '../../../cluster/types/json.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { streamPayload } from '../../datatypes/rdb/collection-payload.js';
 import type { BackupSibling, FileKey } from '../../datatypes/rdb/file-parser.js';
 import { appendFooter } from '../../datatypes/rdb/payload.js';

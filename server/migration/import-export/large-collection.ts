@@ -5,8 +5,8 @@
  */
 
 import { chunksOf } from '../../../cluster/bytes/chunks.js';
+import { JSON_TYPE } from '../../../cluster/types/json.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
 import type { FileKey } from '../../datatypes/rdb/file-parser.js';

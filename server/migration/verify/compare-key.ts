@@ -1,7 +1,7 @@
 /** Compares one key: existence, type, value and expiry. */
 
 import type { Semaphore } from '../../../cluster/background/semaphore.js';
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import { JSON_TYPE } from '../../../cluster/types/json.js';
 import { compareDocuments } from '../../types/json/compare.js';
 import { compareStreams } from '../../types/stream/compare.js';
 import { compareArrays, compareHashes, compareLists, compareSets, compareSortedSets } from './compare-collections.js';

@@ -1,19 +1,19 @@
 /** Computes the size of a key from its main row. Pure. */
 
 import type { Address } from '../../../cluster/ring/address.js';
+import { ARRAY_CURSOR } from '../../../cluster/types/array.js';
+import { JSON_TYPE } from '../../../cluster/types/json.js';
+import { STREAM_ENTRY } from '../../../cluster/types/stream.js';
 import { type ObjectBytes, siblingKind } from '../../../cluster/versioning/codec.js';
 import {
-  ARRAY_CURSOR,
   type CollectionType,
   collectionTypeOf,
   decodeCollection,
   type Element,
   elementCount,
-  STREAM_ENTRY,
 } from '../../../cluster/versioning/collection.js';
 import { objectLength, storedValue } from '../../../cluster/versioning/encoded.js';
 import { foldedObject, visibleSibling } from '../../../cluster/versioning/folded.js';
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
 import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
 import { decodeHeader, type LargeHeader } from '../../../cluster/versioning/large-collection.js';
 

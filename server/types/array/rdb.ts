@@ -7,7 +7,9 @@
  *   value:  a string for kinds 0 and 3, an i64 for 1, a double for 2
  * ```
  */
-import { ARRAY_CURSOR, type Element } from '../../../cluster/versioning/collection.js';
+
+import { ARRAY_CURSOR } from '../../../cluster/types/array.js';
+import { type Element } from '../../../cluster/versioning/collection.js';
 import type { PayloadWriter } from '../../datatypes/rdb/payload-writer.js';
 import { MalformedData, type RdbReader } from '../../datatypes/rdb/rdb-reader.js';
 import { encodeLength, longLength } from '../../datatypes/rdb/rdb-writer.js';

@@ -13,7 +13,7 @@
  */
 
 import { FieldReader, FieldWriter } from '../../../cluster/bytes/byte-fields.js';
-import { JSON_ROOT } from '../../../cluster/versioning/json-type.js';
+import { JSON_ROOT } from '../../../cluster/types/json.js';
 import type { Dot } from '../../../cluster/versioning/object.js';
 
 export const KIND = { root: JSON_ROOT, value: 'v', removal: 'x', sum: 'n' } as const;

@@ -1,6 +1,6 @@
 /** Finds the values that a path selects, by the rules of RedisJSON's evaluator. */
 
-import { isInt64 } from '../../../cluster/versioning/decimal.js';
+import { isInt64 } from '../../../cluster/types/decimal.js';
 import type { Budget } from './budget.js';
 import { STEPS_PER_COMPARISON } from './limits.js';
 import type { Filter, Operator, Selector, Step, Term } from './path-parser.js';

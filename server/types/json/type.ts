@@ -1,4 +1,4 @@
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import { JSON_TYPE } from '../../../cluster/types/json.js';
 import type { TypeModule } from '../type-module.js';
 import { json } from './view.js';
 

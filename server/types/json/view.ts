@@ -1,5 +1,5 @@
 /** An element of a JSON document is any value in it. Its id is its path as a JSON array, such as `["users",0]`. */
-import { JSON_TYPE } from '../../../cluster/versioning/json-type.js';
+import { JSON_TYPE } from '../../../cluster/types/json.js';
 import type { Input } from '../../console/api-types.js';
 import { HttpError } from '../../console/http-error.js';
 import type { KeyType, OpenKey, Page } from '../../console/key-types/key-type.js';

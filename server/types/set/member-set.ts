@@ -1,5 +1,5 @@
 /** The set type. */
-import { isInt64 } from '../../../cluster/versioning/decimal.js';
+import { isInt64 } from '../../../cluster/types/decimal.js';
 import { collectionType } from '../../datatypes/key-type.js';
 import { Keyed } from '../../datatypes/keyed.js';
 

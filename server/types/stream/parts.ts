@@ -20,7 +20,8 @@
 
 import { writeText } from '../../../cluster/bytes/short-bytes.js';
 import type { RollbackLog } from '../../../cluster/collections/rollback-log.js';
-import { type Element, STREAM_ENTRY } from '../../../cluster/versioning/collection.js';
+import { STREAM_ENTRY } from '../../../cluster/types/stream.js';
+import { type Element } from '../../../cluster/versioning/collection.js';
 import { encodeFields } from './fields.js';
 
 export const PART = {

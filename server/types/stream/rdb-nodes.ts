@@ -10,8 +10,8 @@
  * IDs are deltas from the first entry's ID. Flags 1 and 3 mark deleted entries.
  */
 
+import { parseInteger } from '../../../cluster/types/decimal.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
-import { parseInteger } from '../../../cluster/versioning/decimal.js';
 import { ListpackWriter } from '../../datatypes/rdb/listpack-writer.js';
 import { listpackElements } from '../../datatypes/rdb/packed.js';
 import { MalformedData } from '../../datatypes/rdb/rdb-reader.js';

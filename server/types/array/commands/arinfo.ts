@@ -5,7 +5,8 @@
 
 import type { Work } from '../../../../cluster/collections/key-command.js';
 import { runToCompletion } from '../../../../cluster/collections/key-command.js';
-import { ARRAY_CURSOR, type Element } from '../../../../cluster/versioning/collection.js';
+import { ARRAY_CURSOR } from '../../../../cluster/types/array.js';
+import { type Element } from '../../../../cluster/versioning/collection.js';
 import { keyword, parseInt64 } from '../../../commands/arguments/words.js';
 import type { CommandRow } from '../../../commands/command.js';
 import { fail, SYNTAX_ERROR } from '../../../commands/command-error.js';

@@ -7,7 +7,7 @@ import {
   parseDecimal,
   parseInteger,
   unitsAt,
-} from '../../../../cluster/versioning/decimal.js';
+} from '../../../../cluster/types/decimal.js';
 import type { CommandRow } from '../../../commands/command.js';
 import { NOT_AN_INTEGER } from '../../../commands/command-error.js';
 import { onKey } from '../../../commands/on-key.js';

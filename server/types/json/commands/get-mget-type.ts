@@ -2,7 +2,7 @@
  * The JSON commands that read values of any type: `JSON.GET`, `JSON.MGET`, `JSON.TYPE`, `JSON.RESP` and `JSON.DEBUG`.
  */
 
-import { isInt64 } from '../../../../cluster/versioning/decimal.js';
+import { isInt64 } from '../../../../cluster/types/decimal.js';
 import { keysAt } from '../../../commands/arguments/key-argument.js';
 import { keyword } from '../../../commands/arguments/words.js';
 import { type CommandRow, type Handler, runSubcommand } from '../../../commands/command.js';

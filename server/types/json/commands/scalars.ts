@@ -1,6 +1,6 @@
 /** The JSON commands for numbers, booleans and strings. */
 
-import { isInt64 } from '../../../../cluster/versioning/decimal.js';
+import { isInt64 } from '../../../../cluster/types/decimal.js';
 import type { CommandRow } from '../../../commands/command.js';
 import type { Reply } from '../../../commands/reply.js';
 import { newValue } from '../edit.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { type Decimal, decimalText, parseDecimal, parseInteger } from '../../../../cluster/versioning/decimal.js';
+import { type Decimal, decimalText, parseDecimal, parseInteger } from '../../../../cluster/types/decimal.js';
 import {
   type Counter,
   counterError,

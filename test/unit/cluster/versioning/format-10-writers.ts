@@ -1,8 +1,9 @@
 /** Writes counters and sums as release 1.0.0 did, to test the code that reads and merges them. */
+
+import { type Decimal, decimalText, isModerate, unitsAt } from '../../../../cluster/types/decimal.js';
+import { type CollectionType, rowOf } from '../../../../cluster/types/table.js';
 import type { ActorId, SiteId } from '../../../../cluster/versioning/actor.js';
-import { arithmeticOf } from '../../../../cluster/versioning/arithmetic.js';
 import type { Written } from '../../../../cluster/versioning/codec.js';
-import { type Decimal, decimalText, isModerate, unitsAt } from '../../../../cluster/versioning/decimal.js';
 import {
   type Counter,
   counterValue,
@@ -92,7 +93,7 @@ function addTotals(a: Totals, b: Totals): Totals {
  * the write counts as a plain overwrite.
  */
 export function addToSums(
-  type: string,
+  type: CollectionType,
   before: Summed | undefined,
   by: string,
   dot: Dot,
@@ -101,7 +102,7 @@ export function addToSums(
   const epoch = before?.sums?.epoch ?? before?.dot ?? NEVER_WRITTEN;
   const sums = before?.sums && site !== undefined ? admitted(type, before.sums, site, dot) : before?.sums;
   const totals = new Map(sums?.totals);
-  const amount = arithmeticOf(type).add(totals.get(dot.actor)?.amount ?? '0', by);
+  const amount = rowOf(type).arithmetic.add(totals.get(dot.actor)?.amount ?? '0', by);
   totals.set(dot.actor, { counter: dot.counter, amount });
   const groups = sums?.groups;
   if (groups !== undefined) return isEncodable(totals) ? { epoch, totals, groups } : undefined;
@@ -109,10 +110,10 @@ export function addToSums(
 }
 
 /** Ranks start at the current time, because an element that is removed and recreated can have the same epoch again. */
-function admitted(type: string, sums: Sums, site: SiteId, { actor, counter }: Dot): Omit<Sums, 'epoch'> {
+function admitted(type: CollectionType, sums: Sums, site: SiteId, { actor, counter }: Dot): Omit<Sums, 'epoch'> {
   const add = (a: Total, b: Total): Total => ({
     counter: Math.max(a.counter, b.counter),
-    amount: arithmeticOf(type).add(a.amount, b.amount),
+    amount: rowOf(type).arithmetic.add(a.amount, b.amount),
   });
   return admitActor(sums, site, actor, add, counter);
 }

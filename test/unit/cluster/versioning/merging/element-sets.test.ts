@@ -1,8 +1,8 @@
 /** The merge of small collections, on the versions that random writes and merges produce. */
 import test from 'ava';
 import fc from 'fast-check';
+import { rowOf } from '../../../../../cluster/types/table.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
-import { arithmeticOf } from '../../../../../cluster/versioning/arithmetic.js';
 import { applyWrites, mergedValue, readElement } from '../../../../../cluster/versioning/merging/element-entries.js';
 import {
   type ElementSet,
@@ -24,7 +24,7 @@ import {
 import type { Dot } from '../../../../../cluster/versioning/object.js';
 
 const NAMES = ['a', 'b', 'c'];
-const NUMBERS = arithmeticOf('hash');
+const NUMBERS = rowOf('hash').arithmetic;
 const EMPTY: ElementSet = { clock: new Map(), elements: [], histories: new Map() };
 
 const dotOf = (actor: number, counter: number): Dot => ({ actor: `${actor}`.padStart(16, '0') as ActorId, counter });

@@ -1,8 +1,5 @@
-/**
- * Adds the numbers in strings, hash fields, scores and JSON documents. Amounts are text, so that decimals stay exact.
- */
+/** Adds the numbers in strings and elements. Amounts are text, so that decimals stay exact. */
 import { addDecimals, decimalText, parseDecimal } from './decimal.js';
-import { JSON_TYPE } from './json-type.js';
 
 export interface Arithmetic {
   readonly isNumber: (value: Buffer) => boolean;
@@ -16,7 +13,7 @@ const SCORE_BYTES = 8;
 /** Matches integers small enough that the sum of two is exact as a double. */
 const SHORT_INTEGER = /^-?\d{1,15}$/;
 
-const DOUBLES: Arithmetic = {
+export const DOUBLES: Arithmetic = {
   isNumber: (value) => value.length === SCORE_BYTES,
   read: (value) => String(value.readDoubleLE(0)),
   write(amount) {
@@ -29,7 +26,7 @@ const DOUBLES: Arithmetic = {
   negate: (amount) => String(-Number(amount)),
 };
 
-const DECIMALS: Arithmetic = {
+export const DECIMALS: Arithmetic = {
   isNumber: (value) => typeof parseDecimal(value) === 'object',
   read: (value) => value.toString('latin1'),
   write: (amount) => Buffer.from(amount, 'latin1'),
@@ -40,23 +37,7 @@ const DECIMALS: Arithmetic = {
   negate: (amount) => (amount.startsWith('-') ? amount.slice(1) : amount === '0' ? amount : `-${amount}`),
 };
 
-const INTEGER = /^-?\d+$/;
-
-/** Integers stay exact. Any other result is a double, which its exponent marks as such, and which stays finite. */
-const JSON_NUMBERS: Arithmetic = {
-  ...DECIMALS,
-  isNumber: () => true,
-  add(a, b) {
-    if (INTEGER.test(a) && INTEGER.test(b)) return `${BigInt(a) + BigInt(b)}`;
-    return Math.max(-Number.MAX_VALUE, Math.min(Number.MAX_VALUE, Number(a) + Number(b))).toExponential();
-  },
-};
-
 function decimal(text: string): { units: bigint; scale: 0 | 17 } {
   const number = parseDecimal(Buffer.from(text, 'latin1'));
   return number === undefined || number === 'infinite' ? { units: 0n, scale: 0 } : number;
-}
-
-export function arithmeticOf(type: string): Arithmetic {
-  return type === 'zset' ? DOUBLES : type === JSON_TYPE ? JSON_NUMBERS : DECIMALS;
 }
