@@ -1,4 +1,3 @@
-import type { Category } from '../protocol/catalog/categories.js';
 import type { CommandCatalogue, KnownCommand } from '../protocol/catalog/known-commands.js';
 
 /** The set of commands that an ACL selector allows. */
@@ -53,7 +52,7 @@ export class CommandPermissions {
   }
 
   /** Allows or denies all commands in a category, including their subcommands. */
-  setCategory(category: Category, allowed: boolean): void {
+  setCategory(category: string, allowed: boolean): void {
     this.#addRule(`@${category}`, allowed);
     for (const command of this.catalogue.all) {
       if (command.categories.has(category)) this.#setWithSubcommands(command, allowed);

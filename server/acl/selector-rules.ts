@@ -2,7 +2,6 @@
  * Parses the command, key and channel rules of `ACL SETUSER` as Redis does. Strings are latin1, with one character
  * per byte.
  */
-import { isCategory } from '../protocol/catalog/categories.js';
 import type { Selector } from './selector.js';
 
 /** Rules that are a single fixed word. */
@@ -71,7 +70,7 @@ function addChannel(selector: Selector, channel: string): RuleError | undefined 
 }
 
 function setCategory(selector: Selector, name: string, allowed: boolean): RuleError | undefined {
-  if (!isCategory(name)) return 'unknown';
+  if (!selector.commands.catalogue.categories.has(name)) return 'unknown';
   selector.commands.setCategory(name, allowed);
   return undefined;
 }

@@ -3,13 +3,13 @@ import type { Duplex } from 'node:stream';
 import { connect as connectSecurely } from 'node:tls';
 import RedisParser from 'redis-parser';
 import { encodeCommand } from '../protocol/resp/encode-command.js';
+import type { NodeReply } from '../protocol/resp/node-reply.js';
 import type { Credentials, NodeAddress } from './connection-options.js';
 import { serverNameOf } from './server-name.js';
 
 const TIMEOUT_TICKS = 10;
 
-/** A parsed RESP2 reply, with strings as buffers and an error reply as an `Error`. */
-export type NodeReply = Buffer | number | null | Error | readonly NodeReply[];
+export type { NodeReply };
 
 /** A `NodeClient` whose replies contain strings instead of buffers. */
 export interface TextClient {

@@ -17,10 +17,10 @@ import {
 } from '../../cluster/services/blocking/limits.js';
 import type { Outcome } from '../../cluster/services/blocking/wait-queue.js';
 import { denialOf } from '../acl/permission.js';
+import { parseDouble } from '../datatypes/parse-double.js';
 import type { Block } from '../net/connection/client-state.js';
 import type { ClientConnection } from '../net/connection/connection.js';
 import { accessError } from './access-check.js';
-import { parseDouble } from './arguments/double.js';
 import { checkedTimeout } from './arguments/words.js';
 import { type AttemptResult, attemptOnce, replyOf } from './attempt.js';
 import { type AttemptSpec, BlockingAttempts, sourcesOf } from './blocking-attempts.js';

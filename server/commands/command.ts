@@ -18,6 +18,8 @@ export interface CommandRow extends Partial<Omit<DescribedCommand<Handler>, 'sub
   readonly subcommands?: readonly CommandRow[];
   /** For a single-key command, the function that runs on the key's coordinator. */
   readonly onKey?: KeyFunction;
+  /** Further key functions that the handler calls, by a name that no command has. */
+  readonly innerFunctions?: Readonly<Record<string, KeyFunction>>;
   /** Cartwheel-specific arguments, which follow those of Redis. */
   readonly extraArguments?: readonly ArgumentRow[];
 }
@@ -28,7 +30,7 @@ export interface CommandRow extends Partial<Omit<DescribedCommand<Handler>, 'sub
  */
 export function withRedisMetadata(row: CommandRow, container?: string): DescribedCommand<Handler> {
   const fullName = container === undefined ? row.name : `${container}|${row.name}`;
-  const { extraArguments = [], subcommands, onKey: _onKey, ...own } = row;
+  const { extraArguments = [], subcommands, onKey: _onKey, innerFunctions: _inner, ...own } = row;
   const { arity, flags, categories, since, group, ...more } = { ...redisCommand(fullName), ...own };
   if (arity === undefined || !flags || !categories || since === undefined || group === undefined) {
     throw new Error(`the definition of ${fullName} is incomplete, and Redis has no such command`);

@@ -1,6 +1,8 @@
 /** Generates the manual's table of command families and their differences from Redis. */
+
 import type { DescribedCommand } from '../protocol/catalog/described-command.js';
 import { REDIS_NAMES, redisCommand } from '../protocol/catalog/redis-commands.js';
+import { TYPE_MODULES } from '../types/table.js';
 
 /** For each `COMMAND DOCS` group: its display name, and a summary of how Cartwheel differs from Redis. */
 const FAMILIES: readonly (readonly [group: string, name: string, promise?: string])[] = [
@@ -30,29 +32,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
     'cluster',
     'The node that coordinates a slot is shown as its master. No node sends `MOVED`. Slots are assigned and moved automatically',
   ],
-  [
-    'list',
-    'lists',
-    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. [Concurrent changes merge](conflicts.md)',
-  ],
-  ['hash', 'hashes', '[Concurrent changes merge](conflicts.md)'],
-  ['set', 'sets', '[Concurrent changes merge](conflicts.md)'],
-  [
-    'sorted-set',
-    'sorted sets',
-    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. [Concurrent changes merge](conflicts.md)',
-  ],
-  [
-    'stream',
-    'streams',
-    '[Concurrent changes merge](conflicts.md): `XREAD` can miss entries that arrive late, but a consumer group never does',
-  ],
-  ['array', 'arrays', '[As in Redis 8.8](#arrays). [Concurrent changes merge](conflicts.md)'],
-  [
-    'json',
-    'JSON',
-    '[As in Redis 8.8](json.md), without search. [Concurrent changes merge by path](conflicts.md#json-documents)',
-  ],
+  ...TYPE_MODULES.map(({ family: { group, title, differences } }) => [group, title, differences] as const),
   [
     'pubsub',
     'pub/sub',

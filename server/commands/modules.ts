@@ -1,5 +1,6 @@
 /** The modules that a node reports. Their commands are built in, but clients look for them here. */
+import { REDIS_MODULES } from '../types/module-commands.js';
 
-const JSON_MODULE = { name: 'ReJSON', ver: 80800, path: '', args: [] };
+const VERSIONS = new Map(REDIS_MODULES.map(({ name, version }) => [name, version]));
 
-export const MODULES = [JSON_MODULE] as const;
+export const MODULES = [...VERSIONS].map(([name, ver]) => ({ name, ver, path: '', args: [] }));

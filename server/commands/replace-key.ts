@@ -5,7 +5,7 @@ import type { Element } from '../../cluster/versioning/collection.js';
 import type { NamedFunction } from '../datatypes/key-function.js';
 import { newElement } from '../datatypes/new-element.js';
 import { PUSHES } from '../types/list/commands/lpush-lpop.js';
-import { setCommands } from '../types/set/commands/sadd-srem-smembers.js';
+import { memberCommands } from '../types/set/commands/sadd-srem-smembers.js';
 import { zaddCommands } from '../types/sorted-set/commands/zadd-zincrby-zrem.js';
 import type { Member } from '../types/sorted-set/sorted-set.js';
 import { callFunction, functionOf } from './function-call.js';
@@ -25,7 +25,7 @@ interface Inserter<T> {
 }
 
 export const AS_MEMBERS: Inserter<string> = {
-  command: functionOf(setCommands, 'sadd'),
+  command: functionOf(memberCommands, 'sadd'),
   args: (name) => [name],
   element: (name) => newElement(name),
 };

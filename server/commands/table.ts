@@ -2,32 +2,12 @@ import type { NamedFunction } from '../datatypes/key-function.js';
 import { namedFunction } from '../datatypes/key-function.js';
 import type { DescribedCommand } from '../protocol/catalog/described-command.js';
 import { arrayCommands } from '../types/array/commands/arrays.js';
-import { fieldExpiryCommands } from '../types/hash/commands/hexpire-httl.js';
-import { fieldOptionCommands } from '../types/hash/commands/hgetex-hsetex-hgetdel.js';
-import { hashNumberCommands } from '../types/hash/commands/hincrby.js';
-import { randomFieldCommands } from '../types/hash/commands/hrandfield.js';
-import { hashCommands } from '../types/hash/commands/hset-hget-hdel.js';
+import { hashCommands } from '../types/hash/commands/hashes.js';
 import { jsonCommands } from '../types/json/commands/json.js';
-import { listMultiPopCommands } from '../types/list/commands/blpop-lmpop.js';
-import { listMoveCommands } from '../types/list/commands/lmove.js';
-import { pushAndPopCommands } from '../types/list/commands/lpush-lpop.js';
-import { listCommands } from '../types/list/commands/lrange-lset-lrem.js';
-import { setCommands } from '../types/set/commands/sadd-srem-smembers.js';
-import { combinationCommands } from '../types/set/commands/sinter-sunion-sdiff.js';
-import { setMoveCommands } from '../types/set/commands/smove.js';
-import { setRandomCommands } from '../types/set/commands/spop-srandmember.js';
+import { listCommands } from '../types/list/commands/lists.js';
+import { setCommands } from '../types/set/commands/sets.js';
 import { sortedSetCommands } from '../types/sorted-set/commands/sorted-sets.js';
-import { SUMMARY, summarize } from '../types/stream/commands/stream-summary.js';
-import { pendingCommands } from '../types/stream/commands/xack-xpending.js';
-import { streamCommands } from '../types/stream/commands/xadd-xrange-xtrim.js';
-import { idempotencyCommands } from '../types/stream/commands/xcfgset-xidmprecord.js';
-import { claimingCommands } from '../types/stream/commands/xclaim-xautoclaim.js';
-import { deletingCommands } from '../types/stream/commands/xdelex-xackdel.js';
-import { groupCommands } from '../types/stream/commands/xgroup.js';
-import { streamInfoCommands } from '../types/stream/commands/xinfo.js';
-import { releasingCommands } from '../types/stream/commands/xnack.js';
-import { readingCommands } from '../types/stream/commands/xread-xreadgroup.js';
-import { CLAIM, claimOfGroup } from '../types/stream/commands/xreadgroup-delivery.js';
+import { streamCommands } from '../types/stream/commands/streams.js';
 import { aclCommands } from './acl/acl.js';
 import { configCommands } from './admin/config.js';
 import { debugCommands } from './admin/debug.js';
@@ -91,29 +71,11 @@ const ROWS: readonly CommandRow[] = [
   ...bitopCommands,
   ...bitfieldCommands,
   ...hashCommands,
-  ...hashNumberCommands,
-  ...randomFieldCommands,
-  ...fieldExpiryCommands,
-  ...fieldOptionCommands,
   ...setCommands,
-  ...setRandomCommands,
-  ...setMoveCommands,
-  ...combinationCommands,
   ...sortedSetCommands,
   ...geoCommands,
   ...listCommands,
-  ...pushAndPopCommands,
-  ...listMoveCommands,
-  ...listMultiPopCommands,
   ...streamCommands,
-  ...readingCommands,
-  ...groupCommands,
-  ...pendingCommands,
-  ...claimingCommands,
-  ...deletingCommands,
-  ...releasingCommands,
-  ...idempotencyCommands,
-  ...streamInfoCommands,
   ...arrayCommands,
   ...jsonCommands,
   ...hyperloglogCommands,
@@ -159,11 +121,9 @@ const ROWS: readonly CommandRow[] = [
 /** All commands. */
 export const commandRows: readonly DescribedCommand<Handler>[] = ROWS.map((row) => withRedisMetadata(row));
 
-/** The functions that implement single-key commands, by command name. */
-export const keyFunctions: ReadonlyMap<string, NamedFunction> = new Map([
-  ...ROWS.flatMap(({ name, onKey }): [string, NamedFunction][] =>
-    onKey === undefined ? [] : [[name, namedFunction(name, onKey)]],
-  ),
-  [CLAIM, namedFunction(CLAIM, claimOfGroup)],
-  [SUMMARY, namedFunction(SUMMARY, summarize)],
-]);
+/** The functions that run on a key's leader, by name. */
+export const keyFunctions: ReadonlyMap<string, NamedFunction> = new Map(
+  ROWS.flatMap(({ name, onKey, innerFunctions = {} }) =>
+    Object.entries({ ...(onKey && { [name]: onKey }), ...innerFunctions }),
+  ).map(([name, run]) => [name, namedFunction(name, run)]),
+);

@@ -3,6 +3,7 @@
  * those features.
  */
 
+import { moduleOfCommand } from '../types/module-commands.js';
 import { always, alwaysRefused, type CommandRow, runSubcommand } from './command.js';
 import { MODULES } from './modules.js';
 import { HELP_ROW } from './subcommand-help.js';
@@ -13,9 +14,7 @@ const NO_MODULES =
 /** The command families of Redis 8.8 that Cartwheel lacks. They stay unknown commands, and `COMMAND` omits them. */
 const MISSING_FAMILIES: readonly (readonly [names: RegExp, explanation: string])[] = [
   [/^(_?ft|search)\./i, 'search (FT.*) is not supported, so read documents by key'],
-  [/^bf\./i, 'Bloom filters (BF.*) are not supported, so use a set or a bitmap'],
   [/^cf\./i, 'cuckoo filters (CF.*) are not supported, so use a set'],
-  [/^cms\./i, 'count-min sketches (CMS.*) are not supported, so count in a hash with HINCRBY'],
   [/^topk\./i, 'top-k lists (TOPK.*) are not supported, so count in a sorted set with ZINCRBY'],
   [/^tdigest\./i, 't-digests (TDIGEST.*) are not supported, so rank the values in a sorted set'],
   [/^(ts|timeseries)\./i, 'time series (TS.*) are not supported, so use a stream or a sorted set'],
@@ -27,11 +26,12 @@ const MISSING_FAMILIES: readonly (readonly [names: RegExp, explanation: string])
 
 /** Explains an unknown command if it belongs to a family of Redis that Cartwheel lacks. */
 export function explainMissingCommand(name: string): string | undefined {
+  if (moduleOfCommand(name.toLowerCase()) !== undefined) return undefined;
   return MISSING_FAMILIES.find(([names]) => names.test(name))?.[1];
 }
 
 const modules: readonly CommandRow[] = [
-  { name: 'list', summary: 'Lists ReJSON, which is built in', run: always(MODULES) },
+  { name: 'list', summary: 'Lists the modules of Redis that are built in', run: always(MODULES) },
   alwaysRefused('load', 'modules cannot be loaded', NO_MODULES),
   alwaysRefused('loadex', 'modules cannot be loaded', NO_MODULES),
   alwaysRefused('unload', 'modules cannot be loaded', NO_MODULES),

@@ -1,4 +1,8 @@
 /** Handlers for the console API. Each runs a fixed set of commands as the logged-in user. */
+
+import { patternBytes, patternOfPrefix } from '../types/view/escaping.js';
+import { HttpError } from '../types/view/http-error.js';
+import { textOf } from '../types/view/replies.js';
 import type { Api } from './api-types.js';
 import {
   addElement,
@@ -11,19 +15,14 @@ import {
   type SeenKey,
   setTtl,
 } from './changes.js';
-import { elementDetails, elementPage } from './elements.js';
-import { patternBytes, patternOfPrefix } from './escaping.js';
+import { documentText, elementDetails, elementPage } from './elements.js';
 import { groupsOf } from './groups.js';
-import { HttpError } from './http-error.js';
-import type { InProcessClient } from './in-process-client.js';
+import type { ConsoleKey, InProcessClient } from './in-process-client.js';
 import { keyPage } from './key-page.js';
-import type { OpenKey } from './key-types/key-type.js';
-import { KEY_TYPES } from './key-types/table.js';
-import { versionOf } from './key-versions.js';
+import { KEY_TYPES } from './key-types.js';
 import { keyView } from './key-view.js';
-import { DELETE_BATCH_MAX, DOCUMENT_BYTES_MAX, STREAMS_MAX, VALUES_MAX } from './limits.js';
+import { DELETE_BATCH_MAX, STREAMS_MAX, VALUES_MAX } from './limits.js';
 import { deleteUnchanged, matchingKeys } from './pattern-delete.js';
-import { excerptOf, textOf } from './replies.js';
 import type { RequestBody } from './request-body.js';
 import type { ConsoleSession } from './sessions.js';
 
@@ -52,10 +51,7 @@ const KEY_HANDLERS: {
   key: inDatabase((client, args) => keyView(client, args.bytes('key'))),
   elements: onKey((at, args) => elementPage(at, args.text('type'), args.text('cursor'))),
   element: onKey((at, args) => elementDetails(at, args.text('type'), args.bytes('id'))),
-  document: onKey(async (at) => {
-    const version = await versionOf(at);
-    return { ...excerptOf(await at.client.call('JSON.GET', at.key), DOCUMENT_BYTES_MAX), version };
-  }),
+  document: onKey((at, args) => documentText(at, args.text('type'))),
   create: changing((at, args) => createKey(at, args.text('type'), valuesIn(args), args.count('ttlSeconds'))),
   add: changing((at, args) => addElement(at, args.text('type'), seenElement(args), valuesIn(args))),
   edit: changing((at, args) => editElement(at, args.text('type'), seenElement(args), valuesIn(args))),
@@ -91,11 +87,11 @@ function inDatabase<Result>(work: (client: InProcessClient, params: RequestBody)
     session.inDatabase(params.count('db'), (client) => work(client, params));
 }
 
-function onKey<Result>(work: (at: OpenKey, params: RequestBody) => Promise<Result>) {
+function onKey<Result>(work: (at: ConsoleKey, params: RequestBody) => Promise<Result>) {
   return inDatabase((client, params) => work({ client, key: params.bytes('key') }, params));
 }
 
-function changing(work: (at: OpenKey, params: RequestBody) => Promise<void>) {
+function changing(work: (at: ConsoleKey, params: RequestBody) => Promise<void>) {
   return onKey((at, params) => work(at, params).then(() => ({})));
 }
 

@@ -1,4 +1,5 @@
 /** Request and response types of `POST /api/NAME`. Keys and values are latin1 strings (one character per byte). */
+
 import type {
   BigKeysReport,
   HistoryReport,
@@ -8,6 +9,7 @@ import type {
   SlowLogReport,
 } from '../monitoring/cluster/report-fields.js';
 import type { StatusReport } from '../monitoring/cluster/status-report.js';
+import type { Excerpt, TypeForm } from '../types/view/forms.js';
 
 type Nothing = Record<string, never>;
 
@@ -25,8 +27,8 @@ export interface Api {
   keys: [Search | (Omit<Search, 'pattern'> & { readonly prefix: string }), KeyPage];
   key: [NamedKey, KeyDetails];
   elements: [NamedKey & { readonly type: string; readonly cursor: string }, ElementPage];
-  /** The compact text of a JSON document. Empty if the key does not exist. */
-  document: [NamedKey, Excerpt & Versioned];
+  /** The compact text of a value that is shown as a tree. Empty if the key does not exist. */
+  document: [TypedKey, Excerpt & Versioned];
   element: [TypedKey & { readonly id: string }, ElementDetails];
   /** A `ttlSeconds` of 0 means no TTL. */
   create: [TypedKey & Filled & { readonly ttlSeconds: number }, Nothing];
@@ -63,29 +65,6 @@ export interface Seen extends Versioned {
   readonly digest: string | null;
 }
 
-/** The forms for a type. An empty list of inputs means that the type lacks this change. */
-export interface TypeForm {
-  /** The reply of `TYPE`. */
-  readonly name: string;
-  readonly title: string;
-  /** What the type calls an element. */
-  readonly element: string;
-  /** What an element's id is called, if it is none of its values. */
-  readonly position?: string;
-  readonly creates: readonly Input[];
-  readonly adds: readonly Input[];
-  readonly edits: readonly Input[];
-}
-
-export interface Input {
-  readonly name: string;
-  readonly kind: 'line' | 'text' | 'json' | 'choice';
-  readonly choices?: readonly string[];
-  readonly initial?: string;
-  /** The last inputs of a form can repeat as a group. */
-  readonly repeats?: boolean;
-}
-
 export interface ElementDetails extends Versioned {
   /** The key's current type. */
   readonly type: string;
@@ -114,12 +93,6 @@ export interface LoginInfo {
   readonly version: string;
 }
 
-/** A possibly truncated value, with its full length. */
-export interface Excerpt {
-  readonly bytes: string;
-  readonly length: number;
-}
-
 export interface KeyPage {
   readonly keys: readonly { readonly key: string; readonly type: string }[];
   /** Cursor for the next page, or empty on the last page. Send an empty cursor to get the first page. */
@@ -136,6 +109,8 @@ export interface KeyDetails extends Versioned {
   readonly length: number | null;
   /** Replica states from before read repair, or an error message if the user may not see them. */
   readonly copies: Copies | string;
+  /** Names and values that describe a key whose items cannot be listed. Empty for other keys. */
+  readonly properties: readonly (readonly [name: string, value: string])[];
   /** Empty unless the key is a string. */
   readonly siblings: readonly ShownSibling[];
 }

@@ -1,6 +1,15 @@
 /** The text in a form's input, and its conversion from and to bytes, which loses nothing. Used by the browser code. */
-import type { Input } from './api-types.js';
-import { bytesOfText, escaped, escapedLines, indentedJson, plainText, unescaped, visibleJson } from './escaping.js';
+
+import {
+  bytesOfText,
+  escaped,
+  escapedLines,
+  indentedJson,
+  plainText,
+  unescaped,
+  visibleJson,
+} from '../types/view/escaping.js';
+import type { Input } from '../types/view/forms.js';
 import { INDENTED_BYTES_MAX } from './limits.js';
 
 export interface Draft {

@@ -1,7 +1,7 @@
+import { PAGE_SIZE } from '../types/view/limits.js';
+import { bytesOf, fieldsOf, listOf, textOf } from '../types/view/replies.js';
 import type { Group } from './api-types.js';
 import type { InProcessClient } from './in-process-client.js';
-import { PAGE_SIZE } from './limits.js';
-import { bytesOf, fieldsOf, listOf, textOf } from './replies.js';
 
 /** Returns up to `PAGE_SIZE` consumer groups of a stream, or none if the key is no longer a stream. */
 export async function groupsOf(client: InProcessClient, db: number, key: Buffer): Promise<Group[]> {

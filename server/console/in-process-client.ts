@@ -2,6 +2,7 @@
  * The console talks to its node through an in-process client connection, so that ACLs, failed logins, `ACL LOG` and
  * `CLIENT LIST` work as for any client.
  */
+
 import type { Socket } from 'node:net';
 import { denialOf } from '../acl/permission.js';
 import type { Credentials } from '../client/connection-options.js';
@@ -10,14 +11,17 @@ import type { Server } from '../commands/server.js';
 import type { ClientConnection, ClientSocket } from '../net/connection/connection.js';
 import { streamPair } from '../net/connection/stream-pair.js';
 import type { WatchedKey } from '../net/connection/transaction.js';
-import { HttpError } from './http-error.js';
-import { listOf } from './replies.js';
+import { HttpError } from '../types/view/http-error.js';
+import type { Command, OpenKey } from '../types/view/key-type.js';
+import { listOf } from '../types/view/replies.js';
 
 /** Registers an in-process socket with the node as a client connection. */
 export type Adopt = (socket: ClientSocket) => ClientConnection;
 
-type Word = string | Buffer;
-export type Command = readonly Word[];
+/** A key, with the whole client instead of the part that a type's view uses. */
+export interface ConsoleKey extends OpenKey {
+  readonly client: InProcessClient;
+}
 
 const STATUS_OF_ERROR: Readonly<Record<string, number>> = { NOAUTH: 401, WRONGPASS: 401, NOPERM: 403 };
 
@@ -57,7 +61,7 @@ export class InProcessClient {
   }
 
   /** Runs a command. Rejects with an `HttpError` on an error reply or a closed connection. */
-  async call(...words: readonly Word[]): Promise<Exclude<NodeReply, Error>> {
+  async call(...words: Command): Promise<Exclude<NodeReply, Error>> {
     const reply = await this.#client.call(...words).catch(() => {
       throw new HttpError(401, 'The node has closed this session.');
     });
@@ -93,7 +97,7 @@ export class InProcessClient {
    * Checks the user's ACL for a command that has no subcommands. Unlike running the command, this adds no `ACL LOG`
    * entry.
    */
-  canRun(...words: readonly Word[]): boolean {
+  canRun(...words: Command): boolean {
     const args = words.map((word) => Buffer.from(word));
     const command = args[0] && this.server.commands.find(args[0]);
     return command !== undefined && denialOf(this.#connection.login.user, command, args) === undefined;

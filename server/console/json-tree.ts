@@ -3,8 +3,9 @@
  * numbers and member order stay as stored. The text is a latin1 byte string and may be truncated. Used by the browser
  * code.
  */
-import type { Excerpt } from './api-types.js';
-import { ELEMENT_BYTES_MAX, TREE_CHILDREN_MAX } from './limits.js';
+import type { Excerpt } from '../types/view/forms.js';
+import { ELEMENT_BYTES_MAX } from '../types/view/limits.js';
+import { TREE_CHILDREN_MAX } from './limits.js';
 
 /** Consecutive members of an object or items of an array. */
 export interface Span {

@@ -1,7 +1,8 @@
+import { PAGE_SIZE } from '../types/view/limits.js';
+import { bytesOf, listOf, textOf } from '../types/view/replies.js';
 import type { KeyPage } from './api-types.js';
 import type { InProcessClient } from './in-process-client.js';
-import { PAGE_SIZE, SCAN_COUNT_MAX, SCANS_MAX, SIBLING_SCANS_MAX } from './limits.js';
-import { bytesOf, listOf, textOf } from './replies.js';
+import { SCAN_COUNT_MAX, SCANS_MAX, SIBLING_SCANS_MAX } from './limits.js';
 
 /** Returns a page of the keys that `scan` finds. When few keys match, a page can be empty without being the last. */
 export async function keyPage(client: InProcessClient, pattern: Buffer, type: string, from: string): Promise<KeyPage> {

@@ -3,9 +3,8 @@
  * request resumes the watch from it. The node therefore holds nothing for an open view.
  */
 import { isVisible, type KeySnapshot } from '../commands/key-state.js';
-import { HttpError } from './http-error.js';
-import type { InProcessClient } from './in-process-client.js';
-import type { OpenKey } from './key-types/key-type.js';
+import { HttpError } from '../types/view/http-error.js';
+import type { ConsoleKey, InProcessClient } from './in-process-client.js';
 import { VERSION_CHARS_MAX } from './limits.js';
 import { allowedGroups } from './permissions.js';
 
@@ -16,7 +15,7 @@ export interface VersionedKey {
 }
 
 /** Null if the key does not exist or the user may not watch it. Call this before reading what the page will show. */
-export async function versionOf({ client, key }: OpenKey): Promise<string | null> {
+export async function versionOf({ client, key }: ConsoleKey): Promise<string | null> {
   return client.canRun('WATCH', key) ? (await versionsOf(client, [key]))[0] : null;
 }
 

@@ -1,14 +1,15 @@
 /** Loads the details of one key: its versions on each replica and, for a string, its siblings. */
 import { createHash } from 'node:crypto';
 import type { NodeReply } from '../client/node-client.js';
+import { HttpError } from '../types/view/http-error.js';
+import { ELEMENT_BYTES_MAX } from '../types/view/limits.js';
+import { bytesOf, excerptOf, fieldsOf, listOf, pairsOf, textOf } from '../types/view/replies.js';
 import type { Copies, KeyDetails, Replica, ShownSibling } from './api-types.js';
-import { HttpError } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
-import { KEY_TYPES } from './key-types/table.js';
+import { KEY_TYPES } from './key-types.js';
 import { versionOf } from './key-versions.js';
-import { ELEMENT_BYTES_MAX, SIBLINGS_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';
+import { SIBLINGS_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';
 import { readOnlyReason } from './permissions.js';
-import { bytesOf, excerptOf, fieldsOf, listOf, textOf } from './replies.js';
 
 /** Length of the SHA-256 prefix that `DYNAMO VERSIONS` reports. */
 const HASH_DIGITS = 16;
@@ -22,7 +23,10 @@ export async function keyView(client: InProcessClient, key: Buffer): Promise<Key
   const version = await versionOf({ client, key });
   const type = textOf(await client.call('TYPE', key));
   const ttlMs = client.canRun('PTTL', key) ? Number(await client.call('PTTL', key)) : -1;
-  const known = { type, ttlMs: ttlMs < 0 ? null : ttlMs, copies, version, readOnly: readOnlyReason({ client, key }) };
+  const readOnly = readOnlyReason({ client, key });
+  const described = pairsOf(await KEY_TYPES.get(type)?.properties?.({ client, key }));
+  const properties = described.map(([name, value]) => [textOf(name), textOf(value)] as const);
+  const known = { type, ttlMs: ttlMs < 0 ? null : ttlMs, copies, version, readOnly, properties };
   if (type !== 'string') return { ...known, length: await lengthOf(client, key, type), siblings: [] };
   const length = client.canRun('STRLEN', key) ? Number(await client.call('STRLEN', key)) : null;
   if (length === null || length <= VALUE_BYTES_MAX)

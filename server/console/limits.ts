@@ -1,4 +1,4 @@
-/** All limits of the console. */
+/** The limits of the console. Those of pages and excerpts are in `types/view/limits.ts`. */
 
 /** Maximum connections from browsers and metrics scrapers. At the limit, the least recently used is closed. */
 export const SOCKETS_MAX = 64;
@@ -19,17 +19,13 @@ export const VALUE_BYTES_MAX = 2 ** 20;
 export const BODY_BYTES_MAX = 7 * VALUE_BYTES_MAX;
 /** Total bytes of a key's siblings shown in full. Further siblings are truncated to `ELEMENT_BYTES_MAX`. */
 export const SIBLINGS_BYTES_MAX = 4 * VALUE_BYTES_MAX;
-/** Collection elements are truncated to this size for display. */
-export const ELEMENT_BYTES_MAX = 2048;
-/** JSON documents are truncated to this size for display. */
+/** Documents are truncated to this size for display. */
 export const DOCUMENT_BYTES_MAX = 8 * VALUE_BYTES_MAX;
 /** Maximum rows under one branch of a document. More members or items are grouped into ranges. */
 export const TREE_CHILDREN_MAX = 100;
 
 /** Larger collections load only after a click, because the key's leader may have to read the entire collection. */
 export const AUTOLOAD_ELEMENTS_MAX = 20_000;
-/** Keys or elements per page. Approximate for scans. */
-export const PAGE_SIZE = 50;
 /** Maximum `COUNT` of one `SCAN`, and maximum `SCAN` calls per request. */
 export const SCAN_COUNT_MAX = 1000;
 export const SCANS_MAX = 24;
@@ -48,8 +44,6 @@ export const VERSION_CHARS_MAX = 32 * 1024;
 export const CHANGE_ATTEMPTS_MAX = 50;
 /** A thousand years. */
 export const TTL_SECONDS_MAX = 1000 * 365 * 86_400;
-/** A value in an error message is truncated to this size. */
-export const QUOTED_BYTES_MAX = 200;
 /** Longer JSON text is edited without indentation. */
 export const INDENTED_BYTES_MAX = 64 * 1024;
 /** Keys of one deletion by pattern, which the page holds in memory. */

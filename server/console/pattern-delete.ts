@@ -2,14 +2,15 @@
  * Deletion by pattern. The page collects the matching keys with their versions, shows their number, and sends them
  * back in batches. Keys that were created or changed since then are therefore kept.
  */
+
+import { HttpError } from '../types/view/http-error.js';
+import { textOf } from '../types/view/replies.js';
 import type { Deleted, Matches } from './api-types.js';
-import { HttpError } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
 import { scan } from './key-page.js';
 import { type VersionedKey, versionsOf, whileWatching } from './key-versions.js';
 import { SCAN_COUNT_MAX } from './limits.js';
 import { allowedGroups, requireTransactions } from './permissions.js';
-import { textOf } from './replies.js';
 
 const MIXED_KEYS = 'strict keys and others';
 

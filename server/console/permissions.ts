@@ -1,19 +1,18 @@
 /** Explains in advance why a user cannot change a key. The node still checks each command. */
-import { HttpError } from './http-error.js';
-import type { InProcessClient } from './in-process-client.js';
-import type { OpenKey } from './key-types/key-type.js';
-import { KEY_TYPES } from './key-types/table.js';
+import { HttpError } from '../types/view/http-error.js';
+import type { ConsoleKey, InProcessClient } from './in-process-client.js';
+import { KEY_TYPES } from './key-types.js';
 
 const WRITERS = ['DEL', 'EXPIRE', ...[...KEY_TYPES.values()].map(({ writer }) => writer)];
 
-export function readOnlyReason(at: OpenKey): string | null {
+export function readOnlyReason(at: ConsoleKey): string | null {
   if (!WRITERS.some((command) => at.client.canRun(command, at.key))) return 'Your user may not change this key.';
   return mayTransact(at)
     ? null
     : 'To detect concurrent changes, the console needs WATCH, MULTI and EXEC (+@transaction).';
 }
 
-export function requireTransactions(at: OpenKey): void {
+export function requireTransactions(at: ConsoleKey): void {
   if (!mayTransact(at)) throw new HttpError(403, `NOPERM ${readOnlyReason(at)}`);
 }
 
@@ -30,6 +29,6 @@ export function allowedGroups(
   return [keys.slice(0, half), keys.slice(half)].flatMap((part) => allowedGroups(client, command, part));
 }
 
-function mayTransact({ client, key }: OpenKey): boolean {
+function mayTransact({ client, key }: ConsoleKey): boolean {
   return client.canRun('WATCH', key) && client.canRun('MULTI') && client.canRun('EXEC');
 }

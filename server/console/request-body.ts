@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { HttpError } from './http-error.js';
+import { HttpError } from '../types/view/http-error.js';
 
 /** The JSON body of an API request. Each getter throws an `HttpError` if its field is missing or invalid. */
 export class RequestBody {

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { Timer, Timers } from '../../cluster/ports/timers.js';
-import { HttpError } from './http-error.js';
+import { HttpError } from '../types/view/http-error.js';
 import type { InProcessClient } from './in-process-client.js';
 import { REQUESTS_MAX, SESSION_IDLE_MS, SESSIONS_MAX } from './limits.js';
 

@@ -1,6 +1,8 @@
 /** HOT PATH. A command or a pipelined transaction, with what decides its order and its connection. */
+
 import type { Command } from 'ioredis';
 import { ACQUIRE, classOfKeyCommand, type OrderClass, RELEASE } from '../../protocol/catalog/order-class.js';
+import { moduleOfCommand, REDIS_MODULES } from '../../types/module-commands.js';
 import type { KnownScripts } from './known-scripts.js';
 import { Queue } from './queue.js';
 import type { NodeAddress, Routes } from './routes.js';
@@ -17,6 +19,8 @@ export interface CommandKind {
   readonly orderClass: OrderClass;
   readonly role: 'keys' | 'script' | 'stream-read' | 'ping' | 'home' | 'blocking' | 'state';
   readonly isRead: boolean;
+  /** Whether its first argument is its only key, even if ioredis finds none. */
+  readonly hasOneKey: boolean;
 }
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
@@ -43,9 +47,9 @@ const READS = words(`ping get mget getrange strlen exists type ttl pttl expireti
   bitcount bitpos hget hmget hgetall hkeys hvals hlen hexists hstrlen hrandfield hscan httl hpttl lrange lindex llen lpos
   smembers sismember smismember scard srandmember sscan sinter sunion sdiff zrange zrevrange zrangebyscore
   zrevrangebyscore zrangebylex zscore zmscore zcard zcount zrank zrevrank zscan xrange xrevrange xlen xread xpending
-  geopos geodist geosearch eval_ro evalsha_ro json.get json.type`);
-/** ioredis does not know the keys of these commands, at least in version 5. They have one, which comes first. */
-const ONE_KEY = /^(?:json\.(?!mget|mset|debug)|delex$|delifeq$)/;
+  geopos geodist geosearch eval_ro evalsha_ro ${REDIS_MODULES.map(({ reads }) => reads).join(' ')}`);
+/** ioredis does not know the keys of these commands, or of those of modules, at least in version 5. */
+const ONE_KEY = words('delex delifeq');
 /** The index of the number of keys. ioredis lists that many, even if it runs out of memory. */
 const KEY_COUNT_AT = new Map(
   [
@@ -64,7 +68,9 @@ export function kindOf({ name: given }: Command): CommandKind {
   const name = String(given).toLowerCase();
   const role = ROLES.find(([, names]) => names.includes(name))?.[0] ?? 'keys';
   const orderClass = role === 'script' ? RELEASE : classOfKeyCommand(name);
-  const kind = { name, orderClass, role, isRead: READS.includes(name) };
+  const module = moduleOfCommand(name);
+  const hasOneKey = module === undefined ? ONE_KEY.includes(name) : module.keys?.[name] === undefined;
+  const kind = { name, orderClass, role, isRead: READS.includes(name), hasOneKey };
   if (kinds.size < KINDS_MAX) kinds.set(given, kind);
   return kind;
 }
@@ -106,7 +112,7 @@ export class Request {
     this.isBlocking ||=
       role === 'blocking' || name === 'dynamo' || (role === 'stream-read' && has(command, 'block', 0));
     const isKeyed = !this.isBlocking && role !== 'home' && role !== 'state';
-    const keys = isKeyed && routes !== undefined ? keysOf(command, name) : NO_KEYS;
+    const keys = isKeyed && routes !== undefined ? keysOf(command, kind) : NO_KEYS;
     if (routes === undefined || keys.length === 0) {
       this.runAloneAtHome();
       return;
@@ -149,7 +155,7 @@ export class Request {
   }
 }
 
-function keysOf(command: Command, name: string): readonly (string | Buffer)[] {
+function keysOf(command: Command, { name, hasOneKey }: CommandKind): readonly (string | Buffer)[] {
   const { args } = command;
   const { length } = args;
   const countAt = KEY_COUNT_AT.get(name);
@@ -160,7 +166,7 @@ function keysOf(command: Command, name: string): readonly (string | Buffer)[] {
     args.length = length;
     return NO_KEYS;
   }
-  if (found.length === 0) return length > 0 && ONE_KEY.test(name) ? [args[0] as string] : NO_KEYS;
+  if (found.length === 0) return length > 0 && hasOneKey ? [args[0] as string] : NO_KEYS;
   // ioredis remembers the keys, including missing ones, and a command can be sent again.
   for (const key of found) if (typeof key !== 'string' && !Buffer.isBuffer(key)) return NO_KEYS;
   return found;

@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto';
 import { UNKNOWN_NAME_BYTES_MAX } from '../../acl/limits.js';
 import { denialOf, denialReason } from '../../acl/permission.js';
-import { CATEGORIES, isCategory } from '../../protocol/catalog/categories.js';
 import { allFrom } from '../arguments/secret-arguments.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
@@ -69,12 +68,11 @@ function deleteUsers(call: Call) {
 
 function categories({ server, args, slot }: Call) {
   if (args.length > 3) fail(subcommandError(args), 'latin1');
-  if (args[2] === undefined) return respond(slot, CATEGORIES);
+  const { catalogue } = server.access.users;
+  if (args[2] === undefined) return respond(slot, [...catalogue.categories]);
   const category = textOf(args[2]).toLowerCase();
-  if (!isCategory(category)) fail(`ERR Unknown category '${textOf(args[2])}'`, 'latin1');
-  const commands = server.access.users.catalogue.all.filter(
-    (command) => command.isImplemented && command.categories.has(category),
-  );
+  if (!catalogue.categories.has(category)) fail(`ERR Unknown category '${textOf(args[2])}'`, 'latin1');
+  const commands = catalogue.all.filter((command) => command.isImplemented && command.categories.has(category));
   const names = commands.map(({ fullName }) => fullName);
   respond(slot, names);
 }

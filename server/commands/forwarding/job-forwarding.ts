@@ -1,8 +1,10 @@
 /** HOT PATH. What a node knows about forwarding jobs to leaders: which may go, and which scripts each leader has. */
 
 import type { NodeId } from '../../../cluster/ring/ring.js';
+import { rowOf } from '../../../cluster/types/table.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { repliesSynchronously } from '../../protocol/catalog/described-command.js';
+import { TYPE_MODULES } from '../../types/table.js';
 import type { Server } from '../server.js';
 
 /**
@@ -16,7 +18,11 @@ const KEYLESS: readonly string[] = ['ping', 'echo', 'time', 'publish'];
 /** These can read keys that they do not name. */
 const SORTING: readonly string[] = ['sort', 'sort_ro'];
 /** The command groups whose values are never stored as large collections. */
-const ONE_ROW_GROUPS: readonly string[] = ['string', 'hyperloglog', 'json'];
+const ONE_ROW_GROUPS: readonly string[] = [
+  'string',
+  'hyperloglog',
+  ...TYPE_MODULES.filter(({ name }) => rowOf(name).layout === 'one row').map(({ family }) => family.group),
+];
 
 const BY_SERVER = new WeakMap<Server, JobForwarding>();
 

@@ -1,6 +1,7 @@
 /** Parses coordinates and distance units. */
+
+import { NOT_A_FLOAT, parseDouble } from '../../datatypes/parse-double.js';
 import { fixedText } from '../../protocol/resp/number-text.js';
-import { NOT_A_FLOAT, parseDouble } from '../arguments/double.js';
 import { keyword } from '../arguments/words.js';
 import { fail } from '../command-error.js';
 import { LATITUDE_MAX, LONGITUDE_MAX, type Position } from './geohash.js';

@@ -1,6 +1,7 @@
 /** Parses geo search arguments. Like Redis, checks the key first and then the options in order. */
+
+import { parseDouble } from '../../datatypes/parse-double.js';
 import type { SortedSet } from '../../types/sorted-set/sorted-set.js';
-import { parseDouble } from '../arguments/double.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { positionIn } from './geoadd-geopos-geodist.js';

@@ -2,8 +2,8 @@
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import { sorted } from '../../../cluster/collections/sorted.js';
+import { parseDouble } from '../../datatypes/parse-double.js';
 import { ITEMS_PER_STEP, mapped } from '../../datatypes/work.js';
-import { parseDouble } from '../arguments/double.js';
 
 const PLAIN_NUMBER = /^-?\d{1,15}(?:\.\d{1,15})?$/;
 

@@ -5,7 +5,7 @@ import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { STRING } from '../../datatypes/key-type.js';
 import { HASH } from '../../datatypes/keyed.js';
-import { hashCommands } from '../../types/hash/commands/hset-hget-hdel.js';
+import { fieldCommands } from '../../types/hash/commands/hset-hget-hdel.js';
 import { CommandError } from '../command-error.js';
 import { bulkIn, callAll, functionOf, isEmptyReply, SHARED_READ } from '../function-call.js';
 import { readRows } from '../key-access.js';
@@ -23,7 +23,7 @@ interface Pattern {
 const ELEMENT_ITSELF = '#';
 /** Separates the key from the hash field. */
 const ARROW = '->';
-const HGET = functionOf(hashCommands, 'hget');
+const HGET = functionOf(fieldCommands, 'hget');
 const LOOKUP_BATCH_SIZE = 1_000;
 
 type Found = readonly (string | undefined)[];

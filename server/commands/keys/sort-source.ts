@@ -7,9 +7,9 @@ import type { Address } from '../../../cluster/ring/address.js';
 import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
 import { mapped } from '../../datatypes/work.js';
-import { listCommands } from '../../types/list/commands/lrange-lset-lrem.js';
+import { indexCommands } from '../../types/list/commands/lrange-lset-lrem.js';
 import { LIST, type List } from '../../types/list/list.js';
-import { setCommands } from '../../types/set/commands/sadd-srem-smembers.js';
+import { memberCommands } from '../../types/set/commands/sadd-srem-smembers.js';
 import { type MemberSet, SET } from '../../types/set/member-set.js';
 import { sortedSetCommands } from '../../types/sorted-set/commands/sorted-sets.js';
 import { SORTED_SET, type SortedSet } from '../../types/sorted-set/sorted-set.js';
@@ -39,12 +39,12 @@ const SORTABLE: Partial<Record<CollectionType | 'string', Sortable>> = {
   list: {
     type: LIST,
     elements: (list: List) => mapped(list.from(0), ({ value }) => value.toString('latin1')),
-    call: [functionOf(listCommands, 'lrange'), '0', '-1'],
+    call: [functionOf(indexCommands, 'lrange'), '0', '-1'],
   },
   set: {
     type: SET,
     elements: (set: MemberSet) => mapped(set.names(), (name) => name),
-    call: [functionOf(setCommands, 'smembers')],
+    call: [functionOf(memberCommands, 'smembers')],
   },
   zset: {
     type: SORTED_SET,

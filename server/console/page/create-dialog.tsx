@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
-import type { TypeForm } from '../api-types.js';
+import { unescaped } from '../../types/view/escaping.js';
+import type { TypeForm } from '../../types/view/forms.js';
 import { bytesOfDraft, type Draft, draftOf } from '../drafts.js';
-import { unescaped } from '../escaping.js';
 import { callApi } from './api-client.js';
 import { Dialog } from './dialog.js';
 import { Inputs, NameInput, secondsOf, TtlInput, ttlOf } from './inputs.js';

@@ -1,9 +1,9 @@
-/** Shows a JSON document as a tree. A branch is split into its children only while it is expanded. */
+/** Shows JSON text as a tree. A branch is split into its children only while it is expanded. */
 import { useMemo, useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
 import { bytesText } from '../../monitoring/status/format.js';
-import type { Excerpt } from '../api-types.js';
-import { visibleJson } from '../escaping.js';
+import { visibleJson } from '../../types/view/escaping.js';
+import type { Excerpt } from '../../types/view/forms.js';
 import { childrenOf, type Label, rootOf, type Span, type TreeNode } from '../json-tree.js';
 import { callApi, useReloadedQuery } from './api-client.js';
 import { countOf, QueryResult, Quiet } from './components.js';
@@ -19,9 +19,9 @@ interface Shown extends Excerpt {
 /** The labels from the root to a node. */
 type Path = readonly NonNullable<Label>[];
 
-export function DocumentTree(props: { named: NamedKey; reloads: number; start: StartTask | undefined }) {
-  const { named, reloads, start } = props;
-  const query = useReloadedQuery(() => callApi('document', named), [], reloads);
+export function DocumentTree(props: { named: NamedKey; type: string; reloads: number; start: StartTask | undefined }) {
+  const { named, type, reloads, start } = props;
+  const query = useReloadedQuery(() => callApi('document', { ...named, type }), [type], reloads);
   return (
     <div aria-busy={query.isLoading}>
       <QueryResult query={query}>

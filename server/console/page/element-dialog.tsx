@@ -1,7 +1,8 @@
 /** Adds, edits or deletes an element. After a conflict, it shows the stored element and keeps what the user typed. */
 import { useEffect, useState } from 'preact/hooks';
 import { bytesText } from '../../monitoring/status/format.js';
-import type { ElementDetails, Seen, TypeForm } from '../api-types.js';
+import type { TypeForm } from '../../types/view/forms.js';
+import type { ElementDetails, Seen } from '../api-types.js';
 import { bytesOfDraft, type Draft, draftOf } from '../drafts.js';
 import { VALUE_BYTES_MAX } from '../limits.js';
 import { callApi } from './api-client.js';

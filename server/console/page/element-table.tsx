@@ -1,9 +1,11 @@
 /** Shows a collection's elements, a page at a time. */
 import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
-import type { ElementPage, TypeForm } from '../api-types.js';
-import { escaped } from '../escaping.js';
-import { AUTOLOAD_ELEMENTS_MAX, QUOTED_BYTES_MAX } from '../limits.js';
+import { escaped } from '../../types/view/escaping.js';
+import type { TypeForm } from '../../types/view/forms.js';
+import { QUOTED_BYTES_MAX } from '../../types/view/limits.js';
+import type { ElementPage, KeyDetails } from '../api-types.js';
+import { AUTOLOAD_ELEMENTS_MAX } from '../limits.js';
 import { callApi, useReloadedQuery } from './api-client.js';
 import { Bytes, type Column, QueryResult, Quiet, Table } from './components.js';
 import type { StartTask } from './element-dialog.js';
@@ -30,11 +32,7 @@ export function ElementTable(props: Props) {
         <Quiet>This key is large. Showing a page may require reading all of it, which can delay clients.</Quiet>
       )}
       <div class="choices below">
-        {start && (
-          <button type="button" onClick={() => start({ action: 'add', seen: { id: '', version: null, digest: null } })}>
-            Add {form.element}
-          </button>
-        )}
+        <AddButton form={form} start={start} />
         {!isWanted && (
           <button type="button" onClick={() => setWanted(true)}>
             Show its elements
@@ -42,6 +40,30 @@ export function ElementTable(props: Props) {
         )}
       </div>
     </>
+  );
+}
+
+/** Takes the place of the elements if a type cannot list them. */
+export function Properties({ of, form, start }: { of: KeyDetails['properties'] } & Pick<Props, 'form' | 'start'>) {
+  const columns = ['property', 'value'].map(
+    (title, at): Column<readonly string[]> => ({ title, cell: (row) => row[at] }),
+  );
+  return (
+    <>
+      <Table rows={of} columns={columns} />
+      <div class="choices below">
+        <AddButton form={form} start={start} />
+      </div>
+    </>
+  );
+}
+
+function AddButton({ form, start }: Pick<Props, 'form' | 'start'>) {
+  if (start === undefined || form.adds.length === 0) return null;
+  return (
+    <button type="button" onClick={() => start({ action: 'add', seen: { id: '', version: null, digest: null } })}>
+      Add {form.element}
+    </button>
   );
 }
 

@@ -1,9 +1,9 @@
 /** The inputs of the forms that change data. */
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { bytesText } from '../../monitoring/status/format.js';
-import type { Excerpt, Input } from '../api-types.js';
+import { escapedLines, plainText } from '../../types/view/escaping.js';
+import type { Excerpt, Input } from '../../types/view/forms.js';
 import { bytesOfDraft, type Draft, draftOf, inputAt } from '../drafts.js';
-import { escapedLines, plainText } from '../escaping.js';
 
 const TTL_UNITS = { seconds: 1, minutes: 60, hours: 3600, days: 86_400 };
 

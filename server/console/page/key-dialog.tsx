@@ -2,8 +2,8 @@
 import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
 import { bytesText } from '../../monitoring/status/format.js';
+import { escaped, unescaped } from '../../types/view/escaping.js';
 import type { KeyDetails } from '../api-types.js';
-import { escaped, unescaped } from '../escaping.js';
 import { callApi } from './api-client.js';
 import { countOf, Name, Quiet, spanText } from './components.js';
 import { Conflict, Dialog, isOutdated } from './dialog.js';

@@ -1,7 +1,8 @@
 /** The key browser: a search by pattern and type next to the selected key's details. */
 import { useState } from 'preact/hooks';
-import type { KeyPage, TypeForm } from '../api-types.js';
-import { escaped, patternBytes, patternOfPrefix, unescaped } from '../escaping.js';
+import { escaped, patternBytes, patternOfPrefix, unescaped } from '../../types/view/escaping.js';
+import type { TypeForm } from '../../types/view/forms.js';
+import type { KeyPage } from '../api-types.js';
 import { callApi, useQuery, useReloadedQuery } from './api-client.js';
 import { Card, Name, QueryResult, Quiet } from './components.js';
 import { CreateDialog } from './create-dialog.js';

@@ -2,7 +2,7 @@
 import type { HistoryReport, Series, SlowRequest, TimelineEvent } from '../../monitoring/cluster/report-fields.js';
 import { countText, latencyText } from '../../monitoring/status/format.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
-import { escaped } from '../escaping.js';
+import { escaped } from '../../types/view/escaping.js';
 import { mergeHistory } from '../merge-history.js';
 import { callApi, useQuery } from './api-client.js';
 import { Capacity } from './capacity.js';

@@ -1,8 +1,8 @@
 /** Counts the keys that match a search, and then deletes those of them that have not changed. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { countText } from '../../monitoring/status/format.js';
+import { patternBytes } from '../../types/view/escaping.js';
 import type { Matches } from '../api-types.js';
-import { patternBytes } from '../escaping.js';
 import { DELETE_BATCH_BYTES, DELETE_BATCH_MAX, MATCHES_MAX } from '../limits.js';
 import { callApi } from './api-client.js';
 import { Bar, countOf, Name, Quiet } from './components.js';

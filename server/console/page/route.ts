@@ -3,7 +3,7 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
-import { escaped } from '../escaping.js';
+import { escaped } from '../../types/view/escaping.js';
 
 export type Route = Readonly<Record<string, string | undefined>>;
 

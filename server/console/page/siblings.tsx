@@ -2,9 +2,9 @@
 import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
 import { bytesText } from '../../monitoring/status/format.js';
+import { escapedLines, plainText } from '../../types/view/escaping.js';
 import type { KeyDetails, ShownSibling } from '../api-types.js';
 import { bytesOfDraft } from '../drafts.js';
-import { escapedLines, plainText } from '../escaping.js';
 import { callApi } from './api-client.js';
 import { Quiet, timeText } from './components.js';
 import { isOutdated } from './dialog.js';

@@ -5,6 +5,7 @@
  * command is never retried. If it fails, or may have another effect here, its keys are read from the source instead.
  * Such a value is ahead of the stream, so the commands that it already includes are skipped.
  */
+import { moduleOfCommand, REDIS_MODULES } from '../../types/module-commands.js';
 import { isSearchCommand } from '../import-export/left-behind.js';
 import { AheadKeys } from './ahead-keys.js';
 import { type PlannedCommand, runBatch } from './batch.js';
@@ -25,11 +26,13 @@ import type { ReadValue, ValueReader } from './value-reader.js';
 
 const IGNORED: readonly string[] = ['ping', 'replconf', 'select'];
 const CHANGES_DATABASES: readonly string[] = ['flushall', 'flushdb', 'swapdb'];
-/**
- * `SORT … STORE` reads keys that it does not name. `FUNCTION` could delete libraries that a merge keeps. The effect of
- * `JSON.*` depends on how the source's module evaluates paths and numbers.
- */
-const NEVER_REPLAYED = /^(?:sort$|function$|json\.)/;
+/** `SORT … STORE` reads keys that it does not name. `FUNCTION` could delete libraries that a merge keeps. */
+const NEVER_REPLAYED: readonly string[] = ['sort', 'function'];
+const REPLAYED_OF_MODULES: ReadonlySet<string> = new Set(REDIS_MODULES.flatMap(({ replayed }) => replayed.split(' ')));
+
+function isReplayed(name: string): boolean {
+  return moduleOfCommand(name) === undefined ? !NEVER_REPLAYED.includes(name) : REPLAYED_OF_MODULES.has(name);
+}
 
 /** A position in the stream, with the database that is selected there. */
 interface Checkpoint {
@@ -230,7 +233,7 @@ export class Replay {
   /** Whether the command would have the same effect here as it had at the source. */
   #mayRun({ name, keys }: PlannedCommand, end: number): boolean {
     const { target, shard } = this.#parts;
-    if (end <= this.#ahead.unknownUntil || this.unknown.has(name) || NEVER_REPLAYED.test(name)) return false;
+    if (end <= this.#ahead.unknownUntil || this.unknown.has(name) || !isReplayed(name)) return false;
     return keys.every((key) => {
       if (this.#stale.has(key) || this.#ahead.includes(key, end)) return false;
       if (target.refused.has(key) || target.own?.has(key) || shard?.owns(key) === false) return false;

@@ -3,6 +3,7 @@
 import type { NodeReply } from '../../client/node-client.js';
 import { keyPositions } from '../../protocol/catalog/described-command.js';
 import { redisCommand } from '../../protocol/catalog/redis-commands.js';
+import { moduleOfCommand } from '../../types/module-commands.js';
 
 /** A key in a database. */
 export interface DbKey {
@@ -41,7 +42,8 @@ export class TouchedKeys {
   }
 
   #knownKeys(name: string, words: readonly Buffer[]): readonly Buffer[] | undefined {
-    if (name.startsWith('json.')) return name === 'json.mset' ? words.filter((_, at) => at % 3 === 1) : [words[1]];
+    const module = moduleOfCommand(name);
+    if (module !== undefined) return module.keys?.[name]?.(words) ?? [words[1]];
     if (!this.#rows.has(name)) {
       const row = redisCommand(name);
       const isPlain = row?.keys !== undefined && !row.flags.includes('movablekeys');
@@ -61,9 +63,11 @@ export class TouchedKeys {
 
 const collectionCommands = new Map<string, boolean>();
 
-/** Whether a command works only on hashes, lists, sets, sorted sets or streams. */
+/** Whether a command works only on hashes, lists, sets, sorted sets, streams or the type of a module. */
 export function isCollectionCommand(name: string): boolean {
-  const known = collectionCommands.get(name) ?? COLLECTION_GROUPS.includes(redisCommand(name)?.group ?? '');
+  const known =
+    collectionCommands.get(name) ??
+    (moduleOfCommand(name) !== undefined || COLLECTION_GROUPS.includes(redisCommand(name)?.group ?? ''));
   collectionCommands.set(name, known);
   return known;
 }

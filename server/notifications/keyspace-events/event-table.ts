@@ -1,6 +1,9 @@
 /** Maps commands to the Redis keyspace events that they emit. */
+
 import type { Address } from '../../../cluster/ring/address.js';
 import { CHANGED, IS_MISSING, NEW_CONSUMER, QUIET, REMOVED, TRIMMED, WAS_MISSING } from '../../datatypes/key-facts.js';
+import type { TypeEvents } from '../../types/command-traits.js';
+import { TYPE_MODULES } from '../../types/table.js';
 import type { KeyAccess } from './key-access.js';
 
 /** The event's class letter in `notify-keyspace-events`, a space, and the event name. */
@@ -12,7 +15,7 @@ export interface KeyEvent {
   readonly fields?: readonly string[];
 }
 
-/** By class letter and event: the commands that emit the event when they modify a key. */
+/** By class letter and event: the commands that emit the event when they modify a key. Types add theirs. */
 const CAUSES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   $: {
     set: 'set setnx setex psetex getset mset msetnx msetex bitop',
@@ -23,84 +26,26 @@ const CAUSES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     incrbyfloat: 'incrbyfloat',
     pfadd: 'pfadd pfmerge',
   },
-  l: {
-    lpush: 'lpush lpushx',
-    rpush: 'rpush rpushx',
-    lpop: 'lpop',
-    rpop: 'rpop',
-    lset: 'lset',
-    linsert: 'linsert',
-    lrem: 'lrem',
-    ltrim: 'ltrim',
-    sortstore: 'sort',
-  },
-  s: {
-    sadd: 'sadd',
-    srem: 'srem',
-    spop: 'spop',
-    sinterstore: 'sinterstore',
-    sunionstore: 'sunionstore',
-    sdiffstore: 'sdiffstore',
-  },
-  h: {
-    hset: 'hset hmset hsetnx hsetex',
-    hincrby: 'hincrby',
-    hincrbyfloat: 'hincrbyfloat',
-    hdel: 'hdel hgetdel',
-    hexpire: 'hexpire hpexpire hexpireat hpexpireat',
-    hpersist: 'hpersist',
-  },
-  z: {
-    zadd: 'zadd geoadd',
-    zincr: 'zincrby',
-    zrem: 'zrem',
-    zremrangebyrank: 'zremrangebyrank',
-    zremrangebyscore: 'zremrangebyscore',
-    zremrangebylex: 'zremrangebylex',
-    zpopmin: 'zpopmin',
-    zpopmax: 'zpopmax',
-    zrangestore: 'zrangestore',
-    zunionstore: 'zunionstore',
-    zinterstore: 'zinterstore',
-    zdiffstore: 'zdiffstore',
-    geosearchstore: 'geosearchstore',
-    georadiusstore: 'georadius georadiusbymember',
-  },
-  t: {
-    xadd: 'xadd',
-    xdel: 'xdel xdelex xackdel',
-    xsetid: 'xsetid',
-    'xgroup-create': 'xgroup-create',
-    'xgroup-setid': 'xgroup-setid',
-    'xgroup-destroy': 'xgroup-destroy',
-    'xgroup-delconsumer': 'xgroup-delconsumer',
-  },
-  a: {
-    arset: 'arset',
-    armset: 'armset',
-    ardel: 'ardel',
-    ardelrange: 'ardelrange',
-    arinsert: 'arinsert',
-    arring: 'arring',
-    arseek: 'arseek',
-  },
-  d: {
-    'json.del': 'json.del json.forget',
-    ...Object.fromEntries(
-      'set mset merge clear toggle numincrby nummultby numpowby strappend arrappend arrinsert arrpop arrtrim'
-        .split(' ')
-        .map((name) => [`json.${name}`, `json.${name}`]),
-    ),
-  },
+  l: { sortstore: 'sort' },
+  z: { geosearchstore: 'geosearchstore', georadiusstore: 'georadius georadiusbymember' },
   g: { del: 'getdel getex delex delifeq', restore: 'restore restore-asking', copy_to: 'copy' },
 };
 
+const ALL_EVENTS: readonly TypeEvents[] = [
+  ...Object.entries(CAUSES).map(([letter, causes]) => ({ letter, causes })),
+  ...TYPE_MODULES.flatMap(({ events }) => events ?? []),
+];
+
 const EVENTS: ReadonlyMap<string, EventName> = new Map(
-  Object.entries(CAUSES).flatMap(([letter, events]) =>
-    Object.entries(events).flatMap(([event, commands]) =>
+  ALL_EVENTS.flatMap(({ letter, causes }) =>
+    Object.entries(causes).flatMap(([event, commands]) =>
       commands.split(' ').map((command): [string, EventName] => [command, `${letter} ${event}`]),
     ),
   ),
+);
+
+const REPLACE_DEL: ReadonlySet<EventName | undefined> = new Set(
+  ALL_EVENTS.flatMap(({ letter, replacesDel }): EventName[] => (replacesDel ? [`${letter} ${replacesDel}`] : [])),
 );
 
 /** Matches `INCR` among the options of `ZADD`, which precede the first score. */
@@ -229,7 +174,7 @@ function namesOf(access: KeyAccess, command: string): EventName[] {
   if (has(access, TRIMMED)) names.push('t xtrim');
   if (has(access, NEW_CONSUMER)) names.push('t xgroup-createconsumer');
   names.splice(cause === 'msetex' ? -1 : names.length, 0, ...expiryNames(access, command));
-  if (has(access, IS_MISSING) && event !== 'd json.del') names.push('g del');
+  if (has(access, IS_MISSING) && !REPLACE_DEL.has(event)) names.push('g del');
   return names;
 }
 

@@ -1,5 +1,5 @@
-/** Redis's ACL categories, in the order of `ACL CAT`. */
-export const CATEGORIES = [
+/** The ACL categories of Redis without modules, in the order of `ACL CAT`. A command's row can name further ones. */
+export const CORE_CATEGORIES: readonly string[] = [
   'keyspace',
   'read',
   'write',
@@ -22,14 +22,4 @@ export const CATEGORIES = [
   'connection',
   'transaction',
   'scripting',
-  'json',
-] as const;
-
-export type Category = (typeof CATEGORIES)[number];
-
-const KNOWN: ReadonlySet<string> = new Set(CATEGORIES);
-
-/** `name` must be lowercase and without the `@`. */
-export function isCategory(name: string): name is Category {
-  return KNOWN.has(name);
-}
+];

@@ -1,4 +1,4 @@
-import { type Category, isCategory } from './categories.js';
+import { CORE_CATEGORIES } from './categories.js';
 import type { Command, CommandTable } from './command-table.js';
 import type { DescribedCommand } from './described-command.js';
 import { REDIS_NAMES, redisCategories } from './redis-commands.js';
@@ -9,7 +9,7 @@ export interface KnownCommand {
   readonly id: number;
   /** `get`, or `config|get`. */
   readonly fullName: string;
-  readonly categories: ReadonlySet<Category>;
+  readonly categories: ReadonlySet<string>;
   readonly isImplemented: boolean;
   readonly container: KnownCommand | undefined;
   /** Keyed by lowercase name. Empty unless this is a container command. */
@@ -23,6 +23,8 @@ interface Entry extends KnownCommand {
 /** All commands that ACL rules can name, each container followed by its subcommands. */
 export class CommandCatalogue {
   readonly all: readonly KnownCommand[];
+  /** In lower case, without the `@`, and in the order of `ACL CAT`. */
+  readonly categories: ReadonlySet<string>;
   readonly #byName = new Map<string, Entry>();
   readonly #ofCommand = new Map<Command, KnownCommand>();
   #count = 0;
@@ -31,10 +33,11 @@ export class CommandCatalogue {
     for (const command of commands.withSubcommands()) {
       this.#ofCommand.set(command, this.#add(command.fullName, categoriesOf(command.row), true));
     }
-    for (const name of REDIS_NAMES) this.#add(name, new Set(redisCategories(name).filter(isCategory)), false);
+    for (const name of REDIS_NAMES) this.#add(name, new Set(redisCategories(name)), false);
     this.all = [...this.#byName.values()]
       .filter((entry) => entry.container === undefined)
       .flatMap((entry) => [entry, ...entry.subcommands.values()]);
+    this.categories = new Set([...CORE_CATEGORIES, ...this.all.flatMap(({ categories }) => [...categories])]);
   }
 
   get count(): number {
@@ -52,7 +55,7 @@ export class CommandCatalogue {
     return known;
   }
 
-  #add(fullName: string, categories: ReadonlySet<Category>, isImplemented: boolean): Entry {
+  #add(fullName: string, categories: ReadonlySet<string>, isImplemented: boolean): Entry {
     const before = this.#byName.get(fullName);
     if (before !== undefined) return before;
     const [containerName = '', name] = fullName.split('|');
@@ -71,6 +74,6 @@ export class CommandCatalogue {
   }
 }
 
-function categoriesOf({ categories }: DescribedCommand): ReadonlySet<Category> {
-  return new Set(categories.map((category) => category.slice(1)).filter(isCategory));
+function categoriesOf({ categories }: DescribedCommand): ReadonlySet<string> {
+  return new Set(categories.map((category) => category.slice(1)));
 }

@@ -1,7 +1,7 @@
-import { namedElements, withName } from '../../console/key-types/named-elements.js';
-import { namedRow } from '../../console/key-types/pages.js';
-import { PAGE_SIZE } from '../../console/limits.js';
-import { bytesOf, listOf, textOf } from '../../console/replies.js';
+import { PAGE_SIZE } from '../view/limits.js';
+import { namedElements, withName } from '../view/named-elements.js';
+import { namedRow } from '../view/pages.js';
+import { bytesOf, listOf, textOf } from '../view/replies.js';
 import { INDEX_MAX } from './names.js';
 
 export const array = namedElements({

@@ -1,7 +1,7 @@
-import type { Command } from '../../console/in-process-client.js';
-import { namedElements, withName } from '../../console/key-types/named-elements.js';
-import { byScan } from '../../console/key-types/pages.js';
-import { listOf } from '../../console/replies.js';
+import type { Command } from '../view/key-type.js';
+import { namedElements, withName } from '../view/named-elements.js';
+import { byScan } from '../view/pages.js';
+import { listOf } from '../view/replies.js';
 
 export const hash = namedElements({
   name: 'hash',

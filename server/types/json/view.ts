@@ -1,11 +1,11 @@
 /** An element of a JSON document is any value in it. Its id is its path as a JSON array, such as `["users",0]`. */
 import { JSON_TYPE } from '../../../cluster/types/json.js';
-import type { Input } from '../../console/api-types.js';
-import { HttpError } from '../../console/http-error.js';
-import type { KeyType, OpenKey, Page } from '../../console/key-types/key-type.js';
-import { alreadyExists } from '../../console/key-types/named-elements.js';
-import { PAGE_SIZE } from '../../console/limits.js';
-import { bytesOf } from '../../console/replies.js';
+import type { Input } from '../view/forms.js';
+import { HttpError } from '../view/http-error.js';
+import type { KeyType, OpenKey, Page } from '../view/key-type.js';
+import { PAGE_SIZE } from '../view/limits.js';
+import { alreadyExists } from '../view/named-elements.js';
+import { bytesOf } from '../view/replies.js';
 import { JsonError } from './json-error.js';
 import { parseJson, printJson } from './text.js';
 import { isContainer, isObject, type Json } from './value.js';
@@ -21,12 +21,14 @@ export const json: KeyType = {
     name: JSON_TYPE,
     title: 'JSON',
     element: 'value',
+    isTree: true,
     creates: [{ ...VALUE, initial: '{}' }],
     adds: MEMBER,
     edits: MEMBER,
   },
   writer: 'JSON.SET',
   listing: { columns: ['path', 'value'], page: children },
+  document: ({ client, key }) => client.call('JSON.GET', key),
   async read(at, id) {
     const steps = stepsOf(id);
     const [text, last] = [await textAt(at, steps), steps.at(-1)];

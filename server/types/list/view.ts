@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import type { Input } from '../../console/api-types.js';
-import type { KeyType } from '../../console/key-types/key-type.js';
-import { byRank } from '../../console/key-types/pages.js';
+import type { Input } from '../view/forms.js';
+import type { KeyType } from '../view/key-type.js';
+import { byRank } from '../view/pages.js';
 
 const ELEMENT: Input = { name: 'element', kind: 'text' };
 const END: Input = { name: 'end', kind: 'choice', choices: ['tail', 'head'], initial: 'tail' };

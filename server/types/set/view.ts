@@ -1,5 +1,5 @@
-import { namedElements } from '../../console/key-types/named-elements.js';
-import { byScan } from '../../console/key-types/pages.js';
+import { namedElements } from '../view/named-elements.js';
+import { byScan } from '../view/pages.js';
 
 export const set = namedElements({
   name: 'set',

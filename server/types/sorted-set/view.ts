@@ -1,7 +1,7 @@
-import { parseDouble } from '../../commands/arguments/double.js';
-import { HttpError } from '../../console/http-error.js';
-import { namedElements, withName } from '../../console/key-types/named-elements.js';
-import { byRank, namedRow } from '../../console/key-types/pages.js';
+import { parseDouble } from '../../datatypes/parse-double.js';
+import { HttpError } from '../view/http-error.js';
+import { namedElements, withName } from '../view/named-elements.js';
+import { byRank, namedRow } from '../view/pages.js';
 
 export const sortedSet = namedElements({
   name: 'zset',

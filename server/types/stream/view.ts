@@ -1,9 +1,9 @@
-import type { NodeReply } from '../../client/node-client.js';
-import type { Input } from '../../console/api-types.js';
-import { HttpError } from '../../console/http-error.js';
-import type { KeyType, Row, Values } from '../../console/key-types/key-type.js';
-import { PAGE_SIZE } from '../../console/limits.js';
-import { bytesOf, listOf, pairsOf, textOf } from '../../console/replies.js';
+import type { NodeReply } from '../../protocol/resp/node-reply.js';
+import type { Input } from '../view/forms.js';
+import { HttpError } from '../view/http-error.js';
+import type { KeyType, Row, Values } from '../view/key-type.js';
+import { PAGE_SIZE } from '../view/limits.js';
+import { bytesOf, listOf, pairsOf, textOf } from '../view/replies.js';
 
 const ENTRY: readonly Input[] = [
   { name: 'ID', kind: 'line', initial: '*' },

@@ -43,7 +43,7 @@ function countFields(counts: (hash: Keyed, field: string) => boolean): HashRun {
 /** Corresponds to Redis's `hash-max-listpack-entries`. */
 const PACKED_FIELDS_MAX = 512;
 
-export const hashCommands: readonly CommandRow[] = [
+export const fieldCommands: readonly CommandRow[] = [
   onKey(HASH, {
     name: 'hset',
     complexity: 'O(F) for F named fields',

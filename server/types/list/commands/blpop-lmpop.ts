@@ -4,10 +4,10 @@ import { type FunctionCall, functionOf } from '../../../commands/function-call.j
 import { blockingPop, multiPop, withKey } from '../../../commands/pop-first.js';
 import { ENDS, type End } from './lmove.js';
 import { POPS, PUSHES } from './lpush-lpop.js';
-import { listCommands } from './lrange-lset-lrem.js';
+import { indexCommands } from './lrange-lset-lrem.js';
 
 const COST = 'O(K+M) to try K keys and pop M elements';
-const LISTS = { type: 'list', size: [functionOf(listCommands, 'llen')] } as const;
+const LISTS = { type: 'list', size: [functionOf(indexCommands, 'llen')] } as const;
 const EACH_KEY = 'O(K) for K keys';
 
 /** Undoes a pop by pushing the values back in reverse order. */

@@ -16,7 +16,7 @@ function parseRange(args: readonly Buffer[]): [start: bigint, stop: bigint] {
   return [integerOf(args[2]), integerOf(args[3])];
 }
 
-export const listCommands: readonly CommandRow[] = [
+export const indexCommands: readonly CommandRow[] = [
   onKey(LIST, {
     name: 'llen',
     summary: 'Get the length of a list',

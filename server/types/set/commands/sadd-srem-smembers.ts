@@ -9,7 +9,7 @@ import { type MemberSet, SET } from '../member-set.js';
 /** The default `set-max-listpack-entries` of Redis. */
 const PACKED_MEMBERS_MAX = 128;
 
-export const setCommands: readonly CommandRow[] = [
+export const memberCommands: readonly CommandRow[] = [
   onKey(SET, {
     name: 'sadd',
     complexity: 'O(M) for M added elements',

@@ -4,10 +4,10 @@ import { keyAt } from '../../../commands/arguments/key-argument.js';
 import type { CommandRow, Handler } from '../../../commands/command.js';
 import { callNow, functionOf, integerIn } from '../../../commands/function-call.js';
 import { runAtomically } from '../../../commands/program.js';
-import { setCommands } from './sadd-srem-smembers.js';
+import { memberCommands } from './sadd-srem-smembers.js';
 
 const [SCARD, SISMEMBER, SREM, SADD] = ['scard', 'sismember', 'srem', 'sadd'].map((name) =>
-  functionOf(setCommands, name),
+  functionOf(memberCommands, name),
 );
 
 const smove: Handler = (call) => {

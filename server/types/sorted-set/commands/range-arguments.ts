@@ -1,8 +1,8 @@
 /** Parses sorted set ranges: by rank, by score or lexicographic. */
 import { AFTER_ALL } from '../../../../cluster/collections/data-type.js';
-import { parseBound } from '../../../commands/arguments/double.js';
 import { integerOf, keyword } from '../../../commands/arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../../../commands/command-error.js';
+import { parseBound } from '../../../datatypes/parse-double.js';
 import type { SortedSet } from '../sorted-set.js';
 import { type Bounds, type Limit, NO_LIMIT, type RankRange, rangeOfRanks, rangeWithin } from './rank-ranges.js';
 

@@ -1,12 +1,12 @@
 /** `ZADD`, `ZINCRBY` and `ZREM`. */
 
 import { textOf } from '../../../../cluster/bytes/short-bytes.js';
-import { NOT_A_FLOAT, parseDouble } from '../../../commands/arguments/double.js';
 import { keyword } from '../../../commands/arguments/words.js';
 import type { CommandRow } from '../../../commands/command.js';
 import { fail, SYNTAX_ERROR } from '../../../commands/command-error.js';
 import { onKey } from '../../../commands/on-key.js';
 import { onParsed } from '../../../commands/parsed-row.js';
+import { NOT_A_FLOAT, parseDouble } from '../../../datatypes/parse-double.js';
 import { eachOf, ITEMS_PER_STEP } from '../../../datatypes/work.js';
 import { type Member, SORTED_SET } from '../sorted-set.js';
 

@@ -2,13 +2,13 @@
 
 import type { Work } from '../../../../cluster/collections/key-command.js';
 import { sorted } from '../../../../cluster/collections/sorted.js';
-import { parseDouble } from '../../../commands/arguments/double.js';
 import { checkKeys, keyAt, keysAt } from '../../../commands/arguments/key-argument.js';
 import { integerOf, keyword, parseInt64 } from '../../../commands/arguments/words.js';
 import type { CommandRow, Handler } from '../../../commands/command.js';
 import { fail, SYNTAX_ERROR } from '../../../commands/command-error.js';
 import { largeReply, runAtomically } from '../../../commands/program.js';
 import { AS_SCORED, replaceKey } from '../../../commands/replace-key.js';
+import { parseDouble } from '../../../datatypes/parse-double.js';
 import type { KeySpec } from '../../../protocol/catalog/described-command.js';
 import { namesOf, openSources, type Walks } from '../../set/commands/source-sets.js';
 import { type MemberSet, SET } from '../../set/member-set.js';

@@ -130,7 +130,7 @@ function setLast(stream: Stream, { id, added, deletedId }: XsetidArguments, { ou
   return undefined;
 }
 
-export const streamCommands: readonly CommandRow[] = [
+export const entryCommands: readonly CommandRow[] = [
   onParsed(STREAM, {
     name: 'xadd',
     keys: {

@@ -36,8 +36,9 @@ import type { KeyFunction } from '../../../datatypes/key-type.js';
 import { STREAM, type Stream } from '../stream.js';
 import { writeFirst } from './entry-replies.js';
 import { LAST, LAST_ENTRY, StreamPositions } from './stream-positions.js';
+import { SUMMARY, summarize } from './stream-summary.js';
 import { StreamSurvey } from './stream-survey.js';
-import { streamCommands } from './xadd-xrange-xtrim.js';
+import { entryCommands } from './xadd-xrange-xtrim.js';
 import { parseXread, streamPositions, type XreadArguments } from './xread-arguments.js';
 import { CLAIM, claimOfGroup, readOfGroup } from './xreadgroup-delivery.js';
 
@@ -58,7 +59,7 @@ const readAfter: KeyFunction<Stream> = {
 };
 
 const XREAD = namedFunction('xread', readAfter);
-const XREVRANGE = functionOf(streamCommands, 'xrevrange');
+const XREVRANGE = functionOf(entryCommands, 'xrevrange');
 const XREADGROUP = namedFunction('xreadgroup', readOfGroup);
 const XREADGROUP_CLAIM = namedFunction(CLAIM, claimOfGroup);
 
@@ -246,6 +247,7 @@ const KEYS = { first: 0, last: -1, step: 1, limit: 2, find: streamPositions } as
 export const readingCommands: readonly CommandRow[] = [
   {
     name: 'xread',
+    innerFunctions: { [SUMMARY]: summarize },
     keys: { ...KEYS, flags: ['RO', 'access'], option: { word: 'STREAMS', from: 1 } },
     complexity: 'O(log(N)+M) per stream, to return M of N entries',
     summary: 'Get the entries after given ids from several streams, optionally blocking',
@@ -255,6 +257,7 @@ export const readingCommands: readonly CommandRow[] = [
   },
   {
     name: 'xreadgroup',
+    innerFunctions: { [CLAIM]: claimOfGroup },
     keys: { ...KEYS, flags: ['RO', 'access'], option: { word: 'STREAMS', from: 4 } },
     complexity: 'That of XREAD, plus a write per entry that becomes pending',
     summary: 'Read entries as a consumer of a group, optionally blocking',

@@ -1,6 +1,6 @@
 /** Generates random lists of valid ACL rules, for round-trip tests and comparisons with Redis. */
 import fc from 'fast-check';
-import { CATEGORIES } from '../../../../server/protocol/catalog/categories.js';
+import { CORE_CATEGORIES } from '../../../../server/protocol/catalog/categories.js';
 import { REDIS_NAMES } from '../../../../server/protocol/catalog/redis-commands.js';
 
 /** The Redis commands that have subcommands. */
@@ -13,7 +13,7 @@ const sign = fc.constantFrom('+', '-');
 const command = fc.tuple(sign, fc.constantFrom(...REDIS_NAMES)).map((parts) => parts.join(''));
 const container = fc.tuple(sign, fc.constantFrom(...CONTAINERS)).map((parts) => parts.join(''));
 /** The categories that exist in Redis 7.0. */
-const SHARED_CATEGORIES = CATEGORIES.filter((name) => name !== 'array' && name !== 'json');
+const SHARED_CATEGORIES = CORE_CATEGORIES.filter((name) => name !== 'array');
 const category = fc.tuple(sign, fc.constantFrom('all', ...SHARED_CATEGORIES)).map((parts) => parts.join('@'));
 const firstArgument = fc
   .tuple(fc.constantFrom(...PLAIN), fc.constantFrom('0', 'x', 'X', 'load'))

@@ -9,7 +9,7 @@ import {
   patternOfPrefix,
   plainText,
   unescaped,
-} from '../../../../server/console/escaping.js';
+} from '../../../../server/types/view/escaping.js';
 
 const anyBytes = fc.oneof(
   fc.uint8Array().map((bytes) => Buffer.from(bytes).toString('latin1')),

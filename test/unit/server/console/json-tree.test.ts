@@ -1,8 +1,9 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { bytesOfText, visibleJson } from '../../../../server/console/escaping.js';
 import { childrenOf, rootOf, type TreeNode } from '../../../../server/console/json-tree.js';
-import { ELEMENT_BYTES_MAX, TREE_CHILDREN_MAX } from '../../../../server/console/limits.js';
+import { TREE_CHILDREN_MAX } from '../../../../server/console/limits.js';
+import { bytesOfText, visibleJson } from '../../../../server/types/view/escaping.js';
+import { ELEMENT_BYTES_MAX } from '../../../../server/types/view/limits.js';
 
 /** Expands all nodes and prints them as JSON. What was truncated ends with `…`. */
 function printed(text: string, node: TreeNode): string {

@@ -1,6 +1,6 @@
 /** Parses floating-point arguments like C's `strtod`. */
-import { binaryText } from '../../../cluster/bytes/short-bytes.js';
-import { safeInteger } from '../../../cluster/types/decimal.js';
+import { binaryText } from '../../cluster/bytes/short-bytes.js';
+import { safeInteger } from '../../cluster/types/decimal.js';
 
 export const NOT_A_FLOAT = 'ERR value is not a valid float';
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;

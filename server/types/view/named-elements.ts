@@ -1,12 +1,12 @@
 /** The changes of the types whose elements have a unique name, which is their first value. */
-import type { Input } from '../api-types.js';
-import { escaped } from '../escaping.js';
-import { HttpError } from '../http-error.js';
-import type { Command } from '../in-process-client.js';
-import { QUOTED_BYTES_MAX } from '../limits.js';
-import type { KeyType, OpenKey, Values } from './key-type.js';
 
-interface NamedElements extends Pick<KeyType, 'writer' | 'length' | 'listing' | 'read'> {
+import { escaped } from './escaping.js';
+import type { Input } from './forms.js';
+import { HttpError } from './http-error.js';
+import type { Command, KeyType, OpenKey, Values } from './key-type.js';
+import { QUOTED_BYTES_MAX } from './limits.js';
+
+interface NamedElements extends Required<Pick<KeyType, 'writer' | 'length' | 'listing' | 'read'>> {
   readonly name: string;
   readonly title: string;
   readonly element: string;

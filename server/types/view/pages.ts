@@ -1,8 +1,8 @@
 /** The two ways in which several types read a page of elements. */
-import type { NodeReply } from '../../client/node-client.js';
-import { PAGE_SIZE } from '../limits.js';
-import { bytesOf, listOf, textOf } from '../replies.js';
+import type { NodeReply } from '../../protocol/resp/node-reply.js';
 import type { OpenKey, Page, Row, Values } from './key-type.js';
+import { PAGE_SIZE } from './limits.js';
+import { bytesOf, listOf, textOf } from './replies.js';
 
 /** The row of an element whose first value is its id. */
 export function namedRow(values: Values, cells: readonly NodeReply[] = values): Row {

@@ -1,10 +1,12 @@
-/** What the console knows about a data type. Each type has a module in this folder, and `table.ts` lists them. */
-import type { NodeReply } from '../../client/node-client.js';
-import type { TypeForm } from '../api-types.js';
-import type { Command, InProcessClient } from '../in-process-client.js';
+/** What the console knows about a data type. Each type implements it in its `view.ts`. */
+import type { NodeReply } from '../../protocol/resp/node-reply.js';
+import type { TypeForm } from './forms.js';
+
+export type Command = readonly (string | Buffer)[];
 
 export interface OpenKey {
-  readonly client: InProcessClient;
+  /** Runs commands as the console's user. `call` rejects with an `HttpError` on an error reply. */
+  readonly client: { call(...words: Command): Promise<Exclude<NodeReply, Error>> };
   readonly key: Buffer;
 }
 
@@ -35,8 +37,12 @@ export interface KeyType {
   /** The command that returns the element count. */
   readonly length?: string;
   readonly listing?: { readonly columns: readonly string[]; page(at: OpenKey, cursor: string): Promise<Page> };
+  /** With `form.isTree`: returns the whole value as compact JSON text. */
+  document?(at: OpenKey): Promise<NodeReply>;
+  /** For a type whose items cannot be listed: returns names and values in turn, like the reply of `XINFO STREAM`. */
+  properties?(at: OpenKey): Promise<NodeReply>;
   /** Returns the element's values, or undefined if it does not exist. */
-  read(at: OpenKey, id: Buffer): Promise<Values | undefined>;
+  read?(at: OpenKey, id: Buffer): Promise<Values | undefined>;
   /** Whether changes to other elements can make `id` select another element. */
   canShift?(id: Buffer): boolean;
   /** Takes the values of `form.creates`, for a key that does not exist. */

@@ -1,6 +1,6 @@
-import type { Input } from '../api-types.js';
-import { bytesOf, listOf } from '../replies.js';
-import type { KeyType } from './key-type.js';
+import type { Input } from '../types/view/forms.js';
+import type { KeyType } from '../types/view/key-type.js';
+import { bytesOf, listOf } from '../types/view/replies.js';
 
 const VALUE: readonly Input[] = [{ name: 'value', kind: 'text' }];
 

@@ -1,6 +1,6 @@
 /** Helpers for decoding the node's RESP2 replies. */
-import type { NodeReply } from '../client/node-client.js';
-import type { Excerpt } from './api-types.js';
+import type { NodeReply } from '../../protocol/resp/node-reply.js';
+import type { Excerpt } from './forms.js';
 import { ELEMENT_BYTES_MAX } from './limits.js';
 
 type Reply = NodeReply | undefined;

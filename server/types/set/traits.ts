@@ -1,0 +1,19 @@
+import type { CommandFamily, TypeEvents } from '../command-traits.js';
+
+export const family: CommandFamily = {
+  group: 'set',
+  title: 'sets',
+  differences: '[Concurrent changes merge](conflicts.md)',
+};
+
+export const events: TypeEvents = {
+  letter: 's',
+  causes: {
+    sadd: 'sadd',
+    srem: 'srem',
+    spop: 'spop',
+    sinterstore: 'sinterstore',
+    sunionstore: 'sunionstore',
+    sdiffstore: 'sdiffstore',
+  },
+};
